@@ -8,29 +8,29 @@ set(torch_headers <ATen/core/Tensor.h> <ATen/TensorOperators.h> <ATen/Parallel.h
 
 file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/precompiled.cpp CONTENT "")
 
-# A set of headers needs a target with the flags of those that use it, and a target needs a source. HOT modules have other flags
-# (rhea_module), and g++ crashes where they differ.
+# A set of headers needs a target with the flags of those that use it, and a target needs a source. Each optimization level gets its
+# own (module.cmake): g++ crashes where the flags differ.
 function(rhea_precompiled_set name)
   cmake_parse_arguments(arg "" "" "LINK;HEADERS" ${ARGN})
   if(RHEA_PRECOMPILE)
-    foreach(suffix "" _hot)
+    foreach(suffix 0 1 2)
       add_library(precompiled_${name}${suffix} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/precompiled.cpp)
       target_link_libraries(precompiled_${name}${suffix} PRIVATE rhea_options ${arg_LINK})
       target_precompile_headers(precompiled_${name}${suffix} PRIVATE ${arg_HEADERS})
+      set_target_properties(precompiled_${name}${suffix} PROPERTIES RHEA_LEVEL ${suffix})
     endforeach()
-    set_target_properties(precompiled_${name}_hot PROPERTIES RHEA_HOT ON)
   endif()
 endfunction()
 
 function(rhea_use_precompiled target name)
-  if(NOT TARGET precompiled_${name})
+  if(NOT RHEA_PRECOMPILE)
     return()
   endif()
-  get_target_property(is_hot ${target} RHEA_HOT)
-  if(is_hot)
-    string(APPEND name _hot)
+  get_target_property(level ${target} RHEA_LEVEL)
+  if(level MATCHES NOTFOUND)
+    set(level ${RHEA_DEFAULT_LEVEL})
   endif()
-  target_precompile_headers(${target} REUSE_FROM precompiled_${name})
+  target_precompile_headers(${target} REUSE_FROM precompiled_${name}${level})
   get_target_property(type ${target} TYPE)
   if(type STREQUAL "EXECUTABLE")  # compiled as libraries are, or g++ refuses the headers
     set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE OFF)

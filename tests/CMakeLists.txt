@@ -1,5 +1,6 @@
 find_package(GTest REQUIRED)
 rhea_precompiled_set(tests LINK GTest::gtest HEADERS ${light_headers} <gtest/gtest.h>)
+rhea_precompiled_set(torch_tests LINK GTest::gtest torch::torch HEADERS ${light_headers} ${torch_headers} <gtest/gtest.h>)
 rhea_test(core)
 rhea_test(config)
 rhea_test(tokenizers)

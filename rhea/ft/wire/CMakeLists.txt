@@ -14,6 +14,7 @@ add_custom_command(OUTPUT ${messages} DEPENDS ${proto} VERBATIM
 add_library(rhea_wire_messages STATIC ${messages})
 target_include_directories(rhea_wire_messages SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_DIR})
 target_link_libraries(rhea_wire_messages PUBLIC PkgConfig::grpc)
+target_compile_options(rhea_wire_messages PRIVATE $<$<CONFIG:Release>:-O${RHEA_DEFAULT_LEVEL}>)
 
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 add_library(rhea_wire STATIC ${sources})
