@@ -113,6 +113,12 @@ rhea_script_test(build.script build/build_script_test.py)
 rhea_script_test(build.install install/install_test.py ${CMAKE_BINARY_DIR})
 rhea_script_test(build.no_gloo_classes build/no_gloo_classes_test.py $<TARGET_FILE:rhea>)
 
+# Each file in suites/ registers the tests of one area.
+file(GLOB suites CONFIGURE_DEPENDS suites/*.cmake)
+foreach(suite ${suites})
+  include(${suite})
+endforeach()
+
 # What older processors compute: the numerical tests again, with libtorch and our kernels held to AVX2.
 function(rhea_avx2_test name)
   add_test(NAME avx2.${name} COMMAND ${ARGN})

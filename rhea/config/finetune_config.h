@@ -23,6 +23,7 @@ struct LoraConfig {
   double dropout = 0;
   std::vector<std::string> targets;
   bool rank_stabilized = false;
+  std::vector<std::string> train_tokens = {"auto"};
   void declare(KeyTable& keys);
 };
 
@@ -30,6 +31,7 @@ struct ResultConfig {
   bool merged_model = false;
   std::int64_t answers = 3;
   std::int64_t answer_tokens = 80;
+  std::string dtype = "auto";
   void declare(KeyTable& keys);
 };
 

@@ -166,6 +166,7 @@ Key& KeyTable::require_key(std::string_view section, std::string_view name, cons
 }
 
 void Key::set(const Value& value, const std::string& origin) {
+  is_given = true;
   const auto assign = [&]<class T>(T* destination) {
     std::optional<T> converted = convert<T>(value);
     const bool fits = converted && is_within(*converted, limits);

@@ -63,6 +63,7 @@ struct Key {
   Limits limits;
   std::string default_value = {};  // as TOML
   Saved saved = Saved::kAsIs;
+  bool is_given = false;  // set by a file or on the command line
 
   std::string full_name() const { return section + "." + name; }
   // Throws UsageError "<origin>: section.key: expected ..., got ..." for a wrong type or a value outside the limits. The origin
@@ -81,6 +82,9 @@ struct SectionHelp {
 struct Invocation {
   std::string command;                                        // "rhea run pretrain"
   std::vector<std::pair<std::string, std::string>> sections;  // name and text of each, as TOML
+  std::vector<std::string> given_keys = {};                   // full names of the keys that a file or the command line set
+
+  bool was_given(std::string_view full_name) const;
 };
 
 class KeyTable {

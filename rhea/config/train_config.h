@@ -18,6 +18,7 @@ struct JobConfig {
   std::string device = "auto";
   bool print_config = false;
   Invocation invocation;  // not a key: how the program was started
+  std::string recipe = {};
   void declare(KeyTable& keys);
 };
 
@@ -48,6 +49,7 @@ struct DatasetConfig {
   std::int64_t epochs = 0;
   std::int64_t prefetch = 4;
   std::string cache_folder = "outputs/cache";
+  std::string subset = {};
   void declare(KeyTable& keys);
 };
 
