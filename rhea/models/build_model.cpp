@@ -51,6 +51,12 @@ DecoderArgs debug(std::int64_t layers, std::int64_t kv_heads = 16) {
   return args;
 }
 
+DecoderArgs debug_tiny() {
+  DecoderArgs args = llama3(32, 2, 2, 2, 1.0, 32);
+  args.vocab_size = 2048;
+  return args;
+}
+
 DecoderArgs tied(DecoderArgs args) {
   args.tied = true;
   return args;
@@ -67,6 +73,7 @@ const Sizes<DecoderArgs>& llama_sizes() {
   static const Sizes<DecoderArgs> sizes = {
       {"debugmodel", debug(6)},  // 6,163,712 parameters
       {"debugmodel_2l", debug(2)},
+      {"debugmodel_tiny", debug_tiny()},
       {"debugmodel_gqa", debug(2, 4)},  // four queries a key-value head
       {"134M", base_134m()},            // the benchmarks' middle size
       {"1B", tied(llama3(2048, 16, 32, 8, 1.5, 1024))},
@@ -84,6 +91,7 @@ const Sizes<DecoderArgs>& llama_sizes() {
 const Sizes<Gpt2Args>& gpt2_sizes() {
   static const Sizes<Gpt2Args> sizes = {
       {"debugmodel", {.dim = 128, .layers = 4, .heads = 4, .vocab_size = 2048}},
+      {"debugmodel_tiny", {.dim = 32, .layers = 2, .heads = 2, .vocab_size = 2048}},
       {"124M", {.dim = 768, .layers = 12, .heads = 12}},
       {"350M", {.dim = 1024, .layers = 24, .heads = 16}},
       {"774M", {.dim = 1280, .layers = 36, .heads = 20}},
