@@ -56,6 +56,11 @@ def small(folder, **overrides):
     return [f"{key}={value}" for key, value in values.items()]
 
 
+def tiny(folder, **overrides):
+    """Like small(), with a model of 46,000 parameters: for tests in which the model's size does not matter."""
+    return small(folder, **{"model__flavor": "debugmodel_tiny", **overrides})
+
+
 def as_root(test):
     """Mounting needs root, or a name space in which one is."""
     @functools.wraps(test)
@@ -103,7 +108,7 @@ def losses(run):
 
 
 def tensors(checkpoint):
-    """Name -> bytes of every tensor in a checkpoint folder."""
+    """Name -> bytes of every tensor in a checkpoint folder. Shards are concatenated in rank order."""
     found = {}
     for path in sorted(pathlib.Path(checkpoint).glob("*.safetensors")):
         data = path.read_bytes()
@@ -111,7 +116,8 @@ def tensors(checkpoint):
         for name, entry in json.loads(data[8 : 8 + length]).items():
             if name != "__metadata__":
                 begin, end = entry["data_offsets"]
-                found[path.name.split("-")[0] + ":" + name] = data[8 + length + begin : 8 + length + end]
+                key = path.name.split("-")[0] + ":" + name
+                found[key] = found.get(key, b"") + data[8 + length + begin : 8 + length + end]
     return found
 
 
@@ -122,6 +128,9 @@ def require(condition, message):
 
 def run_tests(tests, chosen, *arguments):
     """Each in a scratch folder with texts; only those that are named, if any are."""
+    names = [test.__name__ for test in tests]
+    unknown = [name for name in chosen or [] if name not in names]
+    require(not unknown, f"no test is named {', '.join(unknown)}; the tests are: {', '.join(names)}")
     for test in tests:
         if chosen and test.__name__ not in chosen:
             continue
