@@ -33,4 +33,6 @@ foreach(module ${light_modules} ${torch_modules})
 endforeach()
 target_link_libraries(rhea PRIVATE rhea_options PUBLIC torch::torch)
 target_include_directories(rhea PUBLIC $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}> $<INSTALL_INTERFACE:include>)
+# Only programs see the umbrella header and the deprecated API; the modules do not.
+target_include_directories(rhea INTERFACE $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}/include> $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}/compat>)
 target_compile_features(rhea PUBLIC cxx_std_20)
