@@ -15,6 +15,7 @@ void JobConfig::declare(KeyTable& keys) {
   keys.add("description", &description, "a free-form note, kept in config.toml");
   keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));
   keys.add("print_config", &print_config, "print the resolved configuration at the start");
+  keys.add("recipe", &recipe, "the recipe that this config is for; empty: inferred from its keys");
   keys.record_invocation(&invocation);
 }
 
