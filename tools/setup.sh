@@ -3,7 +3,8 @@
 # A second run finds everything there and does nothing.
 #
 #   tools/setup.sh          what building and training need
-#   tools/setup.sh --tests  also what the tests compare with (PyTorch's Python side, transformers, TensorBoard, ...)
+#   tools/setup.sh --tests  also what the tests compare with (PyTorch's Python side, transformers, TensorBoard, Ollama, ...)
+#   tools/setup.sh --system [PACKAGE...]  only the Debian packages, which `pip install .` needs, and any further ones
 #
 # Environment:
 #   RHEA_TORCH_DIR   a libtorch that is there already: the folder with include/ and lib/. No wheel is installed.
@@ -12,17 +13,26 @@
 #                    give PyTorch's CPU index here (--index-url ..., see pytorch.org).
 set -euo pipefail
 cd "$(dirname "$0")/.."
+tools/check_system.sh
 
 requirements=(tools/requirements.txt)
-if [ "${1:-}" = "--tests" ]; then
-  requirements+=(tools/requirements-tests.txt)
-fi
+mapfile -t packages <tools/debian-packages.txt
+case ${1:-} in
+  "") ;;
+  --tests) requirements+=(tools/requirements-tests.txt) ;;
+  --system) packages+=("${@:2}") ;;
+  *)
+    echo "usage: tools/setup.sh [--tests | --system [PACKAGE...]]" >&2
+    exit 2
+    ;;
+esac
 
 missing_packages() {
-  local package
-  while read -r package; do
-    dpkg-query -W -f='${db:Status-Status}' "$package" 2>/dev/null | grep -qx installed || echo "$package"
-  done <tools/debian-packages.txt
+  local installed package
+  installed=$(dpkg-query -W -f='${Package} ${db:Status-Status}\n' "${packages[@]}" 2>/dev/null || true)
+  for package in "${packages[@]}"; do
+    grep -qxF "$package installed" <<<"$installed" || echo "$package"
+  done
 }
 
 install_packages() {
@@ -42,6 +52,7 @@ install_packages() {
   fi
   echo "setup: installing Debian packages: $missing"
   "${as_root[@]}" apt-get update -qq
+  tools/check_system.sh # again, now that apt knows which versions it would install
   # shellcheck disable=SC2086  # a list of words
   "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $missing >/dev/null
 }
@@ -105,11 +116,17 @@ install_files() {
   touch "$stamp"
 }
 
-install_packages
+if command -v apt-get >/dev/null; then
+  install_packages
+fi
+if [ "${1:-}" = "--system" ]; then
+  exit 0
+fi
 make_venv
 install_arrow
 install_wheels
 if [ "${1:-}" = "--tests" ]; then
   install_files tokenizers
   install_files models
+  tools/install_ollama.sh
 fi
