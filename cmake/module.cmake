@@ -1,5 +1,16 @@
 # g++ 12 warns of std::string's own code: of -Wrestrict always (GCC bug 105651), of the two others where headers are precompiled.
-set(RHEA_WARNINGS -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wno-restrict -Wno-stringop-overflow -Wno-array-bounds -Werror)
+set(RHEA_WARNINGS -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wno-restrict -Wno-stringop-overflow -Wno-array-bounds)
+
+# Off for users: a newer compiler's warnings must not stop their build. run_tests.sh sets the environment variable. It only applies
+# to a new build folder, because changing the flag recompiles everything.
+set(werror_default "$ENV{RHEA_WERROR}")
+if(EXISTS ${CMAKE_BINARY_DIR}/build.ninja)
+  set(werror_default ON) # a configured folder without this option in its cache was compiled with -Werror
+endif()
+option(RHEA_WERROR "Treat compiler warnings as errors" ${werror_default})
+if(RHEA_WERROR)
+  list(APPEND RHEA_WARNINGS -Werror)
+endif()
 
 # Each file of ours includes the operators that it uses, not all 2,000. Projects that use an installation need not (torch.cmake).
 target_compile_definitions(torch::torch INTERFACE AT_PER_OPERATOR_HEADERS)
@@ -16,6 +27,10 @@ add_library(rhea_options INTERFACE)
 target_compile_options(rhea_options INTERFACE ${RHEA_WARNINGS} $<$<CONFIG:Release>:-O$<IF:$<STREQUAL:${own_level},>,${RHEA_DEFAULT_LEVEL},${own_level}>>)
 target_include_directories(rhea_options INTERFACE ${CMAKE_SOURCE_DIR})
 target_link_libraries(rhea_options INTERFACE torch::fmt Threads::Threads)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+  # Parsers see the same char values as on x86-64. The psabi notes concern code compiled before GCC 10.
+  target_compile_options(rhea_options INTERFACE -fsigned-char -Wno-psabi)
+endif()
 if(RHEA_SANITIZE)
   # Under sanitizers g++ 12 takes std::regex for uninitialized (GCC's manual: -fsanitize gives false positives).
   target_compile_options(rhea_options INTERFACE -Wno-maybe-uninitialized -fsanitize=${RHEA_SANITIZE} -fno-omit-frame-pointer -g1 -fno-sanitize-recover=all)

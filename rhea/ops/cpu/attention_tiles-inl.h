@@ -30,6 +30,8 @@ inline constexpr int kVectors = kPanel / kLanes;  // a panel's width in vectors
 inline constexpr int kTile = kVectors == 1 ? kPanel : std::max(2, 8 / kVectors);
 
 struct Tile {
+  // An implicit constructor would lack the target's attributes, so on Arm it could not inline the vectors' constructor.
+  HWY_INLINE Tile() {}  // NOLINT(*-use-equals-default,*-member-init)
   Vec sums[kTile][kVectors];
 };
 

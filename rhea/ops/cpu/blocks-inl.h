@@ -28,6 +28,8 @@ constexpr std::int64_t kGroup = 32;
 constexpr std::int64_t kLanes = hn::MaxLanes(Lanes());
 constexpr int kVectors = kGroup / kLanes;
 struct Group {
+  // An implicit constructor would lack the target's attributes, so on Arm it could not inline the vectors' constructor.
+  HWY_INLINE Group() {}  // NOLINT(*-use-equals-default,*-member-init)
   Floats vectors[kVectors];
 };
 
@@ -54,6 +56,7 @@ struct Scales {
   float scale, offset;
 };
 struct ScaledGroup {
+  HWY_INLINE ScaledGroup() {}  // NOLINT(*-use-equals-default,*-member-init): see Group
   Integers q[kIntegerVectors];
   Scales scales;
   std::int8_t factors[2];

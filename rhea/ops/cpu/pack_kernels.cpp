@@ -49,11 +49,11 @@ template <class T>
 void pairs_of_rows(const T* first, const T* second, std::int64_t n, std::uint32_t* pairs) {
   const Bits d;
   const auto lanes = static_cast<std::int64_t>(hn::Lanes(d));
-  std::int64_t i = 0;
-  for (; i + lanes <= n; i += lanes) {
+  const std::int64_t vectorized = n - n % lanes;
+  for (std::int64_t i = 0; i < vectorized; i += lanes) {
     hn::StoreU(hn::Or(hn::ShiftRight<16>(upper_halves(d, first + i)), upper_halves(d, second + i)), d, pairs + i);
   }
-  for (; i < n; ++i) {
+  for (std::int64_t i = vectorized; i < n; ++i) {
     pairs[i] = (upper_half(first[i]) >> 16) | upper_half(second[i]);
   }
 }

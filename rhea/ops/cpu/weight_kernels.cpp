@@ -42,6 +42,7 @@ void unpack(const std::uint8_t* row, std::int64_t first, std::int64_t count, T* 
 // One sum for each pair of rows, and enough of them at once to keep the multipliers busy.
 template <int num_weights, int num_x>
 struct Sums {
+  HWY_INLINE Sums() {}  // NOLINT(*-use-equals-default,*-member-init): see Group
   Floats of[num_weights][num_x];
 
   HWY_INLINE void add(int j, const Group& weight, const float* x, std::int64_t x_stride) {
@@ -136,7 +137,6 @@ class RoundedRow {
 #pragma GCC unroll 4
     for (int j = 0; j < num_rows; ++j) {
       blocks[j] = weight.data + std::min(row + j, last_row) * weight.stride;
-      sums[j] = {hn::Zero(SumLanes()), 0};
     }
     for (std::int64_t first = 0; first < weight.columns / kGroup; first += kGroups) {
       prefetch<num_rows * kBlock.bytes>(next);
@@ -165,8 +165,9 @@ class RoundedRow {
   };
   using SumLanes = hn::CappedTag<float, 8>;
   struct Sum {
+    HWY_INLINE Sum() : products(hn::Zero(SumLanes())) {}
     hn::Vec<SumLanes> products;
-    float offsets;
+    float offsets = 0;
   };
 
   static GroupOfX round(const float* x, std::int16_t* steps) {

@@ -1,0 +1,32 @@
+#!/usr/bin/env python3
+"""Cross-compiles the kernel tests for aarch64 and runs a selection under qemu-user.
+
+    aarch64_test.py [NINJA_ARGUMENT...]    such as `programs`, to cross-compile those too
+"""
+import os
+import pathlib
+import re
+import subprocess
+import sys
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+BUILD = ROOT / "build-aarch64"
+# Every family of kernels, at small shapes: emulating all of test_ops takes more than 20 minutes.
+SELECTION = ["InstructionSets.*", "*b1t65h3kv1d24", "CachedAttention.Continues*", "Dropout.DropsTheSameGradients",
+             "*FrozenWeight.ThinProducts*", "*FrozenWeight.WhatIsNotANumber*", "Linear.MatchesTheReference"]
+
+
+def main():
+    subprocess.run([ROOT / "tools/cross_aarch64.sh", "test_ops", *sys.argv[1:]], check=True)
+    command = ["nice", "-n", "19", "qemu-aarch64", "-cpu", "neoverse-n1", "-L", BUILD / "sysroot", BUILD / "bin/test_ops",
+               "--gtest_filter=" + ":".join(SELECTION)]
+    result = subprocess.run(command, env=dict(os.environ, OMP_NUM_THREADS="1", OMP_WAIT_POLICY="passive"), timeout=1200,
+                            stdout=subprocess.PIPE, text=True, check=False)
+    print(result.stdout)
+    result.check_returncode()
+    for pattern in SELECTION:
+        assert re.search(r"OK \] " + pattern.replace("*", ".*"), result.stdout), f"no test matches {pattern}"
+
+
+if __name__ == "__main__":
+    main()
