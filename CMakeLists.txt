@@ -1,6 +1,10 @@
 cmake_minimum_required(VERSION 3.25)
 project(rhea VERSION 0.1.0 DESCRIPTION "Training large language models in C++ on libtorch" LANGUAGES C CXX)
 
+if(NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
+  message(FATAL_ERROR "Rhea supports only Linux, not ${CMAKE_SYSTEM_NAME}. See docs/installation.md.")
+endif()
+
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
@@ -22,11 +26,16 @@ if(CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
 endif()
 
+if(SKBUILD) # pip is building the wheel: use torch and pyarrow from its build environment
+  set(RHEA_PYTHON ${Python_EXECUTABLE})
+endif()
+
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 include(torch)    # imported targets torch::torch and torch::fmt
 include(arrow)    # imported targets arrow::arrow and arrow::parquet, where there is one
 include(packages) # the Debian packages' libraries as imported targets
 include(module)   # rhea_module(), rhea_test()
+include(recipe_command)
 
 add_subdirectory(rhea)
 add_subdirectory(cli)

@@ -1,7 +1,6 @@
 # rhea itself never sees libtorch; the programs in torch/ do, and are started by it.
-set(cli_sources arguments.cpp data.cpp doctor.cpp export.cpp files.cpp installation.cpp launcher.cpp lighthouse.cpp plot.cpp recipes.cpp resume.cpp run.cpp
-    tokenize.cpp validate.cpp write.cpp own_recipe/build_recipe.cpp own_recipe/own_recipe.cpp own_recipe/program_inputs.cpp
-    own_recipe/recipe_cache.cpp)
+file(GLOB cli_sources CONFIGURE_DEPENDS *.cpp own_recipe/*.cpp)
+list(REMOVE_ITEM cli_sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
 add_library(rhea_cli STATIC ${cli_sources})
 target_link_libraries(rhea_cli PUBLIC rhea_fault_tolerant_config rhea_data rhea_metrics)
 rhea_use_precompiled(rhea_cli light)
@@ -27,10 +26,6 @@ target_link_libraries(rhea-lighthouse PRIVATE rhea_cli rhea_wire)
 add_dependencies(programs rhea-lighthouse)
 set_property(GLOBAL APPEND PROPERTY RHEA_PROGRAMS rhea-lighthouse)
 
-# How `rhea run my_recipe.cpp` compiles: the flags of our own recipes, in three lines (own_recipe/build_recipe.cpp).
-set(torch_includes "$<JOIN:$<TARGET_PROPERTY:torch::torch,INTERFACE_INCLUDE_DIRECTORIES>, -isystem >")
-file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/recipe_command.txt CONTENT
-"${CMAKE_CXX_COMPILER} -std=c++20 -O1 -fopenmp -I${CMAKE_SOURCE_DIR} -isystem ${CMAKE_BINARY_DIR}/include -isystem ${torch_includes}
-$<TARGET_FILE:rhea> -Wl,-rpath,$<TARGET_FILE_DIR:rhea> -Wl,-rpath,${RHEA_TORCH_LIBRARY_DIR} -L${RHEA_TORCH_LIBRARY_DIR} -ltorch_cpu -lc10
-$<TARGET_FILE:rhea>
-")
+rhea_write_recipe_command(${CMAKE_BINARY_DIR}/recipe_command.txt
+  COMPILER ${CMAKE_CXX_COMPILER} TORCH_DIR ${torch_dir} LIBRARY_DIR ${CMAKE_LIBRARY_OUTPUT_DIRECTORY}
+  INCLUDE_DIRS ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/include ${CMAKE_SOURCE_DIR}/compat)

@@ -2,11 +2,26 @@
 # find_package(Rhea) reads. Consumers link Rhea::rhea.
 include(CMakePackageConfigHelpers)
 
+if(SKBUILD)
+  # The wheel's prefix is site-packages/rhea_llm/native, beside the torch and pyarrow packages.
+  set(torch_rpath $ORIGIN/../../../torch/lib)
+  set(arrow_rpath $ORIGIN/../../../pyarrow)
+  set(package_torch_dir "\${PACKAGE_PREFIX_DIR}/../../torch")
+  set(recipe_toolchain COMPILER {compiler} TORCH_DIR {torch})
+  include(wheel)
+else()
+  set(torch_rpath ${RHEA_TORCH_LIBRARY_DIR})
+  set(arrow_rpath ${RHEA_ARROW_LIBRARY_DIR})
+  set(package_torch_dir ${torch_dir})
+  set(recipe_toolchain COMPILER ${CMAKE_CXX_COMPILER} TORCH_DIR ${torch_dir})
+endif()
+
 get_property(programs GLOBAL PROPERTY RHEA_PROGRAMS)
 list(APPEND programs rhea-cli)
-set_target_properties(rhea ${programs} PROPERTIES INSTALL_RPATH "$ORIGIN/../lib;${RHEA_TORCH_LIBRARY_DIR}")
+set_target_properties(rhea ${programs} PROPERTIES INSTALL_RPATH "$ORIGIN/../lib;${torch_rpath}")
 
 if(TARGET rhea_arrow)
+  set_target_properties(rhea_arrow PROPERTIES INSTALL_RPATH ${arrow_rpath})
   install(TARGETS rhea_arrow LIBRARY DESTINATION lib)
 endif()
 install(TARGETS rhea_wire_module LIBRARY DESTINATION lib)
@@ -17,15 +32,11 @@ install(DIRECTORY recipes configs DESTINATION share/rhea)
 install(EXPORT RheaTargets NAMESPACE Rhea:: DESTINATION lib/cmake/Rhea)
 
 configure_package_config_file(cmake/RheaConfig.cmake.in ${CMAKE_BINARY_DIR}/RheaConfig.cmake INSTALL_DESTINATION lib/cmake/Rhea)
-write_basic_package_version_file(${CMAKE_BINARY_DIR}/RheaConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(${CMAKE_BINARY_DIR}/RheaConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${CMAKE_BINARY_DIR}/RheaConfig.cmake ${CMAKE_BINARY_DIR}/RheaConfigVersion.cmake cmake/torch.cmake
         DESTINATION lib/cmake/Rhea)
 
 # `rhea run my_recipe.cpp` compiles against the installation, not against the tree that it was built in.
-install(CODE "
-  file(READ \"${CMAKE_BINARY_DIR}/recipe_command.txt\" command)
-  string(REPLACE \"-I${CMAKE_SOURCE_DIR} \" \"-I\${CMAKE_INSTALL_PREFIX}/include \" command \"\${command}\")
-  string(REPLACE \"-isystem ${CMAKE_BINARY_DIR}/include \" \"\" command \"\${command}\")
-  string(REPLACE \"${CMAKE_BINARY_DIR}/lib\" \"\${CMAKE_INSTALL_PREFIX}/lib\" command \"\${command}\")
-  file(WRITE \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/share/rhea/recipe_command.txt\" \"\${command}\")
-")
+set(recipe_command ${CMAKE_BINARY_DIR}/install/recipe_command.txt)
+rhea_write_recipe_command(${recipe_command} ${recipe_toolchain} LIBRARY_DIR {prefix}/lib INCLUDE_DIRS {prefix}/include)
+install(FILES ${recipe_command} DESTINATION share/rhea)

@@ -50,15 +50,19 @@ foreach(name c10 torch_cpu)
   set_target_properties(torch::${name} PROPERTIES IMPORTED_LOCATION ${torch_dir}/lib/lib${name}.so)
   target_link_libraries(torch::torch INTERFACE torch::${name})
 endforeach()
-if(EXISTS ${torch_dir}/lib/libtorch_cuda.so)
-  foreach(name c10_cuda torch_cuda)
+# libtorch.so holds no code. It depends on the backends of its build, whose operators register themselves when loaded, so linking it
+# instead of libtorch_cuda.so lets one binary run with both the CPU and the CUDA build.
+if(EXISTS ${torch_dir}/lib/libtorch.so)
+  target_link_libraries(torch::torch INTERFACE "-Wl,--push-state,--no-as-needed \"${torch_dir}/lib/libtorch.so\" -Wl,--pop-state")
+endif()
+# For other projects, which may call the CUDA API directly.
+foreach(name c10_cuda torch_cuda)
+  if(EXISTS ${torch_dir}/lib/lib${name}.so AND NOT PROJECT_NAME STREQUAL "rhea")
     add_library(torch::${name} SHARED IMPORTED GLOBAL)
     set_target_properties(torch::${name} PROPERTIES IMPORTED_LOCATION ${torch_dir}/lib/lib${name}.so)
-  endforeach()
-  # Nothing of ours names a symbol of libtorch_cuda.so: its operators register themselves when it is loaded.
-  target_link_libraries(torch::torch INTERFACE
-    "-Wl,--no-as-needed" ${torch_dir}/lib/libtorch_cuda.so ${torch_dir}/lib/libc10_cuda.so "-Wl,--as-needed")
-endif()
+    target_link_libraries(torch::torch INTERFACE torch::${name})
+  endif()
+endforeach()
 if(EXISTS ${torch_dir}/lib/libgomp.so.1)
   target_link_libraries(torch::torch INTERFACE ${torch_dir}/lib/libgomp.so.1)
 endif()

@@ -1,4 +1,4 @@
-#include "cli/installation.h"
+#include "cli/own_recipe/compile_command.h"
 #include "cli/own_recipe/own_recipe.h"
 #include "cli/own_recipe/program_inputs.h"
 #include "rhea/core/error.h"
@@ -21,34 +21,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// The compile command that CMake wrote: `before` SOURCE -o PROGRAM `after`.
-struct CompileCommand {
-  std::string before, after, library;
-};
-
-CompileCommand read_compile_command() {
-  const fs::path bin = program_folder();
-  for (const fs::path& path : {bin.parent_path() / "recipe_command.txt", bin.parent_path() / "share/rhea/recipe_command.txt"}) {
-    if (!fs::exists(path)) {
-      continue;
-    }
-    const std::string text = read_file(path);
-    const auto first = text.find('\n'), second = text.find('\n', first + 1), third = text.find('\n', second + 1);
-    if (third == std::string::npos) {
-      fail("{}: expected three lines; configure and build Rhea again", path.string());
-    }
-    return {text.substr(0, first), text.substr(first + 1, second - first - 1), text.substr(second + 1, third - second - 1)};
-  }
-  fail("recipe_command.txt is missing next to {}: configure and build Rhea again", bin.string());
-}
-
-std::string quoted(const std::string& word) {
-  std::string text = "'";
-  for (const char c : word) {
-    text += c == '\'' ? "'\\''" : std::string(1, c);
-  }
-  return text + "'";
-}
+constexpr int kCommandNotFound = 127;  // the shell's exit status
 
 std::string variable(const char* name) {
   const char* text = std::getenv(name);
@@ -93,14 +66,17 @@ void build(const fs::path& source, const CompileCommand& command, const BuiltRec
   }
   const fs::path folder = name, program = folder / "program", dependencies = folder / "dependencies", search = folder / "search";
   const std::int64_t began = time_of_change(folder);
-  const std::string compile = fmt::format("{} -MD -MT program -MF {} {} -o {} {}", command.before, quoted(dependencies),
-                                          quoted(source), quoted(program), command.after);
+  const std::string compile = fmt::format("{} -MD -MT program -MF {} {} -o {} {}", command.before, shell_word(dependencies),
+                                          shell_word(source), shell_word(program), command.after);
   const std::string list_folders =
-      fmt::format("LC_ALL=C {} -E -v -x c++ /dev/null -o /dev/null 2>{}", command.before, quoted(search));
+      fmt::format("LC_ALL=C {} -E -v -x c++ /dev/null -o /dev/null 2>{}", command.before, shell_word(search));
   if (const int status = std::system(fmt::format("{} && {}", compile, list_folders).c_str()); status != 0) {
     fs::remove_all(folder);
     if (WIFSIGNALED(status) || WEXITSTATUS(status) > 128) {
       fail("{}: building was interrupted", source.string());
+    }
+    if (WEXITSTATUS(status) == kCommandNotFound) {
+      fail("{}: no C++ compiler found; install g++ 12 or newer (apt-get install g++)", source.string());
     }
     fail("{} does not compile: fix the first error above and try again", source.string());
   }
@@ -108,7 +84,9 @@ void build(const fs::path& source, const CompileCommand& command, const BuiltRec
                              .include_folders = read_include_folders(read_file(search)),
                              .library = command.library,
                              .build_began = began};
-  warn_of_old_library(inputs);
+  if (!command.is_installed) {  // pip does not preserve modification times
+    warn_of_old_library(inputs);
+  }
   const std::string list = list_inputs(inputs);
   fs::remove(built.inputs);  // an old list must never describe a new program
   fs::rename(program, built.program);

@@ -1,0 +1,21 @@
+// The shell command that compiles a user's recipe against this build tree or installation (cmake/recipe_command.cmake).
+#pragma once
+
+#include <string>
+
+namespace rhea::cli {
+
+// The full command is `before` SOURCE -o PROGRAM `after`.
+struct CompileCommand {
+  std::string before, after;
+  std::string library;  // the path of librhea.so
+  bool is_installed = false;
+};
+
+// Throws Error if the command's file is missing or malformed.
+CompileCommand read_compile_command();
+
+// Quotes one word for the shell.
+std::string shell_word(const std::string& word);
+
+}  // namespace rhea::cli
