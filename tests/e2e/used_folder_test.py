@@ -9,12 +9,9 @@ import shutil
 import signal
 import subprocess
 import sys
-import tarfile
 import time
 
-from program import BIN, as_root, fill, ROOT, losses, require, rhea, run_tests, small, small_disk
-
-VERSIONS = ROOT / "tests/data/versions"
+from program import BIN, as_root, fill, losses, require, rhea, run_tests, small_disk, tiny
 
 
 def contents(folder):
@@ -24,7 +21,7 @@ def contents(folder):
 
 
 def run(folder, check=True, cwd=None, **values):
-    return rhea("run", "pretrain", *small(folder, **{"training__steps": 6, "checkpoint__interval": 2, **values}), check=check, cwd=cwd)
+    return rhea("run", "pretrain", *tiny(folder, **{"training__steps": 6, "checkpoint__interval": 2, **values}), check=check, cwd=cwd)
 
 
 def refused(folder, message, **values):
@@ -53,7 +50,7 @@ def another_experiment(folder):
     run(folder)
     refused(folder, r"holds a finished run of 6 steps with other settings \(optimizer\.lr = 0\.001 .*job\.dump_folder", optimizer__lr=0.001)
     refused(folder, r"finished run .*debug\.seed", debug__seed=7)
-    refused(folder, r"holds a llama3 debugmodel_2l model, but this run trains a gpt2 debugmodel model: choose another job\.dump_folder", model__name="gpt2",
+    refused(folder, r"holds a llama3 debugmodel_tiny model, but this run trains a gpt2 debugmodel model: choose another job\.dump_folder", model__name="gpt2",
             model__flavor="debugmodel")
     refused(folder, r"of another shape \(model\.vocab_size = 400 \(was 300\)\)", model__vocab_size=400)
     refused(folder, r"already holds a run with checkpoints.*another job\.dump_folder", checkpoint__enable="false")
@@ -171,7 +168,7 @@ def broken_checkpoints(folder):
 
 
 def a_running_process(folder):
-    values = small(folder, training__steps=100000)
+    values = tiny(folder, training__steps=100000)
     first = subprocess.Popen([BIN / "rhea", "run", "pretrain", *values], stderr=subprocess.PIPE, text=True)
     deadline = time.time() + 60
     while not os.path.exists(f"{folder}/run/metrics.jsonl") or not losses(f"{folder}/run"):
@@ -180,30 +177,32 @@ def a_running_process(folder):
     second = rhea("run", "pretrain", *values, check=False)
     require(second.returncode == 2 and f"another run is using this folder (process {first.pid} on " in second.stderr, second.stderr)
     first.send_signal(signal.SIGTERM)
-    require(first.wait(timeout=60) == 0 and "nothing to do" not in run(folder, training__steps=max(losses(f"{folder}/run")) + 1).stderr, "it did not go on")
+    first.communicate(timeout=60)
+    require(first.returncode == 0 and "nothing to do" not in run(folder, training__steps=max(losses(f"{folder}/run")) + 1).stderr, "it did not go on")
 
 
 @as_root
 def disks(folder):
     """Read-only, full at the start, and full in the middle."""
     with small_disk(folder, "12m") as disk:
-        refused(folder, r"a checkpoint takes 0\.02 GiB, but only 0\.01 GiB are free.*checkpoint\.enable=false", job__dump_folder=disk / "run")
+        on_disk = dict(model__flavor="debugmodel_2l", job__dump_folder=disk / "run")  # 22 MB per checkpoint
+        refused(folder, r"a checkpoint takes 0\.02 GiB, but only 0\.01 GiB are free.*checkpoint\.enable=false", **on_disk)
     with small_disk(folder, "100m") as disk:
-        run(folder, job__dump_folder=disk / "run")
+        run(folder, **on_disk)
         subprocess.run(["mount", "-o", "remount,bind,ro", disk], check=True)
-        refused(folder, r"job\.dump_folder: .*[Rr]ead-only", training__steps=8, job__dump_folder=disk / "run")
+        refused(folder, r"job\.dump_folder: .*[Rr]ead-only", training__steps=8, **on_disk)
         # Room for two: the oldest go, and the run goes on.
         subprocess.run(["mount", "-o", "remount,bind,rw", disk], check=True)
-        said = run(folder, training__steps=20, job__dump_folder=disk / "run").stderr
+        said = run(folder, training__steps=20, **on_disk).stderr
         require("the disk is full, so 1 old checkpoint was removed to free space" in said and steps(disk / "run")[-1] == 20, said)
         # No room at all: training goes on, and says so; at the end it fails, and what is there is whole.
         saved = steps(disk / "run")
         fill(disk, leave=1 << 20)
-        result = run(folder, check=False, training__steps=30, checkpoint__keep_latest_k=0, job__dump_folder=disk / "run")
+        result = run(folder, check=False, training__steps=30, checkpoint__keep_latest_k=0, **on_disk)
         require(result.returncode == 1 and "Training continues; Rhea will try to save again" in result.stderr and "disk is full" in result.stderr, result.stderr)
         require(steps(disk / "run") == saved, "a broken checkpoint was left")
         os.unlink(disk / "filler")
-        said = run(folder, training__steps=30, job__dump_folder=disk / "run").stderr
+        said = run(folder, training__steps=30, **on_disk).stderr
         require(f"after step {saved[-1]}" in said, said)
 
 
@@ -219,27 +218,9 @@ def data_beside_it(folder):
     refused(folder, r"job\.dump_folder = .* is also in dataset\.path", dataset__path=texts, job__dump_folder=texts)
 
 
-def earlier_versions(folder):
-    """What earlier versions wrote goes on as they would have gone on themselves."""
-    for archive in sorted(VERSIONS.glob("*/*.tar.xz")):
-        with tarfile.open(archive) as files:
-            files.extractall(folder)
-        old = pathlib.Path(folder) / archive.name.removesuffix(".tar.xz")
-        expected = json.loads((old / "losses_to_step_8.json").read_text())
-        said = rhea("run", "pretrain", "--config", f"{old}/config.toml", "training.steps=8", cwd=folder).stderr
-        require("after step 4" in said, said)
-        found = losses(old)
-        require(found.keys() == {int(step) for step in expected}, f"{archive.parent.name}: steps {found.keys()}")
-        for step, values in expected.items():
-            # Another processor may add in another order.
-            require(all(abs(a - b) <= 1e-4 * abs(b) for a, b in zip(found[int(step)], values)), f"{archive.parent.name}, step {step}: {found[int(step)]}, not {values}")
-        text = rhea("run", "generate", f"generate.model={old}/checkpoint/step-4", "generate.prompt=the", "generate.max_new_tokens=4").stdout
-        require(text.startswith("the"), text)
-
-
 def main():
     tests = [the_same_command_again, another_experiment, a_model_keeps_its_tokenizer, going_back_once, another_place, without_checkpoints, weights_only,
-             what_a_kill_leaves, nothing_is_left_of_a_refusal, broken_checkpoints, a_running_process, disks, data_beside_it, earlier_versions]
+             what_a_kill_leaves, nothing_is_left_of_a_refusal, broken_checkpoints, a_running_process, disks, data_beside_it]
     run_tests(tests, sys.argv[1:])
 
 

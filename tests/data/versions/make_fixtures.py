@@ -1,0 +1,112 @@
+#!/usr/bin/env python3
+"""Writes the archive that tests/e2e/versions_test.py reads, using the programs of a release.
+
+    RHEA_BIN=RELEASE/build/bin make_fixtures.py tests/data/versions/COMMIT/runs.tar.xz
+
+The archive holds the data, a tiny base model, and runs that stopped after step 4. Its expected.json has what the release
+generated from each run, and the losses it reached when it resumed them to step 8.
+
+The runs record absolute paths, some of them in checksummed files. So they are written, and later tested, in a scratch folder
+mounted at the same place in a private mount namespace.
+"""
+import json
+import pathlib
+import shutil
+import sys
+import tarfile
+
+import numpy as np
+import xxhash
+from safetensors.numpy import load_file, save_file
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "e2e"))
+from program import WORDS, require, rhea, scratch, write_texts
+from versions_test import MOUNT_POINT, Workspace, lighthouse
+
+DIM, VOCAB = 16, 300
+BYTE_TOKENS = slice(4, 260)  # get small logits, so that greedy text is readable
+COMMON = ["training.steps=4", "lr_scheduler.total_steps=8", "lr_scheduler.warmup_steps=2", "optimizer.lr=0.01",
+          "training.local_batch_size=2", "training.mixed_precision_param=float32", "metrics.log_freq=1",
+          "dataset.cache_folder=cache", "validation.enable=false", "checkpoint.enable=true"]
+FINETUNE = [*COMMON, "model.path=base", "dataset.path=chats.jsonl", "dataset.epochs=0", "training.seq_len=64"]
+PRETRAIN = [*COMMON, "model.flavor=debugmodel_2l", f"model.vocab_size={VOCAB}", "dataset.path=texts.jsonl", "training.seq_len=32"]
+CHATML = ("{% for m in messages %}{{ '<|im_start|>' + m.role + '\\n' + m.content + '<|im_end|>\\n' }}{% endfor %}"
+          "{% if add_generation_prompt %}{{ '<|im_start|>assistant\\n' }}{% endif %}")
+
+
+def write_chats(path):
+    chats = [[{"role": "user", "content": word}, {"role": "assistant", "content": " ".join(WORDS[i : i + 4])}]
+             for i, word in enumerate(WORDS)]
+    path.write_text("".join(json.dumps({"messages": chat}) + "\n" for chat in chats))
+
+
+def write_base(base, texts):
+    """Writes a random one-layer Llama in Hugging Face format."""
+    rhea("tokenize", "--train", VOCAB, "--special", "<|im_start|>", "--special", "<|im_end|>", "--output", base, texts)
+    (base / "chat_template.jinja").write_text(CHATML)
+    config = dict(model_type="llama", hidden_size=DIM, intermediate_size=DIM, num_hidden_layers=1, num_attention_heads=2,
+                  vocab_size=VOCAB, max_position_embeddings=128, tie_word_embeddings=True, bos_token_id=0, eos_token_id=3)
+    (base / "config.json").write_text(json.dumps(config))
+    random = np.random.default_rng(0)
+    matrices = [*(f"self_attn.{name}" for name in "qkvo"), "mlp.gate", "mlp.up", "mlp.down"]
+    weights = {f"layers.0.{name}_proj": random.normal(0, 0.3, (DIM, DIM)) for name in matrices}
+    weights |= {name: np.ones(DIM) for name in ("norm", "layers.0.input_layernorm", "layers.0.post_attention_layernorm")}
+    weights["embed_tokens"] = random.normal(0, 0.2, (VOCAB, DIM))
+    weights["embed_tokens"][BYTE_TOKENS] *= 0.3
+    save_file({f"model.{name}.weight": value.astype(np.float32) for name, value in weights.items()}, base / "model.safetensors")
+
+
+def prune(checkpoint):
+    """Zeroes all but four channels. The others get no gradient, so a 22 MB checkpoint trained from here compresses well."""
+    (path,) = checkpoint.glob("model-*.safetensors")
+    weights = load_file(path)
+    weights["output.weight"][BYTE_TOKENS] = 0
+    for matrix in (weight for weight in weights.values() if weight.ndim == 2):
+        matrix[:, 4:] = 0
+        if len(matrix) != VOCAB:
+            matrix[4:] = 0
+    save_file(weights, path)
+    index = json.loads((checkpoint / "index.json").read_text())
+    del index["checksum"]
+    index["files"][path.name] = {"bytes": path.stat().st_size, "xxh64": xxhash.xxh64_hexdigest(path.read_bytes())}
+    body = json.dumps(index)[1:]
+    (checkpoint / "index.json").write_text(f'{{"checksum": "{xxhash.xxh64_hexdigest(body.encode())}",\n{body}')
+
+
+def train(workspace):
+    workspace.rhea("finetune", *FINETUNE, "adapter.rank=2", "job.dump_folder=lora")
+    workspace.rhea("finetune", *FINETUNE, "adapter.kind=none", "job.dump_folder=full")
+    workspace.rhea("pretrain", *PRETRAIN, "checkpoint.last_save_model_only=true", "job.dump_folder=initial")
+    prune(workspace.folder / "initial/checkpoint/step-4")
+    pretrain = [*PRETRAIN, f"checkpoint.initial_load_path={MOUNT_POINT}/initial/checkpoint/step-4"]
+    workspace.rhea("pretrain", "--nproc=2", *pretrain, "parallelism.data_parallel_shard_degree=2", "job.dump_folder=sharded")
+    with lighthouse() as address:
+        workspace.together([["run", "pretrain_fault_tolerant", *pretrain, address, "fault_tolerance.group_size=2",
+                             f"fault_tolerance.replica_id={i}", "job.dump_folder=replicas"] for i in range(2)])
+
+
+def anonymous(entry):
+    entry.uid = entry.gid = entry.mtime = 0
+    entry.uname = entry.gname = ""
+    return entry
+
+
+def main(archive):
+    with scratch() as name:
+        workspace, saved = Workspace(pathlib.Path(name) / "work"), pathlib.Path(name) / "saved"
+        workspace.folder.mkdir()
+        write_base(workspace.folder / "base", write_texts(workspace.folder, documents=40))
+        write_chats(workspace.folder / "chats.jsonl")
+        train(workspace)
+        shutil.copytree(workspace.folder, saved, ignore=shutil.ignore_patterns("cache", "*.lock"))  # locks name the host
+        expected = {run: {"text": workspace.generate(run), "losses": workspace.resume(run)}
+                    for run in ("lora", "full", "sharded", "replicas")}
+        require(workspace.generate("base") != expected["lora"]["text"], "the text would not show that the adapter is applied")
+        (saved / "expected.json").write_text(json.dumps(expected))
+        archive.parent.mkdir(exist_ok=True)
+        with tarfile.open(archive, "w:xz") as files:
+            files.add(saved, ".", filter=anonymous)
+
+
+if __name__ == "__main__":
+    main(pathlib.Path(sys.argv[1]))
