@@ -13,6 +13,8 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BIN = pathlib.Path(os.environ.get("RHEA_BIN", ROOT / "build" / "bin")).resolve()
+# Set for the long.* tests: use full sizes and all repetitions.
+LONG = os.environ.get("RHEA_LONG") == "1"
 
 # A model and a data set that train in a second.
 WORDS = "the quick brown fox jumps over a lazy dog while seven wizards box with daft jokes and quiz big vultures".split()
@@ -105,6 +107,25 @@ def metrics(run):
 
 def losses(run):
     return {line["step"]: (line["loss"], line["grad_norm"], line["lr"]) for line in metrics(run) if "loss" in line}
+
+
+def logged_step(run):
+    """Returns the last step in metrics.jsonl, which a running job may be appending to; 0 if there is none."""
+    try:
+        lines = (pathlib.Path(run) / "metrics.jsonl").read_text(encoding="utf-8").split("\n")[:-1]
+    except FileNotFoundError:
+        return 0
+    return json.loads(lines[-1])["step"] if lines else 0
+
+
+def wait_until_step(process, run, step, timeout=120):
+    """Waits until the process has logged this step of the run."""
+    deadline = time.time() + timeout
+    while logged_step(run) < step and process.poll() is None and time.time() < deadline:
+        time.sleep(0.002)
+    if logged_step(run) < step:
+        process.kill()
+        sys.exit(f"{run} reached step {logged_step(run)} instead of {step}; exit status {process.wait()}")
 
 
 def tensors(checkpoint):

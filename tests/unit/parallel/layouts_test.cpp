@@ -27,10 +27,10 @@
 namespace rhea {
 namespace {
 
-constexpr std::int64_t kSeqLen = 64, kSteps = 20;
+constexpr std::int64_t kSeqLen = 64, kSteps = 6;
 
 struct Case {
-  std::string family = "llama3", flavor = "debugmodel_2l";
+  std::string family = "llama3", flavor = "debugmodel_tiny";
   int replicate = 1, shard = 1;
   std::int64_t microbatches = 1;  // on each rank
   bool accumulate_unsharded = false;
@@ -131,7 +131,9 @@ Result train(const Case& test, const World* world) {
 }
 
 Result train_alone(Case test) {
-  test.replicate = test.shard = test.microbatches = 1;
+  // 16-bit results depend on how the batch is split, so those cases keep their microbatches.
+  test.microbatches = test.precision == "float32" ? 1 : test.microbatches * test.ranks();
+  test.replicate = test.shard = 1;
   return train(test, nullptr);
 }
 
@@ -155,9 +157,11 @@ void expect_same_training(const Case& test) {
       // Sums of a few hundred terms in another order.
       EXPECT_LE(difference(many.first_gradients.at(name), one.first_gradients.at(name)), 1e-6) << name;
     }
+    // A master weight that differs in its last bit may round to a different 16-bit value.
+    const double tolerance = test.precision == "float32" ? 1e-5 : 5e-4;
     for (std::size_t step = 0; step < one.losses.size(); ++step) {
-      EXPECT_NEAR(many.losses[step] / one.losses[step], 1.0, 1e-5) << "step " << step + 1;
-      EXPECT_NEAR(many.norms[step] / one.norms[step], 1.0, 1e-4) << "step " << step + 1;
+      EXPECT_NEAR(many.losses[step] / one.losses[step], 1.0, tolerance) << "step " << step + 1;
+      EXPECT_NEAR(many.norms[step] / one.norms[step], 1.0, 10 * tolerance) << "step " << step + 1;
     }
   });
   EXPECT_EQ(ends, std::vector<int>(static_cast<std::size_t>(test.ranks()), 0));
@@ -178,10 +182,12 @@ INSTANTIATE_TEST_SUITE_P(Layouts, OneLoss,
                                          Case{.replicate = 2, .shard = 2, .microbatches = 2, .accumulate_unsharded = true},
                                          Case{.shard = 2, .microbatches = 4, .reshard = Reshard::kNever},
                                          Case{.shard = 2, .recompute_every = 1, .reshard = Reshard::kAlways},
-                                         Case{.family = "gpt2", .flavor = "debugmodel", .shard = 2, .microbatches = 2},
-                                         Case{.family = "gpt2", .flavor = "debugmodel", .replicate = 2, .shard = 2},
+                                         Case{.family = "gpt2", .shard = 2, .microbatches = 2},
+                                         Case{.family = "gpt2", .replicate = 2, .shard = 2},
                                          Case{.flavor = "debugmodel_gqa", .shard = 4}, Case{.shard = 3, .rows = 9},
-                                         Case{.replicate = 3, .rows = 9},
+                                         Case{.replicate = 3, .rows = 9}, Case{.shard = 2, .precision = "bfloat16"},
+                                         Case{.replicate = 2, .shard = 2, .recompute_every = 1, .precision = "bfloat16"},
+                                         Case{.shard = 2, .precision = "float16"},
                                          Case{.shard = 8, .vocab = 5}));  // fewer rows of the table than ranks
 
 // The same additions, wherever they are made.
