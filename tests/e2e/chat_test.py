@@ -78,7 +78,7 @@ def at_a_terminal(model):
 
 def from_a_pipe(model):
     questions = "What is the capital of France?\n\n/reset\nWhat is the capital\\\nof France?\n"
-    said = rhea("chat", model, *GREEDY, input=questions)
+    said = rhea("chat", model, *GREEDY, "chat.max_new_tokens=10", input=questions)
     lines = said.stdout.splitlines()
     require(len(lines) == 2 and all("Paris" in line for line in lines), f"from a pipe: {said.stdout!r}")
     require(">>>" not in said.stdout + said.stderr, "a prompt, but nobody to see it")

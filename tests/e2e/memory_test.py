@@ -7,7 +7,7 @@ import re
 import resource
 import subprocess
 
-from program import BIN, metrics, require, rhea, scratch, small, write_texts
+from program import BIN, LONG, metrics, require, rhea, scratch, small, write_texts
 
 GIB = 1 << 30
 
@@ -47,7 +47,7 @@ LIMITED = [
     ("a large batch", 0.32, [], dict(training__local_batch_size=5000), r"training\.local_batch_size=\d+"),
     ("a large batch in fp32 by SGD", 0.32, [], dict(training__local_batch_size=5000, optimizer__name="SGD", training__mixed_precision_param="float32"),
      r"training\.local_batch_size=\d+"),
-    ("a part of a step", 0.32, [], dict(training__local_batch_size=500, training__global_batch_size=1000), r"training\.local_batch_size=\d+"),
+    ("a part of a step", 0.32, [], dict(training__local_batch_size=500, training__global_batch_size=1000 if LONG else 500), r"training\.local_batch_size=\d+"),
     ("two ranks", 0.7, ["--nproc", "2"], dict(training__local_batch_size=5000), r"training\.local_batch_size=\d+"),
     ("a large batch of validation", 0.32, [], dict(validation__enable="true", validation__share=0.5, validation__local_batch_size=9000, validation__steps=1),
      r"validation\.local_batch_size=\d+"),
@@ -61,7 +61,7 @@ LIMITED = [
 
 def check(name, limit, launch, overrides, wanted, folder):
     number = len(list(pathlib.Path(folder).glob("run-*")))
-    arguments = [*launch, *small(folder, **{"training__steps": 2, "training__mixed_precision_param": "bfloat16", **overrides},
+    arguments = [*launch, *small(folder, **{"training__steps": 2 if LONG else 1, "training__mixed_precision_param": "bfloat16", **overrides},
                                  job__dump_folder=f"{folder}/run-{number}")]
     refused = run(limit, arguments)
     message = re.search(r"needs ([\d.]+) GiB of memory, but ([\d.]+) GiB are free.*: (.*) fits", refused.stderr)
@@ -87,13 +87,16 @@ def plans_alike(folder):
 
 
 # GPT-2 of 124M parameters, whose weights, gradients and optimizer state outweigh the rest.
-LARGE = dict(model__name="gpt2", model__flavor="124M", model__vocab_size=50257, tokenizer__vocab_size=300, training__seq_len=64, training__local_batch_size=1,
+LARGE = dict(model__name="gpt2", model__flavor="124M", model__vocab_size=50257, tokenizer__vocab_size=300, training__seq_len=64 if LONG else 8, training__local_batch_size=1,
              training__steps=2, checkpoint__enable="false")
 
 
 def peak_is_as_planned(folder):
     """Within 5 %, for each share of the model."""
-    for ranks, shards, settings in ((1, 1, {}), (2, 1, {}), (2, 2, {}), (4, 4, {}), (4, 4, dict(training__global_batch_size=8))):
+    layouts = [(2, 1, {}), (2, 2, dict(training__global_batch_size=4))]
+    if LONG:
+        layouts += [(1, 1, {}), (2, 2, {}), (4, 4, {}), (4, 4, dict(training__global_batch_size=8))]
+    for ranks, shards, settings in layouts:
         run_folder = f"{folder}/{ranks}-{shards}-{len(settings)}"
         said = run(None, ["--nproc", str(ranks), *small(folder, **LARGE, **settings, parallelism__data_parallel_shard_degree=shards,
                                                         parallelism__data_parallel_replicate_degree=-1, job__dump_folder=run_folder)])

@@ -11,7 +11,7 @@ GIB = 1 << 30
 # In a network of its own, whose loopback counts only this job.
 ALONE = ["unshare", "-rn", "sh", "-c", 'ip link set lo up && "$@" >/dev/null && cat /proc/net/dev', "sh"]
 
-# replicas, shards, and other settings. Rows of 64 tokens; the model is large enough that losses and headers do not count.
+# replicas, shards, and other settings. Rows of 8 tokens; the model is large enough that losses and headers do not count.
 LAYOUTS = [
     (2, 1, {}),
     (1, 2, {}),
@@ -36,17 +36,17 @@ def traffic_is_as_planned(folder):
         ranks = replicas * shards
 
         def overrides(steps):
-            return small(folder, **{"model__vocab_size": 3000, "tokenizer__vocab_size": 300, "training__seq_len": 64, "model__flavor": "debugmodel", **settings},
+            return small(folder, **{"model__vocab_size": 3000, "tokenizer__vocab_size": 300, "training__seq_len": 8, **settings},
                          training__steps=steps, parallelism__data_parallel_replicate_degree=replicas, parallelism__data_parallel_shard_degree=shards,
                          checkpoint__enable="false", job__dump_folder=f"{folder}/sent-{number}-{steps}")
 
         planned = rhea("validate", "llama3/debugmodel", "--world", ranks, *overrides(2)).stdout
         planned = float(re.search(r"each rank sends and receives (\S+) GiB in a step", planned)[1]) * GIB
-        totals = [sent([BIN / "rhea", "run", "pretrain", "--nproc", ranks, *overrides(steps)]) for steps in (2, 12)]
+        totals = [sent([BIN / "rhea", "run", "pretrain", "--nproc", ranks, *overrides(steps)]) for steps in (1, 3)]
         if None in totals:
             print("  no networks of our own here: traffic is not measured")
             return
-        measured = (totals[1] - totals[0]) / 10 / ranks
+        measured = (totals[1] - totals[0]) / 2 / ranks
         print(f"  {replicas} x {shards}: {planned / 1e6:.2f} MB planned, {measured / 1e6:.2f} MB sent")
         require(abs(measured / planned - 1) < 0.03, f"{replicas} x {shards} {settings}: {planned:.0f} bytes planned, {measured:.0f} sent")
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Several ranks: one that fails ends the job, whoever started it, and two hosts find each other.
 
-  ranks_test.py [FAILURES]     20 by default
+  ranks_test.py [FAILURES]     4 by default, 20 in the long suite
 """
 import os
 import pathlib
@@ -14,7 +14,7 @@ import subprocess
 import sys
 import time
 
-from program import BIN, ROOT, losses, metrics, require, rhea, scratch, small, write_texts
+from program import BIN, LONG, ROOT, losses, metrics, require, rhea, scratch, small, tiny, write_texts
 
 # What may take this long hangs.
 LIMIT = 60
@@ -38,14 +38,14 @@ def end_of(process, what):
 
 def checkpoints(run):
     """Steps whose checkpoint is complete."""
-    return sorted(int(index.parent.name[5:]) for index in pathlib.Path(run).glob("checkpoint/step-*/index.json"))
+    return sorted(int(index.parent.name[5:]) for index in pathlib.Path(run).glob("checkpoint/step-*/index.json") if index.parent.name[5:].isdigit())
 
 
 def goes_on(folder, run, ranks, ranks_before):
     """From the last complete checkpoint, on any number of ranks. Each takes as many rows as before, so it says that a step has others."""
     saved = checkpoints(run)
     last = saved[-1] if saved else 0
-    said = rhea("run", "pretrain", "--nproc", ranks, *small(folder, training__steps=last + 2, checkpoint__enable="true", job__dump_folder=run,
+    said = rhea("run", "pretrain", "--nproc", ranks, *tiny(folder, training__steps=last + 2, checkpoint__enable="true", job__dump_folder=run,
                                                             parallelism__data_parallel_shard_degree=-1, parallelism__data_parallel_replicate_degree=1)).stderr
     require(not saved or f"after step {last}\n" in said, f"{run} has checkpoints of {saved}, and went on so:\n{said}")
     require(not saved or (ranks == ranks_before) == ("rows from here on" not in said), f"{ranks_before} ranks before, {ranks} now, and it said:\n{said}")
@@ -70,7 +70,7 @@ def failed_ranks_end_the_job(folder, failures):
         run = f"{folder}/failed-{number}"
         shards = ranks if number % 2 else 1
         job = subprocess.Popen([BIN / "rhea", "run", "pretrain", "--nproc", str(ranks),
-                                *small(folder, training__steps=100000, checkpoint__enable="true", checkpoint__interval=7, job__dump_folder=run,
+                                *tiny(folder, training__steps=100000, checkpoint__enable="true", checkpoint__interval=7, job__dump_folder=run,
                                        comm__train_timeout_seconds=3, parallelism__data_parallel_shard_degree=shards)],
                                stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, env=dict(os.environ, OMP_NUM_THREADS="1"))
         wait_for_a_step(run, [job])
@@ -92,7 +92,7 @@ def failed_ranks_end_the_job(folder, failures):
 
 def a_rank_is_lost_in_the_middle_of_a_message(folder):
     """Most of the time, ranks exchange the rows of a table of 60 MB, many times as long as they compute."""
-    for number in range(4):
+    for number in range(4) if LONG else [1]:
         run = f"{folder}/messages-{number}"
         job = subprocess.Popen([BIN / "rhea", "run", "pretrain", "--nproc", "3",
                                 *small(folder, training__steps=100000, model__vocab_size=60000, tokenizer__vocab_size=300, training__seq_len=8,
@@ -149,7 +149,7 @@ def all_launchers_give_the_same_losses(folder):
     def train(name, launcher, environments):
         run = f"{folder}/{name}"
         command = [*launcher, BIN / "rhea", "run", "pretrain",
-                   *small(folder, training__steps=5, parallelism__data_parallel_shard_degree=-1, job__dump_folder=run)]
+                   *tiny(folder, training__steps=5, parallelism__data_parallel_shard_degree=-1, job__dump_folder=run)]
         processes = [subprocess.Popen([*map(str, command)], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
                                       env={**os.environ, "OMP_NUM_THREADS": "1", **environment}) for environment in environments]
         said = [end_of(process, name) for process in processes]
@@ -161,7 +161,7 @@ def all_launchers_give_the_same_losses(folder):
         """Of each rank; the names are those of the rank, the local rank and their number."""
         return [{**address, names["size"]: str(ranks), names["rank"]: str(rank), names["local"]: str(rank)} for rank in range(ranks)]
 
-    rhea("run", "pretrain", "--nproc", ranks, *small(folder, training__steps=5, parallelism__data_parallel_shard_degree=-1, job__dump_folder=f"{folder}/own"), env={"OMP_NUM_THREADS": "1"})
+    rhea("run", "pretrain", "--nproc", ranks, *tiny(folder, training__steps=5, parallelism__data_parallel_shard_degree=-1, job__dump_folder=f"{folder}/own"), env={"OMP_NUM_THREADS": "1"})
     wanted = losses(f"{folder}/own")
     for name, launcher, found in (
             ("torchrun", [tools / "torchrun", "--standalone", "--no-python", "--nproc-per-node", ranks], [{}]),
@@ -173,9 +173,9 @@ def all_launchers_give_the_same_losses(folder):
 
 
 def survivors_leave_by_themselves(folder):
-    for ranks, victim in ((2, 0), (3, 1), (4, 3), (5, 0)):
+    for ranks, victim in ((2, 0), (3, 1), (4, 3), (5, 0)) if LONG else ((2, 0), (3, 1)):
         run = f"{folder}/survivors-{ranks}"
-        processes = start_ranks(ranks, small(folder, training__steps=100000, job__dump_folder=run))
+        processes = start_ranks(ranks, tiny(folder, training__steps=100000, job__dump_folder=run))
         wait_for_a_step(run, processes)
         processes[victim].kill()
         for rank, process in enumerate(processes):
@@ -189,7 +189,7 @@ def output_that_nobody_reads(folder):
     """`rhea run ... | head` does not lose work."""
     for ranks in (1, 2):
         run = f"{folder}/unread-{ranks}"
-        command = [BIN / "rhea", "run", "pretrain", "--nproc", str(ranks), *small(folder, training__steps=100000, checkpoint__enable="true",
+        command = [BIN / "rhea", "run", "pretrain", "--nproc", str(ranks), *tiny(folder, training__steps=100000, checkpoint__enable="true",
                                                                                 checkpoint__interval=100000, job__dump_folder=run)]
         job = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
         wait_for_a_step(run, [job])
@@ -200,7 +200,7 @@ def output_that_nobody_reads(folder):
 
 
 def interfaces_are_chosen(folder):
-    overrides = small(folder, training__steps=2, parallelism__data_parallel_shard_degree=-1, job__dump_folder=f"{folder}/interface")
+    overrides = tiny(folder, training__steps=2, parallelism__data_parallel_shard_degree=-1, job__dump_folder=f"{folder}/interface")
     said = rhea("run", "pretrain", "--nproc", "2", *overrides, env={"GLOO_SOCKET_IFNAME": "lo"}).stderr
     require("2 ranks; this one talks to the others from 127.0.0.1 (lo)" in said, f"not a word of the address:\n{said}")
     refused = rhea("run", "pretrain", "--nproc", "2", *overrides, env={"GLOO_SOCKET_IFNAME": "nowhere0"}, check=False)
@@ -232,9 +232,9 @@ def two_hosts_find_each_other(folder):
             table.write_text("127.0.0.1 localhost\n" + "".join(f"{'127.0.1.1' if other == host else hosts[other]} host-{other}\n" for other in hosts))
             prefixes.append(["ip", "netns", "exec", names[host], "sh", "-c", f'mount --bind {table} /etc/hosts && OMP_NUM_THREADS=1 exec "$@"', "sh"])
         settings = dict(training__steps=5, parallelism__data_parallel_shard_degree=-1)
-        rhea("run", "pretrain", "--nproc", 2, *small(folder, **settings, job__dump_folder=f"{folder}/one-host"), env={"OMP_NUM_THREADS": "1"})
+        rhea("run", "pretrain", "--nproc", 2, *tiny(folder, **settings, job__dump_folder=f"{folder}/one-host"), env={"OMP_NUM_THREADS": "1"})
         run = f"{folder}/two-hosts"
-        processes = start_ranks(2, small(folder, **settings, comm__init_timeout_seconds=30, job__dump_folder=run), "host-a", prefixes)
+        processes = start_ranks(2, tiny(folder, **settings, comm__init_timeout_seconds=30, job__dump_folder=run), "host-a", prefixes)
         said = [end_of(process, "two hosts") for process in processes]
         require([process.returncode for process in processes] == [0, 0], "two hosts did not train together:\n" + "\n".join(said))
         require(f"talks to the others from {hosts['a']} ({links['a']})" in said[0], said[0])
@@ -246,11 +246,11 @@ def two_hosts_find_each_other(folder):
 
 
 def main():
-    failures = int(sys.argv[1]) if len(sys.argv) > 1 else 20
+    failures = int(sys.argv[1]) if len(sys.argv) > 1 else 20 if LONG else 4
     random.seed(int(os.environ.get("SEED", "1")))
     with scratch() as folder:
         write_texts(folder)
-        rhea("run", "pretrain", *small(folder, training__steps=1, job__dump_folder=f"{folder}/first"))  # fills the cache
+        rhea("run", "pretrain", *tiny(folder, training__steps=1, job__dump_folder=f"{folder}/first"))  # fills the cache
         for test in (interfaces_are_chosen, all_launchers_give_the_same_losses, two_hosts_find_each_other, output_that_nobody_reads, survivors_leave_by_themselves,
                      a_rank_is_lost_in_the_middle_of_a_message, killed_jobs_start_again):
             print(test.__name__, flush=True)

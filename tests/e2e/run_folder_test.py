@@ -3,7 +3,7 @@
 import pathlib
 import re
 
-from program import losses, require, rhea, scratch, small, write_texts
+from program import losses, require, rhea, scratch, tiny, write_texts
 
 WRITE = ["generate.max_new_tokens=5", "generate.temperature=0"]
 
@@ -18,7 +18,7 @@ def main():
         folder = pathlib.Path(name)
         write_texts(folder)
         run = folder / "my run=1"
-        rhea("pretrain", *small(folder, training__steps=4, checkpoint__enable="true", job__dump_folder=run))
+        rhea("pretrain", *tiny(folder, training__steps=4, checkpoint__enable="true", job__dump_folder=run))
         require(max(losses(run)) == 4, f"rhea pretrain made other steps: {losses(run)}")
 
         refused("is a checkpoint, not a run. To resume from this checkpoint: rhea resume my run=1 .*load_step=4", "resume", run / "checkpoint/step-4", cwd=folder)

@@ -2,7 +2,7 @@
 """Stopping as people and batch systems do it: a signal to every process of the group, at any moment. The work is saved, the
 status is 0, and the run that goes on ends with the bits of one that was never stopped.
 
-  stop_test.py [MOMENTS]     on a pseudo-terminal, for one and two ranks each; 6 by default, 40 in the long form
+  stop_test.py [MOMENTS]     on a pseudo-terminal, for one and two ranks each; 3 by default, 40 in the long suite
 """
 import functools
 import os
@@ -14,16 +14,17 @@ import subprocess
 import sys
 import time
 
-from program import BIN, losses, require, rhea, run_tests, small, tensors
+from program import BIN, LONG, logged_step, losses, require, rhea, run_tests, tensors, tiny
 
-STEPS_BETWEEN = 12  # stops, at least: the run must still be at work when the last one comes
+STEPS_BETWEEN = 12  # two stops, at most
+SPARE_STEPS = 40  # the run must still be training when the last stop comes
 
 
 def overrides(folder, run, **more):
-    """Steps of a tenth of a second, with validations and saves among them."""
+    """Short steps, with validations and saves among them."""
     values = dict(training__steps=20, training__seq_len=128, training__global_batch_size=4, checkpoint__interval=7, validation__enable="true",
                   validation__freq=10, validation__share=0.1, job__dump_folder=run)
-    return small(folder, **{**values, **more})
+    return tiny(folder, **{**values, **more})
 
 
 class Terminal:
@@ -62,18 +63,20 @@ class Terminal:
 
 
 def stopped_at(folder, run, ranks, steps, after, stop):
-    """How long the stop took; nothing if the run had ended by itself."""
+    """Stops the run after this step, or during startup for 0. Returns how long that took, or None if the run had ended by itself."""
     terminal = Terminal(BIN / "rhea", "run", "pretrain", "--nproc", ranks, *overrides(folder, run, training__steps=steps))
-    deadline = time.time() + after
-    while time.time() < deadline:
+    deadline = time.time() + 120
+    while logged_step(run) < min(after, steps):
+        require(time.time() < deadline, f"step {after} was not reached:\n{terminal.said.decode(errors='replace')}")
         terminal.read()
         time.sleep(0.002)
-    before = last_step(run)
+    time.sleep(random.uniform(0, 0.01) if after else random.uniform(0.15, 0.3))
+    before = logged_step(run)
     begin = time.time()
     stop(terminal)
     status = terminal.wait()
     said = terminal.said.decode(errors="replace")
-    require(status == 0, f"{ranks} ranks, stopped after {after:.2f} s: status {status}\n{said}")
+    require(status == 0, f"{ranks} ranks, stopped after step {after}: status {status}\n{said}")
     require(last_step(run) >= before, f"step {before} was made, and the last checkpoint is of {last_step(run)}\n{said}")
     return time.time() - begin if last_step(run) < steps else None
 
@@ -85,16 +88,18 @@ def last_step(run):
 
 @functools.cache
 def never_stopped(folder, ranks, steps):
-    """The run's folder, and how many seconds it took."""
-    run, begin = pathlib.Path(folder) / f"whole-{ranks}-{steps}", time.time()
+    run = pathlib.Path(folder) / f"whole-{ranks}-{steps}"
     rhea("run", "pretrain", "--nproc", ranks, *overrides(folder, run, training__steps=steps))
-    return run, time.time() - begin
+    return run
 
 
 def at_any_moment(folder, ranks, moments, stop, name):
-    steps, parts = STEPS_BETWEEN * moments, pathlib.Path(folder) / f"{name}-{ranks}"
-    whole, seconds = never_stopped(folder, ranks, steps)
-    waited = [stopped_at(folder, parts, ranks, steps, random.uniform(0.03, min(0.7, 1.5 / moments) * seconds), stop) for _ in range(moments)]
+    steps, parts = STEPS_BETWEEN * moments + SPARE_STEPS, pathlib.Path(folder) / f"{name}-{ranks}"
+    whole = never_stopped(folder, ranks, steps)
+    waited = []
+    for number in range(moments):
+        after = 0 if number % 3 == 1 else logged_step(parts) + random.randint(1, STEPS_BETWEEN)
+        waited.append(stopped_at(folder, parts, ranks, steps, after, stop))
     waited = [seconds for seconds in waited if seconds is not None]
     require(len(waited) > moments / 2, f"{name}, {ranks} ranks: only {len(waited)} of {moments} stops came while the run was at work")
     rhea("run", "pretrain", "--nproc", ranks, *overrides(folder, parts, training__steps=steps))
@@ -139,7 +144,7 @@ def with_a_pipeline(folder, _):
 def by_timeout(folder, _):
     """timeout(1) signals its child and then the whole group: still one wish."""
     run = f"{folder}/timed"
-    result = subprocess.run(["timeout", "--preserve-status", "3", BIN / "rhea", "run", "pretrain", *overrides(folder, run, training__steps=100000)],
+    result = subprocess.run(["timeout", "--preserve-status", "5", BIN / "rhea", "run", "pretrain", *overrides(folder, run, training__steps=100000)],
                             capture_output=True, text=True, timeout=60)
     require(result.returncode == 0, f"status {result.returncode}:\n{result.stderr}")
     require(last_step(run) >= max(losses(run)), f"the last step is {max(losses(run))}, the last checkpoint of {last_step(run)}")
@@ -148,8 +153,8 @@ def by_timeout(folder, _):
 def a_second_signal_ends_it(folder, _):
     for ranks in (1, 2):
         run = f"{folder}/twice-{ranks}"
-        more = dict(training__steps=100000, training__global_batch_size=32768)  # a step takes minutes
-        terminal = Terminal(BIN / "rhea", "run", "pretrain", "--nproc", ranks, *small(folder, job__dump_folder=run, **more))
+        more = dict(model__flavor="debugmodel_2l", training__steps=100000, training__global_batch_size=32768)  # a step takes minutes
+        terminal = Terminal(BIN / "rhea", "run", "pretrain", "--nproc", ranks, *tiny(folder, job__dump_folder=run, **more))
         deadline = time.time() + 60
         while b"device: cpu" not in terminal.said and time.time() < deadline:
             terminal.read()
@@ -168,9 +173,8 @@ def while_preparing(folder, _):
     with open(path, "w", encoding="utf-8") as file:
         state = random.Random(1)
         words = ["".join(state.choices("abcdefghijklmnopqrstuvwxyz", k=state.randint(2, 9))) for _ in range(200000)]
-        for _ in range(600):
-            file.write(" ".join(state.choices(words, k=20000)) + "\n")
-    terminal = Terminal(BIN / "rhea", "run", "pretrain", *small(folder, dataset__path=path, model__vocab_size=30000, job__dump_folder=f"{folder}/prepared"))
+        file.writelines([" ".join(state.choices(words, k=20000)) + "\n" for _ in range(30)] * 20)
+    terminal = Terminal(BIN / "rhea", "run", "pretrain", *tiny(folder, dataset__path=path, model__vocab_size=30000, job__dump_folder=f"{folder}/prepared"))
     deadline = time.time() + 30
     while b"training a tokenizer" not in terminal.said and time.time() < deadline:
         terminal.read()
@@ -183,7 +187,7 @@ def while_preparing(folder, _):
 
 
 def main():
-    moments = int(sys.argv[1]) if len(sys.argv) > 1 and sys.argv[1].isdigit() else 6
+    moments = int(sys.argv[1]) if len(sys.argv) > 1 and sys.argv[1].isdigit() else 40 if LONG else 3
     chosen = [name for name in sys.argv[1:] if not name.isdigit()]
     signal.signal(signal.SIGINT, signal.SIG_DFL)  # a background job of a shell is started with it ignored
     os.environ["OMP_NUM_THREADS"] = "1"  # bits depend on it

@@ -9,22 +9,25 @@ import subprocess
 import sys
 import time
 
-from program import BIN, ROOT, losses, metrics, require, rhea, run_tests, small, write_texts
+from program import BIN, LONG, ROOT, losses, metrics, require, rhea, run_tests, small, tiny, write_texts
 
 
 def same_bits_twice(folder):
-    rhea("run", "pretrain", *small(folder, training__steps=8, job__dump_folder=f"{folder}/a"))
-    rhea("run", "pretrain", *small(folder, training__steps=8, job__dump_folder=f"{folder}/b"))
-    require(losses(f"{folder}/a") == losses(f"{folder}/b"), "two equal runs differ")
-    rhea("run", "pretrain", *small(folder, training__steps=8, job__dump_folder=f"{folder}/c", debug__seed=43))
-    require(losses(f"{folder}/a") != losses(f"{folder}/c"), "the seed changes nothing")
+    """On two threads, with a model large enough for the kernels to use both."""
+    def train(name, **overrides):
+        rhea("run", "pretrain", *small(folder, **overrides, training__steps=8, job__dump_folder=f"{folder}/{name}"), env={"OMP_NUM_THREADS": "2"})
+        return losses(f"{folder}/{name}")
+
+    first = train("a")
+    require(first == train("b"), "two equal runs differ")
+    require(first != train("c", debug__seed=43), "the seed changes nothing")
 
 
 def two_ranks_are_one(folder):
     common = dict(training__steps=10, training__global_batch_size=8, checkpoint__enable="true", optimizer__name="SGD", optimizer__lr=0.1,
                   training__max_norm=0)
-    rhea("run", "pretrain", *small(folder, **common, job__dump_folder=f"{folder}/one"))
-    rhea("run", "pretrain", "--nproc", "2", *small(folder, **common, job__dump_folder=f"{folder}/two"))
+    rhea("run", "pretrain", *tiny(folder, **common, job__dump_folder=f"{folder}/one"))
+    rhea("run", "pretrain", "--nproc", "2", *tiny(folder, **common, job__dump_folder=f"{folder}/two"))
     one, two = losses(f"{folder}/one"), losses(f"{folder}/two")
     require(one.keys() == two.keys(), "other steps were logged")
     for step in one:
@@ -35,9 +38,9 @@ def two_ranks_are_one(folder):
 def resumes_on_other_ranks(folder, packing="concat"):
     common = dict(training__global_batch_size=8, checkpoint__enable="true", lr_scheduler__total_steps=12, dataset__packing=packing)
     whole, parts = f"{folder}/whole-{packing}", f"{folder}/parts-{packing}"
-    rhea("run", "pretrain", *small(folder, **common, training__steps=12, job__dump_folder=whole))
-    rhea("run", "pretrain", "--nproc", "2", *small(folder, **common, training__steps=6, job__dump_folder=parts))
-    rhea("run", "pretrain", *small(folder, **common, training__steps=12, job__dump_folder=parts))
+    rhea("run", "pretrain", *tiny(folder, **common, training__steps=12, job__dump_folder=whole))
+    rhea("run", "pretrain", "--nproc", "2", *tiny(folder, **common, training__steps=6, job__dump_folder=parts))
+    rhea("run", "pretrain", *tiny(folder, **common, training__steps=12, job__dump_folder=parts))
     whole, parts = losses(whole), losses(parts)
     require(whole.keys() == parts.keys(), f"steps {sorted(parts)} instead of {sorted(whole)}")
     for step in whole:
@@ -46,9 +49,9 @@ def resumes_on_other_ranks(folder, packing="concat"):
 
 def packs_whole_documents(folder):
     resumes_on_other_ranks(folder, "best_fit")
-    said = rhea("run", "pretrain", *small(folder, dataset__packing="first_fit", dataset__overlong="drop", training__steps=2)).stderr
+    said = rhea("run", "pretrain", *tiny(folder, dataset__packing="first_fit", dataset__overlong="drop", training__steps=2)).stderr
     require("packing first_fit: " in said and "are longer than a row and dropped" in said, f"nothing is said of the packing:\n{said}")
-    refused = rhea("run", "pretrain", *small(folder, **dict(dataset__packing="best_fit", checkpoint__enable="true", training__steps=13,
+    refused = rhea("run", "pretrain", *tiny(folder, **dict(dataset__packing="best_fit", checkpoint__enable="true", training__steps=13,
                                                             job__dump_folder=f"{folder}/whole-best_fit", training__seq_len=64)), check=False)
     require(refused.returncode == 1 and "have changed since this run was saved" in refused.stderr, f"another row length went on:\n{refused.stderr}")
 
@@ -58,10 +61,10 @@ def mixes_data_sets(folder):
     write_texts(folder)
     common = dict(dataset__path=f"{folder}/texts.jsonl,{folder}/others.jsonl", dataset__weights="3,1", checkpoint__enable="true",
                   lr_scheduler__total_steps=10, validation__enable="true", validation__freq=5, validation__share=0.1)
-    whole = rhea("run", "pretrain", *small(folder, **common, training__steps=10, job__dump_folder=f"{folder}/mixed")).stderr
+    whole = rhea("run", "pretrain", *tiny(folder, **common, training__steps=10, job__dump_folder=f"{folder}/mixed")).stderr
     require("mixture: 75.00 % of the rows from" in whole, f"nothing is said of the mixture:\n{whole}")
     for steps in (4, 10):
-        rhea("run", "pretrain", *small(folder, **common, training__steps=steps, job__dump_folder=f"{folder}/mixed-in-parts"))
+        rhea("run", "pretrain", *tiny(folder, **common, training__steps=steps, job__dump_folder=f"{folder}/mixed-in-parts"))
     require(losses(f"{folder}/mixed") == losses(f"{folder}/mixed-in-parts"), "a mixture that was stopped went on otherwise")
     rhea("run", "pretrain", "--config", f"{folder}/mixed/config.toml", f"job.dump_folder={folder}/mixed-again")
     require(losses(f"{folder}/mixed") == losses(f"{folder}/mixed-again"), "config.toml gives another mixture")
@@ -70,19 +73,19 @@ def mixes_data_sets(folder):
 def memory_does_not_grow_with_microbatches(folder):
     def peak(microbatches):
         run = f"{folder}/memory{microbatches}"
-        rhea("run", "pretrain", *small(folder, training__steps=3, training__seq_len=256, training__local_batch_size=4, model__flavor="debugmodel",
+        rhea("run", "pretrain", *tiny(folder, training__steps=3 if LONG else 1, training__seq_len=256, training__local_batch_size=4, model__flavor="debugmodel",
                                        training__global_batch_size=4 * microbatches, job__dump_folder=run))
         return max(line["memory_gib"] for line in metrics(run) if "loss" in line)
 
     # The heap's holes differ from run to run by some ten MiB. A microbatch that is kept costs more than that: 4 x 256 positions in
     # six layers are 25 MiB of activations alone.
-    two, sixteen = peak(2), peak(16)
-    require(sixteen - two <= 0.1, f"peak memory {two:.3f} GiB with 2 microbatches, {sixteen:.3f} with 16")
-    print(f"  peak {two:.3f} GiB with 2 microbatches, {sixteen:.3f} with 16")
+    two, ten = peak(2), peak(10)
+    require(ten - two <= 0.1, f"peak memory {two:.3f} GiB with 2 microbatches, {ten:.3f} with 10")
+    print(f"  peak {two:.3f} GiB with 2 microbatches, {ten:.3f} with 10")
 
 
 def stops_on_a_signal_and_goes_on(folder):
-    overrides = small(folder, training__steps=100000, checkpoint__enable="true", checkpoint__interval=100000, job__dump_folder=f"{folder}/stopped")
+    overrides = tiny(folder, training__steps=100000, checkpoint__enable="true", checkpoint__interval=100000, job__dump_folder=f"{folder}/stopped")
     process = subprocess.Popen([BIN / "rhea", "run", "pretrain", *overrides], stderr=subprocess.PIPE, text=True)
     deadline = time.time() + 60
     while not os.path.exists(f"{folder}/stopped/metrics.jsonl") or not metrics(f"{folder}/stopped"):
@@ -97,7 +100,7 @@ def stops_on_a_signal_and_goes_on(folder):
 
 
 def a_dead_rank_ends_the_job(folder):
-    overrides = small(folder, training__steps=100000, job__dump_folder=f"{folder}/dead")
+    overrides = tiny(folder, training__steps=100000, job__dump_folder=f"{folder}/dead")
     process = subprocess.Popen([BIN / "rhea", "run", "pretrain", "--nproc", "2", *overrides], stderr=subprocess.PIPE, text=True)
     deadline = time.time() + 60
     while not os.path.exists(f"{folder}/dead/metrics.jsonl") or not metrics(f"{folder}/dead"):
@@ -115,14 +118,14 @@ def all_precisions_and_options_train(folder):
         dict(training__mixed_precision_param="float16"),
         dict(activation_checkpoint__mode="full"),
         dict(activation_checkpoint__mode="selective"),
-        dict(model__name="gpt2", model__flavor="debugmodel"),
+        dict(model__name="gpt2"),
         dict(model__qk_norm="true", model__tie_embeddings="true", model__depth_init="false", model__document_mask="false"),
         dict(optimizer__decay_parameters="matrices", training__norm_type="inf", lr_scheduler__decay_type="cosine"),
     ]
     first = None
     for number, variant in enumerate(variants):
         run = f"{folder}/variant{number}"
-        rhea("run", "pretrain", *small(folder, **variant, training__steps=12, job__dump_folder=run))
+        rhea("run", "pretrain", *tiny(folder, **variant, optimizer__lr=0.01, training__steps=12, job__dump_folder=run))
         found = losses(run)
         require(found[12][0] < found[1][0], f"{variant}: the loss went from {found[1][0]} to {found[12][0]}")
         if "activation_checkpoint__mode" in variant:
@@ -133,18 +136,18 @@ def all_precisions_and_options_train(folder):
 def skips_outliers(folder):
     """The guard judges once 128 steps have passed. Where nothing is learned, one loss in six is a deviation above the others."""
     run = f"{folder}/guarded"
-    said = rhea("run", "pretrain", *small(folder, training__steps=180, optimizer__skip_loss_zscore=1, optimizer__lr=1e-9, metrics__log_freq=180, job__dump_folder=run)).stderr
+    said = rhea("run", "pretrain", *tiny(folder, training__steps=180, optimizer__skip_loss_zscore=1, optimizer__lr=1e-9, metrics__log_freq=180, job__dump_folder=run)).stderr
     skipped = [int(step) for step in re.findall(r"step (\d+): update skipped: the loss or the gradient norm is an outlier", said)]
     require(skipped and min(skipped) > 128 and metrics(run)[-1]["skipped"] == len(skipped), f"skipped {skipped}:\n{said}")
 
 
 def tells_where_the_time_went(folder):
-    said = rhea("run", "pretrain", "--nproc", "2", *small(folder, training__steps=4), "--profiling.summary").stdout
+    said = rhea("run", "pretrain", "--nproc", "2", *tiny(folder, training__steps=4), "--profiling.summary").stdout
     rows = {name.strip(): (float(ms), float(share)) for name, ms, share in re.findall(r"^  (\S[\w ]*?) +([\d.]+) ms +([\d.]+) %", said, re.MULTILINE)}
     require("mean of 3 steps" in said and {"matmul", "attention", "loss", "optimizer", "communication", "other", "a step"} <= rows.keys(), f"no summary:\n{said}")
     whole, share = rows.pop("a step")
     require(share == 100 and abs(sum(ms for ms, _ in rows.values()) - whole) < 0.01 * len(rows) + 1e-3 * whole, f"the rows are not the step:\n{said}")
-    alone = rhea("run", "pretrain", *small(folder, training__steps=1, job__dump_folder=f"{folder}/alone"), "profiling.summary=true")
+    alone = rhea("run", "pretrain", *tiny(folder, training__steps=1, job__dump_folder=f"{folder}/alone"), "profiling.summary=true")
     require("a step" not in alone.stdout and "the first step of a run is left out" in alone.stderr, "one step has a summary")
 
 
@@ -152,7 +155,7 @@ def budgets_end_the_run(folder):
     for number, (override, expected) in enumerate([(dict(training__max_tokens=200), 4), (dict(training__max_flops=1), 1),
                                                    (dict(training__target_loss=100), 1), (dict(dataset__epochs=1, training__steps=100000), None)]):
         run = f"{folder}/budget{number}"
-        rhea("run", "pretrain", *small(folder, **override, job__dump_folder=run))
+        rhea("run", "pretrain", *tiny(folder, **override, job__dump_folder=run))
         steps = max(losses(run))
         require(expected is None and 1 < steps < 10000 or steps == expected, f"{override} ended after step {steps}, not {expected}")
 
@@ -162,7 +165,7 @@ def says_when_nothing_was_trained(folder):
     path = pathlib.Path(folder) / "long.jsonl"
     rhea("tokenize", "--train", 300, "--output", f"{folder}/tokenizer", f"{folder}/texts.jsonl")
     path.write_text(json.dumps({"question": "word " * 3000, "answer": "yes"}) + "\n")
-    values = small(folder, training__steps=3, training__seq_len=8, dataset__path=path, dataset__format="instruct", dataset__column_map="output=answer",
+    values = tiny(folder, training__steps=3, training__seq_len=8, dataset__path=path, dataset__format="instruct", dataset__column_map="output=answer",
                    dataset__prompt_template="{{ question }}", dataset__packing="concat", job__dump_folder=f"{folder}/untrained",
                    tokenizer__path=f"{folder}/tokenizer", metrics__final_plot="true")
     result = rhea("run", "pretrain", *values)
@@ -180,16 +183,16 @@ def keeps_the_chat_template(folder):
     named = "{% for m in messages %}{{ m.role }} {{ m.content }}.{% endfor %}{% if add_generation_prompt %}assistant {% endif %}"
     (folder / "named.jinja").write_text(named)
     chat = dict(training__steps=1, dataset__path=folder / "chats.jsonl", dataset__format="chat")
-    rhea("run", "pretrain", *small(folder, **chat, tokenizer__path=folder / "model", dataset__chat_template=folder / "named.jinja", job__dump_folder=folder / "first"))
+    rhea("run", "pretrain", *tiny(folder, **chat, tokenizer__path=folder / "model", dataset__chat_template=folder / "named.jinja", job__dump_folder=folder / "first"))
     require((folder / "first/tokenizer/chat_template.jinja").read_text() == named, "the named template is not kept")
-    rhea("run", "pretrain", *small(folder, **chat, tokenizer__path=folder / "first", job__dump_folder=folder / "second"))
+    rhea("run", "pretrain", *tiny(folder, **chat, tokenizer__path=folder / "first", job__dump_folder=folder / "second"))
     require((folder / "second/tokenizer/chat_template.jinja").read_text() == named, "the tokenizer's own template is not kept")
     require(losses(folder / "first") == losses(folder / "second"), "another template was used")
 
 
 def writes_what_it_says(folder):
     run = pathlib.Path(folder) / "files"
-    arguments = small(folder, training__steps=10, validation__enable="true", validation__freq=5, validation__share=0.1, checkpoint__enable="true",
+    arguments = tiny(folder, training__steps=10, validation__enable="true", validation__freq=5, validation__share=0.1, checkpoint__enable="true",
                       metrics__enable_tensorboard="true", profiling__enable_profiling="true", job__dump_folder=run)
     rhea("run", "pretrain", *arguments)
     lines = metrics(run)

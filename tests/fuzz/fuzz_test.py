@@ -8,7 +8,7 @@ memory. Bytes are changed anywhere,
 or in place; of JSON values are changed, and checksums mended, so that not all of it ends at the first check.
 
 FOLDER holds the published files of tools/requirements-tokenizers.txt. RHEA_FUZZ_CASES is the number of mutations of each kind of
-file (60); tools/check_sanitized.sh runs more of them under the sanitizers. Files that do harm are kept and named.
+file (20, or 60 in the long suite); tools/check_sanitized.sh runs more of them under the sanitizers. Files that do harm are kept and named.
 """
 import bz2
 import collections
@@ -32,14 +32,15 @@ import torch
 from torch.distributed._serialization import _streaming_save
 from tokenizers import decoders, models, normalizers, pre_tokenizers, processors, trainers
 
-CASES = int(os.environ.get("RHEA_FUZZ_CASES", 60))
-BATCH, SECONDS = 60, 240
+LONG = os.environ.get("RHEA_LONG") == "1"
+CASES = int(os.environ.get("RHEA_FUZZ_CASES", 60 if LONG else 20))
+BATCH, SECONDS = 80, 240
 MEMORY = 8 << 30  # bytes, whatever a file says of its size; the sanitizers need more for themselves
 MOST_FINDINGS = 20
 WORDS = "the quick brown fox jumps over a lazy dog while seven wizards box with daft jokes and quiz big vultures".split()
 TEXT = "\n".join(" ".join(random.Random(i).choices(WORDS, k=12)).capitalize() for i in range(60)) + "\n你好 👋🏽 é\n"
 DEEP = 10_000
-ENOUGH = {"template": 12, "published": 6}  # of those that take what is given to them
+ENOUGH = {"template": 12, "published": 6} if CASES >= 60 else {"template": 4, "published": 2}  # of those that take what is given to them
 
 TOOLS = [{"type": "function", "function": {"name": "f", "description": "does f", "parameters": {"type": "object", "properties": {"x": {"type": "array", "description": "numbers"}}, "required": ["x"]}}}]
 CHATS = "".join(json.dumps({"messages": [{"role": "user", "content": f"question {i}"}, {"role": "assistant", "content": f"answer {i} é", "tool_calls": [{"id": "call00001", "type": "function", "function": {"name": "f", "arguments": {"x": [1, 2.5, None]}}}]}], "tools": TOOLS}) + "\n" for i in range(12))

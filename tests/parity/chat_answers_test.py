@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Answers of `rhea chat` against llama.cpp's chat endpoint: 20 chats, greedy, 64 tokens each, the same text.
+"""Answers of `rhea chat` against llama.cpp's chat endpoint: 20 chats (4 outside the long suite), greedy, 64 tokens each, the same text.
 
     chat_answers_test.py MODEL.gguf [--ask-llama-cpp]
 
@@ -14,7 +14,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/e2e"))
-from program import require, rhea, scratch
+from program import LONG, require, rhea, scratch
 
 ANSWERS = pathlib.Path(__file__).with_name("chat_answers.json")
 # One thread, or the two would wait for each other while other tests have the cores.
@@ -40,6 +40,7 @@ What is a verb?
 How many legs does a spider have?
 Übersetze "Danke" ins Englische. 你好 👋🏽
 Describe the sea in five words.""".splitlines()
+ASKED = QUESTIONS if LONG else QUESTIONS[::6]
 
 
 def answers_of_llama_cpp(model):
@@ -55,7 +56,7 @@ def answers_of_llama_cpp(model):
 
 
 def answers_of_rhea(model):
-    questions = "".join(f"/reset\n{question}\n" for question in QUESTIONS)
+    questions = "".join(f"/reset\n{question}\n" for question in ASKED)
     return rhea("chat", model, "chat.temperature=0", f"chat.max_new_tokens={TOKENS}", input=questions).stdout
 
 
@@ -64,10 +65,10 @@ def main(model, *options):
         answers = dict(zip(QUESTIONS, answers_of_llama_cpp(model)))
         ANSWERS.write_text(json.dumps(answers, indent=1, ensure_ascii=False) + "\n", encoding="utf-8")
     answers = json.loads(ANSWERS.read_text(encoding="utf-8"))
-    expected = "".join(answers[question] + "\n" for question in QUESTIONS)
+    expected = "".join(answers[question] + "\n" for question in ASKED)
     said = answers_of_rhea(model)
     require(said == expected, f"rhea:\n{said}\n--- llama.cpp:\n{expected}")
-    print(f"{len(QUESTIONS)} chats, greedy, {TOKENS} tokens: the text of llama.cpp")
+    print(f"{len(ASKED)} chats, greedy, {TOKENS} tokens: the text of llama.cpp")
 
 
 if __name__ == "__main__":

@@ -196,7 +196,7 @@ def check_full():
 
 def check_llama_cpp(model):
     """An adapter beside quantised weights: with it, llama.cpp finds the same next tokens in the same weights in F32."""
-    tokens = torch.randint(0, 40000, (3, 8, 24))
+    tokens = torch.randint(0, 40000, (3, 8, 24) if os.environ.get("RHEA_LONG") == "1" else (3, 4, 6))
     data, saved, in_f32 = (tokens, tokens.roll(-1, 2)), os.path.join(FOLDER, "smollm2"), os.path.join(FOLDER, "f32.gguf")
     before = run_ours(model, data, rank=4)["logits"][:, -1].argmax(-1).tolist()
     ours = run_ours(model, data, rank=4, steps=3, save=saved)["logits"][:, -1].argmax(-1).tolist()

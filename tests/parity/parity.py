@@ -6,10 +6,11 @@
 The references below are plain PyTorch, written from the papers' formulas; GPT-2's is transformers' own GPT2LMHeadModel.
 Compared: logits (<= 1e-5 absolute), every gradient (<= 1e-5 of its largest element), the losses and gradient norms of ten
 AdamW steps with clipping and schedule (<= 1e-5). fp32 has 6e-8; sums of some thousand terms in another order stay well
-below 1e-5. Over 50 steps on changing batches rounding adds up: there PyTorch in fp64 is the truth, and our curve must lie no
+below 1e-5. Over the 50 steps of the long suite on changing batches rounding adds up: there PyTorch in fp64 is the truth, and our curve must lie no
 further from it than three times as far as PyTorch's own in fp32 does. Later on, any two curves part exponentially: from step 200,
 those of PyTorch from weights that differ in the last bit are up to ten times as far from fp64 as each other.
 """
+import functools
 import math
 import os
 import subprocess
@@ -21,7 +22,6 @@ import torch.nn.functional as F
 from safetensors.torch import load_file, save_file
 
 torch.manual_seed(0)
-torch.set_num_threads(2)
 VOCAB, SEQ, BATCH, STEPS = 320, 48, 3, 10
 CURVE_STEPS, CURVE_BATCHES = 50, 8
 
@@ -88,12 +88,17 @@ def llama_weights(dim, layers, heads, kv_heads, hidden, tied, qk_norm):
     return w
 
 
-def gpt2(w, tokens, layers, dim, heads):
+@functools.cache
+def gpt2_model(layers, dim, heads):
     from transformers import GPT2Config, GPT2LMHeadModel
 
     config = GPT2Config(vocab_size=VOCAB, n_positions=SEQ, n_embd=dim, n_layer=layers, n_head=heads, resid_pdrop=0.0, embd_pdrop=0.0,
                         attn_pdrop=0.0, attn_implementation="eager")
-    model = GPT2LMHeadModel(config)
+    return GPT2LMHeadModel(config)
+
+
+def gpt2(w, tokens, layers, dim, heads):
+    model = gpt2_model(layers, dim, heads)
     # Ours are [out, in]; transformers keeps these four transposed.
     transposed = ("c_attn.weight", "c_proj.weight", "c_fc.weight")
     state = {"transformer." + n: (t.t() if n.endswith(transposed) else t) for n, t in w.items()}
@@ -227,7 +232,7 @@ def main():
     runner = sys.argv[1]
     for name in sys.argv[2:] or CASES:
         run_case(runner, name)
-    if not sys.argv[2:]:
+    if os.environ.get("RHEA_LONG") == "1" and not sys.argv[2:]:
         for name in ("llama", "gpt2"):
             run_curve(runner, name)
 

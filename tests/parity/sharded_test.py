@@ -20,7 +20,8 @@ sys.path.insert(0, str(HERE.parent.parent / "benchmarks"))
 
 from pytorch_llama import Llama, shard  # noqa: E402
 
-VOCAB, SEQ, ROWS, STEPS = 320, 64, 2, 20
+LONG = os.environ.get("RHEA_LONG") == "1"
+VOCAB, SEQ, ROWS, STEPS = 320, 64, 2, 20 if LONG else 5
 NAMES = {"embedding": "tok_embeddings", "head": "output", ".w1": ".feed_forward.w1", ".w2": ".feed_forward.w2", ".w3": ".feed_forward.w3",
          ".wq": ".attention.wq", ".wk": ".attention.wk", ".wv": ".attention.wv", ".wo": ".attention.wo"}
 
@@ -87,7 +88,7 @@ def compare(runner, ranks, folder):
 
 def main():
     with tempfile.TemporaryDirectory() as folder:
-        for ranks in (2, 3):
+        for ranks in (2, 3) if LONG else (2,):
             compare(sys.argv[1], ranks, folder)
 
 
