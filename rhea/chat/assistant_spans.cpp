@@ -1,11 +1,14 @@
 #include "rhea/chat/assistant_spans.h"
 
 #include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/coverage.h"
+#include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/error.h"
 #include "rhea/core/utf8.h"
 
 #include <algorithm>
 #include <optional>
+#include <span>
 #include <string_view>
 
 namespace rhea {
@@ -29,21 +32,74 @@ class TurnFinder {
   TurnFinder(const ChatTemplate& chat_template, const ChatInput& input, std::string_view whole)
       : template_(chat_template), input_(input), messages_(jinja::iterate(input.messages)), whole_(whole) {}
 
-  std::vector<TextSpan> find(TrainOn train_on) const {
-    std::vector<TextSpan> spans;
-    for (std::size_t i = messages_.size(); i-- > 0;) {
-      if (is_assistant(messages_[i])) {
-        const std::size_t begin = begin_of(i);
-        spans.insert(spans.begin(), {begin, end_of(i, begin)});
-        if (train_on == TrainOn::kLast) {
-          break;
-        }
+  TextSpan find(std::size_t i) const {
+    try {
+      return find_by_prefixes(i);
+    } catch (const Error&) {
+      if (const auto span = find_by_delimiters(i)) {
+        return *span;
       }
+      throw;
     }
-    return spans;
   }
 
  private:
+  struct Delimiters {
+    std::string header, footer;
+  };
+
+  TextSpan find_by_prefixes(std::size_t i) const {
+    const std::size_t begin = begin_of(i);
+    return {begin, end_of(i, begin)};
+  }
+
+  // Returns what surrounds a response in the middle of a plain conversation.
+  Delimiters probe_delimiters() const {
+    constexpr std::string_view kResponse = "A response.";
+    ChatInput probe = input_;
+    probe.messages =
+        Value::list({make_message("user", "One?"), make_message("assistant", kResponse), make_message("user", "Two?")});
+    const std::string text = template_.render(probe).text;
+    const TurnFinder finder(template_, probe, text);
+    const TextSpan span = finder.find_by_prefixes(1);
+    auto before = finder.render(1, /*add_generation_prompt=*/false);
+    before = finder.begins_whole(before) ? before : without_end(before, eos_token());
+    const std::size_t response = text.find(kResponse, span.begin), footer = response + kResponse.size();
+    if (!finder.begins_whole(before) || before->size() > span.begin || response == std::string::npos || footer > span.end) {
+      return {};
+    }
+    return {text.substr(before->size(), span.begin - before->size()), text.substr(footer, span.end - footer)};
+  }
+
+  // Returns the bytes that change when the text of message i does.
+  TextSpan locate(std::size_t i) const {
+    std::vector<Value> messages = messages_;
+    messages[i] = with_tracers(messages[i], i);
+    ChatInput input = input_;
+    input.messages = Value::list(std::move(messages));
+    const std::string text = template_.render(input).text;
+    const auto begin = std::ranges::mismatch(whole_, text).in1 - whole_.begin();
+    const auto end = whole_.rend() - std::mismatch(whole_.rbegin(), whole_.rend(), text.rbegin(), text.rend()).first;
+    return {static_cast<std::size_t>(begin), static_cast<std::size_t>(std::max(begin, end))};
+  }
+
+  std::optional<TextSpan> find_by_delimiters(std::size_t i) const {
+    try {
+      const auto [header, footer] = probe_delimiters();
+      const TextSpan own = locate(i);
+      const std::size_t header_at = whole_.substr(0, own.begin).rfind(header), footer_at = whole_.find(footer, own.end);
+      if (header.empty() || footer.empty() || header_at == std::string_view::npos || footer_at == std::string_view::npos) {
+        return std::nullopt;
+      }
+      const bool is_last = i + 1 == messages_.size();
+      const TextSpan span{header_at + header.size(), is_last ? whole_.size() : footer_at + footer.size()};
+      const bool overlaps_neighbor = (i > 0 && locate(i - 1).end > header_at) || (!is_last && locate(i + 1).begin < span.end);
+      return overlaps_neighbor ? std::nullopt : std::optional(span);
+    } catch (const Error&) {
+      return std::nullopt;
+    }
+  }
+
   // The text of the first `count` messages, and `next` behind them; nothing if the template refuses such a chat.
   std::optional<std::string> render(std::size_t count, bool add_generation_prompt, const Value* next = nullptr) const {
     ChatInput input = input_;
@@ -142,6 +198,77 @@ class TurnFinder {
   std::string_view whole_;
 };
 
+// Finds the turns of a long conversation in excerpts: its opening, the previous turn, a few new turns, and one to look ahead.
+class WindowedTurnFinder {
+ public:
+  // `turns` holds the indices of the assistant's messages.
+  WindowedTurnFinder(const ChatTemplate& chat_template, const ChatInput& input, std::string_view whole,
+                     std::span<const std::size_t> turns)
+      : template_(chat_template), input_(input), messages_(jinja::iterate(input.messages)), whole_(whole), turns_(turns) {}
+
+  // Appends the spans of the next turns, as far as the excerpt is rendered exactly like the full conversation.
+  void extend(std::vector<TextSpan>& spans) const {
+    constexpr std::size_t kTurnsPerWindow = 4;
+    const std::size_t previous = turns_[spans.size() - 1], end = std::min(spans.size() + kTurnsPerWindow, turns_.size());
+    const std::size_t omitted = previous - turns_.front();
+    const ChatInput input = excerpt(previous, end < turns_.size() ? turns_[end] + 1 : messages_.size());
+    try {
+      const std::string text = template_.render(input).text;
+      const TurnFinder finder(template_, input, text);
+      for (std::size_t from = finder.find(previous - omitted).end; spans.size() < end;) {
+        const TextSpan span = finder.find(turns_[spans.size()] - omitted);
+        const std::size_t at = spans.back().end;
+        if (span.begin < from || !whole_.substr(at).starts_with(std::string_view(text).substr(from, span.end - from))) {
+          return;
+        }
+        spans.push_back({at + span.begin - from, at + span.end - from});
+        from = span.end;
+      }
+    } catch (const Error&) {
+      return;  // the caller falls back to the full conversation
+    }
+  }
+
+ private:
+  ChatInput excerpt(std::size_t begin, std::size_t end) const {
+    const auto at = [&](std::size_t i) { return messages_.begin() + static_cast<std::ptrdiff_t>(i); };
+    std::vector<Value> messages(at(0), at(turns_.front()));
+    messages.insert(messages.end(), at(begin), at(end));
+    // Reasoning templates render a turn differently once a user message follows it anywhere.
+    const auto is_user = [](const Value& message) { return string_field(message, "role") == "user"; };
+    if (const auto user = std::find_if(at(end), messages_.end(), is_user); user != messages_.end()) {
+      messages.push_back(*user);
+    }
+    ChatInput input = input_;
+    input.messages = Value::list(std::move(messages));
+    return input;
+  }
+
+  const ChatTemplate& template_;
+  const ChatInput& input_;
+  std::vector<Value> messages_;
+  std::string_view whole_;
+  std::span<const std::size_t> turns_;
+};
+
+std::vector<TextSpan> find_turns(const ChatTemplate& chat_template, const ChatInput& input, std::string_view whole,
+                                 std::span<const std::size_t> turns) {
+  constexpr std::size_t kTurnsWithoutWindows = 12;
+  const TurnFinder finder(chat_template, input, whole);
+  const WindowedTurnFinder windows(chat_template, input, whole, turns);
+  std::vector<TextSpan> spans;
+  while (spans.size() < turns.size()) {
+    const std::size_t found = spans.size();
+    if (found >= kTurnsWithoutWindows) {
+      windows.extend(spans);
+    }
+    if (spans.size() == found) {
+      spans.push_back(finder.find(turns[found]));
+    }
+  }
+  return spans;
+}
+
 // Nothing if the template refuses such a chat.
 std::optional<std::size_t> num_marks(const ChatTemplate& chat_template, const ChatInput& input) {
   try {
@@ -170,15 +297,62 @@ std::vector<TextSpan> marks_of_last_turn(const ChatTemplate& chat_template, cons
   return {marked.begin() + static_cast<std::ptrdiff_t>(count), marked.end()};
 }
 
+// Removes the marks of responses with weight 0, where a turn may have any number of marks.
+std::vector<TextSpan> marks_of_unmasked_turns(const ChatTemplate& chat_template, ChatInput input, std::vector<TextSpan> marked) {
+  const std::vector<Value> messages = jinja::iterate(input.messages);
+  const auto first_mark_of = [&](std::ptrdiff_t message) {
+    input.messages = Value::list({messages.begin(), messages.begin() + message});
+    return marked.begin() + (message == 0 ? 0 : std::min(std::ssize(chat_template.render(input).generated), std::ssize(marked)));
+  };
+  for (std::ptrdiff_t i = std::ssize(messages); i-- > 0;) {
+    if (is_assistant(messages[i]) && is_masked(messages[i])) {
+      const auto begin = first_mark_of(i);
+      marked.erase(begin, std::max(begin, first_mark_of(i + 1)));
+    }
+  }
+  return marked;
+}
+
+std::vector<std::size_t> response_indices(const std::vector<Value>& messages) {
+  std::vector<std::size_t> indices;
+  for (std::size_t i = 0; i < messages.size(); ++i) {
+    if (is_assistant(messages[i])) {
+      indices.push_back(i);
+    }
+  }
+  return indices;
+}
+
+std::vector<TextSpan> spans_of_last_turn(const ChatTemplate& chat_template, const ChatInput& input, const RenderedChat& rendered,
+                                         std::size_t turn) {
+  if (!chat_template.marks_generation()) {
+    return {TurnFinder(chat_template, input, rendered.text).find(turn)};
+  }
+  return rendered.generated.empty() ? rendered.generated : marks_of_last_turn(chat_template, input, rendered.generated);
+}
+
 }  // namespace
 
 std::vector<TextSpan> assistant_spans(const ChatTemplate& chat_template, const ChatInput& input, const RenderedChat& rendered,
                                       TrainOn train_on) {
-  if (!chat_template.marks_generation()) {
-    return TurnFinder(chat_template, input, rendered.text).find(train_on);
+  const std::vector<Value> messages = jinja::iterate(input.messages);
+  const std::vector<std::size_t> turns = response_indices(messages);
+  if (train_on == TrainOn::kLast && !turns.empty()) {
+    return is_masked(messages[turns.back()]) ? std::vector<TextSpan>()
+                                             : spans_of_last_turn(chat_template, input, rendered, turns.back());
   }
-  const auto& marked = rendered.generated;
-  return train_on != TrainOn::kLast || marked.empty() ? marked : marks_of_last_turn(chat_template, input, marked);
+  const std::vector<TextSpan> spans =
+      chat_template.marks_generation() ? rendered.generated : find_turns(chat_template, input, rendered.text, turns);
+  if (spans.size() != turns.size()) {
+    return marks_of_unmasked_turns(chat_template, input, spans);
+  }
+  std::vector<TextSpan> unmasked;
+  for (std::size_t i = 0; i < turns.size(); ++i) {
+    if (!is_masked(messages[turns[i]])) {
+      unmasked.push_back(spans[i]);
+    }
+  }
+  return unmasked;
 }
 
 }  // namespace rhea

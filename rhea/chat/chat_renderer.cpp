@@ -2,8 +2,12 @@
 
 #include "rhea/chat/assistant_spans.h"
 #include "rhea/chat/find_template.h"
+#include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/coverage.h"
+#include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/error.h"
 
+#include <algorithm>
 #include <charconv>
 
 namespace rhea {
@@ -36,18 +40,28 @@ std::tm parse_date(const std::string& text) {
 ChatRenderer::ChatRenderer(const ChatOptions& options, const Tokenizer& tokenizer, const fs::path& tokenizer_path)
     : train_on_(options.train_on),
       template_(find_chat_template(options.chat_template, tokenizer_path, "dataset.chat_template")),
-      chat_date_(options.chat_date) {
+      chat_date_(options.chat_date),
+      checker_(tokenizer) {
   fixed_.now = parse_date(chat_date_);
   fixed_.variables = special_token_variables(tokenizer, tokenizer_path);
+  dialect_ = TemplateDialect(template_, fixed_);
 }
 
 Sample ChatRenderer::render(std::vector<jinja::Value> messages, const jinja::Value& tools, const std::string& place) const {
   try {
+    Sample sample;
+    for (jinja::Value& message : messages) {
+      checker_.check(message, sample.warnings);
+      message = dialect_.adapt(message);
+      if (train_on_ == TrainOn::kAll && is_assistant(message) && is_masked(message)) {
+        sample.warnings.emplace("a response has weight 0, but dataset.train_on=all trains on it");
+      }
+    }
     ChatInput input = fixed_;
     input.messages = jinja::Value::list(std::move(messages));
     input.tools = tools;
-    RenderedChat rendered = template_.render(input);
-    Sample sample;
+    RenderedChat rendered = render_or_repair(input, sample.warnings);
+    check_coverage(template_, input, sample.warnings);
     if (train_on_ != TrainOn::kAll) {
       sample.targets = find_targets(input, rendered);
     }
@@ -56,6 +70,26 @@ Sample ChatRenderer::render(std::vector<jinja::Value> messages, const jinja::Val
   } catch (const std::runtime_error& error) {  // an Error of the template, or a jinja::Problem of the values
     fail("{}: {}", place, error.what());
   }
+}
+
+RenderedChat ChatRenderer::render_or_repair(ChatInput& input, std::set<std::string>& warnings) const {
+  try {
+    return template_.render(input);
+  } catch (const Error& error) {
+    const std::vector<jinja::Value> messages = jinja::iterate(input.messages);
+    const auto has_calls = [](const jinja::Value& message) { return get_field(message, "tool_calls").truth(); };
+    if (!dialect_.renders_tool_calls() && std::ranges::any_of(messages, has_calls)) {
+      fail("{} ({})", kNoToolSupport, error.what());
+    }
+    input.messages = jinja::Value::list(make_roles_alternate(messages));
+    if (!input.messages.truth()) {
+      throw;
+    }
+  }
+  warnings.emplace(
+      "the chat template needs alternating roles, so consecutive messages are merged and a leading response gets an empty user "
+      "message");
+  return template_.render(input);
 }
 
 std::vector<TextSpan> ChatRenderer::find_targets(const ChatInput& input, const RenderedChat& rendered) const {

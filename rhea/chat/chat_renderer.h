@@ -2,6 +2,8 @@
 #pragma once
 
 #include "rhea/chat/chat_template.h"
+#include "rhea/chat/normalize/content_checks.h"
+#include "rhea/chat/normalize/template_dialect.h"
 #include "rhea/chat/targets.h"
 
 #include <string>
@@ -21,18 +23,21 @@ class ChatRenderer {
   // that is missing or wrong, and for a date that does not exist.
   ChatRenderer(const ChatOptions& options, const Tokenizer& tokenizer, const std::filesystem::path& tokenizer_path);
 
-  // Throws Error beginning with `place`.
+  // Throws Error beginning with `place`, also if the template drops a message.
   Sample render(std::vector<jinja::Value> messages, const jinja::Value& tools, const std::string& place) const;
 
   std::string describe() const;
 
  private:
+  RenderedChat render_or_repair(ChatInput& input, std::set<std::string>& warnings) const;
   std::vector<TextSpan> find_targets(const ChatInput& input, const RenderedChat& rendered) const;
 
   TrainOn train_on_;
   ChatTemplate template_;
   ChatInput fixed_;  // all but messages and tools
   std::string chat_date_;
+  TemplateDialect dialect_;
+  MessageChecker checker_;
 };
 
 }  // namespace rhea

@@ -1,7 +1,11 @@
 #include "rhea/chat/messages.h"
 
+#include "rhea/chat/normalize/message_fields.h"
+#include "rhea/chat/normalize/normalize_message.h"
 #include "rhea/core/json_element.h"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace rhea {
@@ -38,50 +42,26 @@ Value convert(simdjson::dom::element element) {
   return {};
 }
 
-// What ShareGPT sets call the speakers, and what templates call them.
-constexpr std::pair<std::string_view, std::string_view> kRoles[] = {{"human", "user"},
-                                                                    {"user", "user"},
-                                                                    {"gpt", "assistant"},
-                                                                    {"assistant", "assistant"},
-                                                                    {"model", "assistant"},
-                                                                    {"chatgpt", "assistant"},
-                                                                    {"bing", "assistant"},
-                                                                    {"bard", "assistant"},
-                                                                    {"system", "system"},
-                                                                    {"tool", "tool"},
-                                                                    {"observation", "tool"},
-                                                                    {"function", "tool"},
-                                                                    {"function_response", "tool"},
-                                                                    {"tool_response", "tool"}};
-
-Value make_call(const JsonView& call) {
-  Value function = Value::dictionary({{"name", to_jinja(call["name"])}, {"arguments", to_jinja(call["arguments"])}});
-  return Value::dictionary({{"type", "function"}, {"function", std::move(function)}});
-}
-
-// One call {"name": ..., "arguments": ...} or a list of them.
-Value make_calls(const JsonView& value) {
-  JsonParser parser;
-  const JsonView written = parser.parse(value);
-  std::vector<Value> calls;
-  for (const JsonView& call : written.is_object() ? std::vector{written} : written.items()) {
-    calls.push_back(make_call(call));
-  }
-  return Value::list(std::move(calls));
-}
-
-Value read_sharegpt(const JsonView& message) {
+Value from_sharegpt(const JsonView& message) {
   const std::string_view from = message["from"].string();
-  const JsonView value = message["value"];
-  if (from == "function_call") {
-    return Value::dictionary({{"role", "assistant"}, {"content", ""}, {"tool_calls", make_calls(value)}});
+  if (canonical_role(from).empty()) {
+    message["from"].refuse("{:?} is not a known speaker: expected human, gpt, system, tool, observation or function_call", from);
   }
-  for (const auto& [name, role] : kRoles) {
-    if (name == from) {
-      return make_message(role, value.string());
-    }
+  const Value written = to_jinja(message);
+  return with_field(with_field(written, "role", from), "content", get_field(written, "value"));
+}
+
+std::vector<Value> read_normalized(const JsonView& message) {
+  if (!message.is_object() || (!message.has("role") && !message.has("from"))) {
+    message.refuse("expected an object with \"role\" and \"content\" (OpenAI) or \"from\" and \"value\" (ShareGPT){}",
+                   message.is_object() ? "; it has " + list_fields(message) : "");
   }
-  message["from"].refuse("{:?} is not a known speaker: expected human, gpt, system, tool, observation or function_call", from);
+  (void)message.string("role", "");  // rejects other types
+  try {
+    return normalize_message(message.has("role") ? to_jinja(message) : from_sharegpt(message));
+  } catch (const jinja::Problem& problem) {
+    message.refuse("{}", problem.what());
+  }
 }
 
 }  // namespace
@@ -109,27 +89,17 @@ Value make_message(std::string_view role, std::string_view content) {
 }
 
 Value read_message(const JsonView& message) {
-  if (message.is_object() && message.has("role")) {
-    (void)message["role"].string();
-    if (!message.has("content") && !message.has("tool_calls") && !message.has("function_call")) {
-      message.refuse("expected \"content\" or \"tool_calls\" beside \"role\"; \"content\" may be null");
-    }
-    return to_jinja(message);
+  const std::vector<Value> messages = read_normalized(message);
+  if (messages.size() > 1) {
+    message.refuse("its tool results make this several messages; put it in a list");
   }
-  if (message.is_object() && message.has("from") && message.has("value")) {
-    try {
-      return read_sharegpt(message);
-    } catch (const jinja::Problem& problem) {  // nested too deep
-      message.refuse("{}", problem.what());
-    }
-  }
-  message.refuse("expected an object with \"role\" and \"content\" (OpenAI) or \"from\" and \"value\" (ShareGPT)");
+  return messages.front();
 }
 
 std::vector<Value> read_messages(const JsonView& list) {
   std::vector<Value> messages;
   for (const JsonView& message : list.items()) {
-    messages.push_back(read_message(message));
+    std::ranges::move(read_normalized(message), std::back_inserter(messages));
   }
   if (messages.empty()) {
     list.refuse("the list has no messages");

@@ -1,8 +1,9 @@
 // Reads chats in the forms that data sets use, as the messages that chat templates expect.
 //
-//   OpenAI     [{"role": "user", "content": "Hello"}, {"role": "assistant", "content": "Hi"}], passed on as they are
-//   ShareGPT   [{"from": "human", "value": "Hello"}, {"from": "gpt", "value": "Hi"}], roles renamed; function_call becomes a
-//              tool call of the assistant
+//   OpenAI     [{"role": "user", "content": "Hello"}, {"role": "assistant", "content": "Hi"}]
+//   ShareGPT   [{"from": "human", "value": "Hello"}, {"from": "gpt", "value": "Hi"}]
+//
+// Both are normalized: normalize/normalize_message.h.
 #pragma once
 
 #include "rhea/chat/jinja/value.h"

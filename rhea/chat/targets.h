@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,8 @@ std::string_view name_of(TrainOn train_on);  // "assistant", "last", "all"
 struct Sample {
   std::string text;
   std::optional<std::vector<TextSpan>> targets = {};  // none: all of it
+  std::set<std::string> warnings = {};                // counted over the dataset, so they must not quote the example
+  std::vector<std::string> unused_fields = {};        // of the record
 };
 
 enum class MaskResult {

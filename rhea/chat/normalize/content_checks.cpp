@@ -1,0 +1,67 @@
+#include "rhea/chat/normalize/content_checks.h"
+
+#include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/message_fields.h"
+#include "rhea/chat/normalize/normalize_message.h"
+#include "rhea/core/text.h"
+
+#include <algorithm>
+
+namespace rhea {
+
+bool is_spreadsheet_error(std::string_view text) {
+  constexpr std::string_view kErrors[] = {"#REF!", "#N/A",   "#VALUE!", "#DIV/0!", "#NAME?",
+                                          "#NUM!", "#NULL!", "#SPILL!", "#CALC!",  "#ERROR!"};
+  return std::ranges::find(kErrors, trimmed(text)) != std::end(kErrors);
+}
+
+void check_response(std::string_view response, std::set<std::string>& warnings) {
+  constexpr std::string_view kMissing[] = {"NaN", "nan", "NA", "N/A", "n/a", "<NA>", "NULL", "null", "None", "undefined"};
+  response = trimmed(response);
+  if (response.empty()) {
+    warnings.emplace("a response is empty, which trains the model to say nothing");
+  } else if (is_spreadsheet_error(response) || std::ranges::find(kMissing, response) != std::end(kMissing)) {
+    warnings.insert(fmt::format("the response {:?} looks like a missing value, but is trained on", response));
+  }
+}
+
+MessageChecker::MessageChecker(const Tokenizer& tokenizer) {
+  for (std::int32_t id = 0; id < tokenizer.vocab_size(); ++id) {
+    const std::string_view token = tokenizer.is_special(id) ? tokenizer.token(id) : std::string_view();
+    if (token.empty()) {
+      continue;
+    }
+    special_tokens_.emplace(token);
+    lengths_.insert(token.size());
+    if (first_bytes_.find(token.front()) == std::string::npos) {
+      first_bytes_ += token.front();
+    }
+  }
+}
+
+void MessageChecker::check(const jinja::Value& message, std::set<std::string>& warnings) const {
+  const std::string content = content_text(message);
+  if (const std::string_view token = find_special_token(content); !token.empty()) {
+    warnings.insert(fmt::format("a message contains {:?}, which is encoded as a special token, not as text", token));
+  }
+  if (const std::string_view role = string_field(message, "role"); canonical_role(role).empty() && role != "ipython") {
+    warnings.emplace("a message has a role other than system, user, assistant or tool, and does not count as a response");
+  }
+  if (is_assistant(message) && !is_masked(message) && !get_field(message, "tool_calls").truth()) {
+    check_response(content, warnings);
+  }
+}
+
+std::string_view MessageChecker::find_special_token(std::string_view text) const {
+  for (std::size_t at = text.find_first_of(first_bytes_); at != std::string_view::npos;
+       at = text.find_first_of(first_bytes_, at + 1)) {
+    for (const std::size_t length : lengths_) {
+      if (special_tokens_.contains(text.substr(at, length))) {
+        return text.substr(at, length);
+      }
+    }
+  }
+  return {};
+}
+
+}  // namespace rhea

@@ -1,0 +1,34 @@
+// Warnings about text that can be trained on but is probably a mistake.
+#pragma once
+
+#include "rhea/chat/jinja/value.h"
+#include "rhea/tokenizers/tokenizer.h"
+
+#include <set>
+#include <string>
+#include <string_view>
+
+namespace rhea {
+
+// Tells whether the text is what a failed formula leaves in a cell, such as #REF!.
+bool is_spreadsheet_error(std::string_view text);
+
+// Adds a warning if the response is empty or a placeholder for a missing value.
+void check_response(std::string_view response, std::set<std::string>& warnings);
+
+class MessageChecker {
+ public:
+  explicit MessageChecker(const Tokenizer& tokenizer);
+
+  // Adds warnings for an unknown role, a special token in the content, and what check_response() finds.
+  void check(const jinja::Value& message, std::set<std::string>& warnings) const;
+
+ private:
+  std::string_view find_special_token(std::string_view text) const;
+
+  std::set<std::string, std::less<>> special_tokens_;
+  std::set<std::size_t> lengths_;  // of the special tokens
+  std::string first_bytes_;        // of the special tokens
+};
+
+}  // namespace rhea

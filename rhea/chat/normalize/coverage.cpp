@@ -1,0 +1,124 @@
+#include "rhea/chat/normalize/coverage.h"
+
+#include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/message_fields.h"
+#include "rhea/core/text.h"
+
+#include <algorithm>
+#include <unordered_set>
+
+namespace rhea {
+namespace {
+
+using jinja::Value;
+using Tracers = std::unordered_set<std::string_view>;
+
+// No letters or quotes, so that case filters and JSON escaping leave tracers intact.
+constexpr std::string_view kTracerPrefix = "@~7301:";
+constexpr std::string_view kThinkOpen = "<think>", kThinkClose = "</think>";
+enum TracerSlot : std::size_t { kContentBegin, kContentEnd, kReasoningSlot, kFirstCall };
+
+std::string tracer(std::size_t message, std::size_t slot) {
+  return fmt::format("{}{}.{}~@", kTracerPrefix, message, slot);
+}
+
+Tracers find_tracers(std::string_view text) {
+  Tracers found;
+  for (std::size_t at = text.find(kTracerPrefix); at != std::string_view::npos; at = text.find(kTracerPrefix, at + 1)) {
+    found.insert(text.substr(at, text.find('@', at + 1) - at + 1));
+  }
+  return found;
+}
+
+Value traced_content(const Value& message, std::size_t index) {
+  std::string text = content_text(message);
+  const std::size_t close = is_assistant(message) ? text.rfind(kThinkClose) : std::string::npos;
+  if (close == std::string::npos) {
+    text.insert(0, tracer(index, kContentBegin));
+  } else {
+    text.insert(close + kThinkClose.size(), tracer(index, kContentBegin));
+    text.insert(close, tracer(index, kReasoningSlot));
+  }
+  text += tracer(index, kContentEnd);
+  return has_text_parts(message) ? Value::list({make_text_part(text)}) : Value(text);
+}
+
+bool has_reasoning(const Value& message, std::string_view content) {
+  if (const std::size_t close = content.rfind(kThinkClose); close != std::string_view::npos && is_assistant(message)) {
+    const std::string_view before = trimmed(content.substr(0, close));
+    return !before.empty() && before != kThinkOpen;
+  }
+  return std::ranges::any_of(kReasoningKeys, [&](std::string_view key) { return !string_field(message, key).empty(); });
+}
+
+void check_message_coverage(const Value& message, std::size_t index, const Tracers& found, std::set<std::string>& warnings) {
+  const auto is_lost = [&](std::size_t slot) { return !found.contains(tracer(index, slot)); };
+  const std::size_t calls = list_field(message, "tool_calls").size();
+  for (std::size_t call = 0; call < calls; ++call) {
+    if (is_lost(kFirstCall + call)) {
+      fail("tool call {} of message {} would be lost: {}", call + 1, index + 1,
+           call == 0 ? kNoToolSupport : "the chat template renders one call per message");
+    }
+  }
+  const std::string content = content_text(message);
+  if (has_reasoning(message, content) && is_lost(kReasoningSlot)) {
+    warnings.emplace("the chat template drops reasoning traces (all, or those of earlier turns), so they are not trained on");
+  }
+  if (trimmed(content).empty() || (!is_lost(kContentBegin) && !is_lost(kContentEnd))) {
+    return;
+  }
+  if (calls == 0) {
+    fail(
+        "the chat template drops the text of message {} (role {:?}): {:?}. Change its role or position, or set "
+        "dataset.chat_template",
+        index + 1, string_field(message, "role"), shortened(content, 80));
+  }
+  warnings.emplace("the chat template drops the text beside a tool call");
+}
+
+bool renders_tools(const ChatTemplate& chat_template, ChatInput input, const std::string& text_with_tools) {
+  input.tools = {};
+  try {
+    return chat_template.render(input).text != text_with_tools;
+  } catch (const Error&) {
+    return true;  // the template needs them
+  }
+}
+
+}  // namespace
+
+Value with_tracers(const Value& message, std::size_t index) {
+  std::vector<Value> calls = list_field(message, "tool_calls");
+  const bool is_only_calls = !calls.empty() && !get_field(message, "content").truth();
+  Value traced = is_only_calls ? message : with_field(message, "content", traced_content(message, index));
+  for (const std::string_view key : kReasoningKeys) {
+    if (!string_field(message, key).empty()) {
+      traced = with_field(traced, key, tracer(index, kReasoningSlot));
+    }
+  }
+  for (std::size_t i = 0; i < calls.size(); ++i) {
+    const Value function = get_field(calls[i], "function"), name = tracer(index, kFirstCall + i);
+    calls[i] = function.is_none() ? with_field(calls[i], "name", name)
+                                  : with_field(calls[i], "function", with_field(function, "name", name));
+  }
+  return calls.empty() ? traced : with_field(traced, "tool_calls", Value::list(std::move(calls)));
+}
+
+void check_coverage(const ChatTemplate& chat_template, ChatInput input, std::set<std::string>& warnings) {
+  const std::vector<Value> messages = jinja::iterate(input.messages);
+  std::vector<Value> traced;
+  for (std::size_t i = 0; i < messages.size(); ++i) {
+    traced.push_back(with_tracers(messages[i], i));
+  }
+  input.messages = Value::list(std::move(traced));
+  const std::string text = chat_template.render(input).text;
+  const Tracers found = find_tracers(text);
+  for (std::size_t i = 0; i < messages.size(); ++i) {
+    check_message_coverage(messages[i], i, found, warnings);
+  }
+  if (input.tools.truth() && !renders_tools(chat_template, input, text)) {
+    warnings.emplace("the chat template ignores the tool definitions in \"tools\"");
+  }
+}
+
+}  // namespace rhea

@@ -1,0 +1,61 @@
+#include "rhea/chat/normalize/message_fields.h"
+
+#include <algorithm>
+
+namespace rhea {
+
+jinja::Value get_field(const jinja::Value& object, std::string_view key) {
+  const jinja::Value* found = object.dictionary() != nullptr ? object.dictionary()->find(key) : nullptr;
+  return found != nullptr ? *found : jinja::Value();
+}
+
+std::string_view string_field(const jinja::Value& object, std::string_view key) {
+  const jinja::Value* found = object.dictionary() != nullptr ? object.dictionary()->find(key) : nullptr;
+  return found != nullptr && found->is_string() ? std::string_view(*found->string()) : std::string_view();
+}
+
+std::vector<jinja::Value> list_field(const jinja::Value& object, std::string_view key) {
+  const jinja::Value field = get_field(object, key);
+  return field.is_list_or_tuple() ? field.sequence()->items : std::vector<jinja::Value>();
+}
+
+jinja::Value with_field(const jinja::Value& object, std::string_view key, const jinja::Value& value) {
+  if (object.dictionary() == nullptr) {
+    jinja::refuse("expected an object with \"{}\", found {}", key, object.kind());
+  }
+  auto items = object.dictionary()->items;
+  items.emplace_back(key, value);
+  return jinja::Value::dictionary(std::move(items));
+}
+
+jinja::Value make_text_part(std::string_view text) {
+  return jinja::Value::dictionary({{"type", "text"}, {"text", text}});
+}
+
+bool has_text_parts(const jinja::Value& message) {
+  const std::vector<jinja::Value> parts = list_field(message, "content");
+  return !parts.empty() && std::ranges::all_of(parts, [](const jinja::Value& part) {
+    return string_field(part, "type") == "text" && get_field(part, "text").is_string();
+  });
+}
+
+std::string content_text(const jinja::Value& message) {
+  const jinja::Value content = get_field(message, "content");
+  if (content.is_string() || content.is_none()) {
+    return std::string(string_field(message, "content"));
+  }
+  if (!has_text_parts(message)) {
+    return jinja::to_json(content, {});
+  }
+  std::string text;
+  for (const jinja::Value& part : content.sequence()->items) {
+    text += string_field(part, "text");
+  }
+  return text;
+}
+
+bool is_masked(const jinja::Value& message) {
+  return jinja::to_number(get_field(message, "weight")) == 0.0;
+}
+
+}  // namespace rhea

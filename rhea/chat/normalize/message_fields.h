@@ -1,0 +1,33 @@
+// Accessors for messages, which are immutable Jinja dictionaries.
+#pragma once
+
+#include "rhea/chat/jinja/value.h"
+
+#include <array>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace rhea {
+
+inline constexpr std::array<std::string_view, 3> kReasoningKeys = {"reasoning_content", "thinking", "reasoning"};
+
+// Returns None if the key is missing or `object` is not a dictionary.
+jinja::Value get_field(const jinja::Value& object, std::string_view key);
+// Returns an empty view unless the field is a string. `object` must outlive the view.
+std::string_view string_field(const jinja::Value& object, std::string_view key);
+// Returns no items unless the field is a list.
+std::vector<jinja::Value> list_field(const jinja::Value& object, std::string_view key);
+// Returns a copy of the dictionary with the field set. Keeps the order of the keys.
+jinja::Value with_field(const jinja::Value& object, std::string_view key, const jinja::Value& value);
+
+jinja::Value make_text_part(std::string_view text);
+// Tells whether the content is a list of {"type": "text", "text": ...}.
+bool has_text_parts(const jinja::Value& message);
+// Returns the content as one string: parts concatenated, structured content as JSON.
+std::string content_text(const jinja::Value& message);
+
+// Tells whether the message has weight 0, which excludes it from the loss.
+bool is_masked(const jinja::Value& message);
+
+}  // namespace rhea
