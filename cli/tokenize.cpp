@@ -32,13 +32,15 @@ constexpr std::string_view kUsage =
     "pattern. If --output is interrupted, run the same command again: it continues after the last complete shard.\n\n"
     "  --text-key NAME           the field that holds the text (text)\n"
     "  --split NAME              which split of a Hugging Face data set to read (train, if it has splits)\n"
+    "  --subset NAME             which subset of a Hugging Face dataset, or sheet of an .xlsx file, to read (dataset.subset)\n"
     "  --document-start REGEX    a new document starts at each match in a text file (each file is one document)\n"
     "  --tokens-per-shard N      start a new shard after the document that reaches N tokens (100000000)\n"
     "  --threads N               how many threads to use (one per core)\n"
     "  --special TOKEN           with --train, a special token, such as those of a chat template; may be repeated\n";
 
-const std::vector<std::string> kOptions = {"--count",          "--output",           "--train",   "--text-key", "--split",
-                                           "--document-start", "--tokens-per-shard", "--threads", "--special"};
+const std::vector<std::string> kOptions = {"--count",   "--output", "--train",          "--text-key",
+                                           "--split",   "--subset", "--document-start", "--tokens-per-shard",
+                                           "--threads", "--special"};
 
 constexpr std::int64_t kLeastEntries = 258;  // the bytes, BOS and EOS
 
@@ -60,6 +62,7 @@ Options parse(Arguments arguments) {
   options.sources.text_field = take_option(arguments, "--text-key", "text");
   options.sources.names = {.text_field = "--text-key ", .format = ""};
   options.sources.split = take_option(arguments, "--split");
+  options.sources.subset = take_option(arguments, "--subset");
   options.sources.document_start = take_option(arguments, "--document-start");
   const std::string tokens = take_option(arguments, "--tokens-per-shard", "100000000");
   options.tokens_per_shard = parse_integer("--tokens-per-shard", tokens, 1, 2'000'000'000);
@@ -141,6 +144,7 @@ class CountingReader : public DocumentReader {
     bytes += more ? part.text.size() : 0;
     return more;
   }
+  std::vector<std::string> warnings() const override { return reader_.warnings(); }
   std::uint64_t bytes = 0;
 
  private:
@@ -187,6 +191,9 @@ std::vector<std::pair<std::string, std::string>> describe_work(std::span<const S
                                                            {"--text-key", options.sources.text_field},
                                                            {"--document-start", options.sources.document_start},
                                                            {"--tokens-per-shard", std::to_string(options.tokens_per_shard)}};
+  if (!options.sources.subset.empty()) {
+    work.emplace_back("--subset", options.sources.subset);
+  }
   for (const SourceFile& file : files) {
     work.emplace_back(std::filesystem::absolute(file.path).lexically_normal().string(),
                       fmt::format("{} bytes, modified at {}", file.size, file.modified));

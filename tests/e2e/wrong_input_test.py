@@ -170,22 +170,20 @@ def texts(folder, tokenizer):
         ("an empty list of documents", "empty.jsonl", b"\n\n", r"empty\.jsonl: .*(empty|no token)"),
         ("a line that is no JSON", "a.jsonl", text + "{oops\n", r"a\.jsonl:51: not valid JSON"),
         ("a cut line of JSON", "b.jsonl", text[:-9], r"b\.jsonl:50: not valid JSON"),
-        ("a list for an object", "c.jsonl", "[1, 2]\n", r"c\.jsonl:1: expected one JSON object per line"),
+        ("a list for an object", "c.jsonl", "[1, 2]\n", r"c\.jsonl: element 1: expected a JSON object"),
         ("an object without the field", "d.jsonl", '{"body": "x"}\n', r'd\.jsonl:1: the object has no field "text"; it has .*body'),
         ("chats without their format", "t.jsonl", '{"messages": [{"role": "user", "content": "x"}]}\n', r't\.jsonl:1: .*look like chats: use dataset\.format=chat'),
-        ("an array in a file of lines", "u.jsonl", '[\n{"text": "x"}\n]\n', r"u\.jsonl:1: expected one JSON object per line.*rename it to \.json"),
-        ("semicolons for commas", "v.csv", "id;text\n1;the quick\n", r"v\.csv:2: .*separated by ;"),
         ("a number for a text", "e.jsonl", '{"text": 3}\n', r'e\.jsonl:1: the field "text" is not a string'),
         ("JSON nested 10,000 deep", "f.jsonl", '{"text": ' + "[" * 10000, r"f\.jsonl:1"),
         ("JSON with NaN", "g.jsonl", '{"text": NaN}\n', r"g\.jsonl:1"),
-        ("JSON in broken UTF-8", "h.jsonl", b'{"text": "\xff\xfe"}\n', r"h\.jsonl:1: .*iconv"),
+        ("JSON in broken UTF-8", "h.jsonl", b'{"text": "\xff\x81"}\n', r"h\.jsonl:1: .*iconv"),
         ("cut gzip", "i.jsonl.gz", packed[:-20], r"i\.jsonl\.gz: .*gzip"),
         ("broken gzip", "j.jsonl.gz", bytes(flipped), r"j\.jsonl\.gz: .*gzip|j\.jsonl\.gz:\d"),
         ("text named gzip", "k.jsonl.gz", text, r"k\.jsonl\.gz: .*gzip"),
         ("cut Zstandard", "l.jsonl.zst", zstandard[:-7], r"l\.jsonl\.zst: .*Zstandard"),
         ("text named Zstandard", "m.jsonl.zst", text, r"m\.jsonl\.zst: .*Zstandard"),
         ("a picture", "n.png", b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR", r"n\.png: not text: byte 8 is zero"),
-        ("text in UTF-16", "n.txt", "the quick brown fox".encode("utf-16"), r"n\.txt: not text: byte \d is zero.*UTF-16"),
+        ("UTF-16 without a byte order mark", "n.txt", "the quick brown fox".encode("utf-16-le"), r"n\.txt: not text: byte \d is zero.*UTF-16"),
         ("text in Latin-1", "l.txt", "Le café où l'on était\n".encode("latin-1") * 99, r"l\.txt: the text is not UTF-8.*iconv -f latin1"),
         ("text named bzip2", "m.jsonl.bz2", text, r"m\.jsonl\.bz2: .*bzip2"),
         ("a row of CSV with too few fields", "q.csv", "id,text\n1,the quick\n2\n", r"q\.csv:3: the row has 1 fields, but the header has 2"),
@@ -197,12 +195,12 @@ def texts(folder, tokenizer):
     for name, file, content, message in wrong:
         path = write(f"{folder}/texts/{file}", content)
         yield pretrain(name, (FAILED, USAGE), message, folder, dataset__path=path)
-    chats = write(f"{folder}/texts/chats.jsonl", '{"messages": [{"role": "user", "content": "x"}, {"role": "bot", "content": "y"}]}\n' * 3)
+    chats = write(f"{folder}/texts/chats.jsonl", '{"messages": [{"role": "user", "content": "x"}, {"role": "clerk", "content": "y"}]}\n' * 3)
     template = write(f"{folder}/texts/chat.jinja", "{% for m in messages %}{{ m.role }} {{ m.content }}.{% endfor %}{% if add_generation_prompt %}assistant {% endif %}")
     chat = dict(dataset__path=chats, dataset__format="chat", tokenizer__path=tokenizer)
-    yield pretrain("chats in which no assistant speaks", USAGE, r'nothing to train on: 3 rows.*"bot", "user"', folder, dataset__chat_template=template, **chat)
+    yield pretrain("chats in which no assistant speaks", USAGE, r'nothing to train on: 3 rows.*"clerk", "user"', folder, dataset__chat_template=template, **chat)
     yield pretrain("no chat template", USAGE, r"no chat template in this folder.*dataset\.chat_template=FILE\.jinja", folder, **chat)
-    yield pretrain("a column that no chat has", USAGE, r'column_map: .*no field "output"', folder, dataset__chat_template=template, dataset__column_map="output=a", **chat)
+    yield pretrain("a column that no chat has", USAGE, r'column_map: .*no field "verdict"', folder, dataset__chat_template=template, dataset__column_map="verdict=a", **chat)
     yield Case("chats to encode", FAILED, r"chats\.jsonl:1: .*This command encodes plain text only", ["tokenize", tokenizer, "--count", chats])
     yield Case("text of another name to encode", FAILED, r"Name the field that holds the text with --text-key",
                ["tokenize", tokenizer, "--count", write(f"{folder}/texts/w.jsonl", '{"body": "x"}\n')])

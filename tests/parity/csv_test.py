@@ -23,7 +23,7 @@ def tables(count):
     for number in range(count):
         columns, rows = random.randint(1, 6), random.randint(0, 40)
         field = lambda: "".join(random.choices(PIECES, k=random.randint(0, 6)))
-        header = [f"{field()}{i}" for i in range(columns)]
+        header = [f"c{field()}{i}" if columns > 1 else "text" for i in range(columns)]
         # Of one column an empty field is an empty line, which is no row.
         yield header, [[field() + ("." if columns == 1 else "") for _ in range(columns)] for _ in range(rows)]
 
@@ -44,7 +44,7 @@ def main():
                 with open(path, "w", encoding=random.choice(["utf-8", "utf-8-sig"]), newline="") as file:
                     csv.writer(file, **options).writerows([header, *rows])
                 with open(path, encoding="utf-8-sig", newline="") as file:
-                    expected = [dict(row) for row in csv.DictReader(file, delimiter=separator)]
+                    expected = [dict(row) for row in csv.DictReader(file, delimiter=separator) if any(row.values())]  # blank rows are skipped
                 found = read(sys.argv[1], path)
                 require(found == expected, f"{path.read_bytes()!r}:\n{found}\nexpected\n{expected}")
                 count += len(found)

@@ -1,5 +1,6 @@
 // Files compressed with gzip, Zstandard or bzip2. Each is one member or several (streams, frames), one after the other.
 #include "rhea/core/error.h"
+#include "rhea/core/lower_case.h"
 #include "rhea/data/files/input_buffer.h"
 
 #include <bzlib.h>
@@ -146,11 +147,12 @@ class DecompressingStream : public ByteStream {
 }  // namespace
 
 bool is_compressed_suffix(std::string_view suffix) {
-  return suffix == ".gz" || suffix == ".dz" || suffix == ".zst" || suffix == ".bz2";
+  const std::string lower = lower_case(std::string(suffix));
+  return lower == ".gz" || lower == ".dz" || lower == ".zst" || lower == ".bz2";
 }
 
 std::unique_ptr<ByteStream> open_decompressing_stream(const std::filesystem::path& path) {
-  const std::string suffix = path.extension().string();
+  const std::string suffix = lower_case(path.extension().string());
   if (suffix == ".zst") {
     return std::make_unique<DecompressingStream<Zstandard>>(path);
   }

@@ -3,7 +3,10 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/core/lower_case.h"
+#include "rhea/core/stop_signal.h"
 #include "rhea/data/files/byte_stream.h"
+#include "rhea/data/files/dataset_card.h"
 #include "rhea/data/files/dataset_splits.h"
 #include "rhea/data/files/unsupported_files.h"
 #include "rhea/data/token_files/shard_record.h"
@@ -86,7 +89,8 @@ std::vector<fs::path> files_in(const fs::path& folder) {
   std::error_code error;
   auto entry = fs::recursive_directory_iterator(folder, fs::directory_options::follow_directory_symlink, error);
   for (; !error && entry != fs::recursive_directory_iterator(); entry.increment(error)) {
-    const bool hidden = entry->path().filename().string().starts_with('.');
+    const std::string name = entry->path().filename().string();
+    const bool hidden = name.starts_with('.') || name.starts_with("~$");  // Excel's lock files
     if (entry->is_directory() && (hidden || is_written_by_runs(entry->path()))) {
       entry.disable_recursion_pending();
     } else if (!hidden && entry->is_directory()) {
@@ -102,22 +106,49 @@ std::vector<fs::path> files_in(const fs::path& folder) {
   return files;
 }
 
+// The subset and split to take from each folder.
+struct FolderSelection {
+  std::string subset, split;
+  bool found_subsets = false;
+
+  std::vector<fs::path> choose(const fs::path& folder, const std::vector<fs::path>& files) {
+    const auto declared = choose_files_by_card(folder, files, subset, split);
+    found_subsets = found_subsets || declared;
+    return declared ? *declared : choose_data_files(folder, files, split);
+  }
+};
+
+// A cache that holds data files without the card must keep working offline.
+void download_card(const HubDataset& dataset) {
+  try {
+    dataset.download({dataset.folder() / "README.md"});
+  } catch (const Error& error) {
+    throw_if_stop_requested();
+    if (std::ranges::none_of(dataset.files(), [](const fs::path& file) { return fs::exists(file); })) {
+      throw;
+    }
+    log_warning("the dataset's subsets are unknown, so its files are chosen by name: {}", error.what());
+  }
+}
+
 // Downloads only the files of the split.
-std::vector<fs::path> expand_hub_dataset(const std::string& path, const std::string& split) {
+std::vector<fs::path> expand_hub_dataset(const std::string& path, FolderSelection& selection) {
   const HubDataset dataset(path);
-  if (dataset.folder().empty() && !split.empty()) {
-    refuse_split_of_file(path, split);
+  if (!dataset.folder().empty()) {
+    download_card(dataset);
+  } else if (!selection.split.empty()) {
+    refuse_split_of_file(path, selection.split);
   }
   const std::vector<fs::path> files =
-      dataset.folder().empty() ? dataset.files() : choose_data_files(dataset.folder(), dataset.files(), split);
+      dataset.folder().empty() ? dataset.files() : selection.choose(dataset.folder(), dataset.files());
   dataset.download(files);
   return files;
 }
 
 // The files that a path of the configuration stands for.
-std::vector<fs::path> expand(const std::string& path, const std::string& split) {
+std::vector<fs::path> expand(const std::string& path, FolderSelection& selection) {
   if (is_hub_dataset(path)) {
-    return expand_hub_dataset(path, split);
+    return expand_hub_dataset(path, selection);
   }
   std::vector<fs::path> found = fs::exists(path) ? std::vector<fs::path>{path} : expand_pattern(path);
   sort_files(found);
@@ -129,9 +160,9 @@ std::vector<fs::path> expand(const std::string& path, const std::string& split) 
     std::vector<fs::path> inside = {one};
     if (fs::is_directory(one)) {
       inside = files_in(one);
-      inside = inside.empty() ? inside : choose_data_files(one, inside, split);
-    } else if (!split.empty()) {
-      refuse_split_of_file(one.string(), split);
+      inside = inside.empty() ? inside : selection.choose(one, inside);
+    } else if (!selection.split.empty()) {
+      refuse_split_of_file(one.string(), selection.split);
     }
     files.insert(files.end(), inside.begin(), inside.end());
   }
@@ -144,24 +175,29 @@ std::vector<fs::path> expand(const std::string& path, const std::string& split) 
 }  // namespace
 
 SourceKind kind_of(const fs::path& path) {
-  constexpr std::array<std::pair<std::string_view, SourceKind>, 8> kKinds = {{{".jsonl", SourceKind::kJsonLines},
-                                                                              {".ndjson", SourceKind::kJsonLines},
-                                                                              {".json", SourceKind::kJson},
-                                                                              {".csv", SourceKind::kCsv},
-                                                                              {".tsv", SourceKind::kTsv},
-                                                                              {".parquet", SourceKind::kParquet},
-                                                                              {".arrow", SourceKind::kArrow},
-                                                                              {".bin", SourceKind::kTokenShard}}};
+  constexpr std::array<std::pair<std::string_view, SourceKind>, 10> kKinds = {{{".jsonl", SourceKind::kJsonLines},
+                                                                               {".ndjson", SourceKind::kJsonLines},
+                                                                               {".json", SourceKind::kJson},
+                                                                               {".csv", SourceKind::kCsv},
+                                                                               {".tsv", SourceKind::kTsv},
+                                                                               {".xlsx", SourceKind::kXlsx},
+                                                                               {".xlsm", SourceKind::kXlsx},
+                                                                               {".parquet", SourceKind::kParquet},
+                                                                               {".arrow", SourceKind::kArrow},
+                                                                               {".bin", SourceKind::kTokenShard}}};
   if (path.extension() == kUnfinishedSuffix) {
     fail_usage(
         "{}: this file is incomplete, because the program that writes it was stopped or is still running. Let the program "
         "finish, then name the file that it produces",
         path.string());
   }
-  std::string suffix = path.extension().string();
+  std::string suffix = lower_case(path.extension().string());
   const bool compressed = is_compressed_suffix(suffix);
   if (compressed) {
-    suffix = path.stem().extension().string();
+    suffix = lower_case(path.stem().extension().string());
+  }
+  if (suffix == ".xls" || suffix == ".xlsb" || suffix == ".ods" || suffix == ".numbers") {
+    fail_usage("{}: {} files are not supported. Save the spreadsheet as .xlsx or as \"CSV UTF-8\"", path.string(), suffix);
   }
   if (is_unsupported_suffix(suffix)) {
     fail_usage(
@@ -175,7 +211,7 @@ SourceKind kind_of(const fs::path& path) {
   const auto found = std::find_if(kKinds.begin(), kKinds.end(), [&](const auto& kind) { return kind.first == suffix; });
   const SourceKind kind = found == kKinds.end() ? SourceKind::kText : found->second;
   const bool is_mapped = kind == SourceKind::kParquet || kind == SourceKind::kArrow || kind == SourceKind::kTokenShard;
-  if (compressed && is_mapped) {
+  if (compressed && (is_mapped || kind == SourceKind::kXlsx)) {
     fail_usage("{}: compressed {} files are not supported; decompress the file first", path.string(), suffix);
   }
   return kind;
@@ -186,15 +222,23 @@ std::vector<SourceFile> find_sources(const SourceOptions& options) {
     fail_usage("the data set has no path: name files, folders or patterns");
   }
   std::vector<SourceFile> files;
+  FolderSelection selection{.subset = options.subset, .split = options.split};
   std::set<fs::path> folders_of_shards;
   for (const std::string& path : options.paths) {
-    for (const fs::path& file : expand(path, options.split)) {
+    for (const fs::path& file : expand(path, selection)) {
       files.push_back(describe(file));
+      if (files.back().kind == SourceKind::kXlsx) {
+        files.back().sheet = options.subset;
+      }
       // Also shards that are named one by one, or by a pattern, are read only when all of their folder are there.
       if (files.back().kind == SourceKind::kTokenShard && folders_of_shards.insert(files.back().folder()).second) {
         require_complete_shards(files.back().folder());
       }
     }
+  }
+  const bool has_sheets = std::ranges::find(files, SourceKind::kXlsx, &SourceFile::kind) != files.end();
+  if (!options.subset.empty() && options.subset_must_apply && !selection.found_subsets && !has_sheets) {
+    fail_usage("dataset.subset = {:?} needs an .xlsx file, or a dataset with `configs:` in its README.md", options.subset);
   }
   const auto is_shard = [](const SourceFile& file) { return file.kind == SourceKind::kTokenShard; };
   const auto shard = std::find_if(files.begin(), files.end(), is_shard);

@@ -8,6 +8,7 @@
 //   .json                  the same, or one array of such objects
 //   .parquet .arrow        the same, with columns named by the schema
 //   .csv .tsv              the same, a line each, with columns named by the first line
+//   .xlsx .xlsm            the same, from one sheet of a workbook
 //   .bin                   a shard of token ids as llm.c writes them (llmc_shard.h), or with NAME.idx beside NAME.bin a data set
 //                          of Megatron-LM (megatron.h); not mixed with text in one data set
 //   anything else          text; the whole file is one document, or many with `document_start`
@@ -49,12 +50,15 @@ struct SourceOptions {
   // What will be put around the documents. Where one begins or ends with it already, that is left out.
   std::optional<std::int32_t> bos_id = {}, eos_id = {};
   SourceOptionNames names = {};
+  // A subset of a Hugging Face dataset (dataset_card.h) or a sheet of a workbook. Applies to the paths that have such.
+  std::string subset = {};
+  bool subset_must_apply = true;  // to at least one path
 };
 
 // Marks a folder whose files can all be made again (bford.info/cachedir). Ours hold tokens and tokenizers.
 inline constexpr const char* kCacheTag = "CACHEDIR.TAG";
 
-enum class SourceKind { kText, kJsonLines, kJson, kCsv, kTsv, kParquet, kArrow, kTokenShard };
+enum class SourceKind { kText, kJsonLines, kJson, kCsv, kTsv, kParquet, kArrow, kTokenShard, kXlsx };
 
 // Rows with named fields: record_reader.h reads them.
 inline bool is_records(SourceKind kind) {
@@ -66,6 +70,7 @@ struct SourceFile {
   SourceKind kind = SourceKind::kText;
   std::uint64_t size = 0;     // bytes on disk
   std::int64_t modified = 0;  // nanoseconds, of the file's clock
+  std::string sheet = {};     // of a workbook; empty: its default
 
   std::filesystem::path folder() const { return path.has_parent_path() ? path.parent_path() : std::filesystem::path("."); }
 };

@@ -22,9 +22,9 @@ constexpr auto kMedia =
     std::to_array<std::string_view>({".avi", ".bmp", ".flac", ".gif", ".heic", ".ico",  ".jpeg", ".jpg", ".m4a",  ".mkv", ".mov",
                                      ".mp3", ".mp4", ".ogg",  ".png", ".svg",  ".tiff", ".tif",  ".wav", ".webm", ".webp"});
 
-constexpr auto kUnsupported = std::to_array<std::string_view>({".7z",  ".doc", ".docx",        ".epub", ".mobi", ".npy", ".npz",
-                                                               ".odt", ".pdf", ".ppt",         ".pptx", ".pt",   ".rar", ".tar",
-                                                               ".tgz", ".xls", ".safetensors", ".xlsx", ".xz",   ".zip"});
+constexpr auto kUnsupported = std::to_array<std::string_view>(
+    {".7z", ".doc", ".docx", ".epub", ".mobi", ".npy",         ".npz", ".odt",  ".pdf",     ".ppt", ".pptx",
+     ".pt", ".rar", ".tar",  ".tgz",  ".xls",  ".safetensors", ".ods", ".xlsb", ".numbers", ".xz",  ".zip"});
 
 bool contains(std::span<const std::string_view> suffixes, const std::string& suffix) {
   return std::find(suffixes.begin(), suffixes.end(), lower_case(suffix)) != suffixes.end();

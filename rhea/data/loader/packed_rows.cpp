@@ -18,6 +18,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/random.h"
 #include "rhea/data/loader/bin_packing.h"
+#include "rhea/data/loader/data_report.h"
 #include "rhea/data/loader/row_source.h"
 #include "rhea/data/loader/size_index.h"
 
@@ -112,7 +113,8 @@ class PackedRows : public RowSource {
       text += ": a later piece is trained on without what the earlier ones say (dataset.overlong)";
     }
     if (targets_left_out_ > 0) {
-      text += fmt::format(", which leaves out {:.2f} % of the targets", percent(targets_left_out_, num_targets_));
+      const TruncationCounts counts = count_truncation(documents_, options_);
+      text += fmt::format(", which leaves out {:.2f} % of the targets", percent(counts.lost_targets, counts.targets));
     }
     return text;
   }

@@ -3,10 +3,9 @@
 // Fields in double quotes may hold separators, line ends, and quotes written twice. Lines end with \n, \r\n or \r. Empty lines
 // between rows are skipped.
 #include "rhea/core/error.h"
-#include "rhea/core/json_string.h"
-#include "rhea/core/utf8.h"
-#include "rhea/data/readers/field_advice.h"
 #include "rhea/data/readers/record_formats.h"
+#include "rhea/data/readers/tables/csv_dialect.h"
+#include "rhea/data/readers/tables/table_reader.h"
 
 #include <algorithm>
 #include <vector>
@@ -14,75 +13,74 @@
 namespace rhea {
 namespace {
 
-class CsvReader : public RecordReader {
+class CsvReader : public TableRows {
  public:
   CsvReader(std::string path, InputBuffer input, char separator, std::size_t largest_row)
-      : path_(std::move(path)), input_(std::move(input)), separator_(separator), largest_row_(largest_row) {
-    if (!read_row()) {
-      fail("{}: the file is empty; expected the names of the columns on the first line", path_);
-    }
-    for (std::size_t i = 0; i < ends_.size(); ++i) {
-      names_.emplace_back(field(i));
-    }
-    check_header();
+      : path_(std::move(path)),
+        input_(std::move(input)),
+        dialect_(detect_csv_dialect(input_.refill() ? input_.rest() : "", separator)),
+        largest_row_(largest_row) {
+    input_.use(dialect_.preamble_bytes);
   }
 
-  bool next(std::string& json) override {
+  bool next(TableRow& row) override {
     if (!read_row()) {
       return false;
     }
-    if (ends_.size() != names_.size()) {
-      fail("{}: the row has {} fields, but the header has {}", place(), ends_.size(), names_.size());
-    }
-    json.clear();
+    row.place = place();
+    row.cells.resize(ends_.size());
     for (std::size_t i = 0; i < ends_.size(); ++i) {
-      json += i == 0 ? '{' : ',';
-      append_json_string(names_[i], json);
-      json += ':';
-      append_json_string(field(i), json);
+      row.cells[i] = field(i);
     }
-    json += '}';
     return true;
   }
 
-  std::string place() const override { return fmt::format("{}:{}", path_, first_); }
-
  private:
+  std::string place() const { return fmt::format("{}:{}", path_, first_); }
+
   // False at the end of the file.
   bool read_row() {
     constexpr std::size_t kMostColumns = std::size_t{1} << 16;
-    do {
-      first_ = line_;
-      if (!input_.refill()) {
-        return false;
-      }
-    } while (read_line_end());
+    first_ = line_;
     row_.clear();
     ends_.clear();
-    const std::size_t most = names_.empty() ? kMostColumns : names_.size();
+    if (!input_.refill()) {
+      return false;
+    }
+    if (read_line_end()) {
+      return true;
+    }
     for (;;) {
-      if (ends_.size() == most) {
-        fail("{}: the row has more than {}{}", place(),
-             names_.empty() ? fmt::format("{} fields", most) : fmt::format("the {} columns of the header", most),
-             names_.size() == 1 ? separator_advice(names_.front()) : "");
+      if (ends_.size() == kMostColumns) {
+        fail("{}: the row has more than {} fields", place(), kMostColumns);
       }
       read_field();
       if (read_line_end()) {
         return true;
       }
-      if (input_.rest().front() != separator_) {
+      if (input_.rest().front() != dialect_.separator) {
         fail("{}: field {} has text after its closing quote; write a quote inside a field as \"\"", place(), ends_.size());
       }
       input_.use(1);
     }
   }
 
+  void skip_spaces() {
+    while (dialect_.separator != ' ' && input_.refill() && input_.rest().front() == ' ') {
+      input_.use(1);
+    }
+  }
+
   void read_field() {
+    if (dialect_.skips_initial_space && !ends_.empty()) {
+      skip_spaces();
+    }
     if (input_.refill() && input_.rest().front() == '"') {
       input_.use(1);
       read_quoted();
+      skip_spaces();
     } else {
-      read_until([this](char c) { return c == separator_ || c == '\n' || c == '\r'; }, first_, "");
+      read_until([this](char c) { return c == dialect_.separator || c == '\n' || c == '\r'; }, first_, "");
     }
     ends_.push_back(row_.size());
     check_field();
@@ -124,9 +122,6 @@ class CsvReader : public RecordReader {
   // Strings in JSON must not have such bytes either.
   void check_field() const {
     const std::string_view last = field(ends_.size() - 1);
-    if (valid_utf8_prefix(last) < last.size()) {
-      fail("{}: field {} is not valid UTF-8: convert the file first (iconv -f latin1 -t utf-8)", place(), ends_.size());
-    }
     if (last.find('\0') != std::string_view::npos) {
       fail("{}: field {} has a NUL byte: the file is damaged, or is UTF-16 and must be converted to UTF-8", place(),
            ends_.size());
@@ -159,20 +154,6 @@ class CsvReader : public RecordReader {
     return true;
   }
 
-  void check_header() const {
-    const auto nameless = std::find(names_.begin(), names_.end(), "");
-    if (nameless != names_.end()) {
-      fail("{}: column {} has no name: expected the names of the columns on the first line", place(),
-           nameless - names_.begin() + 1);
-    }
-    std::vector<std::string_view> sorted(names_.begin(), names_.end());
-    std::sort(sorted.begin(), sorted.end());
-    const auto twice = std::adjacent_find(sorted.begin(), sorted.end());
-    if (twice != sorted.end()) {
-      fail("{}: two columns are called {:?}", place(), *twice);
-    }
-  }
-
   std::string_view field(std::size_t i) const {
     const std::size_t begin = i == 0 ? 0 : ends_[i - 1];
     return std::string_view(row_).substr(begin, ends_[i] - begin);
@@ -180,9 +161,8 @@ class CsvReader : public RecordReader {
 
   std::string path_;
   InputBuffer input_;
-  char separator_;
+  CsvDialect dialect_;
   std::size_t largest_row_;
-  std::vector<std::string> names_;
   std::string row_;                     // the fields of the current row, joined
   std::vector<std::size_t> ends_;       // of the fields in row_
   std::uint64_t line_ = 1, first_ = 1;  // of the input, of the row
@@ -191,7 +171,9 @@ class CsvReader : public RecordReader {
 }  // namespace
 
 std::unique_ptr<RecordReader> open_csv(std::string path, InputBuffer input, char separator, std::size_t largest_row) {
-  return std::make_unique<CsvReader>(std::move(path), std::move(input), separator, largest_row);
+  const std::string name = path;
+  auto rows = std::make_unique<CsvReader>(std::move(path), std::move(input), separator, largest_row);
+  return with_windows_1252_fallback(open_table(name, std::move(rows)));
 }
 
 }  // namespace rhea

@@ -12,6 +12,7 @@ class FilesReader : public DocumentReader {
 
   bool next(DocumentPart& part) override {
     while (reader_ == nullptr || !reader_->next(part)) {
+      close_file();
       if (opened_ == files_.size()) {
         return false;
       }
@@ -21,7 +22,17 @@ class FilesReader : public DocumentReader {
     return true;
   }
 
+  std::vector<std::string> warnings() const override { return warnings_; }
+
  private:
+  void close_file() {
+    if (const auto reader = std::move(reader_)) {
+      const std::vector<std::string> added = reader->warnings();
+      warnings_.insert(warnings_.end(), added.begin(), added.end());
+    }
+  }
+
+  std::vector<std::string> warnings_;
   std::vector<SourceFile> files_;
   SourceOptions options_;
   std::size_t opened_ = 0;

@@ -27,6 +27,8 @@ class DocumentReader {
   virtual ~DocumentReader() = default;
   // False when there is nothing left. Throws Error with file and line (or byte).
   virtual bool next(DocumentPart& part) = 0;
+  // Returns what had to be guessed or skipped so far.
+  virtual std::vector<std::string> warnings() const { return {}; }
 };
 
 std::unique_ptr<DocumentReader> open_documents(std::span<const SourceFile> files, const SourceOptions& options);

@@ -84,7 +84,7 @@ std::string separator_advice(std::string_view name) {
     return "";
   }
   const std::string_view shown = name[found] == '\t' ? "tab" : name.substr(found, 1);
-  return fmt::format(". The first line is separated by {}, but a .csv file needs commas and a .tsv file needs tabs", shown);
+  return fmt::format(". The first line is separated by {}, but the other lines are not", shown);
 }
 
 }  // namespace rhea

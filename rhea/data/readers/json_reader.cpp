@@ -19,6 +19,9 @@ class JsonLinesReader : public RecordReader {
       if (!next_line(json)) {
         return false;
       }
+      if (json.starts_with("\xEF\xBB\xBF")) {  // the byte order mark of a file that was appended
+        json.erase(0, 3);
+      }
     } while (json.find_first_not_of(kSpaces) == std::string::npos);
     if (std::exchange(is_first_, false)) {
       check_first(json);

@@ -9,10 +9,16 @@
 
 namespace rhea {
 
-// CSV and TSV (RFC 4180): each row is an object of strings, named by the header line. Throws Error for a header that is missing,
-// or has a column without a name or two of the same name.
+// CSV and TSV (RFC 4180): each row is an object of strings, named by the header line. `separator` is the one
+// to expect; others are detected. See tables/table_reader.h for headers and errors.
 std::unique_ptr<RecordReader> open_csv(std::string path, InputBuffer input, char separator,
                                        std::size_t largest_row = std::size_t{1} << 30);
+
+// Reads one sheet of a workbook like a CSV file. An empty `sheet` means the only one with data, or with known columns.
+std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet);
+
+// Converts records that are not UTF-8 from Windows-1252, with a warning. Throws Error for other and mixed encodings.
+std::unique_ptr<RecordReader> with_windows_1252_fallback(std::unique_ptr<RecordReader> records);
 
 // JSONL, whose lines come as they are, without the blank ones; or one array of objects.
 std::unique_ptr<RecordReader> open_json(std::string path, InputBuffer input, bool may_be_array);

@@ -37,6 +37,9 @@ class RecordReader {
 
   // Of the row that next() returned last, for the beginning of messages: "data.jsonl:12", "data.json: element 12".
   virtual std::string place() const = 0;
+
+  // Returns what had to be guessed or skipped so far.
+  virtual std::vector<std::string> warnings() const { return {}; }
 };
 
 // The file's kind must be one of rows: is_records(file.kind). Of Parquet and Arrow files, which store columns apart, only

@@ -2,22 +2,60 @@
 #include "rhea/core/json_view.h"
 #include "rhea/data/readers/document_reader.h"
 #include "rhea/data/readers/field_advice.h"
+#include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_reader.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
 namespace rhea {
 namespace {
 
+// All structs of an Arrow list share one schema, so each tool call gains the arguments of all other tools as nulls. Removes the
+// null members of structs inside lists from a record without white space.
+std::string without_schema_nulls(std::string_view json) {
+  constexpr std::string_view kNull = ":null";
+  std::string result;
+  std::size_t last_string = 0;
+  int lists = 0;
+  for (std::size_t i = 0; i < json.size();) {
+    std::size_t end = i + 1;
+    if (lists > 0 && json.substr(i).starts_with(kNull)) {
+      const bool is_first = result[last_string - 1] == '{';
+      result.resize(is_first ? last_string : last_string - 1);
+      i += kNull.size() + (is_first && json[i + kNull.size()] == ',' ? 1 : 0);
+      continue;
+    }
+    if (json[i] == '"') {
+      last_string = result.size();
+      while (json[end] != '"') {
+        end += json[end] == '\\' ? 2 : 1;
+      }
+      ++end;
+    }
+    lists += json[i] == '[' ? 1 : json[i] == ']' ? -1 : 0;
+    result += json.substr(i, end - i);
+    i = end;
+  }
+  return result;
+}
+
 class TextFieldReader : public DocumentReader {
  public:
   TextFieldReader(const SourceFile& file, const SourceOptions& options)
-      : field_(options.text_field), names_(options.names), takes_rows_(options.format != nullptr) {
+      : field_(options.text_field),
+        names_(options.names),
+        takes_rows_(options.format != nullptr),
+        is_arrow_(file.kind == SourceKind::kParquet || file.kind == SourceKind::kArrow) {
     try {
       records_ = open_records(file, takes_rows_ ? "" : field_);
     } catch (const MissingColumn& missing) {
-      fail("{}{}", missing.what(), text_field_advice(missing.columns(), names_));
+      const auto column = std::ranges::find(missing.columns(), canonical_field_name(field_), canonical_field_name);
+      if (column == missing.columns().end()) {
+        fail("{}{}", missing.what(), text_field_advice(missing.columns(), names_));
+      }
+      records_ = open_records(file, *column);
     }
   }
 
@@ -26,7 +64,9 @@ class TextFieldReader : public DocumentReader {
       return false;
     }
     part = {.text = std::move(part.text), .place = records_->place()};
-    if (takes_rows_) {
+    if (takes_rows_ && is_arrow_) {
+      part.text = without_schema_nulls(json_);
+    } else if (takes_rows_) {
       std::swap(part.text, json_);
     } else {
       part.text = text_of(parser_.parse(part.place, json_));
@@ -34,12 +74,14 @@ class TextFieldReader : public DocumentReader {
     return true;
   }
 
+  std::vector<std::string> warnings() const override { return records_->warnings(); }
+
  private:
   std::string_view text_of(const JsonView& row) const {
     if (!row.is_object()) {
       fail("{}: expected a JSON object with the field \"{}\"", row.file(), field_);
     }
-    const auto text = row.find(field_);
+    const auto text = row.find(match_field(row, field_).value_or(field_));
     if (!text) {
       const std::string layout = layout_advice(row);
       const std::vector<std::string_view> names = row.names();
@@ -54,7 +96,7 @@ class TextFieldReader : public DocumentReader {
 
   std::string field_;
   SourceOptionNames names_;
-  bool takes_rows_;
+  bool takes_rows_, is_arrow_;
   std::unique_ptr<RecordReader> records_;
   std::string json_;
   JsonParser parser_;

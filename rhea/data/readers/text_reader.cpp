@@ -1,7 +1,7 @@
 // Documents of a text file: the whole file, or what lies between the matches of dataset.document_start.
 #include "rhea/core/error.h"
 #include "rhea/core/utf8.h"
-#include "rhea/data/files/byte_stream.h"
+#include "rhea/data/files/text_encoding.h"
 #include "rhea/data/readers/document_reader.h"
 #include "rhea/tokenizers/text/regex.h"
 
@@ -68,7 +68,7 @@ void check_is_utf8(std::string_view beginning, const std::string& path) {
 class TextReader : public DocumentReader {
  public:
   TextReader(const SourceFile& file, const std::string& document_start)
-      : path_(file.path.string()), stream_(open_byte_stream(file.path)) {
+      : path_(file.path.string()), stream_(open_utf8_stream(file.path)) {
     try {
       if (!document_start.empty()) {
         pattern_.emplace(document_start, Regex::Lines::kMultiline);

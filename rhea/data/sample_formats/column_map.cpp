@@ -3,6 +3,7 @@
 #include "rhea/core/did_you_mean.h"
 #include "rhea/core/error.h"
 #include "rhea/data/readers/field_advice.h"
+#include "rhea/data/readers/field_names.h"
 
 #include <algorithm>
 
@@ -41,8 +42,8 @@ std::string_view ColumnMap::column_of(std::string_view name) const {
 }
 
 std::optional<JsonView> ColumnMap::find(const JsonView& row, std::string_view name) const {
-  const std::string_view column = column_of(name);
-  return row.has(column) ? std::optional(row[column]) : std::nullopt;
+  const auto column = match_field(row, column_of(name));
+  return column && row.has(*column) ? std::optional(row[*column]) : std::nullopt;
 }
 
 JsonView ColumnMap::require(const JsonView& row, std::string_view name) const {
@@ -54,7 +55,7 @@ JsonView ColumnMap::require(const JsonView& row, std::string_view name) const {
 
 std::string ColumnMap::advice(const JsonView& row, std::string_view name) const {
   for (const auto& [known, column] : entries_) {
-    if (column == name && row.has(known)) {
+    if (column != known && (column == name || known == name) && row.has(known)) {
       return fmt::format(". dataset.column_map={}={} is the wrong way round; write {}={}", known, column, column, known);
     }
   }

@@ -1,8 +1,7 @@
 // How the rows of a data set become samples: dataset.format.
 //
 //   instruct    one sample a row: a prompt that a template makes of the row's fields, and the field "output"
-//   chat        one sample a row: the field "messages" (OpenAI: role, content) or "conversations" (ShareGPT: from, value), an
-//               array or the text of one, with "tools" if there are any, rendered by the tokenizer's chat template
+//   chat        one sample a row: the conversation that chat_record.h reads, rendered by the tokenizer's chat template
 //   preference  two samples a row: the chats that end with the fields "chosen" and "rejected", in this order
 //
 // Text (one field of each row, or whole files) needs no format: document_reader.h.

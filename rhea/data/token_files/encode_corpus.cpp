@@ -12,6 +12,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <exception>
+#include <map>
 #include <mutex>
 #include <thread>
 
@@ -78,15 +79,18 @@ class Encoding {
     if (error_) {
       std::rethrow_exception(error_);
     }
-    const std::vector<std::string> left_out = describe_rows_left_out();
+    const std::vector<std::string> left_out = describe_rows_left_out(), examples = describe_examples();
     if (documents_written_ == 0 && !left_out.empty()) {
-      fail_usage("there is nothing to train on: {}", fmt::join(left_out, ". "));
+      fail_usage("there is nothing to train on: {}{}{}", fmt::join(left_out, ". "), examples.empty() ? "" : ". ",
+                 fmt::join(examples, ". "));
     }
     EncodingReport report = {.changed_texts = changed_.count,
                              .rows_without_target = without_target_.count,
                              .rows_without_mask = without_mask_.count,
                              .warnings = describe_texts()};
-    report.warnings.insert(report.warnings.end(), left_out.begin(), left_out.end());
+    for (const auto& more : {documents_.warnings(), examples, left_out}) {
+      report.warnings.insert(report.warnings.end(), more.begin(), more.end());
+    }
     for (const std::string& warning : report.warnings) {
       log_warning("{}", warning);
     }
@@ -139,6 +143,7 @@ class Encoding {
     options_.format->add_samples(view, samples);
     std::size_t begin = encoded.ids.size(), document = encoded.ends.size();
     for (const Sample& sample : samples) {
+      note_warnings(sample, row.place);
       const MaskResult result = encode_sample(tokenizer_, sample, encoded.ids, encoded.targets);
       if (result != MaskResult::kExact) {
         encoded.ids.resize(begin);
@@ -165,6 +170,32 @@ class Encoding {
       finding.example = example;
     }
     finding.count += count;
+  }
+
+  void note_warnings(const Sample& sample, const std::string& place) {
+    constexpr std::size_t kMostFields = 32, kLongestName = 80;
+    const std::lock_guard lock(write_mutex_);
+    ++examples_;
+    for (const std::string& warning : sample.warnings) {
+      ++example_warnings_.try_emplace(warning, Finding{.example = place}).first->second.count;
+    }
+    for (const std::string& field : sample.unused_fields) {
+      if (unused_fields_.size() < kMostFields) {
+        unused_fields_.insert(shortened(field, kLongestName));
+      }
+    }
+  }
+
+  std::vector<std::string> describe_examples() const {
+    std::vector<std::string> sentences;
+    for (const auto& [warning, found] : example_warnings_) {
+      sentences.push_back(fmt::format("{} of {} examples: {} (see {})", with_thousands(found.count), with_thousands(examples_),
+                                      warning, found.example));
+    }
+    if (!unused_fields_.empty()) {
+      sentences.push_back(fmt::format("unused fields, which the model does not see: {:?}", fmt::join(unused_fields_, ", ")));
+    }
+    return sentences;
   }
 
   void note_speakers(const JsonView& row) {
@@ -303,7 +334,9 @@ class Encoding {
   Finding not_utf8_, with_replacements_, with_separators_, changed_;  // texts, but of not_utf8_ bytes
   Finding without_target_, without_mask_;                             // rows
   std::set<std::string> speakers_left_out_;                           // of some of the rows without a target
-  std::int64_t documents_written_ = 0;
+  std::map<std::string, Finding> example_warnings_;
+  std::set<std::string> unused_fields_;
+  std::int64_t examples_ = 0, documents_written_ = 0;
 };
 
 }  // namespace

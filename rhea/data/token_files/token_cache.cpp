@@ -27,6 +27,9 @@ std::string name_of(const SourceOptions& options) {
   return fmt::format("{}", fmt::join(options.paths, ", "));
 }
 
+// Increase it whenever the same records can give different tokens or warnings.
+constexpr int kRecordReadingVersion = 2;
+
 // Everything that the documents depend on.
 std::string describe(std::span<const SourceFile> files, const SourceOptions& options) {
   std::string text = fmt::format("text_field={} document_start={} format={} bos={} eos={}\n", options.text_field,
@@ -34,6 +37,7 @@ std::string describe(std::span<const SourceFile> files, const SourceOptions& opt
                                  options.bos_id.value_or(-1), options.eos_id.value_or(-1));
   for (const SourceFile& file : files) {
     text += fmt::format("{} {} {}\n", fs::absolute(file.path).lexically_normal().string(), file.size, file.modified);
+    text += is_records(file.kind) ? fmt::format("version={} sheet={}\n", kRecordReadingVersion, file.sheet) : "";
   }
   return text;
 }

@@ -237,19 +237,14 @@ TEST(Documents, RowsOfAnotherFormatAreToldByTheirFields) {
       "The rows look like chats. This command encodes plain text only; to train on these rows, use dataset.format=chat");
 }
 
-TEST(Documents, SeparatorsAndArraysInTheWrongFileAreToldByTheirLook) {
+TEST(Documents, SeparatorsAndArraysAreDetected) {
   const Folder folder;
-  const auto read = [&](const std::string& name, const std::string& bytes) {
-    return test::message_of([&] { documents_of(folder.write(name, bytes)); });
-  };
-  const std::string advice = "The first line is separated by ;, but a .csv file needs commas and a .tsv file needs tabs";
-  EXPECT_THAT_SAYS(read("a.csv", "id;text\n1;one\n"), "a.csv:2: the object has no field \"text\"; it has \"id;text\". " + advice);
-  EXPECT_THAT_SAYS(read("a.csv", "id;text\n1;one, two\n"),
-                   "a.csv:2: the row has more than the 1 columns of the header. " + advice);
-  EXPECT_THAT_SAYS(read("a.csv", "id\ttext\n1\tone\n"), "The first line is separated by tab");
-  EXPECT_THAT_SAYS(
-      read("a.jsonl", "[\n {\"text\": \"one\"}\n]\n"),
-      "a.jsonl:1: expected one JSON object per line, found an array. If the file is an array of objects, rename it to .json");
+  EXPECT_EQ(documents_of(folder.write("a.csv", "id;text\n1;one, two\n")), Texts{"one, two"});
+  EXPECT_EQ(documents_of(folder.write("a.csv", "id\tText\n1\tone\n")), Texts{"one"});
+  EXPECT_EQ(documents_of(folder.write("a.csv", "text\na;b\nc;d\n")), (Texts{"a;b", "c;d"}));
+  EXPECT_EQ(documents_of(folder.write("a.csv", "code\na;b\nc;d\n"), {.text_field = "code"}), (Texts{"a;b", "c;d"}));
+  EXPECT_EQ(documents_of(folder.write("a.csv", ",text\n0,one\n")), Texts{"one"});
+  EXPECT_EQ(documents_of(folder.write("a.jsonl", "[\n {\"text\": \"one\"}\n]\n")), Texts{"one"});
 }
 
 TEST(Documents, BinaryFilesAreNamedWithWhatReadsThem) {

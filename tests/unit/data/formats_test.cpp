@@ -169,12 +169,12 @@ TEST_F(FormatsTest, RowsWithoutATargetAreLeftOutAndCounted) {
 }
 
 TEST_F(FormatsTest, ADataSetOfWhichNothingIsLeftSaysWhy) {
-  const std::string row = R"({"messages":[{"role":"user","content":"a"},{"role":"bot","content":"b"}]})"
+  const std::string row = R"({"messages":[{"role":"user","content":"a"},{"role":"clerk","content":"b"}]})"
                           "\n";
   for (int time = 0; time < 2; ++time) {  // no empty cache stands in the way of the reason
     EXPECT_SAYS(documents_of(row + row, kChat),
                 "there is nothing to train on: 2 rows are left out: they have nothing to train on (their "
-                "roles are \"bot\", \"user\", but only the messages of \"assistant\" are trained on). One of them is " +
+                "roles are \"clerk\", \"user\", but only the messages of \"assistant\" are trained on). One of them is " +
                     (folder_ / "rows.jsonl").string() + ":1");
   }
 }
@@ -213,16 +213,15 @@ TEST_F(FormatsTest, WrongRowsAreNamedWithTheirPlace) {
   const FormatOptions instruct{.name = "instruct"};
   EXPECT_THAT_SAYS(message_of("{", kChat), place + "not valid JSON");
   EXPECT_THAT_SAYS(message_of("[]", kChat), place + "top level: expected an object");
-  EXPECT_THAT_SAYS(
-      message_of(R"({"a":1,"b":2})", kChat),
-      place + "the row has no field \"messages\"; it has \"a\", \"b\". Name the field with dataset.column_map=messages=");
+  EXPECT_THAT_SAYS(message_of(R"({"a":1,"b":2})", kChat),
+                   place + "found neither \"messages\" nor a prompt and a response among the fields \"a\", \"b\"");
   EXPECT_THAT_SAYS(message_of(R"({"messages":"Hi"})", kChat), place + "messages: expected an array");
   EXPECT_THAT_SAYS(message_of(R"({"messages":[]})", kChat), place + "messages: the list has no messages");
   EXPECT_THAT_SAYS(message_of(R"({"messages":[{"content":"Hi"}]})", kChat),
                    place + "messages[0]: expected an object with \"role\"");
   for (const char* none : {R"({"role":"assistant"})", R"({"role":"assistant","content":null})"}) {
     EXPECT_THAT_SAYS(message_of(fmt::format(R"({{"messages":[{}]}})", none), kChat),
-                     place + "messages[0]: expected \"content\" or \"tool_calls\" beside \"role\"");
+                     place + "messages[0]: the assistant's response is missing");
   }
   EXPECT_THAT_SAYS(message_of(R"({"messages":[{"role":7,"content":"Hi"}]})", kChat),
                    place + "messages[0].role: expected a string");
@@ -286,8 +285,7 @@ TEST_F(FormatsTest, NamesThatAFormatDoesNotReadAreRefused) {
   };
   EXPECT_THAT_SAYS(refusal("chat", "mesages=talk"),
                    "dataset.column_map: this dataset.format has no field \"mesages\"; did you mean \"messages\"?");
-  EXPECT_THAT_SAYS(refusal("chat", "output=answer"),
-                   "has no field \"output\"; there are: messages, conversations, system, tools");
+  EXPECT_THAT_SAYS(refusal("chat", "verdict=label"), "has no field \"verdict\"");
   EXPECT_THAT_SAYS(refusal("chat", "talk=messages"), "\"talk=messages\" is the wrong way round; write messages=talk");
   EXPECT_THAT_SAYS(refusal("preference", "choose=a"), "has no field \"choose\"; did you mean \"chosen\"?");
   EXPECT_THAT_SAYS(message_of(R"({"instruction":"a","response":"b"})", {.name = "instruct", .column_map = {"response=output"}}),

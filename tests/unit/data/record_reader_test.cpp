@@ -105,7 +105,6 @@ TEST(Records, BrokenCsvIsNamedByLine) {
   const auto read = [&](const std::string& bytes) { return message_of(folder, folder.write("a.csv", bytes)); };
   EXPECT_THAT_SAYS(read(""), "a.csv: the file is empty; expected the names of the columns on the first line");
   EXPECT_THAT_SAYS(read("\n\n"), "the file is empty");
-  EXPECT_THAT_SAYS(read("a,,b\n"), "a.csv:1: column 2 has no name");
   EXPECT_THAT_SAYS(read("a,b,a\n"), "a.csv:1: two columns are called \"a\"");
   EXPECT_THAT_SAYS(read("a,b\n1,2\n1\n"), "a.csv:3: the row has 1 fields, but the header has 2");
   EXPECT_THAT_SAYS(read("a,b\n1,2,3\n"), "a.csv:2: the row has more than the 2 columns of the header");
@@ -113,7 +112,7 @@ TEST(Records, BrokenCsvIsNamedByLine) {
   EXPECT_THAT_SAYS(read("a,b\n\"x\ny\",2\n1,\"2\n3,4\n"),
                    "a.csv:4: a quoted field begins here, but its closing quote is missing");
   EXPECT_THAT_SAYS(read("a,b\n\"1\"2,3\n"), "a.csv:2: field 1 has text after its closing quote");
-  EXPECT_THAT_SAYS(read("a,b\n1,\xFF\n"), "a.csv:2: field 2 is not valid UTF-8");
+  EXPECT_THAT_SAYS(read("a,b\n1,\x81\n"), "a.csv:2: the text is neither UTF-8 nor Windows-1252");
   EXPECT_THAT_SAYS(read(std::string("a,b\n1,2\n\"x\0y\",2\n", 16)),
                    "a.csv:3: field 1 has a NUL byte: the file is damaged, or is UTF-16 and must be converted to UTF-8");
   EXPECT_THAT_SAYS(read("a\r\"x\ry\r\n\"\"\r\nz\"\r\"open\r"),

@@ -1,0 +1,25 @@
+// What a run reports about its data before the first step.
+#pragma once
+
+#include "rhea/data/loader/bos_eos_framing.h"
+#include "rhea/tokenizers/tokenizer.h"
+
+namespace rhea {
+
+struct TruncationCounts {
+  std::int64_t targets = 0, lost_targets = 0;  // tokens in the loss mask
+  std::int64_t overlong_examples = 0;
+  std::int64_t seq_len_needed = 0;  // for the longest example
+};
+
+// Counts what options.overlong removes from one epoch.
+TruncationCounts count_truncation(const FramedDocuments& documents, const DataLoaderOptions& options);
+
+// Renders the first example that fits into a sequence, else the first one, with masked tokens between ‹ and ›. Shortens long
+// passages and escapes control characters.
+std::string show_example(const FramedDocuments& documents, const Tokenizer& tokenizer, std::int64_t seq_len);
+
+// Counts the validation examples that have exactly the tokens of a training example.
+std::int64_t count_leaked_examples(std::span<const CorpusSplit> training, std::span<const CorpusSplit> validation);
+
+}  // namespace rhea

@@ -1,0 +1,30 @@
+// The field names that datasets commonly use, and how names are compared.
+#pragma once
+
+#include "rhea/core/json_view.h"
+
+#include <array>
+#include <span>
+
+namespace rhea {
+
+// In order of preference.
+inline constexpr auto kMessagesNames = std::to_array<std::string_view>({"messages", "conversations", "conversation"});
+inline constexpr auto kPromptNames =
+    std::to_array<std::string_view>({"instruction", "prompt", "question", "query", "problem", "user", "human", "input"});
+inline constexpr auto kResponseNames =
+    std::to_array<std::string_view>({"output", "completion", "response", "solution", "answer", "assistant", "reply"});
+
+// Converts " System Prompt" to "system_prompt".
+std::string canonical_field_name(std::string_view name);
+bool is_one_of_fields(std::string_view name, std::span<const std::string_view> canonical_names);
+
+// Returns the record's own spelling of a field, null or not. An exact match wins over one that differs in case or spacing.
+std::optional<std::string_view> match_field(const JsonView& record, std::string_view name);
+
+// Tells whether the cells name a prompt and a response column.
+bool is_chat_header(std::span<const std::string> cells);
+// Tells whether any cell is a common column name.
+bool has_known_field_name(std::span<const std::string> cells);
+
+}  // namespace rhea

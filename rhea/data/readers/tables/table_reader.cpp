@@ -1,0 +1,165 @@
+#include "rhea/data/readers/tables/table_reader.h"
+
+#include "rhea/core/json_string.h"
+#include "rhea/core/text.h"
+#include "rhea/data/readers/field_advice.h"
+#include "rhea/data/readers/field_names.h"
+
+#include <algorithm>
+#include <deque>
+#include <set>
+
+namespace rhea {
+namespace {
+
+using LeadingRows = std::deque<TableRow>;
+
+bool is_filled(const std::string& cell) {
+  return !trimmed(cell).empty();
+}
+
+std::ptrdiff_t filled_cells(const TableRow& row) {
+  return std::ranges::count_if(row.cells, is_filled);
+}
+
+// A title is narrower than the table, and has a single cell or a blank row below it.
+bool is_title(const LeadingRows::const_iterator& row, const LeadingRows::const_iterator& widest) {
+  const bool lacks_index_name = filled_cells(*row) + 1 == filled_cells(*widest) && !row->cells.empty() &&
+                                !is_filled(row->cells[0]) && is_filled(widest->cells[0]);
+  if (lacks_index_name || has_known_field_name(row->cells)) {
+    return false;
+  }
+  return filled_cells(*row) <= 1 || std::ranges::find(row, widest, 0, filled_cells) != widest;
+}
+
+// The first row must not be blank.
+std::ptrdiff_t find_header(const LeadingRows& rows) {
+  const auto widest = std::ranges::max_element(rows, {}, filled_cells);
+  auto header = rows.begin();
+  while (header != widest && is_title(header, widest)) {
+    ++header;
+  }
+  // Metadata such as "Exported,2024-05-01" is as wide as a table of two columns.
+  const auto named =
+      std::ranges::find_if(rows, [](const TableRow& row) { return filled_cells(row) > 1 && is_chat_header(row.cells); });
+  const bool is_certain = filled_cells(*header) > 1 && has_known_field_name(header->cells);
+  return (named == rows.end() || is_certain ? header : named) - rows.begin();
+}
+
+class TableReader : public RecordReader {
+ public:
+  TableReader(const std::string& path, std::unique_ptr<TableRows> rows) : rows_(std::move(rows)) {
+    while (leading_.size() < kHeaderSearchRows && rows_->next(row_)) {
+      if (!leading_.empty() || filled_cells(row_) > 0) {
+        leading_.push_back(row_);
+      }
+    }
+    if (leading_.empty()) {
+      fail("{}: the file is empty; expected the names of the columns on the first line", path);
+    }
+    const std::ptrdiff_t above = find_header(leading_);
+    leading_.erase(leading_.begin(), leading_.begin() + above);
+    next_row();
+    adopt_header();
+    if (above > 0) {
+      warnings_.push_back(fmt::format("{}: this row is the header; the title rows above it are skipped", row_.place));
+    }
+  }
+
+  bool next(std::string& json) override {
+    do {
+      if (!next_row()) {
+        return false;
+      }
+    } while (is_blank() || skips_repeated_header());
+    if (!rows_->is_ragged()) {
+      check_width();
+    }
+    write_record(json);
+    return true;
+  }
+
+  std::string place() const override { return row_.place; }
+
+  std::vector<std::string> warnings() const override {
+    std::vector<std::string> all = rows_->warnings();
+    all.insert(all.end(), warnings_.begin(), warnings_.end());
+    return all;
+  }
+
+ private:
+  bool next_row() {
+    if (leading_.empty()) {
+      return rows_->next(row_);
+    }
+    row_ = std::move(leading_.front());
+    leading_.pop_front();
+    return true;
+  }
+
+  void adopt_header() {
+    names_ = row_.cells;
+    std::set<std::string_view> seen;
+    for (const std::string& name : names_) {
+      if (is_filled(name) && !seen.insert(name).second) {
+        fail("{}: two columns are called {:?}", row_.place, name);
+      }
+    }
+  }
+
+  // White space in a complete row is data: text corpora have such records.
+  bool is_blank() const {
+    if (row_.cells.size() != names_.size()) {
+      return filled_cells(row_) == 0;
+    }
+    return names_.size() > 1 && std::ranges::all_of(row_.cells, &std::string::empty);
+  }
+
+  bool skips_repeated_header() {
+    const bool is_header = names_.size() > 1 && row_.cells == names_;
+    if (is_header && !std::exchange(has_repeated_header_, true)) {
+      warnings_.push_back(fmt::format("{}: rows that repeat the header are skipped", row_.place));
+    }
+    return is_header;
+  }
+
+  void check_width() const {
+    const std::size_t common = std::min(row_.cells.size(), names_.size());
+    if (std::ranges::any_of(std::span(names_).subspan(common), is_filled)) {
+      fail("{}: the row has {} fields, but the header has {}", row_.place, row_.cells.size(), names_.size());
+    }
+    if (std::ranges::any_of(std::span(row_.cells).subspan(common), is_filled)) {
+      fail("{}: the row has more than the {} columns of the header. Put fields that contain the separator in double quotes{}",
+           row_.place, names_.size(), names_.size() == 1 ? separator_advice(names_.front()) : "");
+    }
+  }
+
+  void write_record(std::string& json) {
+    row_.cells.resize(std::max(row_.cells.size(), names_.size()));
+    json.clear();
+    for (std::size_t i = 0; i < row_.cells.size(); ++i) {
+      const bool is_named = i < names_.size() && is_filled(names_[i]);
+      if (is_named || is_filled(row_.cells[i])) {
+        json += json.empty() ? '{' : ',';
+        append_json_string(is_named ? names_[i] : fmt::format("column {}", i + 1), json);
+        json += ':';
+        append_json_string(row_.cells[i], json);
+      }
+    }
+    json += '}';
+  }
+
+  std::unique_ptr<TableRows> rows_;
+  LeadingRows leading_;  // read ahead to find the header
+  TableRow row_;
+  std::vector<std::string> names_, warnings_;
+  bool has_repeated_header_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<RecordReader> open_table(const std::string& path, std::unique_ptr<TableRows> rows) {
+  return std::make_unique<TableReader>(path, std::move(rows));
+}
+
+}  // namespace rhea

@@ -1,0 +1,45 @@
+// Reads a conversation from a record in any of the supported schemas: OpenAI messages, ShareGPT, Alpaca (with system and
+// history), prompt/completion and question/answer.
+#pragma once
+
+#include "rhea/chat/jinja/value.h"
+#include "rhea/data/sample_formats/column_map.h"
+
+namespace rhea {
+
+// The record's name for each field that is read; empty if it has none. Valid as long as the record.
+struct ChatSchema {
+  std::string_view messages = {}, prompt = {}, input = {}, response = {}, history = {}, system = {}, tools = {};
+
+  bool uses(std::string_view field) const;
+};
+
+struct ChatRecord {
+  std::vector<jinja::Value> messages = {};
+  jinja::Value tools = {};
+  std::vector<std::string> unused_fields = {};
+  std::string defect = {};  // why the record must be skipped; then there are no messages
+};
+
+class ChatRecordReader {
+ public:
+  // Throws UsageError for a malformed dataset.column_map.
+  explicit ChatRecordReader(const std::vector<std::string>& column_map);
+
+  // Returns nothing if the record has neither messages nor a prompt and a response.
+  std::optional<ChatSchema> find_schema(const JsonView& record) const;
+  // Throws Error that proposes a column map instead.
+  ChatSchema require_schema(const JsonView& record) const;
+
+  ChatRecord read(const JsonView& record) const;
+
+ private:
+  std::string_view mapped_field(const JsonView& record, std::span<const std::string_view> names) const;
+
+  ColumnMap columns_;
+};
+
+// Returns "question/answer (prompt: "Question", response: "Answer")" or the like.
+std::string describe_schema(const ChatSchema& schema);
+
+}  // namespace rhea

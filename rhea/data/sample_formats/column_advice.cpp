@@ -1,0 +1,138 @@
+#include "rhea/data/sample_formats/column_advice.h"
+
+#include "rhea/chat/normalize/normalize_message.h"
+#include "rhea/data/readers/field_advice.h"
+#include "rhea/data/readers/field_names.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cctype>
+
+namespace rhea {
+namespace {
+
+// Splits "userQuestions (en)" into "user", "question", "en".
+std::vector<std::string> singular_words(std::string_view name) {
+  std::vector<std::string> words;
+  unsigned char previous = ' ';
+  for (const unsigned char c : name) {
+    if (std::isalpha(c) != 0) {
+      if (std::isalpha(previous) == 0 || (std::islower(previous) != 0 && std::isupper(c) != 0)) {
+        words.emplace_back();
+      }
+      words.back() += static_cast<char>(std::tolower(c));
+    }
+    previous = c;
+  }
+  for (std::string& word : words) {
+    if (word.ends_with('s') && !word.ends_with("ss")) {
+      word.pop_back();
+    }
+  }
+  return words;
+}
+
+// Returns how much a name suggests a response (positive) or a prompt (negative). The first explicit word decides.
+int response_score(std::string_view name) {
+  constexpr std::string_view kResponseHints[] = {"a",      "label", "category", "class",       "intent", "sentiment",
+                                                 "target", "tgt",   "summary",  "translation", "agent",  "bot"};
+  constexpr std::string_view kPromptHints[] = {"q",      "text",    "sentence",  "source",   "src",     "article", "document",
+                                               "review", "request", "utterance", "customer", "context", "user",    "human"};
+  int score = 0;
+  for (const std::string& word : singular_words(name)) {
+    if (is_one_of_fields(word, kResponseNames)) {
+      return 2;
+    }
+    if (is_one_of_fields(word, kResponseHints)) {
+      score = 1;
+    } else if (is_one_of_fields(word, kPromptHints)) {
+      score = score == 0 ? -1 : score;
+    } else if (is_one_of_fields(word, kPromptNames)) {
+      return -2;
+    }
+  }
+  return score;
+}
+
+std::string map_entry(std::string_view name, std::string_view column) {
+  const char* quote = column.find(',') == std::string_view::npos ? "" : column.find('"') == std::string_view::npos ? "\"" : "'";
+  return fmt::format("{0}{1}={2}{0}", quote, name, column);
+}
+
+std::string shell_setting(std::string_view key, std::string_view value) {
+  const auto is_safe = [](unsigned char c) { return std::isalnum(c) != 0 || c == '_' || c == '=' || c == ',' || c == '-'; };
+  std::string escaped;
+  for (const char c : value) {
+    escaped += c == '\'' ? "'\\''" : std::string(1, c);
+  }
+  return fmt::format("{0}{1}={2}{0}", std::ranges::all_of(value, is_safe) ? "" : "'", key, escaped);
+}
+
+bool holds_messages(const JsonView& field) {
+  const std::vector<JsonView> items = field.is_array() ? field.items() : std::vector<JsonView>();
+  return !items.empty() && items[0].is_object() && (items[0].has("role") || items[0].has("from"));
+}
+
+bool is_single_message(const JsonView& record) {
+  constexpr std::string_view kRoleNames[] = {"role", "speaker", "sender"}, kPossibleRoleNames[] = {"from", "author", "type"};
+  return std::ranges::any_of(record.fields(), [&](const auto& field) {
+    const bool holds_role = field.second.is_string() && !canonical_role(field.second.string()).empty();
+    return is_one_of_fields(field.first, kRoleNames) || (holds_role && is_one_of_fields(field.first, kPossibleRoleNames));
+  });
+}
+
+std::string pair_advice(std::vector<std::string_view> columns) {
+  const auto is_sentence = [](std::string_view name) { return name.ends_with('?') || name.ends_with('.'); };
+  const char* header_hint =
+      std::ranges::any_of(columns, is_sentence) ? ". If these names are data, add a header row: question,answer" : "";
+  const std::string_view prompt = *std::ranges::min_element(columns, {}, response_score);
+  columns.erase(std::ranges::find(columns, prompt));
+  const std::string_view response = *std::ranges::max_element(columns, {}, response_score);
+  const bool is_guess = response_score(prompt) == response_score(response);
+  return fmt::format("{}. To train the model to respond to {:?} with {:?}{}, add {}", header_hint, prompt, response,
+                     is_guess ? " (guessed from the column order: swap them if needed)" : "",
+                     shell_setting("dataset.column_map", map_entry("prompt", prompt) + "," + map_entry("response", response)));
+}
+
+}  // namespace
+
+bool is_metadata_field(std::string_view name) {
+  constexpr std::string_view kMetadata[] = {"id",       "uuid", "idx",       "index",   "no",    "nr",     "unnamed",  "url",
+                                            "date",     "time", "timestamp", "created", "at",    "meta",   "metadata", "file",
+                                            "filename", "path", "dump",      "license", "count", "length", "hash"};
+  const std::vector<std::string> words = singular_words(name);
+  return name == "#" || name == "column 1" || (!words.empty() && is_one_of_fields(words.back(), kMetadata));
+}
+
+std::string column_map_advice(const JsonView& record) {
+  if (is_single_message(record)) {
+    return ". The file seems to have one message per record, but a record must be a full conversation. Group the messages by "
+           "conversation into JSONL lines of the form {\"messages\": [{\"role\": \"user\", \"content\": \"...\"}, ...]}";
+  }
+  if (record.has("chosen") && record.has("rejected") && record.has("prompt") && record["chosen"].is_string()) {
+    return ". These are preference pairs. To train on the chosen responses, add dataset.column_map=response=chosen";
+  }
+  std::vector<std::string_view> columns;
+  for (const auto& [name, field] : record.fields()) {
+    if (name != "rejected" && holds_messages(field)) {
+      return fmt::format(". To train on the messages in {:?}, add {}", name,
+                         shell_setting("dataset.column_map", map_entry("messages", name)));
+    }
+    if (!field.is_array() && !field.is_object() && !is_metadata_field(name) && name != "system" && name != "rejected") {
+      columns.push_back(name);
+    }
+  }
+  if (std::string layout = layout_advice(record); !layout.empty()) {
+    return layout;
+  }
+  if (columns.empty()) {
+    return ". Name them with dataset.column_map=prompt=COLUMN,response=COLUMN";
+  }
+  const std::string_view text = match_field(record, "text").value_or(columns.front());
+  const std::string as_text = fmt::format(". To train on {:?} as plain text, add dataset.format=text{}", text,
+                                          text == "text" ? "" : " " + shell_setting("dataset.text_key", text));
+  return as_text + (columns.size() == 1 ? "" : pair_advice(columns));
+}
+
+}  // namespace rhea

@@ -1,0 +1,91 @@
+#include "rhea/data/sample_formats/detect_format.h"
+
+#include "rhea/chat/normalize/message_fields.h"
+#include "rhea/data/files/input_buffer.h"
+#include "rhea/data/files/text_encoding.h"
+#include "rhea/data/readers/field_names.h"
+#include "rhea/data/readers/record_reader.h"
+#include "rhea/data/sample_formats/chat_record.h"
+#include "rhea/data/sample_formats/column_advice.h"
+
+#include <algorithm>
+#include <functional>
+
+namespace rhea {
+namespace {
+
+// Stops when `visit` returns false.
+void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
+  JsonParser parser;
+  for (const SourceFile& file : files) {
+    const auto records = is_records(file.kind) ? open_records(file) : nullptr;
+    for (std::string json; records != nullptr && records->next(json);) {
+      const std::string place = records->place();
+      if (!visit(parser.parse(place, json))) {
+        return;
+      }
+    }
+  }
+}
+
+// Any other field beside "text" could be the label that the user wants the model to predict.
+bool is_plain_text_record(const JsonView& record) {
+  constexpr std::string_view kCorpusFields[] = {"text", "title", "source", "author", "language", "lang", "language_score"};
+  const auto belongs_to_corpus = [&](std::string_view name) {
+    return is_one_of_fields(name, kCorpusFields) || is_metadata_field(name);
+  };
+  return match_field(record, "text") && std::ranges::all_of(record.names(), belongs_to_corpus);
+}
+
+// Conversations saved as .txt would otherwise be trained on as raw JSON.
+void reject_records_named_as_text(const SourceFile& file) {
+  InputBuffer input(open_utf8_stream(file.path));
+  input.skip_byte_order_mark();
+  const std::string_view beginning = input.skip_space() ? input.rest() : "";
+  const std::string_view line = beginning.substr(0, beginning.find_first_of("\r\n"));
+  const std::size_t separator = line.find_first_of(",;\t");
+  const bool is_table =
+      separator != std::string_view::npos &&
+      is_chat_header(std::array{std::string(line.substr(0, separator)), std::string(line.substr(separator + 1))});
+  if (is_table || (line.starts_with("{\"") && line.ends_with('}'))) {
+    fail_usage("{}: this file seems to hold records. Rename it to {}, or add dataset.format=text to train on it verbatim",
+               file.path.string(), is_table ? ".csv" : ".jsonl");
+  }
+}
+
+}  // namespace
+
+DetectedFormat detect_format(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
+  if (!files.empty() && files.front().kind == SourceKind::kText) {
+    reject_records_named_as_text(files.front());
+  }
+  const ChatRecordReader reader(column_map);
+  DetectedFormat detected{"text", "plain text"};
+  visit_records(files, [&](const JsonView& record) {
+    if (!column_map.empty() || !is_plain_text_record(record)) {
+      detected = {"chat", describe_schema(reader.require_schema(record)) + ", rendered with the chat template"};
+    } else if (record.names().size() > 1) {
+      detected.description += fmt::format(" (of the fields {}, only \"text\" is used)", printable(list_fields(record)));
+    }
+    return false;
+  });
+  return detected;
+}
+
+std::optional<std::string> find_common_system_prompt(std::span<const SourceFile> files,
+                                                     const std::vector<std::string>& column_map) {
+  const ChatRecordReader reader(column_map);
+  std::optional<std::string> common;
+  visit_records(files, [&](const JsonView& record) {
+    const ChatRecord chat = reader.read(record);
+    if (chat.messages.empty()) {
+      return true;
+    }
+    const std::string own = string_field(chat.messages[0], "role") == "system" ? content_text(chat.messages[0]) : "";
+    common = !own.empty() && common.value_or(own) == own ? std::optional(own) : std::nullopt;
+    return common.has_value();
+  });
+  return common;
+}
+
+}  // namespace rhea
