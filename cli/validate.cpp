@@ -1,11 +1,8 @@
 #include "cli/commands.h"
 #include "cli/installation.h"
-#include "rhea/config/finetune_config.h"
-#include "rhea/config/parse.h"
-#include "rhea/config/pretrain_config.h"
+#include "cli/training_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/text.h"
-#include "rhea/ft/config/fault_tolerant_config.h"
 
 #include <cmath>
 #include <cstdlib>
@@ -14,9 +11,10 @@ namespace rhea::cli {
 namespace {
 
 constexpr std::string_view kUsage =
-    "usage: rhea validate CONFIG [--world N] [--nproc M] [--memory GIB] [section.key=value ...]\n\n"
+    "usage: rhea validate [CONFIG] [--world N] [--nproc M] [--memory GIB] [section.key=value ...]\n\n"
     "Checks a configuration without training: the settings, the data files, whether the tokenizer fits the model, and whether\n"
-    "the run fits in free memory. Prints the number of parameters, and the memory and compute that training needs.\n\n"
+    "the run fits in free memory. Prints the number of parameters, and the memory and compute that training needs.\n"
+    "Fine-tuning data is tokenized and checked in full: rhea validate model.path=MODEL dataset.path=FILE\n\n"
     "--world N     plans for N processes (ranks), and shows what each sends to the others\n"
     "--nproc M     M of them are on each machine (default: 1; without --world: all, on this machine)\n"
     "--memory GIB  what each of them may use, instead of its share of what is free on this machine\n";
@@ -42,24 +40,17 @@ int validate(Arguments& arguments) {
   const int ranks_here = take_ranks(arguments, "--nproc", "1");
   const int ranks = take_ranks(arguments, "--world", launched != nullptr ? launched : std::to_string(ranks_here));
   const std::string memory = take_memory(arguments);
+  take_values(arguments, "--restarts");  // a launcher option that does not change the plan
   if (arguments.empty()) {
     fail_usage("rhea validate needs a configuration\n{}", usage_line(kUsage));
   }
   if (ranks_here > ranks) {
     fail_usage("--nproc {}: a machine cannot have more ranks than there are, {}", ranks_here, ranks);
   }
-  arguments[0] = find_config(arguments[0]).string();
-  arguments.insert(arguments.begin(), "--config");
-  const Program program{"validate", "check a configuration"};
-  if (configures_finetuning(arguments[1])) {
-    check_arguments<FinetuneConfig>(program, arguments, check_plan);
-  } else if (configures_diloco(arguments[1])) {
-    check_arguments<DilocoConfig>(program, arguments, [](const DilocoConfig& config) { check_plan(config); });
-  } else if (configures_replica_groups(arguments[1])) {
-    check_arguments<FaultTolerantConfig>(program, arguments, [](const FaultTolerantConfig& config) { check_plan(config); });
-  } else {
-    check_arguments<PretrainConfig>(program, arguments, check_plan);
-  }
+  name_leading_config(arguments);
+  with_training_config(arguments, [&]<class Config>(const Config& /*defaults*/) {
+    check_arguments<Config>({"validate", "check a configuration"}, arguments, [](const Config& config) { check_plan(config); });
+  });
   arguments.insert(arguments.begin(), {std::to_string(ranks), std::to_string(ranks_here), memory});
   exec_program(sibling_program("validate"), arguments);
 }

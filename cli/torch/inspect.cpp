@@ -1,4 +1,7 @@
 // rhea-inspect ROWS TOKENS [arguments of a recipe]: a data set as the model will see it. `rhea data inspect` starts it.
+#include "cli/torch/model_tokenizer.h"
+#include "cli/training_config.h"
+
 #include <rhea/config/parse.h>
 #include <rhea/config/pretrain_config.h>
 #include <rhea/core/error.h>
@@ -23,10 +26,10 @@ struct Data {
   Dataset dataset;
 };
 
-void print_statistics(const PretrainConfig& config, const Data& data) {
+void print_statistics(const TrainConfig& config, const Data& data) {
   constexpr int kBarWidth = 40;
   const CorpusStatistics statistics = survey(data.dataset.corpora, data.tokenizer->unknown_id());
-  fmt::print("data        {}, format {}\n", fmt::join(config.dataset.path, ", "), config.dataset.format);
+  fmt::print("data        {}, format {}\n", fmt::join(config.dataset.path, ", "), resolve_format(config.dataset).format);
   fmt::print("tokenizer   {}, {} entries\n", data.tokenizer->file(), with_thousands(data.tokenizer->vocab_size()));
   fmt::print("documents   {}\n", with_thousands(statistics.documents));
   fmt::print("tokens      {}; {} ({:.2f} %) to train on, {} unknown\n", with_thousands(statistics.tokens),
@@ -85,6 +88,22 @@ void print_pairs(const Data& data, std::int64_t count, const ShowOptions& option
   }
 }
 
+void inspect(TrainConfig& config, std::unique_ptr<Tokenizer> tokenizer, std::int64_t count, const ShowOptions& options) {
+  // One row at a time through one epoch. Batches and ranks do not change the rows.
+  config.training.local_batch_size = 1;
+  config.training.global_batch_size = -1;
+  config.dataset.epochs = 1;
+  Data data{.tokenizer = std::move(tokenizer), .dataset = {}};
+  data.dataset = build_dataset(config.dataset, *data.tokenizer);
+  print_statistics(config, data);
+  if (config.dataset.format == "preference") {
+    return print_pairs(data, count, options);
+  }
+  const auto loader = build_dataloader(config, data.dataset, *data.tokenizer, {.size = 1, .rank = 0});
+  build_validation_loader(config, data.dataset, *data.tokenizer, {.size = 1, .rank = 0});  // for its errors and warnings
+  print_rows(*data.tokenizer, *loader, count, options);
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -93,23 +112,13 @@ int main(int argc, char** argv) {
       fail_usage("rhea-inspect cannot be run directly; use `rhea data inspect`");
     }
     const ShowOptions options{.colour = wants_colour(STDOUT_FILENO), .most_tokens = std::stoll(argv[2])};
-    PretrainConfig config;
-    if (parse_config(config, {"inspect", "show a data set as the model will see it"}, argc - 2, argv + 2)) {
-      check_data(config);
-      // One row at a time through one epoch. Batches and ranks do not change the rows.
-      config.training.local_batch_size = 1;
-      config.training.global_batch_size = -1;
-      config.dataset.epochs = 1;
-      Data data{.tokenizer = build_tokenizer(config), .dataset = {}};
-      data.dataset = build_dataset(config.dataset, *data.tokenizer);
-      print_statistics(config, data);
-      if (config.dataset.format == "preference") {
-        print_pairs(data, std::stoll(argv[1]), options);
-      } else {
-        const auto loader = build_dataloader(config, data.dataset, *data.tokenizer, {.size = 1, .rank = 0});
-        print_rows(*data.tokenizer, *loader, std::stoll(argv[1]), options);
+    cli::with_training_config({argv + 3, argv + argc}, [&](auto config) {
+      if (parse_config(config, {"inspect", "show a data set as the model will see it"}, argc - 2, argv + 2)) {
+        check_dataset(config.dataset);
+        check_plan(config);
+        inspect(config, cli::tokenizer_of_run(config), std::stoll(argv[1]), options);
+        std::fflush(stdout);
       }
-      std::fflush(stdout);
-    }
+    });
   });
 }

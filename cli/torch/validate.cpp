@@ -1,5 +1,8 @@
 // rhea-validate RANKS RANKS_HERE GIB --config FILE ..., started by `rhea validate`: the size and cost of a configuration,
 // computed from shapes alone.
+#include "cli/torch/model_tokenizer.h"
+#include "cli/training_config.h"
+
 #include <rhea/config/finetune_config.h>
 #include <rhea/config/parse.h>
 #include <rhea/config/pretrain_config.h>
@@ -68,6 +71,14 @@ void print_data(const TrainConfig& config, const DataPlan& data) {
                                         : "the run trains a tokenizer");
 }
 
+// Builds the loaders as a run does, so that both report the same errors and warnings.
+void check_examples(const TrainConfig& config, const Tokenizer& tokenizer, const Model& model, int ranks) {
+  const Dataset dataset = build_dataset(config.dataset, tokenizer);
+  require_embeddings(dataset, tokenizer, model);
+  build_dataloader(config, dataset, tokenizer, {.size = ranks, .rank = 0});
+  build_validation_loader(config, dataset, tokenizer, {.size = ranks, .rank = 0});
+}
+
 void validate(const PretrainConfig& config, const Plan& plan) {
   const int ranks = plan.ranks;
   const DataPlan data = config.dataset.path.empty() ? DataPlan() : plan_data(config);
@@ -91,6 +102,9 @@ void validate(const PretrainConfig& config, const Plan& plan) {
   fmt::print("memory      of a rank: {}\n", to_line(plan_memory(*model, memory_plan_options(config, *model, ranks, device))));
   print_ranks(config, *model, ranks, degrees);
   print_data(config, data);
+  if (!config.dataset.path.empty() && resolve_format(config.dataset).format != "text") {
+    check_examples(config, *cli::tokenizer_of_run(config), *model, ranks);
+  }
   check_memory(config, plan.place(device));
   fmt::print("valid\n");
 }
@@ -108,6 +122,9 @@ void validate(const FinetuneConfig& config, const Plan& plan) {
   DataPlan data = config.dataset.path.empty() ? DataPlan() : plan_data(config);
   data.tokenizer_entries = model->shape().vocab_size;
   print_data(config, data);
+  if (!config.dataset.path.empty()) {
+    check_examples(config, *cli::tokenizer_of_run(config), *model, ranks);
+  }
   check_memory(config, *model, plan.place(device));
   DataParallelDegrees degrees = data_parallel_degrees(config.parallelism, ranks);
   if (config.adapter.kind != "none") {
@@ -122,27 +139,21 @@ void validate(const FinetuneConfig& config, const Plan& plan) {
 
 int main(int argc, char** argv) {
   run_program([&] {
-    if (argc < 6) {
+    if (argc < 5) {
       fail_usage("rhea-validate cannot be run directly; use `rhea validate`");
     }
     const Plan plan{.ranks = std::stoi(argv[1]), .ranks_here = std::stoi(argv[2]), .memory_gib = std::stod(argv[3])};
     argc -= 3;
     argv += 3;
-    if (configures_finetuning(argv[2])) {  // --config FILE
-      FinetuneConfig config;
-      parse_config(config, {"validate", "check a configuration"}, argc, argv);
-      return validate(config, plan);
-    }
-    if (configures_replica_groups(argv[2])) {
-      FaultTolerantConfig config;
-      parse_config(config, {"validate", "check a configuration"}, argc, argv);
+    cli::with_training_config({argv + 1, argv + argc}, [&]<class Config>(Config config) {
+      if (!parse_config(config, {"validate", "check a configuration"}, argc, argv)) {
+        return;
+      }
       check_plan(config);
-      return validate(for_this_group(config, plan.ranks), plan);
-    }
-    PretrainConfig config;
-    if (parse_config(config, {"validate", "check a configuration"}, argc, argv)) {
-      check_plan(config);
+      if constexpr (std::is_base_of_v<FaultTolerantConfig, Config>) {
+        adapt_to_group(config, plan.ranks);
+      }
       validate(config, plan);
-    }
+    });
   });
 }

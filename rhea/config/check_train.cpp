@@ -67,6 +67,9 @@ void check_choices(const TrainConfig& config) {
 
 // Refuses settings that the data's format does not use.
 void check_format(const DatasetConfig& dataset, bool has_tokenizer) {
+  if (dataset.format == "auto") {
+    return;  // checked once the format is detected
+  }
   const DatasetConfig defaults;
   const auto refuse_unused = [&](bool is_set, std::string_view key, std::string_view users) {
     if (is_set) {
@@ -115,6 +118,7 @@ void check_dataset(const DatasetConfig& config) {
         "dataset.path is not set: name a folder or files of text, .jsonl, .json, .csv, .tsv, .parquet, .arrow or .bin "
         "(dataset.path=my_texts/)");
   }
+  check_format(config, /*has_tokenizer=*/true);
 }
 
 void check_training(const TrainConfig& config, bool has_tokenizer) {

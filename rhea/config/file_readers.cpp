@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/lower_case.h"
 #include "rhea/core/utf8.h"
 
 #include <algorithm>
@@ -16,6 +17,9 @@ std::string read_text(const std::filesystem::path& path) {
   } catch (const Error& error) {
     throw UsageError(std::string("configuration: ") + error.what());  // exit 2: the user chose the file
   }
+  if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF")) {
+    fail_usage("{}: the file is UTF-16; save it as UTF-8", path.string());
+  }
   if (const std::size_t valid = std::min(valid_utf8_prefix(text), text.find('\0')); valid < text.size()) {
     const auto line = 1 + std::count(text.begin(), text.begin() + static_cast<std::ptrdiff_t>(valid), '\n');
     fail_usage("{}:{}: this line is not UTF-8 text", path.string(), line);
@@ -26,7 +30,7 @@ std::string read_text(const std::filesystem::path& path) {
 }  // namespace
 
 void read_config_file(KeyTable& keys, const std::filesystem::path& path) {
-  const std::string extension = path.extension().string();
+  const std::string extension = lower_case(path.extension().string());
   if (extension == ".toml") {
     read_toml(keys, path.string(), read_text(path));
   } else if (extension == ".yaml" || extension == ".yml") {

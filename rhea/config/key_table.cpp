@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <filesystem>
 #include <optional>
 #include <stdexcept>
 #include <utility>
@@ -182,7 +183,11 @@ void Key::set(const Value& value, const std::string& origin) {
 }
 
 void Key::set_from_text(std::string_view text, const std::string& origin) {
-  set(value_from_text(text, field), origin);
+  // The commas and brackets in the name of an existing file are not list syntax.
+  std::error_code error;
+  const bool is_one_path = saved == Saved::kAbsolutePath && std::holds_alternative<std::vector<std::string>*>(field) &&
+                           std::filesystem::exists(text, error);
+  set(is_one_path ? Value(std::vector{std::string(text)}) : value_from_text(text, field), origin);
 }
 
 std::string expectation(const Key& key) {

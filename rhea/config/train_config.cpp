@@ -32,27 +32,29 @@ void TokenizerConfig::declare(KeyTable& keys) {
 
 void DatasetConfig::declare(KeyTable& keys) {
   keys.section("dataset", "The training data");
-  keys.add(
-      "path", &path,
-      "required: files, folders or patterns (*) of text, .jsonl, .json, .csv, .tsv, .parquet, .arrow or .bin; .gz, .dz, .zst "
-      "and .bz2 files are decompressed while reading; hf://datasets/ORG/NAME is a data set on the Hugging Face hub",
-      {}, Saved::kAbsolutePath);
+  keys.add("path", &path,
+           "required: files, folders or patterns (*) of text, .jsonl, .json, .csv, .tsv, .xlsx, .parquet, .arrow or .bin; .gz, "
+           ".dz, .zst "
+           "and .bz2 files are decompressed while reading; hf://datasets/ORG/NAME is a data set on the Hugging Face hub",
+           {}, Saved::kAbsolutePath);
   keys.add("weights", &weights,
            "mix several data sets: the share of rows that comes from each path; empty: all paths are one data set",
            greater_than(0));
+  keys.add("subset", &subset,
+           "the subset (config name) of a Hugging Face dataset, or the sheet of an .xlsx file; empty: the default or only one");
   keys.add("split", &split, "which split of a Hugging Face data set to train on; empty: train, if the data set has splits");
-  keys.add(
-      "format", &format,
-      "what the data holds. text: plain text; instruct: a prompt and its answer; chat: messages, as OpenAI or ShareGPT write "
-      "them; preference: a chosen and a rejected chat, for recipes that compare them",
-      one_of({"text", "instruct", "chat", "preference"}));
+  keys.add("format", &format,
+           "auto: detect chat or text from the first record; text: plain text; chat: OpenAI messages, ShareGPT, Alpaca, "
+           "prompt/completion or question/answer, rendered with the chat template; instruct: prompt_template and a response, "
+           "without the chat template; preference: chosen and rejected conversations, for recipes that compare them",
+           one_of({"text", "instruct", "chat", "preference", "auto"}));
   keys.add("text_key", &text_key, "format=text: the field that holds the text");
   keys.add("document_start", &document_start,
            "a regular expression: a new document starts at each match in a text file; empty: each file is one document");
-  keys.add(
-      "column_map", &column_map,
-      "instruct, chat and preference: your names for the fields, as in output=answer. instruct has output; chat has messages "
-      "(or conversations) and tools; preference has prompt, chosen and rejected");
+  keys.add("column_map", &column_map,
+           "FIELD=COLUMN pairs, as in prompt=text,response=category. Fields of auto and chat: messages, prompt, input, response, "
+           "system, history, tools; of instruct: output and the variables of prompt_template; of preference: prompt, chosen, "
+           "rejected");
   keys.add(
       "prompt_template", &prompt_template,
       "format=instruct: how to write the prompt. alpaca (from the fields instruction and input), a Jinja template such as {{ "

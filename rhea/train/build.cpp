@@ -3,7 +3,9 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/data/loader/data_report.h"
 #include "rhea/data/loader/split.h"
+#include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/models/build_model.h"
@@ -36,9 +38,29 @@ SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std
   options.format = std::move(format);
   options.paths = paths;
   options.split = dataset.split;
+  options.subset = dataset.subset;
+  options.subset_must_apply = paths == dataset.path;
   options.text_field = dataset.text_key;
   options.document_start = dataset.document_start;
   return options;
+}
+
+// A setting that only one format reads decides without a look at the data.
+DetectedFormat detect_dataset_format(const DatasetConfig& dataset) {
+  const DatasetConfig defaults;
+  if (dataset.prompt_template != defaults.prompt_template) {
+    return {"instruct", "instruct, since dataset.prompt_template is set"};
+  }
+  if (dataset.text_key != defaults.text_key || !dataset.document_start.empty()) {
+    return {"text", "plain text"};
+  }
+  return detect_format(find_sources(source_options(dataset, dataset.path)), dataset.column_map);
+}
+
+DatasetConfig with_format(DatasetConfig dataset, const DetectedFormat& format) {
+  dataset.format = format.name;
+  check_dataset(dataset);
+  return dataset;
 }
 
 Packing packing(const DatasetConfig& dataset) {
@@ -47,14 +69,15 @@ Packing packing(const DatasetConfig& dataset) {
                                          : Packing::kConcat;
 }
 
-Overlong overlong(const DatasetConfig& dataset) {
+Overlong overlong(const DatasetConfig& dataset, const Dataset& data) {
   if (dataset.overlong == "auto") {
-    return dataset.format == "text" || packing(dataset) == Packing::kConcat ? Overlong::kSplit : Overlong::kTruncate;
+    const bool is_text = dataset.format == "auto" ? data.format == nullptr : dataset.format == "text";
+    return is_text || packing(dataset) == Packing::kConcat ? Overlong::kSplit : Overlong::kTruncate;
   }
   return dataset.overlong == "truncate" ? Overlong::kTruncate : dataset.overlong == "drop" ? Overlong::kDrop : Overlong::kSplit;
 }
 
-DataLoaderOptions loader_options(const TrainConfig& config, const BatchDimInfo& batch_dim) {
+DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& dataset, const BatchDimInfo& batch_dim) {
   DataLoaderOptions options;
   options.local_batch_size = config.training.local_batch_size;
   options.microbatches = microbatches_per_step(config.training, batch_dim.size);
@@ -66,7 +89,7 @@ DataLoaderOptions loader_options(const TrainConfig& config, const BatchDimInfo& 
   options.prefetch = static_cast<int>(config.dataset.prefetch);
   options.document_mask = config.dataset.document_mask;
   options.packing = packing(config.dataset);
-  options.overlong = overlong(config.dataset);
+  options.overlong = overlong(config.dataset, dataset);
   options.weights = config.dataset.weights;
   return options;
 }
@@ -114,6 +137,9 @@ Corpora open_corpora(const DatasetConfig& dataset, const Tokenizer& tokenizer,
   if (dataset.weights.empty()) {
     return {open(dataset.path)};
   }
+  if (!dataset.subset.empty()) {
+    find_sources(source_options(dataset, dataset.path));  // rejects a subset that none of the paths has
+  }
   const double sum = std::accumulate(dataset.weights.begin(), dataset.weights.end(), 0.0);
   Corpora corpora;
   for (std::size_t i = 0; i < dataset.path.size(); ++i) {
@@ -142,6 +168,55 @@ void log_held_out(const Corpora& corpora, double share) {
   }
   log_info("{} of {} documents {} kept for validation, not trained on (validation.share)", with_thousands(held_out),
            with_thousands(all), held_out == 1 ? "is" : "are");
+}
+
+void log_truncation(const FramedDocuments& documents, const DataLoaderOptions& options) {
+  const TruncationCounts counts = count_truncation(documents, options);
+  const std::string fraction = fmt::format("{}: {:.2f} % of the target tokens are truncated", documents.split().corpus().name(),
+                                           percent(counts.lost_targets, counts.targets));
+  if (counts.lost_targets == 0) {
+    return log_info("{}", fraction);
+  }
+  log_warning("{}, because {} of {} examples are longer than {} tokens. training.seq_len={} fits all of them", fraction,
+              with_thousands(counts.overlong_examples), with_thousands(documents.split().num_documents()), options.seq_len,
+              counts.seq_len_needed);
+}
+
+void log_training_data(const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
+                       DataLoaderOptions options) {
+  options.bos_id = dataset.framing.add_bos ? tokenizer.bos_id() : std::nullopt;
+  options.eos_id = dataset.framing.add_eos ? tokenizer.eos_id() : std::nullopt;
+  if (config.format != "text") {
+    log_info("a training example; text between \u2039 and \u203A is masked from the loss:\n{}",
+             show_example({dataset.corpora.front(), options}, tokenizer, options.seq_len));
+  }
+  if (options.overlong == Overlong::kSplit) {
+    return;
+  }
+  for (const auto& corpus : dataset.corpora) {
+    log_truncation({corpus, options}, options);
+  }
+}
+
+// `options` are those of the validation loader.
+void warn_of_leakage(const Corpora& training, const Corpora& validation, const DataLoaderOptions& options) {
+  constexpr std::int64_t kMostTokens = 250'000'000;  // a pre-training corpus would have to be read from disk at every start
+  if (log_rank() != 0 || std::ranges::any_of(training, [](const auto& corpus) { return corpus->num_tokens() > kMostTokens; })) {
+    return;
+  }
+  std::vector<CorpusSplit> trained, validated;
+  std::int64_t examples = 0;
+  for (const auto& corpus : training) {
+    trained.emplace_back(corpus, options.split == Split::kHeldOut ? Split::kTraining : Split::kAll, options.held_out_share);
+  }
+  for (const auto& corpus : validation) {
+    examples += validated.emplace_back(corpus, options.split, options.held_out_share).num_documents();
+  }
+  if (const std::int64_t leaked = count_leaked_examples(trained, validated); leaked > 0) {
+    log_warning(
+        "{} of {} validation examples are exact duplicates of training examples, so the validation loss is too optimistic",
+        with_thousands(leaked), with_thousands(examples));
+  }
 }
 
 // With another one the same ids would be other words.
@@ -249,6 +324,9 @@ std::unique_ptr<Tokenizer> build_tokenizer(const PretrainConfig& config, const s
     return open_tokenizer(config.tokenizer, of_model,
                           ". To switch to the new one anyway, add checkpoint.exclude_from_loading=tokenizer");
   }
+  if (config.dataset.format == "auto" && resolve_format(config.dataset).format != "text") {
+    fail_usage("the dataset is not plain text, so it needs tokenizer.path: a tokenizer can only be trained on plain text");
+  }
   const std::int64_t entries =
       config.tokenizer.vocab_size > 0 ? config.tokenizer.vocab_size : build_model(config, 0)->shape().vocab_size;
   const SourceOptions sources = source_options(config.dataset, config.dataset.path);
@@ -260,8 +338,24 @@ std::unique_ptr<Tokenizer> build_tokenizer(const TokenizerConfig& config, const 
 }
 
 Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer) {
+  if (config.format == "auto") {
+    const DetectedFormat detected = detect_dataset_format(config);
+    log_info("detected dataset format: {}", detected.description);
+    return build_dataset(with_format(config, detected), tokenizer);
+  }
   const auto format = build_format(config, tokenizer);
   return {.corpora = open_corpora(config, tokenizer, format), .framing = framing(config, tokenizer), .format = format};
+}
+
+DatasetConfig resolve_format(const DatasetConfig& config) {
+  return config.format == "auto" ? with_format(config, detect_dataset_format(config)) : config;
+}
+
+std::optional<std::string> common_system_prompt(const DatasetConfig& config) {
+  if (resolve_format(config).format != "chat") {
+    return std::nullopt;
+  }
+  return find_common_system_prompt(find_sources(source_options(config, config.path)), config.column_map);
 }
 
 void require_embeddings(const Dataset& dataset, const Tokenizer& tokenizer, const Model& model) {
@@ -285,7 +379,7 @@ void require_embeddings(const Dataset& dataset, const Tokenizer& tokenizer, cons
 
 std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
                                              const BatchDimInfo& batch_dim) {
-  DataLoaderOptions options = loader_options(config, batch_dim);
+  DataLoaderOptions options = loader_options(config, dataset, batch_dim);
   if (config.validation.enable && holds_out(config.validation)) {
     options.split = Split::kTraining;
     options.held_out_share = config.validation.share;
@@ -294,6 +388,9 @@ std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Da
   auto loader = build_dataloader(dataset.corpora, tokenizer, dataset.framing, options);
   if (const std::string summary = loader->packing_summary(); !summary.empty()) {
     log_info("packing {}: {}", config.dataset.packing, summary);
+  }
+  if (log_rank() == 0) {
+    log_training_data(config.dataset, dataset, tokenizer, options);
   }
   return loader;
 }
@@ -304,18 +401,21 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   if (!section.enable) {
     return nullptr;
   }
-  DataLoaderOptions options = loader_options(config, batch_dim);
+  DataLoaderOptions options = loader_options(config, dataset, batch_dim);
   options.local_batch_size = section.local_batch_size;
   if (holds_out(section)) {
     options.split = Split::kHeldOut;
     options.held_out_share = section.share;
     log_held_out(dataset.corpora, section.share);
+    warn_of_leakage(dataset.corpora, dataset.corpora, options);
     return build_validation_loader(dataset.corpora, tokenizer, dataset.framing, options);
   }
-  SourceOptions sources = framed_sources(config.dataset, section.path.empty() ? config.dataset.path : std::vector{section.path},
-                                         tokenizer, dataset.format);
+  SourceOptions sources =
+      framed_sources(resolve_format(config.dataset), section.path.empty() ? config.dataset.path : std::vector{section.path},
+                     tokenizer, dataset.format);
   sources.split = section.split;
   const auto own = open_corpus(sources, tokenizer, config.dataset.cache_folder);
+  warn_of_leakage(dataset.corpora, {own}, options);
   return build_validation_loader({own}, tokenizer, dataset.framing, options);
 }
 
@@ -327,7 +427,7 @@ DataPlan plan_data(const TrainConfig& config) {
   }
   if (!config.tokenizer.path.empty()) {
     const auto tokenizer = load_tokenizer(config.tokenizer.path);
-    build_format(config.dataset, *tokenizer);
+    build_format(resolve_format(config.dataset), *tokenizer);
     plan.tokenizer_entries = tokenizer->vocab_size();
   }
   return plan;

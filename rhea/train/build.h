@@ -19,6 +19,7 @@
 
 #include <filesystem>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -63,10 +64,17 @@ struct Dataset {
 // Tokenised once, then mapped from a cache.
 Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer);
 
+// Returns the config with dataset.format=auto replaced by the detected format. Throws UsageError for unknown columns, and for
+// settings that the detected format does not use.
+DatasetConfig resolve_format(const DatasetConfig& config);
+
+// Returns the system prompt that all examples have in common. Stops reading at the first example without it.
+std::optional<std::string> common_system_prompt(const DatasetConfig& config);
+
 // A published tokenizer may have entries for which the model has no embedding. Throws UsageError if the data use one.
 void require_embeddings(const Dataset& dataset, const Tokenizer& tokenizer, const Model& model);
 
-// This rank's part of the batch.
+// This rank's part of the batch. Logs an example with its loss mask, and the fraction of truncated targets.
 std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
                                              const BatchDimInfo& batch_dim);
 // Null without [validation] enable.
