@@ -167,10 +167,21 @@ REFUSED = ["{{ missing.x }}", "{{ 1 + 'a' }}", "{{ none.x.y }}", "{% for x in 5 
            "{% if %}{% endif %}", "{% if true %}", "{{ 'a", "{{ (1 }}", "{{ 1 2 }}", "{% macro m(a) %}{% endmacro %}{{ m(1, 2) }}", "{# open", "{{ messages.__class__.x }}", "{{ 5 | items | list }}", "{{ undefined_function() }}", "{{ 012 }}", "{{ missing | tojson }}", "{{ 'abc'[:::1] }}", "{{ 'abc'[:::] }}", "{{ missing | int }}", "{{ [1] | map('int') | last }}"]
 # What transformers renders and we refuse by name: no published template needs it.
 UNSUPPORTED = {
-    "{{ 1 / 2 }}": 'not "/"', "{{ 0.5 }}": "decimal point", "{{ 'a' | indent }}": 'the filter "indent"', "{{ 4 is even }}": 'the test "even"', "{{ 'a'.zfill(2) }}": "str.zfill", "{% filter upper %}a{% endfilter %}": "{% filter %}",
-    "{% with a = 1 %}{% endwith %}": "{% with %}", "{% raw %}{% endraw %}": "{% raw %}", "{% for x in [1] %}{{ loop.cycle(1) }}{% endfor %}": "loop.cycle", "{{ dict(a=1) }}": '"dict"',
-    "{% for x in [1] %}{% macro m() %}{% endmacro %}{% endfor %}": "a macro inside", "{{ {} | tojson(ensure_ascii=true) }}": "ensure_ascii", "{{ 'a' | safe | upper }}": "safe",
+    "{{ 'a' | center }}": 'the filter "center"', "{{ 4 is sameas 4 }}": 'the test "sameas"', "{{ 'a'.zfill(2) }}": "str.zfill", "{{ 'a' | safe | upper }}": "safe",
+    "{% for x in [1] %}{{ loop.changed(1) }}{% endfor %}": "loop.changed", "{% macro m() %}{{ varargs }}{% endmacro %}{{ m() }}": '"varargs"',
 }
+CORNERS += (ROOT / "tests/compat/e799f44/templates.jinja").read_text(encoding="utf-8") + r"""
+{% set ns = namespace({'k': 1}) %}{% for x in [7] %}{% with y = 2 %}{% macro inner(z) %}{{ x }}{{ y }}{{ z }}{% endmacro %}{{ inner(3) }}{% endwith %}{% endfor %}{{ ns.k }}{{ ns == ns }}
+{% set ns = namespace() %}{% macro outer(v) %}{% macro closure() %}{{ v }}{% endmacro %}{% set ns.f = closure %}{% endmacro %}{{ outer('kept') }}{{ ns.f() }}{{ kwargs is defined }}
+{% for (p, q), r in [((1, 2), 3)] %}{{ p, q, r }}{{ loop.depth }}{{ loop.nope }}{% endfor %}{% for x in 1, 2 %}{% with %}{{ x }}{% break %}{% endwith %}{% endfor %}
+a {%- raw -%} {% if %}{% endrawer %} {%- endraw -%} b{% filter replace('a', 'b', 1) | upper %}aa{% endfilter %}{{ '\101\8' }}{{ [[1, 2]].0.1 }}{{ 0b11 }}{{ 0o17 }}{{ +1 }}{{ -0.0 }}
+{{ 2 ** -1 }} {{ 2 ** 3 ** 2 }} {{ 7.5 // 2 }} {{ -7.5 % 2 }} {{ 2 * 'ab' }} {{ [1, 2] < [1, 3] }} {{ 3 > 2 > 2 }} {{ 1e15 }} {{ 0.00001 }} {{ ('<' | safe) * 2 + '<' }}
+{{ 'äb'.replace('', '-') }} {{ 'ab'.replace('', '-', 2) }} {{ ' ä b  c '.rsplit(none, 1) }} {{ 'aaa'.rsplit('aa') }} {{ 'a\r\nb\n'.splitlines(true) }} {{ 'abc'.removeprefix('a').removesuffix('c') }}
+{{ [1, 2, 1].count(1) }}{{ (1, 2).index(2) }}{{ {'a': 1, 'b': 2}.values() | last }}{{ 'xax' | trim('x') }}{{ 'äb' | reverse }}{{ 'a\n\nb' | indent('>', true, true) }}{{ 'ǆ' | upper }}
+{{ messages | join(',', 'role') }}{{ [[1], [2]] | sum(0, 5) }}{{ [{}] | map(attribute='a', default=3) | list }}{{ ['a', 'B'] | max(true) }}{{ ['a', 'A'] | max }}{{ [[2], [1]] | min(attribute='0') }}
+{{ ['😀', 'inf' | float] | tojson(ensure_ascii=true, indent='\t') }}{{ [1, 2, 3] | select('>=', 2) | list }}{{ 1 is ne 2 }}{{ 'a' is lower }}{{ 'trim' is filter }}{{ 'odd' is test }}{{ range is callable }}
+"""
+REFUSED += ["{{ 1 / 0 }}", "{{ 0_1 }}", "{{ 0b2 }}", "{% raw %}a", "{% with a %}{% endwith %}", "{% filter %}{% endfilter %}", "{{ [1].index(2) }}", "{% set a, b = [1] %}"]
 
 
 def check_corners(runner):

@@ -10,32 +10,111 @@
 namespace rhea::jinja {
 namespace {
 
-std::optional<std::string> given(const Bound& arguments, std::size_t i) {
-  return arguments.has(i) && !arguments[i].is_none() ? std::optional(arguments.string(i)) : std::nullopt;
+// Implements startswith() and endswith(), which also take a tuple of alternatives.
+template <bool at_start>
+Value has_affix(Run& run, const Bound& arguments) {
+  run.work(arguments[1].weight());
+  const std::string& text = arguments.string(0);
+  const auto matches = [&](const std::string& part) { return at_start ? text.starts_with(part) : text.ends_with(part); };
+  if (arguments[1].kind() != "tuple") {
+    return matches(arguments.string(1));
+  }
+  return std::ranges::any_of(arguments[1].sequence()->items,
+                             [&](const Value& part) { return part.is_string() && matches(*part.string()); });
+}
+
+Value remove_prefix(Run& /*run*/, const Bound& arguments) {
+  const std::string &text = arguments.string(0), &prefix = arguments.string(1);
+  return text.starts_with(prefix) ? text.substr(prefix.size()) : text;
+}
+
+Value remove_suffix(Run& /*run*/, const Bound& arguments) {
+  const std::string &text = arguments.string(0), &suffix = arguments.string(1);
+  return text.ends_with(suffix) ? text.substr(0, text.size() - suffix.size()) : text;
+}
+
+Value join_strings(Run& run, const Bound& arguments) {
+  std::string joined;
+  bool is_first = true;
+  for (const Value& item : run.iterate(arguments[1])) {
+    if (item.string() == nullptr) {
+      refuse("join: expected strings, not a {}", item.kind());
+    }
+    run.work(arguments.string(0).size() + item.string()->size());
+    joined += is_first ? "" : arguments.string(0);
+    joined += *item.string();
+    is_first = false;
+  }
+  return joined;
 }
 
 const std::vector<Builtin>& string_methods() {
   using B = const Bound&;
   static const std::vector<Builtin> methods = {
       {"capitalize", {"self"}, 1, [](Run&, B a) -> Value { return capitalize(a.string(0)); }},
-      {"endswith", {"self", "suffix"}, 2, [](Run&, B a) -> Value { return a.string(0).ends_with(a.string(1)); }},
+      {"count", {"self", "part"}, 2, [](Run&, B a) -> Value { return count_substring(a.string(0), a.string(1)); }},
+      {"endswith", {"self", "suffix"}, 2, has_affix<false>},
+      {"find", {"self", "part"}, 2, [](Run&, B a) -> Value { return find_substring(a.string(0), a.string(1)); }},
+      {"join", {"self", "items"}, 2, join_strings},
       {"lower", {"self"}, 1, [](Run&, B a) -> Value { return to_lower(a.string(0)); }},
-      {"lstrip", {"self", "chars"}, 1, [](Run&, B a) -> Value { return strip_left(a.string(0), given(a, 1)); }},
+      {"lstrip", {"self", "chars"}, 1, [](Run&, B a) -> Value { return strip_left(a.string(0), a.optional_string(1)); }},
+      {"removeprefix", {"self", "prefix"}, 2, remove_prefix},
+      {"removesuffix", {"self", "suffix"}, 2, remove_suffix},
       {"replace",
-       {"self", "old", "new"},
+       {"self", "old", "new", "count"},
        3,
-       [](Run& run, B a) -> Value { return replace(run, a.string(0), a.string(1), a.string(2)); }},
-      {"rstrip", {"self", "chars"}, 1, [](Run&, B a) -> Value { return strip_right(a.string(0), given(a, 1)); }},
+       [](Run& run, B a) -> Value { return replace(run, a.string(0), a.string(1), a.string(2), a.integer(3).value_or(-1)); }},
+      {"rsplit",
+       {"self", "sep", "maxsplit"},
+       1,
+       [](Run& run, B a) { return Value::list(rsplit(run, a.string(0), a.optional_string(1), a.integer(2).value_or(-1))); }},
+      {"rstrip", {"self", "chars"}, 1, [](Run&, B a) -> Value { return strip_right(a.string(0), a.optional_string(1)); }},
       {"split",
        {"self", "sep", "maxsplit"},
        1,
-       [](Run& run, B a) { return Value::list(split(run, a.string(0), given(a, 1), a.integer(2).value_or(-1))); }},
-      {"startswith", {"self", "prefix"}, 2, [](Run&, B a) -> Value { return a.string(0).starts_with(a.string(1)); }},
-      {"strip", {"self", "chars"}, 1, [](Run&, B a) -> Value { return strip(a.string(0), given(a, 1)); }},
+       [](Run& run, B a) { return Value::list(split(run, a.string(0), a.optional_string(1), a.integer(2).value_or(-1))); }},
+      {"splitlines",
+       {"self", "keepends"},
+       1,
+       [](Run& run, B a) { return Value::list(split_lines(run, a.string(0), a.truth(1))); }},
+      {"startswith", {"self", "prefix"}, 2, has_affix<true>},
+      {"strip", {"self", "chars"}, 1, [](Run&, B a) -> Value { return strip(a.string(0), a.optional_string(1)); }},
       {"title", {"self"}, 1, [](Run&, B a) -> Value { return title(a.string(0), true); }},
       {"upper", {"self"}, 1, [](Run&, B a) -> Value { return to_upper(a.string(0)); }},
   };
   return methods;
+}
+
+Value count_items(Run& run, const Bound& arguments) {
+  run.work(arguments[0].weight());
+  return std::ranges::count_if(arguments[0].sequence()->items, [&](const Value& each) { return equal(each, arguments[1]); });
+}
+
+Value index_of_item(Run& run, const Bound& arguments) {
+  run.work(arguments[0].weight());
+  const std::vector<Value>& values = arguments[0].sequence()->items;
+  const auto found = std::ranges::find_if(values, [&](const Value& each) { return equal(each, arguments[1]); });
+  if (found == values.end()) {
+    refuse("index: the value is not in the list");
+  }
+  return found - values.begin();
+}
+
+const std::vector<Builtin>& sequence_methods() {
+  static const std::vector<Builtin> methods = {
+      {"count", {"self", "value"}, 2, count_items},
+      {"index", {"self", "value"}, 2, index_of_item},
+  };
+  return methods;
+}
+
+Value dictionary_values(Run& run, const Bound& arguments) {
+  std::vector<Value> values;
+  for (const auto& [key, value] : arguments[0].dictionary()->items) {
+    run.work(sizeof(Value));
+    values.push_back(value);
+  }
+  return Value::sequence(SequenceKind::kView, std::move(values));
 }
 
 const std::vector<Builtin>& dictionary_methods() {
@@ -50,6 +129,7 @@ const std::vector<Builtin>& dictionary_methods() {
        }},
       {"items", {"self"}, 1, [](Run& run, B a) { return Value::sequence(SequenceKind::kView, pairs_of(run, a[0])); }},
       {"keys", {"self"}, 1, [](Run& run, B a) { return Value::sequence(SequenceKind::kView, run.iterate(a[0])); }},
+      {"values", {"self"}, 1, dictionary_values},
   };
   return methods;
 }
@@ -57,18 +137,17 @@ const std::vector<Builtin>& dictionary_methods() {
 // What Python has and we do not: a template that uses it must not be told that there is no such thing.
 bool is_other_method(const Value& value, std::string_view name) {
   static const std::vector<std::string_view> of_strings = {
-      "casefold",   "center",       "count",     "encode",       "expandtabs", "find",    "format",       "format_map",
-      "index",      "isalnum",      "isalpha",   "isascii",      "isdecimal",  "isdigit", "isidentifier", "islower",
-      "isnumeric",  "isprintable",  "isspace",   "istitle",      "isupper",    "join",    "ljust",        "maketrans",
-      "partition",  "removeprefix", "rfind",     "removesuffix", "rindex",     "rjust",   "rpartition",   "rsplit",
-      "splitlines", "swapcase",     "translate", "zfill"};
-  static const std::vector<std::string_view> of_lists = {"append", "clear", "copy",   "count",   "extend", "index",
-                                                         "insert", "pop",   "remove", "reverse", "sort"};
+      "casefold", "center",     "encode",    "expandtabs", "format",       "format_map", "index",     "isalnum",
+      "isalpha",  "isascii",    "isdecimal", "isdigit",    "isidentifier", "islower",    "isnumeric", "isprintable",
+      "isspace",  "istitle",    "isupper",   "ljust",      "maketrans",    "partition",  "rfind",     "rindex",
+      "rjust",    "rpartition", "swapcase",  "translate",  "zfill"};
+  static const std::vector<std::string_view> of_lists = {"append", "clear",  "copy",    "extend", "insert",
+                                                         "pop",    "remove", "reverse", "sort"};
   static const std::vector<std::string_view> of_dictionaries = {"clear",   "copy",       "fromkeys", "pop",
                                                                 "popitem", "setdefault", "update"};
   static const std::vector<std::string_view> none;
   const auto& names = value.is_string()               ? of_strings
-                      : value.is_list_or_tuple()      ? of_lists
+                      : value.kind() == "list"        ? of_lists
                       : value.dictionary() != nullptr ? of_dictionaries
                                                       : none;
   return std::find(names.begin(), names.end(), name) != names.end();
@@ -77,6 +156,7 @@ bool is_other_method(const Value& value, std::string_view name) {
 std::optional<Value> method(const Value& value, std::string_view name) {
   const Builtin* found = value.is_string()               ? find_builtin(string_methods(), name)
                          : value.dictionary() != nullptr ? find_builtin(dictionary_methods(), name)
+                         : value.is_list_or_tuple()      ? find_builtin(sequence_methods(), name)
                                                          : nullptr;
   if (is_other_method(value, name) || (found != nullptr && value.get_if<Markup>() != nullptr)) {
     refuse("{}.{} is not supported", value.kind(), name);
@@ -92,6 +172,17 @@ std::optional<Value> method(const Value& value, std::string_view name) {
   return Value::Variant(std::make_shared<const Callable>(std::move(bound)));
 }
 
+Value loop_cycle(const Namespace& loop) {
+  const auto index = static_cast<std::size_t>(*to_integer(loop.values.at("index0")));
+  const auto call = [index](Run&, const Arguments& arguments) {
+    if (arguments.positional.empty() || !arguments.named.empty()) {
+      refuse("loop.cycle: expected the items to cycle through");
+    }
+    return arguments.positional[index % arguments.positional.size()];
+  };
+  return Value::Variant(std::make_shared<const Callable>(Callable{call}));
+}
+
 // Of a dictionary, a namespace or `loop`.
 std::optional<Value> named_item(const Value& value, std::string_view name) {
   if (const Dictionary* dictionary = value.dictionary()) {
@@ -102,10 +193,13 @@ std::optional<Value> named_item(const Value& value, std::string_view name) {
   if (space == nullptr) {
     return std::nullopt;
   }
-  const auto found = (*space)->values.find(name);
-  if (found == (*space)->values.end() && (*space)->is_loop) {
-    refuse("loop.{} is not supported", name);
+  if ((*space)->is_loop && name == "cycle") {
+    return loop_cycle(**space);
   }
+  if ((*space)->is_loop && name == "changed") {
+    refuse("loop.changed is not supported");
+  }
+  const auto found = (*space)->values.find(name);
   return found == (*space)->values.end() ? std::nullopt : std::optional(found->second);
 }
 

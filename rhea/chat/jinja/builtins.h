@@ -13,7 +13,7 @@
 
 namespace rhea::jinja {
 
-// + - * // % and ~, which joins both as text. Refused for integers beyond 64 bits.
+// + - * / // % ** and ~, which joins both as text. Refused for integers beyond 64 bits.
 Value calculate(Run& run, std::string_view operation, const Value& left, const Value& right);
 
 // == != < <= > >= in, "not in"
@@ -39,10 +39,12 @@ class Bound {
 
   bool has(std::size_t i) const { return values_[i].has_value(); }
   const Value& operator[](std::size_t i) const { return *values_[i]; }
+  bool is_set(std::size_t i) const { return has(i) && !values_[i]->is_none(); }
   bool truth(std::size_t i) const { return has(i) && values_[i]->truth(); }
   std::optional<std::int64_t> integer(std::size_t i) const;  // none if it is absent or None
   std::string text(std::size_t i) const;                     // str() of it
   const std::string& string(std::size_t i) const;            // refused for what is not a string
+  std::optional<std::string> optional_string(std::size_t i) const { return is_set(i) ? std::optional(string(i)) : std::nullopt; }
   const Arguments& more() const { return more_; }
 
  private:
@@ -66,6 +68,7 @@ const Builtin* find_builtin(const std::vector<Builtin>& table, std::string_view 
 const Builtin* find_function(std::string_view name);                                    // the same
 const Builtin& find_filter(std::string_view name);                                      // refused if there is none
 const Builtin& find_test(std::string_view name);                                        // the same
+bool has_filter(std::string_view name);
 
 Value apply_filter(Run& run, const Builtin& filter, Arguments arguments);
 

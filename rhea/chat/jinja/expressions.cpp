@@ -1,9 +1,9 @@
 #include "rhea/chat/jinja/expressions.h"
 
 #include "rhea/chat/jinja/builtins.h"
+#include "rhea/chat/jinja/numbers.h"
 
 #include <algorithm>
-#include <charconv>
 
 namespace rhea::jinja {
 namespace {
@@ -35,7 +35,8 @@ struct ArgumentList {  // (a, b, *more, name=c)
 };
 
 Value variable(const Scope& scope, const std::string& name) {
-  constexpr std::string_view kOthers[] = {"caller", "cycler", "dict", "joiner", "kwargs", "lipsum", "self", "varargs"};
+  constexpr std::string_view kOthers[] = {"cycler", "joiner", "lipsum", "self"};
+  constexpr std::string_view kMacroNames[] = {"caller", "kwargs", "varargs"};
   if (const Value* value = scope.find(name)) {
     return *value;
   }
@@ -43,7 +44,7 @@ Value variable(const Scope& scope, const std::string& name) {
     const auto call = [function](Run& run, Arguments arguments) { return function->call(run, std::move(arguments)); };
     return Value::Variant(std::make_shared<const Callable>(Callable{call}));
   }
-  if (std::find(std::begin(kOthers), std::end(kOthers), name) != std::end(kOthers)) {
+  if (std::ranges::count(kOthers, name) > 0 || (scope.in_macro && std::ranges::count(kMacroNames, name) > 0)) {
     refuse("{:?} is not supported", name);
   }
   return Value::undefined(fmt::format("{:?} is undefined", name));
@@ -73,7 +74,31 @@ class ExpressionParser {
     return value;
   }
 
+  Node tuple(bool with_condition = true) {
+    const int line = tokens_.current().line;
+    std::vector<Node> parts = {expression(with_condition)};
+    if (!tokens_.current().is(",")) {
+      return parts.front();
+    }
+    while (tokens_.skip(",") && !ends_tuple(tokens_.current())) {
+      parts.push_back(expression(with_condition));
+    }
+    return sequence(line, SequenceKind::kTuple, std::move(parts));
+  }
+
+  Filter filter() {
+    const Builtin& builtin = find_filter(tokens_.current().text);
+    tokens_.expect(TokenKind::kName, "the name of a filter");
+    return [&builtin, list = tokens_.skip("(") ? arguments() : ArgumentList()](Scope& scope, Value value) {
+      return apply_filter(scope.run, builtin, list.evaluate(scope, {std::move(value)}));
+    };
+  }
+
  private:
+  static bool ends_tuple(const Token& token) {
+    return token.kind == TokenKind::kPrintEnd || token.kind == TokenKind::kBlockEnd || token.is(")");
+  }
+
   Node make(int line, std::function<Value(Scope&)> compute) {
     return &expressions_.emplace_back(Expression{line, std::move(compute)});
   }
@@ -119,26 +144,36 @@ class ExpressionParser {
     return make(token->line, [operand](Scope& scope) -> Value { return !operand->evaluate(scope).truth(); });
   }
 
-  Node comparison() {
-    const Node left = sum();
-    const Token* token = tokens_.skip_any({"==", "!=", "<", "<=", ">", ">=", "in", "not"});
-    if (token == nullptr) {
-      return left;
+  Node comparison() {  // a < b < c means a < b and b < c
+    const Node first = sum();
+    const int line = tokens_.current().line;
+    std::vector<std::pair<std::string, Node>> chain;
+    while (const Token* token = tokens_.skip_any({"==", "!=", "<", "<=", ">", ">=", "in", "not"})) {
+      if (token->is("not")) {
+        tokens_.expect("in");
+      }
+      chain.emplace_back(token->is("not") ? "not in" : token->text, sum());
     }
-    std::string operation = token->text;
-    if (operation == "not") {
-      tokens_.expect("in");
-      operation = "not in";
+    if (chain.empty()) {
+      return first;
     }
-    return make(token->line, [left, operation, right = sum()](Scope& scope) -> Value {
-      const Value value = left->evaluate(scope);
-      return compare(scope.run, operation, value, right->evaluate(scope));
+    return make(line, [first, chain = std::move(chain)](Scope& scope) -> Value {
+      Value left = first->evaluate(scope);
+      for (const auto& [operation, node] : chain) {
+        Value right = node->evaluate(scope);
+        if (!compare(scope.run, operation, left, right)) {
+          return false;
+        }
+        left = std::move(right);
+      }
+      return true;
     });
   }
 
   Node sum() { return binary({"+", "-"}, &ExpressionParser::concatenation); }
   Node concatenation() { return binary({"~"}, &ExpressionParser::product); }
-  Node product() { return binary({"*", "//", "%"}, &ExpressionParser::operand); }
+  Node product() { return binary({"*", "/", "//", "%"}, &ExpressionParser::power); }
+  Node power() { return binary({"**"}, &ExpressionParser::operand); }  // left-associative, unlike Python's
 
   Node binary(std::initializer_list<std::string_view> operators, Node (ExpressionParser::*parse)()) {
     Node left = (this->*parse)();
@@ -154,14 +189,20 @@ class ExpressionParser {
   Node operand() { return filters_and_tests(signed_operand()); }
 
   Node signed_operand() {
-    const Token* token = tokens_.skip_any({"-"});
+    const Token* token = tokens_.skip_any({"-", "+"});
     if (token == nullptr) {
       return postfix(primary());
     }
     begin_level();
     const Node operand = signed_operand();
     --level_;
-    return make(token->line, [operand](Scope& scope) { return calculate(scope.run, "-", 0, operand->evaluate(scope)); });
+    return make(token->line, [operand, sign = token->text](Scope& scope) -> Value {
+      const Value value = operand->evaluate(scope);
+      if (const double* number = value.get_if<double>()) {  // 0 - 0.0 would lose the sign
+        return sign == "-" ? -*number : *number;
+      }
+      return calculate(scope.run, sign, 0, value);
+    });
   }
 
   Node constant(int line, Value value) {
@@ -181,11 +222,7 @@ class ExpressionParser {
       return constant(token.line, std::move(text));
     }
     if (token.kind == TokenKind::kNumber) {
-      std::int64_t value = 0;
-      if (std::from_chars(token.text.data(), token.text.data() + token.text.size(), value).ec != std::errc()) {
-        refuse("{} is too large for a 64-bit integer", token.text);
-      }
-      return constant(token.line, value);
+      return constant(token.line, parse_number_literal(token.text));
     }
     if (token.is("(")) {
       return parenthesised(token.line);
@@ -233,14 +270,9 @@ class ExpressionParser {
   }
 
   Node parenthesised(int line) {
-    const Node first = expression();
-    if (tokens_.skip(")")) {
-      return first;
-    }
-    tokens_.expect(",");
-    std::vector<Node> parts = items(")");
-    parts.insert(parts.begin(), first);
-    return sequence(line, SequenceKind::kTuple, std::move(parts));
+    const Node inside = tokens_.current().is(")") ? sequence(line, SequenceKind::kTuple, {}) : tuple();
+    tokens_.expect(")");
+    return inside;
   }
 
   Node dictionary(int line) {
@@ -269,7 +301,10 @@ class ExpressionParser {
 
   Node postfix(Node node) {  // .name [key] (arguments)
     while (const Token* token = tokens_.skip_any({".", "[", "("})) {
-      if (token->is(".")) {
+      if (token->is(".") && tokens_.current().kind == TokenKind::kNumber) {
+        const Value index = parse_number_literal(tokens_.next().text);
+        node = make(token->line, [node, index](Scope& scope) { return item(scope.run, node->evaluate(scope), index); });
+      } else if (token->is(".")) {
         const std::string& name = tokens_.expect(TokenKind::kName, "a name behind the dot").text;
         node = make(token->line, [node, name](Scope& scope) { return attribute(node->evaluate(scope), name); });
       } else {
@@ -339,19 +374,29 @@ class ExpressionParser {
   }
 
   Node filters_and_tests(Node node) {
-    while (const Token* token = tokens_.skip_any({"|", "is"})) {
-      const bool is_filter = token->is("|"), negated = !is_filter && tokens_.skip("not");
-      const std::string& name = tokens_.current().text;
-      const Builtin& builtin = is_filter ? find_filter(name) : find_test(name);
-      tokens_.expect(TokenKind::kName, "a name behind | or is");
-      ArgumentList list = tokens_.skip("(") ? arguments() : ArgumentList();
-      node = make(token->line, [node, list = std::move(list), &builtin, is_filter, negated](Scope& scope) -> Value {
-        Arguments all = list.evaluate(scope, {node->evaluate(scope)});
-        return is_filter ? apply_filter(scope.run, builtin, std::move(all))
-                         : Value(builtin.call(scope.run, std::move(all)).truth() != negated);
-      });
+    while (const Token* token = tokens_.skip_any({"|", "is", "("})) {
+      if (token->is("|")) {
+        node = make(token->line, [node, apply = filter()](Scope& scope) { return apply(scope, node->evaluate(scope)); });
+      } else {
+        node = token->is("is") ? test(node, token->line) : call(node, token->line);
+      }
     }
     return node;
+  }
+
+  Node test(Node node, int line) {
+    const bool negated = tokens_.skip("not");
+    const Builtin& builtin = find_test(tokens_.current().text);
+    tokens_.expect(TokenKind::kName, "the name of a test");
+    ArgumentList list;
+    if (tokens_.skip("(")) {
+      list = arguments();
+    } else if (builtin.required > 1) {  // x is divisibleby 3
+      list.positional.push_back(postfix(primary()));
+    }
+    return make(line, [node, list = std::move(list), &builtin, negated](Scope& scope) -> Value {
+      return builtin.call(scope.run, list.evaluate(scope, {node->evaluate(scope)})).truth() != negated;
+    });
   }
 
   Tokens& tokens_;
@@ -363,6 +408,14 @@ class ExpressionParser {
 
 const Expression* parse_expression(Tokens& tokens, Expressions& expressions, bool with_condition) {
   return ExpressionParser(tokens, expressions).expression(with_condition);
+}
+
+const Expression* parse_tuple(Tokens& tokens, Expressions& expressions, bool with_condition) {
+  return ExpressionParser(tokens, expressions).tuple(with_condition);
+}
+
+Filter parse_filter(Tokens& tokens, Expressions& expressions) {
+  return ExpressionParser(tokens, expressions).filter();
 }
 
 }  // namespace rhea::jinja

@@ -26,5 +26,11 @@ using Expressions = std::deque<Expression>;
 
 // Reads an expression, up to what cannot belong to it; `with_condition`: also `a if b else c`. Refuses what is not supported.
 const Expression* parse_expression(Tokens& tokens, Expressions& expressions, bool with_condition = true);
+// Also reads a tuple without parentheses: a, b.
+const Expression* parse_tuple(Tokens& tokens, Expressions& expressions, bool with_condition = true);
+
+// Reads the name of a filter and its arguments.
+using Filter = std::function<Value(Scope&, Value)>;
+Filter parse_filter(Tokens& tokens, Expressions& expressions);
 
 }  // namespace rhea::jinja

@@ -1,5 +1,6 @@
 // The filters: value | name(arguments).
 #include "rhea/chat/jinja/builtins.h"
+#include "rhea/chat/jinja/numbers.h"
 #include "rhea/chat/jinja/python_string.h"
 #include "rhea/core/text.h"
 #include "rhea/tokenizers/text/unicode.h"
@@ -9,22 +10,35 @@
 namespace rhea::jinja {
 namespace {
 
-// An attribute, or "a.b": the attribute of an attribute.
+// An attribute, or a path of attributes and indices: "a.b.0".
 Value attribute_path(Run& run, const Value& value, const Value& path) {
   run.work(path.weight());
+  if (!path.is_string()) {
+    return item(run, value, path);
+  }
   Value found = value;
-  for (const Value& name : split(run, path.is_string() ? *path.string() : to_text(path), ".", -1)) {
-    if (name.string()->find_first_not_of("0123456789") == std::string::npos) {
-      refuse("an index instead of an attribute is not supported");
-    }
-    found = item(run, found, name);
+  for (const Value& name : split(run, *path.string(), ".", -1)) {
+    const auto index = parse_number<std::int64_t>(*name.string());
+    found = item(run, found, index && *index >= 0 ? Value(*index) : name);
   }
   return found;
 }
 
-// Strings without case.
-bool sorts_before(const Value& left, const Value& right) {
-  return left.is_string() && right.is_string() ? to_lower(*left.string()) < to_lower(*right.string()) : less(left, right);
+// Returns the attribute that argument i names, or the value itself.
+Value select_attribute(Run& run, const Value& value, const Bound& arguments, std::size_t i) {
+  return arguments.is_set(i) ? attribute_path(run, value, arguments[i]) : value;
+}
+
+// Returns what a filter compares in place of the value.
+Value sort_key(Run& run, const Value& value, bool case_sensitive) {
+  run.work(value.weight() + sizeof(Value));
+  return value.is_string() && !case_sensitive ? to_lower(*value.string()) : value;
+}
+
+Value sorted_by(std::vector<Value> values, bool reverse, const std::function<Value(const Value&)>& key) {
+  std::stable_sort(values.begin(), values.end(),
+                   [&](const Value& a, const Value& b) { return reverse ? less(key(b), key(a)) : less(key(a), key(b)); });
+  return Value::list(std::move(values));
 }
 
 std::vector<Value> items(Run& run, const Bound& arguments) {
@@ -35,22 +49,76 @@ std::vector<Value> items(Run& run, const Bound& arguments) {
 }
 
 Value sort_dictionary(Run& run, const Bound& arguments) {
-  std::vector<Value> pairs = items(run, arguments);
-  std::stable_sort(pairs.begin(), pairs.end(),
-                   [](const Value& a, const Value& b) { return sorts_before(a.sequence()->items[0], b.sequence()->items[0]); });
-  return Value::list(std::move(pairs));
+  const std::string by = arguments.has(2) ? arguments.text(2) : "key";
+  if (by != "key" && by != "value") {
+    refuse("dictsort: by must be \"key\" or \"value\", not {:?}", by);
+  }
+  return sorted_by(items(run, arguments), arguments.truth(3), [&](const Value& pair) {
+    return sort_key(run, pair.sequence()->items[by == "key" ? 0 : 1], arguments.truth(1));
+  });
 }
 
 Value sort(Run& run, const Bound& arguments) {
-  constexpr std::size_t kComparisons = 20;  // of each item, about
-  if (arguments.has(1) || arguments.has(2)) {
-    refuse("sort: only attribute= is supported");
+  return sorted_by(run.iterate(arguments[0]), arguments.truth(1), [&](const Value& value) {
+    return sort_key(run, select_attribute(run, value, arguments, 3), arguments.truth(2));
+  });
+}
+
+Value unique_filter(Run& run, const Bound& arguments) {
+  std::vector<Value> kept, keys;
+  for (const Value& value : run.iterate(arguments[0])) {
+    const Value key = sort_key(run, select_attribute(run, value, arguments, 2), arguments.truth(1));
+    run.work(keys.size() * (key.weight() + 1));
+    if (std::ranges::none_of(keys, [&](const Value& known) { return equal(known, key); })) {
+      keys.push_back(key);
+      kept.push_back(value);
+    }
   }
-  run.work(arguments[0].weight() * kComparisons);
-  std::vector<Value> items = run.iterate(arguments[0]);
-  const auto key = [&](const Value& value) { return arguments.has(3) ? attribute_path(run, value, arguments[3]) : value; };
-  std::stable_sort(items.begin(), items.end(), [&](const Value& a, const Value& b) { return sorts_before(key(a), key(b)); });
-  return Value::list(std::move(items));
+  return Value::sequence(SequenceKind::kGenerator, std::move(kept));
+}
+
+Value extreme(Run& run, const Bound& arguments, bool is_max) {
+  const std::vector<Value> values = run.iterate(arguments[0]);
+  const auto key = [&](const Value& value) {
+    return sort_key(run, select_attribute(run, value, arguments, 2), arguments.truth(1));
+  };
+  const auto found = is_max ? std::ranges::max_element(values, less, key) : std::ranges::min_element(values, less, key);
+  return found == values.end() ? Value::undefined("there is no item in an empty sequence") : *found;
+}
+
+Value sum_filter(Run& run, const Bound& arguments) {
+  Value total = arguments.has(2) ? arguments[2] : Value(0);
+  if (total.is_string()) {
+    refuse("sum: expected numbers, not strings");
+  }
+  for (const Value& value : run.iterate(arguments[0])) {
+    total = calculate(run, "+", total, select_attribute(run, value, arguments, 1));
+  }
+  return total;
+}
+
+Value reverse_filter(Run& run, const Bound& arguments) {
+  if (arguments[0].is_string()) {
+    return reverse_characters(arguments.string(0));
+  }
+  const std::vector<Value> values = run.iterate(arguments[0]);
+  return Value::sequence(SequenceKind::kGenerator, {values.rbegin(), values.rend()});
+}
+
+Value indent_filter(Run& run, const Bound& arguments) {
+  const Value width = arguments.is_set(1) ? arguments[1] : Value(4);
+  const Value prefix = width.is_string() ? width : calculate(run, "*", " ", width);
+  std::string out;
+  bool is_first = true;
+  for (const Value& line : split_lines(run, arguments.text(0) + "\n", /*keep_ends=*/false)) {  // a last empty line counts
+    run.work(prefix.weight());
+    out += is_first ? "" : "\n";
+    if (std::exchange(is_first, false) ? arguments.truth(2) : arguments.truth(3) || line.truth()) {
+      out += *prefix.string();
+    }
+    out += *line.string();
+  }
+  return out;
 }
 
 Value length(Run& /*run*/, const Bound& arguments) {
@@ -72,10 +140,12 @@ Value length(Run& /*run*/, const Bound& arguments) {
 Value to_json_filter(Run& run, const Bound& arguments) {
   constexpr std::int64_t kWidest = 64;
   JsonStyle style;
-  if (arguments.truth(1)) {
-    refuse("tojson: ensure_ascii=true is not supported");
-  }
-  if (const auto indent = arguments.integer(2)) {
+  style.ensure_ascii = arguments.truth(1);
+  if (arguments.has(2) && arguments[2].is_string()) {
+    style.indent = 1;
+    style.indent_unit = arguments.text(2);
+    style.item_separator = ",";
+  } else if (const auto indent = arguments.integer(2)) {
     style.indent = static_cast<std::size_t>(std::clamp<std::int64_t>(*indent, 0, kWidest));
     style.item_separator = ",";
   }
@@ -90,7 +160,8 @@ Value to_json_filter(Run& run, const Bound& arguments) {
   style.sort_keys = arguments.truth(4);
   run.work(arguments[0].weight());  // it is bounded from here on
   // Every item stands on a line of its own, behind as much as its depth asks for.
-  const std::size_t of_item = style.indent.value_or(0) * static_cast<std::size_t>(arguments[0].depth()) + 3;
+  const std::size_t of_item =
+      style.indent.value_or(0) * style.indent_unit.size() * static_cast<std::size_t>(arguments[0].depth()) + 3;
   run.work(arguments[0].weight() * (of_item + style.item_separator.size() + style.key_separator.size()));
   return to_json(arguments[0], style);
 }
@@ -104,24 +175,28 @@ Value join(Run& run, const Bound& arguments) {
   const std::string separator = arguments.has(1) ? arguments.text(1) : "";
   std::string joined;
   bool is_first = true;
-  for (const Value& value : run.iterate(arguments[0])) {
+  for (const Value& each : run.iterate(arguments[0])) {
+    const Value value = select_attribute(run, each, arguments, 2);
     run.work(separator.size() + value.weight());
     joined += std::exchange(is_first, false) ? to_text(value) : separator + to_text(value);
   }
   return joined;
 }
 
-// map(attribute="name") or map("filter", arguments of it).
+// map(attribute="name", default=value) or map("filter", arguments of it).
 Value map(Run& run, const Bound& arguments) {
   std::vector<Value> mapped;
   const Arguments& more = arguments.more();
-  const bool by_attribute = more.positional.empty() && more.named.size() == 1 && more.named[0].first == "attribute";
-  if (!by_attribute && (more.positional.empty() || !more.positional[0].is_string() || !more.named.empty())) {
+  constexpr std::string_view kNames[] = {"attribute", "default"};
+  const Bound named(run, "map", kNames, 0, {{}, more.named});
+  const bool by_attribute = more.positional.empty() && named.has(0);
+  if (!by_attribute && (more.positional.empty() || !more.positional[0].is_string())) {
     refuse("map: expected the name of a filter, or attribute=");
   }
   for (const Value& value : run.iterate(arguments[0])) {
     if (by_attribute) {
-      mapped.push_back(attribute_path(run, value, more.named[0].second));
+      const Value found = attribute_path(run, value, named[0]);
+      mapped.push_back(found.is_undefined() && named.is_set(1) ? named[1] : found);
       continue;
     }
     Arguments of_filter = more;
@@ -157,19 +232,16 @@ Value select(Run& run, const Bound& arguments, bool by_attribute, bool wanted) {
 }
 
 Value to_int(Run& /*run*/, const Bound& arguments) {
-  require_defined(arguments[0]);
-  if (const std::string* text = arguments[0].string()) {
-    const auto value = parse_number<std::int64_t>(strip(*text, {}));
-    if (!value) {
-      refuse("int: {:?} is not supported", *text);
-    }
-    return *value;
+  if (arguments[0].is_string() && arguments.integer(2).value_or(10) != 10) {
+    refuse("int: only base 10 is supported");
   }
-  const auto integer = to_integer(arguments[0]);
-  if (!integer) {
-    refuse("int: a {} is not supported", arguments[0].kind());
-  }
-  return *integer;
+  const auto integer = convert_to_integer(arguments[0]);
+  return integer ? Value(*integer) : arguments.has(1) ? arguments[1] : Value(0);
+}
+
+Value to_float(Run& /*run*/, const Bound& arguments) {
+  const auto number = convert_to_float(arguments[0]);
+  return number ? Value(*number) : arguments.has(1) ? arguments[1] : Value(0.0);
 }
 
 Value first(Run& run, const Bound& arguments) {
@@ -178,44 +250,65 @@ Value first(Run& run, const Bound& arguments) {
 }
 
 Value last(Run& run, const Bound& arguments) {
-  if (arguments[0].sequence() != nullptr && !arguments[0].is_list_or_tuple()) {
+  if (arguments[0].kind() == "generator") {
     refuse("last: a {} has no last element; turn it into a list first with | list", arguments[0].kind());
   }
   const std::vector<Value> items = run.iterate(arguments[0]);
   return items.empty() ? Value::undefined("there is no last item in an empty sequence") : items.back();
 }
 
-}  // namespace
-
-const Builtin& find_filter(std::string_view name) {
+const std::vector<Builtin>& all_filters() {
   using B = const Bound&;
   static const std::vector<Builtin> filters = {
+      {"abs", {"x"}, 1, [](Run& run, B a) { return calculate(run, less(a[0], 0) ? "-" : "+", 0, a[0]); }},
       {"capitalize", {"s"}, 1, [](Run&, B a) -> Value { return capitalize(a.text(0)); }},
+      {"count", {"value"}, 1, length},
+      {"d", {"value", "default_value", "boolean"}, 1, default_value},
       {"default", {"value", "default_value", "boolean"}, 1, default_value},
-      {"dictsort", {"value"}, 1, sort_dictionary},
+      {"dictsort", {"value", "case_sensitive", "by", "reverse"}, 1, sort_dictionary},
       {"first", {"seq"}, 1, first},
-      {"int", {"value"}, 1, to_int},
+      {"float", {"value", "default"}, 1, to_float},
+      {"indent", {"s", "width", "first", "blank"}, 1, indent_filter},
+      {"int", {"value", "default", "base"}, 1, to_int},
       {"items", {"value"}, 1, [](Run& run, B a) { return Value::sequence(SequenceKind::kGenerator, items(run, a)); }},
-      {"join", {"value", "d"}, 1, join},
+      {"join", {"value", "d", "attribute"}, 1, join},
       {"last", {"seq"}, 1, last},
       {"length", {"value"}, 1, length},
       {"list", {"value"}, 1, [](Run& run, B a) { return Value::list(run.iterate(a[0])); }},
       {"lower", {"s"}, 1, [](Run&, B a) -> Value { return to_lower(a.text(0)); }},
       {"map", {"value", "*"}, 1, map},
+      {"max", {"value", "case_sensitive", "attribute"}, 1, [](Run& run, B a) { return extreme(run, a, true); }},
+      {"min", {"value", "case_sensitive", "attribute"}, 1, [](Run& run, B a) { return extreme(run, a, false); }},
       {"reject", {"value", "*"}, 1, [](Run& run, B a) { return select(run, a, false, false); }},
       {"rejectattr", {"value", "*"}, 1, [](Run& run, B a) { return select(run, a, true, false); }},
-      {"replace", {"s", "old", "new"}, 3, [](Run& run, B a) -> Value { return replace(run, a.text(0), a.text(1), a.text(2)); }},
+      {"replace",
+       {"s", "old", "new", "count"},
+       3,
+       [](Run& run, B a) -> Value { return replace(run, a.text(0), a.text(1), a.text(2), a.integer(3).value_or(-1)); }},
+      {"reverse", {"value"}, 1, reverse_filter},
       {"safe", {"value"}, 1, [](Run&, B a) { return Value::markup(a.text(0)); }},
       {"select", {"value", "*"}, 1, [](Run& run, B a) { return select(run, a, false, true); }},
       {"selectattr", {"value", "*"}, 1, [](Run& run, B a) { return select(run, a, true, true); }},
       {"sort", {"value", "reverse", "case_sensitive", "attribute"}, 1, sort},
       {"string", {"value"}, 1, [](Run&, B a) -> Value { return a.text(0); }},
+      {"sum", {"value", "attribute", "start"}, 1, sum_filter},
       {"title", {"s"}, 1, [](Run&, B a) -> Value { return title(a.text(0), false); }},
       {"tojson", {"x", "ensure_ascii", "indent", "separators", "sort_keys"}, 1, to_json_filter},
-      {"trim", {"value"}, 1, [](Run&, B a) -> Value { return strip(a.text(0), {}); }},
+      {"trim", {"value", "chars"}, 1, [](Run&, B a) -> Value { return strip(a.text(0), a.optional_string(1)); }},
+      {"unique", {"value", "case_sensitive", "attribute"}, 1, unique_filter},
       {"upper", {"s"}, 1, [](Run&, B a) -> Value { return to_upper(a.text(0)); }},
   };
-  const Builtin* filter = find_builtin(filters, name);
+  return filters;
+}
+
+}  // namespace
+
+bool has_filter(std::string_view name) {
+  return find_builtin(all_filters(), name) != nullptr;
+}
+
+const Builtin& find_filter(std::string_view name) {
+  const Builtin* filter = find_builtin(all_filters(), name);
   if (filter == nullptr) {
     refuse("the filter {:?} is not supported", name);
   }

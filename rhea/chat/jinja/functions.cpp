@@ -1,17 +1,30 @@
 // The functions and tests of chat templates, and how arguments find their parameters.
 #include "rhea/chat/jinja/builtins.h"
+#include "rhea/chat/jinja/python_string.h"
 
 #include <algorithm>
 
 namespace rhea::jinja {
 namespace {
 
-Value make_namespace(Run& run, const Bound& arguments) {
-  if (!arguments.more().positional.empty()) {
-    refuse("namespace: expected name=value");
+// Returns the entries for dict() and namespace(): those of an optional dict, then the named arguments.
+std::vector<std::pair<std::string, Value>> initial_entries(Run& run, const Arguments& arguments) {
+  std::vector<std::pair<std::string, Value>> entries;
+  if (!arguments.positional.empty()) {
+    const Dictionary* dictionary = arguments.positional.front().dictionary();
+    if (dictionary == nullptr || arguments.positional.size() > 1) {
+      refuse("expected one dict, or name=value");
+    }
+    run.work(dictionary->weight + dictionary->items.size() * kBytesOfSmallString);
+    entries = dictionary->items;
   }
+  entries.insert(entries.end(), arguments.named.begin(), arguments.named.end());
+  return entries;
+}
+
+Value make_namespace(Run& run, const Bound& arguments) {
   auto space = run.make_namespace();
-  for (const auto& [name, value] : arguments.more().named) {
+  for (const auto& [name, value] : initial_entries(run, arguments.more())) {
     space->values[name] = value;
   }
   return Value::Variant(std::move(space));
@@ -52,6 +65,16 @@ Value raise_exception(Run& /*run*/, const Bound& arguments) {
   refuse("{}", arguments.text(0));
 }
 
+template <char... operation>
+Value comparison_test(Run& run, const Bound& arguments) {
+  return compare(run, std::string{operation...}, arguments[0], arguments[1]);
+}
+
+bool has_case(const Bound& arguments, bool upper) {
+  const std::string text = arguments.text(0);
+  return text == (upper ? to_upper(text) : to_lower(text)) && to_upper(text) != to_lower(text);
+}
+
 bool is_iterable(const Value& value) {
   return value.is_undefined() || value.is_string() || value.sequence() != nullptr || value.dictionary() != nullptr;
 }
@@ -60,6 +83,7 @@ bool is_iterable(const Value& value) {
 
 const Builtin* find_function(std::string_view name) {
   static const std::vector<Builtin> functions = {
+      {"dict", {"*"}, 0, [](Run& run, const Bound& a) { return Value::dictionary(initial_entries(run, a.more())); }},
       {"namespace", {"*"}, 0, make_namespace},
       {"raise_exception", {"message"}, 1, raise_exception},
       {"range", {"start", "stop", "step"}, 1, range},
@@ -71,25 +95,47 @@ const Builtin* find_function(std::string_view name) {
 const Builtin& find_test(std::string_view name) {
   using B = const Bound&;
   static const std::vector<Builtin> tests = {
+      {"!=", {"a", "b"}, 2, comparison_test<'!', '='>},
+      {"<", {"a", "b"}, 2, comparison_test<'<'>},
+      {"<=", {"a", "b"}, 2, comparison_test<'<', '='>},
+      {"==", {"a", "b"}, 2, comparison_test<'=', '='>},
+      {">", {"a", "b"}, 2, comparison_test<'>'>},
+      {">=", {"a", "b"}, 2, comparison_test<'>', '='>},
       {"boolean", {"value"}, 1, [](Run&, B a) -> Value { return a[0].get_if<bool>() != nullptr; }},
+      {"callable", {"value"}, 1, [](Run&, B a) -> Value { return a[0].get_if<std::shared_ptr<const Callable>>() != nullptr; }},
       {"defined", {"value"}, 1, [](Run&, B a) -> Value { return !a[0].is_undefined(); }},
-      {"equalto", {"a", "b"}, 2, [](Run& run, B a) -> Value { return compare(run, "==", a[0], a[1]); }},
+      {"divisibleby", {"value", "num"}, 2, [](Run& run, B a) -> Value { return equal(calculate(run, "%", a[0], a[1]), 0); }},
+      {"eq", {"a", "b"}, 2, comparison_test<'=', '='>},
+      {"equalto", {"a", "b"}, 2, comparison_test<'=', '='>},
+      {"even", {"value"}, 1, [](Run& run, B a) -> Value { return equal(calculate(run, "%", a[0], 2), 0); }},
       {"false", {"value"}, 1, [](Run&, B a) -> Value { return a[0].get_if<bool>() != nullptr && !a[0].truth(); }},
+      {"filter", {"value"}, 1, [](Run&, B a) -> Value { return has_filter(a.text(0)); }},
       {"float", {"value"}, 1, [](Run&, B a) -> Value { return a[0].get_if<double>() != nullptr; }},
+      {"ge", {"a", "b"}, 2, comparison_test<'>', '='>},
+      {"greaterthan", {"a", "b"}, 2, comparison_test<'>'>},
+      {"gt", {"a", "b"}, 2, comparison_test<'>'>},
       {"in", {"value", "seq"}, 2, [](Run& run, B a) -> Value { return compare(run, "in", a[0], a[1]); }},
       {"integer", {"value"}, 1, [](Run&, B a) -> Value { return a[0].get_if<std::int64_t>() != nullptr; }},
       {"iterable", {"value"}, 1, [](Run&, B a) -> Value { return is_iterable(a[0]); }},
+      {"le", {"a", "b"}, 2, comparison_test<'<', '='>},
+      {"lessthan", {"a", "b"}, 2, comparison_test<'<'>},
+      {"lower", {"value"}, 1, [](Run&, B a) -> Value { return has_case(a, false); }},
+      {"lt", {"a", "b"}, 2, comparison_test<'<'>},
       {"mapping", {"value"}, 1, [](Run&, B a) -> Value { return a[0].dictionary() != nullptr; }},
+      {"ne", {"a", "b"}, 2, comparison_test<'!', '='>},
       {"none", {"value"}, 1, [](Run&, B a) -> Value { return a[0].is_none(); }},
       {"number", {"value"}, 1, [](Run&, B a) -> Value { return to_number(a[0]).has_value(); }},
+      {"odd", {"value"}, 1, [](Run& run, B a) -> Value { return equal(calculate(run, "%", a[0], 2), 1); }},
       // With a length and an index, in Python's sense: strings and dictionaries too, and what is undefined.
       {"sequence",
        {"value"},
        1,
        [](Run&, B a) -> Value { return is_iterable(a[0]) && (a[0].sequence() == nullptr || a[0].is_list_or_tuple()); }},
       {"string", {"value"}, 1, [](Run&, B a) -> Value { return a[0].is_string(); }},
+      {"test", {"value"}, 1, [](Run&, B a) -> Value { return find_builtin(tests, a.text(0)) != nullptr; }},
       {"true", {"value"}, 1, [](Run&, B a) -> Value { return a[0].get_if<bool>() != nullptr && a[0].truth(); }},
       {"undefined", {"value"}, 1, [](Run&, B a) -> Value { return a[0].is_undefined(); }},
+      {"upper", {"value"}, 1, [](Run&, B a) -> Value { return has_case(a, true); }},
   };
   const Builtin* test = find_builtin(tests, name);
   if (test == nullptr) {

@@ -1,5 +1,6 @@
 #include "rhea/chat/jinja/lexer.h"
 
+#include "rhea/chat/jinja/numbers.h"
 #include "rhea/chat/jinja/python_string.h"
 #include "rhea/core/error.h"
 #include "rhea/core/utf8.h"
@@ -44,6 +45,8 @@ class Lexer {
       at_ = brace + (sign == ' ' ? 2 : 3);
       if (kind == '#') {
         pass_comment();
+      } else if (kind == '%' && pass_tag("raw")) {
+        cut_raw();
       } else {
         cut_code(kind == '{');
       }
@@ -121,6 +124,43 @@ class Lexer {
     pass_end("#}");
   }
 
+  // Advances to the end of the block if the block consists of this name alone.
+  bool pass_tag(std::string_view name) {
+    std::string_view text = strip_left(rest(), {});
+    if (!text.starts_with(name)) {
+      return false;
+    }
+    text = strip_left(text.substr(name.size()), {});
+    if (!text.starts_with("%}") && !text.starts_with("-%}") && !text.starts_with("+%}")) {
+      return false;
+    }
+    at_ = source_.size() - text.size();
+    return true;
+  }
+
+  // Adds everything up to {% endraw %} as text.
+  void cut_raw() {
+    if (rest().starts_with("%}")) {
+      at_ += 2;  // trim_blocks does not apply to {% raw %}
+    } else {
+      pass_end("%}");
+    }
+    const std::size_t begin = at_;
+    for (std::size_t end = source_.find("{%", at_); end != std::string::npos; end = source_.find("{%", end + 2)) {
+      const char sign = sign_at(end + 2);
+      at_ = end + (sign == ' ' ? 2 : 3);
+      if (pass_tag("endraw")) {
+        const std::size_t tag_end = std::exchange(at_, begin);
+        add_text(end, sign, true);
+        at_ = tag_end;
+        pass_end("%}");
+        return;
+      }
+    }
+    at_ = begin;
+    refuse("{{% raw %}} has no {{% endraw %}}");
+  }
+
   // What is inside {{ }} or {% %}, and its end.
   void cut_code(bool is_print) {
     add(is_print ? TokenKind::kPrintBegin : TokenKind::kBlockBegin, {});
@@ -132,7 +172,7 @@ class Lexer {
       if (is_python_space(first_character(rest()).code)) {
         pass_spaces();
       } else if (is_digit(c)) {
-        cut_number();
+        take(TokenKind::kNumber, number_literal_length(rest(), /*allow_float=*/source_[at_ - 1] != '.'));
       } else if (begins_name(c)) {
         const auto end = std::find_if(source_.begin() + static_cast<std::ptrdiff_t>(at_), source_.end(),
                                       [](char letter) { return !begins_name(letter) && !is_digit(letter); });
@@ -156,7 +196,7 @@ class Lexer {
   }
 
   void cut_operator() {
-    for (const std::string_view spelling : {"//", "==", "!=", ">=", "<="}) {
+    for (const std::string_view spelling : {"//", "**", "==", "!=", ">=", "<="}) {
       if (rest().starts_with(spelling)) {
         take(TokenKind::kOperator, 2);
         return;
@@ -166,21 +206,6 @@ class Lexer {
       refuse("unexpected character {:?}", first_character(rest()).bytes);
     }
     take(TokenKind::kOperator, 1);
-  }
-
-  void cut_number() {
-    std::size_t length = 1;
-    while (at_ + length < source_.size() && is_digit(source_[at_ + length])) {
-      ++length;
-    }
-    if (length > 1 && source_[at_] == '0') {
-      refuse("a number cannot begin with 0");
-    }
-    const std::string_view behind = rest().substr(length);
-    if (behind.size() > 1 && behind.front() == '.' && is_digit(behind[1])) {
-      refuse("numbers with a decimal point are not supported");
-    }
-    take(TokenKind::kNumber, length);
   }
 
   void cut_string() {
@@ -210,7 +235,7 @@ class Lexer {
   static void append_escaped(std::string_view& text, std::string& out) {
     constexpr std::string_view kLetters = "\\'\"abfnrtv", kMeanings = "\\'\"\a\b\f\n\r\t\v";
     const char c = text.front();
-    if (is_digit(c) || c == 'N' || c == '\n') {
+    if (c == 'N') {
       refuse("the escape \\{} in a string is not supported", c);
     }
     if (const std::size_t found = kLetters.find(c); found != std::string_view::npos) {
@@ -218,17 +243,21 @@ class Lexer {
       text.remove_prefix(1);
     } else if (c == 'x' || c == 'u' || c == 'U') {
       text.remove_prefix(1);
-      append_code(text, c == 'x' ? 2 : c == 'u' ? 4 : 8, out);
+      append_code(text, c == 'x' ? 2 : c == 'u' ? 4 : 8, 16, out);
+    } else if (c >= '0' && c <= '7') {
+      append_code(text, std::min({std::size_t{3}, text.size(), text.find_first_not_of("01234567")}), 8, out);
+    } else if (c == '\n') {
+      text.remove_prefix(1);
     } else {
       out += '\\';
     }
   }
 
-  static void append_code(std::string_view& text, std::size_t digits, std::string& out) {
+  static void append_code(std::string_view& text, std::size_t digits, int base, std::string& out) {
     std::uint32_t code = 0;
     const char* first = text.data();
     const char* last = first + std::min(digits, text.size());
-    const auto [stop, error] = std::from_chars(first, last, code, 16);
+    const auto [stop, error] = std::from_chars(first, last, code, base);
     const bool is_surrogate = code >= 0xD800 && code < 0xE000;
     if (text.size() < digits || error != std::errc() || stop != last || code > 0x10FFFF || is_surrogate) {
       refuse("invalid escape in a string");

@@ -3,9 +3,63 @@
 #include "rhea/chat/jinja/python_string.h"
 
 #include <algorithm>
+#include <cmath>
 
 namespace rhea::jinja {
 namespace {
+
+double floor_remainder(double left, double right) {
+  const double remainder = std::fmod(left, right);
+  return remainder != 0 && (remainder < 0) != (right < 0) ? remainder + right : remainder;
+}
+
+Value calculate_floats(std::string_view operation, double left, double right) {
+  if (operation == "+") {
+    return left + right;
+  }
+  if (operation == "-") {
+    return left - right;
+  }
+  if (operation == "*") {
+    return left * right;
+  }
+  if (operation == "**") {
+    if (left < 0 && right != std::floor(right)) {
+      refuse("{} ** {} is not a real number", left, right);
+    }
+    if (left == 0 && right < 0) {
+      refuse("division by zero");
+    }
+    return std::pow(left, right);
+  }
+  if (right == 0) {
+    refuse("division by zero");
+  }
+  if (operation == "/") {
+    return left / right;
+  }
+  const double remainder = floor_remainder(left, right);
+  return operation == "%" ? remainder : std::round((left - remainder) / right);
+}
+
+Value integer_power(std::int64_t base, std::int64_t exponent) {
+  if (exponent < 0) {
+    if (base == 0) {
+      refuse("division by zero");
+    }
+    return std::pow(static_cast<double>(base), static_cast<double>(exponent));
+  }
+  if (base >= -1 && base <= 1) {
+    return exponent == 0 || (base == -1 && exponent % 2 == 0) ? 1 : base;
+  }
+  std::int64_t result = 1;
+  for (std::int64_t i = 0; i < exponent; ++i) {
+    if (__builtin_mul_overflow(result, base, &result)) {
+      refuse("{} ** {} is too large for a 64-bit integer", base, exponent);
+    }
+  }
+  return result;
+}
 
 Value calculate_integers(std::string_view operation, std::int64_t left, std::int64_t right) {
   std::int64_t result = 0;
@@ -16,6 +70,8 @@ Value calculate_integers(std::string_view operation, std::int64_t left, std::int
     overflows = __builtin_sub_overflow(left, right, &result);
   } else if (operation == "*") {
     overflows = __builtin_mul_overflow(left, right, &result);
+  } else if (operation == "**") {
+    return integer_power(left, right);
   } else if (right == 0) {
     refuse("division by zero");
   } else if (right == -1) {  // the one quotient that may not fit
@@ -75,6 +131,9 @@ Value repeat(Run& run, const Value& value, std::int64_t times) {
       items.insert(items.end(), value.sequence()->items.begin(), value.sequence()->items.end());
     }
   }
+  if (value.get_if<Markup>() != nullptr) {
+    return Value::markup(std::move(text));
+  }
   return value.is_string() ? Value(std::move(text)) : Value::sequence(value.sequence()->kind, std::move(items));
 }
 
@@ -103,8 +162,11 @@ Value calculate(Run& run, std::string_view operation, const Value& left, const V
   require_defined(left);
   require_defined(right);
   const auto left_integer = to_integer(left), right_integer = to_integer(right);
-  if (left_integer && right_integer) {
+  if (left_integer && right_integer && operation != "/") {
     return calculate_integers(operation, *left_integer, *right_integer);
+  }
+  if (const auto left_number = to_number(left), right_number = to_number(right); left_number && right_number) {
+    return calculate_floats(operation, *left_number, *right_number);
   }
   if (operation == "+" && left.is_string() && right.is_string()) {
     run.work(left.weight() + right.weight());
@@ -113,8 +175,11 @@ Value calculate(Run& run, std::string_view operation, const Value& left, const V
   if (operation == "+" && left.is_list_or_tuple() && right.is_list_or_tuple() && left.kind() == right.kind()) {
     return add_sequences(run, *left.sequence(), *right.sequence());
   }
-  if (operation == "*" && right_integer && left.get_if<Markup>() == nullptr && (left.is_string() || left.is_list_or_tuple())) {
+  if (operation == "*" && right_integer && (left.is_string() || left.is_list_or_tuple())) {
     return repeat(run, left, *right_integer);
+  }
+  if (operation == "*" && left_integer && (right.is_string() || right.is_list_or_tuple())) {
+    return repeat(run, right, *left_integer);
   }
   refuse("{} {} {} is not supported", left.kind(), operation, right.kind());
 }
@@ -132,6 +197,11 @@ bool less(const Value& left, const Value& right) {
   }
   if (left.is_string() && right.is_string()) {
     return *left.string() < *right.string();  // UTF-8 sorts as its code points do
+  }
+  if (left.is_list_or_tuple() && left.kind() == right.kind()) {
+    const std::vector<Value>&a = left.sequence()->items, &b = right.sequence()->items;
+    const auto [in_a, in_b] = std::mismatch(a.begin(), a.end(), b.begin(), b.end(), equal);
+    return in_b != b.end() && (in_a == a.end() || less(*in_a, *in_b));
   }
   refuse("{} < {} is not supported", left.kind(), right.kind());
 }

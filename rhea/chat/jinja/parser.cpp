@@ -1,5 +1,6 @@
 #include "rhea/chat/jinja/parser.h"
 
+#include "rhea/chat/jinja/assignment.h"
 #include "rhea/chat/jinja/builtins.h"
 #include "rhea/core/error.h"
 
@@ -21,7 +22,7 @@ std::string capture(const Statements& body, Scope& scope) {
 }
 
 struct For {  // {% for names in items if condition %} {% else %}
-  std::vector<std::string> names;
+  AssignmentTarget target;
   Node items;
   Node condition;  // may be null
   Statements body, otherwise;
@@ -30,19 +31,20 @@ struct For {  // {% for names in items if condition %} {% else %}
     const std::vector<Value> values = kept_items(scope);
     const auto loop = scope.run.make_namespace();
     loop->is_loop = true;
+    loop->values = {{"depth", 1}, {"depth0", 0}};  // recursive loops are not supported
     for (std::size_t i = 0; i < values.size(); ++i) {
       constexpr std::size_t kTurn = 256;
       scope.run.work(kTurn);
       describe_turn(values, i, loop->values);
-      Scope inner{scope.run, &scope};
-      inner.variables["loop"] = Value::Variant(loop);
-      assign(inner, values[i]);
-      if (execute(body, inner) == Flow::kBreak) {
+      const auto inner = scope.make_child();
+      inner->variables["loop"] = Value::Variant(loop);
+      target.assign(*inner, values[i]);
+      if (execute(body, *inner) == Flow::kBreak) {
         break;
       }
     }
-    Scope inner{scope.run, &scope};
-    return values.empty() ? execute(otherwise, inner) : Flow::kNext;
+    const auto inner = scope.make_child();
+    return values.empty() ? execute(otherwise, *inner) : Flow::kNext;
   }
 
  private:
@@ -50,27 +52,12 @@ struct For {  // {% for names in items if condition %} {% else %}
     std::vector<Value> values = scope.run.iterate(items->evaluate(scope));
     if (condition != nullptr) {
       std::erase_if(values, [&](const Value& value) {
-        Scope inner{scope.run, &scope};
-        assign(inner, value);
-        return !condition->evaluate(inner).truth();
+        const auto inner = scope.make_child();
+        target.assign(*inner, value);
+        return !condition->evaluate(*inner).truth();
       });
     }
     return values;
-  }
-
-  void assign(Scope& scope, const Value& value) const {
-    if (names.size() == 1) {
-      scope.variables[names[0]] = value;
-      return;
-    }
-    require_defined(value);
-    const std::vector<Value> parts = scope.run.iterate(value);
-    if (parts.size() != names.size()) {
-      refuse("cannot unpack {} values into {} names", parts.size(), names.size());
-    }
-    for (std::size_t i = 0; i < parts.size(); ++i) {
-      scope.variables[names[i]] = parts[i];
-    }
   }
 
   // The variable `loop`.
@@ -98,14 +85,15 @@ struct Macro {  // {% macro name(a, b=default) %}
     Run& run = defined_in.run;
     const std::vector<std::string_view> names(parameters.begin(), parameters.end());
     const Bound bound(run, name, names, 0, std::move(arguments));
-    Scope inner{run, &defined_in};
+    const auto inner = defined_in.make_child();
+    inner->in_macro = true;
     for (std::size_t i = 0; i < names.size(); ++i) {
-      inner.variables[parameters[i]] =
+      inner->variables[parameters[i]] =
           bound.has(i)             ? bound[i]
-          : defaults[i] != nullptr ? defaults[i]->evaluate(inner)
+          : defaults[i] != nullptr ? defaults[i]->evaluate(*inner)
                                    : Value::undefined(fmt::format("the parameter {:?} of {} was not given", names[i], name));
     }
-    return capture(body, inner);
+    return capture(body, *inner);
   }
 };
 
@@ -119,7 +107,8 @@ class Parser {
   }
 
  private:
-  Node expression(bool with_condition = true) { return parse_expression(tokens_, tree_.expressions, with_condition); }
+  Node expression() { return parse_expression(tokens_, tree_.expressions); }
+  Node tuple(bool with_condition = true) { return parse_tuple(tokens_, tree_.expressions, with_condition); }
 
   // Up to {% with one of the names, which is left to be read; of the whole template, to its end.
   Statements statements(std::initializer_list<std::string_view> ends) {
@@ -156,7 +145,7 @@ class Parser {
   using Execute = std::function<Flow(Scope&)>;
 
   Execute print() {
-    const Node expression = this->expression();
+    const Node expression = tuple();
     tokens_.expect(TokenKind::kPrintEnd, "}}");
     return [expression](Scope& scope) {
       const Value value = expression->evaluate(scope);
@@ -175,6 +164,8 @@ class Parser {
         {"if", &Parser::if_block},
         {"for", &Parser::for_block},
         {"set", &Parser::set_block},
+        {"with", &Parser::with_block},
+        {"filter", &Parser::filter_block},
         {"macro", &Parser::macro_block},
         {"break", &Parser::jump<Flow::kBreak>},
         {"generation", &Parser::generation_block},
@@ -204,9 +195,7 @@ class Parser {
   // A body that no loop around it can be left from, with variables of its own.
   Statements own_body(std::string_view end) {
     const int loops = std::exchange(loops_, 0);
-    ++own_bodies_;
     Statements result = body(end);
-    --own_bodies_;
     loops_ = loops;
     return result;
   }
@@ -214,7 +203,7 @@ class Parser {
   Execute if_block() {
     std::vector<std::pair<Node, Statements>> branches;  // a condition that is null: else
     do {
-      const Node condition = expression();
+      const Node condition = tuple();
       block_end();
       branches.emplace_back(condition, statements({"elif", "else", "endif"}));
     } while (tokens_.skip("elif"));
@@ -236,11 +225,9 @@ class Parser {
 
   Execute for_block() {
     For loop;
-    do {
-      loop.names.push_back(tokens_.expect(TokenKind::kName, "a name").text);
-    } while (tokens_.skip(","));
+    loop.target = parse_target(tokens_, /*allow_attribute=*/false);
     tokens_.expect("in");
-    loop.items = expression(/*with_condition=*/false);
+    loop.items = tuple(/*with_condition=*/false);
     loop.condition = tokens_.skip("if") ? expression() : nullptr;
     block_end();
     ++loops_;
@@ -264,42 +251,64 @@ class Parser {
     return [](Scope&) { return flow; };
   }
 
-  // {% set name = expression %} or {% set name %} ... {% endset %}; the name may be a namespace's: space.name.
-  Execute set_block() {
-    const std::string name = tokens_.expect(TokenKind::kName, "a name").text;
-    const std::string attribute = tokens_.skip(".") ? tokens_.expect(TokenKind::kName, "a name behind the dot").text : "";
-    if (attribute.starts_with('_')) {
-      refuse("a namespace cannot hold {:?}: names that begin with an underscore are forbidden", attribute);
+  // Reads the filters of a block, if it has any, and its body. Returns a function that renders and filters the body.
+  std::function<Value(Scope&)> filtered_body(bool has_filter, std::string_view end) {
+    std::vector<Filter> filters;
+    for (bool more = has_filter; more; more = tokens_.skip("|")) {
+      filters.push_back(parse_filter(tokens_, tree_.expressions));
     }
-    Node expression = nullptr;
-    Statements body;
+    return [filters = std::move(filters), body = own_body(end)](Scope& scope) {
+      const auto inner = scope.make_child();
+      Value value = capture(body, *inner);
+      for (const Filter& filter : filters) {
+        value = filter(*inner, std::move(value));
+      }
+      return value;
+    };
+  }
+
+  // {% set target = expression %} or {% set target | filters %} ... {% endset %}
+  Execute set_block() {
+    AssignmentTarget target = parse_target(tokens_, /*allow_attribute=*/true);
+    std::function<Value(Scope&)> compute;
     if (tokens_.skip("=")) {
-      expression = this->expression();
+      compute = [value = tuple()](Scope& scope) { return value->evaluate(scope); };
       block_end();
     } else {
-      body = own_body("endset");
+      compute = filtered_body(tokens_.skip("|"), "endset");
     }
-    return [name, attribute, expression, body = std::move(body)](Scope& scope) {
-      Scope inner{scope.run, &scope};
-      Value value = expression != nullptr ? expression->evaluate(scope) : capture(body, inner);
-      if (attribute.empty()) {
-        scope.variables[name] = std::move(value);
-        return Flow::kNext;
-      }
-      const Value* object = scope.find(name);
-      const auto* space = object == nullptr ? nullptr : object->get_if<std::shared_ptr<Namespace>>();
-      if (space == nullptr || (*space)->is_loop) {
-        refuse("{}.{} cannot be set: {} is not a namespace", name, attribute, name);
-      }
-      (*space)->values[attribute] = std::move(value);
+    return [target = std::move(target), compute = std::move(compute)](Scope& scope) {
+      target.assign(scope, compute(scope));
       return Flow::kNext;
     };
   }
 
-  Execute macro_block() {
-    if (loops_ + own_bodies_ > 0) {
-      refuse("a macro inside a loop or another block with its own variables is not supported");
+  Execute filter_block() {
+    return [compute = filtered_body(/*has_filter=*/true, "endfilter")](Scope& scope) {
+      const Value value = compute(scope);
+      scope.run.work(value.weight());
+      scope.run.print(to_text(value));
+      return Flow::kNext;
+    };
+  }
+
+  Execute with_block() {
+    std::vector<std::pair<AssignmentTarget, Node>> assignments;
+    for (bool more = tokens_.current().kind != TokenKind::kBlockEnd; more; more = tokens_.skip(",")) {
+      AssignmentTarget target = parse_target(tokens_, /*allow_attribute=*/false);
+      tokens_.expect("=");
+      assignments.emplace_back(std::move(target), expression());
     }
+    return [assignments = std::move(assignments), inside = body("endwith")](Scope& scope) {
+      const auto inner = scope.make_child();
+      for (const auto& [target, value] : assignments) {
+        target.assign(*inner, value->evaluate(scope));
+      }
+      return execute(inside, *inner);
+    };
+  }
+
+  Execute macro_block() {
     const auto macro = std::make_shared<Macro>();
     macro->name = tokens_.expect(TokenKind::kName, "the name of the macro").text;
     tokens_.expect("(");
@@ -311,7 +320,8 @@ class Parser {
       }
     }
     macro->body = own_body("endmacro");
-    return [macro](Scope& scope) {  // that of the template, which lasts as long as the rendering
+    return [macro](Scope& scope) {
+      scope.run.keep(scope);
       const auto call = [macro, &scope](Run&, Arguments arguments) { return macro->call(scope, std::move(arguments)); };
       scope.variables[macro->name] = Value::Variant(std::make_shared<const Callable>(Callable{call}));
       return Flow::kNext;
@@ -322,8 +332,8 @@ class Parser {
     tree_.has_generation = true;
     return [body = own_body("endgeneration")](Scope& scope) {
       const std::size_t begin = scope.run.begin_generation();
-      Scope inner{scope.run, &scope};
-      execute(body, inner);
+      const auto inner = scope.make_child();
+      execute(body, *inner);
       scope.run.end_generation(begin);
       return Flow::kNext;
     };
@@ -331,7 +341,7 @@ class Parser {
 
   Tokens& tokens_;
   SyntaxTree tree_;
-  int level_ = 0, loops_ = 0, own_bodies_ = 0;  // around what is being parsed
+  int level_ = 0, loops_ = 0;  // around what is being parsed
 };
 
 }  // namespace

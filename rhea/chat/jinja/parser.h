@@ -27,7 +27,7 @@ struct SyntaxTree {
   bool has_generation = false;  // {% generation %} is in it
 };
 
-// What public chat templates do not use is refused by name. `name` is what messages call the template. Throws Error "name:line:
+// What is not supported is refused by name. `name` is what messages call the template. Throws Error "name:line:
 // what".
 SyntaxTree parse(const std::string& name, std::string_view source);
 

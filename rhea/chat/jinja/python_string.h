@@ -28,8 +28,14 @@ std::string title(std::string_view text, bool of_letters);
 
 // At the separator, or at runs of white space if it is not given; at most `at_most` times unless it is negative.
 std::vector<Value> split(Run& run, std::string_view text, const std::optional<std::string>& separator, std::int64_t at_most);
+std::vector<Value> rsplit(Run& run, std::string_view text, const std::optional<std::string>& separator, std::int64_t at_most);
+std::vector<Value> split_lines(Run& run, std::string_view text, bool keep_ends);
 
-std::string replace(Run& run, std::string_view text, std::string_view old, std::string_view by);
+std::string replace(Run& run, std::string_view text, std::string_view old, std::string_view by, std::int64_t at_most = -1);
+
+std::int64_t count_substring(std::string_view text, std::string_view part);  // str.count()
+std::int64_t find_substring(std::string_view text, std::string_view part);   // str.find()
+std::string reverse_characters(std::string_view text);
 
 // Where `part` begins in the text, in bytes, or npos; in linear time.
 std::size_t find_bytes(std::string_view text, std::string_view part);

@@ -51,6 +51,13 @@ std::shared_ptr<Namespace> Run::make_namespace() {
   return namespaces_.emplace_back(std::make_shared<Namespace>());
 }
 
+void Run::keep(const Scope& scope) {
+  for (const Scope* each = &scope; each->parent != nullptr; each = each->parent) {
+    work(sizeof(Scope) + each->variables.size() * kBytesOfSmallString);
+    kept_scopes_.push_back(each->self.lock());
+  }
+}
+
 void Run::print(std::string_view text) {
   work(text.size());
   out_->append(text);
@@ -61,6 +68,12 @@ std::size_t Run::begin_generation() const {
     refuse("{{% generation %}} inside a macro or a {{% set %}} block is not supported");
   }
   return text_.size();
+}
+
+std::shared_ptr<Scope> Scope::make_child() const {
+  auto child = std::make_shared<Scope>(Scope{.run = run, .parent = this, .in_macro = in_macro});
+  child->self = child;
+  return child;
 }
 
 const Value* Scope::find(std::string_view name) const {

@@ -16,6 +16,8 @@ namespace rhea::jinja {
 // What a value that is a short string takes in memory, about.
 inline constexpr std::size_t kBytesOfSmallString = 96;
 
+struct Scope;
+
 // Whatever throws ends the rendering: nothing has to be undone then.
 class Run {
  public:
@@ -36,6 +38,8 @@ class Run {
   std::vector<Value> iterate(const Value& value);
 
   std::shared_ptr<Namespace> make_namespace();
+  // Keeps the scope and its parents alive until the rendering ends: a macro may outlive the block that defines it.
+  void keep(const Scope& scope);
 
   void print(std::string_view text);
   // What print() writes goes to `out` from now on; returns where it went before.
@@ -60,6 +64,7 @@ class Run {
   std::string* out_ = &text_;
   std::vector<TextSpan> generated_;
   std::vector<std::shared_ptr<Namespace>> namespaces_;
+  std::vector<std::shared_ptr<const Scope>> kept_scopes_;
 };
 
 // Variables, with those of the enclosing scope behind them. A loop makes one for each turn, a macro for each call.
@@ -67,7 +72,10 @@ struct Scope {
   Run& run;
   const Scope* parent = nullptr;
   NamedValues variables = {};
+  bool in_macro = false;
+  std::weak_ptr<const Scope> self = {};  // empty for the template's own scope
 
+  std::shared_ptr<Scope> make_child() const;
   const Value* find(std::string_view name) const;  // here or further out; null if there is none
 };
 

@@ -151,6 +151,9 @@ bool equal(const Value& left, const Value& right) {
   if (left.variant().index() != right.variant().index()) {
     return false;
   }
+  if (const auto* space = left.get_if<std::shared_ptr<Namespace>>()) {
+    return *space == *right.get_if<std::shared_ptr<Namespace>>();
+  }
   if (!left.is_none() && !left.is_undefined()) {
     refuse("comparing a {} is not supported", left.kind());
   }

@@ -161,12 +161,14 @@ std::vector<Value> iterate(const Value& value);
 // str(value): what {{ value }} prints. An undefined value is the empty string.
 std::string to_text(const Value& value);
 
-// json.dumps(value, ensure_ascii=False, ...)
+// json.dumps(value, ...)
 struct JsonStyle {
   std::optional<std::size_t> indent = {};  // spaces of one level; none: all on one line
   std::string item_separator = ", ";
   std::string key_separator = ": ";
   bool sort_keys = false;
+  bool ensure_ascii = false;
+  std::string indent_unit = " ";  // what `indent` counts
 };
 std::string to_json(const Value& value, const JsonStyle& style);
 

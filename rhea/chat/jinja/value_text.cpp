@@ -10,7 +10,7 @@ namespace {
 
 // The shortest digits that give the number back, as Python has them.
 std::string number_text(double value) {
-  const std::string text = fmt::format("{}", value);
+  const std::string text = std::isnan(value) ? "nan" : fmt::format("{}", value);
   return text.find_first_of(".en") == std::string::npos ? text + ".0" : text;  // "1e+16", "inf" and "nan" stay
 }
 
@@ -49,6 +49,22 @@ void append_json_string(std::string_view text, std::string& out) {
     }
   }
   out += '"';
+}
+
+// Replaces every character beyond ASCII with its UTF-16 escapes.
+std::string escape_non_ascii(std::string_view json) {
+  std::string out;
+  for_each_character(json, [&](const Character& character) {
+    const std::int32_t code = character.code, offset = code - 0x10000;
+    if (code < 0x7F) {
+      out += character.bytes;
+    } else if (offset < 0) {
+      out += fmt::format("\\u{:04x}", code);
+    } else {
+      out += fmt::format("\\u{:04x}\\u{:04x}", 0xD800 + (offset >> 10), 0xDC00 + (offset & 0x3FF));
+    }
+  });
+  return out;
 }
 
 // repr(value), which stands inside a printed list.
@@ -98,13 +114,15 @@ class JsonWriter {
   void write(const Value& value) {
     const double* number = value.get_if<double>();
     if (value.get_if<Markup>() == nullptr && value.is_string()) {
-      append_json_string(*value.string(), out_);
+      write_string(*value.string());
     } else if (value.is_none()) {
       out_ += "null";
     } else if (const bool* truth = value.get_if<bool>()) {
       out_ += *truth ? "true" : "false";
     } else if (value.get_if<std::int64_t>() != nullptr || (number != nullptr && std::isfinite(*number))) {
       append_repr(value, out_);
+    } else if (number != nullptr) {
+      out_ += std::isnan(*number) ? "NaN" : *number > 0 ? "Infinity" : "-Infinity";
     } else if (value.is_list_or_tuple()) {
       write_items('[', ']', value.sequence()->items, [&](const Value& item) { write(item); });
     } else if (const Dictionary* dictionary = value.dictionary()) {
@@ -115,12 +133,18 @@ class JsonWriter {
   }
 
  private:
+  void write_string(std::string_view text) {
+    std::string json;
+    append_json_string(text, json);
+    out_ += style_.ensure_ascii ? escape_non_ascii(json) : json;
+  }
+
   void write_dictionary(std::vector<std::pair<std::string, Value>> items) {
     if (style_.sort_keys) {  // code points sort as their UTF-8 does
       std::sort(items.begin(), items.end(), [](const auto& left, const auto& right) { return left.first < right.first; });
     }
     write_items('{', '}', items, [&](const auto& item) {
-      append_json_string(item.first, out_);
+      write_string(item.first);
       out_ += style_.key_separator;
       write(item.second);
     });
@@ -146,7 +170,10 @@ class JsonWriter {
 
   void begin_line() {
     if (style_.indent) {
-      out_ += '\n' + std::string(*style_.indent * level_, ' ');
+      out_ += '\n';
+      for (std::size_t i = 0; i < *style_.indent * level_; ++i) {
+        out_ += style_.indent_unit;
+      }
     }
   }
 
