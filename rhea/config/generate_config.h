@@ -30,6 +30,7 @@ struct GenerateConfig : WriterConfig {
   std::string prompt;
   std::string tokenizer;
   std::int64_t num_samples = 1;
+  std::string checkpoint = {};  // deprecated copy of `model`; check() synchronizes them
   void declare(KeyTable& keys);
 };
 
@@ -47,3 +48,7 @@ void check(const GenerateConfig& config);
 void check(const ChatConfig& config);
 
 }  // namespace rhea
+
+#if __has_include(<rhea/deprecated/generate_config.h>)  // see compat/README.md
+#include <rhea/deprecated/generate_config.h>
+#endif

@@ -87,7 +87,7 @@ std::vector<std::int32_t> generate(Model& model, std::span<const std::int32_t> p
       make_repetition_unlikely(choices, seen.tokens, options.repetition_penalty);
     }
     const std::int32_t token = sample_token(choices, options.sampling, /*draw=*/generated.size());
-    if (std::find(options.end_tokens.begin(), options.end_tokens.end(), token) != options.end_tokens.end()) {
+    if (token == options.stop_token || std::ranges::find(options.end_tokens, token) != options.end_tokens.end()) {
       break;
     }
     generated.push_back(token);

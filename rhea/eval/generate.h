@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -19,6 +20,7 @@ struct GenerateOptions {
   std::int64_t vocab_size = 0;  // only ids below this, where the tokenizer has fewer than the model; 0: all of the model's
   std::vector<std::int32_t> end_tokens = {};           // any of them ends the text and is not part of it
   std::function<bool()> should_stop = stop_requested;  // asked before each step
+  std::optional<std::int64_t> stop_token = {};         // deprecated: acts as one more entry of end_tokens
 };
 
 // What the model has read and written so far. A next prompt that begins with the same tokens, as that of a chat's next turn does,
@@ -34,3 +36,7 @@ std::vector<std::int32_t> generate(Model& model, std::span<const std::int32_t> p
                                    const std::function<void(std::int32_t)>& on_token = {}, TokenCache* cache = nullptr);
 
 }  // namespace rhea
+
+#if __has_include(<rhea/deprecated/generate.h>)  // see compat/README.md
+#include <rhea/deprecated/generate.h>
+#endif

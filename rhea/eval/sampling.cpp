@@ -44,6 +44,11 @@ std::int32_t sample_token(std::span<const float> logits, const SamplingOptions& 
   if (std::any_of(logits.begin(), logits.end(), [](float logit) { return std::isnan(logit); })) {
     fail("the model's output is not a number (NaN): its weights are damaged, or training diverged");
   }
+  if (options.temperature < 0 || (options.temperature > 0 && options.top_p < 0)) {
+    fail_usage(
+        "sample_token: temperature = {} and top_p = {} must not be negative; generate_options() resolves a config's defaults",
+        options.temperature, options.top_p);
+  }
   const auto likeliest = std::max_element(logits.begin(), logits.end());
   if (options.temperature <= 0.0) {
     return static_cast<std::int32_t>(likeliest - logits.begin());
