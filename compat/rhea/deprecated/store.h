@@ -1,0 +1,12 @@
+// Deprecated declarations of rhea/checkpoint/store.h, which includes this header.
+#pragma once
+
+#include "rhea/checkpoint/store.h"
+
+namespace rhea {
+
+[[deprecated("use read_checkpoint_index()")]] void check_checkpoint(const std::filesystem::path& step_folder);
+[[deprecated("use read_checkpoint_model() or copy_tensors()")]] Snapshot read_checkpoint(
+    const std::filesystem::path& step_folder);
+
+}  // namespace rhea

@@ -1,0 +1,6 @@
+// Deprecated header. docs/upgrading.md names its replacement.
+#pragma once
+
+#include "rhea/deprecated/gradients.h"
+#include "rhea/train/progress.h"
+#include "rhea/train/step.h"
