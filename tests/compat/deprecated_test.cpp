@@ -1,0 +1,104 @@
+// Deprecated calls that the frozen recipes do not make. Each keeps its meaning or reports its fix.
+#include "rhea/train/losses.h"
+#include "tests/compat/e799f44/headers.h"
+#include "tests/unit/core/temporary_folder.h"
+
+#include <ATen/ops/full.h>
+#include <gtest/gtest.h>
+
+#include <cmath>
+
+namespace rhea {
+namespace {
+
+std::unique_ptr<Model> model_with_gradients(double value) {
+  auto model = std::make_unique<Llama>(LlamaArgs{.dim = 32, .layers = 1, .heads = 2, .kv_heads = 2, .vocab_size = 64});
+  model->materialize(at::kCPU, /*seed=*/1);
+  for (Parameter& parameter : model->parameters()) {
+    parameter.tensor.mutable_grad() = at::full(parameter.tensor.sizes(), value, at::kFloat);
+  }
+  return model;
+}
+
+double norm_of(const Model& model, double p) {
+  return gradient_norm(model, *single_rank_group(), p).item<double>();
+}
+
+TEST(Deprecated, ClipsByNormType) {
+  const auto model = model_with_gradients(3);
+  TrainingConfig config;
+  config.norm_type = "inf";
+  EXPECT_EQ(clip_gradients(*model, 1.0, norm_type(config)).item<double>(), 3);
+  EXPECT_NEAR(norm_of(*model, INFINITY), 1, 1e-5);
+  clip_gradients(*model, 1.0);
+  EXPECT_NEAR(norm_of(*model, 2), 1, 1e-5);
+  clip_(gradients_of(named_parameters(*model)), 0.5);
+  EXPECT_NEAR(norm_of(*model, 2), 0.5, 1e-5);
+}
+
+TEST(Deprecated, ReportsALiteralNormType) {
+  const auto model = model_with_gradients(3);
+  EXPECT_THROW(clip_gradients(*model, 1.0, 2.0), UsageError);
+  EXPECT_THROW(clip_gradients(*model, 1.0, INFINITY), UsageError);
+  ::testing::internal::CaptureStderr();
+  clip_(gradients_of(named_parameters(*model)), 1.0, 2.0);
+  EXPECT_NE(::testing::internal::GetCapturedStderr().find("total_norm"), std::string::npos);
+}
+
+TEST(Deprecated, AcceptsANormThatEqualsANormType) {
+  const auto model = model_with_gradients(2);
+  clip_gradients(*model, 1.0, norm_of(*model, INFINITY));
+  EXPECT_NEAR(norm_of(*model, INFINITY), 1, 1e-5);
+  EXPECT_NO_THROW(clip_gradients(*model_with_gradients(INFINITY), 1.0, INFINITY));  // an fp16 overflow
+}
+
+TEST(Deprecated, GenerateStopsAtTheStopToken) {
+  const auto model = model_with_gradients(0);
+  const std::vector<std::int64_t> prompt = {1, 2};
+  const std::vector<std::int64_t> tokens = generate(*model, prompt, {.max_new_tokens = 3});
+  ASSERT_EQ(tokens.size(), 3U);
+  EXPECT_TRUE(generate(*model, prompt, {.max_new_tokens = 3, .stop_token = tokens[0]}).empty());
+  EXPECT_THROW(generate(*model, prompt, {SamplingOptions{}, 3}), UsageError);
+  EXPECT_THROW(sample_token(std::vector<float>{1, 2}, {.temperature = -1}, 0), UsageError);
+}
+
+TEST(Deprecated, LlamaSizesMatchTheFlavors) {
+  for (const std::string& flavor : llama_sizes()) {
+    const Llama model(llama_size(flavor));
+    EXPECT_TRUE(model.Decoder::args() == std::get<DecoderArgs>(model_args({.flavor = flavor}))) << flavor;
+  }
+  EXPECT_THROW(llama_size("9B"), UsageError);
+  EXPECT_EQ(gpt2_size("350M").dim, 1024);
+}
+
+TEST(Deprecated, DocumentMaskIsNeverIgnored) {
+  PretrainConfig config;
+  config.dataset.path = {"texts"};
+  config.model.document_mask = false;
+  check(config);
+  EXPECT_FALSE(config.dataset.document_mask);
+  EXPECT_THROW(to_microbatch(Batch{}, at::kCPU, /*document_mask=*/true), UsageError);
+}
+
+TEST(Deprecated, ReadsACheckpoint) {
+  const testing::TemporaryFolder folder;
+  const at::Tensor weight = at::full({2, 3}, 1.5), moment = at::full({2, 3}, 2.5);
+  write_checkpoint(folder.path(), 4, {.model = {{"w", weight}}, .optimizer = {{"m", moment}}, .config_toml = "[job]\n"});
+  const Snapshot snapshot = read_checkpoint(folder.path() / "step-4");
+  EXPECT_TRUE(snapshot.model.at("w").equal(weight));
+  EXPECT_TRUE(snapshot.optimizer.at("m").equal(moment));
+  EXPECT_EQ(snapshot.config_toml, "[job]\n");
+  EXPECT_THROW(check_checkpoint(folder.path() / "step-5"), Error);
+}
+
+TEST(GlobalLosses, AreTokenMeans) {
+  const auto group = single_rank_group();
+  const GlobalLosses losses =
+      compute_global_losses({.loss_sum = at::full({}, 6.0), .valid_labels = 2, .global_valid_labels = 4}, *group);
+  EXPECT_EQ(losses.mean, 1.5);
+  EXPECT_EQ(losses.max, 3);
+  EXPECT_TRUE(std::isnan(compute_global_losses({.loss_sum = at::full({}, 0.0)}, *group).mean));
+}
+
+}  // namespace
+}  // namespace rhea
