@@ -3,10 +3,11 @@
 
     clang_tidy.py FILE...
 
-Parsing library headers takes most of clang-tidy's time, so sources with the same flags are checked as one translation unit. They
+Parsing library headers takes most of clang-tidy's time, so neighboring sources are checked as one translation unit. They
 are concatenated rather than included, because some checks only look at the main file. If a batch fails, its files are checked
 one by one: that gives the real line numbers, and clears files whose local names merely collide.
 """
+import functools
 import json
 import os
 import re
@@ -17,37 +18,46 @@ import tempfile
 from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[1]
 DATABASE = ROOT / "build/compile_commands.json"
-BATCH_SIZE = 16
 # Undefining a macro makes readability-duplicate-include forget the includes of the previous file.
 SEPARATOR = "\n#undef RHEA_NEXT_FILE\n"
 
 Flags = tuple[str, ...]
 
 
+class Unit(NamedTuple):
+    name: Path
+    flags: Flags
+
+
+@functools.cache
 def quoted_includes(path: Path) -> list[Path]:
     names = re.findall(r'^#include "(.+)"', path.read_text(encoding="utf-8"), re.MULTILINE)
     return [(folder / name).resolve() for name in names for folder in (path.parent, ROOT)]
 
 
-def read_flags() -> dict[Path, Flags]:
-    """Maps each source of the build to its flags, looking inside unity files."""
-    flags = {}
+def read_units() -> dict[Path, Unit]:
+    """Maps each source of the build to its unit: a unity file, whose sources are known to compile together, or its folder."""
+    units: dict[Path, Unit] = {}
     for entry in json.loads(DATABASE.read_text(encoding="utf-8")):
         words, path = shlex.split(entry["command"]), Path(entry["file"]).resolve()
-        for source in quoted_includes(path) if path.parent.name == "Unity" else [path]:
-            flags[source] = tuple(words[1 : words.index("-o")])
-    return flags
+        flags = tuple(words[1 : words.index("-o")])
+        if path.parent.name == "Unity":
+            units |= dict.fromkeys(quoted_includes(path), Unit(path, flags))
+        else:
+            units[path] = Unit(path.parent, flags)
+    return units
 
 
-def flags_for(path: Path, flags: dict[Path, Flags]) -> Flags:
-    """Returns the file's own flags, or for a header those of a source that includes it, or else those of a recipe."""
-    if path in flags:
-        return flags[path]
-    users = (source for source in flags if source.exists() and path in quoted_includes(source))
-    return flags[next(users, ROOT / "recipes/pretrain.cpp")]
+def unit_of(path: Path, units: dict[Path, Unit]) -> Unit:
+    """Returns the file's unit. A file outside the build takes the flags of a source that includes it, or else of a recipe."""
+    if path in units:
+        return units[path]
+    users = (source for source in units if source.exists() and path in quoted_includes(source))
+    return Unit(Path(*path.parts[: len(ROOT.parts) + 1]), units[next(users, ROOT / "recipes/pretrain.cpp")].flags)
 
 
 def source_text(path: Path) -> str:
@@ -55,16 +65,15 @@ def source_text(path: Path) -> str:
 
 
 def make_batches(files: list[Path]) -> list[tuple[list[Path], Flags]]:
-    """Groups files by module and flags, largest batch first. A header is checked through a file that includes it, if any does."""
-    flags = read_flags()
+    """Groups files by unit, largest batch first. A header is checked through a file that includes it, if any does."""
+    units = read_units()
     included = {header for path in files for header in quoted_includes(path) if header != path}
-    groups: dict[tuple[tuple[str, ...], Flags], list[Path]] = defaultdict(list)
+    groups: dict[Unit, list[Path]] = defaultdict(list)
     for path in sorted(set(files) - included):
+        unit = unit_of(path, units)
         stands_alone = re.search(r"^int main\(|HWY_TARGET_INCLUDE", source_text(path), re.MULTILINE)
-        module = path.parts if stands_alone else path.parent.parts[: len(ROOT.parts) + 2]
-        groups[module, flags_for(path, flags)].append(path)
-    batches = [(group[i : i + BATCH_SIZE], key[1]) for key, group in groups.items() for i in range(0, len(group), BATCH_SIZE)]
-    return sorted(batches, key=lambda batch: -len(batch[0]))
+        groups[Unit(path, unit.flags) if stands_alone else unit].append(path)
+    return sorted(((group, unit.flags) for unit, group in groups.items()), key=lambda batch: -len(batch[0]))
 
 
 def run_clang_tidy(batch: list[Path], flags: Flags, header_filter: str) -> str:
@@ -76,7 +85,7 @@ def run_clang_tidy(batch: list[Path], flags: Flags, header_filter: str) -> str:
             source.write_text(SEPARATOR.join(map(source_text, batch)), encoding="utf-8")
         command = [f"{ROOT}/.venv/bin/clang-tidy", "--quiet", f"--config-file={ROOT}/.clang-tidy",
                    f"--header-filter={header_filter}", str(source), "--", *flags, *(f"-iquote{path.parent}" for path in batch),
-                   "-Wno-pass-failed", "-Wno-ignored-gch"]
+                   "-Wno-pass-failed", "-Wno-ignored-gch", "-fno-openmp"]  # clang-tidy ships without omp.h
         result = subprocess.run(command, capture_output=True, text=True, check=False)
     if result.returncode == 0:
         return ""
