@@ -6,6 +6,7 @@
 #   ./run_tests.sh -L fast    other arguments go to ctest, and clang-tidy is skipped
 set -euo pipefail
 cd "$(dirname "$0")"
+export RHEA_WERROR=${RHEA_WERROR:-ON} # applies to a new build folder
 
 selection=(--label-exclude long)
 ctest_arguments=()
