@@ -123,8 +123,11 @@ def all_weights_can_be_trained(folder, _):
     # Compared in bfloat16, so that rounding the saved model does not count as a change.
     frozen = [name for name, weight in base.named_parameters() if torch.equal(weight.bfloat16(), tuned.get_parameter(name).bfloat16())]
     require(not frozen, f"these weights did not change: {frozen}")
-    tokens = make_tokenizer()("After 7 comes 8.<|im_end|>", return_tensors="pt").input_ids
-    before, after = (model(tokens, labels=tokens).loss.item() for model in (base, tuned))
+    tokenizer = AutoTokenizer.from_pretrained(f"{folder}/base")
+    prompt = tokenizer.apply_chat_template([{"role": "user", "content": "What comes after 17?"}], add_generation_prompt=True, return_dict=False)
+    response = tokenizer.encode("After 17 comes 18.<|im_end|>")
+    tokens, labels = torch.tensor([prompt + response]), torch.tensor([[-100] * len(prompt) + response])
+    before, after = (model(tokens, labels=labels).loss.item() for model in (base, tuned))
     require(after < 0.75 * before, f"the loss of a response went from {before} to {after}")
 
 
