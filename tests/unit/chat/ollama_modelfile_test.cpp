@@ -1,3 +1,4 @@
+// tests/export/ checks the prompts that Ollama renders from these files.
 #include "rhea/chat/ollama_modelfile.h"
 
 #include "rhea/core/error.h"
@@ -17,15 +18,11 @@ TEST(OllamaModelfile, WritesTurnsAsTheTemplateDoes) {
   input.variables = {{"bos_token", "<|im_start|>"}};  // as SmolLM2 has it
   const std::string text = ollama_modelfile(ChatTemplate("chatml", kChatMl), input,
                                             {.model = "./model.gguf", .stops = {"<|im_end|>"}, .temperature = 0.2});
-  EXPECT_EQ(
-      text,
-      "FROM ./model.gguf\n"
-      "TEMPLATE \"\"\"{{ if .System }}<|im_start|>system\n{{ .System }}<|im_end|>\n{{ end }}"
-      "{{ if .Prompt }}<|im_start|>user\n{{ .Prompt }}<|im_end|>\n<|im_start|>assistant\n{{ end }}{{ .Response }}<|im_end|>\n"
-      "\"\"\"\n"
-      "SYSTEM \"\"\"Be kind\"\"\"\n"
-      "PARAMETER stop \"<|im_end|>\"\n"
-      "PARAMETER temperature 0.2\n");
+  for (const char* part : {"FROM ./model.gguf\n", R"({{ "<|im_start|>system\nBe kind<|im_end|>\n<|im_start|>user\n" }})",
+                           "PARAMETER stop \"<|im_end|>\"\n", "PARAMETER temperature 0.2\n", "PARAMETER repeat_penalty 1\n",
+                           "PARAMETER top_k 0\n"}) {
+    EXPECT_NE(text.find(part), std::string::npos) << part << " is not in\n" << text;
+  }
 }
 
 // Mistral's way: no system prompt of its own, and a token for the beginning, which Ollama adds.
@@ -37,9 +34,22 @@ TEST(OllamaModelfile, LeavesOutWhatTheTemplateDoesNotHave) {
   ChatInput input;
   input.variables = {{"bos_token", "<s>"}};
   const std::string text = ollama_modelfile(chat, input, {.model = "m.gguf", .adapter = "a.gguf"});
-  EXPECT_EQ(text,
-            "FROM m.gguf\nADAPTER a.gguf\n"
-            "TEMPLATE \"\"\"{{ if .Prompt }}[INST] {{ .Prompt }} [/INST]{{ end }}{{ .Response }}</s>\"\"\"\n");
+  EXPECT_TRUE(text.starts_with("FROM m.gguf\nADAPTER a.gguf\n")) << text;
+  EXPECT_NE(text.find(R"({{ "[INST] " }}{{- $.System }}{{ "\n\n" }})"), std::string::npos) << text;
+  EXPECT_EQ(text.find("<s>"), std::string::npos) << text;
+  EXPECT_NE(ollama_modelfile(chat, input, {.model = "m.gguf", .adds_bos = false}).find("<s>"), std::string::npos);
+}
+
+TEST(OllamaModelfile, RejectsTemplatesThatOllamaWouldRenderDifferently) {
+  for (const std::string turn : {"{{ loop.index }}. {{ m.content }}", "{{ m.content | upper }}", "{{ m.content | tojson }}"}) {
+    const ChatTemplate chat("odd", "{% for m in messages %}" + turn + "{% endfor %}");
+    EXPECT_THROW(ollama_modelfile(chat, {}, {.model = "m.gguf"}), Error) << turn;
+  }
+}
+
+TEST(OllamaModelfile, RejectsStopTokensThatCannotBeQuoted) {
+  const ModelfileOptions options{.model = "m.gguf", .stops = {"\"\"\"\nSYSTEM other"}};
+  EXPECT_THROW(ollama_completion_modelfile(options), Error);
 }
 
 TEST(OllamaModelfile, RefusesTemplatesThatChangeTheTexts) {
