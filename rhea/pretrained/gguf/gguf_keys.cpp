@@ -60,6 +60,14 @@ void GgufKeys::expect(std::string_view name, double value) {
   }
 }
 
+void GgufKeys::ignore(std::string_view prefix) {
+  for (const auto& [key, value] : file_.metadata()) {
+    if (key.starts_with(full_name(prefix))) {
+      known_.emplace(key);
+    }
+  }
+}
+
 void GgufKeys::refuse_others() const {
   const std::string prefix = full_name("");
   for (const auto& [key, value] : file_.metadata()) {

@@ -29,6 +29,9 @@ class GgufKeys {
   // Refuses every value but this one: models with another one compute something that Rhea does not.
   void expect(std::string_view name, double value);
 
+  // Accepts all keys that start with `prefix`.
+  void ignore(std::string_view prefix);
+
   void refuse_others() const;
 
  private:

@@ -7,6 +7,7 @@
 #include "rhea/pretrained/gguf/gguf_rope.h"
 #include "rhea/pretrained/gguf/gguf_weights.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
+#include "rhea/tokenizers/gguf/missing_metadata.h"
 
 #include <fmt/ranges.h>
 
@@ -42,7 +43,7 @@ DecoderArgs read_decoder(GgufKeys& keys) {
   args.kv_heads = keys.count("attention.head_count_kv", args.heads);
   args.head_dim = keys.count("attention.key_length", std::max<std::int64_t>(args.dim / args.heads, 1));
   args.hidden_dim = keys.count("feed_forward_length");
-  args.norm_eps = keys.positive("attention.layer_norm_rms_epsilon");
+  args.norm_eps = keys.positive("attention.layer_norm_rms_epsilon", is_ollama_gemma3(file) ? std::optional(1e-6) : std::nullopt);
   keys.expect("attention.value_length", static_cast<double>(args.head_dim));
   args.tied = !has_tensor(file, "output.weight");
   args.qkv_bias = has_tensor(file, "blk.0.attn_q.bias") || has_tensor(file, "blk.0.attn_qkv.bias");
@@ -53,9 +54,16 @@ DecoderArgs read_decoder(GgufKeys& keys) {
 
 // llama.cpp's defaults for settings of other families, with which they do nothing.
 void expect_nothing_else(GgufKeys& keys) {
-  for (const char* name : {"expert_count", "expert_used_count", "attn_logit_softcapping", "final_logit_softcapping",
-                           "attention.max_alibi_bias", "attention.clamp_kqv"}) {
+  for (const char* name :
+       {"expert_count", "expert_used_count", "attn_logit_softcapping", "attention.max_alibi_bias", "attention.clamp_kqv"}) {
     keys.expect(name, 0);
+  }
+  // Ollama's Gemma 3 1B names Gemma 2's soft cap, which the model does not have and Ollama does not apply.
+  constexpr std::int64_t kLayersOf1b = 26;
+  if (is_ollama_gemma3(keys.file()) && keys.count("block_count") == kLayersOf1b) {
+    keys.ignore("final_logit_softcapping");
+  } else {
+    keys.expect("final_logit_softcapping", 0);
   }
   for (const char* name : {"logit_scale", "residual_scale", "embedding_scale"}) {
     keys.expect(name, 1);
@@ -129,6 +137,25 @@ void read_olmo2(GgufKeys& keys, DecoderArgs& args) {
   });
 }
 
+// Ollama's name for OLMo 3. Its attn_factor is YaRN's full magnitude, not a factor on top of it.
+void read_ollama_olmo3(GgufKeys& keys, DecoderArgs& args) {
+  ops::RopeOptions& rope = *args.kinds[0].rope;
+  rope.magnitude = keys.positive("rope.scaling.attn_factor", rope.magnitude);
+  read_olmo2(keys, args);
+}
+
+// Supplies the RoPE settings that Ollama hard-codes: the base, and the linear factor of the 4B, 12B and 27B.
+void complete_ollama_gemma3(GgufKeys& keys, DecoderArgs& args) {
+  keys.ignore("vision.");
+  keys.ignore("mm.");
+  ops::RopeOptions& rope = *args.kinds[0].rope;
+  rope.theta = keys.positive("rope.freq_base", keys.positive("rope.global.freq_base", 1e6));
+  const bool is_scaled = args.max_seq_len >= 131072 || args.layers == 34 || args.layers == 48 || args.layers == 62;
+  if (is_scaled && rope.scaling == ops::RopeScaling{}) {
+    rope.scaling = ops::LinearScaling{8};
+  }
+}
+
 void read_gemma3(GgufKeys& keys, DecoderArgs& args) {
   constexpr std::int64_t kLayersOf27b = 62;  // it divides by another number than its head size, as llama.cpp has it
   args.norm_offset = 1;
@@ -137,7 +164,10 @@ void read_gemma3(GgufKeys& keys, DecoderArgs& args) {
   args.gate = Gate::kGeluTanh;
   args.embedding_scale = std::sqrt(static_cast<double>(args.dim));
   args.attention_scale = args.layers == kLayersOf27b ? std::pow(static_cast<double>(args.dim / args.heads), -0.5) : 0;
-  const double theta = keys.positive("rope.freq_base_swa", 10000.0);
+  if (is_ollama_gemma3(keys.file())) {
+    complete_ollama_gemma3(keys, args);
+  }
+  const double theta = keys.positive("rope.freq_base_swa", keys.positive("rope.local.freq_base", 10000.0));
   set_windows(keys, args, 6, [&](ops::RopeOptions rope) {
     rope.theta = theta;
     rope.scaling = {};
@@ -146,8 +176,8 @@ void read_gemma3(GgufKeys& keys, DecoderArgs& args) {
 }
 
 constexpr std::pair<std::string_view, void (*)(GgufKeys&, DecoderArgs&)> kArchitectures[] = {
-    {"llama", read_llama}, {"qwen2", read_qwen2}, {"qwen3", read_qwen3},    {"gemma3", read_gemma3},
-    {"olmo2", read_olmo2}, {"phi3", read_phi3},   {"smollm3", read_smollm3}};
+    {"llama", read_llama}, {"qwen2", read_qwen2},        {"qwen3", read_qwen3}, {"gemma3", read_gemma3},
+    {"olmo2", read_olmo2}, {"olmo3", read_ollama_olmo3}, {"phi3", read_phi3},   {"smollm3", read_smollm3}};
 
 ModelArgs read_args(const GgufFile& file) {
   GgufKeys keys(file);

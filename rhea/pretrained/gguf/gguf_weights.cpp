@@ -47,6 +47,9 @@ class GgufWeights : public WeightSource {
       if (name.starts_with("rope_")) {
         continue;  // what the rotation is divided by: DecoderArgs know it
       }
+      if (name.starts_with("v.") || name.starts_with("mm.")) {
+        continue;  // the image encoder, which Ollama keeps in the same file
+      }
       std::int64_t row = 0;
       for (const auto& [part, rows] : shares(name, tensor.shape[0], args)) {
         parts_.emplace(name_from_gguf(part, /*is_gpt2=*/false).value_or(part), Part{name, &tensor, row, rows});

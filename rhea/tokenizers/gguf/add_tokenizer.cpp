@@ -3,6 +3,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/gguf_writer.h"
 #include "rhea/core/json_view.h"
+#include "rhea/tokenizers/gguf/missing_metadata.h"
 #include "rhea/tokenizers/gguf/splitters.h"
 #include "rhea/tokenizers/gguf/vocabulary.h"
 #include "rhea/tokenizers/text/regex.h"
@@ -10,6 +11,7 @@
 
 #include <algorithm>
 #include <array>
+#include <limits>
 #include <unordered_map>
 
 namespace rhea {
@@ -19,16 +21,41 @@ namespace fs = std::filesystem;
 
 constexpr std::uint64_t kMaxJsonBytes = std::uint64_t{1} << 30;
 
+template <class Stored, class Read>
+std::vector<Stored> first_values(const std::vector<Read>& values, std::int64_t count) {
+  return {values.begin(), values.begin() + std::min<std::int64_t>(count, std::ssize(values))};
+}
+
+// Leaves out tokens without an embedding, which Ollama's Gemma 3 files have and llama.cpp rejects.
 void copy_tokenizer(const GgufFile& from, GgufWriter& to, std::int64_t vocab_size) {
   const GgufValue& tokens = from["tokenizer.ggml.tokens"];
-  if (static_cast<std::int64_t>(tokens.size()) != vocab_size) {
+  if (static_cast<std::int64_t>(tokens.size()) < vocab_size) {
     tokens.refuse("{} tokens for a model with {}", tokens.size(), vocab_size);
   }
   for (const auto& [key, value] : from.metadata()) {
-    if (key.starts_with("tokenizer.")) {
+    if (key == "tokenizer.ggml.tokens") {
+      to.add(key, first_values<std::string_view>(value.strings(), vocab_size));
+    } else if (key == "tokenizer.ggml.scores") {
+      to.add(key, first_values<float>(value.numbers(), vocab_size));
+    } else if (key == "tokenizer.ggml.token_type") {
+      to.add(key, first_values<std::int32_t>(value.integers(), vocab_size));
+    } else if (key.starts_with("tokenizer.") && key != "tokenizer.ggml.pre" && key != "tokenizer.chat_template") {
       to.add(key, value);
     }
   }
+  to.add("tokenizer.ggml.pre", pre_tokenizer_name(from));
+  if (const std::string_view source = default_chat_template(from); !source.empty()) {
+    to.add("tokenizer.chat_template", source);
+  }
+}
+
+// Phi-4 and OLMo remove what lies between matches. That equals isolating them if the pattern matches every character.
+bool isolates_matches(const JsonView& split) {
+  const std::string_view pattern = split["pattern"]["Regex"].string();
+  const bool matches_all =
+      pattern == kGpt2Pattern || pattern == kLlama3Pattern || pattern == kO200kPattern || pattern == kQwenPattern;
+  return split.string("behavior", "") == "Isolated" ||
+         (split.string("behavior", "") == "Removed" && split.boolean("invert", false) && matches_all);
 }
 
 // The regular expressions that a "pre_tokenizer" cuts with, one after the other. Other stages are refused.
@@ -38,8 +65,7 @@ void add_regexes(const JsonView& stage, std::vector<std::string_view>& regexes) 
     for (const JsonView& part : stage["pretokenizers"].items()) {
       add_regexes(part, regexes);
     }
-  } else if (type == "Split" && stage["pattern"].has("Regex") && stage.string("behavior", "") == "Isolated" &&
-             !stage.boolean("invert", false)) {
+  } else if (type == "Split" && stage["pattern"].has("Regex") && isolates_matches(stage)) {
     regexes.push_back(stage["pattern"]["Regex"].string());
   } else if (type == "Digits" && stage.boolean("individual_digits", false)) {
     regexes.push_back(kDigit);
@@ -67,11 +93,64 @@ struct WrittenVocabulary {
   std::vector<std::int32_t> types;
 };
 
+constexpr std::string_view kMetaspace = "▁";
+
+// llama.cpp prepends a space after every special token or never. The scheme "first" prepends one only at the start of the text,
+// which means never for prompts that start with a special token.
+bool adds_space_prefix(const JsonView& top, bool starts_with_special_token) {
+  const auto mentions = [&](const char* stage, std::string_view word) {
+    return top.has(stage) && top[stage].to_json().find(fmt::format("\"{}\"", word)) != std::string::npos;
+  };
+  return mentions("normalizer", "Prepend") || (mentions("pre_tokenizer", "Metaspace") && !mentions("pre_tokenizer", "never") &&
+                                               !(starts_with_special_token && mentions("pre_tokenizer", "first")));
+}
+
+// Gemma's runs of spaces, newlines and tabs are added tokens that merges produce too. They are written as normal tokens: Ollama
+// 0.24 matches user-defined tokens in vocabulary order, which would split every run into its shortest pieces.
+bool is_whitespace_run(std::string_view token, const Tokenizer& tokenizer) {
+  for (const std::string_view unit : {kMetaspace, std::string_view("\n"), std::string_view("\t")}) {
+    std::string_view rest = token;
+    while (rest.starts_with(unit) && tokenizer.id_of(rest)) {
+      rest.remove_prefix(unit.size());
+    }
+    if (rest.empty()) {
+      return true;
+    }
+  }
+  return false;
+}
+
+// llama.cpp matches and prints user-defined tokens literally.
+void restore_spaces(std::string& token) {
+  for (std::size_t at = token.find(kMetaspace); at != std::string::npos; at = token.find(kMetaspace, at)) {
+    token.replace(at, kMetaspace.size(), " ");
+  }
+}
+
+// Added tokens may lie beyond the embedding matrix, as Gemma 3 1B's <image_soft_token> does. Other tokens may not.
+void mark_added_tokens(const JsonView& top, const Tokenizer& tokenizer, bool is_sentencepiece, WrittenVocabulary& vocabulary) {
+  const bool merges_whitespace = is_sentencepiece && !adds_space_prefix(top, false);
+  std::int64_t needed = tokenizer.vocab_size();
+  for (const JsonView& added : top.has("added_tokens") ? top["added_tokens"].items() : std::vector<JsonView>()) {
+    const auto id = static_cast<std::size_t>(added["id"].integer(0, std::numeric_limits<std::int32_t>::max()));
+    if (id >= vocabulary.tokens.size()) {
+      --needed;
+    } else if (added.boolean("special", false)) {
+      vocabulary.types[id] = static_cast<std::int32_t>(GgufTokenType::kControl);
+    } else if (!merges_whitespace || !is_whitespace_run(vocabulary.tokens[id], tokenizer)) {
+      vocabulary.types[id] = static_cast<std::int32_t>(GgufTokenType::kUserDefined);
+      if (is_sentencepiece) {
+        restore_spaces(vocabulary.tokens[id]);
+      }
+    }
+  }
+  if (needed > std::ssize(vocabulary.tokens)) {
+    fail("{}: {} tokens for a model with {}", top.file(), tokenizer.vocab_size(), vocabulary.tokens.size());
+  }
+}
+
 WrittenVocabulary read_vocabulary(const JsonView& top, const Tokenizer& tokenizer, std::int64_t vocab_size,
                                   bool is_sentencepiece) {
-  if (tokenizer.vocab_size() > vocab_size) {
-    fail("{}: {} tokens for a model with {}", top.file(), tokenizer.vocab_size(), vocab_size);
-  }
   const auto number = [](GgufTokenType type) { return static_cast<std::int32_t>(type); };
   WrittenVocabulary result;
   for (std::int64_t id = 0; id < vocab_size; ++id) {
@@ -82,10 +161,7 @@ WrittenVocabulary read_vocabulary(const JsonView& top, const Tokenizer& tokenize
                                   : is_byte     ? GgufTokenType::kByte
                                                 : GgufTokenType::kNormal));
   }
-  for (const JsonView& added : top.has("added_tokens") ? top["added_tokens"].items() : std::vector<JsonView>()) {
-    const auto id = static_cast<std::size_t>(added["id"].integer(0, vocab_size - 1));
-    result.types[id] = number(added.boolean("special", false) ? GgufTokenType::kControl : GgufTokenType::kUserDefined);
-  }
+  mark_added_tokens(top, tokenizer, is_sentencepiece, result);
   return result;
 }
 
@@ -132,7 +208,7 @@ void add_byte_level(const JsonView& top, GgufWriter& writer) {
 }
 
 // llama.cpp merges what has the best score, so tokens get worse ones in the order in which they are merged.
-void add_sentencepiece(const JsonView& top, const WrittenVocabulary& vocabulary, GgufWriter& writer) {
+void add_sentencepiece(const JsonView& top, const WrittenVocabulary& vocabulary, bool adds_space, GgufWriter& writer) {
   std::unordered_map<std::string, float> scores;
   for (const auto& [left, right] : read_merges(top["model"]["merges"])) {
     scores.try_emplace(std::string(left) += right, -static_cast<float>(scores.size()));
@@ -145,11 +221,6 @@ void add_sentencepiece(const JsonView& top, const WrittenVocabulary& vocabulary,
   writer.add("tokenizer.ggml.model", "llama");
   writer.add("tokenizer.ggml.pre", "default");
   writer.add("tokenizer.ggml.scores", by_id);
-  const std::string normalizer = top.has("normalizer") ? top["normalizer"].to_json() : "";
-  const std::string pre_tokenizer = top.has("pre_tokenizer") ? top["pre_tokenizer"].to_json() : "";
-  const bool adds_space =
-      normalizer.find("\"Prepend\"") != std::string::npos ||
-      (pre_tokenizer.find("\"Metaspace\"") != std::string::npos && pre_tokenizer.find("\"never\"") == std::string::npos);
   writer.add("tokenizer.ggml.add_space_prefix", adds_space);
 }
 
@@ -159,8 +230,8 @@ void add_special_tokens(const Tokenizer& tokenizer, std::span<const std::int32_t
   };
   if (const auto bos = tokenizer.bos_id()) {
     add("bos", *bos);
-    writer.add("tokenizer.ggml.add_bos_token", adds_bos);
   }
+  writer.add("tokenizer.ggml.add_bos_token", adds_bos && tokenizer.bos_id().has_value());  // Ollama's default is true
   std::vector<std::int32_t> ends(end_tokens.begin(), end_tokens.end());
   if (const auto eos = tokenizer.eos_id()) {
     std::erase(ends, *eos);
@@ -170,6 +241,9 @@ void add_special_tokens(const Tokenizer& tokenizer, std::span<const std::int32_t
   for (std::size_t i = 0; i < std::min(ends.size(), kNames.size()); ++i) {
     add(kNames[i], ends[i]);
   }
+  if (ends.size() > 1) {
+    writer.add("tokenizer.ggml.eos_token_ids", ends);  // for Ollama
+  }
   if (const auto unknown = tokenizer.unknown_id()) {
     add("unknown", *unknown);
   }
@@ -178,7 +252,7 @@ void add_special_tokens(const Tokenizer& tokenizer, std::span<const std::int32_t
 }  // namespace
 
 void add_tokenizer(GgufWriter& writer, const fs::path& path, std::int64_t vocab_size, std::span<const std::int32_t> end_tokens,
-                   bool adds_bos, std::string_view model_name) {
+                   bool adds_bos, std::string_view model_name, bool starts_with_special_token) {
   const fs::path file = find_tokenizer_file(path);
   if (is_gguf(file)) {
     const GgufFile gguf(file);
@@ -201,7 +275,8 @@ void add_tokenizer(GgufWriter& writer, const fs::path& path, std::int64_t vocab_
   const auto tokenizer = load_tokenizer(file);
   const bool is_sentencepiece = top["model"].boolean("byte_fallback", false);
   const WrittenVocabulary vocabulary = read_vocabulary(top, *tokenizer, vocab_size, is_sentencepiece);
-  is_sentencepiece ? add_sentencepiece(top, vocabulary, writer) : add_byte_level(top, writer);
+  is_sentencepiece ? add_sentencepiece(top, vocabulary, adds_space_prefix(top, starts_with_special_token), writer)
+                   : add_byte_level(top, writer);
   writer.add("tokenizer.ggml.tokens", std::vector<std::string_view>(vocabulary.tokens.begin(), vocabulary.tokens.end()));
   writer.add("tokenizer.ggml.token_type", vocabulary.types);
   add_special_tokens(*tokenizer, end_tokens, adds_bos, writer);

@@ -1,7 +1,9 @@
 #include "rhea/core/gguf.h"
 #include "rhea/core/json_string.h"
+#include "rhea/core/log.h"
 #include "rhea/core/utf8.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
+#include "rhea/tokenizers/gguf/missing_metadata.h"
 #include "rhea/tokenizers/gguf/splitters.h"
 #include "rhea/tokenizers/gguf/vocabulary.h"
 #include "rhea/tokenizers/subword/subword_model.h"
@@ -115,15 +117,21 @@ void append_sentencepiece(const GgufFile& file, const GgufVocabulary& vocabulary
 }
 
 const Splitter& require_splitter(const GgufFile& file) {
-  const GgufValue* pre = file.find("tokenizer.ggml.pre");
-  const Splitter* splitter = find_splitter(pre == nullptr ? "" : pre->string());
+  const std::string_view name = pre_tokenizer_name(file);
+  if (name == "default") {
+    log_warning(
+        "{}: tokenizer.ggml.pre names no pre-tokenizer, so text may be tokenized differently from the model's training data. Use "
+        "a newer GGUF file or the Hugging Face model",
+        file.name());
+  }
+  const Splitter* splitter = find_splitter(name);
   if (splitter == nullptr) {
     std::vector<std::string_view> names;
     for (const Splitter& each : splitters()) {
       names.insert(names.end(), each.names.begin(), each.names.end());
     }
     std::erase(names, "");
-    pre->refuse("the splitter {:?} is not supported; supported are {}", pre->string(), fmt::join(names, ", "));
+    file["tokenizer.ggml.pre"].refuse("the splitter {:?} is not supported; supported are {}", name, fmt::join(names, ", "));
   }
   return *splitter;
 }
@@ -180,7 +188,8 @@ void append_chat_templates(const GgufFile& file, std::string& json) {
   const GgufValue* plain = file.find("tokenizer.chat_template");
   const GgufValue* names = file.find("tokenizer.chat_templates");
   if (names == nullptr) {
-    json += plain == nullptr ? "" : fmt::format("  \"chat_template\": {},\n", json_string(plain->string()));
+    const std::string_view source = default_chat_template(file);
+    json += source.empty() ? "" : fmt::format("  \"chat_template\": {},\n", json_string(source));
     return;
   }
   const auto named = [](std::string_view name, const GgufValue& source) {

@@ -4,6 +4,7 @@
 #include "rhea/core/lower_case.h"
 #include "rhea/core/utf8.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
+#include "rhea/tokenizers/gguf/missing_metadata.h"
 #include "rhea/tokenizers/gguf/splitters.h"
 
 #include <algorithm>
@@ -92,8 +93,7 @@ GgufVocabulary read_gguf_vocabulary(const GgufFile& file) {
     result.bos = result.bos.value_or(1);
     result.eos = result.eos.value_or(2);
   }
-  const GgufValue* pre = file.find("tokenizer.ggml.pre");
-  const Splitter* splitter = pre == nullptr ? nullptr : find_splitter(pre->string());
+  const Splitter* splitter = find_splitter(pre_tokenizer_name(file));
   result.adds_bos =
       read_flag(file, "tokenizer.ggml.add_bos_token", result.is_sentencepiece || (splitter != nullptr && splitter->adds_bos));
   result.adds_eos = read_flag(file, "tokenizer.ggml.add_eos_token", false);

@@ -11,7 +11,7 @@
 namespace rhea {
 namespace {
 
-using Type = SentencePieceFile::Type;
+using PieceType = SentencePieceFile::Type;
 
 // The place of each score among all scores, the highest first; equal scores have equal places.
 std::vector<std::int32_t> ranks_of(const SentencePieceFile& file) {
@@ -37,13 +37,13 @@ class SentencePieceBpe : public SentencePieceModel {
     for (std::size_t id = 0; id < file.pieces.size(); ++id) {
       const auto& [text, score, type] = file.pieces[id];
       const auto symbol = static_cast<std::int32_t>(id);
-      if (type == Type::kNormal) {
+      if (type == PieceType::kNormal) {
         merged[id] = text;
         symbols_.emplace(text, symbol);
-      } else if (type == Type::kUserDefined) {
+      } else if (type == PieceType::kUserDefined) {
         user_defined_[text] = symbol;
       }
-      words_stand_alone_ &= !(type == Type::kNormal || type == Type::kUserDefined) || !holds_inner_mark(text);
+      words_stand_alone_ &= !(type == PieceType::kNormal || type == PieceType::kUserDefined) || !holds_inner_mark(text);
     }
     // Characters of pieces that are none themselves follow the pieces.
     auto next = static_cast<std::int32_t>(file.pieces.size());
