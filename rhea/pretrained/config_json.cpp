@@ -1,7 +1,8 @@
 #include "rhea/pretrained/config_json.h"
 
-#include "rhea/core/did_you_mean.h"
 #include "rhea/pretrained/decoder_config.h"
+
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
@@ -26,7 +27,9 @@ void expect_no_bias(DecoderConfig& config) {
 
 void read_mistral(DecoderConfig& config) {
   expect_no_bias(config);
-  config.args.kinds = {{.window = config.window(4096), .rope = config.rope()}};
+  const std::int64_t window = config.window(4096);
+  const std::vector<bool> windowed = config.windowed_layers([](std::int64_t) { return true; });  // Ministral 8B lists them
+  set_layer_kinds(config.args, [&, rope = config.rope()](std::size_t i) { return LayerKind{windowed[i] ? window : 0, rope}; });
 }
 
 // "use_sliding_window" is false in all published sizes, whatever "sliding_window" says.
@@ -123,9 +126,10 @@ struct Family {
   std::string_view activation = "\"silu\"";
 };
 
-constexpr std::array<Family, 9> kFamilies = {{
+constexpr std::array<Family, 10> kFamilies = {{
     {"llama", read_llama, {32000, 4096, 11008, 32, 32, 0, 0, 2048}},
     {"mistral", read_mistral, {32000, 4096, 14336, 32, 32, 8, 0, 131072}},
+    {"ministral", read_mistral, {32000, 4096, 14336, 32, 32, 8, 0, 131072}},
     {"qwen2", read_qwen2, {151936, 4096, 22016, 32, 32, 32, 0, 32768}},
     {"qwen3", read_qwen3, {151936, 4096, 22016, 32, 32, 32, 128, 32768}},
     {"gemma3_text", read_gemma3, {262208, 2304, 9216, 26, 8, 4, 256, 131072, 1e-6, 1e6, true}, "\"gelu_pytorch_tanh\""},
@@ -161,7 +165,7 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 12> kMissing
   for (const Family& family : kFamilies) {
     names.emplace_back(family.model_type);
   }
-  config.refuse("models of type \"{}\" are not supported{}", type, did_you_mean(type, names));
+  config.refuse("models of type \"{}\" are not supported; the supported types are {}", type, fmt::join(names, ", "));
 }
 
 // Keys of training, of generation, of other heads, and notes of those who wrote the file.
@@ -235,17 +239,17 @@ ModelArgs read_text_part(const JsonView& config) {
 }  // namespace
 
 ModelArgs read_config(const JsonView& config) {
-  refuse_quantised(config);
   const std::string_view type = config["model_type"].string();
+  const auto* family = std::ranges::find(kFamilies, type, &Family::model_type);
+  if (family == kFamilies.end() && type != "gpt2" && type != "gemma3") {
+    refuse_family(config, type);
+  }
+  refuse_quantised(config);
   if (type == "gpt2") {
     return read_gpt2(config);
   }
   if (type == "gemma3") {
     return read_text_part(config);
-  }
-  const auto* family = std::ranges::find(kFamilies, type, &Family::model_type);
-  if (family == kFamilies.end()) {
-    refuse_family(config, type);
   }
   return read_decoder(config, *family);
 }

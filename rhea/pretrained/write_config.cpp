@@ -44,6 +44,9 @@ Family family_of(const DecoderArgs& args) {
   if (args.qkv_bias && !args.attention_out_bias) {
     return {"qwen2", "Qwen2ForCausalLM"};
   }
+  if (has_window && std::ranges::any_of(args.kinds, [](const LayerKind& kind) { return kind.window == 0; })) {
+    return {"ministral", "MinistralForCausalLM"};
+  }
   return has_window ? Family{"mistral", "MistralForCausalLM"} : Family{"llama", "LlamaForCausalLM"};
 }
 
@@ -110,7 +113,7 @@ void write_rope(const DecoderArgs& args, Json& config) {
 
 void write_what_differs(const DecoderArgs& args, Json& config) {
   const std::string type = config["model_type"];
-  if (type != "mistral" && type != "qwen2" && type != "phi3") {
+  if (type != "mistral" && type != "ministral" && type != "qwen2" && type != "phi3") {
     config["attention_bias"] = args.qkv_bias;
   }
   if (type == "llama" || type == "smollm3") {
