@@ -1,6 +1,7 @@
 #include "rhea/core/gguf.h"
 
 #include "rhea/core/files.h"
+#include "rhea/core/gguf_split.h"
 
 #include <fmt/ranges.h>
 
@@ -85,6 +86,7 @@ class GgufReader {
 
   std::span<const std::byte> take(std::uint64_t count, std::string_view what) {
     if (count > bytes_.size() - at_) {
+      is_exhausted_ = true;
       fail("{}: the file ends in the middle of {}: it was cut short or is damaged", file_, what);
     }
     const auto taken = bytes_.subspan(at_, count);
@@ -113,6 +115,7 @@ class GgufReader {
   }
 
   std::size_t position() const { return at_; }
+  bool is_exhausted() const { return is_exhausted_; }  // a read failed for lack of bytes
 
  private:
   std::span<const std::byte> take_strings(const GgufValue& value) {
@@ -129,6 +132,7 @@ class GgufReader {
       value.refuse("values of type {} are not supported", static_cast<std::uint32_t>(value.element_type_));
     }
     if (value.count_ > bytes_.size() / size) {
+      is_exhausted_ = true;
       value.refuse("{} values do not fit into the file: it is damaged", value.count_);
     }
     return take(value.count_ * size, value.key_);
@@ -137,6 +141,7 @@ class GgufReader {
   const std::string& file_;
   std::span<const std::byte> bytes_;
   std::size_t at_ = 0;
+  bool is_exhausted_ = false;
 };
 
 void GgufValue::require(bool is_right, std::string_view expected) const {
@@ -221,12 +226,23 @@ struct TensorHeader {
   std::uint64_t offset = 0, bytes = 0;
 };
 
+std::string name_of_unsupported(GgmlType type) {
+  constexpr std::pair<std::uint32_t, std::string_view> kNames[] = {
+      {9, "Q8_1"},     {10, "Q2_K"},  {11, "Q3_K"},   {15, "Q8_K"},  {16, "IQ2_XXS"}, {17, "IQ2_XS"},
+      {18, "IQ3_XXS"}, {19, "IQ1_S"}, {20, "IQ4_NL"}, {21, "IQ3_S"}, {22, "IQ2_S"},   {23, "IQ4_XS"},
+      {24, "I8"},      {25, "I16"},   {26, "I32"},    {27, "I64"},   {28, "F64"},     {29, "IQ1_M"},
+      {34, "TQ1_0"},   {35, "TQ2_0"}, {39, "MXFP4"},  {40, "NVFP4"}, {41, "Q1_0"}};
+  const auto number = static_cast<std::uint32_t>(type);
+  const auto* found = std::ranges::find(kNames, number, [](const auto& entry) { return entry.first; });
+  return found != std::end(kNames) ? std::string(found->second) : fmt::format("ggml's type {}", number);
+}
+
 // Throws if the number of bytes does not fit into 63 bits.
 std::uint64_t bytes_of(const std::string& file, std::string_view name, const GgufTensor& tensor) {
   const GgmlBlock block = ggml_block(tensor.type);
   if (block.elements == 0) {
-    fail("{}: tensor {}: its number format (ggml's type {}) is not supported; use a file in Q4_0 to Q6_K, Q8_0, F16, BF16 or F32",
-         file, name, static_cast<std::uint32_t>(tensor.type));
+    fail("{}: tensor {}: its number format ({}) is not supported; use a file in Q4_0 to Q6_K, Q8_0, F16, BF16 or F32", file, name,
+         name_of_unsupported(tensor.type));
   }
   const std::int64_t inner = tensor.shape.back();
   if (inner % block.elements != 0) {
@@ -287,26 +303,93 @@ std::size_t alignment_of(const GgufFile& file) {
   return alignment;
 }
 
-}  // namespace
+struct GgufHeader {
+  std::map<std::string_view, GgufValue> metadata;
+  std::vector<TensorHeader> tensors;
+};
 
-GgufFile::GgufFile(const std::filesystem::path& path) : name_(path.string()), file_(std::make_unique<MappedFile>(path)) {
-  const std::span<const std::byte> bytes = file_->bytes();
-  if (!text_of(bytes).starts_with(kMagic)) {
-    fail("{}: not a GGUF file", name_);
+void require_magic(const std::string& file, std::string_view bytes) {
+  if (!bytes.starts_with(kMagic)) {
+    fail("{}: not a GGUF file", file);
   }
-  GgufReader reader(name_, bytes);
-  reader.take(kMagic.size(), "its header");
-  check_version(name_, reader.take<std::uint32_t>("its header"));
+}
+
+GgufHeader take_header(GgufReader& reader, const std::string& file) {
+  require_magic(file, text_of(reader.take(kMagic.size(), "its header")));
+  check_version(file, reader.take<std::uint32_t>("its header"));
   const auto tensor_count = reader.take<std::uint64_t>("its header"), key_count = reader.take<std::uint64_t>("its header");
+  GgufHeader header;
   for (std::uint64_t i = 0; i < key_count; ++i) {
-    if (const auto [entry, is_new] = metadata_.insert(reader.take_entry()); !is_new) {
+    if (const auto [entry, is_new] = header.metadata.insert(reader.take_entry()); !is_new) {
       entry->second.refuse("the file has this key twice");
     }
   }
-  std::vector<TensorHeader> headers;
   for (std::uint64_t i = 0; i < tensor_count; ++i) {
-    headers.push_back(take_tensor(reader, name_));
+    header.tensors.push_back(take_tensor(reader, file));
   }
+  return header;
+}
+
+constexpr std::int64_t kLargestSplitValue = 1 << 30;
+
+void require_split_value(const GgufFile& part, std::string_view key, std::size_t expected) {
+  const std::int64_t found = part[key].integer(0, kLargestSplitValue);
+  if (std::cmp_not_equal(found, expected)) {
+    part[key].refuse("expected {}, found {}: the parts were renamed or belong to different models", expected, found);
+  }
+}
+
+}  // namespace
+
+bool is_partial_gguf_header(const std::string& file, std::string_view bytes) {
+  GgufReader reader(file, std::as_bytes(std::span(bytes)));
+  try {
+    take_header(reader, file);
+  } catch (const Error&) {
+    if (!reader.is_exhausted()) {
+      throw;
+    }
+  }
+  return reader.is_exhausted();
+}
+
+GgufFile::GgufFile(const std::filesystem::path& path) : GgufFile(path, SinglePart{}) {
+  const GgufValue* count = find("split.count");
+  const std::vector<std::string> paths = gguf_split_paths(name_);
+  if (paths.size() > 1 && count != nullptr && count->integer(0, kLargestSplitValue) > 1) {
+    join_parts(paths);
+  }
+}
+
+void GgufFile::join_parts(const std::vector<std::string>& paths) {
+  tensors_.clear();
+  for (const std::string& path : paths) {
+    if (!std::filesystem::exists(path)) {
+      fail("{}: this part of a split GGUF model is missing; put all {} parts in one folder", path, paths.size());
+    }
+    std::unique_ptr<GgufFile> part(new GgufFile(path, SinglePart{}));
+    require_split_value(*part, "split.count", paths.size());
+    require_split_value(*part, "split.no", parts_.size());
+    tensors_.merge(part->tensors_);
+    if (!part->tensors_.empty()) {
+      fail("{}: tensor {} is also in an earlier part", path, part->tensors_.begin()->first);
+    }
+    parts_.push_back(std::move(part));
+  }
+  for (const auto& part : parts_) {
+    require_split_value(*part, "split.tensors.count", tensors_.size());
+  }
+  metadata_ = parts_.front()->metadata_;
+  std::erase_if(metadata_, [](const auto& entry) { return entry.first.starts_with("split."); });
+}
+
+GgufFile::GgufFile(const std::filesystem::path& path, SinglePart)
+    : name_(path.string()), file_(std::make_unique<MappedFile>(path)) {
+  const std::span<const std::byte> bytes = file_->bytes();
+  require_magic(name_, text_of(bytes));
+  GgufReader reader(name_, bytes);
+  auto [metadata, headers] = take_header(reader, name_);
+  metadata_ = std::move(metadata);
   const std::size_t alignment = alignment_of(*this), start = (reader.position() + alignment - 1) / alignment * alignment;
   const std::uint64_t data_bytes = bytes.size() > start ? bytes.size() - start : 0;
   for (TensorHeader& header : headers) {

@@ -75,7 +75,7 @@ struct GgufTensor {
 class GgufFile {
  public:
   // Maps the file and reads its header. Throws Error naming the file and what is wrong; sizes are checked before they are
-  // believed.
+  // believed. Any part of a split model (gguf_split.h) opens the full model, without the split.* keys.
   explicit GgufFile(const std::filesystem::path& path);
   GgufFile(GgufFile&&) = delete;
   ~GgufFile();
@@ -89,11 +89,20 @@ class GgufFile {
   const std::map<std::string, GgufTensor, std::less<>>& tensors() const { return tensors_; }
 
  private:
+  struct SinglePart {};
+  GgufFile(const std::filesystem::path& path, SinglePart);
+  void join_parts(const std::vector<std::string>& paths);
+
+  std::vector<std::unique_ptr<GgufFile>> parts_;  // of a split model
   std::string name_;
   std::unique_ptr<MappedFile> file_;
   std::map<std::string_view, GgufValue> metadata_;
   std::map<std::string, GgufTensor, std::less<>> tensors_;
 };
+
+// Returns true if these first bytes of a file end inside its metadata or tensor list. Throws Error, naming `file`, for what is
+// already known to be corrupt or unsupported.
+bool is_partial_gguf_header(const std::string& file, std::string_view bytes);
 
 // Whether the file begins as a GGUF file does. False for what cannot be read.
 bool is_gguf(const std::filesystem::path& path);
