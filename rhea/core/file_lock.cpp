@@ -1,6 +1,7 @@
 #include "rhea/core/file_lock.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/lease_lock.h"
 #include "rhea/core/stop_signal.h"
 
 #include <fcntl.h>
@@ -32,20 +33,31 @@ bool is_at(const std::filesystem::path& path, const Descriptor& file) {
 
 }  // namespace
 
+bool FileLock::try_once(const std::filesystem::path& path) {
+  if (flock(file_.get(), LOCK_EX | LOCK_NB) == 0) {
+    return true;
+  }
+  if (errno == ENOSYS || errno == EOPNOTSUPP || errno == ENOLCK) {
+    lease_ = LeaseLock::try_lock(path);
+    return lease_ != nullptr;
+  }
+  if (errno != EWOULDBLOCK && errno != EINTR) {
+    fail("{}: cannot lock: {}", path.string(), std::strerror(errno));
+  }
+  return false;
+}
+
 // Polls, because flock() would go on waiting after a request to stop.
 bool FileLock::lock_until(const std::filesystem::path& path, Clock::time_point deadline) {
   for (;;) {
-    while (flock(file_.get(), LOCK_EX | LOCK_NB) != 0) {
-      if (errno != EWOULDBLOCK && errno != EINTR) {
-        fail("{}: cannot lock: {}", path.string(), std::strerror(errno));
-      }
+    while (!try_once(path)) {
       if (Clock::now() >= deadline) {
         return false;
       }
       throw_if_stop_requested();
       std::this_thread::sleep_for(std::chrono::milliseconds(20));
     }
-    if (is_at(path, file_)) {
+    if (lease_ != nullptr || is_at(path, file_)) {
       return true;
     }
     file_ = open_lock(path);

@@ -1,4 +1,5 @@
 // One process at a time. The lock is released when the object or its process ends, however that happens.
+// File systems without flock() get a lease file instead (lease_lock.h).
 #pragma once
 
 #include "rhea/core/descriptor.h"
@@ -8,6 +9,8 @@
 #include <memory>
 
 namespace rhea {
+
+class LeaseLock;
 
 class FileLock {
  public:
@@ -20,7 +23,9 @@ class FileLock {
  private:
   explicit FileLock(Descriptor file) : file_(std::move(file)) {}
   bool lock_until(const std::filesystem::path& path, std::chrono::steady_clock::time_point deadline);
+  bool try_once(const std::filesystem::path& path);
   Descriptor file_;
+  std::shared_ptr<LeaseLock> lease_;
 };
 
 }  // namespace rhea

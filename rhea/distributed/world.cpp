@@ -7,6 +7,7 @@
 #include "rhea/distributed/addresses.h"
 #include "rhea/distributed/gloo.h"
 #include "rhea/distributed/rendezvous.h"
+#include "rhea/distributed/slurm.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
 
 #include <ATen/Context.h>
@@ -47,10 +48,25 @@ std::optional<int> integer_from_launcher(std::initializer_list<const char*> name
   return std::nullopt;
 }
 
+// Returns the variable that gives the world size; null: this process runs alone.
+const char* world_size_variable() {
+  for (const char* name : {"WORLD_SIZE", "OMPI_COMM_WORLD_SIZE", "SLURM_STEP_NUM_TASKS", "PMI_SIZE"}) {
+    if (integer_from_environment(name)) {
+      return std::string_view(name).starts_with("SLURM") && is_interactive_slurm_shell() ? nullptr : name;
+    }
+  }
+  return nullptr;
+}
+
+[[noreturn]] void fail_missing_variable(const char* name, int size, std::string_view hint) {
+  fail_usage("environment: {}={} needs {} too ({}). To run a single process, set WORLD_SIZE=1", world_size_variable(), size, name,
+             hint);
+}
+
 int required_integer(const char* name, int size) {
   const auto value = integer_from_environment(name);
   if (!value) {
-    fail_usage("environment: WORLD_SIZE={} needs {} too (torchrun, srun or `rhea run --nproc N` set it)", size, name);
+    fail_missing_variable(name, size, "torchrun and `rhea run --nproc N` set it");
   }
   return *value;
 }
@@ -64,10 +80,10 @@ at::Device choose_device(const std::string& wanted, int local_rank) {
   if (!has_cuda) {
     fail_usage("job.device = \"cuda\": libtorch finds no GPU here (see rhea doctor); use \"cpu\" or \"auto\"");
   }
-  if (local_rank >= count) {
+  if (local_rank >= count && !slurm_binds_gpus_to_task()) {
     fail_usage("local rank {} has no GPU: only {} are visible; start at most {} ranks on this machine", local_rank, count, count);
   }
-  return {at::kCUDA, static_cast<at::DeviceIndex>(local_rank)};
+  return {at::kCUDA, static_cast<at::DeviceIndex>(local_rank % count)};
 }
 
 // The name of the first GPU: machines have GPUs of one kind.
@@ -102,7 +118,8 @@ void prepare_device(at::Device device, int ranks_on_same_cores) {
 }  // namespace
 
 World::World(const WorldOptions& options) : device_(at::kCPU) {
-  size_ = integer_from_launcher({"WORLD_SIZE", "OMPI_COMM_WORLD_SIZE", "SLURM_STEP_NUM_TASKS", "PMI_SIZE"}).value_or(1);
+  const char* size_variable = world_size_variable();
+  size_ = size_variable != nullptr ? *integer_from_environment(size_variable) : 1;
   if (size_ < 1) {
     fail_usage("environment: WORLD_SIZE must be at least 1");
   }
@@ -128,7 +145,7 @@ World::World(const WorldOptions& options) : device_(at::kCPU) {
 void World::meet_others(const WorldOptions& options) {
   const char* address = std::getenv("MASTER_ADDR");
   if (address == nullptr) {
-    fail_usage("environment: WORLD_SIZE={} needs MASTER_ADDR too: the host name of rank 0", size_);
+    fail_missing_variable("MASTER_ADDR", size_, "the host name of rank 0");
   }
   const int port = required_integer("MASTER_PORT", size_);
   if (port < 1 || port > 65535) {

@@ -1,0 +1,35 @@
+#!/usr/bin/env python3
+"""Interactive Slurm shells, and file systems without flock().
+
+  cluster_test.py NO_FLOCK_LIBRARY [TEST...]
+"""
+import fcntl
+import os
+import pathlib
+import subprocess
+import sys
+import termios
+
+from program import BIN, losses, require, rhea, run_tests, tiny
+
+
+def an_interactive_slurm_shell_is_one_rank(folder, _):
+    """A nested srun inherits the same variables but has no terminal: its tasks must not train separately."""
+    command = [BIN / "rhea", "run", "pretrain", *tiny(folder, training__steps=2)]
+    slurm = {"SLURM_STEP_NUM_TASKS": "4", "SLURM_PROCID": "0", "SLURM_PTY_PORT": "1"}
+    options = dict(env=os.environ | slurm, capture_output=True, text=True, start_new_session=True, timeout=120)
+    nested = subprocess.run(command, **options)
+    require(nested.returncode == 2 and "SLURM_STEP_NUM_TASKS=4 needs MASTER_ADDR" in nested.stderr, nested.stderr)
+    require("WORLD_SIZE=1" in nested.stderr, nested.stderr)
+    shell = subprocess.run(command, stdin=os.openpty()[1], preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0), **options)
+    require(shell.returncode == 0 and len(losses(f"{folder}/run")) == 2, shell.stderr)
+
+
+def ranks_share_a_token_cache_without_flock(folder, no_flock):
+    result = rhea("run", "pretrain", "--nproc", 2, *tiny(folder, training__steps=2), env={"LD_PRELOAD": no_flock})
+    require(len(losses(f"{folder}/run")) == 2 and "cannot lock" not in result.stderr, result.stderr)
+    require(not list(pathlib.Path(folder).rglob("*.lease")), "a lease was not released")
+
+
+if __name__ == "__main__":
+    run_tests([an_interactive_slurm_shell_is_one_rank, ranks_share_a_token_cache_without_flock], sys.argv[2:], sys.argv[1])
