@@ -5,6 +5,8 @@
 #include "rhea/core/escape_url.h"
 #include "rhea/core/stop_signal.h"
 
+#include <algorithm>
+
 namespace rhea {
 namespace {
 
@@ -17,6 +19,12 @@ std::string next_page(const HttpReply& reply) {
   const std::size_t begin = link.find('<'), end = link.find('>');
   const bool is_next = end != std::string::npos && link.find("rel=\"next\"", end) != std::string::npos;
   return begin < end && is_next ? link.substr(begin + 1, end - begin - 1) : "";
+}
+
+// Anyone may list a gated repository, but without access its hashes are asterisks.
+bool has_masked_hash(const JsonView& entry) {
+  return entry.string("oid", "").starts_with('*') || entry.string("xetHash", "").starts_with('*') ||
+         (entry.has("lfs") && entry["lfs"].string("oid", "").starts_with('*'));
 }
 
 }  // namespace
@@ -73,7 +81,11 @@ std::vector<RepositoryFile> HubApi::list_files(const std::string& commit) {
       refuse(reply);
     }
     JsonParser parser;
-    append_listed_files(parser.parse(url, body), files);
+    const JsonView page = parser.parse(url, body);
+    if (std::ranges::any_of(page.items(), has_masked_hash)) {
+      refuse({.status = 403, .headers = {{"x-error-code", "GatedRepo"}}});
+    }
+    append_listed_files(page, files);
     url = next_page(reply);
   }
   return files;
@@ -112,13 +124,20 @@ void HubApi::refuse(const HttpReply& reply) {
     fail("{}: it is not in the cache ({}), and {} cannot be reached: {}. Check the network and run the same command again",
          name_.text, settings_.cache.string(), settings_.endpoint, reply.problem);
   }
-  if (reply.status == 401 && said.starts_with("Invalid credentials")) {
-    fail("{}: {} refuses the token in {}: make a new one at {}{}", name_.text, settings_.endpoint, settings_.token_place,
+  const std::string set_token =
+      settings_.withholds_token ? "unset HF_HUB_DISABLE_IMPLICIT_TOKEN and set HF_TOKEN" : "set HF_TOKEN";
+  if (reply.status == 401 && (said.starts_with("Invalid credentials") || said.find("expired") != std::string::npos)) {
+    fail("{}: {} refuses the token in {}: {}make a new one at {}{}", name_.text, settings_.endpoint, settings_.token_place,
+         settings_.token_place == "HF_TOKEN" ? "" : "tokens from a browser login expire, so run `hf auth login` again, or ",
          settings_.endpoint, tokens);
+  }
+  if (reply.status == 429) {
+    fail("{}: the rate limit of {} is exceeded: {}run the same command again in five minutes", name_.text, settings_.endpoint,
+         settings_.token.empty() ? set_token + " for a higher limit, or " : "");
   }
   if (code == "GatedRepo") {
     fail("{}: its authors ask you to accept conditions first: do so at {}, and {}", name_.text, place(),
-         settings_.token.empty() ? fmt::format("set HF_TOKEN to a token from {}{}", settings_.endpoint, tokens)
+         settings_.token.empty() ? fmt::format("{} to a token from {}{}", set_token, settings_.endpoint, tokens)
                                  : fmt::format("use a token of that account in {}", settings_.token_place));
   }
   if (code == "RevisionNotFound") {
@@ -128,13 +147,12 @@ void HubApi::refuse(const HttpReply& reply) {
   if (reply.status == 401 || reply.status == 404) {
     fail("{}: there is no {}public {} of this name at {} (for a private one, {}){}", name_.text,
          name_.is_dataset ? "" : "such file or folder, and no ", kind, settings_.endpoint,
-         settings_.token.empty() ? "set HF_TOKEN" : "give the token in " + settings_.token_place + " access to it",
-         similar_names());
+         settings_.token.empty() ? set_token : "give the token in " + settings_.token_place + " access to it", similar_names());
   }
   if (reply.status == 403) {
     fail("{}: {}{} refuses access{}: {}", name_.text, name_.is_dataset ? "" : "there is no such file or folder, and ",
          settings_.endpoint, said.empty() ? "" : " (" + said + ")",
-         settings_.token.empty() ? fmt::format("set HF_TOKEN to a token that may read it, or choose another {}", kind)
+         settings_.token.empty() ? fmt::format("{} to a token that may read it, or choose another {}", set_token, kind)
                                  : fmt::format("give the token in {} the permission to read it", settings_.token_place));
   }
   fail("{}: {} answers with status {}{}: wait some minutes and run the same command again", name_.text, settings_.endpoint,

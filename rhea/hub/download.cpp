@@ -73,14 +73,9 @@ void receive_rest(HubApi& api, const std::string& commit, PartialFile& part, Dow
       furthest = part.size();
       retries.start_over();
     }
-    if (retries.wait(reply)) {
-      continue;
+    if (!retries.wait(reply)) {
+      fail_download(api, part.file(), reply);
     }
-    if (reply.problem.empty()) {
-      api.refuse(reply);
-    }
-    fail("{}: the connection breaks again and again ({}). Run the same command later: the download continues", part.file().path,
-         reply.problem);
   }
 }
 
@@ -107,6 +102,19 @@ void download(HubApi& api, const std::string& commit, const BlobDownload& one, D
 }
 
 }  // namespace
+
+void fail_download(HubApi& api, const RepositoryFile& file, const HttpReply& reply) {
+  constexpr std::uint64_t kLargestHttpFile = 50'000'000'000;
+  if (!reply.problem.empty()) {
+    fail("{}: the connection breaks again and again ({}). Run the same command later: the download continues", file.path,
+         reply.problem);
+  }
+  if (file.size > kLargestHttpFile) {
+    log_warning("{}: the hub may serve files above 50 GB only through Xet. Fetch it with `hf download`, whose cache Rhea shares",
+                file.path);
+  }
+  api.refuse(reply);
+}
 
 void download_blobs(HubApi& api, const std::string& commit, const std::string& name, const std::vector<BlobDownload>& downloads) {
   make_folder(downloads.front().blob.parent_path());

@@ -15,6 +15,9 @@ struct BlobDownload {
   std::filesystem::path lock;  // held meanwhile, as huggingface_hub does
 };
 
+// Reports a failed request for a file by throwing Error.
+[[noreturn]] void fail_download(HubApi& api, const RepositoryFile& file, const HttpReply& reply);
+
 // Downloads them one after the other, and says how far it is. Each is complete and has the right checksum, or is absent; what has
 // arrived of it stays beside it (.incomplete), and the next download begins there.
 void download_blobs(HubApi& api, const std::string& commit, const std::string& name, const std::vector<BlobDownload>& downloads);

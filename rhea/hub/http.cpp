@@ -14,6 +14,7 @@
 #include <chrono>
 #include <cstdlib>
 #include <exception>
+#include <sstream>
 #include <thread>
 
 namespace rhea {
@@ -77,6 +78,21 @@ struct Transfer {
 // 0 for what does not begin with a number.
 int to_int(const std::string& text) {
   return static_cast<int>(std::strtol(text.c_str(), nullptr, 10));
+}
+
+// Reads Retry-After, and the hub's `RateLimit: "api";r=0;t=SECONDS`, which may list several quotas with r requests remaining.
+int requested_pause_seconds(const HttpReply& reply) {
+  int seconds = to_int(reply.header("retry-after"));
+  std::string header = reply.status == 429 ? reply.header("ratelimit") : "";
+  std::erase(header, ' ');
+  std::istringstream quotas(header);
+  for (std::string quota; std::getline(quotas, quota, ',');) {
+    const std::size_t reset = quota.find(";t=");
+    if (reset != std::string::npos && quota.find(";r=0") != std::string::npos) {
+      seconds = std::max({seconds, 1, to_int(quota.substr(reset + 3))});
+    }
+  }
+  return seconds;
 }
 
 // "Content-Range: bytes 500-999/1000" -> 500.
@@ -193,10 +209,11 @@ bool Retries::wait(const HttpReply& reply) {
   if (tried_ >= most_ || !reply.is_temporary()) {
     return false;
   }
-  const int wish = std::clamp(to_int(reply.header("retry-after")), 0, kLongestWish);
+  const int wish = std::clamp(requested_pause_seconds(reply), 0, kLongestWish);
   const std::chrono::milliseconds pause(std::max(wish * 1000, 100 << (2 * tried_++)));
   if (pause > std::chrono::seconds(5)) {
-    log_info("{}: trying again in {} s", reply.failure(), pause.count() / 1000);
+    log_info("{}: trying again in {} s{}", reply.failure(), pause.count() / 1000,
+             reply.status == 429 ? " (rate limit; it is higher with HF_TOKEN than without)" : "");
   }
   for (const auto end = Clock::now() + pause; Clock::now() < end;) {
     if (stop_requested()) {

@@ -3,6 +3,7 @@
 #include "rhea/core/did_you_mean.h"
 #include "rhea/core/error.h"
 #include "rhea/hub/model_files.h"
+#include "rhea/hub/ollama_store.h"
 #include "rhea/hub/snapshot.h"
 
 #include <fnmatch.h>
@@ -35,25 +36,43 @@ std::vector<RepositoryFile> config_among(std::vector<RepositoryFile> files) {
   return files;
 }
 
+bool is_gguf_model(const std::vector<RepositoryFile>& files) {
+  return files.back().path.ends_with(".gguf");
+}
+
 }  // namespace
 
 bool looks_like_hub_name(const std::string& name) {
-  return parse_model_name(name).has_value() && !fs::exists(name);
+  return (parse_model_name(name).has_value() || is_ollama_name(name)) && !fs::exists(name);
 }
 
-fs::path find_or_download_model_config(const std::string& name) {
+fs::path find_or_download_model_config(const std::string& name, const std::function<void(const fs::path&)>& check_gguf) {
+  if (is_ollama_name(name)) {
+    return find_ollama_model(name);
+  }
   const HubSnapshot snapshot(require_model_name(name));
-  const std::vector<RepositoryFile> config = config_among(snapshot.files());
+  // A cache without a file list may hold config.json alone, which says nothing about the format of the weights.
+  const std::vector<RepositoryFile>& all = snapshot.files();
+  const std::vector<RepositoryFile> config = config_among(all.size() == 1 ? all : choose_model_files(snapshot.name(), all));
   if (config.empty()) {
-    return find_or_download_model(name);  // GGUF files say it themselves
+    return find_or_download_model(name, {}, check_gguf);  // GGUF files say it themselves
   }
   snapshot.download(config);
   return snapshot.folder();
 }
 
-fs::path find_or_download_model(const std::string& name, const std::function<void(const fs::path&)>& check_config) {
+fs::path find_or_download_model(const std::string& name, const std::function<void(const fs::path&)>& check_config,
+                                const std::function<void(const fs::path&)>& check_gguf) {
+  if (is_ollama_name(name)) {
+    return find_ollama_model(name);
+  }
   const HubSnapshot snapshot(require_model_name(name));
   const std::vector<RepositoryFile> files = choose_model_files(snapshot.name(), snapshot.files());
+  if (is_gguf_model(files)) {
+    snapshot.preview(files, check_gguf);
+    snapshot.download(files);
+    return snapshot.folder() / files.front().path;
+  }
   // Beside an adapter, it is that of its base.
   const bool is_adapter = std::ranges::find(files, "adapter_config.json", &RepositoryFile::path) != files.end();
   if (const auto config = config_among(files); check_config && !config.empty() && !is_adapter) {
@@ -61,8 +80,7 @@ fs::path find_or_download_model(const std::string& name, const std::function<voi
     check_config(snapshot.folder() / config.front().path);
   }
   snapshot.download(files);
-  const bool is_gguf = files.size() == 1 && files.front().path.ends_with(".gguf");
-  return is_gguf ? snapshot.folder() / files.front().path : snapshot.folder();
+  return snapshot.folder();
 }
 
 bool is_hub_dataset(const std::string& path) {

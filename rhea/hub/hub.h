@@ -4,7 +4,7 @@
 // there. What the cache has is used as it is, without asking the hub: the same name stays the same files.
 //
 // Environment, as for huggingface_hub: HF_HOME, HF_HUB_CACHE, XDG_CACHE_HOME, HF_TOKEN, HF_TOKEN_PATH, HF_ENDPOINT,
-// HF_HUB_OFFLINE.
+// HF_HUB_OFFLINE, HF_HUB_DISABLE_IMPLICIT_TOKEN.
 //
 // Everything here throws Error with one sentence that says what to do, and Stopped when the program is asked to stop; what was
 // downloaded until then is kept, and the next call continues from there. Any thread and any number of processes may call at once.
@@ -26,17 +26,21 @@ class HubSnapshot;
 //   org/name:Q4_K_M           the GGUF file with this quantisation
 //   org/name/folder/a.gguf    this GGUF file
 //   org/name@revision         any of them at a branch, tag or commit: org/name@v1.0:Q4_K_M
+//   llama3.2:1b               a model in Ollama's local store (ollama_store.h)
 //
-// A name may begin with hf:// or https://huggingface.co/.
+// A name may begin with hf:// or hf.co/, or be the URL of a repository or a GGUF file.
 bool looks_like_hub_name(const std::string& name);
 
 // The folder or the GGUF file, complete. Of a folder only those files are downloaded that Rhea reads. check_config gets the path
-// of a folder's config.json before the weights are downloaded, and throws if they would be of no use.
+// of a folder's config.json before the weights are downloaded, and throws if they would be of no use. check_gguf does the same
+// with a copy of a GGUF model that has no weights (gguf_preview.h). Of a split model, the first part is returned.
 std::filesystem::path find_or_download_model(const std::string& name,
-                                             const std::function<void(const std::filesystem::path&)>& check_config = {});
+                                             const std::function<void(const std::filesystem::path&)>& check_config = {},
+                                             const std::function<void(const std::filesystem::path&)>& check_gguf = {});
 
-// The folder with the model's config.json: enough to know its size without downloading it.
-std::filesystem::path find_or_download_model_config(const std::string& name);
+// The folder with the model's config.json: enough to know its size without downloading it. A GGUF model is downloaded.
+std::filesystem::path find_or_download_model_config(const std::string& name,
+                                                    const std::function<void(const std::filesystem::path&)>& check_gguf = {});
 
 // Whether a data set's path is one on the hub: hf://datasets/ORG/NAME[@REVISION][/PATH]. PATH is a folder, a file or a pattern.
 bool is_hub_dataset(const std::string& path);

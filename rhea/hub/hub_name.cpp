@@ -4,6 +4,7 @@
 
 #include <regex>
 #include <string>
+#include <string_view>
 
 namespace rhea {
 namespace {
@@ -21,13 +22,31 @@ bool is_allowed(const HubName& name) {
          !has(name.revision, "..") && !name.revision.starts_with('.');
 }
 
+// Rewrites a browser's URL, or Ollama's hf.co/ORG/NAME:TAG, as ORG/NAME[@REVISION][/FILE].
+std::string without_site(const std::string& text) {
+  static const std::regex url(R"((?:https?://)?(?:www\.)?(?:huggingface|hf)\.co/([^?#]+?)(?::latest|/)?(?:[?#].*)?)");
+  static const std::regex page(R"(^([^/]+/[^/]+)/(?:blob|resolve|tree)/)");
+  std::smatch match;
+  return std::regex_match(text, match, url) ? std::regex_replace(match[1].str(), page, "$1@") : text;
+}
+
+// Completes the names of supported models that predate organizations on the hub.
+std::string with_organization(const std::string& text) {
+  const std::string_view name = std::string_view(text).substr(0, text.find('@'));
+  if (name == "gpt2" || name == "gpt2-medium" || name == "gpt2-large" || name == "gpt2-xl") {
+    return "openai-community/" + text;
+  }
+  return name == "distilgpt2" ? "distilbert/" + text : text;
+}
+
 }  // namespace
 
 std::optional<HubName> parse_model_name(const std::string& text) {
-  static const std::regex form(std::string("(?:hf://(?:models/)?|https://(?:huggingface|hf)\\.co/)?") + kRepository + kRevision +
+  static const std::regex form(std::string("(?:hf://(?:models/)?)?") + kRepository + kRevision +
                                R"((?:/(.+\.gguf)|:([\w.-]+))?)");
+  const std::string plain = text.size() <= kLongest ? with_organization(without_site(text)) : "";
   std::smatch match;
-  if (text.size() > kLongest || !std::regex_match(text, match, form)) {
+  if (!std::regex_match(plain, match, form)) {
     return std::nullopt;
   }
   HubName name{.text = text, .repository = match[1], .path = match[3], .quantisation = match[4]};

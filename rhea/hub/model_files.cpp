@@ -1,6 +1,7 @@
 #include "rhea/hub/model_files.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/gguf_split.h"
 #include "rhea/core/lower_case.h"
 
 #include <fmt/ranges.h>
@@ -55,32 +56,31 @@ Files safetensors(const Files& files) {
 
 // "a/SmolLM2-135M.Q4_K_M.gguf" has the quantisation "q4_k_m".
 bool has_quantisation(const RepositoryFile& file, const std::string& quantisation) {
-  const std::string name = lower_case(file.path), end = lower_case(quantisation) + ".gguf";
+  const std::string name = lower_case(gguf_unsplit_path(file.path)), end = lower_case(quantisation) + ".gguf";
   return name.ends_with(end) &&
          (name.size() == end.size() || std::isalnum(static_cast<unsigned char>(name[name.size() - end.size() - 1])) == 0);
 }
 
 RepositoryFile choose_gguf(const HubName& name, const Files& files) {
-  // Without the models that only turn pictures into tokens, and those in several parts.
+  // Without the models that only turn pictures into tokens, and with only the first part of a split one.
   const Files models = select(files, [](const RepositoryFile& file) {
-    return file.path.ends_with(".gguf") && file.path.find("mmproj") == std::string::npos &&
-           file.path.find("-of-0") == std::string::npos;
+    return file.path.ends_with(".gguf") && file.path.find("mmproj") == std::string::npos && !is_later_gguf_part(file.path);
   });
   Files found = select(models, [&](const RepositoryFile& file) {
-    return !name.path.empty() ? file.path == name.path
+    return !name.path.empty() ? file.path == gguf_split_paths(name.path).front()
                               : has_quantisation(file, name.quantisation.empty() ? kUsualQuantisation : name.quantisation);
   });
   const bool is_asked = !name.path.empty() || !name.quantisation.empty();
   if (found.empty() && !is_asked && models.size() == 1) {
     found = models;
   }
+  const auto length = [](const RepositoryFile& file) { return std::pair(gguf_unsplit_path(file.path).size(), file.path.size()); };
   if (!found.empty()) {  // the shortest: "x-Q4_K_M.gguf", not "x-UD-Q4_K_M.gguf"
-    return *std::min_element(found.begin(), found.end(),
-                             [](const auto& a, const auto& b) { return a.path.size() < b.path.size(); });
+    return std::ranges::min(found, {}, length);
   }
   if (models.empty()) {
     fail(
-        "{}: this repository has neither .safetensors files nor a model in a single .gguf file, so Rhea cannot read it. Choose "
+        "{}: this repository has neither .safetensors files nor a GGUF model, so Rhea cannot read it. Choose "
         "another",
         name.text);
   }
@@ -91,12 +91,24 @@ RepositoryFile choose_gguf(const HubName& name, const Files& files) {
        names.front(), name.repository, fmt::join(names, ", "));
 }
 
+Files with_all_parts(const HubName& name, const RepositoryFile& first, const Files& files) {
+  Files parts;
+  for (const std::string& path : gguf_split_paths(first.path)) {
+    const auto part = std::ranges::find(files, path, &RepositoryFile::path);
+    if (part == files.end()) {
+      fail("{}: the repository lacks {}, a part of this split GGUF model. Choose another quantization", name.text, path);
+    }
+    parts.push_back(*part);
+  }
+  return parts;
+}
+
 }  // namespace
 
 Files choose_model_files(const HubName& name, const Files& files) {
   Files weights = name.path.empty() && name.quantisation.empty() ? safetensors(files) : Files();
   if (weights.empty()) {
-    return {choose_gguf(name, files)};
+    return with_all_parts(name, choose_gguf(name, files), files);
   }
   // The small ones first: what is wrong with them shows early.
   Files chosen = select(files, is_description);

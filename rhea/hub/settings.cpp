@@ -64,7 +64,10 @@ HubSettings read_hub_settings() {
   }
   settings.endpoint.erase(settings.endpoint.find_last_not_of('/') + 1);
   settings.is_offline = is_true(variable({"HF_HUB_OFFLINE", "TRANSFORMERS_OFFLINE"}));
-  read_token(hub_home, settings);
+  settings.withholds_token = is_true(variable({"HF_HUB_DISABLE_IMPLICIT_TOKEN"}));
+  if (!settings.withholds_token) {
+    read_token(hub_home, settings);
+  }
   return settings;
 }
 

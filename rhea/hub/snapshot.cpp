@@ -6,6 +6,7 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/hub/api.h"
 #include "rhea/hub/download.h"
+#include "rhea/hub/gguf_preview.h"
 
 #include <algorithm>
 
@@ -116,6 +117,16 @@ void HubSnapshot::link(const RepositoryFile& file) const {
   }
   if (error && !fs::exists(pointer)) {
     fail("{}: cannot create: {}", pointer.string(), error.message());
+  }
+}
+
+void HubSnapshot::preview(const std::vector<RepositoryFile>& parts, const std::function<void(const fs::path&)>& check) const {
+  const auto is_cached = [this](const RepositoryFile& file) {
+    return fs::exists(folder_ / file.path) || fs::exists(repository_ / "blobs" / file.etag());
+  };
+  if (!settings_.is_offline && !std::ranges::all_of(parts, is_cached)) {
+    HubApi api(name_, settings_);
+    preview_gguf(api, commit_, name_.repository, parts, check);
   }
 }
 

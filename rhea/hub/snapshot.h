@@ -11,6 +11,7 @@
 #include "rhea/hub/settings.h"
 
 #include <filesystem>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -26,6 +27,8 @@ class HubSnapshot {
   const std::vector<RepositoryFile>& files() const { return files_; }
   // Afterwards they are in the folder.
   void download(const std::vector<RepositoryFile>& files) const;
+  // Calls preview_gguf() if any of the parts would have to be downloaded.
+  void preview(const std::vector<RepositoryFile>& parts, const std::function<void(const std::filesystem::path&)>& check) const;
 
  private:
   void find_files(const std::string& known_commit);

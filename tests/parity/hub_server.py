@@ -44,6 +44,8 @@ class Hub:
         self.slow = 0  # seconds between pieces of 100,000 bytes
         self.damage = False
         self.status = None  # of all answers, for a hub that is down
+        self.limited_until = 0  # time.time() at which the rate limit resets
+        self.sent = 0  # bytes of large files
         self.servers = [serve(self, HubHandler, certificate), serve(self, StoreHandler, certificate)]
         scheme = "https" if certificate else "http"
         self.address, self.store = (f"{scheme}://127.0.0.1:{server.server_port}" for server in self.servers)
@@ -89,6 +91,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.hub.requests.append((self.command, self.path, dict(self.headers)))
         if self.hub.status:
             return self.answer(self.hub.status)
+        if (left := self.hub.limited_until - time.time()) > 0:
+            return self.answer(429, RateLimit=f'"pages";r=7;t=250, "api";r=0;t={int(left) + 1}')
         path, _, query = self.path.partition("?")
         return self.handle_path(urllib.parse.unquote(path), urllib.parse.parse_qs(query))
 
@@ -144,6 +148,8 @@ class HubHandler(Handler):
             return self.answer(200, json.dumps(described).encode())
         # Pages of three files.
         entries = list(repository.tree())
+        if repository.gated and not self.headers.get("Authorization"):
+            entries = [entry | {"lfs": entry["lfs"] | {"oid": "*" * 64}} if "lfs" in entry else entry for entry in entries]
         begin = int(urllib.parse.parse_qs(self.path.partition("?")[2]).get("cursor", ["0"])[0])
         headers = {}
         if begin + 3 < len(entries):
@@ -174,17 +180,18 @@ class StoreHandler(Handler):
         data = self.hub.repositories[f"{kind}/{organisation}/{name}"].files[file]
         if self.hub.damage:
             data = data[:-1] + bytes([data[-1] ^ 1])
-        asked = re.fullmatch(r"bytes=(\d+)-", self.headers.get("Range") or "")
-        begin = int(asked[1]) if asked and not self.hub.ignore_ranges else 0
-        self.send_response(206 if begin else 200)
-        if begin:
-            self.send_header("Content-Range", f"bytes {begin}-{len(data) - 1}/{len(data)}")
+        asked = not self.hub.ignore_ranges and re.fullmatch(r"bytes=(\d+)-(\d*)", self.headers.get("Range") or "")
+        begin = int(asked[1]) if asked else 0
+        self.send_response(206 if asked else 200)
+        if asked:
+            size, data = len(data), data[: int(asked[2] or len(data)) + 1]
+            self.send_header("Content-Range", f"bytes {begin}-{len(data) - 1}/{size}")
         self.send_header("Content-Length", str(len(data) - begin))
         self.end_headers()
         if self.command == "GET":
             end = len(data) if self.hub.break_after is None else begin + self.hub.break_after
             for at in range(begin, end, 100_000):
-                self.wfile.write(data[at : min(end, at + 100_000)])
+                self.hub.sent += self.wfile.write(data[at : min(end, at + 100_000)])
                 time.sleep(self.hub.slow)
             self.close_connection = end < len(data)
         return None

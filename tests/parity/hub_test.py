@@ -10,6 +10,7 @@ import pathlib
 import random
 import resource
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -32,6 +33,7 @@ MODEL = {
     "tokenizer.json": b"t" * 5000,
     "tokenizer_config.json": b"{}",
 }
+EMPTY_GGUF = b"GGUF\3" + bytes(19)
 WANTED = ["config.json", "model.safetensors", "tokenizer.json", "tokenizer_config.json"]
 ROWS = {f"data/{split}-0000{i}-of-00002.jsonl": b'{"text": "%s"}\n' % split.encode() * 100 for split in ("train", "test") for i in (0, 1)}
 
@@ -45,7 +47,7 @@ print(snapshot_download(arguments.pop("name"), **arguments))
 
 def environment(hub, home, **more):
     values = {key: value for key, value in os.environ.items() if not key.startswith(("HF_", "HUGGING")) and "proxy" not in key.lower()}
-    return values | {"HF_HOME": str(home), "HF_ENDPOINT": hub.address, "HF_HUB_DISABLE_TELEMETRY": "1"} | more
+    return values | {"HF_HOME": str(home), "HF_ENDPOINT": hub.address, "HF_HUB_DISABLE_TELEMETRY": "1", "OLLAMA_MODELS": f"{home}/ollama"} | more
 
 
 def rhea(runner, hub, home, *arguments, **more):
@@ -185,7 +187,9 @@ def refusals(runner, hub, home):
     refused(rhea(runner, hub, home, "model", "org/model@v9"), 'no revision "v9"')
     refused(rhea(runner, hub, home, "dataset", "hf://datasets/org/none"), "no public data set of this name")
     refused(rhea(runner, hub, home, "model", "org/other", HF_HUB_OFFLINE="1"), "not in the cache", "HF_HUB_OFFLINE is set")
-    refused(rhea(runner, hub, home, "model", "org/other", HF_ENDPOINT="http://127.0.0.1:9"), "cannot be reached", "Check the network")
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        refused(rhea(runner, hub, home, "model", "org/other", HF_ENDPOINT=f"http://127.0.0.1:{closed.getsockname()[1]}"), "cannot be reached", "Check the network")
     (home / "token").write_text(TOKEN + "\n")
     require(download(runner, hub, home, "model", "org/gated").is_dir(), "the token in its file was not used")
     hub.status = 503
@@ -209,6 +213,30 @@ def tokens_stay_at_the_hub(runner, hub, home):
     download(runner, hub, home, "model", "org/gated", HF_TOKEN=TOKEN)
     sent = {(path.startswith("/models/"), headers.get("Authorization")) for _, path, headers in hub.requests}
     require(sent == {(False, f"Bearer {TOKEN}"), (True, None)}, f"{sent}")
+
+
+def withheld_and_expired_tokens(runner, hub, home):
+    result = rhea(runner, hub, home, "model", "org/gated", HF_TOKEN=TOKEN, HF_HUB_DISABLE_IMPLICIT_TOKEN="1")
+    refused(result, "unset HF_HUB_DISABLE_IMPLICIT_TOKEN")
+    require(not any("Authorization" in headers for _, _, headers in hub.requests), "the token was sent")
+    (home / "token").write_text("hf_expired")
+    refused(rhea(runner, hub, home, "model", "org/gated"), "run `hf auth login` again")
+
+
+def rate_limits_are_waited_out(runner, hub, home):
+    hub.limited_until = time.time() + 1.9
+    download(runner, hub, home, "model", "org/model")
+    hub.status = 429
+    refused(rhea(runner, hub, home, "model", "org/other"), "rate limit", "set HF_TOKEN")
+
+
+def huge_files_point_to_xet(runner, hub, home):
+    download(runner, hub, home, "model", "org/gguf")
+    listing = next(home.glob("hub/*/trees/*.json"))
+    listing.write_text(listing.read_text().replace(f": {len(EMPTY_GGUF) + 3000}", f": {60 * 10**9}"))
+    hub.status = 400
+    result = subprocess.run([runner, "model", "org/gguf:Q8_0"], env=environment(hub, home), capture_output=True, text=True)
+    refused((result.returncode, result.stderr), "hf download")
 
 
 def encrypted_connections(runner, hub, home):
@@ -254,7 +282,7 @@ def full_disks(runner, hub, home):
 
 TESTS = [caches_are_the_same, old_caches_are_used, broken_connections, stopped_downloads_continue, two_programs_at_once, gguf_files,
          data_sets, refusals, unknown_models_are_not_downloaded, tokens_stay_at_the_hub, encrypted_connections,
-         damaged_files, full_disks]
+         damaged_files, full_disks, withheld_and_expired_tokens, rate_limits_are_waited_out, huge_files_point_to_xet]
 
 
 def main():
@@ -265,7 +293,7 @@ def main():
         hub = Hub({
             "models/org/model": Repository(MODEL),
             "models/org/gated": Repository(MODEL, gated=True),
-            "models/org/gguf": Repository({"README.md": b"", "a-Q4_K_M.gguf": b"4" * 2000, "a.Q8_0.gguf": b"8" * 3000}),
+            "models/org/gguf": Repository({"README.md": b"", "a-Q4_K_M.gguf": EMPTY_GGUF + b"4" * 2000, "a.Q8_0.gguf": EMPTY_GGUF + b"8" * 3000}),
             "datasets/org/rows": Repository(ROWS | {"README.md": b"# rows\n"}),
         })
         began = time.monotonic()

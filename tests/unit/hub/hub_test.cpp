@@ -28,6 +28,16 @@ TEST(HubName, OfModels) {
   EXPECT_EQ(parts_of(parse_model_name("https://huggingface.co/org/name")), "org/name main  ");
 }
 
+TEST(HubName, AsBrowsersAndOllamaSpellThem) {
+  EXPECT_EQ(parts_of(parse_model_name("hf.co/org/name:Q4_K_M")), "org/name main  Q4_K_M");
+  EXPECT_EQ(parts_of(parse_model_name("hf.co/org/name:latest")), "org/name main  ");
+  EXPECT_EQ(parts_of(parse_model_name("https://huggingface.co/org/name/")), "org/name main  ");
+  EXPECT_EQ(parts_of(parse_model_name("https://huggingface.co/org/name/tree/v2")), "org/name v2  ");
+  EXPECT_EQ(parts_of(parse_model_name("https://huggingface.co/org/name/blob/main/a/b.gguf")), "org/name main a/b.gguf ");
+  EXPECT_EQ(parts_of(parse_model_name("huggingface.co/org/name/resolve/v2/b.gguf?download=true")), "org/name v2 b.gguf ");
+  EXPECT_EQ(parts_of(parse_model_name("gpt2@v2")), "openai-community/gpt2 v2  ");
+}
+
 TEST(HubName, PathsAreNone) {
   for (const char* path : {"name", "./org/name", "../org/name", "/org/name", "~/name", "org/name/", "a/b/c", "a/b.gguf", "a/..",
                            "a/b--c", "a/b@..", "a/b@../../x", "a b/c", "", "a/b.git", "a/b\nc", "hf://datasets/org/name"}) {
