@@ -13,6 +13,28 @@
 #include <utility>
 
 namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+// Also handles "." and a trailing slash.
+std::string name_of_folder(const fs::path& folder) {
+  return (fs::absolute(folder) / "").lexically_normal().parent_path().filename().string();
+}
+
+// Points a run folder in initial_load_path at its checkpoints, before checkpoint.folder becomes relative to the replica's folder.
+void resolve_initial_run(CheckpointConfig& checkpoint) {
+  const fs::path run = checkpoint.initial_load_path;
+  if (run.empty()) {
+    return;
+  }
+  const bool is_plain_run = fs::exists(run / "metrics.jsonl") && !name_of_folder(run).starts_with("replica-");
+  if (is_plain_run || fs::is_directory(run / checkpoint.folder)) {
+    checkpoint.initial_load_path = (run / checkpoint.folder).string();
+  }
+}
+
+}  // namespace
 
 void FaultToleranceConfig::declare(KeyTable& keys) {
   constexpr std::int64_t kMost = 1 << 20;
@@ -121,10 +143,19 @@ void check(const FaultTolerantConfig& config) {
 
 void adapt_to_group(FaultTolerantConfig& config, int ranks) {
   const std::string folder = fmt::format("replica-{}", config.fault_tolerance.replica_id);
-  if (std::filesystem::path(config.job.dump_folder).filename() == folder) {
+  const fs::path given = config.job.dump_folder;
+  // The name alone proves nothing: a new job's folder may be called replica-0 too.
+  const bool has_replica_name = !given.empty() && name_of_folder(given) == folder;
+  const bool is_replica_folder = has_replica_name && fs::exists(given / "config.toml");
+  const bool finds_checkpoints =
+      config.checkpoint.folder.starts_with("../") || (is_replica_folder && fs::exists(given / config.checkpoint.folder));
+  if (has_replica_name && finds_checkpoints && config.training.global_batch_size > 0) {
     return;  // the run is resumed from its own configuration
   }
-  config.job.dump_folder += "/" + folder;
+  if (!is_replica_folder) {
+    config.job.dump_folder += "/" + folder;
+  }
+  resolve_initial_run(config.checkpoint);
   if (!std::filesystem::exists(std::filesystem::path(config.job.dump_folder) / config.checkpoint.folder)) {
     config.checkpoint.folder = "../" + config.checkpoint.folder;  // else an earlier version gave each group its own
   }
