@@ -28,7 +28,7 @@ struct MeetingPlace {
   GlooOptions gloo = {};
 };
 
-// `require_living` is called every few milliseconds, and throws when one of them has ended: the others would wait for it in vain.
+// `require_living` is called at growing intervals, and throws when one of them has ended: the others would wait for it in vain.
 // Throws Error too when they do not come within seconds.
 std::unique_ptr<MetRanks> meet_ranks(const MeetingPlace& place, const std::function<void()>& require_living);
 
