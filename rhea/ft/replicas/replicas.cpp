@@ -8,13 +8,13 @@
 #include "rhea/distributed/torch_error.h"
 #include "rhea/distributed/world.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
+#include "rhea/ft/replicas/handshake.h"
 #include "rhea/ft/replicas/network.h"
 #include "rhea/models/model.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/progress.h"
 
 #include <ATen/ops/empty.h>
-#include <ATen/ops/sum.h>
 #include <ATen/ops/tensor.h>
 #include <nlohmann/json.hpp>
 
@@ -22,7 +22,6 @@
 #include <condition_variable>
 #include <cstdlib>
 #include <iterator>
-#include <limits>
 #include <mutex>
 #include <string_view>
 #include <thread>
@@ -42,18 +41,6 @@ std::vector<const Member*> furthest(const Quorum& quorum) {
     }
   }
   return members;
-}
-
-// Of a twentieth of the tensors, another one each step, so that one flipped bit is found within 20 steps.
-std::int64_t sum_of_bits(const Model& model, std::int64_t step) {
-  constexpr std::int64_t kParts = 20;
-  std::int64_t sum = 0, number = 0;
-  for (const Parameter& parameter : model.parameters()) {
-    if (number++ % kParts == step % kParts) {
-      sum += parameter.kept().detach().view(at::kInt).sum(at::kLong).item<std::int64_t>();
-    }
-  }
-  return sum;
 }
 
 // For the other ranks of the group; only the first one speaks to the lighthouse.
@@ -110,7 +97,8 @@ ReplicaOptions replica_options(const FaultTolerantConfig& config) {
           .settings = shared_settings(config),
           .microbatches = config.training.global_batch_size / config.training.local_batch_size,
           .folder = std::filesystem::path(config.job.dump_folder) / "state",
-          .timeout = std::chrono::seconds(config.comm.train_timeout_seconds)};
+          .timeout = std::chrono::seconds(config.comm.train_timeout_seconds),
+          .tokenizer = std::filesystem::path(config.job.dump_folder) / "tokenizer"};
 }
 
 Replicas::Replicas(ReplicaOptions options, const World& world, ReplicaMesh& mesh, const Layout& layout,
@@ -145,6 +133,9 @@ bool Replicas::all_say(bool yes) const {
 }
 
 bool Replicas::begin_step() {
+  if (handshake_.empty()) {
+    handshake_ = options_.settings + describe_inputs(options_.tokenizer, state_, world_, layout_);
+  }
   while (functions_.goes_on()) {
     if (agreed_ == Wish::kWaitForMe && mesh_.met() != nullptr) {
       wait_for_all();
@@ -172,10 +163,10 @@ std::optional<Quorum> Replicas::ask() {
     const Member self{.replica_id = replica_id_,
                       .address = "http://" + store,  // whoever keeps a connection to it sees it close when this process ends
                       .store_address = store,
-                      .step = has_other_weights_ ? 0 : state_.progress.step,
+                      .step = state_.progress.step,
                       .ranks = world_.size(),
                       .commit_failures = failures_,
-                      .settings = options_.settings};
+                      .settings = handshake_};
     const auto quorum = network_->ask(self, [this] {
       const PeerWatch* group = world_.ranks().watch();
       return stop_requested() || (group != nullptr && group->lost(std::chrono::seconds(0)));
@@ -248,15 +239,8 @@ void Replicas::meet(const Quorum& quorum) {
   quorum_id_ = quorum.id;
   const int groups = static_cast<int>(quorum.members.size());
   const int place = static_cast<int>(ft::place_of(quorum.members, replica_id_));
-  const Member& first = *furthest(quorum).front();  // whose settings count
-  if (first.settings != options_.settings) {
-    fail_usage("{} trains with other settings: {}. Give all replica groups the same", ft::name_of(first.replica_id),
-               first.settings.empty() ? "it is a program of torchft's" : differences(options_.settings, first.settings));
-  }
+  require_same_inputs(handshake_, furthest(quorum), quorum.members);
   for (const Member& member : quorum.members) {
-    if (member.settings != first.settings) {
-      fail("{} has other settings than the others, and has to end", ft::name_of(member.replica_id));
-    }
     if (member.ranks != world_.size()) {
       fail_usage("{} has {} ranks, and this replica group {}: all must have as many", ft::name_of(member.replica_id),
                  member.ranks, world_.size());
@@ -290,6 +274,7 @@ void Replicas::hand_out_state(const Quorum& quorum) {
   workers_ = std::ssize(sources);
   source_.reset();
   names_.clear();
+  place_ = ft::place_of(quorum.members, replica_id_);
   auto given = static_cast<std::size_t>(quorum.id);  // others each time: one may have a full disk
   std::int64_t worker = 0;
   bool is_source = false;
@@ -298,7 +283,6 @@ void Replicas::hand_out_state(const Quorum& quorum) {
     if (member.step == sources.front()->step) {
       if (member.replica_id == replica_id_) {
         number_ = worker;
-        has_other_weights_ = false;  // or those that had better ones are gone
       }
       ++worker;
       continue;
@@ -316,6 +300,9 @@ void Replicas::hand_out_state(const Quorum& quorum) {
         source_->addresses.push_back(mesh_.met()->addresses[rank]);
       }
     }
+  }
+  if (has_other_weights_ && !source_) {
+    fail("this replica's weights are corrupt and no peer can restore them. Restart it to resume from the last checkpoint");
   }
   saves_ = !source_ && number_ == 0;
   if (is_source) {
@@ -362,10 +349,11 @@ std::vector<Microbatch> Replicas::share(std::span<const Batch> batches) const {
 }
 
 std::optional<StepTotals> Replicas::attempt(std::span<const Batch> batches) {
-  return add_up(share(batches), Wish::kNothing);
+  return add_up(share(batches), Wish::kNothing, batch_checksum(batches));
 }
 
-std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatches, Wish wish) {
+std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatches, Wish wish, std::int64_t batch) {
+  std::optional<ChecksumMismatch> mismatch;
   bool leaves = false;
   std::optional<StepTotals> totals;
   // What the ranks of this group say among themselves comes after it: one of them may have got all messages, another not.
@@ -373,7 +361,11 @@ std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatc
     layout_.ranks->barrier();  // one may have saved or validated for longer than a step may take
     totals = functions_.add_up(microbatches);
     leaves = stop_requested();
-    agree(leaves ? std::max(wish, Wish::kNextQuorum) : wish);
+    mismatch = agree(leaves ? std::max(wish, Wish::kNextQuorum) : wish, batch);
+    if (mismatch) {
+      // Also a barrier: no replica exits before all know of the mismatch, or the survivor of a tie would train on.
+      mismatch->platforms = gather_platforms();
+    }
   } catch (const Error& error) {
     if (error.status() != kExitPeerLost) {
       throw;
@@ -384,11 +376,19 @@ std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatc
     totals.reset();
     break_off();
   }
-  at::Tensor votes = at::tensor({totals ? 0 : 1, leaves ? 1 : 0}, at::kLong);
+  at::Tensor votes = at::tensor({totals ? 0 : 1, leaves ? 1 : 0, mismatch ? 0 : 1}, at::kLong);
   world_.group().all_reduce(votes, ReduceOp::kMax);
   const auto* const vote = votes.const_data_ptr<std::int64_t>();
+  if (vote[2] == 0) {
+    resolve(*mismatch);
+  }
   if (vote[0] != 0) {
     break_off();
+    return std::nullopt;
+  }
+  if (mismatch) {  // the gradients include those of the outvoted replica
+    agreed_ = std::max(agreed_, Wish::kNextQuorum);
+    ++failures_;
     return std::nullopt;
   }
   is_leaving_ = vote[1] != 0;
@@ -400,8 +400,7 @@ std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatc
 }
 
 // They ask for the next quorum all together: the lighthouse tells one group sooner than another that somebody waits to join.
-void Replicas::agree(Wish wish) {
-  constexpr std::int64_t kNone = std::numeric_limits<std::int64_t>::min();
+std::optional<ChecksumMismatch> Replicas::agree(Wish wish, std::int64_t batch) {
   // A group that gets its state has to begin again with each quorum, so the next one waits for it.
   const bool somebody_listens = workers_ < std::ssize(names_);
   const bool somebody_waits =
@@ -409,46 +408,33 @@ void Replicas::agree(Wish wish) {
   if (somebody_waits) {
     wish = std::max(wish, Wish::kNextQuorum);
   }
-  // Each rank compares its weights with those that have the same part of them.
-  const std::int64_t sum = source_ ? kNone : sum_of_bits(state_.model, state_.progress.step);
-  std::vector<std::int64_t> said(1 + 2 * static_cast<std::size_t>(world_.size()), kNone);
-  const auto own = 1 + 2 * static_cast<std::size_t>(world_.rank());
-  said.front() = static_cast<std::int64_t>(wish);
-  said[own] = sum;
-  said[own + 1] = source_ ? kNone : -sum;
-  at::Tensor largest = at::tensor(said, at::kLong);
-  layout_.ranks->all_reduce(largest, ReduceOp::kMax);
-  const std::int64_t* const most = largest.const_data_ptr<std::int64_t>();
-  agreed_ = static_cast<Wish>(most[0]);
-  bool are_equal = true;
-  for (std::int64_t i = 1; i < largest.numel(); i += 2) {
-    are_equal = are_equal && most[i] == -most[i + 1];
+  // One all-reduce carries the wish, then the batch checksum of every rank, then the weight checksum of every rank.
+  const auto ranks = static_cast<std::size_t>(layout_.ranks->size()), rank = static_cast<std::size_t>(layout_.ranks->rank());
+  std::vector<std::int64_t> own(1 + 2 * ranks, kNoChecksum);
+  own.front() = static_cast<std::int64_t>(wish);
+  if (!source_ && workers_ > 1) {
+    own[1 + rank] = batch;
+    own[1 + ranks + rank] = weight_checksum(state_.model);
   }
-  if (!are_equal) {
-    find_other_weights(sum);
+  at::Tensor reduced = at::tensor(own, at::kLong);
+  layout_.ranks->all_reduce(reduced, ReduceOp::kMax);
+  const std::span all(reduced.const_data_ptr<std::int64_t>(), own.size());
+  agreed_ = static_cast<Wish>(all.front());
+  const auto ranks_per_replica = static_cast<std::size_t>(world_.size());
+  if (auto mismatch = vote_on_checksums(ChecksumMismatch::Subject::kWeights, all.last(ranks), ranks_per_replica)) {
+    return mismatch;
   }
+  return vote_on_checksums(ChecksumMismatch::Subject::kBatch, all.subspan(1, ranks), ranks_per_replica);
 }
 
-// Those of most groups are right; of two groups, those of the first.
-void Replicas::find_other_weights(std::int64_t sum) {
-  const std::vector<std::string> said = all_gather(*layout_.ranks, source_ ? "" : fmt::format("{} ", sum));
-  std::vector<std::string> sums(names_.size());  // of the groups
-  for (std::size_t i = 0; i < said.size(); ++i) {
-    sums[i / static_cast<std::size_t>(world_.size())] += said[i];
+// Returns the platform of each replica's first rank.
+std::vector<std::string> Replicas::gather_platforms() const {
+  const std::vector<std::string> of_ranks = all_gather(*layout_.ranks, world_.device_name() + ", " + describe_platform());
+  std::vector<std::string> platforms;
+  for (std::size_t rank = 0; rank < of_ranks.size(); rank += static_cast<std::size_t>(world_.size())) {
+    platforms.push_back(of_ranks[rank]);
   }
-  const auto count = [&](const std::string& one) { return one.empty() ? 0 : std::ranges::count(sums, one); };
-  const std::string right = *std::ranges::max_element(sums, {}, count);
-  for (std::size_t i = 0; i < sums.size(); ++i) {
-    if (!sums[i].empty() && sums[i] != right) {
-      log_warning(
-          "{} has other weights than the other groups, and gets theirs: are its settings the same, and is its memory sound?",
-          names_[i]);
-    }
-  }
-  const auto own = layout_.ranks->rank() / world_.size();
-  has_other_weights_ = !source_ && sums[static_cast<std::size_t>(own)] != right;
-  saves_ = std::ranges::find(sums, right) - sums.begin() == own;
-  agreed_ = std::max(agreed_, Wish::kNextQuorum);
+  return platforms;
 }
 
 }  // namespace rhea

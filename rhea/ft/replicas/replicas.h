@@ -18,12 +18,13 @@
 // Nobody waits for a group that comes back. While it gets a copy of the state, it listens to the sums of gradients, and then
 // makes the same updates with them.
 //
-// After each attempt the groups compare a twentieth of their weights. One whose weights are not those of the others, because its
-// memory or its settings are wrong, is named and gets theirs.
+// Replicas compare settings, tokenizer, dataset and initial weights when they join, and checksums of the batch and of all weights
+// in every attempt. A mismatch discards the attempt: the minority heals or leaves, and without a majority all replicas throw.
 #pragma once
 
 #include "rhea/data/loader/batch.h"
 #include "rhea/ft/lighthouse/quorum.h"
+#include "rhea/ft/replicas/checksums.h"
 #include "rhea/ft/replicas/memory_holder.h"
 #include "rhea/ft/replicas/replica_mesh.h"
 #include "rhea/parallel/layout.h"
@@ -49,12 +50,13 @@ class World;
 struct FaultTolerantConfig;
 
 struct ReplicaOptions {
-  std::string lighthouse;        // "http://host:port"
-  std::string name;              // of this group, for people
-  std::string settings;          // shared_settings()
-  std::int64_t microbatches;     // of a step, of all groups
-  std::filesystem::path folder;  // for copies of the state that other groups ask for
-  std::chrono::seconds timeout;  // after which a group that hangs in a step counts as lost
+  std::string lighthouse;                // "http://host:port"
+  std::string name;                      // of this group, for people
+  std::string settings;                  // shared_settings()
+  std::int64_t microbatches;             // of a step, of all groups
+  std::filesystem::path folder;          // for copies of the state that other groups ask for
+  std::chrono::seconds timeout;          // after which a group that hangs in a step counts as lost
+  std::filesystem::path tokenizer = {};  // the run's copy, which RunLog writes; hashed at the first step
 };
 
 ReplicaOptions replica_options(const FaultTolerantConfig& config);
@@ -81,7 +83,7 @@ class Replicas {
   // process was asked to stop.
   bool begin_step();
 
-  // Computes this group's part of a step's batches. Nothing when a group was lost; other errors pass through.
+  // Computes this group's part of a step's batches. Nothing when a group was lost or outvoted; other errors pass through.
   std::optional<StepTotals> attempt(std::span<const Batch> batches);
 
   // Whether this group writes the checkpoints, which all of them share.
@@ -105,9 +107,10 @@ class Replicas {
   void listen();
   void try_to_copy(const std::function<void()>& copy) const;
   void wait_for_all();
-  void agree(Wish wish);
-  void find_other_weights(std::int64_t sum);
-  std::optional<StepTotals> add_up(std::span<const Microbatch> microbatches, Wish wish);
+  std::optional<ChecksumMismatch> agree(Wish wish, std::int64_t batch);
+  std::vector<std::string> gather_platforms() const;
+  void resolve(const ChecksumMismatch& mismatch);
+  std::optional<StepTotals> add_up(std::span<const Microbatch> microbatches, Wish wish, std::int64_t batch = kNoChecksum);
   std::vector<Microbatch> share(std::span<const Batch> batches) const;
   bool all_say(bool yes) const;
 
@@ -126,6 +129,9 @@ class Replicas {
   std::int64_t quorum_id_ = 0;
   std::int64_t failures_ = 0;            // attempts in a row
   std::vector<std::string> names_ = {};  // of the groups, in their order
+  std::size_t place_ = 0;                // of this replica in names_
+  std::string handshake_;                // settings and input hashes
+  int mismatches_ = 0;                   // votes on the weights that this process has lost
   bool saves_ = false;
   bool has_other_weights_ = false;  // and gets the others'
   std::int64_t workers_ = 1;        // groups that share the rows; the others listen

@@ -1,0 +1,26 @@
+// What replicas compare before they train together: settings, and inputs identified by content.
+#pragma once
+
+#include "rhea/ft/lighthouse/quorum.h"
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+namespace rhea {
+
+class World;
+struct Layout;
+struct TrainingState;
+
+// Returns lines to append to shared_settings(): hashes of the tokenizer in this folder, the dataset and the current weights.
+// Collective over the ranks of one replica.
+std::string describe_inputs(const std::filesystem::path& tokenizer, const TrainingState& state, const World& world,
+                            const Layout& layout);
+
+// Compares the members with the majority of `leaders`, the members at the latest step. Throws UsageError if `own_settings`
+// differ or there is no majority, and Error if another member has to leave first.
+void require_same_inputs(const std::string& own_settings, const std::vector<const ft::Member*>& leaders,
+                         const std::vector<ft::Member>& members);
+
+}  // namespace rhea
