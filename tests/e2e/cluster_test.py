@@ -26,7 +26,8 @@ def an_interactive_slurm_shell_is_one_rank(folder, _):
 
 
 def ranks_share_a_token_cache_without_flock(folder, no_flock):
-    result = rhea("run", "pretrain", "--nproc", 2, *tiny(folder, training__steps=2), env={"LD_PRELOAD": no_flock})
+    environment = {"LD_PRELOAD": no_flock, "RES_OPTIONS": "attempts:0"}  # and no DNS queries from c10d
+    result = rhea("run", "pretrain", "--nproc", 2, *tiny(folder, training__steps=2), env=environment)
     require(len(losses(f"{folder}/run")) == 2 and "cannot lock" not in result.stderr, result.stderr)
     require(not list(pathlib.Path(folder).rglob("*.lease")), "a lease was not released")
 

@@ -5,10 +5,9 @@ Groups 0 and 1 and the lighthouse share a switch, groups 2 and 3 another one, an
 """
 import os
 import subprocess
-import time
 
 from program import require, scratch, write_texts
-from replica_job import Job
+from replica_job import LONG, Job
 
 HUB = f"rhea-{os.getpid()}-hub"
 GROUPS = [f"rhea-{os.getpid()}-{number}" for number in range(4)]
@@ -47,17 +46,15 @@ def cut(job, port, lost):
     there = [number for number in range(4) if number not in lost]
     job.wait_for(lambda: min(map(job.step, range(4))) > 5, "the first steps")
     ip("-n", HUB, "link", "set", port, "down")
-    time.sleep(0.5)  # for what was on its way
-    began, reached, stopped = time.time(), {number: job.step(number) for number in there}, {number: job.step(number) for number in lost}
-    job.wait_for(lambda: all(job.step(number) > reached[number] + 5 for number in there), f"steps without the groups {lost}")
-    print(f"  cut off {lost}: the others had made six more steps after {time.time() - began + 0.5:.1f} s", flush=True)
-    require({number: job.step(number) for number in lost} == stopped, "groups that do not reach the lighthouse went on")
+    job.wait_for_steps(there)  # one step may have been on its way
+    stopped = [job.step(number) for number in lost]
+    job.wait_for_steps(there, steps=20)
+    require([job.step(number) for number in lost] == stopped, "groups that do not reach the lighthouse went on")
     healed = {number: job.log(number).count("got the state") for number in lost}
     ip("-n", HUB, "link", "set", port, "up")
     job.wait_for(lambda: all(job.log(number).count("got the state") > healed[number] for number in lost), f"the return of the groups {lost}")
-    reached = job.step(0)
-    job.wait_for(lambda: min(map(job.step, range(4))) > reached + 25, "steps of all")  # they have compared all weights
-    require(not any("other weights" in job.log(number) for number in range(4)), "the weights differ")
+    job.wait_for_steps()
+    job.require_equal_weights()
 
 
 def main():
@@ -71,9 +68,10 @@ def main():
             made.append(name)
         build_network()
         with scratch() as folder:
-            write_texts(folder, documents=3000)
+            write_texts(folder)
             job = NetworkJob(folder, "cut", 4)
-            cut(job, "port3", [3])
+            if LONG:
+                cut(job, "port3", [3])
             cut(job, "cable", [2, 3])
             job.end()
     finally:

@@ -1,15 +1,16 @@
 #!/usr/bin/env python3
 """Groups that train alone for some steps: the recipe pretrain_diloco.
 
-  diloco_test.py FAILURES [TEST...]
+  diloco_test.py [TEST...]
 """
+import json
+import pathlib
 import signal
 import struct
 import sys
-import time
 
-from program import metrics, require, rhea, run_tests, small, tensors, write_texts
-from replica_job import Job
+from program import require, rhea, run_tests, tensors, tiny
+from replica_job import LONG, Job
 
 
 class DilocoJob(Job):
@@ -22,12 +23,12 @@ def weights(checkpoint):
     return found
 
 
-def one_plain_step_is_data_parallel_training(folder, _):
+def one_plain_step_is_data_parallel_training(folder):
     """The average of weights that made a step of SGD each is a step with the average of their gradients; also where the two ranks of a group share its model."""
     shared = dict(optimizer__name="SGD", optimizer__lr=0.5, optimizer__weight_decay=0, training__max_norm=0, lr_scheduler__warmup_steps=0, training__steps=8,
                   checkpoint__enable="true")
-    for ranks in (1, 2):
-        rhea("run", "pretrain", "--nproc", 2 * ranks, *small(folder, **shared, job__dump_folder=f"{folder}/ranks-{ranks}", parallelism__data_parallel_replicate_degree=2,
+    for ranks in (1, 2) if LONG else (2,):
+        rhea("run", "pretrain", "--nproc", 2 * ranks, *tiny(folder, **shared, job__dump_folder=f"{folder}/ranks-{ranks}", parallelism__data_parallel_replicate_degree=2,
                                                              parallelism__data_parallel_shard_degree=ranks))
         job = DilocoJob(folder, f"groups-{ranks}", 2, min_replicas=2, ranks=ranks, **shared, fault_tolerance__sync_steps=1, fault_tolerance__outer_lr=1,
                         fault_tolerance__outer_momentum=0, parallelism__data_parallel_shard_degree=ranks)
@@ -37,39 +38,47 @@ def one_plain_step_is_data_parallel_training(folder, _):
         require(largest < 2e-6, f"the weights differ by {largest}")
 
 
-def final_loss(job):
-    losses = [line["loss"] for line in metrics(job.run(0)) if "loss" in line]
-    return sum(losses[-5:]) / 5
+def write_source_code(folder):
+    """Writes part of Python's standard library: unlike on random words, the loss keeps falling for thousands of steps."""
+    files = sorted(pathlib.Path(struct.__file__).parent.glob("*.py"))
+    text = "".join(file.read_text(errors="replace")[:4000] for file in files)
+    documents = (json.dumps({"text": text[at : at + 200]}) + "\n" for at in range(0, len(text), 200))
+    pathlib.Path(folder, "texts.jsonl").write_text("".join(documents))
 
 
-def failures_cost_no_quality(folder, failures):
-    """One of three groups is stopped for a while, then killed again and again, with the whole model averaged at once and in two fragments."""
-    write_texts(folder, documents=3000)
+def failures_cost_no_quality(folder):
+    """One of three groups is killed or stopped, with the whole model averaged at once and in two fragments."""
+    write_source_code(folder)
     for fragments in (1, 2):
-        settings = dict(training__steps=20 + 20 * failures, fault_tolerance__sync_steps=10, fault_tolerance__num_fragments=fragments, optimizer__lr=1e-3)
-        calm = DilocoJob(folder, f"calm-{fragments}", 3, min_replicas=3, **settings)
-        calm.finish()
-        job = DilocoJob(folder, f"killed-{fragments}", 3, **settings)
-        for number in range(failures):
+        settings = dict(fault_tolerance__sync_steps=5, fault_tolerance__num_fragments=fragments, optimizer__lr=1e-4, lr_scheduler__decay_ratio=0,
+                        validation__enable="true", validation__freq=5, validation__steps=4)
+        job = DilocoJob(folder, f"killed-{fragments}", 3, min_replicas=2, **settings)
+        job.wait_for_steps(steps=10)
+        for number in range(6 if LONG else 1):
             victim = 1 + number % 2
-            begun = job.step(0)
-            job.wait_for(lambda: job.step(0) > begun + 5 or job.processes[0].poll() == 0, f"failure {number}")
-            if number == 0:  # longer than the others wait
+            if number == 0 and fragments == 2:  # longer than the others wait
                 job.processes[victim].send_signal(signal.SIGSTOP)
-                time.sleep(8)
+                job.wait_for_steps([0])
                 job.processes[victim].send_signal(signal.SIGCONT)
+                job.wait_for_steps()
                 continue
-            job.processes[victim].kill()
-            job.processes[victim].wait()
-            time.sleep(0.5)
-            job.processes[victim] = job.start(victim)
-        job.finish()
-        steps = [line["step"] for line in metrics(job.run(0)) if "loss" in line]
-        require(steps == list(range(steps[0], settings["training__steps"] + 1)), f"steps {steps}")
-        losses = final_loss(calm), final_loss(job)
-        print(f"  {fragments} fragments: loss {losses[0]:.3f}, with {failures} failures {losses[1]:.3f}")
-        require(abs(losses[0] - losses[1]) < 0.05, f"the losses differ: {losses}")
+            job.kill(victim)
+            job.heal(victim)
+        job.wait_for_steps(steps=11)
+        job.end()
+        job.require_equal_weights()
+        steps = list(job.logged(0))
+        require(steps == list(range(steps[0], steps[-1] + 1)), f"steps {steps}")
+        validated = job.logged(0, "validation_loss")
+        rounds = max(validated) // 10 * 10
+        calm = DilocoJob(folder, f"calm-{fragments}", 3, rounds, min_replicas=3, **settings)
+        calm.finish()
+        halfway, wanted = (calm.logged(0, "validation_loss")[step]["validation_loss"] for step in (rounds // 2, rounds))
+        found = validated[rounds]["validation_loss"]
+        print(f"  {fragments} fragments, {rounds} rounds: loss {wanted:.3f} ({halfway:.3f} halfway), with failures {found:.3f}")
+        require(halfway - wanted > 0.05, "the loss has saturated, so lost work would not show")
+        require(found - wanted < (halfway - wanted) / 4, "the failures cost more than a quarter of the second half's progress")
 
 
 if __name__ == "__main__":
-    run_tests([one_plain_step_is_data_parallel_training, failures_cost_no_quality], sys.argv[2:], int(sys.argv[1]))
+    run_tests([one_plain_step_is_data_parallel_training, failures_cost_no_quality], sys.argv[1:])

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A replica group dies at each point of a step that matters, one after the other, and comes back each time.
 
-The recipe is a copy of pretrain_fault_tolerant.cpp that kills itself there: the program itself knows nothing of it.
+The recipe is a frozen release of pretrain_fault_tolerant.cpp, which spells out every point, edited to kill itself there.
 """
 import os
 import pathlib
@@ -20,11 +20,9 @@ POINTS = {
     "while it is saved": "    if (validation && progress.step",
 }
 DIE = """
-// After a few steps of this process.
+// Dies once the test has created the file DIE_FOLDER/PID-POINT.
 void die_at(int point) {
-  static int passed = 0;
-  const char* chosen = std::getenv("DIE_AT");
-  if (chosen != nullptr && std::atoi(chosen) == point && ++passed == 4) {
+  if (access(fmt::format("{}/{}-{}", std::getenv("DIE_FOLDER"), getpid(), point).c_str(), F_OK) == 0) {
     std::raise(SIGKILL);
   }
 }
@@ -33,11 +31,11 @@ void die_at(int point) {
 
 
 def write_recipe(path):
-    text = (ROOT / "recipes/pretrain_fault_tolerant.cpp").read_text()
+    text = (ROOT / "tests/compat/b81f442/pretrain_fault_tolerant.cpp").read_text()
     for number, place in enumerate(POINTS.values()):
         require(text.count(place) == 1, f"the recipe has {text.count(place)} times {place!r}")
         text = text.replace(place, f"    die_at({number});\n{place}")
-    text = text.replace("using namespace rhea;\n\nnamespace {\n", "#include <csignal>\n#include <cstdlib>\n\nusing namespace rhea;\n\nnamespace {\n" + DIE, 1)
+    text = text.replace("using namespace rhea;\n\nnamespace {\n", "#include <fmt/format.h>\n#include <unistd.h>\n#include <csignal>\n#include <cstdlib>\n\nusing namespace rhea;\n\nnamespace {\n" + DIE, 1)
     path.write_text(text)
 
 
@@ -47,20 +45,22 @@ def a_group_may_die_anywhere(folder):
 
     write_recipe(pathlib.Path(DyingJob.recipe))
     rhea("run", DyingJob.recipe, "--help", timeout=600)  # builds it
-    job = DyingJob(folder, "dying", 3, steps=10**6, checkpoint__interval=2)
-    job.wait_for(lambda: min(map(job.step, range(3))) > 3, "the first steps")
-    for number, point in enumerate(POINTS):
-        victim = number % 3  # one of them saves
-        job.processes[victim].kill()
-        job.processes[victim].wait()
-        os.environ["DIE_AT"] = str(number)
-        job.processes[victim] = job.start(victim)
-        del os.environ["DIE_AT"]
+    os.environ["DIE_FOLDER"] = folder
+    job = DyingJob(folder, "dying", 3, checkpoint__interval=1)
+    job.wait_for_steps()
+
+    def die(victim, point):
+        pathlib.Path(folder, f"{job.processes[victim].pid}-{list(POINTS).index(point)}").touch()
         require(job.processes[victim].wait(LIMIT) == -9, f"group {victim} did not die {point}:\n{job.tail(victim)}")
-        job.processes[victim] = job.start(victim)
-        reached = max(map(job.step, range(3)))
-        job.wait_for(lambda: min(map(job.step, range(3))) > reached + 21, f"the return of the group that died {point}")  # all weights are compared
-        require(not any("other weights" in job.log(group) for group in range(3)), f"weights differ after a group died {point}")
+
+    for number, point in enumerate(POINTS):
+        victim = 0 if "saved" in point else number % 3  # the first group saves
+        die(victim, point)
+        if "update" in point:  # again, while it replays the steps of the others
+            job.processes[victim] = job.start(victim)
+            die(victim, point)
+        job.heal(victim)
+        job.require_equal_weights()
         print(f"  died {point}: the others went on, and it came back", flush=True)
     job.end()
 

@@ -1,5 +1,6 @@
 """A job of replica groups, for tests that kill, stop and cut off some of them."""
 import atexit
+import json
 import os
 import pathlib
 import random
@@ -8,15 +9,19 @@ import signal
 import subprocess
 import time
 
-from program import BIN, metrics, require, small, tensors
+from program import BIN, require, tensors, tiny
 
 LIMIT = 120
+LONG = os.environ.get("RHEA_LONG") == "1"  # repeat every failure many times
+# c10d looks up the host name of every connection. Sending no DNS queries keeps the tests independent of the name server.
+os.environ["RES_OPTIONS"] = "attempts:0"
 
 
 def start_lighthouse(log, *options, prefix=()):
     """The process and its port."""
     with open(log, "w") as file:  # not a pipe: nobody would read it
         process = subprocess.Popen([*prefix, BIN / "rhea", "lighthouse", "--status_port=0", *options], stderr=file)
+    atexit.register(process.kill)
     while not (found := re.search(r"listening at \S*:(\d+)", pathlib.Path(log).read_text())):
         require(process.poll() is None, pathlib.Path(log).read_text())
         time.sleep(0.005)
@@ -28,26 +33,61 @@ class Job:
 
     host, port = "localhost", 0  # of the lighthouse
     recipe = "pretrain_fault_tolerant"
+    lighthouse_options = []
     prefixes = {}  # of the commands that start a group (its number) or the lighthouse (None)
 
-    def __init__(self, folder, name, groups, steps=10**6, min_replicas=1, ranks=1, **overrides):
+    def __init__(self, folder, name, groups, steps=10**6, min_replicas=1, ranks=1, started=None, **overrides):
+        """Starts the first `started` groups, by default all."""
         self.folder, self.groups, self.processes = pathlib.Path(folder) / name, groups, []
         self.launcher = [f"--nproc={ranks}"] if ranks > 1 else []
         atexit.register(self.end)
         self.min_replicas = min_replicas
         self.start_lighthouse()
-        self.arguments = small(folder, fault_tolerance__group_size=groups,
+        self.arguments = tiny(folder, fault_tolerance__group_size=groups,
                                fault_tolerance__lighthouse=f"http://{self.host}:{self.port}", job__dump_folder=self.folder, **{"training__steps": steps, "checkpoint__enable": "true", "checkpoint__interval": 10**6, **overrides})
-        self.processes = [self.start(number) for number in range(groups)]
+        self.processes = [self.start(number) for number in range(groups if started is None else started)]
 
     def start_lighthouse(self):
         """At the port that it had before."""
-        self.lighthouse, self.port = start_lighthouse(f"{self.folder}-lighthouse.log", f"--min_replicas={self.min_replicas}", f"--bind={self.host}:{self.port}", prefix=self.prefixes.get(None, []))
+        self.lighthouse, self.port = start_lighthouse(f"{self.folder}-lighthouse.log", f"--min_replicas={self.min_replicas}", f"--bind={self.host}:{self.port}", *self.lighthouse_options, prefix=self.prefixes.get(None, []))
 
-    def start(self, number):
+    def start(self, number, *overrides, **environment):
         log = open(f"{self.folder}-{number}.log", "a")  # noqa: SIM115: the process has it
-        return subprocess.Popen([*self.prefixes.get(number, []), BIN / "rhea", "run", self.recipe, *self.launcher, *self.arguments, f"fault_tolerance.replica_id={number}"],
-                                stdout=log, stderr=log, env=dict(os.environ, OMP_NUM_THREADS="1"))
+        return subprocess.Popen([*self.prefixes.get(number, []), BIN / "rhea", "run", self.recipe, *self.launcher, *self.arguments, f"fault_tolerance.replica_id={number}", *overrides],
+                                stdout=log, stderr=log, env=dict(os.environ, OMP_NUM_THREADS="1", **environment))
+
+    def kill(self, number):
+        self.processes[number].kill()
+        self.processes[number].wait()
+
+    def restart(self, number):
+        """Suspends the other groups while the process loads, so that they neither take its CPU nor run far ahead."""
+        others = [process for process in self.processes if process.poll() is None]
+        config = self.run(number) / "config.toml"
+        written, deadline = config.stat().st_mtime_ns, time.time() + 2  # well below the heartbeat timeout
+        for process in others:
+            process.send_signal(signal.SIGSTOP)
+        self.processes[number] = self.start(number)
+        while config.stat().st_mtime_ns == written and time.time() < deadline:
+            time.sleep(0.01)
+        for process in others:
+            process.send_signal(signal.SIGCONT)
+
+    def wait_for_steps(self, numbers=None, steps=3):
+        """Waits until these groups, by default all, are past the latest step. Each step compares all their weights."""
+        numbers = numbers or range(len(self.processes))
+        goal = max(map(self.step, range(self.groups))) + steps
+        self.wait_for(lambda: min(map(self.step, numbers)) >= goal, f"step {goal} on groups {list(numbers)}", numbers)
+
+    def heal(self, number):
+        """Lets the others train without a group that has ended, then restarts it and waits until it trains with them."""
+        self.wait_for_steps([other for other in range(self.groups) if other != number], steps=2)
+        self.restart(number)
+        self.wait_for_steps(steps=2)
+
+    def require_equal_weights(self):
+        for number in range(self.groups):
+            require("checksum mismatch" not in self.log(number), f"group {number} reports a mismatch:\n{self.tail(number)}")
 
     def kill_one_rank(self, number):
         """Returns how the whole group ended."""
@@ -59,21 +99,37 @@ class Job:
     def end(self):
         for process in [*self.processes, self.lighthouse]:
             process.terminate() if self.launcher else process.kill()
+        for process in self.processes:
+            process.wait(LIMIT)
 
     def run(self, number):
         return self.folder / f"replica-{number}"
 
-    def step(self, number):
-        path = self.run(number) / "metrics.jsonl"
-        return max((line["step"] for line in metrics(self.run(number)) if "loss" in line), default=0) if path.exists() else 0
+    def lines(self, number):
+        """Returns the complete lines of metrics.jsonl, which the group may be writing."""
+        try:
+            return (self.run(number) / "metrics.jsonl").read_text().split("\n")[:-1]
+        except FileNotFoundError:
+            return []
 
-    def wait_for(self, condition, what):
+    def logged(self, number, key="loss"):
+        """Returns step -> metrics, of the lines with this key."""
+        return {line["step"]: line for line in map(json.loads, self.lines(number)) if key in line}
+
+    def step(self, number):
+        lines = self.lines(number)
+        return json.loads(lines[-1])["step"] if lines else 0
+
+    def wait_for(self, condition, what, alive=None):
+        """Fails if one of the groups in `alive`, by default all, fails meanwhile."""
         deadline = time.time() + LIMIT
         while not condition():
-            for number, process in enumerate(self.processes):
+            for number in alive or range(len(self.processes)):
+                process = self.processes[number]
                 require(process.poll() in (None, 0), f"group {number} ended with {process.returncode}:\n{self.tail(number)}")
-            require(time.time() < deadline, f"{what}: not within {LIMIT} s:\n" + "\n".join(self.tail(number) for number in range(self.groups)))
-            time.sleep(0.01)
+            if time.time() > deadline:
+                require(False, f"{what}: not within {LIMIT} s:\n" + "\n".join(map(self.tail, range(len(self.processes)))))
+            time.sleep(0.03)
 
     def log(self, number):
         return pathlib.Path(f"{self.folder}-{number}.log").read_text()
@@ -92,6 +148,5 @@ class Job:
         self.wait_for(lambda: all(process.poll() == 0 for process in self.processes), "the end")
         self.lighthouse.terminate()
         self.lighthouse.wait()
-        for number in range(self.groups):
-            require("other weights" not in self.log(number), f"group {number} says that weights differ:\n{self.tail(number)}")
+        self.require_equal_weights()
         return tensors(self.checkpoints()[-1])

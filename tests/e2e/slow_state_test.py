@@ -1,20 +1,15 @@
 #!/usr/bin/env python3
-"""A group that comes back gets its state over a slow connection. In a network namespace of its own, where only that is slow.
-
-Prints how long the others' steps took meanwhile.
-"""
+"""A group that comes back gets its state over a slow connection. In a network namespace of its own, where only that is slow."""
 import http.client
 import os
 import shutil
-import statistics
 import subprocess
 import sys
-import time
 
-from program import metrics, require, scratch, write_texts
+from program import require, scratch, write_texts
 from replica_job import Job
 
-MEGABITS = 36  # a second
+SLOW, FAST = "100kbit", "1gbit"  # the state takes 45 s, or no time
 
 
 def ports(process):
@@ -47,42 +42,37 @@ def slow_down(processes):
                 require(result.returncode == 0, result.stderr)
 
 
-def seconds(job, number, after):
-    """Of each step after that one."""
-    times = [line["time"] for line in metrics(job.run(number)) if "loss" in line and line["step"] >= after]
-    return [end - begin for begin, end in zip(times, times[1:])]
+def set_rate(rate):
+    result = tc("class", "change", "dev", "lo", "parent", "1:", "classid", "1:20", "htb", "rate", rate)
+    require(result.returncode == 0, result.stderr)
+
+
+def begin_slow_transfer(job):
+    """Restarts group 2, and returns while it is still fetching the state."""
+    set_rate(SLOW)
+    job.kill(2)
+    asked, healed = job.log(2).count("gets the state"), job.log(2).count("got the state")
+    job.restart(2)
+    job.wait_for(lambda: job.log(2).count("gets the state") > asked, "group 2 to come back")
+    job.wait_for_steps([0, 1], steps=10)
+    require(job.log(2).count("got the state") == healed, "the others waited for the state")
 
 
 def others_train_on(folder):
-    job = Job(folder, "slow", 3, training__local_batch_size=8, training__seq_len=64)
-    job.wait_for(lambda: min(map(job.step, range(3))) > 10, "the first steps")
-    job.processes[2].kill()
-    job.processes[2].wait()
+    job = Job(folder, "slow", 3)
+    job.wait_for_steps()
     slow_down(job.processes[:2])
-    job.processes[2] = job.start(2)
-    job.wait_for(lambda: job.log(2).count("gets the state") > 0, "group 2 to come back")
-    began, begun = time.time(), job.step(0)
-    healed = job.log(2).count("got the state")
-    job.wait_for(lambda: job.log(2).count("got the state") > healed, "the state")
-    steps = job.step(0) - begun
-    spent = seconds(job, 0, begun)
-    print(f"  the state took {time.time() - began:.1f} s, in which the others made {steps} steps: median {statistics.median(spent):.2f} s, longest {max(spent):.2f} s")
-    require(steps >= 10, "the others waited for the state")
+    begin_slow_transfer(job)
+    set_rate(FAST)
+    job.wait_for_steps()
 
-    asked = job.log(2).count("gets the state")
-    job.processes[2].kill()  # once more, and now the group that sends the state is killed
-    job.processes[2].wait()
-    job.processes[2] = job.start(2)
-    job.wait_for(lambda: job.log(2).count("gets the state") > asked, "group 2 to come back")
-    time.sleep(1)
-    job.processes[0].kill()
-    job.processes[0].wait()
-    job.processes[0] = job.start(0)
-    job.wait_for(lambda: job.log(2).count("got the state") > healed + 1, "the state from another group")
+    begin_slow_transfer(job)  # once more, and now a group that sends the state is killed
+    job.kill(0)
+    job.wait_for_steps([1])
+    set_rate(FAST)
+    job.wait_for_steps([1, 2])
     require("replica-0" not in job.log(2).rpartition("got the state")[2].partition("\n")[0], "the state is that of the group that was killed")
-    reached = job.step(1)
-    job.wait_for(lambda: min(map(job.step, range(3))) > reached + 25, "steps of all")  # they have compared all weights
-    require(not any("other weights" in job.log(number) for number in range(3)), "the weights differ")
+    job.require_equal_weights()
     job.end()
 
 
@@ -96,15 +86,15 @@ def main():
     if missing := [program for program in ("ip", "ss", "tc") if not shutil.which(program)]:
         print(f"no {', '.join(missing)} here")
         return
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    subprocess.run(["ip", "link", "set", "lo", "mtu", "1500", "up"], check=True)
     classes = [("qdisc", "add", "dev", "lo", "root", "handle", "1:", "htb", "default", "10"), ("class", "add", "dev", "lo", "parent", "1:", "classid", "1:10", "htb", "rate", "10gbit"),
-               ("class", "add", "dev", "lo", "parent", "1:", "classid", "1:20", "htb", "rate", f"{MEGABITS}mbit")]
+               ("class", "add", "dev", "lo", "parent", "1:", "classid", "1:20", "htb", "rate", SLOW)]
     for arguments in classes:
         if (result := tc(*arguments)).returncode:
             print(f"no traffic control here: {result.stderr.strip()}")
             return
     with scratch() as folder:
-        write_texts(folder, documents=3000)
+        write_texts(folder)
         others_train_on(folder)
 
 

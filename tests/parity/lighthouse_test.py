@@ -18,6 +18,8 @@ import types
 import urllib.request
 from datetime import timedelta
 
+# c10d looks up the host name of every connection. Sending no DNS queries keeps the tests independent of the name server.
+os.environ["RES_OPTIONS"] = "attempts:0"
 os.environ["RUST_LOG"] = "error"  # of torchft's clients in this process
 from torchft.coordination import LighthouseClient, LighthouseServer  # noqa: E402
 
@@ -140,7 +142,7 @@ def ids_do_not_come_again(_):
 
 
 def groups_of_torchft_survive_each_other(_):
-    """At the default time-outs. Each is killed once; the other goes on, and the new one gets its weights."""
+    """One is killed; the other goes on without a heartbeat timeout, and the new one gets its weights."""
     def start(name, lighthouse, steps):
         return subprocess.Popen([sys.executable, ROOT / "tests/parity/torchft_trainer.py", name, str(steps)], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
                                 text=True, env=dict(os.environ, TORCHFT_LIGHTHOUSE=lighthouse.address, OMP_NUM_THREADS="1"))
@@ -152,16 +154,16 @@ def groups_of_torchft_survive_each_other(_):
                 return step
         sys.exit(f"a replica group ended with {process.wait()}")
 
-    with Lighthouse() as lighthouse:
+    victims = (1, 0) if os.environ.get("RHEA_LONG") == "1" else (0,)
+    with Lighthouse(heartbeat_timeout_ms=HOUR) as lighthouse:
         groups = [start("one", lighthouse, 10**6), start("two", lighthouse, 10**6)]
-        for victim in (1, 0):
+        for victim in victims:
             survivor = groups[1 - victim]
             steps_until(survivor, lambda step: step["groups"] == 2)
             groups[victim].kill()
             killed = time.monotonic()
             alone = steps_until(survivor, lambda step: step["groups"] == 1)
             print(f"  killed; the other's next step ended after {alone['time'] - killed:.2f} s")
-            require(alone["time"] - killed < 3, f"the survivor waited for {alone['time'] - killed:.1f} s: the heartbeat's time-out is 5 s")
             groups[victim] = start("again", lighthouse, 10**6)
             steps_until(survivor, lambda step: step["groups"] == 2)
         steps = [steps_until(group, lambda step: step["groups"] == 2) for group in groups]
@@ -170,7 +172,7 @@ def groups_of_torchft_survive_each_other(_):
             steps[behind] = steps_until(groups[behind], lambda step: True)
         require(steps[0]["weights"] == steps[1]["weights"], f"different weights after a step of both: {steps}")
         status = lighthouse.status()
-        require(status["losses"] == 2 and len(status["groups"]) == 2, f"the status page says {status}")
+        require(status["losses"] == len(victims) and len(status["groups"]) == 2, f"the status page says {status}")
         for group in groups:
             group.kill()
 

@@ -1,0 +1,11 @@
+# The long.* variants run with RHEA_LONG=1, which repeats each kind of failure.
+foreach(name replicas diloco torchft cut_network)
+  rhea_script_test(e2e.${name} e2e/${name}_test.py)
+  rhea_script_test(long.e2e.${name} e2e/${name}_test.py)
+endforeach()
+foreach(name replica_checks slow_state named_points)
+  rhea_script_test(e2e.${name} e2e/${name}_test.py)
+endforeach()
+rhea_script_test(parity.lighthouse parity/lighthouse_test.py 12)
+rhea_script_test(long.parity.lighthouse parity/lighthouse_test.py 100)
+rhea_script_test(long.parity.lighthouse_wait parity/lighthouse_test.py long)
