@@ -83,7 +83,9 @@ at::Tensor Model::attend(std::int64_t layer, const at::Tensor& query, const at::
 }
 
 at::Tensor Model::logits(const at::Tensor& hidden_states) const {
-  return ops::linear(hidden_states.to(at::kFloat), output_weight().weight());
+  const at::Tensor hidden = hidden_states.to(at::kFloat), all = ops::linear(hidden, output_weight().weight());
+  const auto& replaced = output_weight().token_rows;
+  return replaced ? all.index_copy(-1, replaced->ids, hidden.matmul(replaced->values.t())) : all;
 }
 
 at::Tensor Model::loss_sum(const ModelInputs& inputs, const at::Tensor& labels) {

@@ -40,6 +40,7 @@ void check_labels(const at::Tensor& labels, std::int64_t vocab) {
 
 struct Sums {
   at::Tensor loss, grad_hidden, grad_weight;
+  at::Tensor grad_token_rows = {};
 };
 
 struct BlockLoss {
@@ -73,6 +74,16 @@ BlockLoss softmax_loss(const at::Tensor& logits, const at::Tensor& labels, at::S
   return {losses.sum(), dtype == at::kFloat ? logits : logits.view(at::kBFloat16).narrow(1, 0, vocab)};
 }
 
+// Accumulates the gradients that flow through the replaced rows. Zeroes their columns of grad_logits, so that the frozen rows
+// contribute nothing.
+void backward_token_rows(const TokenRows& replaced, const at::Tensor& grad_logits, const at::Tensor& rows,
+                         const at::Tensor& index, Sums& sums) {
+  const at::Tensor grad = grad_logits.index_select(1, replaced.ids).to(at::kFloat);
+  grad_logits.index_fill_(1, replaced.ids, 0);
+  sums.grad_token_rows.addmm_(grad.t(), rows.to(at::kFloat));
+  sums.grad_hidden.index_copy_(0, index, grad.mm(replaced.values.detach()));
+}
+
 Sums run(const at::Tensor& hidden, const Weight& weight, const at::Tensor& labels, std::int64_t ignore_index, bool wants_hidden,
          bool wants_weight) {
   const std::int64_t vocab = weight.rows(), dim = weight.columns();
@@ -82,6 +93,10 @@ Sums run(const at::Tensor& hidden, const Weight& weight, const at::Tensor& label
   Sums sums{.loss = at::zeros({}, options), .grad_hidden = {}, .grad_weight = {}};
   if (wants_hidden) {
     sums.grad_hidden = at::zeros({hidden.size(0), dim}, options);
+  }
+  const TokenRows* replaced = weight.token_rows.get();
+  if (replaced != nullptr && wants_hidden) {
+    sums.grad_token_rows = at::zeros(replaced->values.sizes(), options);
   }
   const at::Tensor valid = labels.ne(ignore_index).nonzero().squeeze(1);
   const std::int64_t count = valid.size(0), step = block_tokens(vocab, is_frozen);
@@ -103,12 +118,17 @@ Sums run(const at::Tensor& hidden, const Weight& weight, const at::Tensor& label
     const at::Tensor index = valid.narrow(0, begin, std::min(step, count - begin));
     const at::Tensor rows = hidden.index_select(0, index);
     const at::Tensor logits = to_logits ? multiply(rows, *to_logits, wide) : multiply_by_transposed(rows, weight, wide);
+    if (replaced != nullptr) {
+      logits.index_copy_(1, replaced->ids, rows.to(at::kFloat).mm(replaced->values.detach().t()));
+    }
     const BlockLoss block = softmax_loss(logits, labels.index_select(0, index), dtype, wants_hidden || wants_weight);
     sums.loss += block.loss;
+    if (sums.grad_token_rows.defined()) {
+      backward_token_rows(*replaced, block.grad_logits, rows, index, sums);
+    }
     if (wants_hidden) {
       const at::Tensor& to_each = block.grad_logits;
-      sums.grad_hidden.index_copy_(0, index,
-                                   to_hidden ? multiply(to_each, *to_hidden, wide) : multiply_by(to_each, weight, wide));
+      sums.grad_hidden.index_add_(0, index, to_hidden ? multiply(to_each, *to_hidden, wide) : multiply_by(to_each, weight, wide));
     }
     if (wants_weight && begin == 0) {
       sums.grad_weight = multiply(block.grad_logits.t(), rows, wide);
@@ -137,22 +157,25 @@ at::Tensor linear_cross_entropy(const at::Tensor& hidden, const Weight& head, co
         "{}",
         hidden.sizes(), weight.sizes(), labels.sizes(), c10::toString(labels.scalar_type()));
   }
-  const bool wants_hidden = needs_gradient({hidden}), wants_weight = needs_gradient({weight});
+  const at::Tensor token_rows = head.token_rows ? head.token_rows->values : at::Tensor();
+  const bool wants_hidden = needs_gradient({hidden, token_rows}), wants_weight = needs_gradient({weight});
   Sums sums;
   {
     const WorkScope scope(Work::kLoss, [&] { return logits_amount(hidden, weight.size(0)); });
-    sums = run(hidden.detach(), {weight.detach(), head.blocks}, labels, ignore_index, wants_hidden, wants_weight);
+    sums =
+        run(hidden.detach(), {weight.detach(), head.blocks, head.token_rows}, labels, ignore_index, wants_hidden, wants_weight);
   }
   const auto hidden_dtype = hidden.scalar_type();
   // In place, and moved out: this is called once, and autograd copies gradients that others still hold.
-  auto backward = [hidden_dtype, grad_hidden = std::move(sums.grad_hidden),
-                   grad_weight = std::move(sums.grad_weight)](at::TensorList grad) mutable {
+  auto backward = [hidden_dtype, grad_hidden = std::move(sums.grad_hidden), grad_weight = std::move(sums.grad_weight),
+                   grad_rows = std::move(sums.grad_token_rows)](at::TensorList grad) mutable {
     const WorkScope scope(Work::kLoss);
     const at::Tensor to_hidden = std::move(grad_hidden), to_weight = std::move(grad_weight);
     return std::vector{to_hidden.defined() ? to_hidden.mul_(grad[0]).to(hidden_dtype) : at::Tensor(),
-                       to_weight.defined() ? to_weight.mul_(grad[0]) : at::Tensor()};
+                       to_weight.defined() ? to_weight.mul_(grad[0]) : at::Tensor(),
+                       grad_rows.defined() ? grad_rows * grad[0] : at::Tensor()};
   };
-  return with_gradient("linear_cross_entropy", {hidden, weight}, {sums.loss}, std::move(backward))[0];
+  return with_gradient("linear_cross_entropy", {hidden, weight, token_rows}, {sums.loss}, std::move(backward))[0];
 }
 
 }  // namespace rhea::ops

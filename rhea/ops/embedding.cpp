@@ -104,6 +104,12 @@ at::Tensor tied_backward(const at::Tensor& grad, const at::Tensor& grad_head, co
   return sums;
 }
 
+// Takes the embeddings of the replaced tokens from their trainable rows.
+at::Tensor apply_token_rows(const at::Tensor& rows, const at::Tensor& tokens, const TokenRows& replaced) {
+  const auto [is_replaced, slot] = tokens.unsqueeze(-1).eq(replaced.ids).max(-1);
+  return embedding(slot, replaced.values, rows.scalar_type()).where(is_replaced.unsqueeze(-1), rows);
+}
+
 }  // namespace
 
 TiedEmbedding tied_embedding(const at::Tensor& tokens, const Weight& weight, at::ScalarType dtype) {
@@ -123,7 +129,8 @@ TiedEmbedding tied_embedding(const at::Tensor& tokens, const Weight& weight, at:
                        : !grad[1].defined() ? backward(grad[0], ids, vocab)
                                             : tied_backward(grad[0], grad[1], ids)};
   });
-  return {outputs[0], {outputs[1], weight.blocks}};
+  return {weight.token_rows ? apply_token_rows(outputs[0], tokens, *weight.token_rows) : outputs[0],
+          {outputs[1], weight.blocks, weight.token_rows}};
 }
 
 at::Tensor embedding(const at::Tensor& tokens, const Weight& weight, at::ScalarType dtype) {

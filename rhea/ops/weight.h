@@ -8,18 +8,27 @@
 #include <ATen/core/Tensor.h>
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <utility>
 
 namespace rhea::ops {
 
+// Trainable replacements for a few rows of a frozen embedding matrix or head.
+struct TokenRows {
+  at::Tensor ids;     // [n] int64, distinct
+  at::Tensor values;  // [n, in] fp32
+};
+
 struct Weight {
-  at::Tensor tensor;               // [out, in] of a floating dtype; of quantised blocks: [out, bytes of a row] uint8
-  std::optional<GgmlType> blocks;  // what the bytes are; none: `tensor` is the matrix itself
+  at::Tensor tensor;                            // [out, in] of a floating dtype; of quantised blocks: [out, bytes of a row] uint8
+  std::optional<GgmlType> blocks;               // what the bytes are; none: `tensor` is the matrix itself
+  std::shared_ptr<const TokenRows> token_rows;  // applied by embedding() and linear_cross_entropy(); null: none
 
   Weight() = default;
-  Weight(at::Tensor matrix, std::optional<GgmlType> type = {})  // NOLINT(google-explicit-constructor): models pass tensors
-      : tensor(std::move(matrix)), blocks(type) {}
+  Weight(at::Tensor matrix, std::optional<GgmlType> type = {},
+         std::shared_ptr<const TokenRows> replaced = {})  // NOLINT(google-explicit-constructor): models pass tensors
+      : tensor(std::move(matrix)), blocks(type), token_rows(std::move(replaced)) {}
 
   std::int64_t rows() const { return tensor.size(0); }
   std::int64_t columns() const;

@@ -12,6 +12,8 @@
 #include <array>
 #include <cmath>
 #include <string_view>
+#include "rhea/core/log.h"
+#include "rhea/peft/trainable_tokens.h"
 
 namespace rhea {
 namespace {
@@ -21,9 +23,10 @@ using nlohmann::ordered_json;
 
 constexpr std::string_view kConfigName = "adapter_config.json", kWeightsName = "adapter_model.safetensors";
 constexpr std::string_view kPrefix = "base_model.model.", kDownWeight = ".lora_A.weight", kUpWeight = ".lora_B.weight";
+constexpr std::string_view kTokenTensor = ".token_adapter.trainable_tokens_delta";  // holds the rows, despite its name
 
 // What does not change the result, given the tensors, or is read below.
-constexpr std::array<std::string_view, 24> kKnownSettings = {
+constexpr std::array<std::string_view, 25> kKnownSettings = {
     "alpha_pattern",       "auto_mapping",      "base_model_name_or_path",
     "ensure_weight_tying", "eva_config",        "exclude_modules",
     "fan_in_fan_out",      "inference_mode",    "layers_pattern",
@@ -31,7 +34,8 @@ constexpr std::array<std::string_view, 24> kKnownSettings = {
     "lora_dropout",        "megatron_core",     "peft_type",
     "peft_version",        "qalora_group_size", "r",
     "rank_pattern",        "revision",          "runtime_config",
-    "target_modules",      "task_type",         "use_rslora"};
+    "target_modules",      "task_type",         "trainable_token_indices",
+    "use_rslora"};
 
 // Whether a setting that Rhea does not know is switched off. Some that it knows have values which ask for more.
 bool is_harmless(std::string_view name, std::string_view value) {
@@ -82,7 +86,12 @@ double alpha_of(const JsonView& config, std::string_view module) {
 std::vector<AdapterModule> read_modules(const fs::path& path) {
   const SafetensorsFile file(path);
   std::vector<AdapterModule> modules;
+  std::size_t matrices = 0;
   for (const auto& [name, entry] : file.entries()) {
+    if (name.ends_with(kTokenTensor)) {
+      continue;
+    }
+    ++matrices;
     if (!name.starts_with(kPrefix) || !(name.ends_with(kDownWeight) || name.ends_with(kUpWeight))) {
       fail("{}: tensor {:?} is not a LoRA matrix of a linear layer. Rhea loads only adapters that consist of such matrices",
            path.string(), name);
@@ -95,9 +104,9 @@ std::vector<AdapterModule> read_modules(const fs::path& path) {
                        .down = file.load(name).to(at::kFloat),
                        .up = file.load(fmt::format("{}{}{}", kPrefix, module, kUpWeight)).to(at::kFloat)});
   }
-  if (modules.size() * 2 != file.entries().size() || modules.empty()) {
+  if (modules.size() * 2 != matrices || modules.empty()) {
     fail("{}: expected a matrix A and a matrix B for each layer, found {} of A and {} of B", path.string(), modules.size(),
-         file.entries().size() - modules.size());
+         matrices - modules.size());
   }
   return modules;
 }
@@ -173,6 +182,77 @@ ordered_json to_json(const AdapterConfig& config, const std::vector<AdapterModul
   return json;
 }
 
+std::string module_of_matrix(const Parameter& matrix, const ModuleNames& names) {
+  return names(matrix.name.substr(0, matrix.name.rfind('.'))).module;
+}
+
+// Reads trainable_token_indices: one list for the embedding matrix, or a list per module.
+std::vector<std::int32_t> read_token_ids(const JsonView& indices, std::string_view module, std::int64_t vocab_size) {
+  if (indices.is_object()) {
+    for (const auto& [key, list] : indices.fields()) {
+      if (last_part(key) == module) {
+        return read_token_ids(list, module, vocab_size);
+      }
+    }
+    indices.refuse("there is no entry for {}", module);
+  }
+  std::vector<std::int32_t> ids;
+  for (const JsonView& item : indices.items()) {
+    ids.push_back(static_cast<std::int32_t>(item.integer(0, vocab_size - 1)));
+    if (std::ranges::count(ids, ids.back()) > 1) {
+      item.refuse("token {} is listed twice", ids.back());
+    }
+  }
+  return ids;
+}
+
+void load_token_rows(Model& model, const JsonView& config, const fs::path& path, const ModuleNames& names) {
+  const SafetensorsFile file(path);
+  const std::vector<Parameter*> matrices = token_matrices(model);
+  for (const auto& [name, entry] : file.entries()) {
+    if (!name.ends_with(kTokenTensor)) {
+      continue;
+    }
+    const std::string module(last_part(std::string_view(name).substr(0, name.size() - kTokenTensor.size())));
+    const auto matrix =
+        std::ranges::find_if(matrices, [&](const Parameter* one) { return last_part(module_of_matrix(*one, names)) == module; });
+    if (matrix == matrices.end()) {
+      fail("{}: tensor {:?} belongs to neither the embedding matrix nor an untied head", path.string(), name);
+    }
+    const auto ids = read_token_ids(config["trainable_token_indices"], module, model.shape().vocab_size);
+    const at::Tensor values = file.load(name);
+    if (ids.empty() || values.sizes().vec() != std::vector<std::int64_t>{std::ssize(ids), model.shape().dim}) {
+      fail("{}: expected tensor {:?} to have the shape [{}, {}]", path.string(), name, ids.size(), model.shape().dim);
+    }
+    add_token_rows(model, **matrix, ids);
+    (*matrix)->token_rows->values.detach().copy_(values);
+  }
+  if (config.has("trainable_token_indices") && !has_token_rows(model)) {
+    config["trainable_token_indices"].refuse("{} holds no rows for these tokens", path.string());
+  }
+}
+
+void append_token_rows(const Model& model, const ModuleNames& names, std::vector<NamedTensor>& tensors, ordered_json& config) {
+  for (const Parameter& matrix : model.parameters()) {
+    if (matrix.token_rows) {
+      const std::string module = module_of_matrix(matrix, names);
+      tensors.push_back({fmt::format("{}{}{}", kPrefix, module, kTokenTensor), matrix.token_rows->values.detach().cpu()});
+      config["trainable_token_indices"][std::string(last_part(module))] = token_row_ids(matrix);
+    }
+  }
+}
+
+// Rhea runs only the text part of a multimodal model.
+void skip_vision_modules(std::vector<AdapterModule>& modules, const fs::path& path) {
+  const auto skipped = std::erase_if(modules, [](const AdapterModule& module) {
+    return module.name.find("vision_tower.") != std::string::npos ||
+           module.name.find("multi_modal_projector") != std::string::npos;
+  });
+  if (skipped > 0) {
+    log_warning("{}: skipped {} layers of the vision encoder; only the text model is loaded", path.string(), skipped);
+  }
+}
+
 void require_replaceable(const fs::path& folder) {
   if (fs::exists(folder) && !is_adapter_folder(folder) && !(fs::is_directory(folder) && fs::is_empty(folder))) {
     fail_usage("{}: there is something else already; name another folder for the adapter", folder.string());
@@ -191,7 +271,14 @@ void load_adapter(Model& model, const fs::path& folder, const ModuleNames& names
   const JsonView& config = file.top();
   check(config);
   const fs::path weights = folder / kWeightsName;
+  if (!fs::exists(weights) && fs::exists(folder / "adapter_model.bin")) {
+    fail(
+        "{}: Rhea does not read the pickle file adapter_model.bin. Load the adapter with PEFT and call save_pretrained(), which "
+        "writes {}",
+        folder.string(), kWeightsName);
+  }
   std::vector<AdapterModule> modules = read_modules(weights);
+  skip_vision_modules(modules, weights);
   const bool is_stabilized = config.boolean("use_rslora", false);
   constexpr std::string_view kBesideImages = "language_model.";  // "model.language_model.layers.0": the class also sees images
   for (AdapterModule& module : modules) {
@@ -202,6 +289,7 @@ void load_adapter(Model& model, const fs::path& folder, const ModuleNames& names
     }
   }
   attach_adapter(model, modules, names, weights.string());
+  load_token_rows(model, config, weights, names);
 }
 
 void save_adapter(const fs::path& folder, const Model& model, const ModuleNames& names, const AdapterConfig& config,
@@ -217,9 +305,11 @@ void save_adapter(const fs::path& folder, const Model& model, const ModuleNames&
     tensors.push_back({fmt::format("{}{}{}", kPrefix, module.name, kUpWeight), module.up});
   }
   const auto all = config.has_other_layers ? std::vector<std::string>() : module_names(model, names);
+  ordered_json settings = to_json(config, modules, all);
+  append_token_rows(model, names, tensors, settings);
   write_folder(folder, [&](const fs::path& unfinished) {
     write_safetensors(unfinished / kWeightsName, tensors);
-    write_file(unfinished / kConfigName, to_json(config, modules, all).dump(2) + "\n");
+    write_file(unfinished / kConfigName, settings.dump(2) + "\n");
     if (write_more) {
       write_more(unfinished);
     }

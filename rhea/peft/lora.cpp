@@ -11,14 +11,28 @@
 #include <cmath>
 #include <memory>
 #include <utility>
+#include "rhea/peft/trainable_tokens.h"
 
 namespace rhea {
 namespace {
 
 constexpr std::string_view kDown = ".lora_A", kUp = ".lora_B";
 
+// Hugging Face module names, and the layers that they stand for.
+constexpr std::pair<std::string_view, std::string_view> kTargetAliases[] = {
+    {"self_attn.q_proj", "attention.wq"},   {"self_attn.k_proj", "attention.wk"},    {"self_attn.v_proj", "attention.wv"},
+    {"self_attn.o_proj", "attention.wo"},   {"self_attn.qkv_proj", "attention.wq"},  {"self_attn.qkv_proj", "attention.wk"},
+    {"self_attn.qkv_proj", "attention.wv"}, {"mlp.gate_proj", "feed_forward.w1"},    {"mlp.down_proj", "feed_forward.w2"},
+    {"mlp.up_proj", "feed_forward.w3"},     {"mlp.gate_up_proj", "feed_forward.w1"}, {"mlp.gate_up_proj", "feed_forward.w3"}};
+
 bool is_target(const Linear& linear, const std::string& target) {
-  return linear.name == target || linear.name.ends_with("." + target);
+  const auto is_named = [&target](const std::string& name) { return name == target || name.ends_with("." + target); };
+  const auto is_alias = [&](const auto& alias) {
+    const auto& [theirs, ours] = alias;
+    return linear.name.ends_with(ours) &&
+           is_named("model." + linear.name.substr(0, linear.name.size() - ours.size()) + std::string(theirs));
+  };
+  return target == "all-linear" || is_named(linear.name) || std::ranges::any_of(kTargetAliases, is_alias);
 }
 
 std::vector<std::string> last_parts_of_names(const Model& model) {
@@ -102,9 +116,11 @@ void merge_lora(Model& model, at::ScalarType dtype) {
     linear.weight->blocks.reset();
     linear.addition.reset();
   }
+  merge_token_rows(model, dtype);
   // They were added last, and the model's own parameters stay where they are: its layers point to them.
   auto& parameters = model.parameters();
-  while (parameters.back().name.ends_with(kDown) || parameters.back().name.ends_with(kUp)) {
+  while (parameters.back().name.ends_with(kDown) || parameters.back().name.ends_with(kUp) ||
+         parameters.back().name.ends_with(kTokenRowsSuffix)) {
     parameters.pop_back();
   }
 }
