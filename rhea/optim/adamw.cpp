@@ -12,6 +12,8 @@ class AdamW final : public UpdateRule {
 
   std::vector<std::string> state_names() const override { return {"exp_avg", "exp_avg_sq"}; }
 
+  bool is_shardable(std::string_view /*name*/) const override { return true; }
+
   void apply(const GroupUpdate& update) const override {
     const std::vector<at::Tensor> steps(update.parameters.size(), update.step);
     at::_fused_adamw_(update.parameters, update.gradients, update.state[0], update.state[1], /*max_exp_avg_sqs=*/{}, steps,

@@ -38,6 +38,9 @@ class UpdateRule {
   virtual std::vector<std::string> state_names() const = 0;
   // Changes the parameters and their state in place. Autograd is off.
   virtual void apply(const GroupUpdate& update) const = 0;
+  // Returns whether updating a matrix shard by shard equals updating it at once, which FSDP requires. The default finds out by
+  // calling apply() on a small matrix named `name`; override it if apply() has side effects or draws random numbers.
+  virtual bool is_shardable(std::string_view name) const;
 };
 
 struct ParameterGroup {
@@ -63,6 +66,9 @@ class Optimizer {
 
   // Copies a saved state in, all or nothing. An Error lists everything missing, unexpected or of another shape.
   void load_state(const TensorMap& saved);
+
+  // Throws UsageError if one of these sharded parameters has a rule that is not shardable.
+  void require_shardable(const std::vector<std::string>& sharded) const;
 
  private:
   struct Group {

@@ -13,6 +13,8 @@ class Sgd final : public UpdateRule {
     return momentum_ == 0 ? std::vector<std::string>{} : std::vector<std::string>{"momentum"};
   }
 
+  bool is_shardable(std::string_view /*name*/) const override { return true; }
+
   void apply(const GroupUpdate& update) const override {
     // A buffer of zeros makes the first step the same as all others: momentum * 0 + gradient.
     at::_fused_sgd_(update.parameters, update.gradients, momentum_ == 0 ? std::vector<at::Tensor>{} : update.state[0],
