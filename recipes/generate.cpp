@@ -17,6 +17,8 @@
 #include <rhea/train/program.h>
 #include <rhea/train/writer.h>
 
+#include <rhea/core/terminal_text.h>
+#include <unistd.h>
 #include <cstdio>
 #include <vector>
 
@@ -36,7 +38,9 @@ std::vector<std::int32_t> encode_prompt(const Tokenizer& tokenizer, const Pretra
   return ids;
 }
 
-void show(const std::string& text) {
+// Pipes and files get the exact text; a terminal gets control characters escaped.
+void show(const std::string& raw) {
+  const std::string text = isatty(STDOUT_FILENO) != 0 ? terminal_text(raw) : raw;
   std::fwrite(text.data(), 1, text.size(), stdout);
   std::fflush(stdout);
 }

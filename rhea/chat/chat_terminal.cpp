@@ -9,6 +9,7 @@
 #include <atomic>
 #include <cstdio>
 #include <iostream>
+#include "rhea/core/terminal_text.h"
 
 namespace rhea {
 namespace {
@@ -69,7 +70,7 @@ void ChatTerminal::show(std::string_view text, bool is_thought) {
     write_out(has_colour_ ? (is_thought ? kDim : kPlain) : "");
     write_out(is_thought ? "" : "\n\n");
   }
-  write_out(text);
+  write_out(terminal_text(text));
   std::fflush(stdout);
 }
 

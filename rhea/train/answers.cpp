@@ -17,6 +17,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <optional>
+#include "rhea/core/terminal_text.h"
 
 namespace rhea {
 namespace {
@@ -40,7 +41,7 @@ void add_prompts(const Batch& batch, std::int64_t row, std::vector<Tokens>& prom
 std::string answer(Model& model, const Tokenizer& tokenizer, const Tokens& prompt, const GenerateOptions& options) {
   std::string text = to_valid_text(tokenizer.decode(generate(model, prompt, options), /*skip_special_tokens=*/true));
   std::replace(text.begin(), text.end(), '\n', ' ');
-  return text;
+  return terminal_text(text);
 }
 
 bool ends_in(const TokenCorpus& corpus, std::int64_t document, const Tokens& end_tokens) {
@@ -125,7 +126,7 @@ void print_answers(const ResultConfig& config, Model& model, const Pretrained& b
   std::fflush(stdout);
   const auto untrained = load_model(base, model.compute_dtype(), model.device(), model.shape().max_seq_len);
   for (const Tokens& prompt : held_out_prompts(*validation, config.answers)) {
-    std::printf("\n%s\n", question_of(tokenizer, prompt).c_str());
+    std::printf("\n%s\n", terminal_text(question_of(tokenizer, prompt)).c_str());
     std::printf("  before  %s\n", answer(*untrained, tokenizer, prompt, options).c_str());
     std::printf("  now     %s\n", answer(model, tokenizer, prompt, options).c_str());
     std::fflush(stdout);

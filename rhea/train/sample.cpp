@@ -14,6 +14,7 @@
 #include <cstdio>
 #include <string>
 #include <vector>
+#include "rhea/core/terminal_text.h"
 
 namespace rhea {
 
@@ -57,7 +58,7 @@ void print_sample(Model& model, const Layout& layout, const Tokenizer& tokenizer
     text += tokenizer.decode(generated, /*skip_special_tokens=*/true);
     left -= std::max<std::int64_t>(static_cast<std::int64_t>(generated.size()), 1);
   }
-  std::printf("\na sample of what the model writes:\n\n%s\n", to_valid_text(text).c_str());
+  std::printf("\na sample of what the model writes:\n\n%s\n", terminal_text(to_valid_text(text)).c_str());
 }
 
 }  // namespace rhea
