@@ -19,13 +19,13 @@ bool check_as(const Program& program, std::span<const std::string> arguments) {
 
 const std::vector<Recipe>& builtin_recipes() {
   static const std::vector<Recipe> recipes = {
-      {{"pretrain", "train a language model from scratch, or continue training one"}, true, check_as<PretrainConfig>},
-      {{"finetune", "teach a model that exists your texts, prompts or chats"}, true, check_as<FinetuneConfig>},
-      {{"pretrain_fault_tolerant", "pre-train in groups that may fail and come back"}, true, check_as<FaultTolerantConfig>},
-      {{"pretrain_torchft", "pre-train in groups of which some are Python programs with torchft"},
+      {{"pretrain", "pre-train a language model from scratch, or continue pre-training"}, true, check_as<PretrainConfig>},
+      {{"finetune", "fine-tune a pretrained model (LoRA or full)"}, true, check_as<FinetuneConfig>},
+      {{"pretrain_fault_tolerant", "pre-train with replica groups that may fail and rejoin"},
        true,
        check_as<FaultTolerantConfig>},
-      {{"pretrain_diloco", "pre-train in groups that train alone for some steps, then average"}, true, check_as<DilocoConfig>},
+      {{"pretrain_torchft", "pre-train as a replica group of a torchft job"}, true, check_as<FaultTolerantConfig>},
+      {{"pretrain_diloco", "pre-train with DiLoCo or Local SGD over slow networks"}, true, check_as<DilocoConfig>},
       {{"generate", "generate text with a model"}, false, check_as<GenerateConfig>},
       {{"chat", "talk with a model"}, false, check_as<ChatConfig>}};
   return recipes;

@@ -10,8 +10,7 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <iterator>
-#include <sstream>
+#include "rhea/config/recipe_name.h"
 
 namespace rhea::cli {
 namespace {
@@ -57,10 +56,15 @@ Arguments started_with(const fs::path& config) {
   constexpr std::string_view kStart = "# rhea run ";
   const std::string text = read_file(config);
   if (!text.starts_with(kStart)) {
-    return {"pretrain"};
+    return {recipe_of_config(config)};
   }
-  std::istringstream line(text.substr(kStart.size(), text.find('\n') - kStart.size()));
-  return {std::istream_iterator<std::string>(line), {}};
+  constexpr std::string_view kRanks = " --nproc ";
+  const std::string line = text.substr(kStart.size(), text.find_first_of("\r\n") - kStart.size());
+  const std::size_t ranks = line.rfind(kRanks);  // the path of a recipe may contain spaces
+  if (ranks == std::string::npos) {
+    return {line};
+  }
+  return {line.substr(0, ranks), "--nproc", line.substr(ranks + kRanks.size())};
 }
 
 int resume(Arguments& arguments) {

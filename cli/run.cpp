@@ -17,6 +17,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <thread>
+#include "rhea/config/recipe_name.h"
 
 namespace rhea::cli {
 namespace {
@@ -24,6 +25,7 @@ namespace {
 constexpr const char* kUsage =
     "usage: rhea run RECIPE [--nproc N] [--restarts N] [--config CONFIG] [section.key=value ...]\n\n"
     "RECIPE is a built-in recipe (rhea ls), a .cpp file of your own, which is built first, or any other program.\n"
+    "Without RECIPE, rhea run --config CONFIG starts the recipe that the config names in job.recipe.\n"
     "CONFIG is a .toml or .yaml file, or a name from rhea ls. Settings on the command line, such as training.steps=100, "
     "override\n"
     "those in CONFIG. rhea run RECIPE --help lists all settings.\n\n"
@@ -148,6 +150,10 @@ int run(Arguments& arguments) {
     print(kUsage);
     return arguments.empty() ? kExitUsage : kExitDone;
   }
+  if (arguments[0].starts_with("--config")) {
+    Arguments rest = arguments;
+    arguments.insert(arguments.begin(), recipe_of_config(find_config(take_option(rest, "--config", ""))));
+  }
   const std::string recipe = arguments[0];
   arguments.erase(arguments.begin());
   const Recipe* builtin = find_recipe(recipe);
@@ -190,7 +196,7 @@ int run(Arguments& arguments) {
 
 // Their recipes answer --help themselves.
 constexpr Command kRun = {"run", "run a recipe (a training program): a built-in one, or a .cpp file of your own", "", run};
-constexpr Command kFinetune = {"finetune", "teach a model that exists your texts, prompts or chats", "", finetune};
+constexpr Command kFinetune = {"finetune", "fine-tune a pretrained model (LoRA or full)", "", finetune};
 constexpr Command kPretrain = {"pretrain", "train a language model, or continue training one", "", pretrain};
 
 }  // namespace rhea::cli

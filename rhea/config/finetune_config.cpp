@@ -1,11 +1,9 @@
 #include "rhea/config/finetune_config.h"
 
+#include "rhea/config/recipe_name.h"
 #include "rhea/core/error.h"
-#include "rhea/core/files.h"
-#include "rhea/core/text.h"
 
 #include <algorithm>
-#include <sstream>
 
 namespace rhea {
 
@@ -20,15 +18,19 @@ void BaseModelConfig::declare(KeyTable& keys) {
 void LoraConfig::declare(KeyTable& keys) {
   keys.section("adapter", "What is trained: small matrices beside the model's weights, or the weights themselves");
   keys.add("kind", &kind,
-           "lora: small matrices beside frozen weights, with little memory; none: all weights, with eight times the memory",
+           "lora: small matrices beside frozen weights, with little memory; none: all weights, with eight times the memory and a "
+           "default optimizer.lr of 2e-5",
            one_of({"lora", "none"}));
   keys.add("rank", &rank, "size of the small matrices; a larger rank learns more from large data sets, and costs memory",
            between(1, 4096));
   keys.add("alpha", &alpha, "strength of the adapter: its output is multiplied by alpha / rank", greater_than(0));
   keys.add("dropout", &dropout, "share of the adapter's inputs that each step leaves out; above 0 it learns less by heart",
            {.least = 0, .most = 1, .below_most = true});
-  keys.add("targets", &targets, "layers that get an adapter, such as wq, wv; empty: all linear layers");
+  keys.add("targets", &targets, "layers that get an adapter, such as q_proj,v_proj or wq,wv; empty: all linear layers");
   keys.add("rank_stabilized", &rank_stabilized, "multiply by alpha / sqrt(rank) instead, for ranks above 64");
+  keys.add("train_tokens", &train_tokens,
+           "tokens whose embedding and head rows are trained too; auto: special tokens of the data that are untrained in the "
+           "base model; none: no token");
 }
 
 void ResultConfig::declare(KeyTable& keys) {
@@ -37,6 +39,10 @@ void ResultConfig::declare(KeyTable& keys) {
   keys.add("answers", &answers, "at the end, answer this many prompts of the validation set, before and after training",
            at_least(0));
   keys.add("answer_tokens", &answer_tokens, "length of these answers", at_least(1));
+  keys.add("dtype", &dtype,
+           "dtype of model/; auto: float32 after full fine-tuning, whose updates 16 bits would round away, and bfloat16 for a "
+           "merged adapter",
+           one_of({"auto", "float32", "bfloat16", "float16"}));
 }
 
 FinetuneConfig::FinetuneConfig() {
@@ -65,21 +71,21 @@ void FinetuneConfig::declare(KeyTable& keys) {
   result.declare(keys);
 }
 
-bool configures_finetuning(const std::filesystem::path& config) {
-  std::istringstream lines(read_file(config));
-  std::string section;
-  for (std::string line; std::getline(lines, line);) {
-    const std::size_t name_end = std::min(line.find_first_of(": =#"), line.size());
-    if (line.starts_with('[')) {  // TOML
-      section = line.substr(1, line.find(']') - 1);
-    } else if (name_end > 0 && line[name_end] == ':') {  // YAML
-      section = line.substr(0, name_end);
-    }
-    if (section == "adapter" || (section == "model" && trimmed(line, " \t").starts_with("path"))) {
-      return true;
-    }
+void settle_learning_rate(KeyTable& keys) {
+  constexpr double kFullFinetuning = 2e-5;
+  if (!keys.has_key("adapter.kind") || !keys.has_key("optimizer.lr")) {
+    return;
   }
-  return false;
+  const Key& key = keys.require_key("optimizer", "lr", "");
+  double& lr = *std::get<double*>(key.field);
+  const bool is_default = !key.is_given && lr == FinetuneConfig().optimizer.lr;
+  if (is_default && *std::get<std::string*>(keys.require_key("adapter", "kind", "").field) == "none") {
+    lr = kFullFinetuning;
+  }
+}
+
+bool configures_finetuning(const std::filesystem::path& config) {
+  return recipe_of_config(config) == "finetune";
 }
 
 void check(const FinetuneConfig& config) {
@@ -106,6 +112,9 @@ void check_plan(const FinetuneConfig& config) {
   const LoraConfig& adapter = config.adapter;
   if (adapter.kind == "none" && (adapter.dropout > 0 || !adapter.targets.empty() || adapter.rank_stabilized)) {
     fail_usage("adapter.kind=none trains all weights: leave out adapter.dropout, targets and rank_stabilized");
+  }
+  if (config.result.dtype != "auto" && config.result_name() != "model") {
+    fail_usage("result.dtype applies to model/: add result.merged_model=true. An adapter is always saved in float32");
   }
   if (adapter.kind == "none" && config.result.merged_model) {
     fail_usage("result.merged_model=true needs adapter.kind=lora: without an adapter the whole model is written anyway");

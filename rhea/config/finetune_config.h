@@ -47,7 +47,10 @@ struct FinetuneConfig : TrainConfig {
   std::string result_name() const override { return adapter.kind == "none" || result.merged_model ? "model" : "adapter"; }
 };
 
-// Whether a file is a configuration of this recipe, and not of pretrain: it has [adapter], or names a model's path.
+// Lowers the default of optimizer.lr for adapter.kind=none, where LoRA's rate would ruin the model. parse_config() calls it.
+void settle_learning_rate(KeyTable& keys);
+
+// Returns whether recipe_of_config() is "finetune".
 bool configures_finetuning(const std::filesystem::path& config);
 
 // Checks that the values fit together. Throws UsageError naming the keys and numbers.

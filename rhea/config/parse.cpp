@@ -15,6 +15,8 @@
 #include <filesystem>
 #include <optional>
 #include <variant>
+#include "rhea/config/finetune_config.h"
+#include "rhea/config/recipe_name.h"
 
 namespace rhea {
 namespace {
@@ -185,6 +187,8 @@ bool parse_arguments(KeyTable& keys, const Program& program, std::span<const std
     adopt_run_folder(keys, file);
   }
   apply_overrides(keys, rest);
+  settle_recipe(keys, program.name);
+  settle_learning_rate(keys);
   return true;
 }
 
