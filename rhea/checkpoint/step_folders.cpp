@@ -77,8 +77,14 @@ void remove_old_checkpoints(const fs::path& folder, std::int64_t step, std::int6
   std::erase_if(steps, [&](std::int64_t other) { return other > step; });
   steps.resize(steps.size() - std::min(steps.size(), static_cast<std::size_t>(keep)));
   for (const std::int64_t old : steps) {
-    remove_whole_folder(folder / step_folder_name(old));
+    if (!fs::exists(keep_marker(folder / step_folder_name(old)))) {
+      remove_whole_folder(folder / step_folder_name(old));
+    }
   }
+}
+
+fs::path keep_marker(const fs::path& step_folder) {
+  return step_folder.string() + ".keep";
 }
 
 fs::path resolve_checkpoint(const fs::path& path, std::string_view folder_name) {

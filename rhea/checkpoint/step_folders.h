@@ -27,6 +27,9 @@ std::vector<std::int64_t> list_complete_steps(const std::filesystem::path& folde
 // Broken checkpoints and all other files stay. Failures are warnings: the checkpoint just written is safe.
 void remove_old_checkpoints(const std::filesystem::path& folder, std::int64_t step, std::int64_t keep);
 
+// Returns the path of "step-N.keep". While that file exists, remove_old_checkpoints() keeps step-N.
+std::filesystem::path keep_marker(const std::filesystem::path& step_folder);
+
 // `path` itself if it is a step folder, else the newest complete one in `path` or path/folder_name (so a run's folder will do).
 // Throws UsageError that lists what is there.
 std::filesystem::path resolve_checkpoint(const std::filesystem::path& path, std::string_view folder_name = "checkpoint");

@@ -318,6 +318,11 @@ TensorMap read_checkpoint_model(const fs::path& step_folder) {
 
 void check_files(const fs::path& step_folder, const CheckpointIndex& index, int reader, int readers) {
   std::set<std::string> names = {kConfigName};
+  for (const auto& [name, record] : index.files) {
+    if (!name.ends_with(".safetensors")) {
+      names.insert(name);
+    }
+  }
   for (const TensorRecords* records : {&index.model, &index.optimizer}) {
     for (const auto& [tensor, record] : *records) {
       for (const Slice& slice : record.slices) {

@@ -8,6 +8,10 @@
 #include <map>
 #include <string>
 #include <utility>
+#include "rhea/checkpoint/index.h"
+#include "rhea/core/files.h"
+#include "rhea/pretrained/finetune_run.h"
+#include "rhea/pretrained/provenance.h"
 
 namespace rhea {
 namespace {
@@ -52,9 +56,16 @@ std::unique_ptr<Model> load_model(const Pretrained& source, at::ScalarType dtype
 }
 
 void load_adapter(Model& model, const Pretrained& source) {
-  if (!source.adapter.empty()) {
-    load_adapter(model, source.adapter, transformers_names(model, source));
+  if (source.adapter.empty()) {
+    return;
   }
+  if (fs::exists(source.adapter / kIndexName)) {
+    return load_checkpoint_adapter(model, source.adapter);
+  }
+  if (const auto provenance = read_provenance(source.adapter)) {
+    require_recorded_base(*provenance, source.adapter, source.base, weights_fingerprint(source, /*with_adapter=*/false));
+  }
+  load_adapter(model, source.adapter, transformers_names(model, source));
 }
 
 void save_adapter(const fs::path& folder, const Model& model, const Pretrained& source, double dropout) {
@@ -62,15 +73,26 @@ void save_adapter(const fs::path& folder, const Model& model, const Pretrained& 
   if (source.sees_images) {  // there, the part that reads text is one of several
     names = [names = std::move(names)](const std::string& layer) {
       ModulePart part = names(layer);
-      part.module.insert(std::string_view("model.").size(), "language_model.");
+      if (part.module.starts_with("model.")) {
+        part.module.insert(std::string_view("model.").size(), "language_model.");
+      }
       return part;
     };
   }
   AdapterConfig config{.dropout = dropout,
                        .has_transposed_weights = std::holds_alternative<Gpt2Args>(source.args),
                        .has_other_layers = source.sees_images};
-  name_base(source.base, config);
-  save_adapter(folder, model, names, config, [&source](const fs::path& unfinished) { write_tokenizer(unfinished, source); });
+  const bool is_pinned_on_hub = !source.pinned_base.empty() && !fs::exists(source.pinned_base);
+  name_base(is_pinned_on_hub ? source.pinned_base : source.base, config);
+  const Provenance provenance{.base = config.base_model,
+                              .pinned_base = source.pinned_base,
+                              .base_fingerprint = source.weights ? weights_fingerprint(source, /*with_adapter=*/false) : "",
+                              .system_prompt = source.system_prompt,
+                              .chat_date = source.chat_date};
+  save_adapter(folder, model, names, config, [&](const fs::path& unfinished) {
+    write_tokenizer(unfinished, source);
+    write_file(unfinished / kProvenanceName, provenance_json(provenance));
+  });
 }
 
 }  // namespace rhea

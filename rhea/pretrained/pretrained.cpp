@@ -1,7 +1,6 @@
 #include "rhea/pretrained/pretrained.h"
 
 #include "rhea/checkpoint/index.h"
-#include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -13,13 +12,16 @@
 #include "rhea/pretrained/end_tokens.h"
 #include "rhea/pretrained/gguf/gguf_model.h"
 #include "rhea/pretrained/hf_folder.h"
-#include "rhea/pretrained/result_step.h"
 #include "rhea/pretrained/run_checkpoint.h"
 #include "rhea/tokenizers/tokenizer.h"
 
 #include <fmt/ranges.h>
 
 #include <vector>
+#include "rhea/core/stop_signal.h"
+#include "rhea/hub/hub_name.h"
+#include "rhea/pretrained/finetune_run.h"
+#include "rhea/pretrained/provenance.h"
 
 namespace rhea {
 namespace {
@@ -27,6 +29,19 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr const char* kAdapterConfig = "adapter_config.json";
+
+Pretrained open_adapter_base(const fs::path& folder, const std::string& base) {
+  try {
+    return open_pretrained(base_to_open(read_provenance(folder).value_or(Provenance()), base));
+  } catch (const Stopped&) {
+    throw;
+  } catch (const Error& error) {
+    throw Error(
+        fmt::format("{}\nThis is the base model of the adapter. To name another copy of it, edit base_model_name_or_path in {}",
+                    error.what(), (folder / kAdapterConfig).string()),
+        error.status());
+  }
+}
 
 // An adapter names its base as it was given: a name on the hub, a path, or a path from its own folder.
 Pretrained open_adapter(const fs::path& folder) {
@@ -45,7 +60,7 @@ Pretrained open_adapter(const fs::path& folder) {
   if (looks_like_hub_name(base) && config.top().has("revision")) {
     base += fmt::format("@{}", config.top()["revision"].string());
   }
-  Pretrained source = open_pretrained(base);
+  Pretrained source = open_adapter_base(folder, base);
   source.adapter = folder;
   // Whoever trains an adapter may have changed the chat template.
   if (!tokenizer_file_in(folder).empty()) {
@@ -61,26 +76,23 @@ std::vector<std::string> gguf_files_in(const fs::path& folder) {
   return names;
 }
 
-Pretrained open_path(const fs::path& path);
-
-// A run that fine-tuned a model.
-Pretrained open_finetuned(const fs::path& path) {
-  for (const char* result : {"adapter", "model"}) {
-    if (!fs::exists(path / result)) {
-      continue;
-    }
-    const auto steps = list_complete_steps(path / CheckpointConfig().folder);
-    if (!steps.empty() && steps.back() > read_result_step(path).value_or(0)) {
-      log_warning(
-          "{}: this is the model of step {}, but the run has come to step {} and not to its end. To end it: rhea resume {}",
-          path.string(), read_result_step(path).value_or(0), steps.back(), path.string());
-    }
-    Pretrained source = open_path(path / result);
-    source.base = source.adapter.empty() ? (path / result).string() : source.base;
-    return source;
+Pretrained with_provenance(Pretrained source, const fs::path& folder) {
+  if (const auto provenance = read_provenance(folder)) {
+    apply_provenance(*provenance, source);
   }
-  fail_usage("{}: this run has not ended, so there is no fine-tuned model yet. To end it: rhea resume {}", path.string(),
-             path.string());
+  return source;
+}
+
+// Returns a hub name with the commit of its cached files, ".../snapshots/COMMIT/...", and any other name as an absolute path.
+std::string pinned_name(const std::string& model, const fs::path& path) {
+  const auto name = fs::exists(model) ? std::nullopt : parse_model_name(model);
+  for (fs::path snapshot = path; name && snapshot.has_relative_path(); snapshot = snapshot.parent_path()) {
+    if (snapshot.parent_path().filename() == "snapshots") {
+      const std::string file = fs::is_directory(path) ? "" : "/" + path.lexically_relative(snapshot).string();
+      return fmt::format("{}@{}{}", name->repository, snapshot.filename().string(), file);
+    }
+  }
+  return fs::absolute(path).lexically_normal().string();
 }
 
 Pretrained open_path(const fs::path& path) {
@@ -91,13 +103,13 @@ Pretrained open_path(const fs::path& path) {
     fail_usage("{}: a model is a folder or a GGUF file, and this is neither", path.string());
   }
   if (fs::exists(path / kAdapterConfig)) {
-    return open_adapter(path);
+    return with_provenance(open_adapter(path), path);
   }
   if (fs::exists(path / "config.json")) {
-    return open_hf_folder(path);
+    return with_provenance(open_hf_folder(path), path);
   }
   if (fs::exists(path / kConfigName) && configures_finetuning(path / kConfigName)) {
-    return open_finetuned(path);
+    return open_finetune_run(path);
   }
   if (is_run(path)) {
     return open_run(path);
@@ -130,6 +142,7 @@ Pretrained open_pretrained(const std::string& model) {
   Pretrained source = open_path(path);
   source.name = model;
   source.base = source.base.empty() ? model : source.base;
+  source.pinned_base = source.pinned_base.empty() ? pinned_name(model, path) : source.pinned_base;
   return source;
 }
 

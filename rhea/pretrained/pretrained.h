@@ -48,8 +48,11 @@ struct Pretrained {
   GenerationDefaults generation = {};
   std::filesystem::path generation_config = {};  // the published file, which may say more; empty: there is none
   std::shared_ptr<const WeightSource> weights = {};
-  std::filesystem::path adapter = {};  // an adapter's folder that belongs on top; empty: none
+  std::filesystem::path adapter = {};  // an adapter's folder or a LoRA checkpoint that belongs on top; empty: none
   std::optional<bool> adds_bos = {};   // whether a run's texts began with BOS, where its configuration says so
+  std::string system_prompt = {};      // that all fine-tuning examples had in common; empty: none
+  std::string chat_date = {};          // dataset.chat_date of the fine-tune; empty: unknown
+  std::string pinned_base = {};        // `base` as a name whose weights do not move: one checkpoint, or a hub commit
 };
 
 // Whether a text for the model begins with BOS: for a run as in training, else as transformers has it.

@@ -78,6 +78,10 @@ fs::path tokenizer_of_checkpoint(const fs::path& checkpoint) {
   fail("{}: the model's tokenizer is missing, both here and in the run's folder", checkpoint.string());
 }
 
+std::shared_ptr<const WeightSource> checkpoint_weights(const fs::path& checkpoint) {
+  return std::make_shared<CheckpointWeights>(checkpoint);
+}
+
 bool is_run(const fs::path& path) {
   // Replica groups share the checkpoints of a folder whose other files each of them has for itself.
   const bool holds_groups = !list_steps(path / CheckpointConfig().folder).empty();
@@ -95,7 +99,8 @@ Pretrained open_run(const fs::path& path) {
   if (const auto eos = load_tokenizer(source.tokenizer)->eos_id()) {
     source.end_tokens = {*eos};
   }
-  source.weights = std::make_shared<CheckpointWeights>(checkpoint);
+  source.weights = checkpoint_weights(checkpoint);
+  source.pinned_base = fs::canonical(checkpoint).string();
   return source;
 }
 

@@ -19,6 +19,9 @@ ModelOptions model_options(const PretrainConfig& config);
 // folder. Throws Error if it is in neither.
 std::filesystem::path tokenizer_of_checkpoint(const std::filesystem::path& checkpoint);
 
+// Returns the model tensors of a checkpoint, which are read on first use.
+std::shared_ptr<const WeightSource> checkpoint_weights(const std::filesystem::path& checkpoint);
+
 bool is_run(const std::filesystem::path& path);
 // The newest complete checkpoint. Throws UsageError if there is none.
 Pretrained open_run(const std::filesystem::path& path);

@@ -16,6 +16,7 @@
 #include <algorithm>
 #include <array>
 #include <utility>
+#include "rhea/pretrained/provenance.h"
 
 namespace rhea {
 namespace {
@@ -144,7 +145,8 @@ void write_weights(const fs::path& folder, const std::vector<Target>& targets, c
 void refuse_other_files(const fs::path& folder) {
   for (const std::string& name : names_in(folder)) {
     const bool is_ours = name.ends_with(".safetensors") || name == "model.safetensors.index.json" || name == "config.json" ||
-                         name == "generation_config.json" || std::ranges::find(kTokenizerFiles, name) != kTokenizerFiles.end();
+                         name == "generation_config.json" || name == kProvenanceName ||
+                         std::ranges::find(kTokenizerFiles, name) != kTokenizerFiles.end();
     if (!is_ours) {
       fail_usage("{}: writing the model would replace this folder, including {}; choose another folder", folder.string(), name);
     }
@@ -204,6 +206,10 @@ void save_pretrained(const fs::path& folder, const Model& model, const Pretraine
   write_folder(folder, [&](const fs::path& unfinished) {
     write_file(unfinished / "config.json", config);
     write_tokenizer(unfinished, source);
+    if (!source.system_prompt.empty() || !source.chat_date.empty()) {
+      write_file(unfinished / kProvenanceName,
+                 provenance_json({.system_prompt = source.system_prompt, .chat_date = source.chat_date}));
+    }
     write_weights(unfinished, targets, source, dtype);
   });
 }

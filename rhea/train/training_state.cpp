@@ -1,12 +1,12 @@
 #include "rhea/train/training_state.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/hash.h"
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/models/model.h"
 #include "rhea/optim/optimizer.h"
 #include "rhea/optim/outlier_guard.h"
+#include "rhea/pretrained/provenance.h"
 #include "rhea/train/gradients.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/progress.h"
@@ -144,20 +144,7 @@ Snapshot gather(const TrainingState& state, const std::string& request, bool mod
 }
 
 std::string fingerprint(const Model& model) {
-  constexpr std::size_t kBytes = 4096;  // of each
-  Xxh64 hash;
-  bool has_frozen = false;
-  for (const Parameter& parameter : model.parameters()) {
-    if (!parameter.is_trained()) {
-      const at::Tensor start =
-          parameter.tensor.flatten().narrow(0, 0, std::min<std::int64_t>(parameter.tensor.numel(), kBytes / 4));
-      const at::Tensor bytes = start.to(at::kCPU).contiguous();
-      hash.update(parameter.name.data(), parameter.name.size());
-      hash.update(bytes.const_data_ptr(), bytes.nbytes());
-      has_frozen = true;
-    }
-  }
-  return has_frozen ? fmt::format("{:016x}", hash.digest()) : "";
+  return frozen_fingerprint(model);
 }
 
 Progress progress_of(const std::string& values_json) {

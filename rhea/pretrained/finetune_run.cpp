@@ -1,0 +1,150 @@
+#include "rhea/pretrained/finetune_run.h"
+
+#include "rhea/checkpoint/step_folders.h"
+#include "rhea/checkpoint/store.h"
+#include "rhea/config/file_readers.h"
+#include "rhea/config/finetune_config.h"
+#include "rhea/config/parse.h"
+#include "rhea/core/json_view.h"
+#include "rhea/core/log.h"
+#include "rhea/peft/lora.h"
+#include "rhea/peft/trainable_tokens.h"
+#include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/provenance.h"
+#include "rhea/pretrained/result_step.h"
+#include "rhea/pretrained/run_checkpoint.h"
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+// Returns model.path as the run has it now: it is updated when the run resumes with a moved base.
+std::string current_model_path(const fs::path& checkpoint) {
+  std::string saved = read_finetune_config(checkpoint).model.path;
+  const fs::path run = fs::canonical(checkpoint).parent_path().parent_path();
+  const bool has_moved = saved.starts_with('/') && !fs::exists(saved) && fs::exists(run / kConfigName);
+  return has_moved ? read_finetune_config(run).model.path : saved;
+}
+
+void require_starting_model(const fs::path& checkpoint, const Pretrained& start) {
+  if (const auto provenance = read_provenance(checkpoint)) {
+    require_recorded_base(*provenance, checkpoint, start.name, weights_fingerprint(start, /*with_adapter=*/true));
+  }
+}
+
+Pretrained open_finetune_checkpoint(const fs::path& checkpoint) {
+  CheckpointIndex text_files = read_checkpoint_index(checkpoint);  // tensors are verified when they are read
+  text_files.model.clear();
+  text_files.optimizer.clear();
+  check_files(checkpoint, text_files);
+
+  const FinetuneConfig config = read_finetune_config(checkpoint);
+  Pretrained source = open_starting_model(checkpoint, current_model_path(checkpoint));
+  if (config.adapter.kind == "none") {
+    require_starting_model(checkpoint, source);  // the architecture comes from it
+    source.adapter.clear();
+    source.weights = checkpoint_weights(checkpoint);
+    source.base = source.pinned_base = fs::canonical(checkpoint).string();
+  } else {
+    source.adapter = checkpoint;
+  }
+  source.tokenizer = tokenizer_of_checkpoint(checkpoint);
+  apply_provenance(read_provenance(checkpoint).value_or(Provenance{.chat_date = config.dataset.chat_date}), source);
+  return source;
+}
+
+bool is_saved_in_float32(const fs::path& model) {
+  const JsonFile config(model / "config.json");
+  return config.top().string("dtype", config.top().string("torch_dtype", "")) == "float32";
+}
+
+// Prefers the fp32 master weights of the checkpoint to their rounded copy.
+Pretrained open_master_weights(const fs::path& checkpoint, Pretrained rounded) {
+  try {
+    Pretrained master = open_finetune_checkpoint(checkpoint);
+    master.end_tokens = rounded.end_tokens;
+    master.base = rounded.base;  // which other programs can open
+    return master;
+  } catch (const Error& error) {
+    log_warning("using the 16-bit weights of {}, because the fp32 checkpoint does not open: {}", rounded.name, error.what());
+    return rounded;
+  }
+}
+
+}  // namespace
+
+FinetuneConfig read_finetune_config(const fs::path& folder) {
+  FinetuneConfig config;
+  KeyTable keys = key_table_of(config);
+  keys.allow_other_sections();  // of a user's own recipe
+  read_config_file(keys, folder / kConfigName);
+  return config;
+}
+
+Pretrained open_starting_model(const fs::path& checkpoint, const std::string& name) {
+  const fs::path path = name;
+  if (std::error_code ignored; fs::equivalent(path, checkpoint / ".." / "..", ignored)) {
+    fail_usage("{}: its base model {} has been replaced by this run itself", checkpoint.string(), name);
+  }
+  if (const auto provenance = read_provenance(checkpoint)) {
+    return open_pretrained(base_to_open(*provenance, fs::exists(path) ? fs::canonical(path).string() : name));
+  }
+  // Releases without rhea.json took a full fine-tune's model/, not its master weights.
+  const bool is_full_run = fs::exists(path / kResultName) && !fs::exists(path / "adapter");
+  return open_pretrained(is_full_run ? (path / "model").string() : name);
+}
+
+Pretrained open_finetune_run(const fs::path& path) {
+  if (fs::exists(path / kIndexName)) {
+    return open_finetune_checkpoint(path);
+  }
+  const FinetuneConfig config = read_finetune_config(path);
+  const bool has_adapter = fs::exists(path / "adapter");
+  const fs::path result = path / (has_adapter ? "adapter" : "model");
+  const std::int64_t result_step = fs::exists(result) ? read_result_step(path).value_or(0) : -1;
+  const std::vector<std::int64_t> steps = list_complete_steps(path / config.checkpoint.folder);
+  const std::int64_t newest = steps.empty() ? -1 : steps.back();
+  const fs::path checkpoint = path / config.checkpoint.folder / step_folder_name(newest);
+  if (newest > result_step) {
+    log_info("{0} has not finished: using its checkpoint of step {1}. To finish it: rhea resume {0}", path.string(), newest);
+    return open_finetune_checkpoint(checkpoint);
+  }
+  if (result_step < 0) {
+    fail_usage("{}: this run has no checkpoint and no fine-tuned model yet", path.string());
+  }
+  Pretrained source = open_pretrained(result.string());
+  source.chat_date = config.dataset.chat_date;
+  if (has_adapter || newest != result_step || is_saved_in_float32(result)) {
+    return source;
+  }
+  return open_master_weights(checkpoint, std::move(source));
+}
+
+void load_checkpoint_adapter(Model& model, const fs::path& checkpoint) {
+  const Pretrained start = open_starting_model(checkpoint, current_model_path(checkpoint));
+  require_starting_model(checkpoint, start);
+  const LoraConfig lora = read_finetune_config(checkpoint).adapter;
+  if (start.adapter.empty()) {
+    add_lora(model, {.rank = lora.rank, .alpha = lora.alpha, .rank_stabilized = lora.rank_stabilized, .targets = lora.targets},
+             /*seed=*/0);
+  } else {
+    load_adapter(model, start);
+  }
+  const auto provenance = read_provenance(checkpoint);
+  if (!provenance && read_checkpoint_index(checkpoint).values_json.find(frozen_fingerprint(model)) == std::string::npos) {
+    fail("{} belongs to another model: the weights of {} have changed since it was trained", checkpoint.string(), start.name);
+  }
+  for (Parameter* matrix : token_matrices(model)) {
+    add_token_rows(model, *matrix, provenance.value_or(Provenance()).trained_tokens);
+  }
+  std::vector<NamedTensor> trained;
+  for (const Parameter& parameter : model.parameters()) {
+    if (parameter.is_trained()) {
+      trained.push_back({parameter.name, parameter.tensor.detach()});
+    }
+  }
+  check_and_copy(read_checkpoint_model(checkpoint), trained, checkpoint.string());
+}
+
+}  // namespace rhea

@@ -1,0 +1,24 @@
+// Opens a fine-tuning run, finished or not, or any of its checkpoints as a model.
+#pragma once
+
+#include "rhea/pretrained/pretrained.h"
+
+#include <filesystem>
+
+namespace rhea {
+
+struct FinetuneConfig;
+
+// Reads the config.toml of a run or checkpoint.
+FinetuneConfig read_finetune_config(const std::filesystem::path& folder);
+
+// Opens the model that the run of this checkpoint started from. `name` is its model.path.
+Pretrained open_starting_model(const std::filesystem::path& checkpoint, const std::string& name);
+
+// Opens a checkpoint, or a run's newest weights in the highest precision that it holds.
+Pretrained open_finetune_run(const std::filesystem::path& path);
+
+// Attaches the adapter of a LoRA checkpoint to its loaded base model. Throws Error if the base has changed.
+void load_checkpoint_adapter(Model& model, const std::filesystem::path& checkpoint);
+
+}  // namespace rhea

@@ -1,0 +1,128 @@
+#include "rhea/pretrained/provenance.h"
+
+#include "rhea/checkpoint/index.h"
+#include "rhea/core/files.h"
+#include "rhea/core/hash.h"
+#include "rhea/core/json_view.h"
+#include "rhea/hub/hub.h"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <limits>
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+std::vector<std::int32_t> read_token_list(const JsonView& json, std::string_view name) {
+  std::vector<std::int32_t> ids;
+  for (const JsonView& id : json.has(name) ? json[name].items() : std::vector<JsonView>()) {
+    ids.push_back(static_cast<std::int32_t>(id.integer(0, std::numeric_limits<std::int32_t>::max())));
+  }
+  return ids;
+}
+
+}  // namespace
+
+std::string provenance_json(const Provenance& provenance) {
+  nlohmann::ordered_json json = nlohmann::ordered_json::object();
+  const auto add = [&json](const char* name, const auto& value) {
+    if (!value.empty()) {
+      json[name] = value;
+    }
+  };
+  add("base", provenance.base);
+  add("pinned_base", provenance.pinned_base);
+  add("base_fingerprint", provenance.base_fingerprint);
+  add("system_prompt", provenance.system_prompt);
+  add("chat_date", provenance.chat_date);
+  add("stop_tokens", provenance.stop_tokens);
+  add("trained_tokens", provenance.trained_tokens);
+  return json.dump(2) + "\n";
+}
+
+std::optional<Provenance> read_provenance(const fs::path& folder) {
+  if (!fs::exists(folder / kProvenanceName)) {
+    return std::nullopt;
+  }
+  const JsonFile file(folder / kProvenanceName);
+  const auto text = [&file](std::string_view name) { return std::string(file.top().string(name, "")); };
+  return Provenance{.base = text("base"),
+                    .pinned_base = text("pinned_base"),
+                    .base_fingerprint = text("base_fingerprint"),
+                    .system_prompt = text("system_prompt"),
+                    .chat_date = text("chat_date"),
+                    .stop_tokens = read_token_list(file.top(), "stop_tokens"),
+                    .trained_tokens = read_token_list(file.top(), "trained_tokens")};
+}
+
+void apply_provenance(const Provenance& provenance, Pretrained& source) {
+  source.system_prompt = provenance.system_prompt;
+  source.chat_date = provenance.chat_date;
+  if (!provenance.stop_tokens.empty()) {
+    source.end_tokens = provenance.stop_tokens;
+  }
+}
+
+std::string weights_fingerprint(const Pretrained& source, bool with_adapter) {
+  Xxh64 hash;
+  std::vector<std::string> names = source.weights->names();
+  std::ranges::sort(names);
+  const auto shapes = build_model(source);
+  for (const Parameter& parameter : shapes->parameters()) {
+    if (std::ranges::binary_search(names, parameter.name)) {  // load_weights() reports missing tensors
+      const at::Tensor bytes = source.weights->load(parameter.name).tensor.contiguous();
+      hash.update(bytes.const_data_ptr(), bytes.nbytes());
+    }
+  }
+  for (const char* name : {"adapter_model.safetensors", kIndexName}) {  // an index holds the checksums of its tensors
+    if (with_adapter && !source.adapter.empty() && fs::exists(source.adapter / name)) {
+      const MappedFile file(source.adapter / name);
+      hash.update(file.bytes().data(), file.bytes().size());
+    }
+  }
+  return fmt::format("{:016x}", hash.digest());
+}
+
+std::string frozen_fingerprint(const Model& model) {
+  constexpr std::size_t kBytes = 4096;  // of each
+  Xxh64 hash;
+  bool has_frozen = false;
+  for (const Parameter& parameter : model.parameters()) {
+    if (!parameter.is_trained()) {
+      const at::Tensor start =
+          parameter.tensor.flatten().narrow(0, 0, std::min<std::int64_t>(parameter.tensor.numel(), kBytes / 4));
+      const at::Tensor bytes = start.to(at::kCPU).contiguous();
+      hash.update(parameter.name.data(), parameter.name.size());
+      hash.update(bytes.const_data_ptr(), bytes.nbytes());
+      has_frozen = true;
+    }
+  }
+  return has_frozen ? fmt::format("{:016x}", hash.digest()) : "";
+}
+
+void require_recorded_base(const Provenance& provenance, const fs::path& folder, const std::string& name,
+                           const std::string& fingerprint) {
+  if (provenance.base_fingerprint.empty() || provenance.base_fingerprint == fingerprint) {
+    return;
+  }
+  const std::string advice =
+      fs::exists(folder / kIndexName)
+          ? "To resume, set model.path to those weights; for a new run, choose another job.dump_folder"
+          : fmt::format("Restore those weights, or delete base_fingerprint from {} to apply the adapter anyway",
+                        (folder / kProvenanceName).string());
+  fail(
+      "{} belongs to another model: it was fine-tuned from {} with fingerprint {}, but the weights of {} now have fingerprint "
+      "{}. {}",
+      folder.string(), provenance.pinned_base, provenance.base_fingerprint, name, fingerprint, advice);
+}
+
+std::string base_to_open(const Provenance& provenance, const std::string& name) {
+  const std::string& pinned = provenance.pinned_base;
+  const bool is_there = fs::exists(pinned) || (!pinned.starts_with('/') && looks_like_hub_name(pinned));
+  return name == provenance.base && is_there ? pinned : name;
+}
+
+}  // namespace rhea

@@ -1,0 +1,44 @@
+// rhea.json: what a fine-tune started from and how it was prompted. Its checkpoints, adapter and model each hold one.
+#pragma once
+
+#include "rhea/pretrained/pretrained.h"
+
+#include <cstdint>
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace rhea {
+
+inline constexpr const char* kProvenanceName = "rhea.json";
+
+struct Provenance {
+  std::string base = {};              // as adapter_config.json or model.path names it
+  std::string pinned_base = {};       // the checkpoint or hub commit that this name stood for
+  std::string base_fingerprint = {};  // empty: not checked
+  std::string system_prompt = {};
+  std::string chat_date = {};
+  std::vector<std::int32_t> stop_tokens = {};
+  std::vector<std::int32_t> trained_tokens = {};  // whose embedding and head rows the run added to the adapter
+};
+
+std::string provenance_json(const Provenance& provenance);
+// Returns nothing for folders of other programs and of earlier releases.
+std::optional<Provenance> read_provenance(const std::filesystem::path& folder);
+// Copies the system prompt, the date and the stop tokens to `source`.
+void apply_provenance(const Provenance& provenance, Pretrained& source);
+
+// Hashes every byte of the weights, and of the adapter on top if `with_adapter`.
+std::string weights_fingerprint(const Pretrained& source, bool with_adapter);
+// Hashes the first elements of each frozen tensor: the value "base" of a checkpoint.
+std::string frozen_fingerprint(const Model& model);
+
+// Throws Error if `fingerprint`, that of the model `name`, is not the one that `folder` recorded.
+void require_recorded_base(const Provenance& provenance, const std::filesystem::path& folder, const std::string& name,
+                           const std::string& fingerprint);
+
+// Returns the pinned base if it is still there and the user has not changed `name`, else `name`.
+std::string base_to_open(const Provenance& provenance, const std::string& name);
+
+}  // namespace rhea
