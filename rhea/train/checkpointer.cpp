@@ -20,6 +20,8 @@
 #include <algorithm>
 #include <cmath>
 #include <vector>
+#include "rhea/data/loader/data_loader.h"
+#include "rhea/optim/optimizer.h"
 
 namespace rhea {
 namespace {
@@ -43,6 +45,16 @@ void require_finite(const Model& model, std::int64_t step) {
   }
 }
 
+std::vector<std::string> sharded_parameter_names(const Model& model) {
+  std::vector<std::string> names;
+  for (const Parameter& parameter : model.parameters()) {
+    if (parameter.is_sharded()) {
+      names.push_back(parameter.name);
+    }
+  }
+  return names;
+}
+
 }  // namespace
 
 Checkpointer::Checkpointer(const TrainConfig& config, const World& world, const Layout& layout, RunFolder& folder,
@@ -64,6 +76,7 @@ fs::path Checkpointer::path_of(std::int64_t step) const {
 }
 
 std::optional<std::int64_t> Checkpointer::load(const TrainingState& state) {
+  state.optimizer.require_shardable(sharded_parameter_names(state.model));
   world_.wait_for_all();  // data may have taken some ranks long
   const StartingPoint& start = folder_.start();
   if (config_.checkpoint.enable) {
@@ -71,6 +84,9 @@ std::optional<std::int64_t> Checkpointer::load(const TrainingState& state) {
   }
   while (!restore_newest(state)) {
     folder_.look_again();
+  }
+  if (start.resumes && state.loader.steps_left() == 0) {
+    folder_.stop_if_complete(start.checkpoints.front(), /*epochs_are_over=*/true);
   }
   world_.wait_for_all();
   folder_.begin(state.progress.step);
@@ -87,41 +103,27 @@ std::optional<std::int64_t> Checkpointer::load(const TrainingState& state) {
   return saved_step_;
 }
 
-// False: others have written newer ones meanwhile, and deleted all that were there.
+// Returns false if another replica has deleted the selected checkpoint meanwhile.
 bool Checkpointer::restore_newest(const TrainingState& state) const {
-  for (const fs::path& checkpoint : folder_.start().checkpoints) {
-    const std::string damage = find_damage(checkpoint);
-    if (damage.empty()) {
-      restore_from(state, checkpoint);
-      return true;
-    }
-    if (checkpoint == folder_.start().checkpoints.back()) {
-      if (all_reduce(world_.group(), std::int64_t{fs::exists(checkpoint) ? 0 : 1}, ReduceOp::kMax) != 0) {
-        return false;
-      }
-      fail("{}", damage);
-    }
-    log_warning("skipping the damaged checkpoint {}: {}", checkpoint.string(), damage);
+  if (folder_.start().checkpoints.empty()) {
+    return true;
   }
-  return true;
+  const fs::path& checkpoint = folder_.start().checkpoints.front();
+  std::int64_t is_gone = 0;
+  try {
+    restore_from(state, checkpoint);
+  } catch (const Error&) {
+    if (fs::exists(checkpoint)) {
+      throw;
+    }
+    is_gone = 1;
+  }
+  world_.wait_for_all();
+  return all_reduce(world_.group(), is_gone, ReduceOp::kMax) == 0;
 }
 
-// Each rank checks its share of the files. Returns what is wrong, the same on all ranks; empty: nothing.
-std::string Checkpointer::find_damage(const fs::path& checkpoint) const {
-  std::string damage;
-  try {
-    CheckpointIndex index = read_checkpoint_index(checkpoint);
-    if (folder_.start().model_only) {
-      index.optimizer.clear();
-    }
-    check_files(checkpoint, index, world_.rank(), world_.size());
-  } catch (const Error& error) {
-    damage = error.what();
-  }
-  world_.wait_for_all();  // a large model takes long
-  const std::vector<std::string> found = all_gather(world_.group(), damage);
-  const auto first = std::ranges::find_if(found, [](const std::string& text) { return !text.empty(); });
-  return first == found.end() ? "" : *first;
+void Checkpointer::add_file(const std::string& name, std::string contents) {
+  text_.files[name] = std::move(contents);
 }
 
 std::shared_ptr<ProcessGroup> Checkpointer::writers() const {
@@ -138,7 +140,15 @@ void Checkpointer::restore_from(const TrainingState& state, const fs::path& chec
     log_info("started from {} (weights only)", checkpoint.string());
     return;
   }
-  restore(state, checkpoint, start.exclude);
+  try {
+    restore(state, checkpoint, start.exclude);
+  } catch (const Error&) {
+    // A repeated command does not reset the data position again, unless the data has changed again.
+    if (!start.exclude.empty() || std::ranges::count(config_.checkpoint.exclude_from_loading, "data") == 0) {
+      throw;
+    }
+    restore(state, checkpoint, {"data"});
+  }
   log_info("{} from {} after step {}", start.resumes ? "resumed" : "started", checkpoint.string(), state.progress.step);
 }
 
@@ -183,17 +193,16 @@ void Checkpointer::attempt(const std::function<void()>& saving) {
 }
 
 void Checkpointer::save_if_due(const TrainingState& state) {
-  constexpr auto kPause = std::chrono::minutes(1);
   if (!manager_) {
     return;
   }
   const bool is_due = state.progress.step % config_.checkpoint.interval == 0;
-  if (is_due) {
-    require_finite(state.model, state.progress.step);
-  }
   // Rank 0 tries again alone, and the others do not wait for it: it must not take long then. Ranks that save together do not find
   // out in the same step that a save has failed.
-  const bool tries_again = layout_.shards == nullptr && failed_at_ && is_async() && Clock::now() - *failed_at_ > kPause;
+  const bool tries_again = layout_.shards == nullptr && failed_at_ && is_async() && Clock::now() - *failed_at_ > retry_pause_;
+  if (is_due || tries_again) {
+    require_finite(state.model, state.progress.step);
+  }
   if (is_due || !manager_->is_writing()) {
     attempt([&] { manager_->wait(); });  // throws if the last save has failed
   }

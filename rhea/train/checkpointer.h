@@ -39,12 +39,17 @@ class Checkpointer {
   // Returns the folder of the last checkpoint; empty without [checkpoint] enable, or before the first step.
   std::string finish(const TrainingState& state, bool run_is_complete);
 
+  // Adds a file to every checkpoint from now on.
+  void add_file(const std::string& name, std::string contents);
+
+  // Sets how long save_if_due() waits before it retries a failed save.
+  void set_retry_pause(std::chrono::milliseconds pause) { retry_pause_ = pause; }
+
  private:
   void save(const TrainingState& state, bool model_only);
   void attempt(const std::function<void()>& saving);
   void require_room(const TrainingState& state) const;
   bool restore_newest(const TrainingState& state) const;
-  std::string find_damage(const std::filesystem::path& checkpoint) const;
   void restore_from(const TrainingState& state, const std::filesystem::path& checkpoint) const;
   std::shared_ptr<ProcessGroup> writers() const;
   std::filesystem::path path_of(std::int64_t step) const;
@@ -57,6 +62,7 @@ class Checkpointer {
   Snapshot text_;                               // what is the same in every checkpoint: configuration, tokenizer
   std::unique_ptr<CheckpointManager> manager_;  // null before load(), and without [checkpoint] enable
   std::int64_t saved_step_ = -1;
+  std::chrono::milliseconds retry_pause_ = std::chrono::minutes(1);
   std::optional<std::chrono::steady_clock::time_point> failed_at_;
 };
 

@@ -11,12 +11,20 @@
 
 #include <algorithm>
 #include <filesystem>
+#include "rhea/peft/trainable_tokens.h"
 
 namespace rhea {
 namespace {
 
 // Some models run in transformers only.
 void write_gguf_adapter(const std::filesystem::path& path, const Model& model, const Pretrained& base) {
+  if (has_token_rows(model)) {
+    log_info(
+        "no adapter.gguf, because that format cannot hold trained token embeddings. For llama.cpp and Ollama: rhea export {} "
+        "model.gguf",
+        path.parent_path().string());
+    return;
+  }
   try {
     save_gguf_adapter(path, model, base);
     log_info("the adapter is in {}, for llama.cpp and Ollama", path.string());
@@ -25,12 +33,22 @@ void write_gguf_adapter(const std::filesystem::path& path, const Model& model, c
   }
 }
 
+// A full fine-tune keeps fp32: bf16 would round most of its small updates away.
+at::ScalarType result_dtype(const FinetuneConfig& config, const Model& model) {
+  const std::string& name = config.result.dtype;
+  if (name != "auto") {
+    return name == "float32" ? at::kFloat : name == "float16" ? at::kHalf : at::kBFloat16;
+  }
+  const auto is_fp32 = [](const Parameter& parameter) { return parameter.tensor.scalar_type() == at::kFloat; };
+  return config.adapter.kind == "none" && std::ranges::all_of(model.parameters(), is_fp32) ? at::kFloat : at::kBFloat16;
+}
+
 }  // namespace
 
 void make_trainable(Model& model, const LoraConfig& config, std::uint64_t seed) {
   const bool has_adapter = std::ranges::any_of(model.linears(), [](const Linear& linear) { return linear.addition != nullptr; });
   if (config.kind == "none") {
-    if (has_adapter) {
+    if (has_adapter || has_token_rows(model)) {
       merge_lora(model, at::kFloat);
     }
     train_weights(model);
@@ -53,13 +71,17 @@ void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained
     log_info("the adapter is in {}, for PEFT", (folder / "adapter").string());
     write_gguf_adapter(folder / "adapter.gguf", model, base);
   }
-  // A merged model that is there already is not left behind.
-  if (!has_adapter || config.result.merged_model || std::filesystem::exists(folder / "model")) {
-    merge_lora(model, at::kBFloat16);
-    save_pretrained(folder / "model", model, tuned, at::kBFloat16);
-    log_info("the model is in {}, as transformers has it", (folder / "model").string());
+  const bool has_model = std::filesystem::exists(folder / "model");
+  const bool writes_model = !has_adapter || config.result.merged_model || (has_model && wrote_merged_model(folder));
+  if (writes_model) {
+    const at::ScalarType dtype = result_dtype(config, model);
+    merge_lora(model, dtype);
+    save_pretrained(folder / "model", model, tuned, dtype);
+    log_info("saved the model to {} (Hugging Face format)", (folder / "model").string());
+  } else if (has_model) {
+    log_warning("{} was left as it is and does not include this adapter", (folder / "model").string());
   }
-  write_result_step(folder, step);
+  write_result_step(folder, step, has_adapter && writes_model);
   log_info("to talk with it: rhea chat {}", folder.string());
 }
 

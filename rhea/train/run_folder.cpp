@@ -24,6 +24,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include "rhea/train/run/protect_inputs.h"
+#include "rhea/train/run/verify_checkpoints.h"
 
 namespace rhea {
 namespace {
@@ -45,7 +47,9 @@ std::string describe_request(const CheckpointConfig& config) {
 }
 
 std::vector<std::string> changes(const TrainConfig& before, const TrainConfig& now) {
-  return changed_settings(keys_of(before), keys_of(now));
+  std::vector<std::string> changed = changed_settings(keys_of(before), keys_of(now));
+  std::erase(changed, R"(dataset.format = "auto" (was "chat"))");  // the default of earlier releases
+  return changed;
 }
 
 std::string changes_of_model(const TrainConfig& before, const TrainConfig& now, std::string_view otherwise) {
@@ -83,7 +87,7 @@ void require_same_adapter(const TrainConfig& config_before, const FinetuneConfig
                           std::string_view advice) {
   const LoraConfig &a = dynamic_cast<const FinetuneConfig&>(config_before).adapter, &b = now.adapter;
   if (a.kind != b.kind || a.rank != b.rank || a.targets != b.targets || a.alpha != b.alpha ||
-      a.rank_stabilized != b.rank_stabilized) {
+      a.rank_stabilized != b.rank_stabilized || a.train_tokens != b.train_tokens) {
     fail_usage("{} holds a run that trains something else ({}): {}", folder, changes_of_model(config_before, now, "adapter"),
                advice);
   }
@@ -93,7 +97,8 @@ void require_same_adapter(const TrainConfig& config_before, const FinetuneConfig
 bool is_budget(const std::string& change) {
   return change.starts_with("training.steps") || change.starts_with("training.max_tokens") ||
          change.starts_with("training.max_seconds") || change.starts_with("training.max_flops") ||
-         change.starts_with("training.target_loss") || change.starts_with("lr_scheduler.total_steps");
+         change.starts_with("training.target_loss") || change.starts_with("lr_scheduler.total_steps") ||
+         change.starts_with("dataset.epochs");
 }
 
 fs::path unused_name(const fs::path& folder, std::string_view name) {
@@ -141,9 +146,13 @@ RunFolder::RunFolder(const TrainConfig& config, const World& world, RequireSameM
       request_(describe_request(config.checkpoint)) {
   try {
     if (world.rank() == 0) {
+      protect_inputs(config);
       lock();
     }
     world.wait_for_all();  // nobody looks before the folder has come to rest
+    if (config.checkpoint.enable) {
+      require_shared_folder(folder_, world);
+    }
     look_again();
   } catch (...) {
     leave_no_trace();
@@ -161,23 +170,30 @@ RunFolder::RunFolder(const TrainConfig& config, const World& world, RequireSameM
 
 void RunFolder::look_again() {
   constexpr int kMostTries = 20;
-  for (int tries = 1;; ++tries) {
+  for (int tries = 0; tries < kMostTries; ++tries) {
     const std::vector<std::int64_t> steps = list_steps(checkpoints_);
     newest_ = steps.empty() ? newest_ : std::ranges::max(steps);
+    const VerifiedSteps verified = verify_checkpoints(checkpoints_, config_.checkpoint.load_step, world_);
+    std::string choice;  // empty: another replica changed the folder meanwhile
     try {
-      start_ = find_start();
+      start_ = find_start(verified);
+      choice = start_.checkpoints.empty() ? "none" : "from " + start_.checkpoints.front().filename().string();
     } catch (const Error&) {
-      if (tries == kMostTries || list_steps(checkpoints_) == steps) {
+      if (list_steps(checkpoints_) == steps) {
         throw;
       }
+    }
+    if (std::ranges::count(all_gather(world_.group(), choice), choice) != world_.size() || choice.empty()) {
       continue;
     }
-    const std::string newest = start_.checkpoints.empty() ? "" : start_.checkpoints.front().string();
-    const std::vector<std::string> found = all_gather(world_.group(), newest);
-    if (std::ranges::count(found, newest) == std::ssize(found)) {
-      return;
+    const bool is_unverified = !start_.resumes && !start_.checkpoints.empty();
+    if (const auto problem = is_unverified ? find_corruption(start_.checkpoints.front(), world_, start_.model_only) : "";
+        !problem.empty()) {
+      fail("{}", problem);
     }
+    return;
   }
+  fail("{}: the ranks do not agree on the checkpoint to load. All of them must see the same folder", checkpoints_.string());
 }
 
 RunFolder::~RunFolder() {
@@ -234,12 +250,12 @@ std::unique_ptr<TrainConfig> RunFolder::read_config(const fs::path& config_toml)
   return config;
 }
 
-StartingPoint RunFolder::find_start() const {
-  const std::vector<std::int64_t> all = list_steps(checkpoints_);
-  if (all.empty() && config_.checkpoint.load_step >= 0) {
+StartingPoint RunFolder::find_start(const VerifiedSteps& verified) const {
+  const bool is_new = verified.intact.empty() && verified.problems.empty();
+  if (is_new && config_.checkpoint.load_step >= 0) {
     fail_usage("checkpoint.load_step = {}: {} holds no checkpoint", config_.checkpoint.load_step, checkpoints_.string());
   }
-  if (all.empty()) {
+  if (is_new) {
     require_no_other_checkpoints();
     return find_initial_start();
   }
@@ -249,12 +265,10 @@ StartingPoint RunFolder::find_start() const {
         "job.dump_folder",
         folder_.string());
   }
-  std::vector<std::int64_t> complete = list_complete_steps(checkpoints_);
-  if (complete.empty()) {
-    resolve_checkpoint(checkpoints_);  // says what is wrong with each
+  if (verified.intact.empty()) {
+    fail_usage("{}: no complete checkpoint found: {}", checkpoints_.string(), fmt::join(verified.problems, "; "));
   }
-  std::reverse(complete.begin(), complete.end());
-  return find_own_start(complete);
+  return find_own_start(verified.intact);
 }
 
 // Of a run with another checkpoint.folder. In the same one, another process may be writing the first checkpoint at this moment:
@@ -286,8 +300,9 @@ StartingPoint RunFolder::find_own_start(const std::vector<std::int64_t>& steps) 
   start.exclude = is_done ? std::vector<std::string>() : config_.checkpoint.exclude_from_loading;
   if (goes_back) {
     if (std::find(steps.begin(), steps.end(), config_.checkpoint.load_step) == steps.end()) {
+      const std::vector<std::int64_t> all = list_complete_steps(checkpoints_);
       fail_usage("checkpoint.load_step = {}: {} has no complete checkpoint of that step; there are: {}",
-                 config_.checkpoint.load_step, checkpoints_.string(), fmt::join(steps, ", "));
+                 config_.checkpoint.load_step, checkpoints_.string(), fmt::join(all.rbegin(), all.rend(), ", "));
     }
     start.checkpoints = {path_of(config_.checkpoint.load_step)};
   } else {
@@ -296,6 +311,7 @@ StartingPoint RunFolder::find_own_start(const std::vector<std::int64_t>& steps) 
     for (const std::int64_t step : steps) {
       if (!needs_optimizer || !read_checkpoint_index(path_of(step)).optimizer.empty()) {
         start.checkpoints.push_back(path_of(step));
+        break;
       }
     }
     if (start.checkpoints.empty()) {
@@ -305,11 +321,11 @@ StartingPoint RunFolder::find_own_start(const std::vector<std::int64_t>& steps) 
           newest.string());
     }
   }
-  if (is_done) {
+  if (is_done && config_.checkpoint.load_step >= 0) {
     log_info(
         "checkpoint.load_step and exclude_from_loading were already applied: the run continues from there. To start another run "
         "from that step: checkpoint.initial_load_path={} checkpoint.initial_load_model_only=false job.dump_folder=NAME",
-        path_of(std::max<std::int64_t>(config_.checkpoint.load_step, 0)).string());
+        path_of(config_.checkpoint.load_step).string());
   }
   const auto different = changes(*read_config(start.checkpoints.front() / "config.toml"), config_);
   if (!different.empty()) {
@@ -339,23 +355,33 @@ StartingPoint RunFolder::find_initial_start() const {
   return start;
 }
 
-void RunFolder::stop_if_complete(const fs::path& checkpoint) const {
+void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_over) const {
   const Progress progress = progress_of(read_checkpoint_index(checkpoint).values_json);
-  const std::string reason = reason_to_stop(progress, build_budget(config_.training));
+  const std::string reason =
+      epochs_are_over ? "the end of dataset.epochs" : reason_to_stop(progress, build_budget(config_.training));
   const std::string result = config_.result_name();
   // It was stopped right before the end, or something else is wanted now.
   const bool lacks_result = !result.empty() && (!fs::exists(folder_ / result) || read_result_step(folder_) != progress.step);
-  if (reason.empty() || lacks_result) {
+  if (reason.empty()) {
     return;
   }
   std::vector<std::string> different = changes(*read_config(checkpoint / "config.toml"), config_);
   std::erase_if(different, is_budget);
+  if (lacks_result) {  // moved inputs are compared by content
+    std::erase_if(different, [](const std::string& change) {
+      return change.starts_with("model.path") || change.starts_with("dataset.path");
+    });
+  }
   if (!different.empty()) {
     fail_usage(
         "{} holds a finished run of {} steps with other settings ({}). For a new run, choose another folder "
-        "(job.dump_folder={}). To train the finished model further, raise training.steps",
+        "(job.dump_folder={}). To train the finished model further, raise {}",
         folder_.string(), progress.step, fmt::join(different, ", "),
-        unused_name(folder_.parent_path(), folder_.filename().string()).string());
+        unused_name(folder_.parent_path(), folder_.filename().string()).string(),
+        epochs_are_over ? "dataset.epochs" : "training.steps");
+  }
+  if (lacks_result) {
+    return;
   }
   throw Stopped(
       fmt::format("nothing to do: {} holds this run, which has reached {}. Change that setting to train further, or choose "
@@ -397,7 +423,7 @@ void RunFolder::set_aside_steps(std::int64_t step) const {
 // The same run may begin again after it died before its first checkpoint; its lines of a few steps are worth nothing.
 void RunFolder::set_aside_run() const {
   const fs::path config = folder_ / "config.toml";
-  if (!fs::exists(config) || !fs::exists(folder_ / "metrics.jsonl") || read_file(config) == run_config_text(config_)) {
+  if (!fs::exists(config) || (read_file(config) == run_config_text(config_) && !fs::exists(folder_ / kResultName))) {
     return;
   }
   const fs::path aside = unused_name(folder_, "earlier");
@@ -406,11 +432,16 @@ void RunFolder::set_aside_run() const {
        {std::string("config.toml"), std::string("metrics.jsonl"), std::string("tokenizer"), std::string("adapter"),
         std::string("adapter.gguf"), std::string("model"), std::string(kResultName), config_.metrics.save_tb_folder,
         config_.profiling.save_traces_folder}) {
-    if (!name.empty() && fs::exists(folder_ / name)) {
+    if (name.empty() || !fs::exists(folder_ / name)) {
+      continue;
+    }
+    if (lies_within(config_.tokenizer.path, folder_ / name)) {
+      fs::copy(folder_ / name, aside / name, fs::copy_options::recursive);
+    } else {
       fs::rename(folder_ / name, aside / name);
     }
   }
-  log_info("{} held an earlier run without checkpoints: its files are now in {}", folder_.string(), aside.string());
+  log_info("{} held a config.toml but no checkpoint: the earlier files are now in {}", folder_.string(), aside.string());
 }
 
 }  // namespace rhea

@@ -30,9 +30,10 @@ class World;
 struct FinetuneConfig;
 struct PretrainConfig;
 struct TrainConfig;
+struct VerifiedSteps;
 
 struct StartingPoint {
-  std::vector<std::filesystem::path> checkpoints;  // the one to load, then older ones in case it is broken; none: first weights
+  std::vector<std::filesystem::path> checkpoints;  // the one to load, with verified checksums; none: initial weights
   bool resumes = false;              // the run itself goes on; false: it starts from another's (checkpoint.initial_load_path)
   bool model_only = false;           // only the weights are taken
   std::vector<std::string> exclude;  // what starts afresh, as checkpoint.exclude_from_loading says
@@ -56,6 +57,10 @@ class RunFolder {
   // Looks for it again, on all ranks together. Other processes may write into checkpoint.folder too, and delete old checkpoints.
   void look_again();
 
+  // Throws Stopped if the run ended with this checkpoint, or UsageError if it did so with different settings. Only the data
+  // loader knows whether the epochs are over.
+  void stop_if_complete(const std::filesystem::path& checkpoint, bool epochs_are_over = false) const;
+
   // The run begins after `step`. Moves aside what does not belong to it: later checkpoints, or an earlier run's files.
   void begin(std::int64_t step);
 
@@ -68,10 +73,9 @@ class RunFolder {
   void leave_no_trace() const;
   void require_no_other_checkpoints() const;
   std::unique_ptr<TrainConfig> read_config(const std::filesystem::path& config_toml) const;
-  StartingPoint find_start() const;
-  StartingPoint find_own_start(const std::vector<std::int64_t>& steps) const;  // complete ones, the newest first
+  StartingPoint find_start(const VerifiedSteps& verified) const;
+  StartingPoint find_own_start(const std::vector<std::int64_t>& steps) const;  // verified ones, newest first
   StartingPoint find_initial_start() const;
-  void stop_if_complete(const std::filesystem::path& checkpoint) const;
   void set_aside_steps(std::int64_t step) const;
   void set_aside_run() const;
 

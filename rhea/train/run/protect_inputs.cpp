@@ -1,0 +1,82 @@
+#include "rhea/train/run/protect_inputs.h"
+
+#include "rhea/config/finetune_config.h"
+#include "rhea/core/error.h"
+#include "rhea/pretrained/result_step.h"
+
+#include <array>
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::array kFinetuneResults = {"adapter", "adapter.gguf", "model", kResultName};
+
+void require_free_result_paths(const fs::path& folder) {
+  if (fs::exists(folder / "config.json") || fs::exists(folder / "adapter_config.json")) {
+    fail_usage("job.dump_folder = {} is the folder of a model. Choose another job.dump_folder", folder.string());
+  }
+  if (fs::exists(folder / "metrics.jsonl") || fs::exists(folder / "run.lock")) {
+    return;  // an earlier run wrote them
+  }
+  for (const char* name : kFinetuneResults) {
+    if (fs::exists(folder / name)) {
+      fail_usage("{} already exists, and a fine-tune would overwrite it. Choose another job.dump_folder",
+                 (folder / name).string());
+    }
+  }
+}
+
+}  // namespace
+
+bool lies_within(const fs::path& path, const fs::path& outer) {
+  std::error_code ignored;
+  if (!fs::exists(path, ignored)) {
+    return false;
+  }
+  for (fs::path ancestor : {fs::canonical(path, ignored), fs::absolute(path).lexically_normal()}) {
+    for (; ancestor.has_relative_path(); ancestor = ancestor.parent_path()) {
+      if (fs::equivalent(ancestor, outer, ignored)) {
+        return true;
+      }
+    }
+  }
+  return false;
+}
+
+void require_input_survives(const TrainConfig& config, std::string_view key, const std::string& input) {
+  std::vector<std::string> outputs = {"metrics.jsonl"};
+  if (!config.result_name().empty()) {
+    outputs.insert(outputs.end(), kFinetuneResults.begin(), kFinetuneResults.end());
+    outputs.push_back(config.checkpoint.folder);
+  }
+  for (const std::string& name : outputs) {
+    const fs::path output = fs::path(config.job.dump_folder) / name;
+    if (lies_within(input, output)) {
+      fail_usage("{} = {} is an input, but the run would overwrite {}. Choose another job.dump_folder", key, input,
+                 output.string());
+    }
+  }
+}
+
+void protect_inputs(const TrainConfig& config) {
+  for (const std::string& path : config.dataset.path) {
+    require_input_survives(config, "dataset.path", path);
+  }
+  require_input_survives(config, "validation.path", config.validation.path);
+  require_input_survives(config, "dataset.chat_template", config.dataset.chat_template);
+  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
+  if (finetune == nullptr) {
+    return;
+  }
+  if (std::error_code ignored; fs::equivalent(finetune->model.path, config.job.dump_folder, ignored)) {
+    fail_usage(
+        "model.path and job.dump_folder are the same folder, so the run would overwrite its base model. Choose another "
+        "job.dump_folder");
+  }
+  require_input_survives(config, "model.path", finetune->model.path);
+  require_free_result_paths(config.job.dump_folder);
+}
+
+}  // namespace rhea
