@@ -1,29 +1,14 @@
-// Pre-training as one of the replica groups of a torchft job, whose other groups may be Python programs.
+// Pre-trains as one replica group of a torchft job, whose other groups may be Python programs (docs/fault_tolerance.md).
 //
 //   rhea lighthouse --min_replicas 1      # or torchft_lighthouse
 //   rhea run pretrain_torchft --config llama3/small dataset.path=my_texts/ fault_tolerance.replica_id=0
 //
-// Each group takes rows of its own, and the gradients are averaged over the groups, one parameter after the other in the order of
-// their names. docs/fault_tolerance.md shows the Python program that goes with it. Where all groups are Rhea's,
-// pretrain_fault_tolerant.cpp does more.
+// Each group reads its own batches. Gradients are averaged one parameter at a time, in the order of their names.
 
-#include <rhea/config/parse.h>
-#include <rhea/core/stop_signal.h>
-#include <rhea/distributed/world.h>
 #include <rhea/ft/config/fault_tolerant_config.h>
 #include <rhea/ft/torchft/manager.h>
 #include <rhea/ft/torchft/state.h>
-#include <rhea/parallel/layout.h>
-#include <rhea/train/build.h>
-#include <rhea/train/checkpointer.h>
-#include <rhea/train/gradients.h>
-#include <rhea/train/memory/memory_check.h>
-#include <rhea/train/mixed_precision.h>
-#include <rhea/train/program.h>
-#include <rhea/train/run_folder.h>
-#include <rhea/train/run_length.h>
-#include <rhea/train/run_log.h>
-#include <rhea/train/step.h>
+#include <rhea/recipe.h>
 
 using namespace rhea;
 
@@ -43,20 +28,14 @@ void pretrain(const FaultTolerantConfig& given) {
   const auto loader = build_dataloader(config, dataset, *tokenizer, share);
 
   const auto model = build_model(config, tokenizer->vocab_size());
-  MixedPrecision precision(config.training.mixed_precision_param, *model, world.device());
-  const Layout layout = parallelize(*model, world, build_mesh(world, config.parallelism), parallel_options(config));
-  model->materialize(world.device(), static_cast<std::uint64_t>(config.debug.seed));
-  model->set_recompute_every(recompute_every(config.activation_checkpoint));
+  auto [precision, layout] = prepare_model(*model, config, world, build_mesh(world, config.parallelism));
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
   LrSchedule schedule = build_lr_schedule(config.lr_scheduler, config.training.steps);
 
   Progress progress;
   const Budget budget = build_budget(config.training, *model, share.size);
   const TrainingState state{*model, *optimizer, progress, *loader, precision};
-  Checkpointer checkpointer(config, world, layout, folder, *tokenizer);
-  const auto resumed_step = checkpointer.load(state);
-  RunLog log(config, world, *model, *tokenizer, resumed_step);
-  const TrainingClock clock(progress.seconds);
+  RunContext run(folder, {config, world, layout, *tokenizer, state, budget});
 
   const auto save = [&](const std::filesystem::path& file, const TorchftProgress& committed) {
     write_torchft_state(file, *model, *optimizer, config.optimizer, committed);
@@ -70,13 +49,12 @@ void pretrain(const FaultTolerantConfig& given) {
   const std::vector<NamedTensor> parameters = parameters_by_name(*model);
 
   while (should_continue_training(progress, budget)) {
-    plan_run_length(progress, budget, loader->steps_left(), schedule);
-    if (!manager->begin_step()) {  // with whom; if they are further, this group has their state now
+    if (!manager->begin_step()) {  // joins the quorum, and heals if this group is behind
       progress.stopped = true;
       break;
     }
     const DataPosition position = loader->position();
-    const auto batches = loader->next_step();
+    const auto batches = begin_step(run, schedule);
     if (!batches) {
       break;
     }
@@ -84,27 +62,21 @@ void pretrain(const FaultTolerantConfig& given) {
     for (const NamedTensor& parameter : parameters) {
       manager->average_gradient(parameter.tensor);
     }
-    if (!manager->should_commit()) {  // a group was lost: the same rows again
+    if (!manager->should_commit()) {  // a group failed: retry the batch
       loader->seek(position);
       continue;
     }
 
     const at::Tensor norm = gradient_norm(*model, layout, norm_type(config.training));
-    StepTotals totals = agree_on_step(losses, norm, clock.seconds(), layout);  // the loss is that of this group's rows
-    totals.valid_labels = std::max<std::int64_t>(totals.valid_labels, 1);      // the others may have learned something
+    StepTotals totals = compute_global_losses(losses, norm, run.clock.seconds(), layout);  // of this group only
+    totals.valid_labels = std::max<std::int64_t>(totals.valid_labels, 1);                  // other groups may have targets
     clip_gradients(*model, config.training.max_norm, totals.gradient_norm);
     const double lr = config.optimizer.lr * schedule.factor(progress.schedule_step);
     const Update update = run_optimizer_step(*optimizer, lr, precision, /*guard=*/nullptr, totals, progress);
-    advance(progress, totals, update, *model, config.training.seq_len);
-    log.count_step(progress, budget, losses, loader->waited_seconds());
-    if (log.is_due(progress, budget)) {
-      progress.loss = totals.loss;
-      log.log(progress, totals, lr);
-    }
-    checkpointer.save_if_due(state);
+    end_step(run, losses, totals, update, lr);
   }
-  manager.reset();  // before what takes long: the others do not wait
-  log.finish(progress, budget, checkpointer.finish(state, /*run_is_complete=*/!progress.stopped));
+  manager.reset();  // leave the quorum first, so that the other groups do not wait
+  end_run(run);
 }
 
 }  // namespace
@@ -112,8 +84,7 @@ void pretrain(const FaultTolerantConfig& given) {
 int main(int argc, char** argv) {
   run_program([&] {
     FaultTolerantConfig config;
-    if (parse_config(config, {"pretrain_torchft", "pre-train in groups of which some are Python programs with torchft"}, argc,
-                     argv)) {
+    if (parse_config(config, {"pretrain_torchft", "pre-train as a replica group of a torchft job"}, argc, argv)) {
       check(config);
       pretrain(config);
     }

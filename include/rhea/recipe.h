@@ -1,0 +1,22 @@
+// Everything that a training recipe uses: configs, builders, the steps of the loop and its bookkeeping.
+#pragma once
+
+#include "rhea/config/finetune_config.h"
+#include "rhea/config/parse.h"
+#include "rhea/config/pretrain_config.h"
+#include "rhea/core/log.h"
+#include "rhea/core/stop_signal.h"
+#include "rhea/peft/dropout.h"
+#include "rhea/train/build.h"
+#include "rhea/train/gradients.h"
+#include "rhea/train/losses.h"
+#include "rhea/train/memory/memory_check.h"
+#include "rhea/train/program.h"
+#include "rhea/train/run/base_model.h"
+#include "rhea/train/run/bookkeeping.h"
+#include "rhea/train/run/finetune_results.h"
+#include "rhea/train/run/prepare_model.h"
+#include "rhea/train/run_folder.h"
+#include "rhea/train/sample.h"
+#include "rhea/train/step.h"
+#include "rhea/train/validate.h"

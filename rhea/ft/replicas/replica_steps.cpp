@@ -1,0 +1,63 @@
+#include "rhea/ft/replicas/replica_steps.h"
+
+#include "rhea/data/loader/data_loader.h"
+#include "rhea/ft/config/fault_tolerant_config.h"
+#include "rhea/train/run_length.h"
+
+namespace rhea {
+
+std::unique_ptr<Replicas> build_replicas(const FaultTolerantConfig& config, RunContext& run, ReplicaMesh& mesh,
+                                         LrSchedule& schedule, std::function<StepTotals(std::span<const Microbatch>)> compute,
+                                         std::function<Update(const StepTotals&)> update) {
+  StepFunctions functions;
+  functions.goes_on = [&run] { return should_continue_training(run.state.progress, run.budget); };
+  functions.read = [&run, &schedule] {
+    plan_run_length(run.state.progress, run.budget, run.state.loader.steps_left(), schedule);
+    return run.state.loader.next_step();
+  };
+  functions.add_up = std::move(compute);
+  functions.update = [&run, update = std::move(update)](const StepTotals& totals) {
+    Progress& progress = run.state.progress;
+    advance(progress, totals, update(totals), run.state.model, run.config.training.seq_len);
+    progress.stopped = false;  // it was another group that stopped
+    progress.loss = run.log.is_due(progress, run.budget) ? totals.loss : progress.loss;
+  };
+  return std::make_unique<Replicas>(replica_options(config), run.world, mesh, run.layout, run.state, std::move(functions));
+}
+
+std::optional<StepTotals> compute_with_quorum(RunContext& run, Replicas& replicas, LrSchedule& schedule) {
+  while (replicas.begin_step()) {
+    const DataPosition position = run.state.loader.position();
+    const auto batches = begin_step(run, schedule);
+    if (!batches) {
+      break;
+    }
+    if (const auto totals = replicas.attempt(*batches)) {
+      return totals;
+    }
+    run.state.loader.seek(position);
+  }
+  return std::nullopt;
+}
+
+void end_step(RunContext& run, const Replicas& replicas, ReplicaMesh& mesh, const StepLosses& losses, const StepTotals& totals,
+              Update update, double lr) {
+  Progress& progress = run.state.progress;
+  advance(progress, totals, update, run.state.model, run.config.training.seq_len);
+  progress.stopped = replicas.is_leaving();
+  log_step(run, losses, totals, lr);
+  if (replicas.saves()) {
+    run.checkpointer.save_if_due(run.state);
+  }
+  mesh.alone([&run] { validate_if_due(run); });
+  progress.stopped = replicas.is_leaving();  // a signal during validation takes effect once the other groups know of it
+}
+
+void end_run(RunContext& run, std::unique_ptr<Replicas> replicas) {
+  run.state.progress.stopped |= replicas->is_leaving();
+  const bool saves = replicas->saves();
+  replicas.reset();
+  end_run(run, saves);
+}
+
+}  // namespace rhea

@@ -1,0 +1,95 @@
+#include "rhea/train/run/base_model.h"
+
+#include "rhea/checkpoint/index.h"
+#include "rhea/checkpoint/step_folders.h"
+#include "rhea/config/finetune_config.h"
+#include "rhea/core/error.h"
+#include "rhea/core/files.h"
+#include "rhea/core/log.h"
+#include "rhea/pretrained/finetune_run.h"
+#include "rhea/train/answers.h"
+#include "rhea/train/build.h"
+#include "rhea/train/run/chat_tokens.h"
+#include "rhea/train/run/protect_inputs.h"
+#include "rhea/train/run_folder.h"
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+// Exempts the checkpoint of another run from that run's checkpoint.keep_latest_k.
+void keep_base_checkpoint(const fs::path& base, const std::string& run) {
+  if (base.empty() || !fs::exists(base / kIndexName) || fs::exists(keep_marker(base))) {
+    return;
+  }
+  try {
+    write_file(keep_marker(base),
+               fmt::format("The base model of {}. Delete this file to let checkpoint.keep_latest_k remove it.\n",
+                           fs::absolute(run).string()));
+  } catch (const Error& error) {
+    log_warning("{}. The fine-tune needs {}, so do not let its run delete it", error.what(), base.string());
+  }
+}
+
+// Returns what the checkpoint recorded. For one without rhea.json, fingerprints the earlier model.path if that is still there.
+Provenance recorded_provenance(const fs::path& checkpoint, const std::string& model_path) {
+  if (auto provenance = read_provenance(checkpoint)) {
+    return std::move(*provenance);
+  }
+  const std::string before = read_finetune_config(checkpoint).model.path;
+  if (before == model_path || (before.starts_with('/') && !fs::exists(before))) {
+    return {};
+  }
+  return {.pinned_base = before,
+          .base_fingerprint = weights_fingerprint(open_starting_model(checkpoint, before), /*with_adapter=*/true)};
+}
+
+// Names the base together with the adapter that is on top of it.
+Provenance identify_base(const std::string& name, const Pretrained& base) {
+  return {.base = fs::exists(name) ? fs::canonical(name).string() : name,
+          .pinned_base = base.adapter.empty() ? base.pinned_base : fs::canonical(base.adapter).string(),
+          .base_fingerprint = weights_fingerprint(base, /*with_adapter=*/true),
+          .system_prompt = base.system_prompt,
+          .chat_date = base.chat_date,
+          .stop_tokens = base.end_tokens};
+}
+
+void log_learning_rate(const FinetuneConfig& config) {
+  constexpr double kHighForAllWeights = 1e-4;
+  const bool is_full = config.adapter.kind == "none";
+  log_info("{} fine-tuning with optimizer.lr = {}", is_full ? "full" : "LoRA", config.optimizer.lr);
+  if (is_full && config.optimizer.name == "AdamW" && config.optimizer.lr >= kHighForAllWeights) {
+    log_warning("this learning rate suits LoRA, but full fine-tuning may forget what the model knew: 5e-6 to 5e-5 is usual");
+  }
+}
+
+}  // namespace
+
+Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder) {
+  const auto& checkpoints = folder.start().checkpoints;
+  Pretrained base =
+      checkpoints.empty() ? open_pretrained(config.model.path) : open_starting_model(checkpoints.front(), config.model.path);
+  require_input_survives(config, "the base of model.path", base.pinned_base);
+  return base;
+}
+
+Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, Pretrained& base, const Dataset& dataset,
+                         const Tokenizer& tokenizer) {
+  learn_answer_end(base, config.dataset, dataset, tokenizer);
+  base.chat_date = config.dataset.chat_date;
+  Provenance provenance = identify_base(config.model.path, base);
+  if (folder.start().checkpoints.empty()) {
+    provenance.trained_tokens = choose_trained_tokens(config.adapter, base, dataset, tokenizer);
+  } else {
+    const fs::path& checkpoint = folder.start().checkpoints.front();
+    const Provenance recorded = recorded_provenance(checkpoint, provenance.base);
+    require_recorded_base(recorded, checkpoint, config.model.path, provenance.base_fingerprint);
+    provenance.trained_tokens = recorded.trained_tokens;
+  }
+  keep_base_checkpoint(provenance.pinned_base, config.job.dump_folder);
+  log_learning_rate(config);
+  return provenance;
+}
+
+}  // namespace rhea

@@ -1,0 +1,20 @@
+// What fine-tuning settles about its base model before the first step.
+#pragma once
+
+#include "rhea/pretrained/provenance.h"
+
+namespace rhea {
+
+class RunFolder;
+struct Dataset;
+struct FinetuneConfig;
+
+// Opens model.path. A resumed run gets the checkpoint or hub commit that it started from.
+Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder);
+
+// Gives `base` the stop token, system prompt and date of the data, chooses the tokens whose embeddings are trained, and warns if
+// the result cannot be exported. Throws Error if the run resumes with different base weights.
+Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, Pretrained& base, const Dataset& dataset,
+                         const Tokenizer& tokenizer);
+
+}  // namespace rhea

@@ -1,0 +1,80 @@
+#include "rhea/train/run/bookkeeping.h"
+
+#include "rhea/train/build.h"
+#include "rhea/train/run_length.h"
+#include "rhea/train/sample.h"
+#include "rhea/train/validate.h"
+
+namespace rhea {
+namespace {
+
+bool is_validation_step(const RunContext& run) {
+  return run.state.progress.step % run.config.validation.freq == 0;
+}
+
+void run_validation(RunContext& run) {
+  Progress& progress = run.state.progress;
+  if (run.validation == nullptr || progress.stopped) {
+    return;
+  }
+  const auto result = validate(run.state.model, *run.validation, run.config.validation.steps, run.layout, run.world.device());
+  progress.stopped = !result;
+  if (result) {
+    run.log.log(progress, *result);
+  }
+}
+
+}  // namespace
+
+RunContext::RunContext(RunFolder& folder, const RunParts& parts)
+    : RunParts(parts),
+      checkpointer(config, world, layout, folder, tokenizer),
+      log(config, world, state.model, tokenizer, checkpointer.load(state)),
+      profiler(profiler_options(config), world.rank(), world.device()),
+      clock(state.progress.seconds) {
+  state.progress.stopped = stop_requested_anywhere(world.group());
+}
+
+std::optional<std::vector<Batch>> begin_step(RunContext& run, LrSchedule& schedule) {
+  run.profiler.begin_step(run.state.progress.step + 1);
+  plan_run_length(run.state.progress, run.budget, run.state.loader.steps_left(), schedule);
+  return run.state.loader.next_step();
+}
+
+void log_step(RunContext& run, const StepLosses& losses, const StepTotals& totals, double lr) {
+  Progress& progress = run.state.progress;
+  run.log.count_step(progress, run.budget, losses, run.state.loader.waited_seconds());
+  if (run.log.is_due(progress, run.budget)) {
+    progress.loss = totals.loss;
+    run.log.log(progress, totals, lr);
+  }
+  run.profiler.end_step(progress.step);
+}
+
+void validate_if_due(RunContext& run) {
+  if (is_validation_step(run)) {
+    run_validation(run);
+  }
+}
+
+void end_step(RunContext& run, const StepLosses& losses, const StepTotals& totals, Update update, double lr) {
+  advance(run.state.progress, totals, update, run.state.model, run.config.training.seq_len);
+  log_step(run, losses, totals, lr);
+  run.checkpointer.save_if_due(run.state);  // before validation, which may take long
+  validate_if_due(run);
+}
+
+void end_run(RunContext& run, bool saves) {
+  const Progress& progress = run.state.progress;
+  const std::string last_checkpoint = saves ? run.checkpointer.finish(run.state, /*run_is_complete=*/!progress.stopped) : "";
+  if (!is_validation_step(run)) {
+    run_validation(run);
+  }
+  run.log.finish(progress, run.budget, last_checkpoint);
+  run.profiler.finish(run.state.model.compute_dtype());
+  if (const std::int64_t tokens = run.config.metrics.final_sample_tokens; tokens > 0 && !progress.stopped) {
+    print_sample(run.state.model, run.layout, run.tokenizer, tokens, static_cast<std::uint64_t>(run.config.debug.seed));
+  }
+}
+
+}  // namespace rhea

@@ -1,0 +1,52 @@
+// The bookkeeping around a training loop: resuming, logging, profiling, checkpointing and validation. The loop itself stays in
+// the recipe, which calls these functions or any of their parts.
+#pragma once
+
+#include "rhea/data/loader/batch.h"
+#include "rhea/train/checkpointer.h"
+#include "rhea/train/profiler.h"
+#include "rhea/train/run_log.h"
+#include "rhea/train/step.h"
+
+#include <optional>
+#include <vector>
+
+namespace rhea {
+
+class LrSchedule;
+
+// The parts of a run that the bookkeeping uses. All must outlive the RunContext.
+struct RunParts {
+  const TrainConfig& config;
+  const World& world;
+  const Layout& layout;
+  const Tokenizer& tokenizer;
+  const TrainingState& state;
+  const Budget& budget;
+  DataLoader* validation = nullptr;
+};
+
+struct RunContext : RunParts {
+  // Restores `state` from the folder's checkpoint, if it has one, and opens the logs. A collective.
+  RunContext(RunFolder& folder, const RunParts& parts);
+
+  Checkpointer checkpointer;
+  RunLog log;
+  Profiler profiler;
+  TrainingClock clock;
+};
+
+// Fits the schedule to the length of the run and returns this rank's microbatches; nothing when the epochs are over.
+std::optional<std::vector<Batch>> begin_step(RunContext& run, LrSchedule& schedule);
+
+// Counts the step, then logs, saves and validates if they are due.
+void end_step(RunContext& run, const StepLosses& losses, const StepTotals& totals, Update update, double lr);
+
+// Saves the last checkpoint unless `saves` is false, validates, and prints the summaries and the sample.
+void end_run(RunContext& run, bool saves = true);
+
+// Two parts of end_step(), for a step that advance() has counted.
+void log_step(RunContext& run, const StepLosses& losses, const StepTotals& totals, double lr);
+void validate_if_due(RunContext& run);
+
+}  // namespace rhea

@@ -1,0 +1,164 @@
+"""A fine-tune never replaces its base model, knows it by content, and opens at any checkpoint without losing precision."""
+
+import json
+import shutil
+import sys
+
+import numpy as np
+from safetensors.numpy import load_file, save_file
+
+from program import losses, require, rhea, run_tests, small
+from tiny_base import contents, exported, finetune, make_base, prepare, require_error, same_weights, write_chats
+
+
+def an_output_never_replaces_an_input(folder):
+    root = prepare(folder)
+    work = make_base(root / "work/model").parent
+    (root / "link").symlink_to(work / "model")
+    before = contents(work)
+    for model, run in ((work / "model", work), (root / "link", work), (root / "base", work), (work / "model", work / "model")):
+        require_error(finetune(root, f"model.path={model}", f"job.dump_folder={run}", check=False), "another job.dump_folder")
+        require(contents(work) == before, f"{work} changed")
+    finetune(root)
+    before = contents(make_base(root / "run/model", seed=5))
+    finetune(root, "training.steps=6")
+    require(contents(root / "run/model") == before, "a model that the run did not write was replaced")
+
+
+def the_default_learning_rate_follows_the_adapter(folder):
+    root = prepare(folder)
+    cases = {5e-4: [], 2e-5: ["adapter.kind=none"], 3e-4: ["optimizer.lr=3e-4", "adapter.kind=none"]}
+    for lr, options in cases.items():
+        finetune(root, f"job.dump_folder={root}/{lr}", *options)
+        peak = max(step[2] for step in losses(root / str(lr)).values())
+        require(np.isclose(peak, lr), f"{options}: {peak}")
+
+
+def an_adapter_rejects_a_changed_base(folder):
+    root = prepare(folder)
+    finetune(root)
+    weights = load_file(root / "base/model.safetensors")
+    weights["model.embed_tokens.weight"][-1, -1] += 1
+    save_file(weights, root / "base/model.safetensors")
+    for model in ("run", "run/adapter", "run/checkpoint/step-2"):
+        require_error(rhea("export", root / model, root / "out", check=False), "fingerprint")
+    require_error(finetune(root, "training.steps=6", check=False), "fingerprint")
+
+
+def a_pretraining_run_keeps_the_base_checkpoint(folder):
+    rhea("pretrain", *small(folder, job__dump_folder=f"{folder}/base", training__steps=2, checkpoint__keep_latest_k=1))
+    text = [f"dataset.path={folder}/texts.jsonl", "dataset.format=text", "training.seq_len=32"]
+    finetune(folder, *text)
+    before = exported(folder, f"{folder}/run")
+    rhea("resume", f"{folder}/base", "training.steps=5")
+    require(same_weights(before, exported(folder, f"{folder}/run")), "the adapter moved to newer base weights")
+    require("after step 4" in finetune(folder, *text, "training.steps=6").stderr, "the fine-tune did not resume")
+
+
+def a_hub_base_is_pinned_to_its_commit(folder):
+    root = prepare(folder)
+    repository = root / "hub/models--org--tiny"
+    for seed, letter in enumerate("ab"):
+        make_base(repository / "snapshots" / (letter * 40), seed)
+    (repository / "refs").mkdir()
+    (repository / "refs/main").write_text("a" * 40)
+    env = {"HF_HUB_CACHE": str(root / "hub"), "HF_HUB_OFFLINE": "1"}
+    finetune(root, "model.path=org/tiny", env=env)
+    before = exported(root, root / "run", env=env)
+    (repository / "refs/main").write_text("b" * 40)
+    require(same_weights(before, exported(root, root / "run", env=env)), "the adapter followed the branch")
+    rhea("resume", root / "run", "training.steps=6", env=env)
+    config = json.loads((root / "run/adapter/adapter_config.json").read_text())
+    require((config["base_model_name_or_path"], config["revision"]) == ("org/tiny", "a" * 40), str(config))
+
+
+def a_full_finetune_exports_its_master_weights(folder):
+    root = prepare(folder)
+    sharded = ["--nproc=2", "parallelism.data_parallel_shard_degree=2", "training.mixed_precision_param=bfloat16"]
+    for i, options in enumerate(([], ["result.dtype=bfloat16"], [*sharded, "result.answers=1"])):
+        run = root / f"run{i}"
+        finetune(root, "adapter.kind=none", f"job.dump_folder={run}", *options)
+        shards = sorted(run.glob("checkpoint/step-4/model*.safetensors"))
+        master = np.concatenate([load_file(path)["layers.1.feed_forward.w2.weight"] for path in shards])
+        require(np.array_equal(exported(root, run)["model.layers.1.mlp.down_proj.weight"], master), f"{options}: rounded")
+        dtype = json.loads((run / "model/config.json").read_text())["dtype"]
+        require(dtype == ("bfloat16" if i == 1 else "float32"), f"{options}: {dtype}")
+
+
+def a_finished_run_keeps_its_record(folder):
+    root = prepare(folder)
+    epoch = ["adapter.kind=none", "dataset.epochs=1", "training.steps=1000"]
+    finetune(root, *epoch)
+    before = contents(root / "run")
+    require_error(finetune(root, *epoch, "optimizer.lr=1e-3", check=False), "holds a finished run")
+    require("nothing to do" in finetune(root, *epoch).stderr, "the same command trained again")
+    other = make_base(root / "other", seed=1)
+    require_error(finetune(root, *epoch, "dataset.epochs=2", f"model.path={other}", check=False), "fingerprint")
+    require(contents(root / "run") == before, "the finished run changed")
+    steps = len(losses(root / "run"))
+    (root / "base").rename(root / "moved")
+    finetune(root, *epoch, "dataset.epochs=2", f"model.path={root}/moved")
+    require(len(losses(root / "run")) > steps, "a moved base did not resume")
+
+
+def any_checkpoint_opens(folder):
+    root = prepare(folder, untrained="alike")
+    constant = "lr_scheduler.min_lr_factor=1"
+    cases = {"lora": "adapter.kind=lora", "full": "adapter.kind=none", "further": f"model.path={root}/lora-short"}
+    for name, option in cases.items():
+        run, short = root / name, root / f"{name}-short"
+        finetune(root, option, constant, f"job.dump_folder={run}")
+        finetune(root, option, constant, f"job.dump_folder={short}", "training.steps=2")
+        require(same_weights(exported(root, run / "checkpoint/step-2"), exported(root, short)), f"{name}: not step 2")
+        last = exported(root, run)
+        shutil.rmtree(run / ("model" if name == "full" else "adapter"))
+        (run / "result.json").unlink()
+        require(same_weights(exported(root, run), last), f"{name}: an interrupted run is not its newest checkpoint")
+        require(rhea("chat", run / "checkpoint/step-2", "chat.max_new_tokens=2", input="Hi\n").stdout, "no response")
+
+
+def targets_take_hugging_face_names(folder):
+    root = prepare(folder)
+    finetune(root, "adapter.targets=q_proj,model.layers.1.mlp.up_proj")
+    modules = {name.split("layers.")[1].split(".lora")[0] for name in load_file(root / "run/adapter/adapter_model.safetensors")}
+    require(modules == {"0.self_attn.q_proj", "1.self_attn.q_proj", "1.mlp.up_proj"}, str(modules))
+
+
+def unusual_peft_adapters_load_or_explain(folder):
+    root = prepare(folder)
+    finetune(root)
+    adapter = root / "run/adapter"
+    before, file = exported(root, adapter), adapter / "adapter_model.safetensors"
+    vision = {f"base_model.model.model.vision_tower.q_proj.lora_{x}.weight": np.ones((4, 4), np.float32) for x in "AB"}
+    save_file(load_file(file) | vision, file)
+    require(same_weights(before, exported(root, adapter)), "vision layers changed the text model")
+    file.rename(adapter / "adapter_model.bin")
+    require_error(rhea("export", adapter, root / "out", check=False), "save_pretrained()")
+    shutil.rmtree(root / "base")
+    require_error(rhea("export", adapter, root / "out", check=False), "edit base_model_name_or_path")
+
+
+def escape_sequences_stay_text(folder):
+    root = prepare(folder)
+    write_chats(root / "chats.jsonl", question="\x1b[2J{}?", answer="\x1b[31m")
+    result = finetune(root, "result.answers=1", "training.steps=40", "optimizer.lr=1e-2", "checkpoint.interval=100")
+    require("\x1b" not in result.stdout + result.stderr and r"\x1b[31m" in result.stdout, repr(result.stdout))
+    response = rhea("chat", root / "run", "chat.temperature=0", input="\x1b[2J3?\n").stdout
+    require(response.strip() == r"\x1b[31m", repr(response))
+
+
+if __name__ == "__main__":
+    TESTS = [
+        an_output_never_replaces_an_input,
+        the_default_learning_rate_follows_the_adapter,
+        an_adapter_rejects_a_changed_base,
+        a_pretraining_run_keeps_the_base_checkpoint,
+        a_hub_base_is_pinned_to_its_commit,
+        a_full_finetune_exports_its_master_weights,
+        a_finished_run_keeps_its_record,
+        any_checkpoint_opens,
+        targets_take_hugging_face_names,
+        unusual_peft_adapters_load_or_explain,
+        escape_sequences_stay_text,
+    ]
+    run_tests(TESTS, sys.argv[1:])

@@ -1,0 +1,223 @@
+"""Gives a training recipe each option that all recipes have, and expects an effect or an error that names the option.
+
+recipe_options_test.py RECIPE
+"""
+
+import functools
+import itertools
+import json
+import os
+import pathlib
+import socket
+import sys
+import tomllib
+
+from program import metrics, require, rhea, scratch, tensors, write_texts
+from replica_job import start_lighthouse
+from tiny_base import make_base
+
+SGD, VALIDATE = "optimizer.name=SGD", "validation.enable=true"
+SPIKY = "training.steps=140 optimizer.lr=1e-9"  # fills the window of the outlier guard
+# Each changes the weights or the metrics. Options before the last one are given to the control run too.
+CHANGES_TRAINING = f"""
+dataset.path=other/texts.jsonl
+dataset.path=texts.jsonl,other/texts.jsonl dataset.weights=1,9
+dataset.path=book.txt dataset.document_start=fox
+dataset.packing=best_fit
+dataset.packing=best_fit dataset.overlong=truncate
+dataset.add_bos=false
+dataset.add_eos=false
+dataset.shuffle=false
+dataset.path=book.txt dataset.epochs=1
+model.document_mask=false
+training.local_batch_size=1
+training.global_batch_size=4
+training.seq_len=48
+training.steps=3
+training.max_tokens=200
+training.max_seconds=1e-6
+training.max_flops=1
+training.target_loss=100
+training.max_norm=0
+training.norm_type=inf
+training.mixed_precision_param=bfloat16
+{SGD}
+{SGD} optimizer.momentum=0.9
+optimizer.lr=0.01
+optimizer.beta1=0.5
+optimizer.beta2=0.5
+optimizer.eps=0.1
+optimizer.weight_decay=5
+optimizer.decay_parameters=matrices
+{SPIKY} optimizer.skip_loss_zscore=0.01
+{SPIKY} optimizer.skip_grad_norm_zscore=0.01
+lr_scheduler.warmup_steps=3
+lr_scheduler.total_steps=50
+lr_scheduler.decay_ratio=0.3
+lr_scheduler.decay_type=sqrt
+lr_scheduler.min_lr_factor=0.5
+{VALIDATE}
+{VALIDATE} validation.path=other/texts.jsonl
+{VALIDATE} validation.share=0.3
+{VALIDATE} validation.freq=2
+{VALIDATE} validation.steps=1
+{VALIDATE} validation.steps=1 validation.local_batch_size=1
+metrics.log_freq=4
+debug.seed=1
+checkpoint.enable=false
+checkpoint.last_save_model_only=true
+checkpoint.initial_load_path=start
+checkpoint.initial_load_path=start checkpoint.initial_load_model_only=false
+checkpoint.initial_load_path=start checkpoint.initial_load_model_only=false checkpoint.exclude_from_loading=optimizer
+"""
+# Each cannot be honored here. The error has to name the key or the value.
+REJECTED = f"""
+job.device=cuda
+job.recipe=nothing
+tokenizer.path=nothing
+tokenizer.path= tokenizer.vocab_size=99999
+dataset.split=nothing
+dataset.subset=nothing
+dataset.format=preference
+dataset.text_key=nothing
+dataset.column_map=output=nothing
+dataset.prompt_template=nothing
+dataset.chat_template=nothing
+dataset.chat_date=2001-01-01
+dataset.train_on=last
+parallelism.data_parallel_replicate_degree=3
+parallelism.data_parallel_shard_degree=3
+checkpoint.load_step=3
+{VALIDATE} validation.split=nothing
+training.local_batch_size=1000000 training.check_memory=true
+profiling.enable_profiling=true profiling.profiler_warmup=50
+"""
+# These are given together. Each leaves a file, or a text in the output.
+FILES = {
+    "dataset.cache_folder=own_cache": "../own_cache/*",
+    "checkpoint.folder=saved checkpoint.interval=2": "**/saved/step-4",
+    "metrics.enable_tensorboard=true metrics.save_tb_folder=board": "**/board/**/events*",
+    "profiling.enable_profiling=true profiling.save_traces_folder=traces profiling.profile_freq=5": "**/traces/iteration_5/*",
+}
+TEXTS = {
+    "job.print_config=true job.description=remember": 'description = "remember"',
+    "profiling.summary=true": "GB/s",
+    "profiling.profiler_active=2": "last 2 steps",
+}
+CHANGES_STDOUT = ["metrics.final_plot=true", "metrics.final_sample_tokens=5"]
+# These change only timing, colors on a terminal, or the traffic between several ranks, and never a result. All recipes hand them to
+# the same builders, which have tests of their own.
+NOT_OBSERVABLE = """dataset.prefetch checkpoint.async_mode comm.train_timeout_seconds metrics.disable_color_printing
+training.accumulate_unsharded parallelism.fsdp_reshard_after_forward""".split()
+
+
+def key_of(option):
+    return option.split("=")[0]
+
+
+class Recipe:
+    def __init__(self, name):
+        self.name, self.numbers, self.tested = name, itertools.count(), {"job.dump_folder"}
+        self.options = """dataset.path=texts.jsonl dataset.cache_folder=cache dataset.format=text dataset.packing=concat
+            dataset.overlong=split dataset.epochs=0 tokenizer.path=base training.seq_len=64 training.local_batch_size=2
+            training.steps=6 training.mixed_precision_param=float32 training.max_norm=0.01 optimizer.weight_decay=0.1
+            lr_scheduler.warmup_steps=1 validation.enable=false validation.share=0.1 metrics.log_freq=1
+            metrics.final_plot=false""".split()
+        finetune = ["model.path=base", "adapter.kind=none", "result.answers=0"]
+        self.options += finetune if name == "finetune" else ["model.flavor=debugmodel_tiny", "model.vocab_size=300"]
+        self.options += ["fault_tolerance.sync_steps=1"] if name == "pretrain_diloco" else []
+        self.run = functools.cache(self.start)
+
+    def start(self, *options, env=None):
+        folder, lighthouse, group = pathlib.Path(f"run{next(self.numbers)}"), None, []
+        if self.name.startswith("pretrain_"):
+            lighthouse, port = start_lighthouse("lighthouse.log", "--min_replicas=1", "--bind=localhost:0")
+            group = ["fault_tolerance.group_size=1", f"fault_tolerance.lighthouse=http://localhost:{port}"]
+        try:
+            arguments = [*self.options, *group, f"job.dump_folder={folder}", *options]
+            return rhea("run", self.name, *arguments, check=False, env={"CUDA_VISIBLE_DEVICES": "", **(env or {})}), folder
+        finally:
+            if lighthouse:
+                lighthouse.kill()
+                lighthouse.wait()
+
+    def expect(self, line, observe=None):
+        """Requires that the last option changes what `observe` sees, or that the run is rejected."""
+        options = line.split()
+        self.tested.add(key_of(options[-1]))
+        result, folder = self.run(*options)
+        if result.returncode != 0 or observe is None:
+            words = [key_of(option) for option in options] + ([] if observe else [options[-1].split("=")[-1]])
+            require(result.returncode in (1, 2) and any(word in result.stderr for word in words), f"{line}:\n{result.stderr}")
+            return
+        require(observe(result, folder) != observe(*self.run(*options[:-1])), f"{self.name} ignores {options[-1]}")
+
+
+def training(_, folder):
+    lines = metrics(next(folder.rglob("metrics.jsonl")).parent)
+    weights = [tensors(path) for path in sorted(folder.rglob("checkpoint/step-*"))]
+    return weights, [(line["step"], line.get("loss"), line.get("validation_loss")) for line in lines]
+
+
+def traced_matmuls(_, folder):
+    events = json.loads(next(folder.rglob("*trace.json")).read_text())["traceEvents"]
+    return sum("mm" in event["name"] for event in events if event["name"].startswith("aten::"))
+
+
+def check_bookkeeping(recipe):
+    options = " ".join([*FILES, *TEXTS, "checkpoint.keep_latest_k=2"]).split()
+    result, folder = recipe.run(*options)
+    for option, pattern in FILES.items():
+        require(any(folder.glob(pattern)), f"{recipe.name} ignores {option}:\n{result.stderr}")
+    for option, text in TEXTS.items():
+        require(text in result.stdout + result.stderr, f"{recipe.name} ignores {option}")
+    require(not any(folder.rglob("step-2")), f"{recipe.name} ignores checkpoint.keep_latest_k")
+    recipe.tested.update(map(key_of, options))
+    for option in CHANGES_STDOUT:
+        recipe.expect(option, lambda result, _: result.stdout.count("\n"))
+    recipe.expect("metrics.progress_bar=on", lambda result, _: "\x1b" in result.stdout + result.stderr)
+    selective = "profiling.enable_profiling=true profiling.profile_freq=5 activation_checkpoint.mode=selective"
+    recipe.expect(selective, traced_matmuls)
+    recipe.expect(f"{selective} activation_checkpoint.selective_ac_option=1", traced_matmuls)
+
+
+def check_rendezvous_timeout(recipe):
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = str(free.getsockname()[1])
+    alone = {"RANK": "0", "LOCAL_RANK": "0", "WORLD_SIZE": "2", "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": port}
+    result, _ = recipe.start("comm.init_timeout_seconds=1", env=alone)
+    require(result.returncode != 0 and "comm.init_timeout_seconds" in result.stderr, result.stderr)
+    recipe.tested.add("comm.init_timeout_seconds")
+
+
+def check_all_keys_are_listed(recipe):
+    config = tomllib.loads(next(recipe.run()[1].rglob("config.toml")).read_text())
+    keys = {f"{name}.{key}" for name in config.keys() - {"model", "adapter", "result", "fault_tolerance"} for key in config[name]}
+    missing = keys - recipe.tested - set(NOT_OBSERVABLE)
+    require(not missing, f"add these keys to this test: {sorted(missing)}")
+
+
+def main():
+    write_texts(".")
+    os.mkdir("other")
+    write_texts("other", documents=30, seed=2)
+    pathlib.Path("book.txt").write_text("the quick brown fox jumps over a lazy dog " * 10)
+    make_base("base")
+    recipe = Recipe(sys.argv[1])
+    result, folder = recipe.run("training.steps=3")
+    require(result.returncode == 0, result.stderr)
+    os.symlink(next(folder.rglob("checkpoint/step-3")), "start")
+    for line in CHANGES_TRAINING.strip().splitlines():
+        recipe.expect(line, training)
+    for line in REJECTED.strip().splitlines():
+        recipe.expect(line)
+    check_bookkeeping(recipe)
+    check_rendezvous_timeout(recipe)
+    check_all_keys_are_listed(recipe)
+    print(f"{recipe.name}: {len(recipe.tested)} options have an effect or are rejected")
+
+
+if __name__ == "__main__":
+    with scratch() as name:
+        os.chdir(name)
+        main()

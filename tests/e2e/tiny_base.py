@@ -1,0 +1,94 @@
+"""A tiny random Llama in Hugging Face format, and chats to fine-tune it on. Needs neither torch nor transformers."""
+
+import json
+import pathlib
+import shutil
+
+import numpy as np
+from safetensors.numpy import load_file, save_file
+from tokenizers import Tokenizer, decoders, models, pre_tokenizers
+
+from program import require, rhea
+
+SPECIAL = ["<|endoftext|>", "<|im_start|>", "<|im_end|>", *(f"<|unused_{i}|>" for i in range(13))]
+CHATML = (
+    "{% for m in messages %}<|im_start|>{{ m.role }}\n{{ m.content }}<|im_end|>\n{% endfor %}"
+    "{% if add_generation_prompt %}<|im_start|>assistant\n{% endif %}"
+)
+DIM, VOCAB = 32, len(SPECIAL) + 256
+
+
+def write_tokenizer(folder):
+    vocab = {token: i for i, token in enumerate(SPECIAL + sorted(pre_tokenizers.ByteLevel.alphabet()))}
+    tokenizer = Tokenizer(models.BPE(vocab, []))
+    tokenizer.pre_tokenizer = pre_tokenizers.ByteLevel(add_prefix_space=False)
+    tokenizer.decoder = decoders.ByteLevel()
+    tokenizer.add_special_tokens(SPECIAL)
+    tokenizer.save(str(folder / "tokenizer.json"))
+    config = {"bos_token": SPECIAL[0], "eos_token": SPECIAL[0], "chat_template": CHATML}
+    (folder / "tokenizer_config.json").write_text(json.dumps(config))
+
+
+def make_base(folder, seed=0, tied=True, untrained=None):
+    """With untrained="zero" or "alike", the rows of the chat tokens look like those of a base model."""
+    folder = pathlib.Path(folder)
+    folder.mkdir(parents=True, exist_ok=True)
+    random = np.random.default_rng(seed)
+    tensors = {"model.norm.weight": np.ones(DIM)}
+    for name in ["model.embed_tokens"] + ([] if tied else ["lm_head"]):
+        rows = tensors[f"{name}.weight"] = random.normal(0, 0.4, (VOCAB, DIM))
+        if untrained:
+            rows[1 : len(SPECIAL)] = 0 if untrained == "zero" else rows[1]
+    for layer in range(2):
+        for name in [f"self_attn.{x}_proj" for x in "qkvo"] + [f"mlp.{x}_proj" for x in ("gate", "up", "down")]:
+            tensors[f"model.layers.{layer}.{name}.weight"] = random.normal(0, 0.1, (DIM, DIM))
+        for name in ("input", "post_attention"):
+            tensors[f"model.layers.{layer}.{name}_layernorm.weight"] = np.ones(DIM)
+    save_file({name: x.astype(np.float32) for name, x in tensors.items()}, folder / "model.safetensors", {"format": "pt"})
+    config = {"model_type": "llama", "architectures": ["LlamaForCausalLM"], "vocab_size": VOCAB, "hidden_size": DIM,
+              "intermediate_size": DIM, "num_hidden_layers": 2, "num_attention_heads": 2, "max_position_embeddings": 256,
+              "tie_word_embeddings": tied, "bos_token_id": 0, "eos_token_id": 0, "dtype": "float32"}
+    (folder / "config.json").write_text(json.dumps(config))
+    write_tokenizer(folder)
+    return folder
+
+
+def write_chats(path, count=24, question="Is {} fine?", answer="Yes."):
+    turns = [[{"role": "user", "content": question.format(i)}, {"role": "assistant", "content": answer}] for i in range(count)]
+    pathlib.Path(path).write_text("".join(json.dumps({"messages": messages}) + "\n" for messages in turns))
+
+
+def prepare(folder, **options):
+    make_base(f"{folder}/base", **options)
+    write_chats(f"{folder}/chats.jsonl")
+    return pathlib.Path(folder)
+
+
+def settings(folder, *overrides):
+    return [f"model.path={folder}/base", f"dataset.path={folder}/chats.jsonl", f"dataset.cache_folder={folder}/cache",
+            f"job.dump_folder={folder}/run", "training.steps=4", "training.seq_len=128", "dataset.epochs=0", "result.answers=0",
+            "training.mixed_precision_param=float32", "checkpoint.interval=2", "metrics.log_freq=1", "metrics.final_plot=false",
+            "lr_scheduler.warmup_steps=1", *overrides]
+
+
+def finetune(folder, *overrides, **options):
+    return rhea("finetune", *settings(folder, *overrides), **options)
+
+
+def exported(folder, model, **options):
+    """Returns the weights of `model` in fp32, with its adapter merged."""
+    shutil.rmtree(f"{folder}/exported", ignore_errors=True)
+    rhea("export", model, f"{folder}/exported", "--type", "F32", **options)
+    return load_file(f"{folder}/exported/model.safetensors")
+
+
+def same_weights(a, b):
+    return a.keys() == b.keys() and all(np.array_equal(a[name], b[name]) for name in a)
+
+
+def contents(folder):
+    return {path: path.read_bytes() for path in pathlib.Path(folder).rglob("*") if path.is_file() and path.name != "run.lock"}
+
+
+def require_error(result, words):
+    require(result.returncode != 0 and words in result.stderr, f"expected {words!r}, got {result.returncode}:\n{result.stderr}")
