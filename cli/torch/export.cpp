@@ -1,13 +1,11 @@
 // rhea-export, started by `rhea export`: any model as a GGUF file or a Hugging Face folder.
-#include <rhea/chat/find_template.h>
-#include <rhea/chat/ollama_modelfile.h>
 #include <rhea/core/error.h>
 #include <rhea/core/files.h>
 #include <rhea/core/log.h>
 #include <rhea/peft/lora.h>
 #include <rhea/pretrained/adapter.h>
+#include <rhea/pretrained/gguf/export_prompt.h>
 #include <rhea/pretrained/gguf/gguf_model.h>
-#include <rhea/tokenizers/tokenizer.h>
 #include <rhea/train/program.h>
 
 #include <filesystem>
@@ -35,37 +33,51 @@ at::ScalarType folder_type(const std::string& name) {
   return type == GgmlType::kF32 ? at::kFloat : type == GgmlType::kF16 ? at::kHalf : at::kBFloat16;
 }
 
-// How Ollama takes the file over. A model without a chat template needs none.
-void write_modelfile(const fs::path& gguf, const Pretrained& source) {
-  const auto tokenizer = load_tokenizer(source.tokenizer);
-  ModelfileOptions options{.model = "./" + gguf.filename().string(), .stops = {}};
-  for (const std::int32_t id : source.end_tokens) {
-    options.stops.emplace_back(tokenizer->token(id));
+// Every input exists, so a new path is never an input. "missing/../model" and "model.gguf/" only look new.
+void require_new_path(const fs::path& destination) {
+  const fs::path absolute = fs::absolute(destination);
+  for (const fs::path& resolved : {absolute.lexically_normal(), fs::weakly_canonical(absolute)}) {
+    const fs::path path = resolved.has_filename() ? resolved : resolved.parent_path();
+    if (fs::exists(fs::symlink_status(path))) {
+      fail_usage("{} exists already, and an export never overwrites; name a new file or folder", path.string());
+    }
   }
-  options.temperature = source.generation.temperature;
-  options.top_p = source.generation.top_p;
-  fs::path path = gguf;
-  path.replace_extension(".Modelfile");
-  if (fs::exists(path)) {
-    log_info("{} stays as it is; to get a new one, remove it and export the model again", path.string());
-    return;
-  }
+}
+
+void write_modelfile(const fs::path& gguf, const Pretrained& source, const ExportPrompt& prompt) {
+  std::string text;
   try {
-    ChatInput input;
-    input.variables = special_token_variables(*tokenizer, source.tokenizer);
-    write_file_atomically(path, ollama_modelfile(find_chat_template("", source.tokenizer, "chat.template"), input, options));
+    text = export_modelfile(source, prompt, "./" + gguf.filename().string());
   } catch (const Error& error) {
     log_warning("no .Modelfile for Ollama was written: {}", error.what());
     return;
   }
+  // An existing Modelfile may have been edited by hand, or belong to an earlier model.
+  const fs::path usual = fs::path(gguf).replace_extension(".Modelfile");
+  fs::path path = usual;
+  for (int number = 2; fs::exists(path) && read_file(path) != text; ++number) {
+    path = fs::path(gguf).replace_extension(fmt::format(".{}.Modelfile", number));
+  }
+  if (path != usual) {
+    log_warning("{} stays as it is; the Modelfile of this export is {}", usual.string(), path.string());
+  }
+  write_file_atomically(path, text);
   log_info("for Ollama: ollama create {} -f {}", gguf.stem().string(), path.string());
 }
 
 void export_model(const std::string& name, const fs::path& destination, const std::string& type) {
+  require_new_path(destination);
   const Pretrained source = open_pretrained(name);
+  if (source.sees_images) {
+    log_warning("{} has an image encoder, which is not exported: the result is a text-only model", name);
+  }
   const bool is_file = destination.extension() == ".gguf";
   const GgmlType in_file = gguf_type(type.empty() ? "F16" : type);
   const at::ScalarType in_folder = is_file ? at::kFloat : folder_type(type.empty() ? "BF16" : type);
+  const ExportPrompt prompt = is_file ? export_prompt(source) : ExportPrompt();
+  if (is_file) {
+    check_gguf_export(source, prompt);  // before the weights are loaded and merged
+  }
   const auto model = load_model(source, at::kFloat, at::kCPU);
   merge_lora(*model, is_file && in_file == GgmlType::kF32 ? at::kFloat : is_file ? at::kHalf : in_folder);
   if (!is_file) {
@@ -76,7 +88,7 @@ void export_model(const std::string& name, const fs::path& destination, const st
   save_gguf(destination, *model, source, in_file);
   log_info("written: {}. To run it: rhea chat {}, or llama-cli -m {}", destination.string(), destination.string(),
            destination.string());
-  write_modelfile(destination, source);
+  write_modelfile(destination, source, prompt);
 }
 
 }  // namespace

@@ -1,6 +1,8 @@
 #include "rhea/train/writer.h"
 
+#include "rhea/chat/find_template.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/inference_defaults.h"
 
 namespace rhea {
 
@@ -10,20 +12,22 @@ std::unique_ptr<Model> load_writer(const WriterConfig& config, const Pretrained&
 }
 
 GenerateOptions generate_options(const WriterConfig& config, const Pretrained& source, const Tokenizer& tokenizer) {
-  const auto chosen = [](auto configured, const auto& recommended, auto otherwise) {
-    return configured >= 0 ? configured : recommended.value_or(otherwise);
-  };
-  const GenerationDefaults& defaults = source.generation;
+  const auto chosen = [](auto configured, const auto& recommended) { return configured >= 0 ? configured : *recommended; };
+  const GenerationDefaults defaults = sampling_defaults(source);
   GenerateOptions options;
-  options.sampling = {.temperature = chosen(config.temperature, defaults.temperature, 0.8),
-                      .top_k = chosen(config.top_k, defaults.top_k, std::int64_t{0}),
-                      .top_p = chosen(config.top_p, defaults.top_p, 0.95),
+  options.sampling = {.temperature = chosen(config.temperature, defaults.temperature),
+                      .top_k = chosen(config.top_k, defaults.top_k),
+                      .top_p = chosen(config.top_p, defaults.top_p),
                       .seed = static_cast<std::uint64_t>(config.seed)};
-  options.repetition_penalty = chosen(config.repetition_penalty, defaults.repetition_penalty, 1.0);
+  options.repetition_penalty = chosen(config.repetition_penalty, defaults.repetition_penalty);
   options.max_new_tokens = config.max_new_tokens;
   options.vocab_size = tokenizer.vocab_size();
   options.end_tokens = source.end_tokens;
   return options;
+}
+
+ChatTemplate build_chat_template(const ChatConfig& config, const Pretrained& source) {
+  return with_training_defaults(find_chat_template(config.chat_template, source.tokenizer, "chat.template"), source);
 }
 
 }  // namespace rhea

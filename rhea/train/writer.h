@@ -1,6 +1,7 @@
 // A model that writes, from the configuration of a recipe such as `generate` or `chat`.
 #pragma once
 
+#include "rhea/chat/chat_template.h"
 #include "rhea/config/generate_config.h"
 #include "rhea/eval/generate.h"
 #include "rhea/models/model.h"
@@ -18,5 +19,8 @@ std::unique_ptr<Model> load_writer(const WriterConfig& config, const Pretrained&
 
 // How it chooses tokens: as configured, else as its authors recommend. It ends where they say.
 GenerateOptions generate_options(const WriterConfig& config, const Pretrained& source, const Tokenizer& tokenizer);
+
+// Returns the template that chat.template names, else the model's own, with the system prompt and date of its fine-tuning.
+ChatTemplate build_chat_template(const ChatConfig& config, const Pretrained& source);
 
 }  // namespace rhea

@@ -20,7 +20,7 @@ std::string architecture_of(const Pretrained& source, const DecoderArgs& args) {
   if (is_gguf(source.tokenizer)) {
     return std::string(GgufFile(source.tokenizer)["general.architecture"].string());
   }
-  return std::string(architecture_of(args));
+  return std::string(exported_architecture(source, args));
 }
 
 ModulePart name_of_gpt2(const std::string& layer) {

@@ -1,6 +1,7 @@
 #include "rhea/pretrained/gguf/gguf_metadata.h"
 
 #include "rhea/pretrained/decoder_config.h"
+#include "rhea/pretrained/hf_folder.h"
 
 #include <algorithm>
 #include <cmath>
@@ -68,6 +69,7 @@ DecoderArgs as_stored(DecoderArgs args) {
   round(args.norm_eps);
   round(args.embedding_scale);
   for (LayerKind& kind : args.kinds) {
+    kind.window = kind.window >= args.max_seq_len ? 0 : kind.window;  // it masks nothing
     if (kind.rope) {
       round(kind.rope->theta);
       round(kind.rope->magnitude);
@@ -118,6 +120,18 @@ std::string_view architecture_of(const DecoderArgs& args) {
   return args.qkv_bias && !args.attention_out_bias ? "qwen2" : "llama";
 }
 
+std::string_view exported_architecture(const Pretrained& source, const DecoderArgs& args) {
+  const std::string_view architecture = architecture_of(args);
+  if (architecture != "llama") {
+    return architecture;
+  }
+  const bool is_fused =
+      source.config.empty()
+          ? source.weights && source.weights->name_in_file("layers.0.attention.wq.weight").find("qkv") != std::string::npos
+          : has_fused_projections(source);
+  return is_fused ? "phi3" : architecture;
+}
+
 ops::RopeLayout rope_layout_of(std::string_view architecture) {
   return architecture == "llama" || architecture == "smollm3" ? ops::RopeLayout::kNeighbours : ops::RopeLayout::kHalves;
 }
@@ -141,7 +155,10 @@ std::map<std::string, std::vector<float>> rope_factors(const DecoderArgs& args) 
 }
 
 void add_architecture(GgufWriter& writer, const DecoderArgs& args) {
-  const std::string_view architecture = architecture_of(args);
+  add_architecture(writer, args, architecture_of(args));
+}
+
+void add_architecture(GgufWriter& writer, const DecoderArgs& args, std::string_view architecture) {
   const std::string prefix = fmt::format("{}.", architecture);
   writer.add("general.architecture", architecture);
   const auto count = [&](std::string_view name, std::int64_t number) {

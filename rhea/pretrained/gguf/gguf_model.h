@@ -8,6 +8,8 @@
 
 namespace rhea {
 
+struct ExportPrompt;  // export_prompt.h
+
 // Reads the header, no weights; those are the mapped file, and quantised matrices stay quantised. Throws Error for an
 // architecture or a setting that Rhea does not know: nothing that changes the model's results is passed over.
 Pretrained open_gguf(const std::filesystem::path& path);
@@ -15,5 +17,8 @@ Pretrained open_gguf(const std::filesystem::path& path);
 // Writes a GGUF file for llama.cpp and Ollama, complete or absent: F32, F16, BF16, Q8_0 or Q4_0, with tokenizer, chat template
 // and end tokens. Throws UsageError for another type, and Error for a model that llama.cpp has no architecture for.
 void save_gguf(const std::filesystem::path& path, const Model& model, const Pretrained& source, GgmlType type);
+
+// Throws the Error that save_gguf() would throw for this architecture and tokenizer. Reads no weights.
+void check_gguf_export(const Pretrained& source, const ExportPrompt& prompt);
 
 }  // namespace rhea

@@ -3,9 +3,11 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/ops/quantize.h"
+#include "rhea/pretrained/gguf/export_prompt.h"
 #include "rhea/pretrained/gguf/gguf_metadata.h"
 #include "rhea/pretrained/gguf/gguf_model.h"
 #include "rhea/pretrained/gguf/gguf_names.h"
+#include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/tensor_names.h"
 #include "rhea/tokenizers/gguf/add_tokenizer.h"
 #include "rhea/tokenizers/tokenizer.h"
@@ -13,8 +15,12 @@
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/cat.h>
 #include <ATen/ops/tensor.h>
+#include <ATen/ops/zeros.h>
 #include <c10/core/GradMode.h>
 
+#include <sys/mman.h>
+
+#include <cstdio>
 #include <functional>
 
 namespace rhea {
@@ -92,8 +98,7 @@ std::vector<Target> fused(std::vector<Target> targets) {
   return result;
 }
 
-std::vector<Target> targets_of(const Model& model, const DecoderArgs& args, GgmlType type) {
-  const std::string_view architecture = architecture_of(args);
+std::vector<Target> targets_of(const Model& model, const DecoderArgs& args, std::string_view architecture, GgmlType type) {
   const ops::RopeLayout layout = rope_layout_of(architecture);
   std::vector<Target> targets;
   for (const Parameter& parameter : model.parameters()) {
@@ -123,36 +128,31 @@ std::string bytes_of(const Target& target) {
   return {reinterpret_cast<const char*>(bytes.const_data_ptr()), bytes.nbytes()};
 }
 
-void add_metadata(GgufWriter& writer, const Pretrained& source, std::int64_t vocab_size, GgmlType type) {
+void add_sampling(GgufWriter& writer, const GenerationDefaults& generation) {
+  writer.add("general.sampling.temp", *generation.temperature);
+  writer.add("general.sampling.top_p", *generation.top_p);
+  writer.add("general.sampling.penalty_repeat", *generation.repetition_penalty);
+  writer.add("general.sampling.top_k", static_cast<std::uint32_t>(*generation.top_k));
+}
+
+void add_metadata(GgufWriter& writer, const Pretrained& source, const ExportPrompt& prompt, const ModelArgs& args,
+                  GgmlType type) {
   writer.add("general.type", "model");
   writer.add("general.file_type", file_type(type));
   writer.add("general.quantization_version", 2U);
-  if (source.generation.temperature) {
-    writer.add("general.sampling.temp", *source.generation.temperature);
-  }
-  if (source.generation.top_p) {
-    writer.add("general.sampling.top_p", *source.generation.top_p);
-  }
-  if (source.generation.repetition_penalty) {
-    writer.add("general.sampling.penalty_repeat", *source.generation.repetition_penalty);
-  }
-  if (source.generation.top_k) {
-    writer.add("general.sampling.top_k", static_cast<std::uint32_t>(*source.generation.top_k));
-  }
-  const bool adds_bos = begins_with_bos(source, *load_tokenizer(source.tokenizer));
-  add_tokenizer(writer, source.tokenizer, vocab_size, source.end_tokens, adds_bos, fs::path(source.name).filename().string());
-  const fs::path tokenizer = find_tokenizer_file(source.tokenizer);
-  if (!is_gguf(tokenizer)) {
-    if (const auto chat = find_chat_template(tokenizer.parent_path())) {
-      writer.add("tokenizer.chat_template", chat->source());
-    }
+  add_sampling(writer, sampling_defaults(source));
+  const std::int64_t vocab_size = std::visit([](const auto& each) { return each.vocab_size; }, args);
+  add_tokenizer(writer, source.tokenizer, vocab_size, prompt.stop_tokens, prompt.adds_bos,
+                fs::path(source.name).filename().string(), prompt.starts_with_special_token);
+  if (prompt.chat && !is_gguf(find_tokenizer_file(source.tokenizer))) {
+    writer.add("tokenizer.chat_template", with_training_defaults(*prompt.chat, source).source());
   }
 }
 
 // llama.cpp knows windows only of the families that have them in some layers.
 void warn_of_window(const std::string& name, const DecoderArgs& args) {
   const std::int64_t window = args.kinds.front().window;
-  if (args.kinds.size() == 1 && window > 0) {
+  if (args.kinds.size() == 1 && window > 0 && window < args.max_seq_len) {
     log_warning(
         "{}: each token of this model sees the last {} tokens, but in llama.cpp it sees all: long texts get other answers", name,
         window);
@@ -169,21 +169,49 @@ bool holds(const fs::path& path, const Args& args) {
   }
 }
 
-template <class Args>
-void save(const fs::path& path, const Model& model, const Args& args, const Pretrained& source, GgmlType type) {
-  GgufWriter writer;
-  add_architecture(writer, args);
-  add_metadata(writer, source, args.vocab_size, type);
-  const std::vector<Target> targets = targets_of(model, args, type);
+ModelArgs exported_args(const Model& model, const Pretrained& source) {
+  const auto* decoder = dynamic_cast<const Decoder*>(&model);
+  if (decoder == nullptr) {
+    return source.args;
+  }
+  DecoderArgs args = decoder->args();
+  args.max_seq_len = std::get<DecoderArgs>(source.args).max_seq_len;  // the model may have been built for shorter texts
+  return args;
+}
+
+// Adds the architecture's metadata and returns its tensors. `model` and `args` must outlive them.
+std::vector<Target> add_model(GgufWriter& writer, const Model& model, const ModelArgs& args, const Pretrained& source,
+                              GgmlType type) {
+  if (const auto* gpt2 = std::get_if<Gpt2Args>(&args)) {
+    add_architecture(writer, *gpt2);
+    return targets_of(model, *gpt2, type);
+  }
+  const auto& decoder = std::get<DecoderArgs>(args);
+  const std::string_view architecture = exported_architecture(source, decoder);
+  add_architecture(writer, decoder, architecture);
+  return targets_of(model, decoder, architecture, type);
+}
+
+void write_and_read_back(const fs::path& path, GgufWriter& writer, const std::vector<Target>& targets, const ModelArgs& args,
+                         const std::string& name) {
   for (const Target& target : targets) {
     writer.add_tensor(target.name, target.shape, target.type);
   }
-  write_whole_file(path, [&](const fs::path& unfinished) {
-    writer.write(unfinished, [&](std::size_t i) { return bytes_of(targets[i]); });
-    if (!holds(unfinished, args)) {
-      fail("{}: llama.cpp has no model that computes the same, so this one cannot be written as GGUF", source.name);
+  writer.write(path, [&](std::size_t i) { return bytes_of(targets[i]); });
+  if (!std::visit([&](const auto& each) { return holds(path, each); }, args)) {
+    fail("{}: llama.cpp has no model that computes the same, so this one cannot be written as GGUF", name);
+  }
+}
+
+// Keeps only what open_gguf() reads: tensor names, the vocabulary size and the RoPE factors.
+void drop_weights(std::vector<Target>& targets) {
+  for (Target& target : targets) {
+    if (!target.name.starts_with("rope_")) {
+      const std::int64_t rows = target.name == "token_embd.weight" ? target.shape[0] : 1;
+      target.shape = {rows, 1};
+      target.values = [rows] { return at::zeros({rows, 1}, at::kFloat); };
     }
-  });
+  }
 }
 
 }  // namespace
@@ -193,14 +221,29 @@ void save_gguf(const fs::path& path, const Model& model, const Pretrained& sourc
     fail_usage("{} cannot be written, only F32, F16, BF16, Q8_0 and Q4_0 can; llama-quantize makes the others from F16",
                ggml_block(type).name);
   }
-  const auto* decoder = dynamic_cast<const Decoder*>(&model);
-  if (decoder == nullptr) {
-    return save(path, model, std::get<Gpt2Args>(source.args), source, type);
+  const ModelArgs args = exported_args(model, source);
+  GgufWriter writer;
+  const std::vector<Target> targets = add_model(writer, model, args, source, type);
+  add_metadata(writer, source, export_prompt(source), args, type);
+  write_whole_file(path,
+                   [&](const fs::path& unfinished) { write_and_read_back(unfinished, writer, targets, args, source.name); });
+  if (const auto* decoder = std::get_if<DecoderArgs>(&args)) {
+    warn_of_window(source.name, *decoder);
   }
-  DecoderArgs args = decoder->args();
-  args.max_seq_len = std::get<DecoderArgs>(source.args).max_seq_len;  // the model may have been built for shorter texts
-  save(path, model, args, source, type);
-  warn_of_window(source.name, args);
+}
+
+void check_gguf_export(const Pretrained& source, const ExportPrompt& prompt) {
+  const auto model = build_model(source);
+  const ModelArgs args = exported_args(*model, source);
+  GgufWriter writer;
+  std::vector<Target> targets = add_model(writer, *model, args, source, GgmlType::kF32);
+  add_metadata(writer, source, prompt, args, GgmlType::kF32);
+  drop_weights(targets);
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(fdopen(memfd_create("gguf", MFD_CLOEXEC), "r"), std::fclose);
+  if (!file) {
+    fail("cannot create an in-memory file for a trial export");
+  }
+  write_and_read_back(fmt::format("/proc/self/fd/{}", fileno(file.get())), writer, targets, args, source.name);
 }
 
 }  // namespace rhea
