@@ -57,7 +57,7 @@ void chat(const ChatConfig& config) {
   const auto model = load_writer(config, source, world.device(), config.context);
   const std::int64_t context = model->shape().max_seq_len;
   GenerateOptions options = generate_options(config, source, *tokenizer);
-  Conversation conversation(find_chat_template(config.chat_template, source.tokenizer, "chat.template"), *tokenizer,
+  Conversation conversation(build_chat_template(config, source), *tokenizer,
                             {.variables = special_token_variables(*tokenizer, source.tokenizer),
                              .system = config.system,
                              .thinking = config.thinking,

@@ -36,3 +36,4 @@ target_include_directories(rhea PUBLIC $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}> $<
 # Only programs see the umbrella header and the deprecated API; the modules do not.
 target_include_directories(rhea INTERFACE $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}/include> $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}/compat>)
 target_compile_features(rhea PUBLIC cxx_std_20)
+add_subdirectory(${CMAKE_SOURCE_DIR}/compat ${CMAKE_BINARY_DIR}/compat)

@@ -21,6 +21,7 @@
 
 #include <ATen/Context.h>
 
+#include <rhea/train/run/protect_inputs.h>
 #include <cstdio>
 #include <string>
 
@@ -111,6 +112,7 @@ void validate(const PretrainConfig& config, const Plan& plan) {
 
 void validate(const FinetuneConfig& config, const Plan& plan) {
   const int ranks = plan.ranks;
+  protect_inputs(config);
   Pretrained source{.name = config.model.path};
   source.args = read_model_args(config.model.path);
   const auto model = build_model(source, config.training.seq_len);

@@ -46,7 +46,7 @@ void ResultConfig::declare(KeyTable& keys) {
 }
 
 FinetuneConfig::FinetuneConfig() {
-  dataset.format = "chat";
+  dataset.format = "auto";
   dataset.packing = "best_fit";
   dataset.overlong = "auto";
   dataset.epochs = -1;

@@ -127,3 +127,7 @@ std::string to_toml(const Field& field);
 std::string to_toml(const Value& value);
 
 }  // namespace rhea
+
+#if __has_include(<rhea/deprecated/key_table.h>)  // see compat/README.md
+#include <rhea/deprecated/key_table.h>
+#endif

@@ -22,6 +22,7 @@ struct ModelConfig {
   std::string tie_embeddings = "default";
   // Not a key: builds a model of your own, whose name you give in `name` (docs/new_model.md).
   std::function<std::unique_ptr<Model>(const PretrainConfig&)> custom = {};
+  bool document_mask = true;  // deprecated copy of dataset.document_mask; check() synchronizes them
   void declare(KeyTable& keys);
 };
 
@@ -40,3 +41,7 @@ void check_data(const PretrainConfig& config);
 void check_plan(const PretrainConfig& config);
 
 }  // namespace rhea
+
+#if __has_include(<rhea/deprecated/pretrain_config.h>)  // see compat/README.md
+#include <rhea/deprecated/pretrain_config.h>
+#endif

@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
+#include "rhea/core/module.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/text.h"
 
@@ -34,6 +35,9 @@ void* open_library() {
     if (void* library = ::dlopen(name, RTLD_NOW | RTLD_LOCAL)) {
       return library;
     }
+  }
+  if (void* bundled = load_module("curl")) {  // the wheel's copy; the system's knows where the CA certificates are
+    return bundled;
   }
   fail("downloads need libcurl, which is not installed: apt-get install libcurl4 ({})", ::dlerror());
 }

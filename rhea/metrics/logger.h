@@ -48,3 +48,7 @@ class Logger {
 };
 
 }  // namespace rhea
+
+#if __has_include(<rhea/deprecated/logger.h>)  // see compat/README.md
+#include <rhea/deprecated/logger.h>
+#endif

@@ -2,6 +2,8 @@
 // 2022, appendix B).
 #pragma once
 
+#include "rhea/core/clock.h"
+
 #include <cstdint>
 #include <functional>
 #include <optional>

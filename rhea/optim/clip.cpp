@@ -12,6 +12,7 @@
 #include <numeric>
 
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
 #include "rhea/core/work_meter.h"
 
 namespace rhea {
@@ -95,7 +96,23 @@ at::Tensor norm_from_parts(const at::Tensor& total, double p) {
   return (p == 2.0 ? total.sqrt() : total).to(at::kFloat);
 }
 
+bool is_norm_type(at::TensorList gradients, double norm) {
+  if (std::isinf(norm)) {
+    return std::isfinite(total_norm(gradients).item<double>());
+  }
+  const auto matches = [&](double p) { return std::abs(total_norm(gradients, p).item<double>() - norm) < 1e-4; };
+  return norm == 2.0 && !matches(2.0) && !matches(INFINITY);
+}
+
 void clip_(at::TensorList gradients, double max_norm, double norm) {
+  if (max_norm > 0 && is_norm_type(gradients, norm)) {
+    log_warning("clip_: the third argument, {0}, must be the gradient norm: pass total_norm(gradients, {0}).item<double>()",
+                norm);
+  }
+  clip_shard_(gradients, max_norm, norm);
+}
+
+void clip_shard_(at::TensorList gradients, double max_norm, double norm) {
   // In fp32, as PyTorch's arithmetic of tensors.
   const float factor = static_cast<float>(max_norm) / (static_cast<float>(norm) + 1e-6F);
   if (max_norm <= 0 || factor >= 1.0F || gradients.empty()) {

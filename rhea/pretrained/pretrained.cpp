@@ -5,6 +5,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
+#include "rhea/core/gguf_split.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/hub/hub.h"
@@ -72,7 +73,7 @@ Pretrained open_adapter(const fs::path& folder) {
 
 std::vector<std::string> gguf_files_in(const fs::path& folder) {
   std::vector<std::string> names = names_in(folder);
-  std::erase_if(names, [](const std::string& name) { return !name.ends_with(".gguf"); });
+  std::erase_if(names, [](const std::string& name) { return !name.ends_with(".gguf") || is_later_gguf_part(name); });
   return names;
 }
 
@@ -135,7 +136,7 @@ bool begins_with_bos(const Pretrained& source, const Tokenizer& tokenizer) {
 
 Pretrained open_pretrained(const std::string& model) {
   const auto check_config = [](const fs::path& config) { read_config(JsonFile(config).top()); };
-  const fs::path path = looks_like_hub_name(model) ? find_or_download_model(model, check_config) : fs::path(model);
+  const fs::path path = looks_like_hub_name(model) ? find_or_download_model(model, check_config, open_gguf) : fs::path(model);
   if (!fs::exists(path)) {
     fail_usage("{}: no such file or folder{}, nor a name on the Hugging Face hub (org/name)", model, looked_for(model));
   }
@@ -148,7 +149,7 @@ Pretrained open_pretrained(const std::string& model) {
 
 ModelArgs read_model_args(const std::string& model) {
   if (looks_like_hub_name(model)) {
-    const fs::path folder = find_or_download_model_config(model);
+    const fs::path folder = find_or_download_model_config(model, open_gguf);
     if (fs::exists(folder / "config.json")) {
       return read_config(JsonFile(folder / "config.json").top());
     }

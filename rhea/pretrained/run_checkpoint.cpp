@@ -53,6 +53,7 @@ PretrainConfig read_run_config(const fs::path& config_toml) {
   KeyTable keys = key_table_of(config);
   keys.allow_other_sections();  // of the recipe that made the run
   read_config_file(keys, config_toml);
+  config.model.document_mask = config.dataset.document_mask;
   return config;
 }
 

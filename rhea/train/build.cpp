@@ -485,8 +485,8 @@ Budget build_budget(const TrainingConfig& config, const Model& model, int batch_
   return budget;
 }
 
-double norm_type(const TrainingConfig& config) {
-  return config.norm_type == "inf" ? std::numeric_limits<double>::infinity() : 2.0;
+NormType norm_type(const TrainingConfig& config) {
+  return {config.norm_type == "inf" ? std::numeric_limits<double>::infinity() : 2.0};
 }
 
 }  // namespace rhea

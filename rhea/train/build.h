@@ -96,6 +96,17 @@ std::unique_ptr<OutlierGuard> build_outlier_guard(const OptimizerConfig& config)
 ProfilerOptions profiler_options(const TrainConfig& config);
 Budget build_budget(const TrainingConfig& config);                                          // the limits
 Budget build_budget(const TrainingConfig& config, const Model& model, int batch_dim_size);  // and what a step takes of them
-double norm_type(const TrainingConfig& config);
+
+// The p of a p-norm: 2 or infinity. A distinct type, so that clip_gradients() cannot mistake it for the norm itself.
+struct NormType {
+  double p;
+  operator double() const { return p; }
+  friend double format_as(NormType type) { return type.p; }
+};
+NormType norm_type(const TrainingConfig& config);
 
 }  // namespace rhea
+
+#if __has_include(<rhea/deprecated/build.h>)  // see compat/README.md
+#include <rhea/deprecated/build.h>
+#endif

@@ -18,6 +18,7 @@ namespace rhea {
 class RunFolder;
 class Tokenizer;
 class World;
+struct PretrainConfig;
 struct TrainConfig;
 
 class Checkpointer {
@@ -45,7 +46,11 @@ class Checkpointer {
   // Sets how long save_if_due() waits before it retries a failed save.
   void set_retry_pause(std::chrono::milliseconds pause) { retry_pause_ = pause; }
 
+  [[deprecated("also pass the layout, a RunFolder and the tokenizer")]]
+  Checkpointer(const PretrainConfig& config, const World& world);
+
  private:
+  Checkpointer(const PretrainConfig& config, const World& world, const std::shared_ptr<RunFolder>& folder);
   void save(const TrainingState& state, bool model_only);
   void attempt(const std::function<void()>& saving);
   void require_room(const TrainingState& state) const;
@@ -58,6 +63,7 @@ class Checkpointer {
   const TrainConfig& config_;
   const World& world_;
   const Layout layout_;
+  std::shared_ptr<RunFolder> owned_folder_;  // set by the deprecated constructor only
   RunFolder& folder_;
   Snapshot text_;                               // what is the same in every checkpoint: configuration, tokenizer
   std::unique_ptr<CheckpointManager> manager_;  // null before load(), and without [checkpoint] enable

@@ -1,5 +1,6 @@
 #include "rhea/train/gradients.h"
 
+#include "rhea/core/error.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/models/model.h"
 #include "rhea/optim/clip.h"
@@ -119,7 +120,14 @@ at::Tensor gradient_norm(const Model& model, const Layout& layout, double norm_t
 }
 
 void clip_gradients(Model& model, double max_norm, double norm) {
-  clip_(gradients_of(trained_parameters(model)), max_norm, norm);
+  const std::vector<at::Tensor> gradients = gradients_of(trained_parameters(model));
+  if (max_norm > 0 && std::ranges::none_of(model.parameters(), &Parameter::is_sharded) && is_norm_type(gradients, norm)) {
+    fail_usage(
+        "clip_gradients: the third argument, {0}, must be the gradient norm, not the norm type: pass gradient_norm(model, "
+        "layout, {0}).item<double>()",
+        norm);
+  }
+  clip_shard_(gradients, max_norm, norm);
 }
 
 }  // namespace rhea

@@ -56,3 +56,7 @@ at::Tensor gradient_norm(const Model& model, const Layout& layout, double norm_t
 void clip_gradients(Model& model, double max_norm, double norm);
 
 }  // namespace rhea
+
+#if __has_include(<rhea/deprecated/gradients.h>)  // see compat/README.md
+#include <rhea/deprecated/gradients.h>
+#endif

@@ -1,6 +1,8 @@
 // How far a run has come.
 #pragma once
 
+#include "rhea/train/budget.h"
+
 #include <chrono>
 #include <cstdint>
 #include <limits>

@@ -101,6 +101,9 @@ void require_same_base(const TrainingState& state, const std::string& values_jso
 }  // namespace
 
 Snapshot gather(const TrainingState& state, const std::string& request, bool model_only) {
+  if (request.find('\n') != std::string::npos) {
+    fail_usage("gather: the second argument is RunFolder::request(); assign a config to the snapshot's config_toml instead");
+  }
   Snapshot snapshot;
   for (const Parameter& parameter : state.model.parameters()) {
     if (parameter.is_trained()) {

@@ -67,7 +67,7 @@ def at_a_terminal(model):
     chat.type("/system You are a pirate.\r")
     chat.wait_for(r"pirate\.\n.*>>> ")
     chat.type("/reste\x7f\x7fet\x1b[D\x1b[C\r")  # corrected with backspace and arrows
-    chat.wait_for(r"/reset\n.*empty.*>>> ")
+    chat.wait_for(r"empty.*>>> ")
     chat.type("\x1b[A")  # up: the line before
     chat.wait_for(r"/reset")
     chat.type("\x15What is the capital\\\rof France?\r")

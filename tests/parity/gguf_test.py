@@ -3,10 +3,11 @@
 
     gguf_test.py RUNNER MODEL FOLDER
 
-MODEL is SmolLM2's file: 1 MB of English, code, other scripts, emoji and runs of white space must give the ids of llama.cpp. FOLDER
+MODEL is SmolLM2's file: English, code, other scripts, emoji and runs of white space must give the ids of llama.cpp. FOLDER
 holds the packages of tools/requirements-tokenizers.txt: their vocabularies, written as GGUF files, must give the ids of tiktoken and
 sentencepiece.
 """
+import functools
 import json
 import pathlib
 import subprocess
@@ -19,7 +20,7 @@ import gguf
 import numpy as np
 import sentencepiece
 import xllamacpp
-from program import require, scratch
+from program import LONG, require, scratch
 from public_tokenizers_test import Ranks, documents, of_rank_file, of_tekken
 
 Type = gguf.TokenType
@@ -32,6 +33,7 @@ class LlamaCpp:
         params = xllamacpp.CommonParams()
         params.model.path, params.n_ctx, params.warmup, params.verbosity = str(model), 256, False, -1
         params.cache_type_k = params.cache_type_v = xllamacpp.ggml_type.GGML_TYPE_F32
+        params.cpuparams.n_threads = params.cpuparams_batch.n_threads = 1  # its threads spin while other tests hold the cores
         self.server = xllamacpp.Server(params)
 
     def post(self, path, **body):
@@ -70,12 +72,16 @@ def write_model(path, tokens, types, pre=None, merges=None, scores=None, **flags
     writer.close()
 
 
-def spelled(data):
-    """Bytes as byte-level vocabularies write them."""
+@functools.cache
+def byte_table():
     plain = [*range(33, 127), *range(161, 173), *range(174, 256)]
     others = iter(range(256, 512))
-    table = [chr(byte) if byte in plain else chr(next(others)) for byte in range(256)]
-    return "".join(table[byte] for byte in data)
+    return [chr(byte) if byte in plain else chr(next(others)) for byte in range(256)]
+
+
+def spelled(data):
+    """Bytes as byte-level vocabularies write them."""
+    return "".join(byte_table()[byte] for byte in data)
 
 
 def merge_of(token, ranks):
@@ -140,7 +146,7 @@ def sentencepieces(runner, folder, scratch_folder, texts):
 
 def main():
     runner, model, folder = sys.argv[1], pathlib.Path(sys.argv[2]), pathlib.Path(sys.argv[3])
-    parts = list(documents(1.0))
+    parts = list(documents(1.0 if LONG else 0.15))
     texts = ["\n".join(parts[i : i + 20]) for i in range(0, len(parts), 20)]  # few requests: each costs a tenth of a second
     texts += ["<|im_start|>user\nHi<|im_end|>\n", "a <|endoftext|>b", " <|im_end|> ", "<|im_start|", "</s> x<s>", " ", "\n\n"]
     check("SmolLM2", runner, model, LlamaCpp(model), texts)

@@ -14,7 +14,7 @@ import sys
 import unicodedata
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
-from program import require, scratch
+from program import LONG, require, scratch
 from tokenizers import AddedToken, Regex, Tokenizer, decoders, models, normalizers, pre_tokenizers, processors, trainers
 
 PIECES = ["the quick brown fox", " jumps", "don't I'll we've", "  two  spaces ", "\n\n\tindented", "123 4567 89", "x=[1,2];", "naïve café",
@@ -30,6 +30,9 @@ def texts():
     # All of Unicode that this Python's tables know, each character once, in the middle of letters. What a newer table
     # has given a category since is left out: the library's tables are of another year than ours.
     known = [chr(c) for c in range(1, 0x110000) if unicodedata.category(chr(c)) not in ("Cn", "Cs", "Co")]
+    if not LONG:  # three quarters are ideographs and syllables with the same properties: sample them
+        uniform = ("CJK UNIFIED", "HANGUL SYLLABLE", "unnamed")
+        known = [c for c in known if c < "\u3400" or ord(c) % 101 == 0 or not unicodedata.name(c, "unnamed").startswith(uniform)]
     made += ["a".join(known[i : i + 200]) for i in range(0, len(known), 200)]
     for _ in range(100):
         made.append("".join(generator.choice(known) for _ in range(generator.randint(1, 60))))

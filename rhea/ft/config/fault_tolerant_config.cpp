@@ -11,6 +11,7 @@
 #include <sstream>
 #include <string_view>
 #include <utility>
+#include "rhea/config/recipe_name.h"
 
 namespace rhea {
 namespace {
@@ -85,12 +86,11 @@ std::size_t microbatches_of_local_step(const DilocoConfig& config, int ranks) {
 }
 
 bool configures_diloco(const std::filesystem::path& config) {
-  return configures_replica_groups(config) && read_file(config).find("sync_steps") != std::string::npos;
+  return recipe_of_config(config) == "pretrain_diloco";
 }
 
 bool configures_replica_groups(const std::filesystem::path& config) {
-  const std::string text = "\n" + read_file(config);
-  return text.find("\n[fault_tolerance]") != std::string::npos || text.find("\nfault_tolerance:") != std::string::npos;
+  return recipe_of_config(config).starts_with("pretrain_");
 }
 
 std::string shared_settings(const FaultTolerantConfig& config) {

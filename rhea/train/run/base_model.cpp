@@ -7,6 +7,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/pretrained/finetune_run.h"
+#include "rhea/pretrained/gguf/export_check.h"
 #include "rhea/train/answers.h"
 #include "rhea/train/build.h"
 #include "rhea/train/run/chat_tokens.h"
@@ -78,6 +79,12 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
                          const Tokenizer& tokenizer) {
   learn_answer_end(base, config.dataset, dataset, tokenizer);
   base.chat_date = config.dataset.chat_date;
+  if (dataset.format != nullptr) {
+    base.system_prompt = common_system_prompt(config.dataset).value_or("");
+  }
+  if (const auto reason = why_not_exportable(base, config.dataset.chat_template)) {
+    log_warning("{}", *reason);
+  }
   Provenance provenance = identify_base(config.model.path, base);
   if (folder.start().checkpoints.empty()) {
     provenance.trained_tokens = choose_trained_tokens(config.adapter, base, dataset, tokenizer);

@@ -1,0 +1,22 @@
+# Frozen programs of earlier releases: compat/RELEASE/NAME.cpp becomes bin/RELEASE-NAME.
+function(rhea_compat_program name source)
+  add_executable(${name} ${source})
+  target_link_libraries(${name} PRIVATE rhea rhea_options ${ARGN})
+  target_compile_options(${name} PRIVATE -Wno-deprecated-declarations)
+  set_target_properties(${name} PROPERTIES RHEA_LEVEL 0)
+  add_dependencies(compat_programs ${name})
+endfunction()
+
+add_custom_target(compat_programs)
+file(GLOB frozen CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/compat/*/*.cpp)
+foreach(source ${frozen})
+  string(REGEX REPLACE ".*/([^/]+)/([^/]+)\\.cpp$" "\\1-\\2" name ${source})
+  rhea_compat_program(${name} ${source})
+  rhea_use_precompiled(${name} torch)
+endforeach()
+
+rhea_compat_program(test_compat compat/deprecated_test.cpp GTest::gtest_main)
+rhea_use_precompiled(test_compat torch_tests)
+add_test(NAME compat.deprecated COMMAND test_compat --gtest_brief=1)
+rhea_script_test(compat.recipes compat/recipes_test.py)
+rhea_script_test(long.compat.commands compat/released_commands_test.py)
