@@ -75,6 +75,14 @@ std::int32_t sample_token(std::span<const float> logits, const SamplingOptions& 
     kept = size;
     total = nucleus;
   }
+  if (options.min_p > 0.0) {
+    std::size_t size = 0;
+    total = 0.0;
+    while (size < kept && (size == 0 || weight(logits[ranking[size]]) >= options.min_p)) {
+      total += weight(logits[ranking[size++]]);
+    }
+    kept = size;
+  }
   double remaining = uniform(stream_key(options.seed, "sample"), draw) * total;
   std::size_t rank = 0;
   for (; rank + 1 < kept; ++rank) {

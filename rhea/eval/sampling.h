@@ -11,6 +11,7 @@ struct SamplingOptions {
   std::int64_t top_k = 0;    // only the k likeliest tokens; 0: all
   double top_p = 1.0;        // only the likeliest tokens that together have this probability (Holtzman et al. 2020)
   std::uint64_t seed = 42;
+  double min_p = 0.0;  // drops tokens whose probability is below this fraction of the likeliest token's
 };
 
 // The token chosen from logits [vocab]. `draw` numbers the draws of one stream: the same (options, logits, draw) always return

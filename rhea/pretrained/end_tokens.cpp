@@ -44,6 +44,7 @@ void read_generation_config(const JsonView& config, Pretrained& source) {
   if (config.has("top_p")) {
     generation.top_p = config["top_p"].number();
   }
+  generation.min_p = config.has("min_p") ? config["min_p"].number() : 0;
   if (config.has("top_k")) {
     generation.top_k = config["top_k"].integer(0, std::numeric_limits<std::int32_t>::max());
   }
@@ -122,6 +123,9 @@ std::string write_generation_config(const Pretrained& source) {
   }
   if (generation.top_p) {
     config["top_p"] = *generation.top_p;
+  }
+  if (generation.min_p > 0) {
+    config["min_p"] = generation.min_p;
   }
   if (generation.top_k) {
     config["top_k"] = *generation.top_k;

@@ -35,6 +35,7 @@ class WeightSource {
 struct GenerationDefaults {
   std::optional<double> temperature, top_p, repetition_penalty;
   std::optional<std::int64_t> top_k;
+  double min_p = 0;
 };
 
 struct Pretrained {

@@ -19,6 +19,7 @@ GenerateOptions generate_options(const WriterConfig& config, const Pretrained& s
                       .top_k = chosen(config.top_k, defaults.top_k),
                       .top_p = chosen(config.top_p, defaults.top_p),
                       .seed = static_cast<std::uint64_t>(config.seed)};
+  options.sampling.min_p = defaults.min_p;
   options.repetition_penalty = chosen(config.repetition_penalty, defaults.repetition_penalty);
   options.max_new_tokens = config.max_new_tokens;
   options.vocab_size = tokenizer.vocab_size();

@@ -79,6 +79,7 @@ std::string export_modelfile(const Pretrained& source, const ExportPrompt& promp
                                  .temperature = generation.temperature,
                                  .top_p = generation.top_p,
                                  .top_k = *generation.top_k,
+                                 .min_p = generation.min_p,
                                  .repetition_penalty = *generation.repetition_penalty,
                                  .repetition_window = context,
                                  .system = source.system_prompt,

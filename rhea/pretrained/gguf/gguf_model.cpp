@@ -209,6 +209,7 @@ GenerationDefaults read_generation_defaults(const GgufFile& file) {
   };
   defaults.temperature = number("general.sampling.temp");
   defaults.top_p = number("general.sampling.top_p");
+  defaults.min_p = number("general.sampling.min_p").value_or(0);
   defaults.repetition_penalty = number("general.sampling.penalty_repeat");
   if (const GgufValue* top_k = file.find("general.sampling.top_k")) {
     defaults.top_k = top_k->integer(0, std::numeric_limits<std::int32_t>::max());

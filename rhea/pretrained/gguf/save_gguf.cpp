@@ -131,6 +131,7 @@ std::string bytes_of(const Target& target) {
 void add_sampling(GgufWriter& writer, const GenerationDefaults& generation) {
   writer.add("general.sampling.temp", *generation.temperature);
   writer.add("general.sampling.top_p", *generation.top_p);
+  writer.add("general.sampling.min_p", generation.min_p);
   writer.add("general.sampling.penalty_repeat", *generation.repetition_penalty);
   writer.add("general.sampling.top_k", static_cast<std::uint32_t>(*generation.top_k));
 }

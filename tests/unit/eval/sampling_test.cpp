@@ -25,6 +25,13 @@ TEST(Sampling, GreedyTakesTheLikeliestAndTheSmallerIdOfEquals) {
   EXPECT_EQ(sample_token(logits, {.temperature = 0.0}, 0), 1);
 }
 
+TEST(Sampling, MinPDropsTokensFarBelowTheLikeliest) {
+  const std::array<float, 3> logits = {std::log(0.6F), std::log(0.1F), std::log(0.3F)};
+  const auto found = frequencies(logits, {.min_p = 0.25}, 4000);
+  EXPECT_FALSE(found.contains(1));
+  EXPECT_NEAR(found.at(0), 2.0 / 3, 0.03);  // four standard deviations
+}
+
 TEST(Sampling, ChoosesNothingAmongLogitsThatAreNotNumbers) {
   const std::array<float, 3> logits = {0.5F, std::nanf(""), 1.0F};
   EXPECT_THROW(sample_token(logits, {.temperature = 0.0}, 0), Error);
