@@ -88,6 +88,9 @@ def csv_variants(folder):
         ("cut.csv", CLEAN.encode("utf-16")[:-1], "truncated"),
         ("table.txt", CLEAN, "Rename it to .csv"),
         ("log.csv", "conversation_id,role,content\n1,user,Hi\n", "one message per record"),
+        ("fenced.jsonl", '```json\n{"text": "a"}\n```\n', "fenced.jsonl:1: not valid JSON: remove this Markdown code fence"),
+        ("comma.jsonl", '{"text": "a",}\n', "trailing comma"),
+        ("cr.jsonl", '{"text": "a"}\r' * 2, "CR alone"),
         ("renamed.xlsx", CLEAN, "not a readable .xlsx file"),
     ]:
         says(run(folder, write(folder, name, content), fails=True).stderr, error)

@@ -47,6 +47,9 @@ void MessageChecker::check(const jinja::Value& message, std::set<std::string>& w
   if (const std::string_view role = string_field(message, "role"); canonical_role(role).empty() && role != "ipython") {
     warnings.emplace("a message has a role other than system, user, assistant or tool, and does not count as a response");
   }
+  if (string_field(message, "role") == "user" && trimmed(content).empty()) {
+    warnings.emplace("a user message is empty");
+  }
   if (is_assistant(message) && !is_masked(message) && !get_field(message, "tool_calls").truth()) {
     check_response(content, warnings);
   }

@@ -26,6 +26,7 @@ class JsonLinesReader : public RecordReader {
     if (std::exchange(is_first_, false)) {
       check_first(json);
     }
+    check_common_mistakes(trimmed(json));
     return true;
   }
 
@@ -49,6 +50,19 @@ class JsonLinesReader : public RecordReader {
       }
     }
     return !line.empty();
+  }
+
+  // The parser would only report an improper structure.
+  void check_common_mistakes(std::string_view line) const {
+    if (line.starts_with("```") || line.starts_with('#') || line.starts_with("//")) {
+      fail("{}: not valid JSON: remove this {}", place(), line.starts_with('`') ? "Markdown code fence" : "comment");
+    }
+    if (line.ends_with("},") || line.ends_with(",}") || line.ends_with(",]}")) {
+      fail("{}: not valid JSON: there is a trailing comma at the end of the line", place());
+    }
+    if (line_number_ == 1 && line.find("}\r{") != std::string_view::npos) {
+      fail("{}: not valid JSON: lines end with CR alone; save the file with LF or CRLF line ends", place());
+    }
   }
 
   // Of a pretty-printed object the first line has only the beginning, and an array belongs in a .json file.

@@ -209,8 +209,8 @@ TEST(Documents, BrokenJsonLinesAreNamedByLine) {
   EXPECT_THAT_SAYS(read("{\"text\": \"one\"}\n{\"txt\": \"two\", \"id\": 1}\n"),
                    "a.jsonl:2: the object has no field \"text\"; it has \"txt\", \"id\"");
   EXPECT_THAT_SAYS(read("{\"text\": 5}"), "a.jsonl:1: the field \"text\" is not a string");
-  EXPECT_THAT_SAYS(read("[\"text\"]"), "a.jsonl:1: expected one JSON object per line");
-  EXPECT_THAT_SAYS(read("{\"text\": \"\xff\"}"), "a.jsonl:1: not valid JSON");
+  EXPECT_THAT_SAYS(read("[\"text\"]"), "a.jsonl: element 1: expected a JSON object");
+  EXPECT_THAT_SAYS(read("{\"text\": \"\x81\"}"), "a.jsonl:1: the text is neither UTF-8 nor Windows-1252");
   EXPECT_THAT_SAYS(read(std::string("{\"text\": \"one\"}\n\0\0", 18)), "a.jsonl:2: not valid JSON");
 }
 
