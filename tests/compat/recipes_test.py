@@ -88,7 +88,7 @@ def e799f44_documented_programs_train(folder):
 
 
 def generate_and_chat_match(folder):
-    run("pretrain", *tiny(folder))
+    run("pretrain", *tiny(folder), "optimizer.lr=0.02", "training.steps=60")  # enough to generate words, not random bytes
     settings = [f"generate.checkpoint={folder}/run", "generate.prompt=the", "generate.max_new_tokens=12"]
     expected = run("generate", *keys("e799f44", "generate"), *settings).stdout
     require(expected != run("generate", *settings, "generate.temperature=0").stdout, "sampling gave the greedy text")
@@ -100,7 +100,7 @@ def generate_and_chat_match(folder):
     template.write_text("{% for message in messages %}{{ message.content }} {% endfor %}")
     settings = [*keys("b81f442", "chat"), f"chat.model={folder}/run", f"chat.template={template}", "chat.max_new_tokens=6"]
     frozen, current = (run(program, *settings, input="the\n").stdout for program in (BIN / "b81f442-chat", "chat"))
-    require(re.findall(r"[a-z]+", frozen) == re.findall(r"[a-z]+", current) != [], f"chat: {frozen!r} and {current!r}")
+    require(frozen.strip() and frozen == current, f"chat: {frozen!r} and {current!r}")
 
 
 def finetune_matches(folder):

@@ -23,6 +23,8 @@ def texts():
 
 def shortened(command, number, cache):
     """Later commands train for more steps, so that one that resumes a run has work left."""
+    if "rhea validate" in command:  # the result must not depend on this machine's memory
+        return f"{command} training.check_memory=false"
     if not command.startswith("rhea run pretrain"):
         return command
     sizes = f"model.flavor=debugmodel_tiny training.steps={number + 3} training.seq_len=64 validation.steps=1"
