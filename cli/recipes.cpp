@@ -6,6 +6,7 @@
 #include "rhea/ft/config/fault_tolerant_config.h"
 
 #include <algorithm>
+#include "rhea/config/recipe_name.h"
 
 namespace rhea::cli {
 namespace {
@@ -29,6 +30,16 @@ const std::vector<Recipe>& builtin_recipes() {
       {{"generate", "generate text with a model"}, false, check_as<GenerateConfig>},
       {{"chat", "talk with a model"}, false, check_as<ChatConfig>}};
   return recipes;
+}
+
+std::string recipe_of_config(const std::filesystem::path& config) {
+  if (std::string declared = declared_recipe(config); !declared.empty()) {
+    return declared;
+  }
+  if (configures_replica_groups(config)) {
+    return configures_diloco(config) ? "pretrain_diloco" : "pretrain_fault_tolerant";
+  }
+  return configures_finetuning(config) ? "finetune" : "pretrain";
 }
 
 const Recipe* find_recipe(std::string_view name) {

@@ -3,6 +3,7 @@
 
 #include "rhea/config/parse.h"
 
+#include <filesystem>
 #include <span>
 #include <string>
 #include <string_view>
@@ -19,6 +20,9 @@ struct Recipe {
 
 const std::vector<Recipe>& builtin_recipes();
 const Recipe* find_recipe(std::string_view name);  // null if there is none
+
+// Returns the job.recipe of a config file, or the recipe that its keys imply.
+std::string recipe_of_config(const std::filesystem::path& config);
 
 // docs/config.md: every key of every recipe.
 std::string config_documentation();

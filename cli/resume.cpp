@@ -10,7 +10,7 @@
 
 #include <algorithm>
 #include <filesystem>
-#include "rhea/config/recipe_name.h"
+#include "cli/recipes.h"
 
 namespace rhea::cli {
 namespace {

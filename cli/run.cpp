@@ -17,7 +17,6 @@
 #include <cstdlib>
 #include <filesystem>
 #include <thread>
-#include "rhea/config/recipe_name.h"
 
 namespace rhea::cli {
 namespace {

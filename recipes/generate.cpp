@@ -17,7 +17,7 @@
 #include <rhea/train/program.h>
 #include <rhea/train/writer.h>
 
-#include <rhea/core/terminal_text.h>
+#include <rhea/chat/terminal_text.h>
 #include <unistd.h>
 #include <cstdio>
 #include <vector>

@@ -9,7 +9,7 @@
 #include <atomic>
 #include <cstdio>
 #include <iostream>
-#include "rhea/core/terminal_text.h"
+#include "rhea/chat/terminal_text.h"
 
 namespace rhea {
 namespace {

@@ -85,7 +85,8 @@ void settle_learning_rate(KeyTable& keys) {
 }
 
 bool configures_finetuning(const std::filesystem::path& config) {
-  return recipe_of_config(config) == "finetune";
+  const std::string recipe = declared_recipe(config);
+  return recipe.empty() ? config_sets(config, "adapter") || config_sets(config, "model.path") : recipe == "finetune";
 }
 
 void check(const FinetuneConfig& config) {

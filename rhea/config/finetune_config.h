@@ -50,7 +50,7 @@ struct FinetuneConfig : TrainConfig {
 // Lowers the default of optimizer.lr for adapter.kind=none, where LoRA's rate would ruin the model. parse_config() calls it.
 void settle_learning_rate(KeyTable& keys);
 
-// Returns whether recipe_of_config() is "finetune".
+// Returns whether the file names this recipe in job.recipe or, without that key, has [adapter] or model.path.
 bool configures_finetuning(const std::filesystem::path& config);
 
 // Checks that the values fit together. Throws UsageError naming the keys and numbers.

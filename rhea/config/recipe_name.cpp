@@ -3,7 +3,6 @@
 #include "rhea/config/file_readers.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/train_config.h"
-#include "rhea/core/did_you_mean.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/text.h"
@@ -15,13 +14,13 @@
 namespace rhea {
 namespace {
 
-std::vector<std::string> training_recipes() {
-  return {"pretrain", "finetune", "pretrain_fault_tolerant", "pretrain_diloco", "pretrain_torchft"};
+bool is_training_recipe(const std::string& name) {
+  return name == "finetune" || name == "pretrain" || name.starts_with("pretrain_");
 }
 
 void require_known_recipe(const std::string& name) {
-  if (!name.empty() && std::ranges::count(training_recipes(), name) == 0) {
-    fail_usage("job.recipe: there is no training recipe {:?}{}", name, did_you_mean(name, training_recipes()));
+  if (!name.empty() && !is_training_recipe(name)) {
+    fail_usage("job.recipe: there is no training recipe {:?}; rhea ls lists them", name);
   }
 }
 
@@ -45,6 +44,8 @@ std::set<std::string> names_in_config(std::string text) {
   return names;
 }
 
+}  // namespace
+
 std::string declared_recipe(const std::filesystem::path& config) {
   JobConfig job;
   KeyTable keys = key_table_of(job);
@@ -54,24 +55,12 @@ std::string declared_recipe(const std::filesystem::path& config) {
   } catch (const UsageError&) {
     return {};  // the recipe reports it, with all of its keys to suggest from
   }
+  require_known_recipe(job.recipe);
   return job.recipe;
 }
 
-}  // namespace
-
-std::string recipe_of_config(const std::filesystem::path& config) {
-  if (std::string declared = declared_recipe(config); !declared.empty()) {
-    require_known_recipe(declared);
-    return declared;
-  }
-  const std::set<std::string> names = names_in_config(read_file(config));
-  if (names.contains("adapter") || names.contains("model.path")) {
-    return "finetune";
-  }
-  if (names.contains("fault_tolerance.sync_steps")) {
-    return "pretrain_diloco";
-  }
-  return names.contains("fault_tolerance") ? "pretrain_fault_tolerant" : "pretrain";
+bool config_sets(const std::filesystem::path& config, const std::string& name) {
+  return names_in_config(read_file(config)).contains(name);
 }
 
 void settle_recipe(KeyTable& keys, const std::string& program) {
@@ -80,7 +69,7 @@ void settle_recipe(KeyTable& keys, const std::string& program) {
   }
   std::string& recipe = *std::get<std::string*>(keys.require_key("job", "recipe", "").field);
   require_known_recipe(recipe);
-  if (std::ranges::count(training_recipes(), program) == 0) {
+  if (!is_training_recipe(program)) {
     return;
   }
   if (!recipe.empty() && (recipe == "finetune") != (program == "finetune")) {

@@ -8,8 +8,11 @@ namespace rhea {
 
 class KeyTable;
 
-// Returns the file's job.recipe. For a file without that key, infers the recipe from its sections and keys.
-std::string recipe_of_config(const std::filesystem::path& config);
+// Returns the file's job.recipe, or an empty string.
+std::string declared_recipe(const std::filesystem::path& config);
+
+// Returns whether the file has this "section" or "section.key". The recipe of a file without job.recipe is inferred from these.
+bool config_sets(const std::filesystem::path& config, const std::string& name);
 
 // Sets job.recipe to `program` if that is a training recipe. Throws UsageError if the key names an unknown or unrelated one; the
 // pre-training recipes accept each other's configs.

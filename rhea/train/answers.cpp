@@ -17,7 +17,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <optional>
-#include "rhea/core/terminal_text.h"
+#include "rhea/chat/terminal_text.h"
 
 namespace rhea {
 namespace {

@@ -14,7 +14,7 @@
 #include <cstdio>
 #include <string>
 #include <vector>
-#include "rhea/core/terminal_text.h"
+#include "rhea/chat/terminal_text.h"
 
 namespace rhea {
 

@@ -13,9 +13,11 @@
 
 #include <ATen/ops/tensor.h>
 
+#include <ATen/ops/zeros.h>
 #include <cmath>
 #include <limits>
 #include <string_view>
+#include "rhea/train/losses.h"
 
 namespace rhea {
 namespace {
@@ -68,6 +70,16 @@ StepTotals agree_on_step(const StepLosses& losses, const at::Tensor& gradient_no
           .diverged_rank = static_cast<std::int64_t>(most[4]),
           .seconds = most[2],
           .stop_requested = most[3] != 0};
+}
+
+GlobalLosses compute_global_losses(const StepLosses& losses, const Layout& layout) {
+  const StepTotals totals = compute_global_losses(losses, /*gradient_norm=*/at::zeros({}), /*seconds=*/0.0, layout);
+  return {.mean = totals.loss, .max = totals.diverged_rank < 0 ? totals.max_loss : totals.loss};
+}
+
+StepTotals compute_global_losses(const StepLosses& losses, const at::Tensor& gradient_norm, double seconds,
+                                 const Layout& layout) {
+  return agree_on_step(losses, gradient_norm, seconds, layout);
 }
 
 bool stop_requested_anywhere(ProcessGroup& group) {

@@ -105,8 +105,8 @@ TEXTS = {
     "profiling.profiler_active=2": "last 2 steps",
 }
 CHANGES_STDOUT = ["metrics.final_plot=true", "metrics.final_sample_tokens=5"]
-# These change only timing, colors on a terminal, or the traffic between several ranks, and never a result. All recipes hand them to
-# the same builders, which have tests of their own.
+# These change only timing, colors on a terminal, or the traffic between several ranks, and never a result. All recipes hand them
+# to the same builders, which have tests of their own.
 NOT_OBSERVABLE = """dataset.prefetch checkpoint.async_mode comm.train_timeout_seconds metrics.disable_color_printing
 training.accumulate_unsharded parallelism.fsdp_reshard_after_forward""".split()
 

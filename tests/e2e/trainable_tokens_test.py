@@ -34,7 +34,8 @@ def a_step_equals_that_of_peft(folder):
         sgd = ["optimizer.name=SGD", "optimizer.lr=0.1", "training.max_norm=0", "lr_scheduler.min_lr_factor=1",
                "validation.enable=false", "dataset.train_on=all", "training.seq_len=40"]
         finetune(root, *sgd, "training.steps=2")
-        model = PeftModel.from_pretrained(LlamaForCausalLM.from_pretrained(root / "base"), root / "run/adapter", is_trainable=True)
+        base = LlamaForCausalLM.from_pretrained(root / "base")
+        model = PeftModel.from_pretrained(base, root / "run/adapter", is_trainable=True)
         require(model.peft_config["default"].trainable_token_indices["embed_tokens"] == [1, 2], "other tokens are trained")
         text = "<|im_start|>user\nIs 0 fine?<|im_end|>\n<|im_start|>assistant\nYes.<|im_end|>\n"
         ids = torch.tensor([Tokenizer.from_file(str(root / "base/tokenizer.json")).encode(text).ids])

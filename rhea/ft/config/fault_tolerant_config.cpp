@@ -86,11 +86,13 @@ std::size_t microbatches_of_local_step(const DilocoConfig& config, int ranks) {
 }
 
 bool configures_diloco(const std::filesystem::path& config) {
-  return recipe_of_config(config) == "pretrain_diloco";
+  return declared_recipe(config) == "pretrain_diloco" || config_sets(config, "fault_tolerance.sync_steps");
 }
 
 bool configures_replica_groups(const std::filesystem::path& config) {
-  return recipe_of_config(config).starts_with("pretrain_");
+  const std::string recipe = declared_recipe(config);
+  return recipe == "pretrain_fault_tolerant" || recipe == "pretrain_diloco" || recipe == "pretrain_torchft" ||
+         config_sets(config, "fault_tolerance");
 }
 
 std::string shared_settings(const FaultTolerantConfig& config) {

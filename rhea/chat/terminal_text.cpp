@@ -1,4 +1,4 @@
-#include "rhea/core/terminal_text.h"
+#include "rhea/chat/terminal_text.h"
 
 #include "rhea/core/printable.h"
 
