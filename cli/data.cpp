@@ -11,12 +11,12 @@ namespace {
 
 constexpr std::string_view kUsage =
     "usage: rhea data inspect [CONFIG] [--rows N] [--tokens N] [section.key=value ...]\n\n"
-    "Shows a data set as the model will see it: the number of documents and tokens, their lengths, the padding, and the first\n"
-    "rows. Text that the model reads but does not learn to write is grey (or between \u2039 and \u203A without colours).\n"
-    "The tokenised data is cached, so later runs start sooner.\n"
+    "Shows a dataset as the model will see it: the number of documents and tokens, their lengths, the padding, and the first\n"
+    "sequences. Text that the model reads but does not learn to write is grey (or between \u2039 and \u203A without colours).\n"
+    "The tokenized data is cached, so later runs start sooner.\n"
     "Takes the arguments of any training recipe: rhea data inspect model.path=MODEL dataset.path=FILE\n\n"
-    "  --rows N     how many rows to show; with dataset.format=preference, how many pairs (2)\n"
-    "  --tokens N   show at most this many tokens of each row (512)\n";
+    "  --rows N     how many sequences to show; with dataset.format=preference, how many pairs (2)\n"
+    "  --tokens N   show at most this many tokens of each sequence (512)\n";
 
 int data(Arguments& arguments) {
   if (arguments[0] != "inspect") {
@@ -37,7 +37,7 @@ int data(Arguments& arguments) {
   }
   name_leading_config(arguments);
   with_training_config(arguments, [&]<class Config>(const Config& /*defaults*/) {
-    check_arguments<Config>({"inspect", "show a data set as the model will see it"}, arguments, [](const Config& config) {
+    check_arguments<Config>({"inspect", "show a dataset as the model will see it"}, arguments, [](const Config& config) {
       check_dataset(config.dataset);
       check_plan(config);
     });
@@ -48,6 +48,6 @@ int data(Arguments& arguments) {
 
 }  // namespace
 
-constexpr Command kData = {"data", "show a data set as the model will see it", kUsage, data};
+constexpr Command kData = {"data", "show a dataset as the model will see it", kUsage, data};
 
 }  // namespace rhea::cli

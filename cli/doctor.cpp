@@ -50,7 +50,7 @@ std::string rendezvous() {
 
 constexpr std::string_view kUsage =
     "usage: rhea doctor\n\n"
-    "Shows this machine's processor, memory, disk, GPUs and speed at multiplying matrices, and whether a launcher such as\n"
+    "Shows this machine's CPU, memory, disk, GPUs and matmul throughput, and whether a launcher such as\n"
     "torchrun has set the variables that processes need to find each other.\n";
 
 int doctor(Arguments& arguments) {
@@ -58,12 +58,13 @@ int doctor(Arguments& arguments) {
   const double disk = static_cast<double>(std::filesystem::space(".").available) / (1 << 30);
   print(
       fmt::format("machine\n"
-                  "  processor      {}\n"
+                  "  CPU            {}\n"
                   "  cores          {}\n"
                   "  instructions   {}\n"
                   "  memory         {:.1f} GiB\n"
                   "  disk here      {:.1f} GiB free\n"
-                  "rendezvous\n{}",
+                  "rendezvous\n"
+                  "{}",
                   cpu_line("model name"), std::thread::hardware_concurrency(), vector_instructions(), total_memory_gib(), disk,
                   rendezvous()));
   std::fflush(stdout);

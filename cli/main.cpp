@@ -39,12 +39,12 @@ std::string help() {
          "  rhea pretrain --config llama3/small dataset.path=my_texts/ job.dump_folder=outputs/mine\n"
          "  rhea generate outputs/mine \"Once upon a time\"\n"
          "  rhea resume outputs/mine training.steps=2000\n\n"
-         "Talk with a model that somebody has published:\n"
+         "Chat with a pretrained model:\n"
          "  rhea chat HuggingFaceTB/SmolLM2-135M-Instruct\n\n"
-         "Teach it your chats, and talk with the result:\n"
+         "Fine-tune it on your chats, and chat with the result:\n"
          "  rhea finetune model.path=HuggingFaceTB/SmolLM2-135M-Instruct dataset.path=chats.jsonl "
-         "job.dump_folder=outputs/taught\n"
-         "  rhea chat outputs/taught\n";
+         "job.dump_folder=outputs/finetuned\n"
+         "  rhea chat outputs/finetuned\n";
 }
 
 [[noreturn]] void refuse(const std::string& word) {

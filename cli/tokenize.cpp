@@ -24,14 +24,14 @@ namespace {
 constexpr std::string_view kUsage =
     "usage: rhea tokenize TOKENIZER TEXT                       show the tokens of a text and their ids\n"
     "       rhea tokenize TOKENIZER --count PATH...            count documents, bytes and tokens\n"
-    "       rhea tokenize TOKENIZER --output FOLDER PATH...    tokenize a data set into shards, for dataset.path=FOLDER\n"
-    "       rhea tokenize --train N --output FOLDER PATH...    train a byte-level BPE tokenizer with N entries\n\n"
+    "       rhea tokenize TOKENIZER --output FOLDER PATH...    tokenize a dataset into shards, for dataset.path=FOLDER\n"
+    "       rhea tokenize --train N --output FOLDER PATH...    train a byte-level BPE tokenizer with vocabulary size N\n\n"
     "TOKENIZER is a tokenizer.json, a SentencePiece .model, a .tiktoken file, a tekken.json, a folder with one, or a run's\n"
     "folder.\n"
     "PATH is text, .jsonl, .json, .csv or .tsv (each also compressed: .gz, .dz, .zst, .bz2), .parquet, .arrow, a folder or a\n"
     "pattern. If --output is interrupted, run the same command again: it continues after the last complete shard.\n\n"
     "  --text-key NAME           the field that holds the text (text)\n"
-    "  --split NAME              which split of a Hugging Face data set to read (train, if it has splits)\n"
+    "  --split NAME              which split of a Hugging Face dataset to read (train, if it has splits)\n"
     "  --subset NAME             which subset of a Hugging Face dataset, or sheet of an .xlsx file, to read (dataset.subset)\n"
     "  --document-start REGEX    a new document starts at each match in a text file (each file is one document)\n"
     "  --tokens-per-shard N      start a new shard after the document that reaches N tokens (100000000)\n"
@@ -280,7 +280,7 @@ int tokenize(Arguments& arguments) {
 
 }  // namespace
 
-constexpr Command kTokenize = {"tokenize", "show or count tokens, tokenize a data set in advance, or train a tokenizer", kUsage,
+constexpr Command kTokenize = {"tokenize", "show or count tokens, tokenize a dataset in advance, or train a tokenizer", kUsage,
                                tokenize};
 
 }  // namespace rhea::cli

@@ -74,6 +74,6 @@ int chat(Arguments& arguments) {
 }  // namespace
 
 constexpr Command kGenerate = {"generate", "continue a text with a model", kGenerateUsage, generate};
-constexpr Command kChat = {"chat", "talk with a model", kChatUsage, chat};
+constexpr Command kChat = {"chat", "chat with a model", kChatUsage, chat};
 
 }  // namespace rhea::cli

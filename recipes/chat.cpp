@@ -27,10 +27,10 @@ using namespace rhea;
 namespace {
 
 constexpr const char* kHelp =
-    "/reset         forget the conversation\n"
-    "/system TEXT   tell the model how to behave; it forgets the conversation\n"
+    "/reset         clear the history\n"
+    "/system TEXT   set the system prompt and clear the history\n"
     "/exit          end (or Ctrl-D)\n"
-    "Ctrl-C stops an answer. A line that ends in \\ goes on below.";
+    "Ctrl-C stops a response. A line that ends in \\ continues below.";
 
 // What begins with a slash is for us, not for the model. Returns false at the end.
 bool obey(const std::string& command, Conversation& conversation, const ChatTerminal& terminal) {
@@ -43,7 +43,7 @@ bool obey(const std::string& command, Conversation& conversation, const ChatTerm
   } else if (command == "/system" || command.starts_with("/system ")) {
     conversation.reset();
     conversation.set_system(command.substr(std::min(command.size(), std::string("/system ").size())));
-    terminal.say("The model is told so, and the conversation is empty again.");
+    terminal.say("System prompt set. History cleared.");
   } else {
     terminal.say(kHelp);
   }
@@ -112,7 +112,7 @@ void chat(const ChatConfig& config) {
 int main(int argc, char** argv) {
   run_program([&] {
     ChatConfig config;
-    if (parse_config(config, {"chat", "talk with a model"}, argc, argv)) {
+    if (parse_config(config, {"chat", "chat with a model"}, argc, argv)) {
       check(config);
       chat(config);
     }

@@ -26,7 +26,7 @@ void report() {
   const auto gpus = at::globalContext().hasCUDA() ? static_cast<int>(at::detail::getCUDAHooks().deviceCount()) : 0;
   std::printf("  GPUs           %d\n", gpus);
   const at::Device device = gpus > 0 ? at::Device(at::kCUDA, 0) : at::Device(at::kCPU);
-  std::printf("measured in matrix products on %s\n", device.str().c_str());
+  std::printf("measured in matmuls on %s\n", device.str().c_str());
   for (const auto& [name, dtype] : {std::pair("float32", at::kFloat), std::pair("bfloat16", at::kBFloat16)}) {
     std::printf("  %-14s %.0f GFLOP/s\n", name, ops::measure_gemm_peak(device, dtype) / 1e9);
   }

@@ -28,7 +28,7 @@ GgmlType gguf_type(const std::string& name) {
 at::ScalarType folder_type(const std::string& name) {
   const GgmlType type = gguf_type(name);
   if (type == GgmlType::kQ8_0 || type == GgmlType::kQ4_0) {
-    fail_usage("--type {}: a Hugging Face folder has F32, F16 or BF16; name a .gguf file for quantised weights", name);
+    fail_usage("--type {}: a Hugging Face folder has F32, F16 or BF16; name a .gguf file for quantized weights", name);
   }
   return type == GgmlType::kF32 ? at::kFloat : type == GgmlType::kF16 ? at::kHalf : at::kBFloat16;
 }

@@ -30,7 +30,7 @@ void print_statistics(const TrainConfig& config, const Data& data) {
   constexpr int kBarWidth = 40;
   const CorpusStatistics statistics = survey(data.dataset.corpora, data.tokenizer->unknown_id());
   fmt::print("data        {}, format {}\n", fmt::join(config.dataset.path, ", "), resolve_format(config.dataset).format);
-  fmt::print("tokenizer   {}, {} entries\n", data.tokenizer->file(), with_thousands(data.tokenizer->vocab_size()));
+  fmt::print("tokenizer   {}, vocabulary size {}\n", data.tokenizer->file(), with_thousands(data.tokenizer->vocab_size()));
   fmt::print("documents   {}\n", with_thousands(statistics.documents));
   fmt::print("tokens      {}; {} ({:.2f} %) to train on, {} unknown\n", with_thousands(statistics.tokens),
              with_thousands(statistics.targets), percent(statistics.targets, statistics.tokens),
@@ -39,7 +39,7 @@ void print_statistics(const TrainConfig& config, const Data& data) {
     fmt::print("changed     at least {} texts are not the same when decoded\n", with_thousands(statistics.report.changed_texts));
   }
   if (const auto& report = statistics.report; report.rows_without_target + report.rows_without_mask > 0) {
-    fmt::print("left out    {} rows with nothing to train on, {} whose text the tokenizer changes\n",
+    fmt::print("left out    {} records with nothing to train on, {} whose text the tokenizer changes\n",
                with_thousands(report.rows_without_target), with_thousands(report.rows_without_mask));
   }
   fmt::print("lengths     {} to {} tokens, mean {:.1f}, half have at most {}, nine in ten at most {}\n",
@@ -113,7 +113,7 @@ int main(int argc, char** argv) {
     }
     const ShowOptions options{.colour = wants_colour(STDOUT_FILENO), .most_tokens = std::stoll(argv[2])};
     cli::with_training_config({argv + 3, argv + argc}, [&](auto config) {
-      if (parse_config(config, {"inspect", "show a data set as the model will see it"}, argc - 2, argv + 2)) {
+      if (parse_config(config, {"inspect", "show a dataset as the model will see it"}, argc - 2, argv + 2)) {
         check_dataset(config.dataset);
         check_plan(config);
         inspect(config, cli::tokenizer_of_run(config), std::stoll(argv[1]), options);

@@ -68,8 +68,9 @@ void print_data(const TrainConfig& config, const DataPlan& data) {
   }
   fmt::print("data        {} file{}, {} bytes; {}\n", with_thousands(static_cast<std::int64_t>(data.files)),
              data.files == 1 ? "" : "s", with_thousands(static_cast<std::int64_t>(data.bytes)),
-             data.tokenizer_entries > 0 ? fmt::format("a tokenizer of {} entries", with_thousands(data.tokenizer_entries))
-                                        : "the run trains a tokenizer");
+             data.tokenizer_entries > 0
+                 ? fmt::format("a tokenizer with vocabulary size {}", with_thousands(data.tokenizer_entries))
+                 : "the run trains a tokenizer");
 }
 
 // Builds the loaders as a run does, so that both report the same errors and warnings.

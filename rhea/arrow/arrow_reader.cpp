@@ -72,7 +72,7 @@ class ArrowReader : public RecordReader {
             path_, rows_, status.message());
       }
       if (!status.ok()) {
-        fail("{}: the data after row {} is damaged: {}", path_, rows_, status.message());
+        fail("{}: the data after row {} is corrupt: {}", path_, rows_, status.message());
       }
     } while (batch_ != nullptr && batch_->num_rows() == 0);
     return batch_ != nullptr;

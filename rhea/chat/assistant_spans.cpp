@@ -175,7 +175,7 @@ class TurnFinder {
          template_.name(),
          text ? fmt::format("renders the first messages differently if the chat ends after message {}. {}", i + 1,
                             difference(*text))
-              : fmt::format("refuses a chat that ends after message {}", i + 1));
+              : fmt::format("rejects a chat that ends after message {}", i + 1));
   }
 
   // Where the text parts from the whole chat.

@@ -160,7 +160,7 @@ CheckpointIndex parse_index(std::string_view text, const std::string& place, boo
   // The checksum comes first: of a damaged text nothing else can be said.
   const std::string_view line = text.substr(0, kFirstLineBytes), body = text.substr(line.size());
   if (line != first_line(body)) {
-    fail("{}: expected checksum {:016x} in the first line: the file is damaged, was edited, or is not the index of a checkpoint",
+    fail("{}: expected checksum {:016x} in the first line: the file is corrupt, was edited, or is not the index of a checkpoint",
          place, xxh64(body));
   }
   std::string json(text);

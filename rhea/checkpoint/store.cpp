@@ -147,10 +147,10 @@ CheckpointIndex join_parts(const std::vector<std::string>& texts) {
 void check_hash(const fs::path& folder, const std::string& name, const CheckpointIndex& index, std::uint64_t found) {
   const auto record = index.files.find(name);
   if (record == index.files.end()) {
-    fail("{}: \"files\" does not list {}; the file is damaged", (folder / kIndexName).string(), name);
+    fail("{}: \"files\" does not list {}; the file is corrupt", (folder / kIndexName).string(), name);
   }
   if (record->second.xxh64 != found) {
-    fail("{}: expected checksum {:016x}, found {:016x}: the file is damaged", (folder / name).string(), record->second.xxh64,
+    fail("{}: expected checksum {:016x}, found {:016x}: the file is corrupt", (folder / name).string(), record->second.xxh64,
          found);
   }
 }

@@ -20,7 +20,7 @@ void check_folders(const TrainConfig& config) {
     }
   }
   if (config.dataset.cache_folder.empty()) {
-    fail_usage("dataset.cache_folder is empty: name a folder for tokenised data");
+    fail_usage("dataset.cache_folder is empty: name a folder for tokenized data");
   }
 }
 
@@ -101,7 +101,7 @@ void check_rows(const DatasetConfig& dataset) {
   if (!whole_documents && dataset.overlong != "split" && dataset.overlong != "auto") {
     fail_usage(
         "dataset.overlong = \"{}\" needs dataset.packing=first_fit or best_fit: dataset.packing=concat always splits documents "
-        "where a row ends",
+        "where a sequence ends",
         dataset.overlong);
   }
   if (!dataset.weights.empty() && dataset.weights.size() != dataset.path.size()) {

@@ -16,25 +16,24 @@ void BaseModelConfig::declare(KeyTable& keys) {
 }
 
 void LoraConfig::declare(KeyTable& keys) {
-  keys.section("adapter", "What is trained: small matrices beside the model's weights, or the weights themselves");
+  keys.section("adapter", "What is trained: a LoRA adapter, or all weights");
   keys.add("kind", &kind,
-           "lora: small matrices beside frozen weights, with little memory; none: all weights, with eight times the memory and a "
-           "default optimizer.lr of 2e-5",
+           "lora: a LoRA adapter on frozen weights, with little memory; none: full fine-tuning, with eight times the memory and "
+           "a default optimizer.lr of 2e-5",
            one_of({"lora", "none"}));
-  keys.add("rank", &rank, "size of the small matrices; a larger rank learns more from large data sets, and costs memory",
-           between(1, 4096));
-  keys.add("alpha", &alpha, "strength of the adapter: its output is multiplied by alpha / rank", greater_than(0));
-  keys.add("dropout", &dropout, "share of the adapter's inputs that each step leaves out; above 0 it learns less by heart",
+  keys.add("rank", &rank, "LoRA rank (r); a larger rank learns more from large datasets, and costs memory", between(1, 4096));
+  keys.add("alpha", &alpha, "LoRA alpha: the adapter's output is multiplied by alpha / rank", greater_than(0));
+  keys.add("dropout", &dropout, "dropout probability on LoRA inputs; reduces overfitting",
            {.least = 0, .most = 1, .below_most = true});
   keys.add("targets", &targets, "layers that get an adapter, such as q_proj,v_proj or wq,wv; empty: all linear layers");
-  keys.add("rank_stabilized", &rank_stabilized, "multiply by alpha / sqrt(rank) instead, for ranks above 64");
+  keys.add("rank_stabilized", &rank_stabilized, "rsLoRA: scale by alpha / sqrt(rank) instead, for ranks above 64");
   keys.add("train_tokens", &train_tokens,
            "tokens whose embedding and head rows are trained too; auto: special tokens of the data that are untrained in the "
            "base model; none: no token");
 }
 
 void ResultConfig::declare(KeyTable& keys) {
-  keys.section("result", "What the run leaves behind");
+  keys.section("result", "Outputs of the run");
   keys.add("merged_model", &merged_model, "also write the model with the adapter merged into it, for programs without adapters");
   keys.add("answers", &answers, "at the end, answer this many prompts of the validation set, before and after training",
            at_least(0));
@@ -104,11 +103,11 @@ void check_plan(const FinetuneConfig& config) {
     fail_usage("metrics.final_sample_tokens is for pretrain; here, result.answers shows what the model says");
   }
   if (config.tokenizer.vocab_size != 0) {
-    fail_usage("tokenizer.vocab_size is for pretrain: a model that exists keeps its tokenizer");
+    fail_usage("tokenizer.vocab_size is for pretrain: a pretrained model keeps its tokenizer");
   }
   const auto& exclude = config.checkpoint.exclude_from_loading;
   if (std::ranges::find(exclude, "tokenizer") != exclude.end()) {
-    fail_usage("checkpoint.exclude_from_loading=tokenizer is for pretrain: a model that exists keeps its tokenizer");
+    fail_usage("checkpoint.exclude_from_loading=tokenizer is for pretrain: a pretrained model keeps its tokenizer");
   }
   const LoraConfig& adapter = config.adapter;
   if (adapter.kind == "none" && (adapter.dropout > 0 || !adapter.targets.empty() || adapter.rank_stabilized)) {

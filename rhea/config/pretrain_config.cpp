@@ -10,21 +10,21 @@ void ModelConfig::declare(KeyTable& keys) {
   keys.add("flavor", &flavor,
            "the model size. llama3: debugmodel, debugmodel_2l, debugmodel_gqa, debugmodel_tiny, 134M, 1B, 3B, 7B, 8B, 13B, 40B, "
            "70B, 405B; gpt2: debugmodel, debugmodel_tiny, 124M, 350M, 774M, 1.5B");
-  keys.add("vocab_size", &vocab_size, "entries in the embedding table; 0: the default for the model size",
-           between(0, kMostVocabSize));
+  keys.add("vocab_size", &vocab_size, "vocabulary size; 0: the default for the model size", between(0, kMostVocabSize));
   keys.add("depth_init", &depth_init,
            "llama: scale each layer's initial residual weights by its own depth; false: by the number of layers");
   keys.add("qk_norm", &qk_norm,
-           "llama: normalise queries and keys in each head; steadier at high learning rates, a little slower");
+           "llama: QK norm: normalize queries and keys in each head; steadier at high learning rates, a little slower");
   keys.add("tie_embeddings", &tie_embeddings,
-           "llama: use the embedding table as the output head, which saves weights; default: as usual for the model size",
+           "llama: use the embedding matrix as the output head, which saves weights; default: as usual for the model size",
            one_of({"default", "true", "false"}));
 }
 
 void PretrainConfig::declare(KeyTable& keys) {
   job.declare(keys);
   model.declare(keys);
-  keys.add("document_mask", &dataset.document_mask, "each document in a row attends only to itself and has its own positions");
+  keys.add("document_mask", &dataset.document_mask,
+           "each document in a sequence attends only to itself and has its own positions");
   declare_training(keys);
 }
 

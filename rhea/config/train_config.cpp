@@ -21,12 +21,11 @@ void JobConfig::declare(KeyTable& keys) {
 
 void TokenizerConfig::declare(KeyTable& keys) {
   keys.section("tokenizer", "Text to tokens");
-  keys.add(
-      "path", &path,
-      "a tokenizer.json, .model, .tiktoken or tekken.json, a folder with one, or a run's folder; empty: train a tokenizer on the "
-      "data set, once, and cache it",
-      {}, Saved::kAbsolutePath);
-  keys.add("vocab_size", &vocab_size, "entries in a newly trained tokenizer; 0: as many as the model has",
+  keys.add("path", &path,
+           "a tokenizer.json, .model, .tiktoken or tekken.json, a folder with one, or a run's folder; empty: train a tokenizer "
+           "on the dataset, once, and cache it",
+           {}, Saved::kAbsolutePath);
+  keys.add("vocab_size", &vocab_size, "vocabulary size of a newly trained tokenizer; 0: the model's vocabulary size",
            between(0, kMostVocabSize));
 }
 
@@ -34,15 +33,14 @@ void DatasetConfig::declare(KeyTable& keys) {
   keys.section("dataset", "The training data");
   keys.add("path", &path,
            "required: files, folders or patterns (*) of text, .jsonl, .json, .csv, .tsv, .xlsx, .parquet, .arrow or .bin; .gz, "
-           ".dz, .zst "
-           "and .bz2 files are decompressed while reading; hf://datasets/ORG/NAME is a data set on the Hugging Face hub",
+           ".dz, .zst and .bz2 files are decompressed while reading; hf://datasets/ORG/NAME is a dataset on the Hugging Face hub",
            {}, Saved::kAbsolutePath);
   keys.add("weights", &weights,
-           "mix several data sets: the share of rows that comes from each path; empty: all paths are one data set",
+           "mix several datasets: the fraction of sequences that comes from each path; empty: all paths are one dataset",
            greater_than(0));
   keys.add("subset", &subset,
            "the subset (config name) of a Hugging Face dataset, or the sheet of an .xlsx file; empty: the default or only one");
-  keys.add("split", &split, "which split of a Hugging Face data set to train on; empty: train, if the data set has splits");
+  keys.add("split", &split, "which split of a Hugging Face dataset to train on; empty: train, if the dataset has splits");
   keys.add("format", &format,
            "auto: detect chat or text from the first record; text: plain text; chat: OpenAI messages, ShareGPT, Alpaca, "
            "prompt/completion or question/answer, rendered with the chat template; instruct: prompt_template and a response, "
@@ -67,11 +65,10 @@ void DatasetConfig::declare(KeyTable& keys) {
            "instruct, chat and preference: which tokens to learn. assistant: everything the assistant says; last: only its last "
            "message; all: the whole text",
            one_of({"assistant", "last", "all"}));
-  keys.add(
-      "packing", &packing,
-      "how documents fill rows. concat: one after the other, split where a row ends; first_fit and best_fit: whole documents "
-      "and some padding (less with best_fit)",
-      one_of({"concat", "first_fit", "best_fit"}));
+  keys.add("packing", &packing,
+           "how documents fill sequences. concat: one after the other, split where a sequence ends; first_fit and best_fit: "
+           "whole documents and some padding (less with best_fit)",
+           one_of({"concat", "first_fit", "best_fit"}));
   keys.add("overlong", &overlong,
            "first_fit and best_fit: what to do with documents of more than seq_len + 1 tokens. split: train on the pieces "
            "separately; truncate: keep the beginning; drop: leave them out; auto: split texts, truncate prompts and chats",
@@ -82,25 +79,25 @@ void DatasetConfig::declare(KeyTable& keys) {
            one_of({"auto", "true", "false"}));
   keys.add("add_eos", &add_eos, "text and instruct: put an end-of-text token after each document");
   keys.add("shuffle", &shuffle, "shuffle the documents in each epoch; debug.seed decides the order");
-  keys.add(
-      "epochs", &epochs,
-      "stop after this many passes over the data (in a mixture, over any one of the paths); 0: no limit; -1: 2, or as many as "
-      "make 30 steps of a small data set",
-      at_least(-1));
+  keys.add("epochs", &epochs,
+           "stop after this many passes over the data (in a mixture, over any one of the paths); 0: no limit; -1: 2, or as many "
+           "as make 30 steps of a small dataset",
+           at_least(-1));
   keys.add("prefetch", &prefetch, "steps of data to prepare in advance; a larger number hides a slow disk but takes memory",
            between(1, 1024));
-  keys.add("cache_folder", &cache_folder, "folder for trained tokenizers and tokenised data, shared by all runs", {},
+  keys.add("cache_folder", &cache_folder, "folder for trained tokenizers and tokenized data, shared by all runs", {},
            Saved::kAbsolutePath);
 }
 
 void TrainingConfig::declare(KeyTable& keys) {
   keys.section("training", "Batch size, length and precision. The run ends at the first limit it reaches; 0 means no limit");
-  keys.add("local_batch_size", &local_batch_size, "rows per microbatch on each rank; larger is faster until memory runs out",
+  keys.add("local_batch_size", &local_batch_size, "sequences per microbatch on each rank; larger is faster until memory runs out",
            between(1, 1 << 20));
-  keys.add("global_batch_size", &global_batch_size,
-           "rows per step on all ranks together; larger gives steadier gradients but slower steps; -1: one microbatch per rank",
-           at_least(-1));
-  keys.add("seq_len", &seq_len, "tokens per row; longer rows give more context but take more memory and time",
+  keys.add(
+      "global_batch_size", &global_batch_size,
+      "sequences per step on all ranks together; larger gives steadier gradients but slower steps; -1: one microbatch per rank",
+      at_least(-1));
+  keys.add("seq_len", &seq_len, "sequence length in tokens; longer sequences give more context but take more memory and time",
            between(1, 1 << 24));
   keys.add("steps", &steps, "optimizer steps; the learning-rate schedule has the same length", at_least(1));
   keys.add("max_tokens", &max_tokens, "tokens on all ranks together", at_least(0));
@@ -110,13 +107,12 @@ void TrainingConfig::declare(KeyTable& keys) {
   keys.add("max_norm", &max_norm,
            "clip gradients to this norm; smaller values tame spikes but slow down learning; 0: no clipping", at_least(0));
   keys.add("norm_type", &norm_type, "the norm that max_norm limits", one_of({"2", "inf"}));
-  keys.add("mixed_precision_param", &mixed_precision_param,
-           "precision of activations and matrix products; weights are always float32",
+  keys.add("mixed_precision_param", &mixed_precision_param, "precision of activations and matmuls; weights are always float32",
            one_of({"float32", "bfloat16", "float16"}));
   keys.add("accumulate_unsharded", &accumulate_unsharded,
            "with sharded weights and several microbatches a step: sum the gradients over the ranks once a step instead of after "
            "each microbatch; less traffic, but each rank holds all gradients");
-  keys.add("check_memory", &check_memory, "refuse to start a run that needs more memory than is free");
+  keys.add("check_memory", &check_memory, "reject a run that needs more memory than is free");
 }
 
 void OptimizerConfig::declare(KeyTable& keys) {
@@ -146,18 +142,19 @@ void LrSchedulerConfig::declare(KeyTable& keys) {
            "steps in which the learning rate rises from 0 to lr; a longer warmup is gentler on a new model", at_least(0));
   keys.add("total_steps", &total_steps, "steps in the schedule; 0: as many as training.steps", at_least(0));
   keys.add("decay_ratio", &decay_ratio,
-           "share of the steps in which the learning rate decays; negative: all steps after the warmup", {.most = 1});
+           "fraction of the steps in which the learning rate decays; negative: all steps after the warmup", {.most = 1});
   keys.add("decay_type", &decay_type, "shape of the decay", one_of({"linear", "sqrt", "cosine"}));
   keys.add("min_lr_factor", &min_lr_factor, "learning rate at the end, as a fraction of lr", between(0, 1));
 }
 
 void ParallelismConfig::declare(KeyTable& keys) {
-  keys.section("parallelism", "How the ranks share the work");
+  keys.section("parallelism", "Data parallelism: DDP, FSDP and HSDP");
   keys.add("data_parallel_replicate_degree", &data_parallel_replicate_degree,
-           "copies of the model, each training on its part of the batch; -1: as many as there are ranks for", at_least(-1));
+           "DDP: replicas of the model, each training on its part of the batch; -1: as many as there are ranks for",
+           at_least(-1));
   keys.add("data_parallel_shard_degree", &data_parallel_shard_degree,
-           "ranks that share the weights, gradients and optimizer state of one copy; more ranks need less memory each, and more "
-           "traffic; -1: all ranks of a copy",
+           "FSDP: ranks that shard the weights, gradients and optimizer state of one replica; more ranks need less memory each, "
+           "and more traffic; -1: all ranks of a replica",
            at_least(-1));
   keys.add("fsdp_reshard_after_forward", &fsdp_reshard_after_forward,
            "with sharded weights: whether a layer's weights leave after its forward pass and are fetched again for the backward "
@@ -204,15 +201,15 @@ void ActivationCheckpointConfig::declare(KeyTable& keys) {
 void ValidationConfig::declare(KeyTable& keys) {
   keys.section("validation", "The loss on data that the model is not trained on");
   keys.add("enable", &enable, "validate every freq steps and at the end");
-  keys.add("path", &path, "a data set to validate on; empty: hold out a share of dataset.path", {}, Saved::kAbsolutePath);
+  keys.add("path", &path, "a dataset to validate on; empty: hold out a fraction of dataset.path", {}, Saved::kAbsolutePath);
   keys.add("split", &split,
-           "which split of a Hugging Face data set to validate on (of validation.path if set, else of dataset.path)");
+           "which split of a Hugging Face dataset to validate on (of validation.path if set, else of dataset.path)");
   keys.add("share", &share,
-           "share of the documents to hold out; a larger share measures more accurately but leaves less to train on",
+           "fraction of the documents to hold out; a larger fraction measures more accurately but leaves less to train on",
            {.least = 0, .most = 0.5, .above_least = true});
   keys.add("freq", &freq, "steps between validations", at_least(1));
   keys.add("steps", &steps, "batches per rank; -1: the whole set", at_least(-1));
-  keys.add("local_batch_size", &local_batch_size, "rows per batch", between(1, 1 << 20));
+  keys.add("local_batch_size", &local_batch_size, "sequences per batch", between(1, 1 << 20));
 }
 
 void MetricsConfig::declare(KeyTable& keys) {
@@ -229,8 +226,7 @@ void MetricsConfig::declare(KeyTable& keys) {
 
 void ProfilingConfig::declare(KeyTable& keys) {
   keys.section("profiling", "Where the time goes");
-  keys.add("summary", &summary,
-           "print at the end how long each kind of work took: matrix products, attention, optimizer and so on");
+  keys.add("summary", &summary, "print at the end how long each kind of work took: matmuls, attention, optimizer and so on");
   keys.add("enable_profiling", &enable_profiling, "write traces for chrome://tracing and Perfetto");
   keys.add("save_traces_folder", &save_traces_folder, "folder for traces, inside job.dump_folder");
   keys.add("profile_freq", &profile_freq, "steps between traces", at_least(1));

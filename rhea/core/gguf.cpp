@@ -87,7 +87,7 @@ class GgufReader {
   std::span<const std::byte> take(std::uint64_t count, std::string_view what) {
     if (count > bytes_.size() - at_) {
       is_exhausted_ = true;
-      fail("{}: the file ends in the middle of {}: it was cut short or is damaged", file_, what);
+      fail("{}: the file ends in the middle of {}: it was cut short or is corrupt", file_, what);
     }
     const auto taken = bytes_.subspan(at_, count);
     at_ += count;
@@ -133,7 +133,7 @@ class GgufReader {
     }
     if (value.count_ > bytes_.size() / size) {
       is_exhausted_ = true;
-      value.refuse("{} values do not fit into the file: it is damaged", value.count_);
+      value.refuse("{} values do not fit into the file: it is corrupt", value.count_);
     }
     return take(value.count_ * size, value.key_);
   }
@@ -394,7 +394,7 @@ GgufFile::GgufFile(const std::filesystem::path& path, SinglePart)
   const std::uint64_t data_bytes = bytes.size() > start ? bytes.size() - start : 0;
   for (TensorHeader& header : headers) {
     if (header.offset > data_bytes || header.bytes > data_bytes - header.offset) {
-      fail("{}: tensor {}: its {} bytes lie beyond the end of the file: it was cut short or is damaged", name_, header.name,
+      fail("{}: tensor {}: its {} bytes lie beyond the end of the file: it was cut short or is corrupt", name_, header.name,
            header.bytes);
     }
     header.tensor.bytes = bytes.subspan(start + header.offset, header.bytes);

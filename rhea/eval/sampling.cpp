@@ -42,7 +42,7 @@ class Ranking {
 
 std::int32_t sample_token(std::span<const float> logits, const SamplingOptions& options, std::uint64_t draw) {
   if (std::any_of(logits.begin(), logits.end(), [](float logit) { return std::isnan(logit); })) {
-    fail("the model's output is not a number (NaN): its weights are damaged, or training diverged");
+    fail("the model's output is not a number (NaN): its weights are corrupt, or training diverged");
   }
   if (options.temperature < 0 || (options.temperature > 0 && options.top_p < 0)) {
     fail_usage(

@@ -119,7 +119,7 @@ std::string HubApi::similar_names() {
 
 void HubApi::refuse(const HttpReply& reply) {
   const std::string code = reply.header("x-error-code"), said = reply.header("x-error-message"), tokens = "/settings/tokens";
-  const std::string kind = name_.is_dataset ? "data set" : "model";
+  const std::string kind = name_.is_dataset ? "dataset" : "model";
   if (!reply.problem.empty()) {
     fail("{}: it is not in the cache ({}), and {} cannot be reached: {}. Check the network and run the same command again",
          name_.text, settings_.cache.string(), settings_.endpoint, reply.problem);
@@ -127,7 +127,7 @@ void HubApi::refuse(const HttpReply& reply) {
   const std::string set_token =
       settings_.withholds_token ? "unset HF_HUB_DISABLE_IMPLICIT_TOKEN and set HF_TOKEN" : "set HF_TOKEN";
   if (reply.status == 401 && (said.starts_with("Invalid credentials") || said.find("expired") != std::string::npos)) {
-    fail("{}: {} refuses the token in {}: {}make a new one at {}{}", name_.text, settings_.endpoint, settings_.token_place,
+    fail("{}: {} rejects the token in {}: {}make a new one at {}{}", name_.text, settings_.endpoint, settings_.token_place,
          settings_.token_place == "HF_TOKEN" ? "" : "tokens from a browser login expire, so run `hf auth login` again, or ",
          settings_.endpoint, tokens);
   }
@@ -150,7 +150,7 @@ void HubApi::refuse(const HttpReply& reply) {
          settings_.token.empty() ? set_token : "give the token in " + settings_.token_place + " access to it", similar_names());
   }
   if (reply.status == 403) {
-    fail("{}: {}{} refuses access{}: {}", name_.text, name_.is_dataset ? "" : "there is no such file or folder, and ",
+    fail("{}: {}{} denies access{}: {}", name_.text, name_.is_dataset ? "" : "there is no such file or folder, and ",
          settings_.endpoint, said.empty() ? "" : " (" + said + ")",
          settings_.token.empty() ? fmt::format("{} to a token that may read it, or choose another {}", set_token, kind)
                                  : fmt::format("give the token in {} the permission to read it", settings_.token_place));

@@ -97,8 +97,10 @@ void download(HubApi& api, const std::string& commit, const BlobDownload& one, D
     progress.add(-static_cast<std::int64_t>(one.file.size));
     part.remove();
   }
-  fail("{}: it arrives damaged: its checksum is not {}. Run the same command again; if that does not help, a proxy changes it",
-       one.file.path, one.file.etag());
+  fail(
+      "{}: the download is corrupt: its checksum is not {}. Run the same command again; if that does not help, a proxy changes "
+      "it",
+      one.file.path, one.file.etag());
 }
 
 }  // namespace

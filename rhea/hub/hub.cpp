@@ -26,7 +26,7 @@ bool is_hidden(const std::string& path) {
 HubName require_model_name(const std::string& name) {
   auto parsed = parse_model_name(name);
   if (!parsed) {
-    fail_usage("{}: a model on the hub is named ORG/NAME, with @REVISION, :QUANTISATION or /FILE.gguf after it if needed", name);
+    fail_usage("{}: a model on the hub is named ORG/NAME, with @REVISION, :QUANTIZATION or /FILE.gguf after it if needed", name);
   }
   return std::move(*parsed);
 }
@@ -106,7 +106,7 @@ HubDataset::HubDataset(const std::string& path) : snapshot_(std::make_unique<Hub
     std::vector<std::string> names;
     std::transform(snapshot_->files().begin(), snapshot_->files().end(), std::back_inserter(names),
                    [](const RepositoryFile& file) { return file.path; });
-    fail_usage("{}: this data set has no such file or folder{}", path, did_you_mean(name.path, names));
+    fail_usage("{}: this dataset has no such file or folder{}", path, did_you_mean(name.path, names));
   }
   if (inside.empty()) {
     files_ = std::move(matching);

@@ -69,7 +69,7 @@ HubName parse_dataset_name(const std::string& text) {
       return name;
     }
   }
-  fail_usage("{}: a data set on the hub is named hf://datasets/ORG/NAME, with @REVISION and /FOLDER or /FILE after it if needed",
+  fail_usage("{}: a dataset on the hub is named hf://datasets/ORG/NAME, with @REVISION and /FOLDER or /FILE after it if needed",
              text);
 }
 

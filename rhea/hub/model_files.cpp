@@ -86,7 +86,7 @@ RepositoryFile choose_gguf(const HubName& name, const Files& files) {
   }
   std::vector<std::string> names;
   std::transform(models.begin(), models.end(), std::back_inserter(names), [](const RepositoryFile& file) { return file.path; });
-  fail("{}: {}. Name one of its files, as in {}/{}, or its quantisation, as in {}:Q8_0. There are {}", name.text,
+  fail("{}: {}. Name one of its files, as in {}/{}, or its quantization, as in {}:Q8_0. There are {}", name.text,
        is_asked ? "this repository has no such GGUF file" : "this repository has several GGUF files", name.repository,
        names.front(), name.repository, fmt::join(names, ", "));
 }

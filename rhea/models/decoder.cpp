@@ -33,7 +33,7 @@ ModelShape shape_of(const DecoderArgs& args) {
 
 void check(const DecoderArgs& args) {
   if (args.head_dim < 2 || args.head_dim % 2 != 0) {
-    fail_usage("the size of a head, {}, is not an even number: positions rotate pairs of its numbers", args.head_dim);
+    fail_usage("RoPE requires an even head_dim, got {}", args.head_dim);
   }
   if (args.heads % args.kv_heads != 0) {
     fail_usage("the number of heads ({}) must be a multiple of the number of key-value heads ({})", args.heads, args.kv_heads);

@@ -41,7 +41,7 @@ Model::Model(ModelShape shape) : shape_(shape) {
 Model::Outputs Model::run(const at::Tensor& tokens, const Context& context) {
   const std::int64_t length = context.first_position() + tokens.size(1);
   if (length > shape_.max_seq_len) {
-    fail("a row of {} tokens is longer than the model's {} positions (training.seq_len)", length, shape_.max_seq_len);
+    fail("a sequence of {} tokens is longer than the model's {} positions (training.seq_len)", length, shape_.max_seq_len);
   }
   ops::Weight head;
   const auto embedding = [&](const at::Tensor& ids) {

@@ -33,7 +33,7 @@ void check_labels(const at::Tensor& labels, std::int64_t vocab) {
   const auto [low, high] = at::aminmax(labels);
   for (const std::int64_t label : {low.item<std::int64_t>(), high.item<std::int64_t>()}) {
     if (label < 0 || label >= vocab) {
-      fail("linear_cross_entropy: label {} is not in the vocabulary of {} entries", label, vocab);
+      fail("linear_cross_entropy: label {} is not in the vocabulary of size {}", label, vocab);
     }
   }
 }

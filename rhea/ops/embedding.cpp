@@ -22,7 +22,7 @@ void check_tokens(const at::Tensor& tokens, std::int64_t vocab) {
   const auto [low, high] = at::aminmax(tokens);
   for (const std::int64_t token : {low.item<std::int64_t>(), high.item<std::int64_t>()}) {
     if (token < 0 || token >= vocab) {
-      fail("embedding: token {} is not in the vocabulary of {} entries; was the text encoded with this model's tokenizer?", token,
+      fail("embedding: token {} is not in the vocabulary of size {}; was the text encoded with this model's tokenizer?", token,
            vocab);
     }
   }

@@ -34,7 +34,8 @@ at::Tensor Weight::unpacked_rows(const at::Tensor& ids, at::ScalarType dtype) co
 
 void Weight::unpack(std::int64_t row, std::int64_t column, const at::Tensor& to) const {
   if (!tensor.is_cpu()) {
-    fail("quantised weights are unpacked on the CPU only, and these are on {}: load the model unpacked", tensor.device().str());
+    fail("quantized weights are dequantized on the CPU only, and these are on {}: load the model dequantized",
+         tensor.device().str());
   }
   constexpr std::int64_t kGrain = 1 << 14;  // numbers that a thread should at least have
   const std::int64_t count = to.size(1);

@@ -54,7 +54,7 @@ LossScaleState LossScaler::state() const {
 
 void LossScaler::load_state(const LossScaleState& state) {
   if (!(state.scale > 0 && std::isfinite(state.scale)) || state.steps_since_change < 0) {
-    fail("the saved loss scale is damaged: expected a scale above 0 and a count of steps, found {} and {}", state.scale,
+    fail("the saved loss scale is corrupt: expected a scale above 0 and a count of steps, found {} and {}", state.scale,
          state.steps_since_change);
   }
   scale_.fill_(state.scale);

@@ -33,7 +33,7 @@ void free_memory(const at::Tensor& whole) {
   c10::StorageImpl* storage = whole.storage().unsafeGetStorageImpl();
   storage->set_data_ptr_noswap(c10::DataPtr(nullptr, storage->device()));
   storage->release_data_and_set_meta_custom_data_ptr_error_msg_(
-      "these weights are on several ranks now: they are whole only while their layer computes (rhea/parallel)");
+      "a sharded parameter was accessed outside its FSDP unit: it is unsharded only while its layer computes (rhea/parallel)");
 }
 
 void allocate_memory(const at::Tensor& whole) {

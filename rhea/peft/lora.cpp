@@ -59,7 +59,7 @@ void check(const Model& model, const LoraOptions& options) {
     }
     if (target == "output" || target == "lm_head") {
       fail_usage("adapter.targets: the head, \"{}\", cannot have an adapter{}", target,
-                 model.shape().tied ? ": it is the embedding table too, and would no longer be" : "");
+                 model.shape().tied ? ": it is tied to the embeddings" : "");
     }
     fail_usage("adapter.targets: no layer is named \"{}\"{}", target, did_you_mean(target, last_parts_of_names(model)));
   }

@@ -188,7 +188,7 @@ bool is_harmless(std::string_view name) {
 void refuse_quantised(const JsonView& config) {
   if (const auto found = config.find("quantization_config"); found && !found->is_null()) {
     found->refuse(
-        "weights that are quantised in a Hugging Face folder are not supported; use the original model, or a GGUF file");
+        "weights that are quantized in a Hugging Face folder are not supported; use the original model, or a GGUF file");
   }
 }
 

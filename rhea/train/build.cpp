@@ -144,8 +144,8 @@ Corpora open_corpora(const DatasetConfig& dataset, const Tokenizer& tokenizer,
   Corpora corpora;
   for (std::size_t i = 0; i < dataset.path.size(); ++i) {
     corpora.push_back(open({dataset.path[i]}));
-    log_info("mixture: {:.2f} % of the rows from {}, {} tokens in {} documents", 100 * dataset.weights[i] / sum, dataset.path[i],
-             with_thousands(corpora[i]->num_tokens()), with_thousands(corpora[i]->num_documents()));
+    log_info("mixture: {:.2f} % of the sequences from {}, {} tokens in {} documents", 100 * dataset.weights[i] / sum,
+             dataset.path[i], with_thousands(corpora[i]->num_tokens()), with_thousands(corpora[i]->num_documents()));
   }
   return corpora;
 }
@@ -284,8 +284,9 @@ ParallelOptions parallel_options(const TrainConfig& config) {
 std::unique_ptr<Model> build_model(const PretrainConfig& config, std::int64_t tokenizer_vocab_size) {
   auto model = config.model.custom ? config.model.custom(config) : build_model(model_options(config));
   if (tokenizer_vocab_size > model->shape().vocab_size) {
-    fail_usage("the tokenizer has {} entries, but the model only {}: set model.vocab_size={} or use another tokenizer.path",
-               tokenizer_vocab_size, model->shape().vocab_size, tokenizer_vocab_size);
+    fail_usage(
+        "the tokenizer has vocabulary size {}, but the model only {}: set model.vocab_size={} or use another tokenizer.path",
+        tokenizer_vocab_size, model->shape().vocab_size, tokenizer_vocab_size);
   }
   return model;
 }
@@ -369,8 +370,8 @@ void require_embeddings(const Dataset& dataset, const Tokenizer& tokenizer, cons
                                               corpus->tokens(document).ids());
       if (largest >= entries) {
         fail_usage(
-            "{}: document {} has the token {:?}, for which the model has no embedding: its table has {} entries, the tokenizer "
-            "{}. Take it out of the data",
+            "{}: document {} has the token {:?}, for which the model has no embedding: its vocabulary size is {}, the "
+            "tokenizer's {}. Take it out of the data",
             corpus->name(), document + 1, tokenizer.token(static_cast<std::int32_t>(largest)), entries, tokenizer.vocab_size());
       }
     }

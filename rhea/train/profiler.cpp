@@ -87,9 +87,11 @@ void Profiler::finish(c10::ScalarType dtype) {
     return;
   }
   const MachineLimits limits{ops::measure_gemm_peak(device_, dtype), ops::measure_memory_bandwidth(device_)};
-  fmt::print("where a step's time went, mean of {} steps; limits: {:.0f} GFLOP/s in products of {}, {:.1f} GB/s of memory\n{}",
-             steps_, limits.flops_per_second / 1e9, c10::toString(dtype), limits.bytes_per_second / 1e9,
-             work_table(totals_, steps_, limits));
+  fmt::print(
+      "where a step's time went, mean of {} steps; limits: {:.0f} GFLOP/s in matmuls of {}, {:.1f} GB/s of memory\n"
+      "{}",
+      steps_, limits.flops_per_second / 1e9, c10::toString(dtype), limits.bytes_per_second / 1e9,
+      work_table(totals_, steps_, limits));
 }
 
 void Profiler::begin_trace(std::int64_t step) {

@@ -86,7 +86,7 @@ void RunLog::log_head(const Model& model) const {
   log_info("planned memory per rank: {}", to_line(plan_));
   if (const double peak = peak_flops_.value(); peak > 0) {
     const bool small = peak < 1e12;
-    log_info("device: {}, {:.{}f} {} in matrix products", world_.device_name(), peak / (small ? 1e9 : 1e12), small ? 0 : 1,
+    log_info("device: {}, {:.{}f} {} in matmuls", world_.device_name(), peak / (small ? 1e9 : 1e12), small ? 0 : 1,
              small ? "GFLOP/s" : "TFLOP/s");
   }
 }
@@ -157,7 +157,7 @@ void RunLog::finish(const Progress& progress, const Budget& budget, const std::s
   }
   const std::string reason = reason_to_stop(progress, budget);
   const std::string why = progress.stopped ? "stopped by a signal"
-                          : reason.empty() ? "the data set's epochs are over"
+                          : reason.empty() ? "the dataset's epochs are over"
                                            : "reached " + reason;
   log_info("training ended after step {}: {}, {} tokens in {:.1f} s", progress.step, why, with_thousands(progress.tokens),
            progress.seconds);

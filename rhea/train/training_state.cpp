@@ -64,7 +64,7 @@ auto with_values(const std::string& values_json, const Use& use) {
 void report_other_batch(const json& values, std::int64_t rows) {
   const std::int64_t before = values.value("global_batch_size", rows);
   if (before != rows) {
-    log_info("a step takes {} rows from here on, not {} as before: training.global_batch_size={} keeps them", rows, before,
+    log_info("a step takes {} sequences from here on, not {} as before: training.global_batch_size={} keeps them", rows, before,
              before);
   }
 }

@@ -19,7 +19,7 @@ TOKENS = 40
 
 def download(model):
     said = rhea("generate", model, "Once", "generate.max_new_tokens=1", check=False, timeout=600).stderr
-    if "cannot be reached" in said or "refuses access" in said:
+    if "cannot be reached" in said or "denies access" in said:
         print(f"skipped: {said}")
         sys.exit(SKIPPED)
 

@@ -40,7 +40,7 @@ def refuses(folder):
         ((f"dataset.path={folder}/missing",), "missing: no such file"),
         (("dataset.path=", "dataset.format=chat"), "dataset.path is not set"),
         ((f"dataset.path={folder}/chats.jsonl", "dataset.format=poems"), "dataset.format: expected one of text, instruct, chat, preference"),
-        ((f"dataset.path={folder}/chats.jsonl", "dataset.format=chat", "dataset.train_on=last", "dataset.column_map=messages=talk"), 'chats.jsonl:1: the row has no field "talk"; it has "messages"'),
+        ((f"dataset.path={folder}/chats.jsonl", "dataset.format=chat", "dataset.train_on=last", "dataset.column_map=messages=talk"), 'chats.jsonl:1: the record has no field "talk"; it has "messages"'),
         (("--rows", "many"), "--rows: expected an integer from 0"),
     ]:
         refused = inspect(folder, *arguments, check=False)

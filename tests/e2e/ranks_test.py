@@ -48,7 +48,7 @@ def goes_on(folder, run, ranks, ranks_before):
     said = rhea("run", "pretrain", "--nproc", ranks, *tiny(folder, training__steps=last + 2, checkpoint__enable="true", job__dump_folder=run,
                                                             parallelism__data_parallel_shard_degree=-1, parallelism__data_parallel_replicate_degree=1)).stderr
     require(not saved or f"after step {last}\n" in said, f"{run} has checkpoints of {saved}, and went on so:\n{said}")
-    require(not saved or (ranks == ranks_before) == ("rows from here on" not in said), f"{ranks_before} ranks before, {ranks} now, and it said:\n{said}")
+    require(not saved or (ranks == ranks_before) == ("sequences from here on" not in said), f"{ranks_before} ranks before, {ranks} now, and it said:\n{said}")
     require(max(losses(run)) == last + 2, f"{run} went on from step {last} to {max(losses(run))}")
 
 

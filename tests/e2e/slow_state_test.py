@@ -51,9 +51,9 @@ def begin_slow_transfer(job):
     """Restarts group 2, and returns while it is still fetching the state."""
     set_rate(SLOW)
     job.kill(2)
-    asked, healed = job.log(2).count("gets the state"), job.log(2).count("got the state")
+    asked, healed = job.log(2).count("fetching the state"), job.log(2).count("got the state")
     job.restart(2)
-    job.wait_for(lambda: job.log(2).count("gets the state") > asked, "group 2 to come back")
+    job.wait_for(lambda: job.log(2).count("fetching the state") > asked, "group 2 to come back")
     job.wait_for_steps([0, 1], steps=10)
     require(job.log(2).count("got the state") == healed, "the others waited for the state")
 

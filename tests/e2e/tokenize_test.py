@@ -85,7 +85,7 @@ def unfit_shards_are_refused(folder, tokenizer):
     shards_refused(folder, f"{shards}: tokens_000001.bin is missing", tokenizer__path=tokenizer)
     (folder / "away.bin").rename(shards / "tokens_000001.bin")
     rhea("tokenize", "--train", 299, "--output", folder / "other", folder / "texts.jsonl")
-    shards_refused(folder, f"{shards}: these shards were made with another tokenizer ({tokenizer}, hash ", tokenizer__path=folder / "other")
+    shards_refused(folder, f"{shards}: these shards were made with a different tokenizer ({tokenizer}, hash ", tokenizer__path=folder / "other")
     shards_refused(folder, f"Name the tokenizer that made them with tokenizer.path={tokenizer}")
 
 

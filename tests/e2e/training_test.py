@@ -50,7 +50,7 @@ def resumes_on_other_ranks(folder, packing="concat"):
 def packs_whole_documents(folder):
     resumes_on_other_ranks(folder, "best_fit")
     said = rhea("run", "pretrain", *tiny(folder, dataset__packing="first_fit", dataset__overlong="drop", training__steps=2)).stderr
-    require("packing first_fit: " in said and "are longer than a row and dropped" in said, f"nothing is said of the packing:\n{said}")
+    require("packing first_fit: " in said and "are longer than a sequence and dropped" in said, f"nothing is said of the packing:\n{said}")
     refused = rhea("run", "pretrain", *tiny(folder, **dict(dataset__packing="best_fit", checkpoint__enable="true", training__steps=13,
                                                             job__dump_folder=f"{folder}/whole-best_fit", training__seq_len=64)), check=False)
     require(refused.returncode == 1 and "have changed since this run was saved" in refused.stderr, f"another row length went on:\n{refused.stderr}")
@@ -62,7 +62,7 @@ def mixes_data_sets(folder):
     common = dict(dataset__path=f"{folder}/texts.jsonl,{folder}/others.jsonl", dataset__weights="3,1", checkpoint__enable="true",
                   lr_scheduler__total_steps=10, validation__enable="true", validation__freq=5, validation__share=0.1)
     whole = rhea("run", "pretrain", *tiny(folder, **common, training__steps=10, job__dump_folder=f"{folder}/mixed")).stderr
-    require("mixture: 75.00 % of the rows from" in whole, f"nothing is said of the mixture:\n{whole}")
+    require("mixture: 75.00 % of the sequences from" in whole, f"nothing is said of the mixture:\n{whole}")
     for steps in (4, 10):
         rhea("run", "pretrain", *tiny(folder, **common, training__steps=steps, job__dump_folder=f"{folder}/mixed-in-parts"))
     require(losses(f"{folder}/mixed") == losses(f"{folder}/mixed-in-parts"), "a mixture that was stopped went on otherwise")

@@ -146,7 +146,7 @@ def commands(folder):
     text = write(f"{folder}/validated/a.txt", "some text\n" * 100)
     trained = f"{folder}/validated_tokenizer"
     rhea("tokenize", "--train", 258, "--output", trained, text)
-    yield Case("to validate a tokenizer that is too large", USAGE, r"the tokenizer has 258 entries, but the model only 200",
+    yield Case("to validate a tokenizer that is too large", USAGE, r"the tokenizer has vocabulary size 258, but the model only 200",
                ["validate", "llama3/debugmodel", f"dataset.path={text}", f"tokenizer.path={trained}", "model.vocab_size=200"])
     write(f"{folder}/taken.cpp", "x")
     yield Case("to copy over a file", USAGE, r"taken\.cpp already exists", ["cp", "pretrain", f"{folder}/taken.cpp"])
@@ -198,7 +198,7 @@ def texts(folder, tokenizer):
     chats = write(f"{folder}/texts/chats.jsonl", '{"messages": [{"role": "user", "content": "x"}, {"role": "clerk", "content": "y"}]}\n' * 3)
     template = write(f"{folder}/texts/chat.jinja", "{% for m in messages %}{{ m.role }} {{ m.content }}.{% endfor %}{% if add_generation_prompt %}assistant {% endif %}")
     chat = dict(dataset__path=chats, dataset__format="chat", tokenizer__path=tokenizer)
-    yield pretrain("chats in which no assistant speaks", USAGE, r'nothing to train on: 3 rows.*"clerk", "user"', folder, dataset__chat_template=template, **chat)
+    yield pretrain("chats in which no assistant speaks", USAGE, r'nothing to train on: 3 records.*"clerk", "user"', folder, dataset__chat_template=template, **chat)
     yield pretrain("no chat template", USAGE, r"no chat template in this folder.*dataset\.chat_template=FILE\.jinja", folder, **chat)
     yield pretrain("a column that no chat has", USAGE, r'column_map: .*no field "verdict"', folder, dataset__chat_template=template, dataset__column_map="verdict=a", **chat)
     yield Case("chats to encode", FAILED, r"chats\.jsonl:1: .*This command encodes plain text only", ["tokenize", tokenizer, "--count", chats])

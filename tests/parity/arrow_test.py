@@ -199,9 +199,9 @@ def refuses(runner, folder):
     cases["late.parquet"] = (None, 'late.parquet: row 2: column "d": not a valid date32[day]: <value out of range: 2147483647>')
     whole = stream(pa.table({"text": ["a"] * 25}), folder / "joined.arrow")
     (folder / "joined.arrow").write_bytes(whole + whole)
-    cases["joined.arrow"] = (None, f"joined.arrow: the data after row 25 is damaged: there are {len(whole)} bytes after the mark of its end")
+    cases["joined.arrow"] = (None, f"joined.arrow: the data after row 25 is corrupt: there are {len(whole)} bytes after the mark of its end")
     (folder / "unmarked.arrow").write_bytes(whole[:-8])
-    cases["unmarked.arrow"] = (None, "unmarked.arrow: the data after row 25 is damaged: the mark of its end is missing: it was cut, or never closed")
+    cases["unmarked.arrow"] = (None, "unmarked.arrow: the data after row 25 is corrupt: the mark of its end is missing: it was cut, or never closed")
     for form in ("stream", "file"):
         twice = pa.Table.from_arrays([pa.array(["a"]), pa.array(["b"])], ["text", "text"])
         write(twice, folder / f"twice_{form}.arrow", form)
@@ -316,7 +316,7 @@ def survives_mutations(runner, folder):
 def knows_chats_by_their_columns(runner, folder):
     write(pa.table({"messages": [[{"role": "user", "content": "Hi"}]]}), folder / "chats.parquet", "parquet")
     answer = subprocess.run([runner, "--text", "text", folder / "chats.parquet"], capture_output=True, text=True).stdout
-    require('there is no column "text"; there are "messages"' in answer and "The rows look like chats: use dataset.format=chat" in answer, answer)
+    require('there is no column "text"; there are "messages"' in answer and "The records look like chats: use dataset.format=chat" in answer, answer)
 
 
 def takes_little_memory():

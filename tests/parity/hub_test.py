@@ -181,11 +181,11 @@ def refused(result, *expected):
 
 def refusals(runner, hub, home):
     """One sentence each, which says what to do."""
-    refused(rhea(runner, hub, home, "model", "org/model", HF_TOKEN="hf_wrong"), "refuses the token in HF_TOKEN", "/settings/tokens")
+    refused(rhea(runner, hub, home, "model", "org/model", HF_TOKEN="hf_wrong"), "rejects the token in HF_TOKEN", "/settings/tokens")
     refused(rhea(runner, hub, home, "model", "org/gated"), "accept conditions", "/org/gated", "set HF_TOKEN")
     refused(rhea(runner, hub, home, "model", "orq/model"), "no such file or folder", 'did you mean "org/model"')
     refused(rhea(runner, hub, home, "model", "org/model@v9"), 'no revision "v9"')
-    refused(rhea(runner, hub, home, "dataset", "hf://datasets/org/none"), "no public data set of this name")
+    refused(rhea(runner, hub, home, "dataset", "hf://datasets/org/none"), "no public dataset of this name")
     refused(rhea(runner, hub, home, "model", "org/other", HF_HUB_OFFLINE="1"), "not in the cache", "HF_HUB_OFFLINE is set")
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
@@ -255,7 +255,7 @@ def encrypted_connections(runner, hub, home):
 
 def damaged_files(runner, hub, home):
     hub.damage = True
-    refused(rhea(runner, hub, home, "model", "org/model"), "arrives damaged", "Run the same command again")
+    refused(rhea(runner, hub, home, "model", "org/model"), "download is corrupt", "Run the same command again")
     require(not list(home.glob("hub/*/blobs/*.incomplete")), "the damaged file is still there")
     hub.damage = False
     download(runner, hub, home, "model", "org/model")

@@ -51,7 +51,7 @@ Paths saved_files(const fs::path& folder) {
     files.push_back(folder / name.string());
   }
   if (files.empty()) {
-    fail_usage("{}: the data set has no files", (folder / "state.json").string());
+    fail_usage("{}: the dataset has no files", (folder / "state.json").string());
   }
   return files;
 }

@@ -206,7 +206,7 @@ SourceKind kind_of(const fs::path& path) {
         path.string(), suffix);
   }
   if (suffix == ".idx") {
-    fail_usage("{}: this is the index of a Megatron data set, but the .bin file of the same name is missing", path.string());
+    fail_usage("{}: this is the index of a Megatron dataset, but the .bin file of the same name is missing", path.string());
   }
   const auto found = std::find_if(kKinds.begin(), kKinds.end(), [&](const auto& kind) { return kind.first == suffix; });
   const SourceKind kind = found == kKinds.end() ? SourceKind::kText : found->second;
@@ -219,7 +219,7 @@ SourceKind kind_of(const fs::path& path) {
 
 std::vector<SourceFile> find_sources(const SourceOptions& options) {
   if (options.paths.empty()) {
-    fail_usage("the data set has no path: name files, folders or patterns");
+    fail_usage("the dataset has no path: name files, folders or patterns");
   }
   std::vector<SourceFile> files;
   FolderSelection selection{.subset = options.subset, .split = options.split};
@@ -244,12 +244,12 @@ std::vector<SourceFile> find_sources(const SourceOptions& options) {
   const auto shard = std::find_if(files.begin(), files.end(), is_shard);
   const auto text = std::find_if_not(files.begin(), files.end(), is_shard);
   if (shard != files.end() && text != files.end()) {
-    fail_usage("{} is text, but {} is tokens: a data set cannot mix text and tokens", text->path.string(), shard->path.string());
+    fail_usage("{} is text, but {} is tokens: a dataset cannot mix text and tokens", text->path.string(), shard->path.string());
   }
   const auto other = std::find_if_not(files.begin(), files.end(), [](const SourceFile& file) { return is_records(file.kind); });
   if (options.format != nullptr && other != files.end()) {
     fail_usage(
-        "{}: dataset.format needs rows with named fields, but this file has none. Use .jsonl, .json, .csv, .tsv, .parquet or "
+        "{}: dataset.format needs records with named fields, but this file has none. Use .jsonl, .json, .csv, .tsv, .parquet or "
         ".arrow files, or dataset.format=text",
         other->path.string());
   }

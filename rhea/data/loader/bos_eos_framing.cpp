@@ -63,7 +63,7 @@ void FramedDocuments::copy(std::int64_t number, std::int64_t first, std::span<st
   const auto foreign = std::find_if(out.begin(), out.end(), [&](std::int64_t id) { return id >= corpus.vocab_size(); });
   if (foreign != out.end()) {
     fail(
-        "{}: document {} has token {}, but the tokenizer's vocabulary ends at {}: was the data tokenised with another tokenizer?",
+        "{}: document {} has token {}, but the tokenizer's vocabulary ends at {}: was the data tokenized with another tokenizer?",
         corpus.name(), number, *foreign, corpus.vocab_size() - 1);
   }
 }

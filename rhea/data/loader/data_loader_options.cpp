@@ -66,7 +66,7 @@ void check(const DataLoaderOptions& options, std::size_t num_corpora) {
     fail_usage("data loader: packing=first_fit and packing=best_fit need document_mask=true; without it, use packing=concat");
   }
   if (options.packing == Packing::kConcat && options.overlong != Overlong::kSplit) {
-    fail_usage("data loader: packing=concat needs overlong=split, because it splits documents where a row ends");
+    fail_usage("data loader: packing=concat needs overlong=split, because it splits documents where a sequence ends");
   }
   check_weights(options.weights, num_corpora);
   if (num_corpora > 1 && options.weights.empty() && options.epochs == 0) {

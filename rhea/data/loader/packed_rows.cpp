@@ -62,7 +62,7 @@ class PackedRows : public RowSource {
     }
     const bool there = possible && window_.epoch == place.epoch && std::cmp_less(place.token, window_.rows.size());
     if (!there && !at_end) {
-      fail("data position: epoch {}, document {}, row {} does not exist; the data has {} documents{}", place.epoch,
+      fail("data position: epoch {}, document {}, sequence {} does not exist; the data has {} documents{}", place.epoch,
            place.document, place.token, documents_.num_places(),
            options_.epochs > 0 ? fmt::format(" and {} epochs", options_.epochs) : "");
     }
@@ -101,12 +101,12 @@ class PackedRows : public RowSource {
   // How many documents are over-long and what becomes of them, and the share of padding in the next window.
   std::string summary() const override {
     const std::int64_t rows = std::ssize(window_.rows), positions = rows * seq_len_;
-    std::string text = fmt::format("{:.2f} % of the first {} rows is padding", percent(positions - window_.targets, positions),
-                                   with_thousands(rows));
+    std::string text = fmt::format("{:.2f} % of the first {} sequences is padding",
+                                   percent(positions - window_.targets, positions), with_thousands(rows));
     if (num_overlong_ == 0) {
-      return text + "; every document fits into a row";
+      return text + "; every document fits into a sequence";
     }
-    text += fmt::format("; {} of {} documents ({:.2f} %) are longer than a row and {}", with_thousands(num_overlong_),
+    text += fmt::format("; {} of {} documents ({:.2f} %) are longer than a sequence and {}", with_thousands(num_overlong_),
                         with_thousands(documents_.split().num_documents()),
                         percent(num_overlong_, documents_.split().num_documents()), fate_of_overlong(options_.overlong));
     if (options_.overlong == Overlong::kSplit) {
@@ -146,13 +146,13 @@ class PackedRows : public RowSource {
       has_target = has_target || documents_.has_target(number, 1, served);
       if (served / seq_len_ >= kMostPiecesOfDocument) {
         fail_usage(
-            "{}: document {} has {} tokens, too many to split into rows of {} tokens. Split the text into smaller documents",
+            "{}: document {} has {} tokens, too many to split into sequences of {} tokens. Split the text into smaller documents",
             documents_.split().corpus().name(), number, targets + 1, seq_len_);
       }
     }
     if (!has_target) {
       fail_usage(
-          "{}: no target is left to train on in rows of {} tokens. {} of {} documents are longer than a row, and "
+          "{}: no target is left to train on in sequences of {} tokens. {} of {} documents are longer than a sequence, and "
           "dataset.overlong cuts or drops them. Use dataset.overlong=split or a larger training.seq_len",
           documents_.split().corpus().name(), seq_len_, num_overlong_, documents_.split().num_documents());
     }

@@ -37,7 +37,7 @@ void RowMixture::seek(std::span<const RowPlace> places) {
   for (std::size_t i = 0; i < corpora_.size(); ++i) {
     rows_[i] = places[i].rows;
     if (rows_[i] < 0 || rows_[i] > kMostRows) {
-      fail("data position: corpus {} has an impossible number of rows: {}", i, rows_[i]);
+      fail("data position: corpus {} has an impossible number of sequences: {}", i, rows_[i]);
     }
     corpora_[i]->seek(places[i]);
     total_ += rows_[i];

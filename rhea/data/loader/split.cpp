@@ -8,7 +8,7 @@ namespace rhea {
 CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, Split split, double held_out_share)
     : corpus_(std::move(corpus)), split_(split), share_(held_out_share), key_(stream_key(0, "held-out documents")) {
   if (split_ != Split::kAll && !(share_ > 0 && share_ < 1)) {
-    fail_usage("the share of held-out documents is {}; it must be between 0 and 1", share_);
+    fail_usage("the fraction of held-out documents is {}; it must be between 0 and 1", share_);
   }
   if (split_ != Split::kAll) {
     hold_out_one();

@@ -123,7 +123,7 @@ class CsvReader : public TableRows {
   void check_field() const {
     const std::string_view last = field(ends_.size() - 1);
     if (last.find('\0') != std::string_view::npos) {
-      fail("{}: field {} has a NUL byte: the file is damaged, or is UTF-16 and must be converted to UTF-8", place(),
+      fail("{}: field {} has a NUL byte: the file is corrupt, or is UTF-16 and must be converted to UTF-8", place(),
            ends_.size());
     }
   }

@@ -57,10 +57,10 @@ std::string text_field_advice(std::span<const std::string> fields, const SourceO
   }
   if (options.format.empty()) {
     return fmt::format(
-        ". The rows look like {}. This command encodes plain text only; to train on these rows, use dataset.format={}",
+        ". The records look like {}. This command encodes plain text only; to train on these records, use dataset.format={}",
         look->what, look->options);
   }
-  return fmt::format(". The rows look like {}: use {}{}. For plain text, name the field that holds it with {}...", look->what,
+  return fmt::format(". The records look like {}: use {}{}. For plain text, name the field that holds it with {}...", look->what,
                      options.format, look->options, options.text_field);
 }
 
@@ -72,7 +72,7 @@ std::string layout_advice(const JsonView& row) {
   const std::string_view name = names.front();
   const std::vector<JsonView> rows = row[name].is_array() ? row[name].items() : std::vector<JsonView>();
   if (!rows.empty() && rows.front().is_object() && name != "messages" && name != "conversations") {
-    return fmt::format(". \"{}\" is an array of objects: if these are the rows, write this array alone into the .json file",
+    return fmt::format(". \"{}\" is an array of objects: if these are the records, write this array alone into the .json file",
                        name);
   }
   return separator_advice(name);

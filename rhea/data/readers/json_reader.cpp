@@ -188,7 +188,7 @@ class JsonArrayReader : public RecordReader {
       json += rest.substr(0, used);
       input_.use(used);
       if (json.size() > kLargestRow || end.depth() > kDeepest) {
-        fail("{}: this row is larger than {} bytes, or nested more than {} levels deep", place(), kLargestRow, kDeepest);
+        fail("{}: this record is larger than {} bytes, or nested more than {} levels deep", place(), kLargestRow, kDeepest);
       }
     } while (end.depth() > 0);
   }

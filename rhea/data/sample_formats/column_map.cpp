@@ -50,7 +50,7 @@ JsonView ColumnMap::require(const JsonView& row, std::string_view name) const {
   if (const auto found = find(row, name)) {
     return *found;
   }
-  fail("{}: the row has no field \"{}\"; it has {}{}", row.file(), column_of(name), list_fields(row), advice(row, name));
+  fail("{}: the record has no field \"{}\"; it has {}{}", row.file(), column_of(name), list_fields(row), advice(row, name));
 }
 
 std::string ColumnMap::advice(const JsonView& row, std::string_view name) const {

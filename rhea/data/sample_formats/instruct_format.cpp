@@ -91,7 +91,7 @@ class InstructFormat : public SampleFormat {
     try {
       sample.text = prompt_.render_prompt(variables);
     } catch (const Error& error) {
-      fail("{}: {}; the row has {}", row.file(), error.what(), list_fields(row));
+      fail("{}: {}; the record has {}", row.file(), error.what(), list_fields(row));
     }
     if (train_on_ != TrainOn::kAll) {
       sample.targets = {{sample.text.size(), sample.text.size() + output.size()}};

@@ -268,7 +268,7 @@ class Encoding {
     std::vector<std::string> sentences;
     const auto add = [&](const Finding& rows, std::string_view why) {
       if (rows.count > 0) {
-        sentences.push_back(fmt::format("{} rows are left out: they {}. One of them is {}", rows.count, why, rows.example));
+        sentences.push_back(fmt::format("{} records are left out: they {}. One of them is {}", rows.count, why, rows.example));
       }
     };
     std::string no_target = "have nothing to train on";

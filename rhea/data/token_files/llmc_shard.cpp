@@ -25,7 +25,7 @@ const ShardKind& read_header(std::span<const std::byte> bytes, const std::string
   }
   const auto token_bytes = static_cast<std::int64_t>(bytes.size() - sizeof(header));
   if (header.num_tokens < 0 || std::int64_t{header.num_tokens} * kind.bytes_per_token != token_bytes) {
-    fail("{}: the header says {} tokens, but the file of {} bytes has {}: it was cut short or damaged", name, header.num_tokens,
+    fail("{}: the header says {} tokens, but the file of {} bytes has {}: it was cut short or corrupt", name, header.num_tokens,
          bytes.size(), token_bytes / kind.bytes_per_token);
   }
   return kind;

@@ -31,7 +31,7 @@ std::size_t bytes_per_token(std::uint8_t dtype, const std::string& name) {
   constexpr std::array<std::string_view, 9> kNames = {"unknown", "uint8",   "int8",    "int16", "int32",
                                                       "int64",   "float64", "float32", "uint16"};
   if (dtype != kInt32 && dtype != kUint16) {
-    fail("{}: the tokens have type {} ({}); expected 4 (int32) or 8 (uint16). Write the data set again with one of these types",
+    fail("{}: the tokens have type {} ({}); expected 4 (int32) or 8 (uint16). Write the dataset again with one of these types",
          name, dtype, kNames[dtype < kNames.size() ? dtype : 0]);
   }
   return dtype == kInt32 ? 4 : 2;
@@ -58,7 +58,7 @@ Range range_of(const Sequences& sequences, std::int64_t first, std::int64_t last
     if (pointer < 0 || pointer % size != 0 || length < 0 || length > most || begin > most - length) {
       fail(
           "{}: sequence {} ({} tokens from byte {}) does not fit into the .bin file of {} bytes: one of the two files was cut "
-          "short or belongs to another data set",
+          "short or belongs to another dataset",
           sequences.name, i, length, pointer, sequences.bin_bytes);
     }
     if (i > first && begin != whole.end) {
@@ -80,7 +80,7 @@ Index read_index(const std::filesystem::path& path, std::uint64_t bin_bytes) {
   const MappedFile file(path);
   const auto bytes = file.bytes();
   if (bytes.size() < kHeaderBytes || std::memcmp(bytes.data(), kMagic.data(), kMagic.size()) != 0) {
-    fail("{}: not the index of a Megatron data set: it does not begin with MMIDIDX", name);
+    fail("{}: not the index of a Megatron dataset: it does not begin with MMIDIDX", name);
   }
   if (const auto version = Numbers<std::uint64_t>(bytes.data() + 9)[0]; version != 1) {
     fail("{}: the Megatron index has version {}; Rhea reads version 1", name, version);
@@ -90,18 +90,18 @@ Index read_index(const std::filesystem::path& path, std::uint64_t bin_bytes) {
   const std::uint64_t sequences = counts[0], documents = counts[1];
   const std::uint64_t rest = bytes.size() - kHeaderBytes;
   if (sequences > rest / 12 || documents > rest / 8 || sequences * 12 + documents * 8 > rest) {
-    fail("{}: the header says {} sequences and {} documents, too many for a file of {} bytes: it was cut short or damaged", name,
+    fail("{}: the header says {} sequences and {} documents, too many for a file of {} bytes: it was cut short or corrupt", name,
          sequences, documents, bytes.size());
   }
   const Sequences sequences_of{name, bytes.data() + kHeaderBytes, bytes.data() + kHeaderBytes + sequences * 4,
                                static_cast<std::int64_t>(index.bytes_per_token), bin_bytes};
   const Numbers<std::int64_t> firsts(bytes.data() + kHeaderBytes + sequences * 12);
   if (documents == 0 || firsts[0] != 0 || firsts[documents - 1] != static_cast<std::int64_t>(sequences)) {
-    fail("{}: the file is damaged: the documents do not cover all sequences", name);
+    fail("{}: the file is corrupt: the documents do not cover all sequences", name);
   }
   for (std::uint64_t document = 0; document + 1 < documents; ++document) {
     if (firsts[document + 1] < firsts[document] || firsts[document + 1] > static_cast<std::int64_t>(sequences)) {
-      fail("{}: the file is damaged: document {} begins at sequence {} and ends at sequence {} of {}", name, document,
+      fail("{}: the file is corrupt: document {} begins at sequence {} and ends at sequence {} of {}", name, document,
            firsts[document], firsts[document + 1], sequences);
     }
     index.documents.push_back(range_of(sequences_of, firsts[document], firsts[document + 1]));

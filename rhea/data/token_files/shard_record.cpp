@@ -67,7 +67,7 @@ std::optional<ShardWork> work_in(element json) {
 
 std::string describe(const ShardRecord& record) {
   const ShardTokenizer& tokenizer = record.tokenizer;
-  return fmt::format("{}hash {}, {} entries", tokenizer.path.empty() ? "" : tokenizer.path + ", ",
+  return fmt::format("{}hash {}, vocabulary size {}", tokenizer.path.empty() ? "" : tokenizer.path + ", ",
                      tokenizer.hash ? fmt::format("{:016x}", *tokenizer.hash) : "unknown",
                      record.vocab_size ? with_thousands(*record.vocab_size) : "unknown");
 }
@@ -166,7 +166,7 @@ void require_made_with(const Tokenizer& tokenizer, const fs::path& folder) {
   const bool other_hash = record->tokenizer.hash && *record->tokenizer.hash != tokenizer.hash();
   if (other_hash || (record->vocab_size && *record->vocab_size != tokenizer.vocab_size())) {
     fail_usage(
-        "{}: these shards were made with another tokenizer ({}) than the one in use (hash {:016x}, {} entries). Set "
+        "{}: these shards were made with a different tokenizer ({}) from the one in use (hash {:016x}, vocabulary size {}). Set "
         "tokenizer.path to the tokenizer of the shards, or make the shards again with rhea tokenize",
         folder.string(), describe(*record), tokenizer.hash(), with_thousands(tokenizer.vocab_size()));
   }

@@ -68,7 +68,7 @@ std::unique_ptr<const TokenFile> try_open(const fs::path& path, std::uint64_t ke
     }
     return file;
   } catch (const Error& error) {
-    log_warning("{}. Rhea tokenises the data again", error.what());
+    log_warning("{}. Rhea tokenizes the data again", error.what());
     return nullptr;
   }
 }
@@ -78,7 +78,7 @@ void write_cache(const fs::path& path, std::uint64_t key, std::span<const Source
   const auto start = std::chrono::steady_clock::now();
   const fs::path unfinished = fs::path(path) += kUnfinishedSuffix;
   const int machine_threads = static_cast<int>(std::max(1U, std::thread::hardware_concurrency()));
-  log_info("tokenising {} ({} file{}) into {}", name_of(options), files.size(), files.size() == 1 ? "" : "s", path.string());
+  log_info("tokenizing {} ({} file{}) into {}", name_of(options), files.size(), files.size() == 1 ? "" : "s", path.string());
   TokenFileWriter writer(unfinished, tokenizer.vocab_size(), key);
   const auto documents = open_documents(files, options);
   const EncodingReport report = encode_corpus(*documents, tokenizer, writer,
@@ -168,7 +168,7 @@ fs::path find_or_train_tokenizer(std::int64_t vocab_size, const SourceOptions& s
   prepare_cache(cache_folder);
   const FileLock lock(fs::path(path) += ".lock");
   if (!fs::exists(path)) {
-    log_info("training a tokenizer of {} entries on {} into {}", train.vocab_size, name_of(sources), path.string());
+    log_info("training a tokenizer with vocabulary size {} on {} into {}", train.vocab_size, name_of(sources), path.string());
     write_file_atomically(path, train_tokenizer(*open_documents(files, sources), train));
   }
   return path;

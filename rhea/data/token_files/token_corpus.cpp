@@ -31,7 +31,7 @@ TokenCorpus::TokenCorpus(std::string name, std::int64_t vocab_size, std::vector<
   }
   fingerprint_ = hash_name(fingerprints);
   if (num_tokens_ == 0) {
-    fail_usage("{}: the data set is empty", name_);
+    fail_usage("{}: the dataset is empty", name_);
   }
   if (num_targets_ == 0) {
     fail_usage("{}: none of the {} tokens is a target to train on", name_, num_tokens_);

@@ -32,7 +32,7 @@ TokenFile::TokenFile(const std::filesystem::path& path, std::uint64_t key)
   }
   std::memcpy(&trailer, bytes.data() + bytes.size() - sizeof(trailer), sizeof(trailer));
   if (trailer.magic != TokenFileTrailer().magic || trailer.hash != trailer.own_hash()) {
-    fail("{}: the end of the file is damaged", name);
+    fail("{}: the end of the file is corrupt", name);
   }
   if (trailer.version != TokenFileTrailer().version) {
     fail("{}: the file has format version {}; Rhea reads version {}", name, trailer.version, TokenFileTrailer().version);
@@ -53,16 +53,16 @@ TokenFile::TokenFile(const std::filesystem::path& path, std::uint64_t key)
   }
   bounds_ = {reinterpret_cast<const std::uint64_t*>(bytes.data() + bounds_at), trailer.num_documents + 1};
   if (hash_of(bounds_) != trailer.bounds_hash) {
-    fail("{}: the document boundaries are damaged", name);
+    fail("{}: the document boundaries are corrupt", name);
   }
   const bool ascending = std::adjacent_find(bounds_.begin(), bounds_.end(), std::greater_equal<>()) == bounds_.end();
   if (!ascending || bounds_.front() != 0 || bounds_.back() != trailer.num_tokens) {
-    fail("{}: the document boundaries are damaged: they must ascend from 0 to {}", name, trailer.num_tokens);
+    fail("{}: the document boundaries are corrupt: they must ascend from 0 to {}", name, trailer.num_tokens);
   }
   if (has_targets) {
     target_bits_ = reinterpret_cast<const std::uint8_t*>(bytes.data() + targets_at);
     if (hash_of(std::span(target_bits_, target_bytes)) != trailer.targets_hash) {
-      fail("{}: the marks of the tokens to train on are damaged", name);
+      fail("{}: the loss mask is corrupt", name);
     }
   }
   bytes_per_token_ = trailer.bytes_per_token;

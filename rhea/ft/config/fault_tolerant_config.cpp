@@ -39,13 +39,12 @@ void resolve_initial_run(CheckpointConfig& checkpoint) {
 
 void FaultToleranceConfig::declare(KeyTable& keys) {
   constexpr std::int64_t kMost = 1 << 20;
-  keys.section("fault_tolerance", "Replica groups that may fail and come back");
-  keys.add("enable", &enable, "train with the other replica groups; false is refused: the pretrain recipe trains alone");
-  keys.add(
-      "group_size", &group_size,
-      "replica groups of the job. A step takes a microbatch for each of their ranks, or what training.global_batch_size says, "
-      "and those that are there share them",
-      between(1, kMost));
+  keys.section("fault_tolerance", "Replica groups that may fail and rejoin");
+  keys.add("enable", &enable, "train with the other replica groups; false is rejected: the pretrain recipe trains alone");
+  keys.add("group_size", &group_size,
+           "replica groups of the job. A step takes a microbatch for each of their ranks, or what training.global_batch_size "
+           "says, and the live groups divide them",
+           between(1, kMost));
   keys.add("replica_id", &replica_id, "the number of this group, from 0; it writes to job.dump_folder/replica-N",
            between(0, kMost));
   keys.add("lighthouse", &lighthouse,
@@ -69,13 +68,13 @@ DilocoConfig::DilocoConfig() {
 void DilocoConfig::declare(KeyTable& keys) {
   FaultTolerantConfig::declare(keys);  // whose last section goes on
   keys.add("sync_steps", &fault_tolerance.sync_steps,
-           "steps that a group makes alone before the groups average their weights. Together they are one step of the run: "
-           "training.steps, lr_scheduler.*, metrics.log_freq and checkpoint.interval count rounds of them",
+           "inner steps of each group between outer optimizer steps. Together they are one step of the run: training.steps, "
+           "lr_scheduler.*, metrics.log_freq and checkpoint.interval count rounds of them",
            at_least(1));
-  keys.add("num_fragments", &num_fragments, "parts of the model, of which each round averages another one", between(1, 1000));
-  keys.add("outer_lr", &outer_lr,
-           "how far the agreed weights follow the average of the groups; 1 with outer_momentum=0: Local SGD", greater_than(0));
-  keys.add("outer_momentum", &outer_momentum, "Nesterov momentum of the agreed weights",
+  keys.add("num_fragments", &num_fragments, "number of model fragments; each round synchronizes the next fragment",
+           between(1, 1000));
+  keys.add("outer_lr", &outer_lr, "learning rate of the outer optimizer; 1 with outer_momentum=0: Local SGD", greater_than(0));
+  keys.add("outer_momentum", &outer_momentum, "Nesterov momentum of the outer optimizer",
            {.least = 0, .most = 1, .below_most = true});
 }
 

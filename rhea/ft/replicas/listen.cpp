@@ -52,7 +52,7 @@ void Replicas::listen() {
   constexpr std::size_t kUpdatesAtOnce = 3;
   const double most_bytes = free_device_memory(state_.model.device(), ranks_on_this_machine(world_.size())).bytes / 2;
   const double step_bytes = bytes_of_gradients(state_.model);
-  log_info("gets the state after step {} from {}, and listens to the steps of all meanwhile", source_->step, source_->names);
+  log_info("fetching the state after step {} from {}; buffering gradients for replay", source_->step, source_->names);
   StateDownload download(source_->addresses, source_->step, options_.folder / "received");
   std::deque<HeardStep> heard;
   bool has_state = false;
@@ -81,8 +81,7 @@ void Replicas::listen() {
     restore_part(state_, checkpoint);
     has_state = true;
     has_other_weights_ = false;
-    log_info("got the state after step {} from {}; steps of the others meanwhile: {}", source_->step, source_->names,
-             heard.size());
+    log_info("got the state after step {} from {}; steps to replay: {}", source_->step, source_->names, heard.size());
   };
   while (mesh_.met() != nullptr && agreed_ == Wish::kNothing) {
     if (!has_state && !has_failed && all_say(download.is_done())) {

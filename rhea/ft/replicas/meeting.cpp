@@ -22,7 +22,7 @@ std::unique_ptr<MetRanks> connect(const MeetingPlace& place) {
   std::vector<std::string> addresses = all_gather(ranks.group(), place.address + shape);
   for (std::string& said : addresses) {
     if (!said.ends_with(shape)) {  // they would wait for each other in groups of which some do not exist
-      fail_usage("the replica groups share their models in different ways ({}, but{}): give all the same parallelism.* settings",
+      fail_usage("the replica groups shard their models in different ways ({}, but{}): give all the same parallelism.* settings",
                  said, shape);
     }
     said.resize(said.size() - shape.size());

@@ -326,7 +326,7 @@ void Replicas::wait_for_all() {
   try {
     layout_.ranks->barrier();
   } catch (const Error&) {
-    log_warning("{} was lost while the others waited for a group that comes back", name_of_lost());
+    log_warning("{} was lost while the others waited for a group to rejoin", name_of_lost());
     break_off();
     are_there = false;
   }
@@ -371,7 +371,8 @@ std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatc
       throw;
     }
     if (!source_) {
-      log_warning("step {}: {} was lost; the others make it without it", state_.progress.step + 1, name_of_lost());
+      log_warning("step {}: {} was lost; retrying the step with the remaining replicas", state_.progress.step + 1,
+                  name_of_lost());
     }
     totals.reset();
     break_off();

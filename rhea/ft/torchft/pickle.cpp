@@ -21,7 +21,7 @@ const Value& get(const PickleValue& value, std::string_view what) {
 }
 
 [[noreturn]] void refuse(std::string_view problem) {
-  fail("the pickle is damaged: {}", problem);
+  fail("the pickle is corrupt: {}", problem);
 }
 
 }  // namespace

@@ -82,7 +82,7 @@ ops::RopeOptions read_gguf_rope(GgufKeys& keys, std::int64_t head_dim, std::int6
   rope.theta = keys.positive("rope.freq_base", 10000.0);
   const std::int64_t rotated = keys.count("rope.dimension_count", head_dim);
   if (rotated > head_dim || rotated % 2 != 0) {
-    keys.find("rope.dimension_count")->refuse("cannot rotate {} of the {} numbers in a head", rotated, head_dim);
+    keys.find("rope.dimension_count")->refuse("cannot apply RoPE to {} of the {} dimensions of a head", rotated, head_dim);
   }
   rope.rotated = rotated == head_dim ? 0 : rotated;
   rope.scaling =

@@ -21,8 +21,8 @@ void check(const BpeTrainOptions& options) {
   const std::int64_t least = 256 + static_cast<std::int64_t>(options.special_tokens.size());
   if (options.vocab_size < least || options.vocab_size > kMaxVocabSize) {
     fail_usage(
-        "cannot train a tokenizer with {} entries: expected at least {} (256 bytes and {} special tokens) and at most {}. Change "
-        "tokenizer.vocab_size, or model.vocab_size if that is not set",
+        "cannot train a tokenizer with vocabulary size {}: expected at least {} (256 bytes and {} special tokens) and at most "
+        "{}. Change tokenizer.vocab_size, or model.vocab_size if that is not set",
         options.vocab_size, least, options.special_tokens.size(), kMaxVocabSize);
   }
   std::set<std::string> seen;
@@ -81,8 +81,8 @@ std::string train_bpe(const NextText& next_text, const BpeTrainOptions& options)
   const auto learned = static_cast<std::int64_t>(learner.tokens().size());
   if (learned < options.vocab_size) {
     log_warning(
-        "the text is too small for a tokenizer with {} entries, so the tokenizer has only {}. The smaller tokenizer works; to "
-        "get the full size, use more text",
+        "the text is too small for a tokenizer with vocabulary size {}, so the tokenizer has only {}. The smaller tokenizer "
+        "works; to get the full size, use more text",
         options.vocab_size, learned);
   }
   return to_json(options, learner);

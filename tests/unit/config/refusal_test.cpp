@@ -262,7 +262,7 @@ TEST(Check, NamesKeysAndNumbers) {
        "dataset.path is not set: name a folder or files of text, .jsonl, .json, .csv, .tsv, .parquet, .arrow or .bin "
        "(dataset.path=my_texts/)"},
       {{"job.dump_folder="}, "job.dump_folder is empty: name a folder for the run"},
-      {{"dataset.cache_folder="}, "dataset.cache_folder is empty: name a folder for tokenised data"},
+      {{"dataset.cache_folder="}, "dataset.cache_folder is empty: name a folder for tokenized data"},
       {{"training.global_batch_size=0"},
        "training.global_batch_size = 0: expected at least 1, or -1 for local_batch_size times the number of ranks"},
       {{"training.global_batch_size=12"}, "training.global_batch_size = 12 is not a multiple of training.local_batch_size = 8"},
@@ -283,7 +283,7 @@ TEST(Check, NamesKeysAndNumbers) {
        "dataset.weights has 1 numbers, but dataset.path has 2 paths: give each path one weight"},
       {{"dataset.overlong=drop"},
        "dataset.overlong = \"drop\" needs dataset.packing=first_fit or best_fit: dataset.packing=concat always splits documents "
-       "where a row ends"},
+       "where a sequence ends"},
       {{"dataset.format=chat"}, "dataset.format=chat needs tokenizer.path: a tokenizer can only be trained on plain text"},
       {{"dataset.format=chat", "tokenizer.path=t", "dataset.text_key=body"},
        "dataset.text_key works only with dataset.format=text, but the format is chat"},

@@ -322,7 +322,7 @@ TEST(DataLoader, RefusesWhatCannotBe) {
   EXPECT_THAT_SAYS(with([](auto& o) { o.seq_len = 0; }), "seq_len is 0");
   EXPECT_THAT_SAYS(with([](auto& o) { o.rank = 1; }), "rank is 1; it must be between 0 and 0");
   EXPECT_THAT_SAYS(with([](auto& o) { o.local_batch_size = 1 << 29; }), "local_batch_size");
-  EXPECT_THAT_SAYS(with([](auto& o) { o.split = Split::kHeldOut; }), "the share of held-out documents is 0");
+  EXPECT_THAT_SAYS(with([](auto& o) { o.split = Split::kHeldOut; }), "the fraction of held-out documents is 0");
   EXPECT_THAT_SAYS(with([](auto& o) {
                      o.split = Split::kHeldOut;
                      o.held_out_share = 1 - 1e-9;

@@ -203,7 +203,7 @@ TEST(Documents, BrokenJsonLinesAreNamedByLine) {
   };
   EXPECT_THAT_SAYS(
       read("{\"data\": [{\"text\": \"one\"}]}\n"),
-      "a.jsonl:1: the object has no field \"text\"; it has \"data\". \"data\" is an array of objects: if these are the rows, "
+      "a.jsonl:1: the object has no field \"text\"; it has \"data\". \"data\" is an array of objects: if these are the records, "
       "write this array alone into the .json file");
   EXPECT_THAT_SAYS(read("{\"text\": \"one\"}\n\n{\"text\": \n"), "a.jsonl:3: not valid JSON");
   EXPECT_THAT_SAYS(read("{\"text\": \"one\"}\n{\"txt\": \"two\", \"id\": 1}\n"),
@@ -221,12 +221,12 @@ TEST(Documents, RowsOfAnotherFormatAreToldByTheirFields) {
   };
   const std::string otherwise = ". For plain text, name the field that holds it with dataset.text_key=...";
   EXPECT_THAT_SAYS(read(R"({"messages": [{"role": "user", "content": "Hi"}]})"),
-                   "it has \"messages\". The rows look like chats: use dataset.format=chat" + otherwise);
-  EXPECT_THAT_SAYS(read(R"({"id": 1, "conversations": []})"), "The rows look like chats: use dataset.format=chat" + otherwise);
+                   "it has \"messages\". The records look like chats: use dataset.format=chat" + otherwise);
+  EXPECT_THAT_SAYS(read(R"({"id": 1, "conversations": []})"), "The records look like chats: use dataset.format=chat" + otherwise);
   EXPECT_THAT_SAYS(read(R"({"prompt": "a", "chosen": "b", "rejected": "c"})"),
-                   "The rows look like preference pairs: use dataset.format=preference" + otherwise);
+                   "The records look like preference pairs: use dataset.format=preference" + otherwise);
   EXPECT_THAT_SAYS(read(R"({"instruction": "a", "output": "b"})"),
-                   "The rows look like prompts and answers: use dataset.format=instruct" + otherwise);
+                   "The records look like prompts and answers: use dataset.format=instruct" + otherwise);
   EXPECT_THAT_SAYS(read(R"({"question": "a", "answer": "b"})"),
                    "dataset.format=instruct dataset.column_map=output=answer,instruction=question" + otherwise);
   EXPECT_THAT_SAYS(read(R"({"body": "a"})"), "it has \"body\". Name the field that holds the text with dataset.text_key=...");
@@ -234,7 +234,7 @@ TEST(Documents, RowsOfAnotherFormatAreToldByTheirFields) {
   EXPECT_THAT_SAYS(read(R"({"body": "a"})", command), "Name the field that holds the text with --text-key ...");
   EXPECT_THAT_SAYS(
       read(R"({"messages": []})", command),
-      "The rows look like chats. This command encodes plain text only; to train on these rows, use dataset.format=chat");
+      "The records look like chats. This command encodes plain text only; to train on these records, use dataset.format=chat");
 }
 
 TEST(Documents, SeparatorsAndArraysAreDetected) {
@@ -306,11 +306,11 @@ TEST(Sources, WrongPathsAreNamed) {
   folder.write("d.bin.gz", "x");
   make_folder(folder / "empty");
   const auto find = [&](std::vector<std::string> paths) { return test::message_of([&] { find_sources({.paths = paths}); }); };
-  EXPECT_THAT_SAYS(find({}), "the data set has no path");
+  EXPECT_THAT_SAYS(find({}), "the dataset has no path");
   EXPECT_THAT_SAYS(find({folder / "none.txt"}), "none.txt: no such file or folder");
   EXPECT_THAT_SAYS(find({folder / "*.csv"}), "*.csv: no such file or folder, and no file matches this pattern");
   EXPECT_THAT_SAYS(find({folder / "empty"}), "the folder has no file");
-  EXPECT_THAT_SAYS(find({folder / "a.txt", folder / "b.bin"}), "a data set cannot mix text and tokens");
+  EXPECT_THAT_SAYS(find({folder / "a.txt", folder / "b.bin"}), "a dataset cannot mix text and tokens");
   EXPECT_THAT_SAYS(find({folder / "c.pdf"}), ".pdf files are not supported");
   EXPECT_THAT_SAYS(find({folder / "d.bin.gz"}), "compressed .bin files are not supported");
   EXPECT_THAT_SAYS(find({folder / "e.parquet.gz"}), "compressed .parquet files are not supported");
@@ -398,7 +398,7 @@ TEST(DatasetFolder, BrokenSavedDataSetsAreNamed) {
   folder.write("saved/state.json", "{\"a\": 1}");
   EXPECT_THAT_SAYS(find(), "saved/state.json: top level: \"_data_files\" is missing");
   folder.write("saved/state.json", "{\"_data_files\": []}");
-  EXPECT_THAT_SAYS(find(), "saved/state.json: the data set has no file");
+  EXPECT_THAT_SAYS(find(), "saved/state.json: the dataset has no file");
   folder.write("saved/state.json", R"({"_data_files": [{"filename": "../../etc/passwd"}]})");
   EXPECT_THAT_SAYS(find(), "there is no file \"../../etc/passwd\" in this folder");
   folder.write("saved/dataset_dict.json", R"({"splits": ["a", "b"]})");

@@ -163,7 +163,7 @@ TEST_F(FormatsTest, RowsWithoutATargetAreLeftOutAndCounted) {
   EXPECT_EQ(documents_of(only_user + good_row("chat") + "\n" + only_user, kChat), Texts{"[U]a.\n[A]<b.\n>"});
   const std::string warning = ::testing::internal::GetCapturedStderr();
   EXPECT_THAT_SAYS(warning,
-                   "2 rows are left out: they have nothing to train on (their roles are \"user\", but only the messages of "
+                   "2 records are left out: they have nothing to train on (their roles are \"user\", but only the messages of "
                    "\"assistant\" are trained on). One of them is " +
                        (folder_ / "rows.jsonl").string() + ":");
 }
@@ -173,7 +173,7 @@ TEST_F(FormatsTest, ADataSetOfWhichNothingIsLeftSaysWhy) {
                           "\n";
   for (int time = 0; time < 2; ++time) {  // no empty cache stands in the way of the reason
     EXPECT_SAYS(documents_of(row + row, kChat),
-                "there is nothing to train on: 2 rows are left out: they have nothing to train on (their "
+                "there is nothing to train on: 2 records are left out: they have nothing to train on (their "
                 "roles are \"clerk\", \"user\", but only the messages of \"assistant\" are trained on). One of them is " +
                     (folder_ / "rows.jsonl").string() + ":1");
   }
@@ -232,14 +232,14 @@ TEST_F(FormatsTest, WrongRowsAreNamedWithTheirPlace) {
   EXPECT_THAT_SAYS(message_of(R"({"messages":[{"role":"user","content":18446744073709551615}]})", kChat),
                    place + "messages[0]: ");
   EXPECT_THAT_SAYS(message_of(R"({"instruction":"a"})", instruct),
-                   place + "the row has no field \"output\"; it has \"instruction\"");
+                   place + "the record has no field \"output\"; it has \"instruction\"");
   EXPECT_THAT_SAYS(message_of(R"({"question":"a","output":"b"})", instruct),
-                   place + "prompt template alpaca:13: \"instruction\" is undefined; the row has \"question\", \"output\"");
+                   place + "prompt template alpaca:13: \"instruction\" is undefined; the record has \"question\", \"output\"");
   EXPECT_THAT_SAYS(message_of(R"({"instruction":null,"output":"b"})", instruct), "\"instruction\" is undefined");
   EXPECT_THAT_SAYS(message_of("{}", {.name = "instruct", .prompt_template = "{{ instruction }}{{ messages }}"}),
                    "\"messages\" is undefined");
   EXPECT_THAT_SAYS(message_of(R"({"instruction":"a","output":3})", instruct), place + "output: expected a string");
-  EXPECT_THAT_SAYS(message_of(R"({"prompt":"a","chosen":"b"})", kPreference), place + "the row has no field \"rejected\"");
+  EXPECT_THAT_SAYS(message_of(R"({"prompt":"a","chosen":"b"})", kPreference), place + "the record has no field \"rejected\"");
   EXPECT_THAT_SAYS(message_of(R"({"chosen":"b","rejected":"c"})", kPreference),
                    place + "chosen: there is no prompt before this answer");
 }
@@ -306,7 +306,7 @@ TEST_F(FormatsTest, WrongOptionsAreRefused) {
   SourceOptions sources;
   sources.paths = {text};
   sources.format = build_sample_format(kChat, *tokenizer_, folder_ / "model");
-  EXPECT_SAYS(open_corpus(sources, *tokenizer_, folder_ / "cache"), text + ": dataset.format needs rows with named fields");
+  EXPECT_SAYS(open_corpus(sources, *tokenizer_, folder_ / "cache"), text + ": dataset.format needs records with named fields");
 }
 
 TEST_F(FormatsTest, OtherOptionsMakeAnotherCache) {

@@ -104,7 +104,7 @@ TEST_F(Megatron, NegativeIdsAreRefusedWhenRead) {
 }
 
 TEST_F(Megatron, BrokenIndexesAreNamed) {
-  EXPECT_THAT_SAYS(message_of([](auto& i) { i.magic[0] = 'X'; }), "set/data.idx: not the index of a Megatron data set");
+  EXPECT_THAT_SAYS(message_of([](auto& i) { i.magic[0] = 'X'; }), "set/data.idx: not the index of a Megatron dataset");
   EXPECT_THAT_SAYS(message_of([](auto& i) { i.version = 2; }), "the Megatron index has version 2; Rhea reads version 1");
   EXPECT_THAT_SAYS(message_of([](auto& i) { i.dtype = 7; }),
                    "the tokens have type 7 (float32); expected 4 (int32) or 8 (uint16)");
@@ -134,7 +134,7 @@ TEST_F(Megatron, BrokenIndexesAreNamed) {
   EXPECT_SAYS(documents("set"), "too many for a file of");
   std::filesystem::remove(folder_ / "set/data.bin");
   EXPECT_SAYS(documents("set"),
-              "data.idx: this is the index of a Megatron data set, but the .bin file of the same name is missing");
+              "data.idx: this is the index of a Megatron dataset, but the .bin file of the same name is missing");
 }
 
 }  // namespace

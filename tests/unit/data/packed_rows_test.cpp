@@ -64,27 +64,28 @@ TEST(PackedRows, OverlongDocumentsAreSplitTruncatedOrDropped) {
   EXPECT_EQ(rows[2].labels, (Ids{17, 21, kNone}));
   EXPECT_EQ(rows[2].starts, (Starts{0, 1, 2}));
   EXPECT_EQ(DataLoader(corpus, options).packing_summary(),
-            "11.11 % of the first 3 rows is padding; 1 of 2 documents (50.00 %) are longer than a row and split: "
+            "11.11 % of the first 3 sequences is padding; 1 of 2 documents (50.00 %) are longer than a sequence and split: "
             "a later piece is trained on without what the earlier ones say (dataset.overlong)");
   options.overlong = Overlong::kTruncate;
   rows = global_rows(corpus, options, kAllSteps);
   ASSERT_EQ(rows.size(), 2U);
   EXPECT_EQ(rows[0].labels, (Ids{11, 12, 13}));
   EXPECT_EQ(rows[1].labels, (Ids{21, kNone, kNone}));
-  EXPECT_EQ(
-      DataLoader(corpus, options).packing_summary(),
-      "33.33 % of the first 2 rows is padding; 1 of 2 documents (50.00 %) are longer than a row and truncated, which leaves "
-      "out 50.00 % of the targets");
+  EXPECT_EQ(DataLoader(corpus, options).packing_summary(),
+            "33.33 % of the first 2 sequences is padding; 1 of 2 documents (50.00 %) are longer than a sequence and truncated, "
+            "which leaves "
+            "out 50.00 % of the targets");
   options.overlong = Overlong::kDrop;
   rows = global_rows(corpus, options, kAllSteps);
   ASSERT_EQ(rows.size(), 1U);
   EXPECT_EQ(rows[0].labels, (Ids{21, kNone, kNone}));
   EXPECT_EQ(DataLoader(corpus, options).packing_summary(),
-            "66.67 % of the first 1 rows is padding; 1 of 2 documents (50.00 %) are longer than a row and dropped, which leaves "
+            "66.67 % of the first 1 sequences is padding; 1 of 2 documents (50.00 %) are longer than a sequence and dropped, "
+            "which leaves "
             "out 87.50 % of the targets");
   options.seq_len = 7;
   EXPECT_EQ(DataLoader(corpus, options).packing_summary(),
-            "42.86 % of the first 2 rows is padding; every document fits into a row");
+            "42.86 % of the first 2 sequences is padding; every document fits into a sequence");
 }
 
 TEST(PackedRows, ShufflingMixesTheRowsOfAWindow) {
@@ -152,7 +153,7 @@ TEST(PackedRows, RefusesWhatCannotBe) {
                    }),
                    "packing=concat needs overlong=split");
   EXPECT_THAT_SAYS(with([](auto& o) { o.overlong = Overlong::kDrop; }),
-                   "no target is left to train on in rows of 2 tokens. 1 of 2");
+                   "no target is left to train on in sequences of 2 tokens. 1 of 2");
 }
 
 TEST(PackedRows, PiecesThatAreOnlyReadAreLeftOut) {
@@ -176,7 +177,8 @@ TEST(PackedRows, RefusesRowsOfWhichNothingIsToBeTrainedOn) {
   EXPECT_EQ(test::message_of_or_empty([&] { DataLoader loader(corpus, options); }), "");
   for (const Overlong overlong : {Overlong::kTruncate, Overlong::kDrop}) {
     options.overlong = overlong;
-    EXPECT_SAYS(DataLoader(corpus, options), "no target is left to train on in rows of 2 tokens. 1 of 2 documents are longer");
+    EXPECT_SAYS(DataLoader(corpus, options),
+                "no target is left to train on in sequences of 2 tokens. 1 of 2 documents are longer");
   }
 }
 
@@ -200,7 +202,7 @@ TEST(PackedRows, RefusesForeignPositions) {
     change(wrong);
     return test::message_of([&] { loader.seek(wrong); });
   };
-  EXPECT_THAT_SAYS(moved([](auto& p) { p.corpora[0].token = 1000; }), "row 1000 does not exist; the data has 9 documents");
+  EXPECT_THAT_SAYS(moved([](auto& p) { p.corpora[0].token = 1000; }), "sequence 1000 does not exist; the data has 9 documents");
   EXPECT_THAT_SAYS(moved([](auto& p) { p.corpora[0].document = 9; }), "does not exist");
   EXPECT_THAT_SAYS(moved([](auto& p) { p.corpora[0].epoch = 1; }), "does not exist");
   EXPECT_THAT_SAYS(moved([](auto& p) { p.corpora[0].epoch = INT64_MAX; }), "and 1 epochs");

@@ -72,7 +72,7 @@ TEST(Records, BrokenArraysAreNamedByElement) {
   EXPECT_THAT_SAYS(read("[{}"), "a.json: element 1: the file ends inside the array: it was cut");
   EXPECT_THAT_SAYS(read("["), "the file ends inside the array");
   EXPECT_THAT_SAYS(read("[{}]\n[{}]"), "a.json: there is text after the end of the array");
-  EXPECT_THAT_SAYS(read("[{\"a\": " + std::string(10000, '[')), "a.json: element 1: this row is larger than");
+  EXPECT_THAT_SAYS(read("[{\"a\": " + std::string(10000, '[')), "a.json: element 1: this record is larger than");
 }
 
 TEST(Records, CsvRowsAreObjectsOfStrings) {
@@ -114,7 +114,7 @@ TEST(Records, BrokenCsvIsNamedByLine) {
   EXPECT_THAT_SAYS(read("a,b\n\"1\"2,3\n"), "a.csv:2: field 1 has text after its closing quote");
   EXPECT_THAT_SAYS(read("a,b\n1,\x81\n"), "a.csv:2: the text is neither UTF-8 nor Windows-1252");
   EXPECT_THAT_SAYS(read(std::string("a,b\n1,2\n\"x\0y\",2\n", 16)),
-                   "a.csv:3: field 1 has a NUL byte: the file is damaged, or is UTF-16 and must be converted to UTF-8");
+                   "a.csv:3: field 1 has a NUL byte: the file is corrupt, or is UTF-16 and must be converted to UTF-8");
   EXPECT_THAT_SAYS(read("a\r\"x\ry\r\n\"\"\r\nz\"\r\"open\r"),
                    "a.csv:6: a quoted field begins here, but its closing quote is missing");
 }

@@ -204,7 +204,7 @@ TEST_P(Mixtures, WhatDoesNotFitIsRefused) {
   EXPECT_SAYS(loader.seek(wrong), "the saved position is for 0 corpora");
   wrong = position;
   wrong.corpora[1].rows = INT64_MAX;
-  EXPECT_SAYS(loader.seek(wrong), "corpus 1 has an impossible number of rows");
+  EXPECT_SAYS(loader.seek(wrong), "corpus 1 has an impossible number of sequences");
   other.weights = {1, 2};
   EXPECT_SAYS(DataLoader(corpora_, other), "2 weights for 3 corpora");
   other.weights = {1, 2, 0};

@@ -132,9 +132,9 @@ TEST(ShardRecord, AnotherTokenizerIsRefused) {
   const auto same_size = load_tokenizer(folder.write("other/tokenizer.json", text + "\n"));
   for (const char* path : {"shards", "shards/*.bin", "shards/tokens_000000.bin"}) {
     const std::string says = test::message_of([&] { open_corpus({.paths = {folder / path}}, *same_size, folder / "cache"); });
-    EXPECT_THAT_SAYS(says, (folder / "shards").string() + ": these shards were made with another tokenizer");
-    EXPECT_THAT_SAYS(says, fmt::format("(my_tokenizer, hash {:016x}, 258 entries)", tokenizer->hash()));
-    EXPECT_THAT_SAYS(says, fmt::format("(hash {:016x}, 258 entries)", same_size->hash()));
+    EXPECT_THAT_SAYS(says, (folder / "shards").string() + ": these shards were made with a different tokenizer");
+    EXPECT_THAT_SAYS(says, fmt::format("(my_tokenizer, hash {:016x}, vocabulary size 258)", tokenizer->hash()));
+    EXPECT_THAT_SAYS(says, fmt::format("(hash {:016x}, vocabulary size 258)", same_size->hash()));
   }
   EXPECT_SAYS(find_or_train_tokenizer({}, {.paths = {folder / "shards"}}, folder / "cache"),
               "Name the tokenizer that made them with tokenizer.path=my_tokenizer");
@@ -153,8 +153,8 @@ TEST(ShardRecord, WhatItDoesNotSayIsNotAsked) {
   // As it was written before it had a field "tokenizer".
   EXPECT_EQ(says(fmt::format(R"(, "vocab_size": 258, "work": "tokenizer {:016x}, text key text")", tokenizer->hash())), "");
   EXPECT_THAT_SAYS(says(R"(, "vocab_size": 258, "work": "tokenizer 0123456789abcdef, text key text")"),
-                   "another tokenizer (hash 0123456789abcdef, 258 entries)");
-  EXPECT_THAT_SAYS(says(R"(, "vocab_size": 2048)"), "another tokenizer (hash unknown, 2,048 entries)");
+                   "a different tokenizer (hash 0123456789abcdef, vocabulary size 258)");
+  EXPECT_THAT_SAYS(says(R"(, "vocab_size": 2048)"), "a different tokenizer (hash unknown, vocabulary size 2,048)");
   EXPECT_THAT_SAYS(says(R"(, "separator": 7)"), "token 7 separates the documents in these shards, but is neither BOS nor");
 }
 

@@ -131,8 +131,8 @@ TEST(TokenCorpus, WarnsAgainWhenItsTokensComeFromTheCache) {
     return ::testing::internal::GetCapturedStderr();
   };
   const std::string first = open(), second = open();
-  EXPECT_THAT_SAYS(first, "tokenising");
-  EXPECT_EQ(second.find("tokenising"), std::string::npos);
+  EXPECT_THAT_SAYS(first, "tokenizing");
+  EXPECT_EQ(second.find("tokenizing"), std::string::npos);
   for (const std::string& each : {first, second}) {
     EXPECT_THAT_SAYS(each, "1 bytes of the text are not valid UTF-8, for example in " + text + " at byte 3");
     EXPECT_THAT_SAYS(each, "1 texts contain the name of the BOS or EOS token, for example " + text);
@@ -247,18 +247,18 @@ TEST(TokenFile, SaysWhatIsBroken) {
   };
   EXPECT_THAT_SAYS(open(""), "bad.tokens: 0 bytes are too few");
   EXPECT_THAT_SAYS(open(good.substr(8)), "do not fit");
-  EXPECT_THAT_SAYS(open(good.substr(0, good.size() - 8)), "the end of the file is damaged");
+  EXPECT_THAT_SAYS(open(good.substr(0, good.size() - 8)), "the end of the file is corrupt");
   EXPECT_THAT_SAYS(open(good, 2), "made from other text");
   EXPECT_THAT_SAYS(with([](auto& t) { t.version = 1; }), "the file has format version 1; Rhea reads version 3");
   EXPECT_THAT_SAYS(with([](auto& t) { t.num_tokens = UINT64_MAX / 2; }), "do not fit");
-  EXPECT_THAT_SAYS(with([](auto& t) { t.num_tokens = t.num_targets = 6; }), "document boundaries are damaged");
+  EXPECT_THAT_SAYS(with([](auto& t) { t.num_tokens = t.num_targets = 6; }), "document boundaries are corrupt");
   EXPECT_THAT_SAYS(with([](auto& t) { t.num_documents = UINT64_MAX / 8 + 2; }), "do not fit");
   EXPECT_THAT_SAYS(with([](auto& t) { t.bytes_per_token = 0; }), "do not fit");
   EXPECT_THAT_SAYS(with([](auto& t) { t.num_targets = 4; }), "do not fit");  // a section of targets that is not there
   EXPECT_THAT_SAYS(with([](auto& t) { t.num_targets = 6; }), "do not fit");
   std::string bounds = good;
   bounds[16 + 8] = 100;  // the second document begins behind the end
-  EXPECT_THAT_SAYS(open(bounds), "the document boundaries are damaged");
+  EXPECT_THAT_SAYS(open(bounds), "the document boundaries are corrupt");
   TokenFileTrailer trailer;
   std::memcpy(&trailer, good.data() + good.size() - 96, 96);
   trailer.bounds_hash = hash_name(std::string_view(bounds).substr(16, 24));
@@ -308,7 +308,7 @@ TEST(TokenFile, BrokenMarksAreNamed) {
   test::make_corpus(folder, {{1, 2, 3}, {4, 5}}, 100, {{1, 0, 1}, {1, 1}});
   std::string bytes = read_file(folder / "corpus.tokens");
   bytes[16 + 24] ^= 2;  // token 1 becomes a target
-  EXPECT_SAYS(TokenFile(folder.write("bad.tokens", bytes), 1), "bad.tokens: the marks of the tokens to train on are damaged");
+  EXPECT_SAYS(TokenFile(folder.write("bad.tokens", bytes), 1), "bad.tokens: the loss mask is corrupt");
 }
 
 TEST(TokenCorpus, OtherTargetsAreOtherData) {
@@ -373,14 +373,14 @@ TEST(TokenCorpus, BrokenShardsAreNamed) {
   EXPECT_THAT_SAYS(open(shard({20240520, 2, 1}, {1})), "version 2");
   EXPECT_THAT_SAYS(open(shard({20240520, 1, 2000000000}, {1, 2})), "the header says 2000000000 tokens");
   EXPECT_THAT_SAYS(open(shard({20240520, 1, -5}, {1, 2})), "-5 tokens");
-  EXPECT_THAT_SAYS(open(shard({20240520, 1, 1}, {1}) + "x"), "cut short or damaged");
+  EXPECT_THAT_SAYS(open(shard({20240520, 1, 1}, {1}) + "x"), "cut short or corrupt");
 }
 
 TEST(TokenCorpus, EmptyDataIsNamed) {
   const Folder folder;
   const auto tokenizer = byte_tokenizer(folder);
   const std::string path = folder.write("a.txt", "");
-  EXPECT_SAYS(open_corpus({.paths = {path}}, *tokenizer, folder / "cache"), path + ": the data set is empty");
+  EXPECT_SAYS(open_corpus({.paths = {path}}, *tokenizer, folder / "cache"), path + ": the dataset is empty");
   EXPECT_SAYS(find_or_train_tokenizer({}, {.paths = {folder.write("a.bin", "x")}}, folder / "cache"), "cannot train a tokenizer");
 }
 

@@ -86,7 +86,7 @@ TEST(Embedding, RefusesATokenOutsideTheVocabulary) {
   const at::Tensor weight = random_tensor({11, 7}, 1);
   for (const std::int64_t token : {std::int64_t{11}, std::int64_t{-3}}) {
     expect_error([&] { embedding(at::tensor({std::int64_t{1}, token}, at::kLong), weight, at::kFloat); },
-                 fmt::format("token {} is not in the vocabulary of 11 entries", token));
+                 fmt::format("token {} is not in the vocabulary of size 11", token));
   }
 }
 

@@ -118,7 +118,7 @@ TEST_F(CrossEntropy, RefusesALabelOutsideTheVocabulary) {
   const at::Tensor hidden = random_tensor({2, 4}, 1), weight = random_tensor({9, 4}, 2);
   for (const std::int64_t label : {std::int64_t{9}, std::int64_t{-1}}) {
     expect_error([&] { linear_cross_entropy(hidden, weight, at::tensor({std::int64_t{1}, label}, at::kLong)); },
-                 fmt::format("label {} is not in the vocabulary of 9 entries", label));
+                 fmt::format("label {} is not in the vocabulary of size 9", label));
   }
 }
 

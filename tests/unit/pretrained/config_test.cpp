@@ -44,7 +44,7 @@ TEST(Config, RefusesByNameWhatItDoesNotUnderstand) {
        "layer_types: expected one for each of the 32 layers, found 1"},
       {R"({"model_type": "llama", "num_hidden_layers": 99999999999})", "num_hidden_layers: expected an integer from 1 to"},
       {R"({"model_type": "llama", "rope_theta": 0})", "rope_theta: expected a number above 0"},
-      {R"({"model_type": "llama", "quantization_config": {"bits": 4}})", "weights that are quantised"},
+      {R"({"model_type": "llama", "quantization_config": {"bits": 4}})", "weights that are quantized"},
       {R"({"model_type": "gpt2", "n_inner": 100})", "n_inner: 100 is not supported, only 3072"},
   };
   for (const auto& [text, message] : wrongs) {

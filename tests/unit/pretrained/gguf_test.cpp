@@ -52,7 +52,8 @@ TEST_F(GgufModel, RefusesWhatItDoesNotUnderstand) {
   EXPECT_EQ(with("llama.expert_count", 8U), "llama.expert_count: 8 is not supported, only 0 is");
   EXPECT_EQ(with("llama.new_idea", 1U), "llama.new_idea: this setting of the model is not supported");
   EXPECT_EQ(with("llama.rope.scaling.type", "magic"), "llama.rope.scaling.type: positions scaled by \"magic\" are not supported");
-  EXPECT_EQ(with("llama.rope.dimension_count", 64U), "llama.rope.dimension_count: cannot rotate 64 of the 16 numbers in a head");
+  EXPECT_EQ(with("llama.rope.dimension_count", 64U),
+            "llama.rope.dimension_count: cannot apply RoPE to 64 of the 16 dimensions of a head");
   EXPECT_TRUE(with("split.count", 3U).starts_with("split.count: this is one of 3 parts"));
   EXPECT_EQ(with("general.type", "adapter"), "general.type: expected a model, found \"adapter\"");
 }

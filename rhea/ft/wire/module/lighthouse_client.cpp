@@ -82,7 +82,7 @@ class Client final : public LighthouseClient {
       }
     }
     if (status.error_code() == grpc::StatusCode::PERMISSION_DENIED) {
-      fail_usage("the lighthouse refuses this replica group: RHEA_JOB_TOKEN must be the same for all of the job");
+      fail_usage("the lighthouse rejects this replica group: RHEA_JOB_TOKEN must be the same for the entire job");
     }
     return ok && status.ok();
   }
