@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # Installs conda-forge's CPU build of Ollama into .venv/ollama, for the export tests. Nothing else needs Ollama.
 #
-# Needs micromamba, mamba or conda. Without them the tests use the ollama on PATH. If there is none, this script prints what to
-# install and still succeeds, so that the other tests can run; the Ollama tests then fail.
+# Uses micromamba, mamba or conda, and without them the conda library py-rattler.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -23,9 +22,7 @@ for installer in micromamba mamba conda "${MAMBA_EXE:-}" "${CONDA_EXE:-}"; do
   fi
 done
 
-if command -v ollama >/dev/null; then
-  echo "setup: the export tests will use $(command -v ollama); they are written for Ollama $version"
-else
-  echo "setup: the Ollama tests will fail. Install micromamba, mamba or conda and run tools/install_ollama.sh," >&2
-  echo "       or put Ollama $version on PATH." >&2
-fi
+echo "setup: installing Ollama $version into .venv/ollama with py-rattler"
+.venv/bin/python -m pip install --quiet --disable-pip-version-check py-rattler==0.30.0
+.venv/bin/python tools/conda_install.py "ollama ==$version cpu*" "$prefix"
+touch "$stamp"
