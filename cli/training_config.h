@@ -35,10 +35,14 @@ void with_training_config(std::vector<std::string> arguments, const Use& use) {
   if (any_file(configures_finetuning) || std::ranges::any_of(arguments, is_finetuning_setting)) {
     return use(FinetuneConfig());
   }
-  if (any_file(configures_diloco)) {
+  const auto any_setting = [&](std::string_view start) {
+    return std::ranges::any_of(arguments, [start](const std::string& argument) { return argument.starts_with(start); });
+  };
+  if (any_file(configures_diloco) || any_setting("job.recipe=pretrain_diloco")) {
     return use(DilocoConfig());
   }
-  return any_file(configures_replica_groups) ? use(FaultTolerantConfig()) : use(PretrainConfig());
+  return any_file(configures_replica_groups) || any_setting("job.recipe=pretrain_") ? use(FaultTolerantConfig())
+                                                                                    : use(PretrainConfig());
 }
 
 }  // namespace rhea::cli

@@ -8,13 +8,14 @@
 #include <rhea/pretrained/pretrained.h>
 #include <rhea/train/build.h>
 
+#include <rhea/hub/ollama_store.h>
 #include <algorithm>
 
 namespace rhea::cli {
 
 // Downloads no safetensors. A GGUF file contains its tokenizer and an adapter may use its base's, so these are opened in full.
 inline std::filesystem::path find_model_tokenizer(const std::string& model) {
-  if (looks_like_hub_name(model)) {
+  if (looks_like_hub_name(model) && !is_ollama_name(model) && parse_model_name(model)) {
     const HubSnapshot snapshot(*parse_model_name(model));
     std::vector<RepositoryFile> files = choose_model_files(snapshot.name(), snapshot.files());
     const auto has = [&](std::string_view name) { return std::ranges::find(files, name, &RepositoryFile::path) != files.end(); };

@@ -154,6 +154,9 @@ int main(int argc, char** argv) {
       }
       check_plan(config);
       if constexpr (std::is_base_of_v<FaultTolerantConfig, Config>) {
+        if (config.job.recipe == "pretrain_torchft") {
+          for_this_torchft_group(config, plan.ranks);  // rejects what that recipe rejects
+        }
         adapt_to_group(config, plan.ranks);
       }
       validate(config, plan);

@@ -4,8 +4,28 @@
 #include "rhea/core/error.h"
 
 #include <algorithm>
+#include "rhea/config/file_readers.h"
+#include "rhea/core/files.h"
 
 namespace rhea {
+namespace {
+
+// Returns whether `folder` holds a full fine-tune with checkpoints that uses LoRA's default rate, as earlier releases did.
+bool resumes_at_lora_rate(const std::filesystem::path& folder) {
+  FinetuneConfig saved;
+  const double lora_rate = saved.optimizer.lr;
+  KeyTable keys;
+  saved.declare(keys);
+  keys.allow_other_sections();
+  try {
+    read_config_file(keys, folder / "config.toml");
+  } catch (const UsageError&) {
+    return false;  // no fine-tune is there
+  }
+  return saved.adapter.kind == "none" && saved.optimizer.lr == lora_rate && !names_in(folder / saved.checkpoint.folder).empty();
+}
+
+}  // namespace
 
 void BaseModelConfig::declare(KeyTable& keys) {
   keys.section("model", "The model to start from");
@@ -72,13 +92,16 @@ void FinetuneConfig::declare(KeyTable& keys) {
 
 void settle_learning_rate(KeyTable& keys) {
   constexpr double kFullFinetuning = 2e-5;
-  if (!keys.has_key("adapter.kind") || !keys.has_key("optimizer.lr")) {
+  if (!keys.has_key("adapter.kind") || !keys.has_key("optimizer.lr") || !keys.has_key("job.dump_folder")) {
     return;
   }
   const Key& key = keys.require_key("optimizer", "lr", "");
   double& lr = *std::get<double*>(key.field);
   const bool is_default = !key.is_given && lr == FinetuneConfig().optimizer.lr;
-  if (is_default && *std::get<std::string*>(keys.require_key("adapter", "kind", "").field) == "none") {
+  const auto text = [&keys](const char* section, const char* name) {
+    return *std::get<std::string*>(keys.require_key(section, name, "").field);
+  };
+  if (is_default && text("adapter", "kind") == "none" && !resumes_at_lora_rate(text("job", "dump_folder"))) {
     lr = kFullFinetuning;
   }
 }

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace rhea {
@@ -27,6 +28,9 @@ struct Initializer {
   static Initializer truncated_normal(double std, double bound) { return {Kind::kTruncatedNormal, std, bound}; }
   static Initializer uniform(double bound) { return {Kind::kUniform, 0.0, bound}; }
 };
+
+// Ends the name of the parameter that holds the trainable rows of a frozen matrix.
+inline constexpr std::string_view kTokenRowsSuffix = ".token_rows";
 
 struct Parameter {
   std::string name;  // "layers.0.attention.wq.weight"

@@ -68,6 +68,9 @@ Exchange::Exchange(Model& model, ProcessGroup& shards, ProcessGroup& replicas, c
 
 bool Exchange::sums(const Parameter& parameter) const {
   constexpr std::int64_t kWorthAMessage = 1 << 16;  // elements; smaller ones are better sent together
+  if (parameter.name.ends_with(kTokenRowsSuffix)) {
+    return false;  // they belong to no unit: their gradient is complete only at the end of backward
+  }
   return is_sharded() ? parameter.shard.defined() : parameter.numel() >= kWorthAMessage;
 }
 

@@ -6,12 +6,9 @@
 
 #include <cstdint>
 #include <span>
-#include <string_view>
 #include <vector>
 
 namespace rhea {
-
-inline constexpr std::string_view kTokenRowsSuffix = ".token_rows";
 
 // Returns the embedding matrix and, unless the two are tied, the head.
 std::vector<Parameter*> token_matrices(Model& model);

@@ -54,11 +54,6 @@ Pretrained open_finetune_checkpoint(const fs::path& checkpoint) {
   return source;
 }
 
-bool is_saved_in_float32(const fs::path& model) {
-  const JsonFile config(model / "config.json");
-  return config.top().string("dtype", config.top().string("torch_dtype", "")) == "float32";
-}
-
 // Prefers the fp32 master weights of the checkpoint to their rounded copy.
 Pretrained open_master_weights(const fs::path& checkpoint, Pretrained rounded) {
   try {
@@ -67,7 +62,7 @@ Pretrained open_master_weights(const fs::path& checkpoint, Pretrained rounded) {
     master.base = rounded.base;  // which other programs can open
     return master;
   } catch (const Error& error) {
-    log_warning("using the 16-bit weights of {}, because the fp32 checkpoint does not open: {}", rounded.name, error.what());
+    log_warning("using the weights of {}, because the fp32 checkpoint does not open: {}", rounded.name, error.what());
     return rounded;
   }
 }
@@ -95,7 +90,12 @@ Pretrained open_starting_model(const fs::path& checkpoint, const std::string& na
   return open_pretrained(is_full_run ? (path / "model").string() : name);
 }
 
-Pretrained open_finetune_run(const fs::path& path) {
+std::string saved_dtype(const fs::path& model) {
+  const JsonFile config(model / "config.json");
+  return std::string(config.top().string("dtype", config.top().string("torch_dtype", "")));
+}
+
+Pretrained open_finetune_run(const fs::path& path, bool as_base) {
   if (fs::exists(path / kIndexName)) {
     return open_finetune_checkpoint(path);
   }
@@ -115,7 +115,7 @@ Pretrained open_finetune_run(const fs::path& path) {
   }
   Pretrained source = open_pretrained(result.string());
   source.chat_date = config.dataset.chat_date;
-  if (has_adapter || newest != result_step || is_saved_in_float32(result)) {
+  if (has_adapter || newest != result_step || (!as_base && saved_dtype(result) == "float32")) {
     return source;
   }
   return open_master_weights(checkpoint, std::move(source));

@@ -15,8 +15,12 @@ FinetuneConfig read_finetune_config(const std::filesystem::path& folder);
 // Opens the model that the run of this checkpoint started from. `name` is its model.path.
 Pretrained open_starting_model(const std::filesystem::path& checkpoint, const std::string& name);
 
-// Opens a checkpoint, or a run's newest weights in the highest precision that it holds.
-Pretrained open_finetune_run(const std::filesystem::path& path);
+// Opens a checkpoint, or a run's newest weights in the highest precision that it holds. `as_base` prefers the checkpoint
+// even to an fp32 model/, which further training would overwrite.
+Pretrained open_finetune_run(const std::filesystem::path& path, bool as_base = false);
+
+// Returns the dtype that the config.json of a Hugging Face folder names.
+std::string saved_dtype(const std::filesystem::path& model);
 
 // Attaches the adapter of a LoRA checkpoint to its loaded base model. Throws Error if the base has changed.
 void load_checkpoint_adapter(Model& model, const std::filesystem::path& checkpoint);

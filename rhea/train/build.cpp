@@ -316,7 +316,7 @@ std::string describe_batch(const TrainingConfig& config, int batch_dim_size) {
   };
   const std::int64_t microbatches = microbatches_per_step(config, batch_dim_size), rows = config.local_batch_size;
   return fmt::format("{} x {} x {} x {} tokens = {} tokens per step", counted(batch_dim_size, "rank", "ranks"),
-                     counted(microbatches, "microbatch", "microbatches"), counted(rows, "row", "rows"), config.seq_len,
+                     counted(microbatches, "microbatch", "microbatches"), counted(rows, "sequence", "sequences"), config.seq_len,
                      with_thousands(batch_dim_size * microbatches * rows * config.seq_len));
 }
 

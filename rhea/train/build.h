@@ -47,7 +47,7 @@ std::int64_t recompute_every(const ActivationCheckpointConfig& config);
 // How many microbatches of local_batch_size rows a rank makes a step. Throws UsageError with the numbers when
 // global_batch_size does not divide.
 std::int64_t microbatches_per_step(const TrainingConfig& config, int batch_dim_size);
-// "2 ranks x 1 microbatch x 4 rows x 256 tokens = 2,048 tokens per step"
+// "2 ranks x 1 microbatch x 4 sequences x 256 tokens = 2,048 tokens per step"
 std::string describe_batch(const TrainingConfig& config, int batch_dim_size);
 
 // `of_model` is the tokenizer of the model to train on, if there is one: it is used, and a tokenizer.path that is another one is

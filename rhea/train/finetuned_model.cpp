@@ -82,7 +82,7 @@ void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained
     log_warning("{} was left as it is and does not include this adapter", (folder / "model").string());
   }
   write_result_step(folder, step, has_adapter && writes_model);
-  log_info("to talk with it: rhea chat {}", folder.string());
+  log_info("to chat with it: rhea chat {}", folder.string());
 }
 
 }  // namespace rhea

@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include "rhea/pretrained/finetune_run.h"
 #include "rhea/train/run/protect_inputs.h"
 #include "rhea/train/run/verify_checkpoints.h"
 
@@ -99,6 +100,18 @@ bool is_budget(const std::string& change) {
          change.starts_with("training.max_seconds") || change.starts_with("training.max_flops") ||
          change.starts_with("training.target_loss") || change.starts_with("lr_scheduler.total_steps") ||
          change.starts_with("dataset.epochs");
+}
+
+// Returns whether a fine-tune's model/ lacks the adapter, or has a different dtype from the one asked for.
+bool wants_another_model(const TrainConfig& config) {
+  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
+  if (finetune == nullptr || config.result_name() != "model") {
+    return false;
+  }
+  const fs::path folder = config.job.dump_folder;
+  const std::string& dtype = finetune->result.dtype;
+  return (finetune->result.merged_model && !wrote_merged_model(folder)) ||
+         (dtype != "auto" && dtype != saved_dtype(folder / "model"));
 }
 
 fs::path unused_name(const fs::path& folder, std::string_view name) {
@@ -361,7 +374,8 @@ void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_ove
       epochs_are_over ? "the end of dataset.epochs" : reason_to_stop(progress, build_budget(config_.training));
   const std::string result = config_.result_name();
   // It was stopped right before the end, or something else is wanted now.
-  const bool lacks_result = !result.empty() && (!fs::exists(folder_ / result) || read_result_step(folder_) != progress.step);
+  const bool lacks_result = !result.empty() && (!fs::exists(folder_ / result) || read_result_step(folder_) != progress.step ||
+                                                wants_another_model(config_));
   if (reason.empty()) {
     return;
   }
@@ -414,6 +428,10 @@ void RunFolder::set_aside_steps(std::int64_t step) const {
   }
   for (const std::int64_t other : later) {
     fs::rename(checkpoints_ / step_folder_name(other), aside / step_folder_name(other));
+    if (fs::exists(keep_marker(checkpoints_ / step_folder_name(other)))) {
+      log_warning("keep {}: it is the base model of a fine-tune, whose adapter_config.json has to name this new path",
+                  (aside / step_folder_name(other)).string());
+    }
   }
   sync_folder(checkpoints_);
   log_info("the run continues from step {}: what it had written after that is now in {}, and can be deleted", step,
@@ -423,7 +441,10 @@ void RunFolder::set_aside_steps(std::int64_t step) const {
 // The same run may begin again after it died before its first checkpoint; its lines of a few steps are worth nothing.
 void RunFolder::set_aside_run() const {
   const fs::path config = folder_ / "config.toml";
-  if (!fs::exists(config) || (read_file(config) == run_config_text(config_) && !fs::exists(folder_ / kResultName))) {
+  const bool has_earlier_files = fs::exists(config)
+                                     ? read_file(config) != run_config_text(config_) || fs::exists(folder_ / kResultName)
+                                     : fs::exists(folder_ / "tokenizer");
+  if (!has_earlier_files) {
     return;
   }
   const fs::path aside = unused_name(folder_, "earlier");
@@ -435,13 +456,16 @@ void RunFolder::set_aside_run() const {
     if (name.empty() || !fs::exists(folder_ / name)) {
       continue;
     }
-    if (lies_within(config_.tokenizer.path, folder_ / name)) {
+    if (!fs::exists(aside / "config.toml") && name != "config.toml" && name != "tokenizer") {
+      continue;  // without a config.toml, no run wrote it
+    }
+    if (lies_within(config_.tokenizer.path, folder_ / name) || lies_within(config_.dataset.chat_template, folder_ / name)) {
       fs::copy(folder_ / name, aside / name, fs::copy_options::recursive);
     } else {
       fs::rename(folder_ / name, aside / name);
     }
   }
-  log_info("{} held a config.toml but no checkpoint: the earlier files are now in {}", folder_.string(), aside.string());
+  log_info("{} held files that this run would overwrite: they are now in {}", folder_.string(), aside.string());
 }
 
 }  // namespace rhea

@@ -32,6 +32,8 @@ def the_default_learning_rate_follows_the_adapter(folder):
         finetune(root, f"job.dump_folder={root}/{lr}", *options)
         peak = max(step[2] for step in losses(root / str(lr)).values())
         require(np.isclose(peak, lr), f"{options}: {peak}")
+    finetune(root, "adapter.kind=none", "optimizer.lr=5e-4")  # the default of earlier releases
+    require("optimizer.lr = 0.0005" in finetune(root, "adapter.kind=none", "training.steps=5").stderr, "changed in mid-run")
 
 
 def an_adapter_rejects_a_changed_base(folder):
@@ -53,6 +55,17 @@ def a_pretraining_run_keeps_the_base_checkpoint(folder):
     rhea("resume", f"{folder}/base", "training.steps=5")
     require(same_weights(before, exported(folder, f"{folder}/run")), "the adapter moved to newer base weights")
     require("after step 4" in finetune(folder, *text, "training.steps=6").stderr, "the fine-tune did not resume")
+
+
+def a_full_finetune_keeps_the_base_checkpoint(folder):
+    root = prepare(folder)
+    finetune(root, "adapter.kind=none", f"job.dump_folder={root}/full")
+    finetune(root, f"model.path={root}/full")
+    before = exported(root, root / "run")
+    rhea("resume", root / "full", "training.steps=10")
+    require(same_weights(before, exported(root, root / "run")), "the adapter moved to newer base weights")
+    rhea("resume", root / "full", "result.dtype=float16")
+    require(load_file(root / "full/model/model.safetensors")["model.norm.weight"].dtype == np.float16, "result.dtype is ignored")
 
 
 def a_hub_base_is_pinned_to_its_commit(folder):
@@ -153,6 +166,7 @@ if __name__ == "__main__":
         the_default_learning_rate_follows_the_adapter,
         an_adapter_rejects_a_changed_base,
         a_pretraining_run_keeps_the_base_checkpoint,
+        a_full_finetune_keeps_the_base_checkpoint,
         a_hub_base_is_pinned_to_its_commit,
         a_full_finetune_exports_its_master_weights,
         a_finished_run_keeps_its_record,

@@ -66,14 +66,14 @@ def different_inputs_are_rejected(folder):
 
 
 def a_tie_at_the_start_stops_both(folder):
-    """Swapped words keep all document lengths, so only the batch checksum finds them."""
+    """Swapped words keep all document lengths, so only the hash of the tokens finds them."""
     def swap_last_words(text):
         documents = [json.loads(line)["text"].split() for line in text.splitlines()]
         return "".join(json.dumps({"text": " ".join([*words[:-2], words[-1], words[-2]])}) + "\n" for words in documents)
 
     base = pretrain(folder)
     for override, named in ((f"checkpoint.initial_load_path={base}/checkpoint/step-2", "initial weights"),
-                            (f"dataset.path={copy_texts(folder, 'swapped.jsonl', swap_last_words)}", "batch checksum mismatch")):
+                            (f"dataset.path={copy_texts(folder, 'swapped.jsonl', swap_last_words)}", "dataset tokens")):
         job = Job(folder, named.split()[0], 2, steps=5, min_replicas=2, started=1, tokenizer__path=base / "tokenizer")
         job.processes.append(job.start(1, override))
         for number in range(2):

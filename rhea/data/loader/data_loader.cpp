@@ -93,8 +93,7 @@ class DataLoader::Prefetcher {
   std::jthread thread_;  // last: it uses all others, and ends first
 };
 
-DataLoader::DataLoader(const Corpora& corpora, const DataLoaderOptions& options)
-    : options_(options), num_corpora_(corpora.size()) {
+DataLoader::DataLoader(const Corpora& corpora, const DataLoaderOptions& options) : options_(options), corpora_(corpora) {
   check(options, corpora.size());
   std::vector<std::unique_ptr<RowSource>> sources;
   for (std::size_t i = 0; i < corpora.size(); ++i) {
@@ -170,7 +169,7 @@ Batch DataLoader::read_microbatch() {
 }
 
 std::vector<RowPlace> DataLoader::places_of(const DataPosition& position) const {
-  return position.rows == 0 ? std::vector<RowPlace>(num_corpora_) : position.corpora;
+  return position.rows == 0 ? std::vector<RowPlace>(corpora_.size()) : position.corpora;
 }
 
 void DataLoader::seek(DataPosition position) {

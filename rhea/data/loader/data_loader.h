@@ -64,6 +64,8 @@ class DataLoader {
   // Rows of a step, of all ranks.
   std::int64_t global_batch_size() const { return options_.world * options_.microbatches * options_.local_batch_size; }
 
+  const Corpora& corpora() const { return corpora_; }
+
   // Seconds that next_step() has waited for data since this was last asked.
   double waited_seconds() { return std::exchange(waited_, 0.0); }
 
@@ -82,7 +84,7 @@ class DataLoader {
   Batch read_microbatch();
 
   DataLoaderOptions options_;
-  std::size_t num_corpora_;
+  Corpora corpora_;
   std::string packing_summary_;
   std::unique_ptr<RowMixture> rows_;
   std::int64_t num_rows_ = 0;  // of all epochs

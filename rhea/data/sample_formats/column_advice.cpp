@@ -102,7 +102,9 @@ bool is_metadata_field(std::string_view name) {
                                             "date",     "time", "timestamp", "created", "at",    "meta",   "metadata", "file",
                                             "filename", "path", "dump",      "license", "count", "length", "hash"};
   const std::vector<std::string> words = singular_words(name);
-  return name == "#" || name == "column 1" || (!words.empty() && is_one_of_fields(words.back(), kMetadata));
+  // "label_id" is a target, but "answer_id" is not.
+  return name == "#" || name == "column 1" ||
+         (!words.empty() && is_one_of_fields(words.back(), kMetadata) && response_score(name) != 1);
 }
 
 std::string column_map_advice(const JsonView& record) {

@@ -15,6 +15,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include "rhea/data/token_files/token_corpus.h"
 
 namespace rhea {
 namespace {
@@ -50,6 +51,19 @@ const ft::Member* find_majority_member(const std::vector<const ft::Member*>& lea
   return nullptr;
 }
 
+// Hashes the token ids; of a large corpus, those of evenly spaced documents. The checksum of each batch covers the rest.
+std::uint64_t hash_of_tokens(const Corpora& corpora) {
+  constexpr std::int64_t kMostTokens = std::int64_t{1} << 28;
+  Xxh64 hash;
+  const auto add = [&hash](const auto& ids) { hash.update(ids.data(), ids.size_bytes()); };
+  for (const auto& corpus : corpora) {
+    for (std::int64_t i = 0; i < corpus->num_documents(); i += 1 + corpus->num_tokens() / kMostTokens) {
+      std::visit(add, corpus->tokens(i).ids());
+    }
+  }
+  return hash.digest();
+}
+
 }  // namespace
 
 std::string describe_inputs(const std::filesystem::path& tokenizer, const TrainingState& state, const World& world,
@@ -60,6 +74,7 @@ std::string describe_inputs(const std::filesystem::path& tokenizer, const Traini
     text = fmt::format("tokenizer = hash {:016x}\n", load_tokenizer(tokenizer)->hash());
   }
   text += fmt::format("dataset = {}\n", state.loader.position().stream);
+  text += fmt::format("dataset tokens = hash {:016x}\n", hash_of_tokens(state.loader.corpora()));
   text += fmt::format("{} (step {}, world size {}, shard degree {}) = hash {:016x}\n", kInitialWeights, state.progress.step,
                       world.size(), layout.shards != nullptr ? layout.shards->size() : 1,
                       xxh64(fmt::to_string(fmt::join(shards, " "))));

@@ -8,6 +8,7 @@
 #include "rhea/core/log.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/gguf/export_check.h"
+#include "rhea/pretrained/result_step.h"
 #include "rhea/train/answers.h"
 #include "rhea/train/build.h"
 #include "rhea/train/run/chat_tokens.h"
@@ -56,6 +57,11 @@ Provenance identify_base(const std::string& name, const Pretrained& base) {
           .stop_tokens = base.end_tokens};
 }
 
+Pretrained open_new_base(const fs::path& name) {
+  const bool is_finetune = fs::exists(name / kResultName) && fs::exists(name / kConfigName);
+  return is_finetune ? open_finetune_run(name, /*as_base=*/true) : open_pretrained(name.string());
+}
+
 void log_learning_rate(const FinetuneConfig& config) {
   constexpr double kHighForAllWeights = 1e-4;
   const bool is_full = config.adapter.kind == "none";
@@ -70,7 +76,7 @@ void log_learning_rate(const FinetuneConfig& config) {
 Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder) {
   const auto& checkpoints = folder.start().checkpoints;
   Pretrained base =
-      checkpoints.empty() ? open_pretrained(config.model.path) : open_starting_model(checkpoints.front(), config.model.path);
+      checkpoints.empty() ? open_new_base(config.model.path) : open_starting_model(checkpoints.front(), config.model.path);
   require_input_survives(config, "the base of model.path", base.pinned_base);
   return base;
 }

@@ -64,7 +64,7 @@ std::set<std::int32_t> named_tokens(const std::vector<std::string>& names, const
 void initialize_stop_tokens(const Parameter& head, const Pretrained& base, std::span<const std::int32_t> tokens) {
   std::vector<std::int32_t> stops = base.end_tokens;
   std::erase_if(stops, [&head](std::int32_t id) { return id >= head.shape.front(); });
-  const ops::Weight frozen = base.weights->load(head.name);
+  const ops::Weight frozen(head.tensor.cpu(), head.blocks);
   const std::vector<std::int32_t> untrained = untrained_tokens(frozen, stops);
   const auto trained = std::ranges::find_if(stops, [&](std::int32_t id) { return std::ranges::count(untrained, id) == 0; });
   if (trained == stops.end()) {
