@@ -13,6 +13,7 @@
 #include <filesystem>
 #include <future>
 #include <memory>
+#include <optional>
 
 namespace rhea {
 
@@ -22,6 +23,12 @@ struct CheckpointOptions {
   bool async = true;                // save() returns after copying to the host; false: after writing
   // Those that save together, from a thread of their own; null: save() does nothing on this rank.
   std::shared_ptr<ProcessGroup> writers = single_rank_group();
+};
+
+// The result of the deprecated load_latest().
+struct LoadedSnapshot {
+  std::int64_t step = 0;
+  Snapshot snapshot;
 };
 
 class CheckpointManager {
@@ -42,6 +49,13 @@ class CheckpointManager {
 
   // Returns once everything is safe on disk; throws Error otherwise.
   void wait();
+
+  [[deprecated("use list_complete_steps()")]]
+  std::optional<std::int64_t> latest_step() const;
+  [[deprecated("use read_checkpoint_model() or copy_tensors()")]]
+  Snapshot load(std::int64_t step) const;
+  [[deprecated("use resolve_checkpoint(), then read_checkpoint_model() or copy_tensors()")]]
+  std::optional<LoadedSnapshot> load_latest() const;
 
  private:
   Snapshot stage(const Snapshot& snapshot);

@@ -113,6 +113,11 @@ class KeyTable {
   void allow_other_sections() { allows_other_sections_ = true; }
   bool ignores(std::string_view section) const { return allows_other_sections_ && !has_section(section); }
 
+  [[deprecated("use require_key(section, name, origin).set(value, origin)")]]
+  void set(std::string_view section, std::string_view name, const Value& value, const std::string& origin);
+  [[deprecated("use require_key(section, name, origin).set_from_text(text, origin)")]]
+  void set_from_text(std::string_view section, std::string_view name, std::string_view text, const std::string& origin);
+
  private:
   std::vector<SectionHelp> sections_;
   std::vector<Key> keys_;

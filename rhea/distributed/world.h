@@ -9,6 +9,7 @@
 #include <chrono>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace rhea {
 
@@ -41,6 +42,8 @@ class World {
 
   // For groups of some of them (mesh.h).
   const Ranks& ranks() const { return *ranks_; }
+  [[deprecated("use ranks().subgroup()")]]
+  std::shared_ptr<ProcessGroup> subgroup(const std::string& name, const std::vector<int>& members) const;
 
  private:
   void meet_others(const WorldOptions& options);

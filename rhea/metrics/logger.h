@@ -42,9 +42,12 @@ class Logger {
   // Moves the bar: `share` of the run is done, 0 to 1. total_steps: 0 where nobody knows yet. Cheap.
   void show_progress(std::int64_t step, std::int64_t total_steps, double share);
 
+  [[deprecated("destroy the logger")]]
+  void close();
+
  private:
   struct Writers;
-  std::unique_ptr<Writers> writers_;
+  std::shared_ptr<Writers> writers_;  // not unique_ptr: close() resets it where Writers is incomplete
 };
 
 }  // namespace rhea

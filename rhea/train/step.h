@@ -55,3 +55,7 @@ void count_skipped(Progress& progress, Update update);
 void advance(Progress& progress, const StepTotals& totals, Update update, const Model& model, std::int64_t seq_len);
 
 }  // namespace rhea
+
+#if __has_include(<rhea/deprecated/step.h>)  // see compat/README.md
+#include <rhea/deprecated/step.h>
+#endif

@@ -1,5 +1,6 @@
 // Deprecated calls that the frozen recipes do not make. Each keeps its meaning or reports its fix.
 #include "rhea/train/losses.h"
+#include "rhea/train/mixed_precision.h"
 #include "tests/compat/e799f44/headers.h"
 #include "tests/unit/core/temporary_folder.h"
 
@@ -89,6 +90,81 @@ TEST(Deprecated, ReadsACheckpoint) {
   EXPECT_TRUE(snapshot.optimizer.at("m").equal(moment));
   EXPECT_EQ(snapshot.config_toml, "[job]\n");
   EXPECT_THROW(check_checkpoint(folder.path() / "step-5"), Error);
+}
+
+TEST(Deprecated, ManagerLoadsTheLatestReadableCheckpoint) {
+  const testing::TemporaryFolder folder;
+  CheckpointManager manager({.folder = folder.path(), .async = false});
+  EXPECT_FALSE(manager.load_latest().has_value());
+  manager.save(4, {.model = {{"w", at::full({2}, 1.5)}}, .config_toml = "[job]\n"});
+  make_folder(folder.path() / "step-5");
+  EXPECT_EQ(manager.latest_step().value_or(0), 4);
+  EXPECT_EQ(manager.load_latest().value_or(LoadedSnapshot{}).step, 4);
+  EXPECT_TRUE(manager.load(4).model.at("w").equal(at::full({2}, 1.5)));
+  EXPECT_THROW(manager.load(3), Error);
+}
+
+TEST(Deprecated, WritesSafetensors) {
+  const testing::TemporaryFolder folder;
+  const auto path = folder.path() / "w.safetensors";
+  std::vector<NamedTensor> tensors = {{"w", at::full({2}, 1.5)}};
+  static_assert(std::same_as<decltype(write_safetensors(path, {})), FileRecord>);
+  EXPECT_EQ(write_safetensors(path, std::span(tensors)).checksum, write_safetensors(path, tensors).xxh64);
+  const WrittenFile written = write_safetensors(path, tensors, {{"note", "text"}});
+  const SafetensorsFile file(path);
+  EXPECT_EQ(file.checksum(), written.checksum);
+  EXPECT_EQ(file.metadata().at("note"), "text");
+  EXPECT_TRUE(file.load("w").equal(tensors[0].tensor));
+  EXPECT_EQ(scalar_type_of("BF16"), at::kBFloat16);
+  EXPECT_THROW(scalar_type_of("F3"), Error);
+}
+
+TEST(Deprecated, SetsKeysThroughTheTable) {
+  std::int64_t width = 0;
+  KeyTable keys;
+  keys.section("mine", "help");
+  keys.add("width", &width, "help");
+  keys.set("mine", "width", std::int64_t{2}, "test");
+  EXPECT_EQ(width, 2);
+  keys.set_from_text("mine", "width", "3", "test");
+  EXPECT_EQ(width, 3);
+}
+
+TEST(Deprecated, BuildsGroupsFromTheWorld) {
+  const World world(WorldOptions{.device = "cpu"});
+  EXPECT_EQ(world.subgroup("own", {0})->size(), 1);
+  EXPECT_EQ(Mesh(world, {{"tp", 1}}).group("tp").size(), 1);
+  EXPECT_THROW(Mesh(world, {{"tp", 2}}), UsageError);
+}
+
+TEST(Deprecated, ClosedLoggerWritesNothing) {
+  const testing::TemporaryFolder folder;
+  LoggerOptions options;
+  options.jsonl = folder.path() / "metrics.jsonl";
+  Logger logger(options);
+  logger.log(StepMetrics{});
+  logger.close();
+  const std::string before = read_file(options.jsonl);
+  logger.log(StepMetrics{});
+  EXPECT_EQ(read_file(options.jsonl), before);
+}
+
+TEST(Deprecated, UnscalesWithoutAProcessGroup) {
+  const auto model = model_with_gradients(INFINITY);
+  MixedPrecision precision("float16", *model, at::kCPU);
+  precision.unscale(gradients_of(named_parameters(*model)));
+  EXPECT_TRUE(precision.found_overflow());
+  EXPECT_TRUE(name_of(Update::kSkippedOverflow).starts_with("skipped: fp16"));
+}
+
+TEST(Deprecated, TokenSpanHasASize) {
+  const std::vector<std::byte> bytes(6);
+  EXPECT_EQ(TokenSpan(bytes.data(), 3, 2).size(), 3);
+}
+
+TEST(Deprecated, ReportsSeveralArrowColumns) {
+  const std::vector<std::string> columns = {"a", "b"};
+  EXPECT_THROW(open_arrow_records(SourceFile{}, columns), UsageError);
 }
 
 TEST(GlobalLosses, AreTokenMeans) {

@@ -20,6 +20,8 @@ class TokenSpan {
   using Ids = std::variant<std::span<const std::uint16_t>, std::span<const std::uint32_t>>;
   TokenSpan(const std::byte* first, std::int64_t count, std::size_t bytes_per_token);  // 2 or 4
   const Ids& ids() const { return ids_; }
+  [[deprecated("use TokenCorpus::length()")]]
+  std::int64_t size() const;
   // Copies ids [first, first + out.size()) widened.
   void copy(std::int64_t first, std::span<std::int64_t> out) const;
 
