@@ -48,8 +48,7 @@ def read_chats(path: Path) -> list[Chat]:
 def train_with_trl(folder: Path, epochs: float) -> None:
     from datasets import Dataset
     from peft import LoraConfig
-    from trl.trainer.sft_config import SFTConfig
-    from trl.trainer.sft_trainer import SFTTrainer
+    from trl import SFTConfig, SFTTrainer
 
     data = Dataset.from_list([{"prompt": chat[:2], "completion": chat[2:]} for chat in read_chats(folder / "train.jsonl")])
     config = SFTConfig(output_dir=str(folder / "trl"), use_cpu=True, bf16=False, gradient_checkpointing=False, learning_rate=5e-4,
