@@ -1,9 +1,13 @@
 #include "rhea/config/key_table.h"
+#include "rhea/data/loader/data_loader.h"
 #include "rhea/data/token_files/token_corpus.h"
 #include "rhea/distributed/mesh.h"
 #include "rhea/distributed/world.h"
 #include "rhea/metrics/logger.h"
 #include "rhea/train/mixed_precision.h"
+
+#include <algorithm>
+#include <stdexcept>
 
 namespace rhea {
 
@@ -33,6 +37,26 @@ void MixedPrecision::unscale(const std::vector<at::Tensor>& gradients) {
 
 std::int64_t TokenSpan::size() const {
   return std::visit([](auto tokens) { return std::ssize(tokens); }, ids_);
+}
+
+const std::string& KeyTable::origin(std::string_view full_name) const {
+  const auto key = std::ranges::find(keys_, full_name, &Key::full_name);
+  if (key == keys_.end()) {
+    throw std::logic_error("undeclared config key " + std::string(full_name));
+  }
+  return key->origin;
+}
+
+void Logger::show_progress(std::int64_t step, double share) {
+  show_progress(step, total_steps_, share);
+}
+
+std::int64_t DataLoader::num_documents() const {
+  return num_documents_;
+}
+
+std::int64_t DataLoader::num_tokens_per_epoch() const {
+  return num_tokens_ + (options_.bos_id ? num_documents_ : 0) + (options_.eos_id ? num_documents_ : 0);
 }
 
 }  // namespace rhea

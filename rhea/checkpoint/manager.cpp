@@ -61,7 +61,8 @@ void make_room(const CheckpointOptions& options, std::int64_t step, std::uint64_
   }
 }
 
-void write(const CheckpointOptions& options, std::int64_t step, const Snapshot& snapshot) {
+void write(const CheckpointOptions& options, std::int64_t step, Snapshot snapshot) {
+  snapshot.shard_bytes = options.shard_bytes;
   const bool is_first = options.writers->rank() == 0;
   std::optional<std::string> failure;
   try {
@@ -85,6 +86,9 @@ void write(const CheckpointOptions& options, std::int64_t step, const Snapshot& 
 }  // namespace
 
 CheckpointManager::CheckpointManager(CheckpointOptions options) : options_(std::move(options)) {
+  if (!options_.writes) {
+    options_.writers = nullptr;
+  }
   if (options_.keep_latest_k < 0) {
     fail_usage("checkpoint.keep_latest_k: expected 0 (keep all) or more, found {}", options_.keep_latest_k);
   }

@@ -23,6 +23,8 @@ struct CheckpointOptions {
   bool async = true;                // save() returns after copying to the host; false: after writing
   // Those that save together, from a thread of their own; null: save() does nothing on this rank.
   std::shared_ptr<ProcessGroup> writers = single_rank_group();
+  bool writes = true;                              // deprecated: false acts as null writers
+  std::uint64_t shard_bytes = kDefaultShardBytes;  // overrides Snapshot::shard_bytes
 };
 
 // The result of the deprecated load_latest().

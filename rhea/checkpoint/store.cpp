@@ -25,13 +25,13 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::uint64_t kShardBytes = std::uint64_t{4} << 30, kMaxTextBytes = std::uint64_t{1} << 28;
+constexpr std::uint64_t kMaxTextBytes = std::uint64_t{1} << 28;
 
-std::vector<std::vector<NamedTensor>> cut_into_shards(const TensorMap& tensors) {
+std::vector<std::vector<NamedTensor>> cut_into_shards(const TensorMap& tensors, std::uint64_t shard_bytes) {
   std::vector<std::vector<NamedTensor>> shards;
   std::uint64_t bytes = 0;
   for (const auto& [name, tensor] : tensors) {
-    if (shards.empty() || bytes + tensor.nbytes() > kShardBytes) {
+    if (shards.empty() || bytes + tensor.nbytes() > shard_bytes) {
       shards.emplace_back();
       bytes = 0;
     }
@@ -55,15 +55,15 @@ std::pair<std::vector<std::int64_t>, std::vector<std::int64_t>> place_of(const s
 }
 
 // `section`: "model" or "optimizer", with the writer's number if there are several.
-TensorRecords write_tensors(const fs::path& folder, std::string_view section, const TensorMap& tensors,
-                            const ShardedRows& sharded, std::map<std::string, FileRecord>& files) {
+TensorRecords write_tensors(const fs::path& folder, std::string_view section, const TensorMap& tensors, const Snapshot& snapshot,
+                            std::map<std::string, FileRecord>& files) {
   TensorRecords records;
-  const auto shards = cut_into_shards(tensors);
+  const auto shards = cut_into_shards(tensors, snapshot.shard_bytes);
   for (std::size_t i = 0; i < shards.size(); ++i) {
     const std::string file = fmt::format("{}-{:05}-of-{:05}.safetensors", section, i + 1, shards.size());
     files[file] = write_safetensors(folder / file, shards[i]);
     for (const auto& [name, tensor] : shards[i]) {
-      const auto [shape, offset] = place_of(name, tensor, sharded);
+      const auto [shape, offset] = place_of(name, tensor, snapshot.sharded);
       records[name] = {.dtype = tensor.scalar_type(),
                        .shape = shape,
                        .slices = {{.file = file, .offset = offset, .shape = tensor.sizes().vec()}}};
@@ -116,10 +116,9 @@ CheckpointIndex write_part(const fs::path& folder, std::int64_t step, const Snap
     return tensors;
   };
   CheckpointIndex part{.step = step};
-  part.model =
-      write_tensors(folder, fmt::format("model-rank{}", writer), written_here(snapshot.model), snapshot.sharded, part.files);
-  part.optimizer = write_tensors(folder, fmt::format("optimizer-rank{}", writer), written_here(snapshot.optimizer),
-                                 snapshot.sharded, part.files);
+  part.model = write_tensors(folder, fmt::format("model-rank{}", writer), written_here(snapshot.model), snapshot, part.files);
+  part.optimizer =
+      write_tensors(folder, fmt::format("optimizer-rank{}", writer), written_here(snapshot.optimizer), snapshot, part.files);
   return part;
 }
 
@@ -252,8 +251,8 @@ std::uint64_t bytes_of(const Snapshot& snapshot) {
 void write_checkpoint(const fs::path& folder, std::int64_t step, const Snapshot& snapshot) {
   write_folder(folder / step_folder_name(step), [&](const fs::path& unfinished) {
     CheckpointIndex index{.step = step, .values_json = snapshot.values_json};
-    index.model = write_tensors(unfinished, "model", snapshot.model, snapshot.sharded, index.files);
-    index.optimizer = write_tensors(unfinished, "optimizer", snapshot.optimizer, snapshot.sharded, index.files);
+    index.model = write_tensors(unfinished, "model", snapshot.model, snapshot, index.files);
+    index.optimizer = write_tensors(unfinished, "optimizer", snapshot.optimizer, snapshot, index.files);
     write_texts(unfinished, snapshot, index);
   });
 }

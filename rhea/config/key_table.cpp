@@ -166,7 +166,7 @@ Key& KeyTable::require_key(std::string_view section, std::string_view name, cons
              elsewhere.empty() ? did_you_mean(name, names) : suggestion(elsewhere));
 }
 
-void Key::set(const Value& value, const std::string& origin) {
+void Key::set(const Value& value, const std::string& origin_text) {
   is_given = true;
   const auto assign = [&]<class T>(T* destination) {
     std::optional<T> converted = convert<T>(value);
@@ -177,17 +177,18 @@ void Key::set(const Value& value, const std::string& origin) {
     return fits;
   };
   if (!std::visit(assign, field)) {
-    fail_usage("{}: {}: expected {}, got {}{}", origin, full_name(), expectation(*this), shortened(to_toml(value), kShown),
+    fail_usage("{}: {}: expected {}, got {}{}", origin_text, full_name(), expectation(*this), shortened(to_toml(value), kShown),
                value_hint(*this, value));
   }
+  origin = origin_text;
 }
 
-void Key::set_from_text(std::string_view text, const std::string& origin) {
+void Key::set_from_text(std::string_view text, const std::string& origin_text) {
   // The commas and brackets in the name of an existing file are not list syntax.
   std::error_code error;
   const bool is_one_path = saved == Saved::kAbsolutePath && std::holds_alternative<std::vector<std::string>*>(field) &&
                            std::filesystem::exists(text, error);
-  set(is_one_path ? Value(std::vector{std::string(text)}) : value_from_text(text, field), origin);
+  set(is_one_path ? Value(std::vector{std::string(text)}) : value_from_text(text, field), origin_text);
 }
 
 std::string expectation(const Key& key) {

@@ -63,7 +63,8 @@ struct Key {
   Limits limits;
   std::string default_value = {};  // as TOML
   Saved saved = Saved::kAsIs;
-  bool is_given = false;  // set by a file or on the command line
+  bool is_given = false;           // set by a file or on the command line
+  std::string origin = "default";  // or "run.toml:12", or "command line"
 
   std::string full_name() const { return section + "." + name; }
   // Throws UsageError "<origin>: section.key: expected ..., got ..." for a wrong type or a value outside the limits. The origin
@@ -117,6 +118,8 @@ class KeyTable {
   void set(std::string_view section, std::string_view name, const Value& value, const std::string& origin);
   [[deprecated("use require_key(section, name, origin).set_from_text(text, origin)")]]
   void set_from_text(std::string_view section, std::string_view name, std::string_view text, const std::string& origin);
+  [[deprecated("use Key::origin or Key::is_given")]]
+  const std::string& origin(std::string_view full_name) const;
 
  private:
   std::vector<SectionHelp> sections_;

@@ -53,7 +53,7 @@ struct Logger::Writers {
   }
 };
 
-Logger::Logger(const LoggerOptions& options) {
+Logger::Logger(const LoggerOptions& options) : total_steps_(options.total_steps) {
   if (options.rank != 0) {
     return;
   }

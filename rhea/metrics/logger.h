@@ -24,7 +24,8 @@ struct LoggerOptions {
   std::optional<std::int64_t> resume_step;  // the run resumes after this step; none: it is a new one
   ShowProgress progress = ShowProgress::kAuto;
   bool console = true;
-  bool colour = true;  // on a terminal, unless NO_COLOR is set
+  bool colour = true;            // on a terminal, unless NO_COLOR is set
+  std::int64_t total_steps = 0;  // for the deprecated show_progress(step, share)
 };
 
 class Logger {
@@ -44,10 +45,13 @@ class Logger {
 
   [[deprecated("destroy the logger")]]
   void close();
+  [[deprecated("also pass total_steps")]]
+  void show_progress(std::int64_t step, double share);
 
  private:
   struct Writers;
   std::shared_ptr<Writers> writers_;  // not unique_ptr: close() resets it where Writers is incomplete
+  std::int64_t total_steps_;
 };
 
 }  // namespace rhea

@@ -190,4 +190,17 @@ void restore_model(const TrainingState& state, const std::filesystem::path& chec
   copy_tensors(checkpoint, index, gather(state, {}, /*model_only=*/true));
 }
 
+void restore(const TrainingState& state, const Snapshot& snapshot, const std::vector<std::string>& exclude,
+             const std::string& source) {
+  const bool keeps_optimizer = std::ranges::find(exclude, "optimizer") != exclude.end();
+  if (snapshot.optimizer.empty() && !keeps_optimizer) {
+    fail("{} has no optimizer state; add checkpoint.exclude_from_loading=optimizer", source);
+  }
+  check_and_copy(snapshot.model, named_parameters(state.model), source + ", model");
+  if (!keeps_optimizer) {
+    state.optimizer.load_state(snapshot.optimizer);
+  }
+  with_values(snapshot.values_json, [&](const json& values) { restore_values(state, values, exclude); });
+}
+
 }  // namespace rhea

@@ -128,6 +128,7 @@ TEST(Deprecated, SetsKeysThroughTheTable) {
   EXPECT_EQ(width, 2);
   keys.set_from_text("mine", "width", "3", "test");
   EXPECT_EQ(width, 3);
+  EXPECT_EQ(keys.origin("mine.width"), "test");
 }
 
 TEST(Deprecated, BuildsGroupsFromTheWorld) {
@@ -165,6 +166,42 @@ TEST(Deprecated, TokenSpanHasASize) {
 TEST(Deprecated, ReportsSeveralArrowColumns) {
   const std::vector<std::string> columns = {"a", "b"};
   EXPECT_THROW(open_arrow_records(SourceFile{}, columns), UsageError);
+}
+
+TEST(Deprecated, CheckpointOptionsApply) {
+  const testing::TemporaryFolder folder;
+  const Snapshot snapshot{.model = {{"a", at::full({2}, 1.5)}, {"b", at::full({2}, 2.5)}}};
+  CheckpointManager({.folder = folder.path(), .writes = false}).save(1, snapshot);
+  EXPECT_FALSE(std::filesystem::exists(folder.path() / "step-1"));
+  CheckpointManager({.folder = folder.path(), .shard_bytes = 8}).save(2, snapshot);
+  EXPECT_TRUE(std::filesystem::exists(folder.path() / "step-2/model-00002-of-00002.safetensors"));
+  write_checkpoint(folder.path(), 3, snapshot, 8);
+  EXPECT_TRUE(std::filesystem::exists(folder.path() / "step-3/model-00002-of-00002.safetensors"));
+}
+
+TEST(Deprecated, CountsASplitAndRestoresASnapshot) {
+  const testing::TemporaryFolder folder;
+  const SourceOptions sources{.paths = {(folder.path() / "a.jsonl").string()}};
+  write_file(sources.paths[0], "{\"text\": \"one two six\"}\n{\"text\": \"one two six\"}\n");
+  const auto tokenizer = build_tokenizer(TokenizerOptions{"", 260}, sources, folder.path() / "cache", /*threads=*/1);
+  const auto corpus = open_corpus(sources, *tokenizer, folder.path() / "cache");
+  DataLoaderOptions options;
+  options.side = DataSide::kHeldOut;
+  options.held_out_share = 0.001;
+  options.bos_id = 0;
+  DataLoader loader(corpus, options);
+  EXPECT_EQ(loader.num_documents(), 1);
+  EXPECT_EQ(loader.num_tokens_per_epoch(), corpus->length(0) + 1);
+
+  const auto model = model_with_gradients(0);
+  const auto optimizer = build_optimizer(PretrainConfig{}, *model);
+  MixedPrecision precision("float32", *model, at::kCPU);
+  Progress progress;
+  const TrainingState state{*model, *optimizer, progress, loader, precision};
+  const Snapshot snapshot = gather(state);
+  progress.step = 7;
+  restore(state, snapshot, {}, "test");
+  EXPECT_EQ(progress.step, 0);
 }
 
 TEST(GlobalLosses, AreTokenMeans) {

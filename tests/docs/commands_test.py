@@ -38,14 +38,14 @@ EXCEPTIONS = {
 
 # The program, made small: each training run goes three steps further than the one before it on the page.
 RHEA = """#!/usr/bin/env bash
-recipe() {{ [ "$1" = pretrain ] || [ "$1" = resume ] || {{ [ "$1" = run ] && {{ [ "$2" = pretrain ] || grep -qs pretrain_config "$2"; }}; }}; }}
+recipe() {{ [ "$1" = pretrain ] || [ "$1" = resume ] || {{ [ "$1" = run ] && {{ [ "$2" = pretrain ] || grep -qs PretrainConfig "$2"; }}; }}; }}
 if recipe "$@" && [[ " $* " != *" --help "* ]]; then
   steps=3
   [ -n "${{RANK:-}}" ] || steps=$(($(cat "{scratch}/steps" 2>/dev/null || echo 0) + 3))
   [ -n "${{RANK:-}}" ] || echo $steps >"{scratch}/steps"
   set -- "$@" model.flavor=debugmodel_tiny training.steps=$steps training.seq_len=64 validation.steps=1 metrics.final_sample_tokens=4
   set -- "$@" dataset.cache_folder="{cache}"
-elif [ "$1" = finetune ] || {{ [ "$1" = run ] && {{ [ "$2" = finetune ] || grep -qs finetune_config "$2"; }}; }}; then
+elif [ "$1" = finetune ] || {{ [ "$1" = run ] && {{ [ "$2" = finetune ] || grep -qs FinetuneConfig "$2"; }}; }}; then
   set -- "$@" training.steps=1 training.seq_len=128 result.answers=1 result.answer_tokens=4 dataset.cache_folder="{cache}"
 elif [ "$1 $2" = "data inspect" ]; then
   set -- "$@" dataset.cache_folder="{cache}"

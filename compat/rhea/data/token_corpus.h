@@ -13,15 +13,15 @@ struct TokenizerOptions {
 
 [[deprecated("use find_or_train_tokenizer(vocab_size, sources, cache_folder)")]]
 inline std::filesystem::path find_or_train_tokenizer(const TokenizerOptions& options, const SourceOptions& sources,
-                                                     const std::filesystem::path& cache_folder) {
-  return options.path.empty() ? find_or_train_tokenizer(options.vocab_size, sources, cache_folder)
+                                                     const std::filesystem::path& cache_folder, int threads = 0) {
+  return options.path.empty() ? find_or_train_tokenizer(options.vocab_size, sources, cache_folder, threads)
                               : std::filesystem::path(options.path);
 }
 
 [[deprecated("use load_tokenizer() and find_or_train_tokenizer()")]]
 inline std::unique_ptr<Tokenizer> build_tokenizer(const TokenizerOptions& options, const SourceOptions& sources,
-                                                  const std::filesystem::path& cache_folder) {
-  return options.path.empty() ? load_tokenizer(find_or_train_tokenizer(options.vocab_size, sources, cache_folder))
+                                                  const std::filesystem::path& cache_folder, int threads = 0) {
+  return options.path.empty() ? load_tokenizer(find_or_train_tokenizer(options.vocab_size, sources, cache_folder, threads))
                               : load_tokenizer(options.path);
 }
 

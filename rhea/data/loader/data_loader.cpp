@@ -100,6 +100,8 @@ DataLoader::DataLoader(const Corpora& corpora, const DataLoaderOptions& options)
     DataLoaderOptions own = options;  // corpora with the same number of documents have different orders
     own.seed = i == 0 ? options.seed : stream_key(options.seed, fmt::format("corpus {}", i));
     FramedDocuments documents(corpora[i], own);
+    num_documents_ += documents.split().num_documents();
+    num_tokens_ += documents.split().num_tokens();
     sources.push_back(options.packing == Packing::kConcat ? build_concatenated_rows(std::move(documents), options)
                                                           : build_packed_rows(std::move(documents), options));
     if (const std::string summary = sources.back()->summary(); !summary.empty()) {

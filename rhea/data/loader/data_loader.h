@@ -72,6 +72,11 @@ class DataLoader {
   // Of packed rows, a line for people: the share of padding, and how many documents are over-long. Else empty.
   const std::string& packing_summary() const { return packing_summary_; }
 
+  [[deprecated("use CorpusSplit::num_documents()")]]
+  std::int64_t num_documents() const;
+  [[deprecated("use CorpusSplit::num_tokens(), which excludes BOS and EOS")]]
+  std::int64_t num_tokens_per_epoch() const;
+
  private:
   struct Step {
     std::vector<Batch> batches;
@@ -87,7 +92,8 @@ class DataLoader {
   Corpora corpora_;
   std::string packing_summary_;
   std::unique_ptr<RowMixture> rows_;
-  std::int64_t num_rows_ = 0;  // of all epochs
+  std::int64_t num_rows_ = 0;                        // of all epochs
+  std::int64_t num_documents_ = 0, num_tokens_ = 0;  // of this split, without BOS and EOS
   DataPosition position_;
   double waited_ = 0;
   std::unique_ptr<Prefetcher> prefetcher_;  // reads rows_ while it is there; none before the first step

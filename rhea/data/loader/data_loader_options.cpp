@@ -19,9 +19,9 @@ std::string describe_packing(const DataLoaderOptions& options) {
 }
 
 std::string describe_rows(const TokenCorpus& corpus, const DataLoaderOptions& options) {
-  const auto split = options.split == Split::kAll        ? std::string("all")
-                     : options.split == Split::kTraining ? fmt::format("all but {} held out", options.held_out_share)
-                                                         : fmt::format("{} held out", options.held_out_share);
+  const auto split = options.effective_split() == Split::kAll        ? std::string("all")
+                     : options.effective_split() == Split::kTraining ? fmt::format("all but {} held out", options.held_out_share)
+                                                                     : fmt::format("{} held out", options.held_out_share);
   const auto token = [](std::optional<std::int32_t> id) { return id ? std::to_string(*id) : std::string("none"); };
   const bool masked = corpus.num_targets() < corpus.num_tokens();
   return fmt::format("{} documents, {} tokens{} (hash {:016x}), documents: {}, {}, BOS {}, EOS {}{}", corpus.num_documents(),

@@ -43,6 +43,9 @@ struct DataLoaderOptions {
   Split split = Split::kAll;
   double held_out_share = 0;         // of the documents, for the splits other than kAll
   std::vector<double> weights = {};  // of the corpora, above 0, in any unit; none: one corpus after the other
+  Split side = Split::kAll;          // deprecated name of `split`
+
+  Split effective_split() const { return split == Split::kAll ? side : split; }
 };
 
 // Throws UsageError for options that are impossible, do not go together, or do not fit this number of corpora.

@@ -152,7 +152,8 @@ std::string train_tokenizer(DocumentReader& documents, const BpeTrainOptions& op
   return train_bpe(next_text, options);
 }
 
-fs::path find_or_train_tokenizer(std::int64_t vocab_size, const SourceOptions& sources, const fs::path& cache_folder) {
+fs::path find_or_train_tokenizer(std::int64_t vocab_size, const SourceOptions& sources, const fs::path& cache_folder,
+                                 int threads) {
   const std::vector<SourceFile> files = find_sources(sources);
   if (files.front().kind == SourceKind::kTokenShard) {
     const std::string path = read_shard_record(files.front().folder()).value_or(ShardRecord()).tokenizer.path;
@@ -161,7 +162,7 @@ fs::path find_or_train_tokenizer(std::int64_t vocab_size, const SourceOptions& s
         "tokenizer.path{}{}",
         name_of(sources), path.empty() ? "" : "=", path);
   }
-  const BpeTrainOptions train{.vocab_size = vocab_size};
+  const BpeTrainOptions train{.vocab_size = vocab_size, .threads = threads};
   const std::uint64_t key = hash_name(
       fmt::format("{}{} {} {}", describe(files, sources), train.vocab_size, train.pattern, fmt::join(train.special_tokens, " ")));
   const fs::path path = cache_folder / fmt::format("tokenizer-{:016x}.json", key);

@@ -25,7 +25,7 @@ std::shared_ptr<const TokenCorpus> open_corpus(const SourceOptions& options, con
 
 // The path of a data set's own tokenizer: CACHE_FOLDER/tokenizer-HASH.json, which is trained first if it is not there.
 std::filesystem::path find_or_train_tokenizer(std::int64_t vocab_size, const SourceOptions& sources,
-                                              const std::filesystem::path& cache_folder);
+                                              const std::filesystem::path& cache_folder, int threads = 0);
 
 // Trains a tokenizer on documents, reading them to their end. Returns the contents of a tokenizer.json. Throws as train_bpe().
 std::string train_tokenizer(DocumentReader& documents, const BpeTrainOptions& options);
