@@ -118,6 +118,8 @@ class KeyTable {
   void set(std::string_view section, std::string_view name, const Value& value, const std::string& origin);
   [[deprecated("use require_key(section, name, origin).set_from_text(text, origin)")]]
   void set_from_text(std::string_view section, std::string_view name, std::string_view text, const std::string& origin);
+  [[deprecated("look the key up in keys()")]]
+  const Key& require_key(std::string_view section, std::string_view name, const std::string& origin) const;
   [[deprecated("use Key::origin or Key::is_given")]]
   const std::string& origin(std::string_view full_name) const;
 
