@@ -14,10 +14,22 @@ BUILD = ROOT / "build-aarch64"
 # Every family of kernels, at small shapes: emulating all of test_ops takes more than 20 minutes.
 SELECTION = ["InstructionSets.*", "*b1t65h3kv1d24", "CachedAttention.Continues*", "Dropout.DropsTheSameGradients",
              "*FrozenWeight.ThinProducts*", "*FrozenWeight.WhatIsNotANumber*", "Linear.MatchesTheReference"]
+NEOVERSE_N1 = "CPU implementer\t: 0x41\nCPU architecture: 8\nCPU variant\t: 0x4\nCPU part\t: 0xd0c\nCPU revision\t: 1\n"
+
+
+def describe_cpu(sysroot):
+    """libtorch identifies the CPU from these files. qemu-user reads the host's unless the sysroot has its own."""
+    cores = range(os.cpu_count())
+    files = {f"sys/devices/system/cpu/cpu{core}/regs/identification/midr_el1": "0x00000000414fd0c1\n" for core in cores}
+    files["proc/cpuinfo"] = "".join(f"processor\t: {core}\n{NEOVERSE_N1}\n" for core in cores)
+    for name, text in files.items():
+        (sysroot / name).parent.mkdir(parents=True, exist_ok=True)
+        (sysroot / name).write_text(text)
 
 
 def main():
     subprocess.run([ROOT / "tools/cross_aarch64.sh", "test_ops", *sys.argv[1:]], check=True)
+    describe_cpu(BUILD / "sysroot")
     command = ["nice", "-n", "19", "qemu-aarch64", "-cpu", "neoverse-n1", "-L", BUILD / "sysroot", BUILD / "bin/test_ops",
                "--gtest_filter=" + ":".join(SELECTION)]
     result = subprocess.run(command, env=dict(os.environ, OMP_NUM_THREADS="1", OMP_WAIT_POLICY="passive"), timeout=1200,
