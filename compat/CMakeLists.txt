@@ -3,6 +3,7 @@ file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.cpp)
 add_library(rhea_compat OBJECT ${sources})
 target_include_directories(rhea_compat PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rhea_compat PRIVATE rhea_options torch::torch nlohmann_json::nlohmann_json)
-target_compile_options(rhea_compat PRIVATE -Wno-deprecated-declarations)
+# g++ 12 takes the inactive members of a copied std::variant for uninitialized.
+target_compile_options(rhea_compat PRIVATE -Wno-deprecated-declarations -Wno-maybe-uninitialized)
 rhea_use_precompiled(rhea_compat torch)
 target_sources(rhea PRIVATE $<TARGET_OBJECTS:rhea_compat>)

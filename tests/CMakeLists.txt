@@ -150,6 +150,10 @@ get_property(all DIRECTORY PROPERTY TESTS)
 foreach(name ${all})
   # Tests run in parallel, so idle threads must not spin.
   set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT OMP_WAIT_POLICY=passive)
+  if(NOT name MATCHES "^long\\.")
+    # c10d makes a reverse DNS lookup per connection, which stalls behind a slow resolver. These tests stay on loopback.
+    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT RES_OPTIONS=attempts:0)
+  endif()
   get_test_property(${name} COST cost)
   if(name MATCHES "^long\\.")
     set_tests_properties(${name} PROPERTIES LABELS long)
