@@ -8,8 +8,6 @@
 
 #include <algorithm>
 #include <stdexcept>
-#include "rhea/train/gradients.h"
-#include "rhea/train/training_state.h"
 
 namespace rhea {
 
@@ -23,10 +21,6 @@ void KeyTable::set_from_text(std::string_view section, std::string_view name, st
 
 const Key& KeyTable::require_key(std::string_view section, std::string_view name, const std::string& origin) const {
   return const_cast<KeyTable&>(*this).require_key(section, name, origin);
-}
-
-void restore_model(Model& model, const TensorMap& tensors, const std::string& source) {
-  check_and_copy(tensors, named_parameters(model), source + ", model");
 }
 
 Mesh::Mesh(const World& world, std::vector<MeshDim> dims) : Mesh(world.ranks(), std::move(dims)) {}
