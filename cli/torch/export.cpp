@@ -8,6 +8,8 @@
 #include <rhea/pretrained/gguf/gguf_model.h>
 #include <rhea/train/program.h>
 
+#include <algorithm>
+#include <cctype>
 #include <filesystem>
 
 using namespace rhea;
@@ -62,7 +64,10 @@ void write_modelfile(const fs::path& gguf, const Pretrained& source, const Expor
     log_warning("{} stays as it is; the Modelfile of this export is {}", usual.string(), path.string());
   }
   write_file_atomically(path, text);
-  log_info("for Ollama: ollama create {} -f {}", gguf.stem().string(), path.string());
+  std::string name = gguf.stem().string();
+  std::ranges::replace_if(name, [](unsigned char c) { return std::isalnum(c) == 0 && c != '.' && c != '_'; }, '-');
+  const bool needs_quotes = path.string().find_first_of(" ()&;'") != std::string::npos;
+  log_info("for Ollama: ollama create {0} -f {1}{2}{1}", name, needs_quotes ? "\"" : "", path.string());
 }
 
 void export_model(const std::string& name, const fs::path& destination, const std::string& type) {

@@ -69,6 +69,14 @@ Pretrained open_master_weights(const fs::path& checkpoint, Pretrained rounded) {
 
 }  // namespace
 
+void warn_of_prompt_template(const DatasetConfig& config) {
+  if (config.format == "instruct" || config.prompt_template != DatasetConfig().prompt_template) {
+    log_warning(
+        "this fine-tune uses dataset.prompt_template, so give it prompts of that form with rhea generate. rhea chat and Ollama "
+        "use the chat template instead: to train for them, leave out dataset.format and dataset.prompt_template");
+  }
+}
+
 FinetuneConfig read_finetune_config(const fs::path& folder) {
   FinetuneConfig config;
   KeyTable keys = key_table_of(config);
@@ -79,6 +87,10 @@ FinetuneConfig read_finetune_config(const fs::path& folder) {
 
 Pretrained open_starting_model(const fs::path& checkpoint, const std::string& name) {
   const fs::path path = name;
+  if (path.is_absolute() && !fs::exists(path)) {
+    fail_usage("{} needs its base model {}, which is not there. If it has moved: rhea resume RUN model.path=NEW_PATH",
+               checkpoint.string(), name);
+  }
   if (std::error_code ignored; fs::equivalent(path, checkpoint / ".." / "..", ignored)) {
     fail_usage("{}: its base model {} has been replaced by this run itself", checkpoint.string(), name);
   }
@@ -96,10 +108,11 @@ std::string saved_dtype(const fs::path& model) {
 }
 
 Pretrained open_finetune_run(const fs::path& path, bool as_base) {
+  const FinetuneConfig config = read_finetune_config(path);
+  warn_of_prompt_template(config.dataset);
   if (fs::exists(path / kIndexName)) {
     return open_finetune_checkpoint(path);
   }
-  const FinetuneConfig config = read_finetune_config(path);
   const bool has_adapter = fs::exists(path / "adapter");
   const fs::path result = path / (has_adapter ? "adapter" : "model");
   const std::int64_t result_step = fs::exists(result) ? read_result_step(path).value_or(0) : -1;

@@ -7,7 +7,11 @@
 
 namespace rhea {
 
+struct DatasetConfig;
 struct FinetuneConfig;
+
+// Warns if the data is rendered with dataset.prompt_template, which chats and Modelfiles do not use.
+void warn_of_prompt_template(const DatasetConfig& config);
 
 // Reads the config.toml of a run or checkpoint.
 FinetuneConfig read_finetune_config(const std::filesystem::path& folder);

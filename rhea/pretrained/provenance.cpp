@@ -40,6 +40,7 @@ std::string provenance_json(const Provenance& provenance) {
   add("chat_date", provenance.chat_date);
   add("stop_tokens", provenance.stop_tokens);
   add("trained_tokens", provenance.trained_tokens);
+  add("data_fingerprint", provenance.data_fingerprint);
   return json.dump(2) + "\n";
 }
 
@@ -55,7 +56,8 @@ std::optional<Provenance> read_provenance(const fs::path& folder) {
                     .system_prompt = text("system_prompt"),
                     .chat_date = text("chat_date"),
                     .stop_tokens = read_token_list(file.top(), "stop_tokens"),
-                    .trained_tokens = read_token_list(file.top(), "trained_tokens")};
+                    .trained_tokens = read_token_list(file.top(), "trained_tokens"),
+                    .data_fingerprint = text("data_fingerprint")};
 }
 
 void apply_provenance(const Provenance& provenance, Pretrained& source) {

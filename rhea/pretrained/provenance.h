@@ -21,6 +21,7 @@ struct Provenance {
   std::string chat_date = {};
   std::vector<std::int32_t> stop_tokens = {};
   std::vector<std::int32_t> trained_tokens = {};  // whose embedding and head rows the run added to the adapter
+  std::string data_fingerprint = {};              // of the training tokens
 };
 
 std::string provenance_json(const Provenance& provenance);

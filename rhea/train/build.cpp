@@ -107,6 +107,9 @@ std::int64_t epochs(const TrainConfig& config, const Corpora& corpora, const Dat
   const std::int64_t step = options.world * options.microbatches * options.local_batch_size * options.seq_len;
   const std::int64_t epochs = std::clamp(kSteps * step / std::max<std::int64_t>(tokens, 1), kLeast, kSteps);
   log_info("training on the data {} times (dataset.epochs)", epochs);
+  if (const std::int64_t steps = config.training.steps; steps != TrainingConfig().steps && steps > 1 + epochs * tokens / step) {
+    log_warning("these epochs may end the run before training.steps = {}. To train for all steps, add dataset.epochs=0", steps);
+  }
   return epochs;
 }
 

@@ -85,8 +85,8 @@ std::optional<std::int64_t> Checkpointer::load(const TrainingState& state) {
   while (!restore_newest(state)) {
     folder_.look_again();
   }
-  if (start.resumes && state.loader.steps_left() == 0) {
-    folder_.stop_if_complete(start.checkpoints.front(), /*epochs_are_over=*/true);
+  if (start.resumes && config_.checkpoint.load_step != state.progress.step) {
+    folder_.stop_if_complete(start.checkpoints.front(), /*epochs_are_over=*/state.loader.steps_left() == 0);
   }
   world_.wait_for_all();
   folder_.begin(state.progress.step);

@@ -54,6 +54,9 @@ void make_trainable(Model& model, const LoraConfig& config, std::uint64_t seed) 
     train_weights(model);
   } else if (has_adapter) {
     log_info("the model has an adapter already, which is trained further: of [adapter], only dropout has an effect");
+    if (config.rank != LoraConfig().rank || config.alpha != LoraConfig().alpha || !config.targets.empty()) {
+      log_warning("the existing adapter keeps its rank, alpha and targets. To apply yours, merge it first with rhea export");
+    }
   } else {
     add_lora(model,
              {.rank = config.rank, .alpha = config.alpha, .rank_stabilized = config.rank_stabilized, .targets = config.targets},

@@ -25,6 +25,7 @@
 
 #include <algorithm>
 #include "rhea/pretrained/finetune_run.h"
+#include "rhea/pretrained/provenance.h"
 #include "rhea/train/run/protect_inputs.h"
 #include "rhea/train/run/verify_checkpoints.h"
 
@@ -112,6 +113,12 @@ bool wants_another_model(const TrainConfig& config) {
   const std::string& dtype = finetune->result.dtype;
   return (finetune->result.merged_model && !wrote_merged_model(folder)) ||
          (dtype != "auto" && dtype != saved_dtype(folder / "model"));
+}
+
+// Returns whether a finished run is checked against the content of its base model and data before it counts as done.
+bool compares_inputs(const TrainConfig& config, const fs::path& checkpoint) {
+  return fs::exists(checkpoint / kProvenanceName) && config.checkpoint.exclude_from_loading.empty() &&
+         !read_checkpoint_index(checkpoint).optimizer.empty();
 }
 
 fs::path unused_name(const fs::path& folder, std::string_view name) {
@@ -319,7 +326,9 @@ StartingPoint RunFolder::find_own_start(const std::vector<std::int64_t>& steps) 
     }
     start.checkpoints = {path_of(config_.checkpoint.load_step)};
   } else {
-    stop_if_complete(newest);
+    if (!compares_inputs(config_, newest)) {  // else Checkpointer::load() calls it, once the inputs are verified
+      stop_if_complete(newest);
+    }
     const bool needs_optimizer = !contains(start.exclude, "optimizer");
     for (const std::int64_t step : steps) {
       if (!needs_optimizer || !read_checkpoint_index(path_of(step)).optimizer.empty()) {
@@ -381,8 +390,9 @@ void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_ove
   }
   std::vector<std::string> different = changes(*read_config(checkpoint / "config.toml"), config_);
   std::erase_if(different, is_budget);
-  if (lacks_result) {  // moved inputs are compared by content
-    std::erase_if(different, [](const std::string& change) {
+  std::size_t moved_inputs = 0;  // the results are written again, with the new paths
+  if (lacks_result || compares_inputs(config_, checkpoint)) {
+    moved_inputs = std::erase_if(different, [](const std::string& change) {
       return change.starts_with("model.path") || change.starts_with("dataset.path");
     });
   }
@@ -394,7 +404,7 @@ void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_ove
         unused_name(folder_.parent_path(), folder_.filename().string()).string(),
         epochs_are_over ? "dataset.epochs" : "training.steps");
   }
-  if (lacks_result) {
+  if (lacks_result || moved_inputs > 0) {
     return;
   }
   throw Stopped(

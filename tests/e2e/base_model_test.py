@@ -114,6 +114,29 @@ def a_finished_run_keeps_its_record(folder):
     require(len(losses(root / "run")) > steps, "a moved base did not resume")
 
 
+def a_finished_run_knows_its_inputs_by_content(folder):
+    root = prepare(f"{folder}/project")
+    finetune(root)
+    before = exported(root, root / "run")
+    root = root.rename(f"{folder}/moved")
+    require_error(rhea("export", root / "run/checkpoint/step-4", root / "out", check=False), "needs its base model")
+    finetune(root)
+    for model in ("run", "run/checkpoint/step-4"):
+        require(same_weights(before, exported(root, root / model)), f"{model} changed when it moved")
+    write_chats(root / "chats.jsonl", answer="Nay.")  # the same number of tokens
+    require_error(finetune(root, check=False), "has changed")
+
+
+def settings_that_mislead_get_a_warning(folder):
+    root = prepare(folder)
+    (root / "qa.csv").write_text("instruction,output\nTea?,Yes.\nCake?,No.\n")
+    finetune(root, f"dataset.path={root}/qa.csv", "dataset.format=instruct", "training.seq_len=256")
+    said = finetune(root, f"model.path={root}/run", f"job.dump_folder={root}/more", "adapter.rank=4", "dataset.epochs=-1",
+                    "training.steps=500", "checkpoint.interval=100").stderr
+    for words in ("uses dataset.prompt_template", "keeps its rank", "add dataset.epochs=0"):
+        require(words in said, f"expected {words!r}:\n{said}")
+
+
 def any_checkpoint_opens(folder):
     root = prepare(folder, untrained="alike")
     constant = "lr_scheduler.min_lr_factor=1"
@@ -170,6 +193,8 @@ if __name__ == "__main__":
         a_hub_base_is_pinned_to_its_commit,
         a_full_finetune_exports_its_master_weights,
         a_finished_run_keeps_its_record,
+        a_finished_run_knows_its_inputs_by_content,
+        settings_that_mislead_get_a_warning,
         any_checkpoint_opens,
         targets_take_hugging_face_names,
         unusual_peft_adapters_load_or_explain,

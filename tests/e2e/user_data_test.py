@@ -179,6 +179,18 @@ def commands_agree(folder):
     says(run(folder, path, command=["validate"], fails=True).stderr, "dataset.chat_template=chatml")
 
 
+def targets_are_not_misread(folder):
+    user, assistant = ({"role": role, "content": role[0]} for role in ("user", "assistant"))
+    cells = ",".join('"' + json.dumps([message]).replace('"', '""') + '"' for message in (user, assistant))
+    for name, content in (("lists.csv", f"prompt,completion\n{cells}\n"), ("colons.csv", "Question:,Answer:\nu,a\n")):
+        says(sequences(run(folder, write(folder, name, content))), "user:u<|im_end|>assistant:\u203aa<|im_end|>")
+    masked = write(folder, "masked.jsonl", json.dumps({"messages": [user, assistant | {"loss_mask": 0}, user, assistant]}))
+    says(sequences(run(folder, masked)), "assistant:a<|im_end|>user:u")
+    squad = write(folder, "squad.jsonl", json.dumps({"title": "t", "question": "q", "answers": {"text": ["a"]}}))
+    says(run(folder, squad, fails=True).stderr, '"answers" is nested')
+    says(run(folder, write(folder, "labels.csv", "text,label_id\nhi,3\n"), fails=True).stderr, "response=label_id")
+
+
 if __name__ == "__main__":
-    run_tests([csv_variants, workbooks, proposed_column_maps_work, plain_text, parquet_tool_calls, subsets, commands_agree],
-              sys.argv[1:])
+    run_tests([csv_variants, workbooks, proposed_column_maps_work, plain_text, parquet_tool_calls, subsets, commands_agree,
+               targets_are_not_misread], sys.argv[1:])

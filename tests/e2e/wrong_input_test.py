@@ -390,7 +390,7 @@ def models(folder, run):
         ("a GGUF file with 2^60 settings", FAILED, r"\.gguf: ", patched(16, struct.pack("<Q", 2**60))),
         ("an adapter without a base", FAILED, r"does not say what its base is", adapter(base_model_name_or_path=None)),
         ("an adapter whose base is gone", USAGE, r"/nowhere: no such file", adapter(base_model_name_or_path="/nowhere")),
-        ("an adapter of another base", FAILED, r"do not fit this model; is it an adapter of another one", adapter(base_model_name_or_path=f"{folder}/other-model")),
+        ("an adapter of another base", FAILED, r"belongs to another model: it was fine-tuned from", adapter(base_model_name_or_path=f"{folder}/other-model")),
         ("an adapter of a kind that Rhea does not know", FAILED, r"use_dora: Rhea does not support true", adapter(use_dora=True)),
     ]:
         yield Case(name, status, message, ["generate", model, "one", "generate.max_new_tokens=2"])

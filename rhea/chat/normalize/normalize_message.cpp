@@ -82,7 +82,7 @@ Value normalize_role(const Value& message) {
 }
 
 Value normalize_weight(const Value& message) {
-  const Value weight = first_field(message, {"weight", "train", "training"});
+  const Value weight = first_field(message, {"weight", "train", "training", "loss_mask"});
   if (weight.is_none() || !is_assistant(message)) {
     return message;
   }

@@ -21,6 +21,9 @@ std::string canonical_field_name(std::string_view name) {
     text.replace(at, kNoBreakSpace.size(), " ");
   }
   text = std::string(trimmed(text));
+  if (text.ends_with(':')) {
+    text.pop_back();
+  }
   std::ranges::replace_if(text, [](char c) { return c == ' ' || c == '-'; }, '_');
   return text;
 }

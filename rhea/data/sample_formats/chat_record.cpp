@@ -60,9 +60,16 @@ void append_history(const JsonView& cell, std::vector<jinja::Value>& messages) {
   }
 }
 
+bool has_key_text(const std::string& text, std::string_view key) {
+  return text.find(fmt::format("\"{}\":", key)) != std::string::npos || text.find(fmt::format("'{}':", key)) != std::string::npos;
+}
+
 // A list holds messages, as in TRL's conversational prompt/completion datasets.
 void append_turn(const JsonView& field, std::string_view role, const std::string& text, std::vector<jinja::Value>& messages) {
-  const auto added = field.is_array() ? read_messages(field) : std::vector{make_message(role, text)};
+  JsonParser parser;
+  const bool is_list =
+      field.is_array() || (trimmed(text).starts_with("[{") && has_key_text(text, "role") && has_key_text(text, "content"));
+  const auto added = is_list ? read_messages(parsed_cell(field, parser)) : std::vector{make_message(role, text)};
   messages.insert(messages.end(), added.begin(), added.end());
 }
 

@@ -89,7 +89,8 @@ std::string pair_advice(std::vector<std::string_view> columns) {
   const std::string_view prompt = *std::ranges::min_element(columns, {}, response_score);
   columns.erase(std::ranges::find(columns, prompt));
   const std::string_view response = *std::ranges::max_element(columns, {}, response_score);
-  const bool is_guess = response_score(prompt) == response_score(response);
+  const bool is_guess =
+      response_score(prompt) == response_score(response) || (columns.size() > 1 && response_score(response) <= 0);
   return fmt::format("{}. To train the model to respond to {:?} with {:?}{}, add {}", header_hint, prompt, response,
                      is_guess ? " (guessed from the column order: swap them if needed)" : "",
                      shell_setting("dataset.column_map", map_entry("prompt", prompt) + "," + map_entry("response", response)));
@@ -120,6 +121,9 @@ std::string column_map_advice(const JsonView& record) {
     if (name != "rejected" && holds_messages(field)) {
       return fmt::format(". To train on the messages in {:?}, add {}", name,
                          shell_setting("dataset.column_map", map_entry("messages", name)));
+    }
+    if ((field.is_array() || field.is_object()) && response_score(name) == 2) {
+      return fmt::format(". The response in {:?} is nested: copy its text into a field named \"answer\"", name);
     }
     if (!field.is_array() && !field.is_object() && !is_metadata_field(name) && name != "system" && name != "rejected") {
       columns.push_back(name);

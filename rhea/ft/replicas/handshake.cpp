@@ -15,7 +15,7 @@
 
 #include <algorithm>
 #include <string_view>
-#include "rhea/data/token_files/token_corpus.h"
+#include "rhea/data/loader/token_hash.h"
 
 namespace rhea {
 namespace {
@@ -49,19 +49,6 @@ const ft::Member* find_majority_member(const std::vector<const ft::Member*>& lea
     }
   }
   return nullptr;
-}
-
-// Hashes the token ids; of a large corpus, those of evenly spaced documents. The checksum of each batch covers the rest.
-std::uint64_t hash_of_tokens(const Corpora& corpora) {
-  constexpr std::int64_t kMostTokens = std::int64_t{1} << 28;
-  Xxh64 hash;
-  const auto add = [&hash](const auto& ids) { hash.update(ids.data(), ids.size_bytes()); };
-  for (const auto& corpus : corpora) {
-    for (std::int64_t i = 0; i < corpus->num_documents(); i += 1 + corpus->num_tokens() / kMostTokens) {
-      std::visit(add, corpus->tokens(i).ids());
-    }
-  }
-  return hash.digest();
 }
 
 }  // namespace

@@ -1,11 +1,13 @@
 #include "rhea/train/run/base_model.h"
 
+#include <algorithm>
 #include "rhea/checkpoint/index.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/data/loader/token_hash.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/gguf/export_check.h"
 #include "rhea/pretrained/result_step.h"
@@ -62,6 +64,16 @@ Pretrained open_new_base(const fs::path& name) {
   return is_finetune ? open_finetune_run(name, /*as_base=*/true) : open_pretrained(name.string());
 }
 
+void require_same_data(const FinetuneConfig& config, const Provenance& recorded, const Provenance& now) {
+  const bool restarts_data = std::ranges::count(config.checkpoint.exclude_from_loading, "data") > 0;
+  if (!restarts_data && !recorded.data_fingerprint.empty() && recorded.data_fingerprint != now.data_fingerprint) {
+    fail_usage(
+        "the data or its template has changed since the run in {} was trained. For a new run, choose another job.dump_folder; to "
+        "continue this one on the new data, add checkpoint.exclude_from_loading=data",
+        config.job.dump_folder);
+  }
+}
+
 void log_learning_rate(const FinetuneConfig& config) {
   constexpr double kHighForAllWeights = 1e-4;
   const bool is_full = config.adapter.kind == "none";
@@ -92,16 +104,21 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
     log_warning("{}", *reason);
   }
   Provenance provenance = identify_base(config.model.path, base);
+  provenance.data_fingerprint = fmt::format("{:016x}", hash_of_tokens(dataset.corpora));
   if (folder.start().checkpoints.empty()) {
     provenance.trained_tokens = choose_trained_tokens(config.adapter, base, dataset, tokenizer);
   } else {
     const fs::path& checkpoint = folder.start().checkpoints.front();
     const Provenance recorded = recorded_provenance(checkpoint, provenance.base);
     require_recorded_base(recorded, checkpoint, config.model.path, provenance.base_fingerprint);
+    if (folder.start().resumes) {
+      require_same_data(config, recorded, provenance);
+    }
     provenance.trained_tokens = recorded.trained_tokens;
   }
   keep_base_checkpoint(provenance.pinned_base, config.job.dump_folder);
   log_learning_rate(config);
+  warn_of_prompt_template(config.dataset);
   return provenance;
 }
 

@@ -1,0 +1,13 @@
+// Identifies a dataset by its tokens. A data position covers only the lengths and loss masks of the documents.
+#pragma once
+
+#include "rhea/data/loader/data_loader.h"
+
+#include <cstdint>
+
+namespace rhea {
+
+// Hashes the token ids; beyond 2^28 tokens, those of evenly spaced documents.
+std::uint64_t hash_of_tokens(const Corpora& corpora);
+
+}  // namespace rhea
