@@ -119,6 +119,7 @@ class LineEditor::Session {
 
   std::optional<std::string> read() {
     el_resize(editor_.get());
+    el_set(editor_.get(), EL_PREP_TERM, 1);  // el_gets() enters raw mode only after the prompt is visible
     set_bracketed_paste(true);
     int length = 0;
     const char* line = el_gets(editor_.get(), &length);

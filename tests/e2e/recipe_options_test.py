@@ -29,7 +29,6 @@ dataset.add_bos=false
 dataset.add_eos=false
 dataset.shuffle=false
 dataset.path=book.txt dataset.epochs=1
-model.document_mask=false
 training.local_batch_size=1
 training.global_batch_size=4
 training.seq_len=48
@@ -159,9 +158,9 @@ def training(_, folder):
     return weights, [(line["step"], line.get("loss"), line.get("validation_loss")) for line in lines]
 
 
-def traced_matmuls(_, folder):
+def traced_operators(_, folder):
     events = json.loads(next(folder.rglob("*trace.json")).read_text())["traceEvents"]
-    return sum("mm" in event["name"] for event in events if event["name"].startswith("aten::"))
+    return sum(event["name"].startswith("aten::") for event in events)
 
 
 def check_bookkeeping(recipe):
@@ -177,8 +176,8 @@ def check_bookkeeping(recipe):
         recipe.expect(option, lambda result, _: result.stdout.count("\n"))
     recipe.expect("metrics.progress_bar=on", lambda result, _: "\x1b" in result.stdout + result.stderr)
     selective = "profiling.enable_profiling=true profiling.profile_freq=5 activation_checkpoint.mode=selective"
-    recipe.expect(selective, traced_matmuls)
-    recipe.expect(f"{selective} activation_checkpoint.selective_ac_option=1", traced_matmuls)
+    recipe.expect(selective, traced_operators)
+    recipe.expect(f"{selective} activation_checkpoint.selective_ac_option=1", traced_operators)
 
 
 def check_rendezvous_timeout(recipe):

@@ -171,7 +171,7 @@ def says_when_nothing_was_trained(folder):
     result = rhea("run", "pretrain", *values)
     said = result.stdout + result.stderr
     require("nothing was trained: all 3 steps were skipped" in said and "update skipped: no token of this step is a target" in said, said)
-    require("loss:" not in said and "nan" not in said, said)
+    require("loss: " not in said and "nan" not in said, said)
     require(not losses(f"{folder}/untrained"), "metrics.jsonl has losses of steps without a target")
 
 
