@@ -60,7 +60,7 @@ def at_a_terminal(model):
     chat.wait_for(r"line\.\n.*\d")
     begin = time.time()
     chat.type("\x03")  # Ctrl-C, amid the answer
-    chat.wait_for(r">>> ")
+    require("cut off" not in chat.wait_for(r".*>>> ")[0], "Ctrl-C did not stop the response")
     print(f"  Ctrl-C was heard after {time.time() - begin:.2f} s")
     require(chat.program.poll() is None, "Ctrl-C ended the program")
 

@@ -93,9 +93,9 @@ LARGE = dict(model__name="gpt2", model__flavor="124M", model__vocab_size=50257, 
 
 def peak_is_as_planned(folder):
     """Within 5 %, for each share of the model."""
-    layouts = [(1, 1, {}), (2, 2, dict(training__global_batch_size=4))]
+    layouts = [(2, 2, dict(training__global_batch_size=4))]
     if LONG:
-        layouts += [(2, 1, {}), (2, 2, {}), (4, 4, {}), (4, 4, dict(training__global_batch_size=8))]
+        layouts += [(1, 1, {}), (2, 1, {}), (2, 2, {}), (4, 4, {}), (4, 4, dict(training__global_batch_size=8))]
     for ranks, shards, settings in layouts:
         run_folder = f"{folder}/{ranks}-{shards}-{len(settings)}"
         said = run(None, ["--nproc", str(ranks), *small(folder, **LARGE, **settings, parallelism__data_parallel_shard_degree=shards,

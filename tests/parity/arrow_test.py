@@ -3,7 +3,7 @@
 
     arrow_test.py RUNNER
 
-RHEA_FUZZ_CASES says how many mutated files are read (600).
+RHEA_FUZZ_CASES says how many mutated files are read (200; in the long suite 600).
 """
 import datetime
 import decimal
@@ -23,7 +23,7 @@ import pyarrow.parquet
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/e2e"))
-from program import require
+from program import LONG, require
 
 TEXTS = ["", "a", 'quote " and \\ back', "line\nline\r\n\t\x01", "é 你好 👋🏽", "x" * 5000]
 
@@ -135,7 +135,7 @@ def write(written, path, form):
 def rows_are_equal(runner, folder):
     random.seed(11)
     count = 0
-    for i in range(60):
+    for i in range(60 if LONG else 20):
         for form in ("parquet", "stream", "file"):
             written = table(form)
             if form != "stream":  # of one dictionary each
@@ -152,7 +152,7 @@ def rows_are_equal(runner, folder):
                     require(name in ours and ours[name] == theirs[name], f"{path}, row {row}, {written.schema.field(name)}: {ours.get(name)!r}, expected {theirs[name]!r}")
                 require(len(ours) == len(theirs), f"{path}, row {row}: {list(ours)}, expected {list(theirs)}")
             count += len(found)
-    print(f"{count} rows of 180 files are pyarrow's")
+    print(f"{count} rows are pyarrow's")
 
 
 def stream(table, path):
@@ -291,7 +291,7 @@ def mutated(data):
 
 def survives_mutations(runner, folder):
     random.seed(13)
-    cases, refused, done = int(os.environ.get("RHEA_FUZZ_CASES", 600)), 0, 0
+    cases, refused, done = int(os.environ.get("RHEA_FUZZ_CASES", 600 if LONG else 200)), 0, 0
     while done < cases:
         files = []
         for i in range(min(100, cases - done)):

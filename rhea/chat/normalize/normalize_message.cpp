@@ -125,7 +125,7 @@ Value split_parts(Value message, std::vector<Value>& results) {
   if (!reasoning.empty()) {
     message = with_field(message, "reasoning_content", reasoning);
   }
-  return with_field(message, "content", texts.empty() ? Value("") : Value::list(std::move(texts)));
+  return with_field(message, "content", texts.empty() ? Value("") : Value::list(texts));
 }
 
 Value require_content(const Value& message) {

@@ -14,7 +14,7 @@ namespace rhea::testing {
 
 inline bool parse(auto& config, const std::vector<std::string>& arguments) {
   KeyTable keys = key_table_of(config);
-  return parse_arguments(keys, {"pretrain", "train"}, arguments);
+  return parse_arguments(keys, {"my_recipe", "train"}, arguments);
 }
 
 // A configuration file of this text; NAME's ending says which format.

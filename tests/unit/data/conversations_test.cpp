@@ -25,7 +25,7 @@ TEST_F(Conversations, EverySchemaGivesTheSameSequence) {
   for (const char* family : {"qwen3", "qwen2_5", "llama3_2", "gemma3", "phi3_5"}) {
     use_template(family);
     const std::string targets = read(chat({say("system", "Be short."), kUser, kReply})), text = text_;
-    EXPECT_THAT_SAYS(targets, "At ten.");
+    EXPECT_NE(targets.find("At ten."), std::string::npos) << targets;
     for (const std::string& record : std::vector<std::string>{
              chat({say("developer", "Be short."), say("Human", "When?"), say("bot", "At ten.")}),
              chat({R"({"role":"system","content":["Be sh","ort."]})",
