@@ -83,9 +83,6 @@ struct SectionHelp {
 struct Invocation {
   std::string command;                                        // "rhea run pretrain"
   std::vector<std::pair<std::string, std::string>> sections;  // name and text of each, as TOML
-  std::vector<std::string> given_keys = {};                   // full names of the keys that a file or the command line set
-
-  bool was_given(std::string_view full_name) const;
 };
 
 class KeyTable {

@@ -89,15 +89,6 @@ void note_invocation(const KeyTable& keys, const std::string& program) {
   for (const SectionHelp& section : keys.sections()) {
     invocation->sections.emplace_back(section.name, section_text(keys, section.name, /*as_saved=*/true));
   }
-  for (const Key& key : keys.keys()) {
-    if (key.is_given) {
-      invocation->given_keys.push_back(key.full_name());
-    }
-  }
-}
-
-bool Invocation::was_given(std::string_view full_name) const {
-  return std::ranges::find(given_keys, full_name) != given_keys.end();
 }
 
 bool changes_learning(const Key& key) {
