@@ -81,6 +81,13 @@ struct OptimizerConfig {
   double momentum = 0.0;
   double skip_loss_zscore = 0.0;
   double skip_grad_norm_zscore = 0.0;
+  double loraplus_lr_ratio = 1.0;
+  double embedding_lr_ratio = 1.0;
+  double muon_lr_ratio = 1.0;
+  double muon_momentum = 0.95;
+  std::int64_t muon_ns_steps = 5;
+  std::string muon_adjust_lr = "match_rms_adamw";
+  std::string muon_dtype = "float32";
   void declare(KeyTable& keys);
 };
 
