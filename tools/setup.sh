@@ -3,7 +3,7 @@
 # A second run finds everything there and does nothing.
 #
 #   tools/setup.sh          what building and training need
-#   tools/setup.sh --tests  also what the tests compare with (PyTorch's Python side, transformers, TensorBoard, Ollama, ...)
+#   tools/setup.sh --tests  also what the tests compare with (PyTorch's Python side, transformers, Ollama, Chromium, ...)
 #   tools/setup.sh --system [PACKAGE...]  only the Debian packages, which `pip install .` needs, and any further ones
 #
 # Environment:
@@ -19,7 +19,10 @@ requirements=(tools/requirements.txt)
 mapfile -t packages <tools/debian-packages.txt
 case ${1:-} in
   "") ;;
-  --tests) requirements+=(tools/requirements-tests.txt) ;;
+  --tests)
+    requirements+=(tools/requirements-tests.txt)
+    packages+=(chromium)
+    ;;
   --system) packages+=("${@:2}") ;;
   *)
     echo "usage: tools/setup.sh [--tests | --system [PACKAGE...]]" >&2
