@@ -136,6 +136,9 @@ void check_plan(const FinetuneConfig& config) {
   if (adapter.kind == "none" && (adapter.dropout > 0 || !adapter.targets.empty() || adapter.rank_stabilized)) {
     fail_usage("adapter.kind=none trains all weights: leave out adapter.dropout, targets and rank_stabilized");
   }
+  if (adapter.kind == "none" && config.optimizer.loraplus_lr_ratio != 1) {
+    fail_usage("optimizer.loraplus_lr_ratio = {} needs adapter.kind=lora: leave it out", config.optimizer.loraplus_lr_ratio);
+  }
   if (config.result.dtype != "auto" && config.result_name() != "model") {
     fail_usage("result.dtype applies to model/: add result.merged_model=true. An adapter is always saved in float32");
   }

@@ -117,7 +117,8 @@ void TrainingConfig::declare(KeyTable& keys) {
 
 void OptimizerConfig::declare(KeyTable& keys) {
   keys.section("optimizer", "How gradients change the weights");
-  keys.add("name", &name, "the optimizer", one_of({"AdamW", "SGD"}));
+  keys.add("name", &name, "the optimizer; Muon updates the matrices of the layers and leaves embeddings, head and vectors to AdamW",
+           one_of({"AdamW", "SGD", "Muon"}));
   keys.add("lr", &lr, "peak learning rate; if it is too high the loss diverges, if it is too low the loss falls slowly",
            at_least(0));
   keys.add("beta1", &beta1, "AdamW: decay of the average gradient; closer to 1 is smoother but reacts later", below_one());
@@ -134,6 +135,23 @@ void OptimizerConfig::declare(KeyTable& keys) {
   keys.add("skip_grad_norm_zscore", &skip_grad_norm_zscore,
            "skip an update if its gradient norm is this many standard deviations above the last 128 steps; 0: never",
            at_least(0));
+  keys.add("loraplus_lr_ratio", &loraplus_lr_ratio,
+           "LoRA+: multiplies lr for the lora_B matrices; above 1 the adapter learns faster, until the loss diverges",
+           greater_than(0));
+  keys.add("embedding_lr_ratio", &embedding_lr_ratio,
+           "multiplies lr for embedding matrices, and for the head if it is tied; above 1 helps short runs from scratch",
+           greater_than(0));
+  keys.add("muon_lr_ratio", &muon_lr_ratio, "Muon: multiplies lr for its matrices, so that they can differ from AdamW's parameters",
+           greater_than(0));
+  keys.add("muon_momentum", &muon_momentum, "Muon: Nesterov momentum; closer to 1 is smoother but reacts later", below_one());
+  keys.add("muon_ns_steps", &muon_ns_steps, "Muon: Newton-Schulz iterations; fewer are faster and orthogonalize less",
+           between(1, 99));
+  keys.add("muon_adjust_lr", &muon_adjust_lr,
+           "Muon: how a matrix's shape scales its update; match_rms_adamw suits AdamW's lr, original needs a higher one",
+           one_of({"match_rms_adamw", "original"}));
+  keys.add("muon_dtype", &muon_dtype,
+           "Muon: precision of the Newton-Schulz iterations; bfloat16 is faster on some devices, but layouts agree less closely",
+           one_of({"float32", "bfloat16"}));
 }
 
 void LrSchedulerConfig::declare(KeyTable& keys) {

@@ -115,6 +115,29 @@ class GlooGroup : public ProcessGroup {
     });
   }
 
+  Pending all_to_all(const std::vector<at::Tensor>& outputs, const std::vector<at::Tensor>& inputs) override {
+    std::vector<at::Tensor> on_host;  // must outlive the messages
+    on_host.reserve(inputs.size());
+    for (const at::Tensor& input : inputs) {
+      on_host.push_back(input.detach().cpu());
+    }
+    if (!outputs.front().is_cpu()) {
+      return through_host(outputs, [&](const std::vector<at::Tensor>& copies) { return all_to_all(copies, on_host); });
+    }
+    Messages messages("all-to-all");
+    name_losses(messages.what, [&] {
+      const int tag = next_tag();
+      for (int distance = 1; distance < size(); ++distance) {
+        receive(messages, outputs[after(distance)], after(distance), tag);
+      }
+      for (int distance = 1; distance < size(); ++distance) {
+        send(messages, on_host[after(size() - distance)], after(size() - distance), tag);
+      }
+    });
+    outputs[rank()].detach().copy_(on_host[rank()]);
+    return Pending([this, messages = std::move(messages), on_host] { finish(messages); });
+  }
+
   void barrier() override {
     const std::chrono::seconds timeout = std::exchange(timeout_, kForever);
     backend_->setTimeout(kForever);

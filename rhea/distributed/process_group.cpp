@@ -1,5 +1,7 @@
 #include "rhea/distributed/process_group.h"
 
+#include "rhea/core/error.h"
+
 #include <ATen/ops/empty.h>
 #include <ATen/ops/full.h>
 #include <ATen/ops/zeros.h>
@@ -19,6 +21,10 @@ class SingleRankGroup : public ProcessGroup {
   Pending all_gather(std::vector<at::Tensor> /*tensors*/) override { return {}; }
   Pending reduce_scatter(std::vector<at::Tensor> /*tensors*/) override { return {}; }
   void barrier() override {}
+  Pending all_to_all(const std::vector<at::Tensor>& outputs, const std::vector<at::Tensor>& inputs) override {
+    outputs.front().detach().copy_(inputs.front().detach());
+    return {};
+  }
 };
 
 // Large enough to hide latency, small enough to cost little memory.
@@ -48,6 +54,10 @@ T all_reduce_number(ProcessGroup& group, T value, ReduceOp op, at::ScalarType dt
 }
 
 }  // namespace
+
+Pending ProcessGroup::all_to_all(const std::vector<at::Tensor>& /*outputs*/, const std::vector<at::Tensor>& /*inputs*/) {
+  fail("this process group does not implement all_to_all()");
+}
 
 std::shared_ptr<ProcessGroup> single_rank_group() {
   return std::make_shared<SingleRankGroup>();

@@ -54,6 +54,9 @@ class ProcessGroup {
   virtual void barrier() = 0;
   // Throws as the others do if a peer is known to be lost. Sends nothing: for long work between messages.
   virtual void require_all() const {}
+  // Sends inputs[r] to rank r and fills outputs[r] with what rank r sends here. Tensors are contiguous and may be empty. Only
+  // starts. The default throws Error.
+  virtual Pending all_to_all(const std::vector<at::Tensor>& outputs, const std::vector<at::Tensor>& inputs);
 };
 
 // The group of this rank alone.

@@ -7,7 +7,6 @@
 #include <ATen/ops/zeros_like.h>
 #include <c10/core/GradMode.h>
 
-#include <limits>
 #include <set>
 #include <utility>
 
@@ -45,13 +44,6 @@ WorkAmount amount_of(const GroupUpdate& update) {
     bytes += static_cast<double>(parameter.nbytes()) * (3.0 + 2.0 * static_cast<double>(update.state.size()));
   }
   return {.bytes = bytes};
-}
-
-// [0, limit), which NaN is outside of.
-void require_below(const char* key, double value, double limit) {
-  if (!(value >= 0 && value < limit)) {
-    fail_usage("optimizer.{}: expected a number in [0, {}), found {}", key, limit, value);
-  }
 }
 
 }  // namespace
@@ -136,27 +128,10 @@ void Optimizer::load_state(const TensorMap& saved) {
   check_and_copy(saved, named_state(), "the saved optimizer state");
 }
 
-std::unique_ptr<Optimizer> build_optimizer(const OptimizerOptions& options, std::vector<NamedTensor> parameters) {
-  constexpr double kUnbounded = std::numeric_limits<double>::infinity();
-  require_below("beta1", options.beta1, 1);
-  require_below("beta2", options.beta2, 1);
-  require_below("momentum", options.momentum, 1);
-  require_below("weight_decay", options.weight_decay, kUnbounded);
-  require_below("eps", options.eps, kUnbounded);
-  if (options.decay != "all" && options.decay != "matrices") {
-    fail_usage("optimizer.decay: expected \"all\" or \"matrices\", found \"{}\"", options.decay);
+void Optimizer::wrap_rules(const std::function<std::shared_ptr<const UpdateRule>(const ParameterGroup&)>& wrap) {
+  for (Group& group : groups_) {
+    group.options.rule = wrap(group.options);
   }
-  if (options.name != "AdamW" && options.name != "SGD") {
-    fail_usage("optimizer.name: expected \"AdamW\" or \"SGD\", found \"{}\"", options.name);
-  }
-  const auto rule = options.name == "AdamW" ? adamw(options) : sgd(options);
-  ParameterGroup decaying{.rule = rule, .parameters = {}, .weight_decay = options.weight_decay};
-  ParameterGroup others{.rule = rule, .parameters = {}};
-  for (NamedTensor& parameter : parameters) {
-    const bool decays = options.decay == "all" || parameter.tensor.dim() >= 2;
-    (decays ? decaying : others).parameters.push_back(std::move(parameter));
-  }
-  return std::make_unique<Optimizer>(std::vector{std::move(decaying), std::move(others)});
 }
 
 }  // namespace rhea

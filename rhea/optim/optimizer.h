@@ -5,7 +5,8 @@
 //   optimizer->step(schedule.factor(step) * peak_lr);
 //   optimizer->zero_grad();
 //
-// An Optimizer updates groups of parameters, each by its own rule: adamw(), sgd(), or one that you write (docs/new_optimizer.md).
+// An Optimizer updates groups of parameters, each by its own rule: adamw(), sgd(), muon(), or one that you write
+// (docs/new_optimizer.md).
 //
 // Parameters are contiguous fp32 leaves, all on one device; their gradients are fp32. State lives on that device and is
 // allocated at construction. Results are the same bits every time on one machine with one number of threads.
@@ -14,6 +15,7 @@
 
 #include "rhea/optim/named_tensor.h"
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -38,9 +40,14 @@ class UpdateRule {
   virtual std::vector<std::string> state_names() const = 0;
   // Changes the parameters and their state in place. Autograd is off.
   virtual void apply(const GroupUpdate& update) const = 0;
-  // Returns whether updating a matrix shard by shard equals updating it at once, which FSDP requires. The default finds out by
-  // calling apply() on a small matrix named `name`; override it if apply() has side effects or draws random numbers.
+  // Declares whether the rule is elementwise, or more exactly whether updating a matrix shard by shard equals updating it at
+  // once. Under FSDP, other rules get full matrices (rhea/parallel/sharded_optimizer.h).
   virtual bool is_shardable(std::string_view name) const;
+  // Declares whether the update of a parameter is independent of the others in its group. FSDP requires this of a rule that is
+  // not shardable.
+  // Both defaults find out by calling apply() on small matrices named `name`. Override them if apply() has side effects, draws
+  // random numbers or treats small matrices differently.
+  virtual bool is_per_parameter(std::string_view name) const;
 };
 
 struct ParameterGroup {
@@ -70,6 +77,9 @@ class Optimizer {
   // Throws UsageError if one of these sharded parameters has a rule that is not shardable.
   void require_shardable(const std::vector<std::string>& sharded) const;
 
+  // Replaces the rule of each group with what `wrap` returns for it: a rule with the same state_names().
+  void wrap_rules(const std::function<std::shared_ptr<const UpdateRule>(const ParameterGroup&)>& wrap);
+
  private:
   struct Group {
     ParameterGroup options;
@@ -81,8 +91,15 @@ class Optimizer {
   at::Tensor step_;
 };
 
+struct MuonOptions {
+  double momentum = 0.95;             // Nesterov, [0, 1)
+  std::int64_t ns_steps = 5;          // Newton-Schulz iterations
+  bool match_rms_adamw = true;        // scales updates by 0.2 sqrt(max(rows, columns)); false: by sqrt(max(1, rows / columns))
+  at::ScalarType dtype = at::kFloat;  // of the iterations; torch.optim.Muon always uses bf16
+};
+
 struct OptimizerOptions {
-  std::string name = "AdamW";  // "AdamW" or "SGD"
+  std::string name = "AdamW";  // "AdamW", "SGD", or "Muon": for the matrices of numbered layers, with AdamW for the rest
   double beta1 = 0.9;          // AdamW: decay of the first moment, [0, 1)
   double beta2 = 0.95;         // AdamW: decay of the second moment, [0, 1)
   double eps = 1e-8;           // AdamW: added to the root of the second moment
@@ -90,11 +107,18 @@ struct OptimizerOptions {
   std::string decay = "all";   // which parameters decay: "all", or "matrices" (two dimensions and more)
   double momentum = 0.0;       // SGD: 0 keeps no state
   bool nesterov = false;       // SGD: looks ahead along the momentum
+  // Factors on the learning rate, and with it on decoupled weight decay.
+  double loraplus_lr_ratio = 1.0;   // of lora_B matrices (Hayou et al., "LoRA+", 2024)
+  double embedding_lr_ratio = 1.0;  // of embedding matrices
+  double muon_lr_ratio = 1.0;       // of the matrices that Muon updates
+  MuonOptions muon = {};
 };
 
 // PyTorch's fused kernels, one pass over memory a step. They use beta1, beta2 and eps, or momentum.
 std::shared_ptr<const UpdateRule> adamw(const OptimizerOptions& options);
 std::shared_ptr<const UpdateRule> sgd(const OptimizerOptions& options);
+// Orthogonalizes the momentum, as torch.optim.Muon. For matrices only.
+std::shared_ptr<const UpdateRule> muon(const MuonOptions& options);
 
 // Checks the options (UsageError naming the key of the [optimizer] section) and builds what `options.name` says.
 std::unique_ptr<Optimizer> build_optimizer(const OptimizerOptions& options, std::vector<NamedTensor> parameters);

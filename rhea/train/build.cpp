@@ -444,7 +444,14 @@ std::unique_ptr<Optimizer> build_optimizer(const OptimizerConfig& config, std::v
                           .eps = config.eps,
                           .weight_decay = config.weight_decay,
                           .decay = config.decay_parameters,
-                          .momentum = config.momentum},
+                          .momentum = config.momentum,
+                          .loraplus_lr_ratio = config.loraplus_lr_ratio,
+                          .embedding_lr_ratio = config.embedding_lr_ratio,
+                          .muon_lr_ratio = config.muon_lr_ratio,
+                          .muon = {.momentum = config.muon_momentum,
+                                   .ns_steps = config.muon_ns_steps,
+                                   .match_rms_adamw = config.muon_adjust_lr == "match_rms_adamw",
+                                   .dtype = config.muon_dtype == "bfloat16" ? at::kBFloat16 : at::kFloat}},
                          std::move(parameters));
 }
 

@@ -10,6 +10,7 @@
 #include "rhea/distributed/world.h"
 #include "rhea/models/model.h"
 #include "rhea/parallel/layout.h"
+#include "rhea/parallel/sharded_optimizer.h"
 #include "rhea/tokenizers/tokenizer.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/run_folder.h"
@@ -45,16 +46,6 @@ void require_finite(const Model& model, std::int64_t step) {
   }
 }
 
-std::vector<std::string> sharded_parameter_names(const Model& model) {
-  std::vector<std::string> names;
-  for (const Parameter& parameter : model.parameters()) {
-    if (parameter.is_sharded()) {
-      names.push_back(parameter.name);
-    }
-  }
-  return names;
-}
-
 }  // namespace
 
 Checkpointer::Checkpointer(const TrainConfig& config, const World& world, const Layout& layout, RunFolder& folder,
@@ -76,7 +67,7 @@ fs::path Checkpointer::path_of(std::int64_t step) const {
 }
 
 std::optional<std::int64_t> Checkpointer::load(const TrainingState& state) {
-  state.optimizer.require_shardable(sharded_parameter_names(state.model));
+  shard_optimizer(state.optimizer, state.model, layout_);
   world_.wait_for_all();  // data may have taken some ranks long
   const StartingPoint& start = folder_.start();
   if (config_.checkpoint.enable) {

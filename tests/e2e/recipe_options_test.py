@@ -17,6 +17,7 @@ from replica_job import start_lighthouse
 from tiny_base import make_base
 
 SGD, VALIDATE = "optimizer.name=SGD", "validation.enable=true"
+MUON = "optimizer.name=Muon"
 SPIKY = "training.steps=140 optimizer.lr=1e-9"  # fills the window of the outlier guard
 # Each changes the weights or the metrics. Options before the last one are given to the control run too.
 CHANGES_TRAINING = f"""
@@ -48,6 +49,13 @@ optimizer.beta2=0.5
 optimizer.eps=0.1
 optimizer.weight_decay=5
 optimizer.decay_parameters=matrices
+optimizer.embedding_lr_ratio=3
+{MUON}
+{MUON} optimizer.muon_lr_ratio=3
+{MUON} optimizer.muon_momentum=0.5
+{MUON} optimizer.muon_ns_steps=2
+{MUON} optimizer.muon_adjust_lr=original
+{MUON} optimizer.muon_dtype=bfloat16
 {SPIKY} optimizer.skip_loss_zscore=0.01
 {SPIKY} optimizer.skip_grad_norm_zscore=0.01
 lr_scheduler.warmup_steps=3
@@ -84,6 +92,8 @@ dataset.prompt_template=nothing
 dataset.chat_template=nothing
 dataset.chat_date=2001-01-01
 dataset.train_on=last
+optimizer.loraplus_lr_ratio=4
+optimizer.muon_momentum=0.5
 parallelism.data_parallel_replicate_degree=3
 parallelism.data_parallel_shard_degree=3
 checkpoint.load_step=3

@@ -140,6 +140,12 @@ void check(const FaultTolerantConfig& config) {
     fail_usage("fault_tolerance.replica_id = {} must be less than fault_tolerance.group_size = {}",
                config.fault_tolerance.replica_id, config.fault_tolerance.group_size);
   }
+  // DiLoCo's replicas share only the outer update, which is elementwise.
+  if (config.optimizer.name == "Muon" && dynamic_cast<const DilocoConfig*>(&config) == nullptr) {
+    fail_usage(
+        "optimizer.name=Muon: replicas must compute bitwise identical updates, but Muon's matmuls depend on the CPU and the "
+        "number of threads. Use AdamW, or the pretrain_diloco recipe");
+  }
 }
 
 void adapt_to_group(FaultTolerantConfig& config, int ranks) {
@@ -174,6 +180,7 @@ FaultTolerantConfig for_this_torchft_group(const FaultTolerantConfig& config, in
   const std::pair<bool, const char*> refused[] = {
       {config.optimizer.name != "AdamW", "optimizer.name"},
       {config.optimizer.decay_parameters != "all", "optimizer.decay_parameters"},
+      {config.optimizer.embedding_lr_ratio != 1, "optimizer.embedding_lr_ratio"},
       {config.optimizer.skip_loss_zscore > 0, "optimizer.skip_loss_zscore"},
       {config.optimizer.skip_grad_norm_zscore > 0, "optimizer.skip_grad_norm_zscore"},
       {config.training.mixed_precision_param == "float16", "training.mixed_precision_param=float16"},

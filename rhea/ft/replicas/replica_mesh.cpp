@@ -20,6 +20,9 @@ class ReplicaMesh::Link final : public ProcessGroup {
   void broadcast(at::Tensor& tensor, int root) override { group_->broadcast(tensor, root); }
   Pending all_gather(std::vector<at::Tensor> tensors) override { return group_->all_gather(std::move(tensors)); }
   Pending reduce_scatter(std::vector<at::Tensor> tensors) override { return group_->reduce_scatter(std::move(tensors)); }
+  Pending all_to_all(const std::vector<at::Tensor>& outputs, const std::vector<at::Tensor>& inputs) override {
+    return group_->all_to_all(outputs, inputs);
+  }
   void barrier() override { group_->barrier(); }
   void require_all() const override { group_->require_all(); }
 

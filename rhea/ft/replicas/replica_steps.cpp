@@ -2,13 +2,30 @@
 
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
+#include "rhea/models/model.h"
+#include "rhea/optim/optimizer.h"
 #include "rhea/train/run_length.h"
 
 namespace rhea {
+namespace {
+
+// Rules that are not elementwise need collectives under FSDP, and a committed update cannot be retried if those fail.
+void require_update_without_collectives(const TrainingState& state) {
+  std::vector<std::string> sharded;
+  for (const Parameter& parameter : state.model.parameters()) {
+    if (parameter.is_sharded()) {
+      sharded.push_back(parameter.name);
+    }
+  }
+  (state.outer_optimizer != nullptr ? *state.outer_optimizer : state.optimizer).require_shardable(sharded);
+}
+
+}  // namespace
 
 std::unique_ptr<Replicas> build_replicas(const FaultTolerantConfig& config, RunContext& run, ReplicaMesh& mesh,
                                          LrSchedule& schedule, std::function<StepTotals(std::span<const Microbatch>)> compute,
                                          std::function<Update(const StepTotals&)> update) {
+  require_update_without_collectives(run.state);
   StepFunctions functions;
   functions.goes_on = [&run] { return should_continue_training(run.state.progress, run.budget); };
   functions.read = [&run, &schedule] {

@@ -2,6 +2,7 @@
 
 #include "rhea/config/train_config.h"
 #include "rhea/models/model.h"
+#include "rhea/optim/parameter_role.h"
 #include "rhea/train/build.h"
 
 #include <fmt/format.h>
@@ -113,6 +114,27 @@ std::vector<Moment> plain_backward(const MemoryPlanOptions& options, std::int64_
           {.gradients = own + from_others(head, options.replicas)}};
 }
 
+struct MuonBytes {
+  std::int64_t matrices = 0;  // all that Muon updates, unsharded
+  std::int64_t buffers = 0;   // while it updates the largest
+};
+
+MuonBytes muon_bytes(const Model& model, const MemoryPlanOptions& options) {
+  MuonBytes bytes;
+  for (const Parameter& parameter : model.parameters()) {
+    const bool is_trained = options.frozen_parameters == 0 || parameter.is_trained();
+    if (!is_trained || role_of(parameter.name, std::ssize(parameter.shape)) != ParameterRole::kHiddenMatrix) {
+      continue;
+    }
+    // The input, two iterates and a packed operand; under FSDP also the gathered weight, gradient and momentum. Beside them, a
+    // Gram matrix and its polynomial.
+    const std::int64_t copies = options.shards > 1 ? 7 : 4, side = std::ranges::min(parameter.shape);
+    bytes.matrices += parameter.numel() * kFloatBytes;
+    bytes.buffers = std::max(bytes.buffers, (copies * parameter.numel() + 2 * side * side) * kFloatBytes);
+  }
+  return bytes;
+}
+
 }  // namespace
 
 MemoryPlan plan_memory(const Model& model, const MemoryPlanOptions& options) {
@@ -124,7 +146,8 @@ MemoryPlan plan_memory(const Model& model, const MemoryPlanOptions& options) {
 
   MemoryPlan plan;
   plan.program = kProgram;
-  plan.optimizer = trained * options.optimizer_slots;
+  const MuonBytes muon = options.uses_muon ? muon_bytes(model, options) : MuonBytes();
+  plan.optimizer = trained * options.optimizer_slots - muon.matrices / options.shards;
   const std::int64_t weights = trained + options.frozen_bytes, saved = trained + plan.optimizer;
   plan.checkpoint = options.saves_copies ? saved : 0;
 
@@ -140,7 +163,8 @@ MemoryPlan plan_memory(const Model& model, const MemoryPlanOptions& options) {
   const std::vector<Moment> moments =
       options.shards == 1 ? plain_backward(options, head, trained, passes)
                           : shared_backward(whole_matrices(model, options, value_bytes), options, shape.tied, trained, passes);
-  std::int64_t training = 0, borrowed = 0;
+  plan.buffers = std::max(plan.buffers, muon.buffers);
+  std::int64_t training = trained + muon.buffers, borrowed = 0;  // the optimizer's step has all gradients
   for (const Moment& moment : moments) {
     training = std::max(training, moment.total());
     borrowed = std::max(borrowed, moment.weights);
@@ -160,7 +184,7 @@ MemoryPlan plan_memory(const Model& model, const MemoryPlanOptions& options) {
 }
 
 MemoryPlanOptions memory_plan_options(const TrainConfig& config, const Model& model, int ranks, at::Device device) {
-  const bool is_adam = config.optimizer.name == "AdamW";
+  const bool is_adam = config.optimizer.name != "SGD";
   std::int64_t frozen = 0, frozen_bytes = 0;
   for (const Parameter& parameter : model.parameters()) {
     if (!parameter.is_trained()) {
@@ -188,7 +212,8 @@ MemoryPlanOptions memory_plan_options(const TrainConfig& config, const Model& mo
                              config.copies_of_weights(),
           .validation_rows = config.validation.enable ? config.validation.local_batch_size : 0,
           .saves = device.is_cpu() && config.checkpoint.enable,
-          .saves_copies = device.is_cpu() && config.checkpoint.enable && config.checkpoint.async_mode == "async"};
+          .saves_copies = device.is_cpu() && config.checkpoint.enable && config.checkpoint.async_mode == "async",
+          .uses_muon = config.optimizer.name == "Muon"};
 }
 
 std::string to_line(const MemoryPlan& plan) {

@@ -78,7 +78,7 @@ void log_learning_rate(const FinetuneConfig& config) {
   constexpr double kHighForAllWeights = 1e-4;
   const bool is_full = config.adapter.kind == "none";
   log_info("{} fine-tuning with optimizer.lr = {}", is_full ? "full" : "LoRA", config.optimizer.lr);
-  if (is_full && config.optimizer.name == "AdamW" && config.optimizer.lr >= kHighForAllWeights) {
+  if (is_full && config.optimizer.name != "SGD" && config.optimizer.lr >= kHighForAllWeights) {
     log_warning("this learning rate suits LoRA, but full fine-tuning may forget what the model knew: 5e-6 to 5e-5 is usual");
   }
 }
