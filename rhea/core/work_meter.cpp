@@ -42,6 +42,10 @@ WorkRecording::~WorkRecording() {
 }
 
 void WorkScope::begin(Work work, const WorkAmount& amount) {
+  count_flops(amount.flops - amount.recomputed_flops);
+  if (meter_ == nullptr) {
+    return;
+  }
   outer_ = meter_->switch_to(work);
   WorkTotal& total = meter_->totals_[static_cast<std::size_t>(work)];
   total.amount.flops += amount.flops;

@@ -8,8 +8,11 @@
 //   }
 //   total_of(meter.totals(), Work::kMatmul).seconds
 //
-// When nothing is recorded, a scope costs one look at a thread-local pointer, and its amount is not computed.
+// A scope also adds its FLOPs to the thread's FlopCounter. Without a meter and a counter, it costs two looks at thread-local
+// pointers, and its amount is not computed.
 #pragma once
+
+#include "rhea/core/flop_counter.h"
 
 #include <array>
 #include <chrono>
@@ -40,6 +43,7 @@ std::string_view name_of(Work work);  // "matmul"
 struct WorkAmount {
   double flops = 0;
   double bytes = 0;  // read and written, each once
+  double recomputed_flops = 0;  // the part of `flops` that repeats the forward pass, which MFU leaves out
 };
 
 struct WorkTotal {
@@ -97,10 +101,10 @@ class WorkScope {
  public:
   explicit WorkScope(Work work) : WorkScope(work, [] { return WorkAmount{}; }) {}
 
-  // amount() is called only where the thread is recorded.
+  // amount() is called only where the thread is recorded or counted.
   template <class Amount>
   WorkScope(Work work, Amount&& amount) : meter_(WorkMeter::current()) {
-    if (meter_ != nullptr) {
+    if (meter_ != nullptr || FlopCounting::current()) {
       begin(work, std::forward<Amount>(amount)());
     }
   }

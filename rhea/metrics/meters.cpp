@@ -41,14 +41,15 @@ std::optional<double> peak_flops(std::string_view device_name) {
 
 PeakFlops::PeakFlops(std::function<double()> measure) : measure_(std::move(measure)), peak_(measure_()) {}
 
-double PeakFlops::utilization(double flops_per_second) {
-  if (!(peak_ > 0.0)) {
-    return -1.0;
+void PeakFlops::measure_if_due(double seconds) {
+  if (seconds >= due_seconds_) {
+    peak_ = std::max(peak_, measure_());
+    due_seconds_ = 4 * seconds;
   }
-  if (flops_per_second > peak_) {
-    peak_ = std::max(measure_(), flops_per_second);
-  }
-  return flops_per_second / peak_;
+}
+
+double PeakFlops::utilization(double flops_per_second) const {
+  return peak_ > 0.0 ? flops_per_second / peak_ : -1.0;
 }
 
 }  // namespace rhea

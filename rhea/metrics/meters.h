@@ -16,7 +16,9 @@ struct ThroughputWindow {
   std::int64_t tokens = 0;
   double seconds = 0.0;            // training only: what was excluded is not in it
   double data_wait_seconds = 0.0;  // the sum over the window
+  double flops = 0.0;              // executed by the model
 
+  double flops_per_second() const { return seconds > 0.0 ? flops / seconds : 0.0; }
   double tokens_per_second() const { return seconds > 0.0 ? static_cast<double>(tokens) / seconds : 0.0; }
   double step_seconds() const { return steps > 0 ? seconds / static_cast<double>(steps) : 0.0; }
   double step_data_wait_seconds() const { return steps > 0 ? data_wait_seconds / static_cast<double>(steps) : 0.0; }
@@ -35,6 +37,7 @@ class ThroughputMeter {
   explicit ThroughputMeter(double now) : window_start_(now) {}
 
   void add_step(std::int64_t tokens, double data_wait_seconds);
+  void add_flops(double flops) { window_.flops += flops; }
   void exclude(double seconds) { excluded_ += seconds; }
 
   // The window's figures; a new one starts. Divided by the steps really made in it, so the first line is right too.
@@ -50,22 +53,27 @@ class ThroughputMeter {
 // Nothing for other devices: a CPU's peak is measured, and a guess would make the MFU wrong.
 std::optional<double> peak_flops(std::string_view device_name);
 
-// The peak of one device, never below what training has reached. A measurement may be too low when other processes disturb it;
-// a faster training step proves that.
+// The peak of one device: the best of its measurements, since a disturbance can only lower one. It never depends on the speed of
+// training.
 class PeakFlops {
  public:
-  // `measure` returns FLOP/s, below 0 if they are not known. Called now, and again after each proof.
+  // `measure` returns FLOP/s, below 0 if they are not known. Called now, and by measure_if_due().
   explicit PeakFlops(std::function<double()> measure);
+
+  // Measures again once `seconds` have passed since construction: after 2, then after four times as many as at the last
+  // measurement. A run that starts on a busy machine thus finds the peak later, at little cost.
+  void measure_if_due(double seconds);
 
   // FLOP/s; below 0: not known.
   double value() const { return peak_; }
 
-  // The share of the peak that these FLOP/s are, 0 to 1. Below 0: not known.
-  double utilization(double flops_per_second);
+  // Returns these FLOP/s divided by the peak, without clamping. Below 0: not known.
+  double utilization(double flops_per_second) const;
 
  private:
   std::function<double()> measure_;
   double peak_;
+  double due_seconds_ = 2.0;
 };
 
 }  // namespace rhea

@@ -15,7 +15,7 @@ struct StepMetrics {
   std::int64_t tokens = 0;         // seen by all ranks since the start of the run
   double tokens_per_second = 0.0;  // per device, over the window
   double tflops = 0.0;             // model FLOP/s per device / 1e12, over the window
-  double mfu = -1.0;               // model FLOP/s as a share of the device's peak, 0 to 1; below 0: the peak is not known
+  double mfu = -1.0;               // model FLOP/s as a share of the device's peak, not clamped; below 0: not known
   double memory_gib = 0.0;         // peak of the window on this device (CPU: resident memory of the process)
   double memory_share = 0.0;       // the same as a share of the device's memory, 0 to 1
   double step_seconds = 0.0;       // a step's mean duration over the window

@@ -65,7 +65,8 @@ WorkAmount attention_amount(const at::Tensor& query, const at::Tensor& document_
   if (document_starts.defined()) {
     pairs -= document_starts.sum().item<std::int64_t>();
   }
-  return {.flops = 2.0 * products * static_cast<double>(pairs * query.size(2) * query.size(3))};
+  const double each = 2.0 * static_cast<double>(pairs * query.size(2) * query.size(3));
+  return {.flops = products * each, .recomputed_flops = products == 5 ? each : 0};  // backward recomputes the scores
 }
 
 at::Tensor blocked_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
@@ -177,10 +178,11 @@ at::Tensor causal_attention(const at::Tensor& query, const at::Tensor& key, cons
     return blocked_attention(query, key, value, document_starts);
   }
   const WorkScope scope(Work::kAttention, [&] { return attention_amount(query, document_starts, 2); });
-  if (document_starts.defined()) {
-    return aten_attention(query, key, value, document_mask(document_starts), false);
-  }
-  return aten_attention(query, key, value, std::nullopt, true);
+  const at::Tensor output = document_starts.defined() ? aten_attention(query, key, value, document_mask(document_starts), false)
+                                                      : aten_attention(query, key, value, std::nullopt, true);
+  // ATen's backward pass opens no WorkScope.
+  const double backward_flops = FlopCounting::current() ? attention_amount(query, document_starts, 4).flops : 0;
+  return when_backward(output, [backward_flops] { count_flops(backward_flops); });
 }
 
 at::Tensor cached_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value, std::int64_t window) {

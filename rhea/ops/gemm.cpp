@@ -161,9 +161,11 @@ void add_product(const at::Tensor& sums, const at::Tensor& a, const at::Tensor& 
 }
 
 // Of a [m, k] and a factor of so many columns.
-WorkScope product_scope(const at::Tensor& a, std::int64_t columns) {
-  return WorkScope(Work::kMatmul,
-                   [&] { return WorkAmount{.flops = 2.0 * static_cast<double>(a.numel()) * static_cast<double>(columns)}; });
+WorkScope product_scope(const at::Tensor& a, std::int64_t columns, const LowRankTerm* term = nullptr) {
+  return WorkScope(Work::kMatmul, [&] {
+    const std::int64_t per_column = a.numel() + (term != nullptr ? term->left.numel() : 0);
+    return WorkAmount{.flops = 2.0 * static_cast<double>(per_column) * static_cast<double>(columns)};
+  });
 }
 
 }  // namespace
@@ -200,12 +202,12 @@ at::Tensor multiply(const at::Tensor& a, const PreparedFactor& b, at::ScalarType
 }
 
 at::Tensor multiply(const at::Tensor& a, const at::Tensor& b, at::ScalarType dtype, const LowRankTerm* term) {
-  const WorkScope scope = product_scope(a, b.size(1));
+  const WorkScope scope = product_scope(a, b.size(1), term);
   return product(a, b, dtype, term);
 }
 
 void multiply_into(const at::Tensor& result, const at::Tensor& a, const at::Tensor& b, const LowRankTerm* term) {
-  const WorkScope scope = product_scope(a, b.size(1));
+  const WorkScope scope = product_scope(a, b.size(1), term);
   write_product(result, a, b, term);
 }
 

@@ -34,6 +34,7 @@ class CustomNode : public torch::autograd::Node {
       return variable_list(num_outputs());
     }
     const WorkRecording recording(meter_);
+    const FlopCounting counting(flop_counter_);
     variable_list grad_inputs = backward_(grad_outputs);
     TORCH_INTERNAL_ASSERT(grad_inputs.size() == num_outputs(), name_, " returned ", grad_inputs.size(), " gradients");
     return grad_inputs;
@@ -43,6 +44,7 @@ class CustomNode : public torch::autograd::Node {
   std::string name_;
   Backward backward_;
   WorkMeter* meter_ = WorkMeter::current();  // backward may run on another thread
+  std::shared_ptr<FlopCounter> flop_counter_ = FlopCounting::current();
 };
 
 // Graph nodes are shared_ptr up to libtorch 2.12 and intrusive_ptr since.
@@ -122,7 +124,11 @@ at::Tensor checkpoint(std::function<at::Tensor(const at::Tensor&)> f, const at::
   auto backward = [f = std::move(f), saved, wants_x](at::TensorList grad) -> std::vector<at::Tensor> {
     const at::AutoGradMode with_grad(true);
     const at::Tensor again = saved.detach().set_requires_grad(wants_x);
-    f(again).backward(grad[0]);
+    const auto recompute = [&] {
+      const Recomputation uncounted;
+      return f(again);
+    };
+    recompute().backward(grad[0]);
     return {again.grad()};
   };
   return with_gradient("checkpoint", {input}, {y.detach()}, std::move(backward))[0];

@@ -1,6 +1,7 @@
 #include "rhea/train/gradients.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/flop_counter.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/models/model.h"
 #include "rhea/optim/clip.h"
@@ -39,6 +40,8 @@ at::Tensor cross_entropy(Model& model, const Microbatch& microbatch) {
 StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatches, const Layout& layout,
                              MixedPrecision& precision, const LossFunction& loss_function) {
   clear_gradients(model);
+  const auto counter = std::make_shared<FlopCounter>();
+  const FlopCounting counting(counter);
   const at::Device device = model.device();
   const std::vector<std::int64_t> labels = count_labels(microbatches, *layout.ranks);
   StepLosses losses;
@@ -68,6 +71,7 @@ StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatc
     end_microbatch(layout, model, /*is_last=*/labels_left == 0);
   }
   precision.unscale(gradients_of(trained_parameters(model)), *layout.ranks);
+  losses.flops = counter->flops;
   return losses;
 }
 
@@ -79,6 +83,7 @@ StepLosses sum_of(std::span<const StepLosses> steps) {
     sum.global_valid_labels += step.global_valid_labels;
     sum.tokens += step.tokens;
     sum.computed_tokens += step.computed_tokens;
+    sum.flops += step.flops;
     sum.activation_bytes = std::max(sum.activation_bytes, step.activation_bytes);
   }
   return sum;

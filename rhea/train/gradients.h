@@ -29,6 +29,7 @@ struct StepLosses {
   std::int64_t tokens = 0;               // in this rank's rows, targets or not
   std::int64_t computed_tokens = 0;      // those that the model saw
   std::int64_t activation_bytes = 0;     // kept for backward at its start, of the largest whole microbatch; 0: not known
+  double flops = 0;                      // executed in this rank's forward and backward passes, without recomputation
 };
 
 // Of several steps as if they were one.

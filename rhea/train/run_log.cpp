@@ -34,6 +34,10 @@ double peak_of(const World& world, at::ScalarType dtype) {
   return world.device().is_cpu() ? ops::measure_gemm_peak(world.device(), dtype) : peak_flops(world.device_name()).value_or(-1.0);
 }
 
+std::string describe_flops_per_second(double rate) {
+  return rate < 1e12 ? fmt::format("{:.0f} GFLOP/s", rate / 1e9) : fmt::format("{:.1f} TFLOP/s", rate / 1e12);
+}
+
 LoggerOptions logger_options(const TrainConfig& config, const World& world, std::optional<std::int64_t> resumed_step) {
   const fs::path folder = config.job.dump_folder;
   LoggerOptions options;
@@ -56,7 +60,6 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
                std::optional<std::int64_t> resumed_step)
     : config_(config),
       world_(world),
-      flops_per_token_(static_cast<double>(model.causal_flops_per_token(config.training.seq_len))),
       peak_flops_([&world, dtype = model.compute_dtype()] { return world.rank() == 0 ? peak_of(world, dtype) : -1.0; }),
       plan_(plan_memory(model, memory_plan_options(config, model, world.size(), world.device()))),
       resumed_step_(resumed_step),
@@ -85,15 +88,24 @@ void RunLog::log_head(const Model& model) const {
   log_info("batch: {}", describe_batch(config_.training, world_.size()));
   log_info("planned memory per rank: {}", to_line(plan_));
   if (const double peak = peak_flops_.value(); peak > 0) {
-    const bool small = peak < 1e12;
-    log_info("device: {}, {:.{}f} {} in matmuls", world_.device_name(), peak / (small ? 1e9 : 1e12), small ? 0 : 1,
-             small ? "GFLOP/s" : "TFLOP/s");
+    log_info("device: {}, {} in matmuls", world_.device_name(), describe_flops_per_second(peak));
+  }
+}
+
+void RunLog::update_peak() {
+  constexpr double kWorthTelling = 1.05;
+  const double before = peak_flops_.value(), now = monotonic_seconds();
+  peak_flops_.measure_if_due(now - start_seconds_);
+  meter_.exclude(monotonic_seconds() - now);
+  if (before > 0 && peak_flops_.value() > kWorthTelling * before) {
+    log_info("mfu now refers to {}, a better measurement of the device", describe_flops_per_second(peak_flops_.value()));
   }
 }
 
 void RunLog::count_step(const Progress& progress, const Budget& budget, const StepLosses& losses, double data_wait_seconds) {
   log_activations(losses.activation_bytes);
   meter_.add_step(losses.computed_tokens, data_wait_seconds);
+  meter_.add_flops(losses.flops);
   logger_->show_progress(progress.step, progress.planned_steps, share_done(progress, budget));
 }
 
@@ -114,6 +126,7 @@ void RunLog::log(const Progress& progress, const StepTotals& totals, double lr) 
   if (totals.valid_labels == 0) {
     return;  // no target in the step: it was skipped, and a warning has said so
   }
+  update_peak();
   const ThroughputWindow window = meter_.take_window(monotonic_seconds());
   const DeviceMemory memory = peak_device_memory(world_.device());
   StepMetrics metrics;
@@ -124,8 +137,8 @@ void RunLog::log(const Progress& progress, const StepTotals& totals, double lr) 
   metrics.lr = lr;
   metrics.tokens = progress.tokens;
   metrics.tokens_per_second = window.tokens_per_second();
-  metrics.tflops = flops_per_token_ * metrics.tokens_per_second / 1e12;
-  metrics.mfu = peak_flops_.utilization(flops_per_token_ * metrics.tokens_per_second);
+  metrics.tflops = window.flops_per_second() / 1e12;
+  metrics.mfu = window.flops > 0 ? peak_flops_.utilization(window.flops_per_second()) : -1.0;
   metrics.memory_gib = memory.peak_gib;
   metrics.memory_share = memory.share;
   metrics.step_seconds = window.step_seconds();

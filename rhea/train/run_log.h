@@ -52,11 +52,12 @@ class RunLog {
  private:
   void log_head(const Model& model) const;
   void log_activations(std::int64_t measured_bytes);
+  void update_peak();
 
   const TrainConfig& config_;
   const World& world_;
-  double flops_per_token_;
   PeakFlops peak_flops_;
+  double start_seconds_ = monotonic_seconds();
   MemoryPlan plan_;
   bool has_logged_activations_ = false;
   std::optional<std::int64_t> resumed_step_;
