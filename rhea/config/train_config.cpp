@@ -117,7 +117,8 @@ void TrainingConfig::declare(KeyTable& keys) {
 
 void OptimizerConfig::declare(KeyTable& keys) {
   keys.section("optimizer", "How gradients change the weights");
-  keys.add("name", &name, "the optimizer; Muon updates the matrices of the layers and leaves embeddings, head and vectors to AdamW",
+  keys.add("name", &name,
+           "the optimizer; Muon updates the matrices of the layers and leaves embeddings, head and vectors to AdamW",
            one_of({"AdamW", "SGD", "Muon"}));
   keys.add("lr", &lr, "peak learning rate; if it is too high the loss diverges, if it is too low the loss falls slowly",
            at_least(0));
@@ -141,8 +142,8 @@ void OptimizerConfig::declare(KeyTable& keys) {
   keys.add("embedding_lr_ratio", &embedding_lr_ratio,
            "multiplies lr for embedding matrices, and for the head if it is tied; above 1 helps short runs from scratch",
            greater_than(0));
-  keys.add("muon_lr_ratio", &muon_lr_ratio, "Muon: multiplies lr for its matrices, so that they can differ from AdamW's parameters",
-           greater_than(0));
+  keys.add("muon_lr_ratio", &muon_lr_ratio,
+           "Muon: multiplies lr for its matrices, so that they can differ from AdamW's parameters", greater_than(0));
   keys.add("muon_momentum", &muon_momentum, "Muon: Nesterov momentum; closer to 1 is smoother but reacts later", below_one());
   keys.add("muon_ns_steps", &muon_ns_steps, "Muon: Newton-Schulz iterations; fewer are faster and orthogonalize less",
            between(1, 99));

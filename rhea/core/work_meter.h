@@ -42,7 +42,7 @@ std::string_view name_of(Work work);  // "matmul"
 
 struct WorkAmount {
   double flops = 0;
-  double bytes = 0;  // read and written, each once
+  double bytes = 0;             // read and written, each once
   double recomputed_flops = 0;  // the part of `flops` that repeats the forward pass, which MFU leaves out
 };
 

@@ -56,7 +56,8 @@ void require_effect(const OptimizerOptions& options, const std::vector<NamedTens
     fail_usage("optimizer.loraplus_lr_ratio = {} needs a LoRA adapter, and this run trains none", options.loraplus_lr_ratio);
   }
   if (options.embedding_lr_ratio != 1 && std::ranges::none_of(parameters, is_embedding_matrix)) {
-    fail_usage("optimizer.embedding_lr_ratio = {} has no effect: this run trains no embedding matrix", options.embedding_lr_ratio);
+    fail_usage("optimizer.embedding_lr_ratio = {} has no effect: this run trains no embedding matrix",
+               options.embedding_lr_ratio);
   }
   if (options.name == "Muon" && std::ranges::none_of(parameters, is_hidden_matrix)) {
     fail_usage("optimizer.name=Muon found no matrix in a numbered layer, such as layers.0.attention.wq.weight: use AdamW");

@@ -46,7 +46,8 @@ class MuonRule final : public UpdateRule {
     for (std::size_t i = 0; i < update.parameters.size(); ++i) {
       const at::Tensor &weight = update.parameters[i], &gradient = update.gradients[i], &momentum = update.state[0][i];
       momentum.lerp_(gradient, 1 - options_.momentum);
-      const at::Tensor direction = orthogonalize(gradient.lerp(momentum, options_.momentum).to(options_.dtype), options_.ns_steps);
+      const at::Tensor direction =
+          orthogonalize(gradient.lerp(momentum, options_.momentum).to(options_.dtype), options_.ns_steps);
       weight.mul_(1 - update.lr * update.weight_decay).add_(direction, -update.lr * lr_adjustment(weight));
     }
   }

@@ -4,8 +4,8 @@
 //   lora_runner MODEL INPUT.safetensors OUTPUT.safetensors
 //
 // INPUT: tokens and labels [steps, rows, seq]. Its metadata: layout: neighbours has queries and keys as GGUF files of the llama
-// architecture do; steps, lr; load, save: adapter folders, or empty; rank: of a new adapter, or 0. Without both, all weights are
-// trained.
+// architecture do; steps, lr, loraplus; load, save: adapter folders, or empty; rank: of a new adapter, or 0. Without both, all
+// weights are trained.
 #include "rhea/checkpoint/safetensors.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/optim/optimizer.h"
@@ -53,11 +53,12 @@ void make_trainable(Model& model, const Pretrained& source, std::int64_t rank) {
   }
 }
 
-std::vector<at::Tensor> train(Model& model, const SafetensorsFile& input, std::int64_t steps, double lr) {
+std::vector<at::Tensor> train(Model& model, const SafetensorsFile& input, std::int64_t steps, double lr, double loraplus) {
   const at::Tensor tokens = input.load("tokens"), labels = input.load("labels");
   const auto alone = single_rank_group();
   MixedPrecision precision("float32", model, at::kCPU);
-  const auto optimizer = build_optimizer({.beta2 = 0.999, .weight_decay = 0.01}, trained_parameters(model));
+  const auto optimizer =
+      build_optimizer({.beta2 = 0.999, .weight_decay = 0.01, .loraplus_lr_ratio = loraplus}, trained_parameters(model));
   std::vector<at::Tensor> losses;
   for (std::int64_t step = 0; step < steps; ++step) {
     const Microbatch batch{
@@ -77,7 +78,8 @@ void run(const char* model_path, const char* input_path, const char* output_path
   const auto model = load_model(source, metadata.at("layout"));
   make_trainable(*model, source, std::stoll(metadata.at("rank")));
 
-  const std::vector<at::Tensor> losses = train(*model, input, std::stoll(metadata.at("steps")), std::stod(metadata.at("lr")));
+  const std::vector<at::Tensor> losses =
+      train(*model, input, std::stoll(metadata.at("steps")), std::stod(metadata.at("lr")), std::stod(metadata.at("loraplus")));
   const auto logits = [&] {
     const c10::NoGradGuard no_grad;
     return model->logits(model->hidden_states({input.load("tokens")[0], {}})).contiguous();

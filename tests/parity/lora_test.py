@@ -19,6 +19,7 @@ import pretrained_test
 import torch
 import torch.nn.functional as F
 from peft import LoraConfig, PeftModel, get_peft_model
+from peft.optimizers import create_loraplus_optimizer
 from safetensors.torch import load_file, save_file
 from transformers import LlamaConfig, LlamaForCausalLM, Phi3Config, Phi3ForCausalLM
 
@@ -60,15 +61,15 @@ def run_ours(model_path, data, **settings):
     # A folder for each run: load_file() maps the file, which must not change afterwards.
     folder = tempfile.mkdtemp(dir=FOLDER)
     given, made = os.path.join(folder, "in.safetensors"), os.path.join(folder, "out.safetensors")
-    settings = dict(layout="", steps=0, lr=LR, load="", save="", rank=0) | settings
+    settings = dict(layout="", steps=0, lr=LR, loraplus=1, load="", save="", rank=0) | settings
     save_file(dict(tokens=data[0], labels=data[1]), given, {k: str(v) for k, v in settings.items()})
     subprocess.run([RUNNER, model_path, given, made], check=True)
     return load_file(made)
 
 
-def train(model, data):
+def train(model, data, optimizer=None):
     parameters = [p for p in model.parameters() if p.requires_grad]
-    optimizer = torch.optim.AdamW(parameters, lr=LR, betas=(0.9, 0.999), eps=1e-8, weight_decay=0.01)
+    optimizer = optimizer or torch.optim.AdamW(parameters, lr=LR, betas=(0.9, 0.999), eps=1e-8, weight_decay=0.01)
     losses = []
     for tokens, labels in zip(*data):
         optimizer.zero_grad()
@@ -150,6 +151,17 @@ def check_training(layout):
     compare(f"{layout}: PEFT's adapter here", run_ours(ours, data, layout=layout, load=trained)["logits"], logits(model, data))
 
 
+def check_loraplus():
+    data, base = make_data(), make_model("llama")
+    ours, first = write(base), os.path.join(FOLDER, "loraplus_first")
+    model = get_peft_model(base, LoraConfig(r=8, lora_alpha=16, target_modules="all-linear", task_type="CAUSAL_LM"))
+    model.save_pretrained(first)
+    optimizer = create_loraplus_optimizer(model, torch.optim.AdamW, lr=LR / 4, loraplus_lr_ratio=8, loraplus_weight_decay=0.01)
+    found = run_ours(ours, data, steps=STEPS, load=first, lr=LR / 4, loraplus=8)
+    compare(f"LoRA+: losses of {STEPS} steps", found["losses"], train(model, data, optimizer))
+    compare("LoRA+: logits afterwards", found["logits"], logits(model, data), TRAINED_TOLERANCE)
+
+
 def check_fused():
     """Phi-3 joins q, k and v, and gate and up: three adapters become one."""
     data, base = make_data(), make_model("phi3")
@@ -214,6 +226,7 @@ if __name__ == "__main__":
         check_full()
         check_training("halves")
         check_training("neighbours")
+        check_loraplus()
         check_fused()
         check_beside_images()
         check_llama_cpp(sys.argv[2])

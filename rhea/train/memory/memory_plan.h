@@ -41,7 +41,7 @@ struct MemoryPlanOptions {
   std::int64_t validation_rows = 0;  // of a batch; 0: no validation
   bool saves = false;                // checkpoints, which are also resumed from
   bool saves_copies = false;         // in the same memory, so that training goes on meanwhile
-  bool uses_muon = false;              // which keeps one slot less for its matrices, and needs buffers for the largest
+  bool uses_muon = false;            // which keeps one slot less for its matrices, and needs buffers for the largest
 };
 
 MemoryPlan plan_memory(const Model& model, const MemoryPlanOptions& options);

@@ -75,15 +75,20 @@ TEST(PeakFlops, GivesTheShareThatAModelReaches) {
   }
 }
 
-TEST(PeakFlops, IsMeasuredAgainWhenAStepProvesItTooLow) {
+TEST(PeakFlops, IsNotRaisedToTheSpeedOfTraining) {
+  const PeakFlops peak([] { return 100.0; });
+  EXPECT_DOUBLE_EQ(peak.utilization(150), 1.5);
+  EXPECT_DOUBLE_EQ(peak.utilization(50), 0.5);
+}
+
+TEST(PeakFlops, IsTheBestOfEverRarerMeasurements) {
   const std::vector<double> measured = {100, 400, 50};  // on a busy machine, an idle one, a busy one
   std::size_t count = 0;
   PeakFlops peak([&] { return measured.at(count++); });
-  EXPECT_DOUBLE_EQ(peak.utilization(50), 0.5);
-  EXPECT_EQ(count, 1U);
-  EXPECT_DOUBLE_EQ(peak.utilization(200), 0.5);
-  EXPECT_DOUBLE_EQ(peak.utilization(500), 1.0);  // never more, whatever the machine measures
-  EXPECT_DOUBLE_EQ(peak.utilization(250), 0.5);
+  for (const auto& [seconds, expected] : {std::pair{1, 100}, {3, 400}, {11, 400}, {12, 400}, {47, 400}}) {
+    peak.measure_if_due(seconds);
+    EXPECT_DOUBLE_EQ(peak.value(), expected) << seconds;
+  }
   EXPECT_EQ(count, 3U);
 }
 

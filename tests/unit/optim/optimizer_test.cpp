@@ -238,6 +238,15 @@ TEST(Optimizer, RefusesWrongOptions) {
   EXPECT_PRED_FORMAT2(testing::IsSubstring, "optimizer.weight_decay", refusal({.weight_decay = -1}));
   EXPECT_PRED_FORMAT2(testing::IsSubstring, "optimizer.decay", refusal({.decay = "none"}));
   EXPECT_PRED_FORMAT2(testing::IsSubstring, "optimizer.momentum", refusal({.name = "SGD", .momentum = 1.0}));
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "optimizer.muon_momentum", refusal({.name = "Muon", .muon = {.momentum = 1.0}}));
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "optimizer.muon_ns_steps", refusal({.name = "Muon", .muon = {.ns_steps = 0}}));
+}
+
+TEST(Optimizer, RejectsOptionsThatApplyToNoParameter) {
+  const std::vector<NamedTensor> head = {{"output.weight", normal("w", {2, 3})}};
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "needs a LoRA adapter", refusal({.loraplus_lr_ratio = 2}, head));
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "trains no embedding matrix", refusal({.embedding_lr_ratio = 2}, head));
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "no matrix in a numbered layer", refusal({.name = "Muon"}, head));
 }
 
 TEST(Optimizer, RefusesWrongParameters) {
