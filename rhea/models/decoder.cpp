@@ -106,7 +106,7 @@ void Decoder::extend_rope_tables(std::int64_t positions) {
 }
 
 ops::TiedEmbedding Decoder::embed(const at::Tensor& tokens, const Context& context) {
-  extend_rope_tables(context.first_position() + tokens.size(1));
+  extend_rope_tables(context.positions.defined() ? context.num_positions : context.first_position() + tokens.size(1));
   ops::TiedEmbedding embedding =
       args_.tied ? ops::tied_embedding(tokens, tok_embeddings_->weight(), compute_dtype())
                  : ops::TiedEmbedding{ops::embedding(tokens, tok_embeddings_->weight(), compute_dtype()), output_->weight()};
@@ -127,7 +127,8 @@ ops::Recomputable Decoder::norm(const Parameter* weight, const at::Tensor& x) co
 
 at::Tensor Decoder::run_layer(std::int64_t index, const at::Tensor& x, const Context& context) {
   const Layer& layer = layers_[index];
-  const at::Tensor h = x + norm(layer.attention_norm_after, attention(index, norm(layer.attention_norm, x), context)).tensor;
+  const at::Tensor attended = norm(layer.attention_norm_after, attention(index, norm(layer.attention_norm, x), context));
+  const at::Tensor h = needed_tokens(index, x + attended, context);
   return h + norm(layer.ffn_norm_after, feed_forward(layer, norm(layer.ffn_norm, h))).tensor;
 }
 
@@ -142,6 +143,9 @@ at::Tensor Decoder::attention(std::int64_t index, const ops::Recomputable& x, co
       return normed;
     }
     const RopeTables& tables = rope_[layer.rope];
+    if (context.positions.defined()) {
+      return ops::rotary_embedding_at(normed, tables.cos, tables.sin, context.positions, args_.rope_layout);
+    }
     return ops::rotary_embedding(normed, tables.cos, tables.sin, context.document_starts, context.first_position(),
                                  args_.rope_layout);
   };

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <typeinfo>
 #include <vector>
 
 namespace rhea {
@@ -61,6 +62,7 @@ class Decoder : public Model {
 
   const DecoderArgs& args() const { return args_; }
   const Parameter& output_weight() const override { return *output_; }
+  bool supports_positions() const override { return typeid(*this) == typeid(Decoder); }  // a subclass must opt in itself
 
  protected:
   ops::TiedEmbedding embed(const at::Tensor& tokens, const Context& context) override;

@@ -62,7 +62,9 @@ Gpt2::Norm Gpt2::add_norm(const std::string& name) {
 ops::TiedEmbedding Gpt2::embed(const at::Tensor& tokens, const Context& context) {
   const std::int64_t first = context.first_position();
   at::Tensor positions = at::arange(first, first + tokens.size(1), tokens.options()).expand_as(tokens);
-  if (context.document_starts.defined()) {
+  if (context.positions.defined()) {
+    positions = context.positions.to(at::kLong);
+  } else if (context.document_starts.defined()) {
     positions = positions - context.document_starts;
   }
   const auto [rows, head] = ops::tied_embedding(tokens, wte_->weight(), compute_dtype());
@@ -76,7 +78,7 @@ ops::Recomputable Gpt2::norm(const Norm& norm, const at::Tensor& x) const {
 at::Tensor Gpt2::run_layer(std::int64_t index, const at::Tensor& x, const Context& context) {
   const Layer& layer = layers_[index];
   const auto qkv = (*layer.c_attn)(norm(layer.ln_1, x)).unflatten(-1, {3, args_.heads, -1}).unbind(2);
-  const at::Tensor h = x + (*layer.attn_c_proj)(attend(index, qkv[0], qkv[1], qkv[2], context));
+  const at::Tensor h = needed_tokens(index, x + (*layer.attn_c_proj)(attend(index, qkv[0], qkv[1], qkv[2], context)), context);
   return h + (*layer.mlp_c_proj)(ops::gelu_tanh((*layer.c_fc)(norm(layer.ln_2, h))));
 }
 

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <string>
+#include <typeinfo>
 #include <vector>
 
 namespace rhea {
@@ -29,6 +30,7 @@ class Gpt2 : public Model {
   explicit Gpt2(const Gpt2Args& args);
 
   const Parameter& output_weight() const override { return *wte_; }
+  bool supports_positions() const override { return typeid(*this) == typeid(Gpt2); }  // a subclass must opt in itself
 
  protected:
   ops::TiedEmbedding embed(const at::Tensor& tokens, const Context& context) override;

@@ -39,7 +39,7 @@ Model::Model(ModelShape shape) : shape_(shape) {
 }
 
 Model::Outputs Model::run(const at::Tensor& tokens, const Context& context) {
-  const std::int64_t length = context.first_position() + tokens.size(1);
+  const std::int64_t length = context.positions.defined() ? context.num_positions : context.first_position() + tokens.size(1);
   if (length > shape_.max_seq_len) {
     fail("a sequence of {} tokens is longer than the model's {} positions (training.seq_len)", length, shape_.max_seq_len);
   }
@@ -74,6 +74,9 @@ at::Tensor Model::hidden_states_cached(const at::Tensor& tokens, KeyValueCache& 
 
 at::Tensor Model::attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                          const Context& context, std::int64_t window) {
+  if (context.attention) {
+    return context.attention(layer, query, key, value, window).flatten(2);
+  }
   if (context.cache == nullptr) {
     return ops::causal_attention(query, key, value, context.document_starts, window).flatten(2);
   }
@@ -89,8 +92,13 @@ at::Tensor Model::logits(const at::Tensor& hidden_states) const {
 }
 
 at::Tensor Model::loss_sum(const ModelInputs& inputs, const at::Tensor& labels) {
-  const auto [hidden, head] = forward(inputs);
+  const auto [hidden, head] = forward_where(inputs, labels.ne(-100));
   return ops::linear_cross_entropy(hidden.reshape({-1, shape_.dim}), head, labels.reshape({-1}));
+}
+
+at::Tensor Model::token_logprobs(const ModelInputs& inputs, const at::Tensor& labels) {
+  const auto [hidden, head] = forward_where(inputs, labels.ne(-100));
+  return ops::token_logprobs(hidden.reshape({-1, shape_.dim}), head, labels.reshape({-1})).view(labels.sizes());
 }
 
 std::int64_t Model::num_parameters() const {

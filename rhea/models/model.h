@@ -7,6 +7,7 @@
 #pragma once
 
 #include "rhea/models/linear.h"
+#include "rhea/models/paged_kv_cache.h"
 #include "rhea/models/parameter.h"
 #include "rhea/ops/embedding.h"
 
@@ -24,6 +25,13 @@ namespace rhea {
 struct ModelInputs {
   at::Tensor tokens;           // [batch, seq] int64
   at::Tensor document_starts;  // [batch, seq] int32: where in the row each token's document begins; undefined: one document a row
+  // [batch, seq] int32: each token's position; undefined: counted from the start of its document.
+  at::Tensor positions = {};
+  // [batch, seq] int32: consecutive tokens with the same id form a document. An alternative to document_starts.
+  at::Tensor sequence_ids = {};
+  // Computes tokens once where documents begin alike. Applied only where it is exact and saves work: not with dropout or explicit
+  // positions, and not to models without supports_positions().
+  bool share_prefixes = false;
 };
 
 // Keys and values of the tokens so far, one pair per layer, for generation. To go back to an earlier token, set a smaller length.
@@ -58,11 +66,19 @@ class Model {
     at::Tensor hidden_states;  // [batch, seq, dim] in compute_dtype
     ops::Weight head;          // [vocab, dim]: output_weight(), connected to the graph
   };
-  Outputs forward(const ModelInputs& inputs) { return run(inputs.tokens, {.document_starts = inputs.document_starts}); }
+  Outputs forward(const ModelInputs& inputs) { return forward_where(inputs, {}); }
   at::Tensor hidden_states(const ModelInputs& inputs) { return forward(inputs).hidden_states; }
 
   // Hidden states of the next tokens [batch, new] after those in the cache, which grows by them. No gradients.
   at::Tensor hidden_states_cached(const at::Tensor& tokens, KeyValueCache& cache);
+
+  // Returns the hidden states [1, tokens, dim] of a ragged batch: prefill chunks and decode steps of many sequences in one row,
+  // with positions and sequence_ids. No gradients.
+  at::Tensor hidden_states_cached(const ModelInputs& inputs, PagedKvCache& cache, PagedKvCache::Sequences sequences);
+
+  // Returns whether the model follows Context::positions and mixes tokens only in attend(). Ragged batches and prefix sharing
+  // need both.
+  virtual bool supports_positions() const { return false; }
 
   // The head [vocab, dim]; the embedding table where tied.
   virtual const Parameter& output_weight() const = 0;
@@ -72,6 +88,9 @@ class Model {
 
   // Sum of cross entropy over labels [batch, seq] that are not -100, as an fp32 scalar. Logits never exist whole.
   at::Tensor loss_sum(const ModelInputs& inputs, const at::Tensor& labels);
+
+  // Returns the log-probability of each label, [batch, seq] fp32, and 0 where it is -100. Has gradients; never holds all logits.
+  at::Tensor token_logprobs(const ModelInputs& inputs, const at::Tensor& labels);
 
   const ModelShape& shape() const { return shape_; }
   std::deque<Parameter>& parameters() { return parameters_; }
@@ -119,7 +138,18 @@ class Model {
     at::Tensor document_starts;      // as in ModelInputs
     KeyValueCache* cache = nullptr;  // of a generation
     std::int64_t first_position() const { return cache != nullptr ? cache->length : 0; }
+
+    // The rest is set only for models with supports_positions().
+    at::Tensor positions = {};       // as in ModelInputs; replaces document_starts and first_position() for position encoding
+    std::int64_t num_positions = 0;  // 1 + the largest of them
+    // Replaces causal attention in attend().
+    std::function<at::Tensor(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
+                             std::int64_t window)>
+        attention = {};
+    at::Tensor output_tokens = {};  // [n] int64, ascending: the only hidden states that are needed; undefined: all
   };
+  // Returns the tokens of x [batch, seq, dim] that the rest of this layer must compute. Call it after the layer's attention.
+  at::Tensor needed_tokens(std::int64_t layer, const at::Tensor& x, const Context& context) const;
   virtual ops::TiedEmbedding embed(const at::Tensor& tokens, const Context& context) = 0;
   // Backward calls it again with the same arguments where the layer is recomputed.
   virtual at::Tensor run_layer(std::int64_t layer, const at::Tensor& x, const Context& context) = 0;
@@ -132,6 +162,10 @@ class Model {
                            const Context& context, std::int64_t window = 0);
 
  private:
+  // wanted [batch, seq] bool: the hidden states of other tokens are unspecified. Undefined: all.
+  Outputs forward_where(const ModelInputs& inputs, const at::Tensor& wanted);
+  Context context_of(const ModelInputs& inputs) const;
+  bool can_share_prefixes(const ModelInputs& inputs) const;
   Outputs run(const at::Tensor& tokens, const Context& context);
   at::Tensor run_part(std::int64_t part, const Body& body, const at::Tensor& x) const;
   std::int64_t product_flops_per_token() const;

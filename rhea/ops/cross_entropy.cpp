@@ -41,20 +41,21 @@ void check_labels(const at::Tensor& labels, std::int64_t vocab) {
 struct Sums {
   at::Tensor loss, grad_hidden, grad_weight;
   at::Tensor grad_token_rows = {};
+  at::Tensor token_losses = {};  // [tokens]
 };
 
 struct BlockLoss {
-  at::Tensor loss;         // of the block's tokens, summed
+  at::Tensor losses;       // [tokens of the block]
   at::Tensor grad_logits;  // softmax - onehot(labels) in the factors' dtype, if wanted
 };
 
 BlockLoss softmax_loss_aten(const at::Tensor& logits, const at::Tensor& labels, at::ScalarType dtype) {
   const at::Tensor target = labels.unsqueeze(1);
   const at::Tensor log_sum = logits.logsumexp(1, true);
-  const at::Tensor loss = (log_sum - logits.gather(1, target)).sum();
+  const at::Tensor losses = (log_sum - logits.gather(1, target)).squeeze(1);
   logits.sub_(log_sum).exp_();
   logits.scatter_add_(1, target, at::full_like(log_sum, -1));
-  return {loss, logits.to(dtype)};
+  return {losses, logits.to(dtype)};
 }
 
 // One pass per row, in the cache and in place: bf16 gradients are in the first half of each row of logits.
@@ -71,7 +72,7 @@ BlockLoss softmax_loss(const at::Tensor& logits, const at::Tensor& labels, at::S
                                                       losses.mutable_data_ptr<float>() + begin);
     });
   });
-  return {losses.sum(), dtype == at::kFloat ? logits : logits.view(at::kBFloat16).narrow(1, 0, vocab)};
+  return {losses, dtype == at::kFloat ? logits : logits.view(at::kBFloat16).narrow(1, 0, vocab)};
 }
 
 // Accumulates the gradients that flow through the replaced rows. Zeroes their columns of grad_logits, so that the frozen rows
@@ -84,13 +85,15 @@ void backward_token_rows(const TokenRows& replaced, const at::Tensor& grad_logit
   sums.grad_hidden.index_copy_(0, index, grad.mm(replaced.values.detach()));
 }
 
+// token_weights [tokens] scale each token's gradient; undefined: 1.
 Sums run(const at::Tensor& hidden, const Weight& weight, const at::Tensor& labels, std::int64_t ignore_index, bool wants_hidden,
-         bool wants_weight) {
+         bool wants_weight, const at::Tensor& token_weights = {}) {
   const std::int64_t vocab = weight.rows(), dim = weight.columns();
   const bool is_frozen = !wants_weight && (weight.blocks || weight.tensor.scalar_type() != at::kFloat);
   const at::ScalarType dtype = hidden.scalar_type(), wide = sum_dtype(dtype);
   const auto options = hidden.options().dtype(wide);
   Sums sums{.loss = at::zeros({}, options), .grad_hidden = {}, .grad_weight = {}};
+  sums.token_losses = at::zeros({hidden.size(0)}, options);
   if (wants_hidden) {
     sums.grad_hidden = at::zeros({hidden.size(0), dim}, options);
   }
@@ -122,7 +125,11 @@ Sums run(const at::Tensor& hidden, const Weight& weight, const at::Tensor& label
       logits.index_copy_(1, replaced->ids, rows.to(at::kFloat).mm(replaced->values.detach().t()));
     }
     const BlockLoss block = softmax_loss(logits, labels.index_select(0, index), dtype, wants_hidden || wants_weight);
-    sums.loss += block.loss;
+    sums.loss += block.losses.sum();
+    sums.token_losses.index_copy_(0, index, block.losses);
+    if (token_weights.defined()) {
+      block.grad_logits.mul_(token_weights.index_select(0, index).unsqueeze(1));
+    }
     if (sums.grad_token_rows.defined()) {
       backward_token_rows(*replaced, block.grad_logits, rows, index, sums);
     }
@@ -145,18 +152,20 @@ WorkAmount logits_amount(const at::Tensor& hidden, std::int64_t vocab) {
   return {.bytes = static_cast<double>(hidden.size(0) * vocab) * size};
 }
 
+void check_head_shapes(const char* name, const at::Tensor& hidden, const Weight& head, const at::Tensor& labels) {
+  if (hidden.dim() != 2 || head.tensor.dim() != 2 || hidden.size(1) != head.columns() || labels.dim() != 1 ||
+      labels.size(0) != hidden.size(0) || labels.scalar_type() != at::kLong) {
+    fail("{}: expected hidden [tokens, dim], weight [vocab, dim] and labels [tokens] int64; got {}, {} and {} {}", name,
+         hidden.sizes(), head.tensor.sizes(), labels.sizes(), c10::toString(labels.scalar_type()));
+  }
+}
+
 }  // namespace
 
 at::Tensor linear_cross_entropy(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels,
                                 std::int64_t ignore_index) {
   const at::Tensor& weight = head.tensor;
-  if (hidden.dim() != 2 || weight.dim() != 2 || hidden.size(1) != head.columns() || labels.dim() != 1 ||
-      labels.size(0) != hidden.size(0) || labels.scalar_type() != at::kLong) {
-    fail(
-        "linear_cross_entropy: expected hidden [tokens, dim], weight [vocab, dim] and labels [tokens] int64; got {}, {} and {} "
-        "{}",
-        hidden.sizes(), weight.sizes(), labels.sizes(), c10::toString(labels.scalar_type()));
-  }
+  check_head_shapes("linear_cross_entropy", hidden, head, labels);
   const at::Tensor token_rows = head.token_rows ? head.token_rows->values : at::Tensor();
   const bool wants_hidden = needs_gradient({hidden, token_rows}), wants_weight = needs_gradient({weight});
   Sums sums;
@@ -176,6 +185,25 @@ at::Tensor linear_cross_entropy(const at::Tensor& hidden, const Weight& head, co
                        grad_rows.defined() ? grad_rows * grad[0] : at::Tensor()};
   };
   return with_gradient("linear_cross_entropy", {hidden, weight, token_rows}, {sums.loss}, std::move(backward))[0];
+}
+
+at::Tensor token_logprobs(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels, std::int64_t ignore_index) {
+  check_head_shapes("token_logprobs", hidden, head, labels);
+  const at::Tensor token_rows = head.token_rows ? head.token_rows->values : at::Tensor();
+  const bool wants_hidden = needs_gradient({hidden, token_rows}), wants_weight = needs_gradient({head.tensor});
+  const at::Tensor saved = hidden.detach();
+  const Weight weight{head.tensor.detach(), head.blocks, head.token_rows};
+  const auto run_blocks = [=](bool has_gradients, const at::Tensor& token_weights) {
+    const WorkScope scope(Work::kLoss, [&] { return logits_amount(saved, weight.rows()); });
+    return run(saved, weight, labels, ignore_index, has_gradients && wants_hidden, has_gradients && wants_weight, token_weights);
+  };
+  auto backward = [run_blocks, dtype = hidden.scalar_type()](at::TensorList grad) {
+    const Sums sums = run_blocks(/*has_gradients=*/true, -grad[0]);
+    return std::vector{sums.grad_hidden.defined() ? sums.grad_hidden.to(dtype) : at::Tensor(), sums.grad_weight,
+                       sums.grad_token_rows};
+  };
+  const at::Tensor logprobs = -run_blocks(/*has_gradients=*/false, {}).token_losses;
+  return with_gradient("token_logprobs", {hidden, head.tensor, token_rows}, {logprobs}, std::move(backward))[0];
 }
 
 }  // namespace rhea::ops

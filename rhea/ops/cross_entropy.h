@@ -17,4 +17,9 @@ namespace rhea::ops {
 at::Tensor linear_cross_entropy(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels,
                                 std::int64_t ignore_index = -100);
 
+// Returns the log-probability of each label, [tokens] fp32, and 0 for ignored labels. Backward recomputes the logits block by
+// block, so each token may get its own gradient, as DPO and GRPO need. That costs one more matmul than linear_cross_entropy.
+at::Tensor token_logprobs(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels,
+                          std::int64_t ignore_index = -100);
+
 }  // namespace rhea::ops

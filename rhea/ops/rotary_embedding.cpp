@@ -83,14 +83,17 @@ struct Rotation {
   at::Tensor cos, sin, document_starts;
   std::int64_t first_position;
   RopeLayout layout;
+  at::Tensor positions = {};  // replaces document_starts and first_position
 };
 
 at::Tensor rotate(const at::Tensor& x, const Rotation& rotation, float direction) {
   const WorkScope scope(Work::kRotary, [&] { return bytes_of(x, 2); });
   if (!cpu::has_kernels_for(x)) {
     const at::Tensor wide = x.to(sum_dtype(x.scalar_type())), sin = direction > 0 ? rotation.sin : -rotation.sin;
-    return reference::rotary_embedding(wide, rotation.cos, sin, rotation.document_starts, rotation.first_position,
-                                       rotation.layout)
+    const at::Tensor starts = rotation.positions.defined()
+                                  ? at::arange(x.size(1), rotation.positions.options()) - rotation.positions
+                                  : rotation.document_starts;
+    return reference::rotary_embedding(wide, rotation.cos, sin, starts, rotation.first_position, rotation.layout)
         .to(x.scalar_type());
   }
   const at::Tensor source = x.stride(3) == 1 ? x : x.contiguous();
@@ -99,6 +102,7 @@ at::Tensor rotate(const at::Tensor& x, const Rotation& rotation, float direction
   const float *cos = rotation.cos.const_data_ptr<float>(), *sin = rotation.sin.const_data_ptr<float>();
   const std::int32_t* starts =
       rotation.document_starts.defined() ? rotation.document_starts.const_data_ptr<std::int32_t>() : nullptr;
+  const std::int32_t* positions = rotation.positions.defined() ? rotation.positions.const_data_ptr<std::int32_t>() : nullptr;
   cpu::with_element_type(x.scalar_type(), [&]<class T>(T) {
     const cpu::RowwiseKernels<T>& kernels = cpu::rowwise_kernels<T>();
     const auto rotate_token = rotation.layout == RopeLayout::kHalves ? kernels.rotate_halves : kernels.rotate_neighbours;
@@ -107,13 +111,27 @@ at::Tensor rotate(const at::Tensor& x, const Rotation& rotation, float direction
     at::parallel_for(0, x.size(0) * seq, kTokens, [&](std::int64_t begin, std::int64_t end) {
       for (std::int64_t i = begin; i < end; ++i) {
         const std::int64_t row = i / seq, t = i % seq;
-        const std::int64_t at = (rotation.first_position + t - (starts != nullptr ? starts[i] : 0)) * pairs;
+        const std::int64_t position =
+            positions != nullptr ? positions[i] : rotation.first_position + t - (starts != nullptr ? starts[i] : 0);
+        const std::int64_t at = position * pairs;
         rotate_token(heads, head_dim, 2 * pairs, from + row * source.stride(0) + t * source.stride(1), source.stride(2), cos + at,
                      sin + at, direction, to + i * heads * head_dim);
       }
     });
   });
   return y;
+}
+
+void check_positions(const at::Tensor& x, const at::Tensor& positions, std::int64_t limit) {
+  if (positions.scalar_type() != at::kInt || positions.sizes() != x.sizes().slice(0, 2)) {
+    fail("rotary_embedding: expected positions [{}, {}] int32, got {} {}", x.size(0), x.size(1), positions.sizes(),
+         c10::toString(positions.scalar_type()));
+  }
+  for (std::int64_t i = 0; positions.is_cpu() && i < positions.numel(); ++i) {
+    if (const std::int32_t position = positions.const_data_ptr<std::int32_t>()[i]; position < 0 || position >= limit) {
+      fail("rotary_embedding: position {} is out of range: the tables have {} positions", position, limit);
+    }
+  }
 }
 
 void check_inputs(const at::Tensor& x, const Rotation& rotation) {
@@ -123,6 +141,9 @@ void check_inputs(const at::Tensor& x, const Rotation& rotation) {
         "rotary_embedding: expected x [batch, seq, heads, head_dim] and tables [positions, at most head_dim / 2]; got {}, {} and "
         "{}",
         x.sizes(), rotation.cos.sizes(), rotation.sin.sizes());
+  }
+  if (rotation.positions.defined()) {
+    return check_positions(x, rotation.positions, rotation.cos.size(0));
   }
   const std::int64_t end = rotation.first_position + x.size(1);
   if (rotation.first_position < 0 || end > rotation.cos.size(0)) {
@@ -149,6 +170,13 @@ void check_inputs(const at::Tensor& x, const Rotation& rotation) {
   }
 }
 
+at::Tensor apply_rotation(const at::Tensor& x, const Rotation& rotation) {
+  check_inputs(x, rotation);
+  // The transpose of a rotation is the rotation by the opposite angle.
+  return with_gradient("rotary_embedding", {x}, {rotate(x.detach(), rotation, 1)},
+                       [rotation](at::TensorList grad) { return std::vector{rotate(grad[0], rotation, -1)}; })[0];
+}
+
 }  // namespace
 
 std::tuple<at::Tensor, at::Tensor> rope_tables(std::int64_t head_dim, std::int64_t positions, const RopeOptions& options,
@@ -166,10 +194,12 @@ at::Tensor rotary_embedding(const at::Tensor& x, const at::Tensor& cos, const at
                             std::int64_t first_position, RopeLayout layout) {
   const Rotation rotation{cos.contiguous(), sin.contiguous(),
                           document_starts.defined() ? document_starts.contiguous() : document_starts, first_position, layout};
-  check_inputs(x, rotation);
-  // The transpose of a rotation is the rotation by the opposite angle.
-  return with_gradient("rotary_embedding", {x}, {rotate(x.detach(), rotation, 1)},
-                       [rotation](at::TensorList grad) { return std::vector{rotate(grad[0], rotation, -1)}; })[0];
+  return apply_rotation(x, rotation);
+}
+
+at::Tensor rotary_embedding_at(const at::Tensor& x, const at::Tensor& cos, const at::Tensor& sin, const at::Tensor& positions,
+                               RopeLayout layout) {
+  return apply_rotation(x, {cos.contiguous(), sin.contiguous(), {}, 0, layout, positions.contiguous()});
 }
 
 }  // namespace rhea::ops

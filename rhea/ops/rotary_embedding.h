@@ -71,4 +71,8 @@ std::tuple<at::Tensor, at::Tensor> rope_tables(std::int64_t head_dim, std::int64
 at::Tensor rotary_embedding(const at::Tensor& x, const at::Tensor& cos, const at::Tensor& sin, const at::Tensor& document_starts,
                             std::int64_t first_position, RopeLayout layout = RopeLayout::kNeighbours);
 
+// Rotates each token by its own position: positions [batch, seq] int32, on x's device.
+at::Tensor rotary_embedding_at(const at::Tensor& x, const at::Tensor& cos, const at::Tensor& sin, const at::Tensor& positions,
+                               RopeLayout layout = RopeLayout::kNeighbours);
+
 }  // namespace rhea::ops

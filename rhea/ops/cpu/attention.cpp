@@ -50,12 +50,12 @@ std::int64_t num_parts(std::int64_t pairs, std::int64_t most) {
 
 template <class T>
 void forward(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value, const at::Tensor& document_starts,
-             const AttentionResult& result) {
-  const std::int64_t seq = query.size(1), heads = query.size(2), head_dim = query.size(3), kv_heads = key.size(2),
+             const TreeMask& tree, const AttentionResult& result) {
+  const std::int64_t seq = key.size(1), heads = query.size(2), head_dim = query.size(3), kv_heads = key.size(2),
                      group = heads / kv_heads, pairs = query.size(0) * kv_heads;
   // Each part packs keys and values for itself, which eight blocks of queries pay for.
   constexpr std::int64_t kBlocksThatPay = 8;
-  const std::int64_t parts = num_parts(pairs, std::max<std::int64_t>(1, group * seq / (kBlock * kBlocksThatPay)));
+  const std::int64_t parts = num_parts(pairs, std::max<std::int64_t>(1, group * query.size(1) / (kBlock * kBlocksThatPay)));
   float* log_sum_exp = result.log_sum_exp.data_ptr<float>();
   for_each_task(pairs * parts, attention_forward_scratch(seq, head_dim), [&](std::int64_t task, float* scratch) {
     const std::int64_t batch = task / parts / kv_heads, kv_head = task / parts % kv_heads, head = kv_head * group;
@@ -69,7 +69,9 @@ void forward(const at::Tensor& query, const at::Tensor& key, const at::Tensor& v
                                .log_sum_exp = log_sum_exp + (batch * heads + head) * seq,
                                .document_starts = starts_of(document_starts, batch),
                                .part = task % parts,
-                               .parts = parts},
+                               .parts = parts,
+                               .tree = tree,
+                               .first_query = seq - query.size(1)},
                               scratch);
   });
 }
@@ -78,7 +80,8 @@ void forward(const at::Tensor& query, const at::Tensor& key, const at::Tensor& v
 // a task of its own, with sums of its own for key and value, which are added up in the same order.
 template <class T>
 void backward(const at::Tensor& grad_output, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-              const AttentionResult& result, const at::Tensor& document_starts, const std::array<at::Tensor, 3>& grads) {
+              const AttentionResult& result, const at::Tensor& document_starts, const TreeMask& tree,
+              const std::array<at::Tensor, 3>& grads) {
   const std::int64_t seq = query.size(1), heads = query.size(2), head_dim = query.size(3), kv_heads = key.size(2),
                      group = heads / kv_heads, pairs = query.size(0) * kv_heads;
   const std::int64_t tasks_a_pair = num_parts(pairs, group) == 1 ? 1 : group, heads_a_task = group / tasks_a_pair;
@@ -110,7 +113,8 @@ void backward(const at::Tensor& grad_output, const at::Tensor& query, const at::
                                 .grad_query = rows_of<T>(grads[0], batch, head),
                                 .key_value_sums = task_sums,
                                 .log_sum_exp = log_sum_exp + (batch * heads + head) * seq,
-                                .document_starts = starts_of(document_starts, batch)},
+                                .document_starts = starts_of(document_starts, batch),
+                                .tree = tree},
                                scratch);
     if (tasks_a_pair == 1) {
       write_key_values(pair, task_sums);
@@ -134,23 +138,23 @@ void backward(const at::Tensor& grad_output, const at::Tensor& query, const at::
 }  // namespace
 
 AttentionResult attention_forward(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                                  const at::Tensor& document_starts) {
+                                  const at::Tensor& document_starts, const TreeMask& tree) {
   const AttentionResult result{at::empty(query.sizes(), query.options()),
-                               at::empty({query.size(0), query.size(2), query.size(1)}, query.options().dtype(at::kFloat))};
+                               at::empty({query.size(0), query.size(2), key.size(1)}, query.options().dtype(at::kFloat))};
   if (query.numel() > 0) {
-    with_element_type(query.scalar_type(), [&]<class T>(T) { forward<T>(query, key, value, document_starts, result); });
+    with_element_type(query.scalar_type(), [&]<class T>(T) { forward<T>(query, key, value, document_starts, tree, result); });
   }
   return result;
 }
 
 std::array<at::Tensor, 3> attention_backward(const at::Tensor& grad_output, const at::Tensor& query, const at::Tensor& key,
                                              const at::Tensor& value, const AttentionResult& result,
-                                             const at::Tensor& document_starts) {
+                                             const at::Tensor& document_starts, const TreeMask& tree) {
   const std::array<at::Tensor, 3> grads{at::empty(query.sizes(), query.options()), at::empty(key.sizes(), key.options()),
                                         at::empty(value.sizes(), value.options())};
   if (query.numel() > 0) {
     with_element_type(query.scalar_type(),
-                      [&]<class T>(T) { backward<T>(grad_output, query, key, value, result, document_starts, grads); });
+                      [&]<class T>(T) { backward<T>(grad_output, query, key, value, result, document_starts, tree, grads); });
   }
   return grads;
 }

@@ -4,6 +4,8 @@
 // thread needs memory for five (forward: two) fp32 copies of one head.
 #pragma once
 
+#include "rhea/ops/cpu/attention_kernels.h"
+
 #include <ATen/core/Tensor.h>
 
 #include <array>
@@ -15,13 +17,14 @@ struct AttentionResult {
   at::Tensor log_sum_exp;  // [batch, heads, seq] fp32, to base 2
 };
 
-// Shapes as in rhea/ops/attention.h, last dimensions contiguous; document_starts contiguous or undefined.
+// Shapes as in rhea/ops/attention.h, last dimensions contiguous; document_starts contiguous or undefined. A tree needs a
+// batch of 1. With fewer queries than keys, the queries are the last tokens.
 AttentionResult attention_forward(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                                  const at::Tensor& document_starts);
+                                  const at::Tensor& document_starts, const TreeMask& tree = {});
 
 // Gradients of query, key and value, contiguous.
 std::array<at::Tensor, 3> attention_backward(const at::Tensor& grad_output, const at::Tensor& query, const at::Tensor& key,
                                              const at::Tensor& value, const AttentionResult& result,
-                                             const at::Tensor& document_starts);
+                                             const at::Tensor& document_starts, const TreeMask& tree = {});
 
 }  // namespace rhea::ops::cpu

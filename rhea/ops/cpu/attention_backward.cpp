@@ -164,12 +164,15 @@ class Backward {
   void run_block(std::int64_t query, std::int64_t key) {
     Visibility::Keys seen[kBlock / kPanel];
     for (std::int64_t row = 0; row < kBlock; row += kPanel) {
-      const Visibility visibility(problem_.document_starts, query + row, problem_.seq);
+      const Visibility visibility(problem_.document_starts, problem_.tree, query + row, problem_.seq);
       const auto [begin, end] = visibility.among(key, key + kKeyBlock);
       seen[row / kPanel] = {begin - key, end - key};
       for (std::int64_t at = begin; at < end; at += kTile) {
         make_tile(visibility, query + row, row, at, at - key);
       }
+    }
+    if (std::ranges::all_of(seen, [](const Visibility::Keys& keys) { return keys.begin >= keys.end; })) {
+      return;
     }
     for (std::int64_t panel = 0; panel < panels_; ++panel) {
       for (std::int64_t at = 0; at < kKeyBlock; at += kTile) {

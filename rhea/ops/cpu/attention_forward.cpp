@@ -48,9 +48,9 @@ class Forward {
     for (std::int64_t chunk = 0; chunk < p.seq; chunk += kChunk) {
       pack_values(chunk);
     }
-    const std::int64_t blocks = padded(p.seq, kBlock) / kBlock;
+    const std::int64_t blocks = padded(p.seq - p.first_query, kBlock) / kBlock;
     for (std::int64_t block = p.part; block < p.group * blocks; block += p.parts) {
-      run_block(block / blocks, block % blocks * kBlock);
+      run_block(block / blocks, p.first_query + block % blocks * kBlock);
     }
   }
 
@@ -75,8 +75,8 @@ class Forward {
   void run_block(std::int64_t head, std::int64_t first) {
     const AttentionForward<T>& p = problem_;
     const std::int64_t count = std::min<std::int64_t>(kBlock, p.seq - first);
-    pack_rows<Words>(p.query.data + first * p.query.row_stride + head * p.query.head_stride, p.query.row_stride, count, kBlock,
-                     p.head_dim, work_);
+    pack_rows<Words>(p.query.data + (first - p.first_query) * p.query.row_stride + head * p.query.head_stride, p.query.row_stride,
+                     count, kBlock, p.head_dim, work_);
     for (std::int64_t i = 0; i < kBlock / kPanel * panels_; ++i) {
       const std::int64_t row = i / panels_ * kPanel, panel = i % panels_;
       transpose<kWords>(work_ + (panel * kBlock + row) * kWords, queries_ + i * kPanel * kWords, kPanel);
@@ -97,7 +97,7 @@ class Forward {
 
   // 16 queries from t, which are row `row` of their block, with the keys of a chunk.
   void run_panel(std::int64_t t, std::int64_t row, std::int64_t chunk, Running& running) {
-    const Visibility visibility(problem_.document_starts, t, problem_.seq);
+    const Visibility visibility(problem_.document_starts, problem_.tree, t, problem_.seq);
     const auto [begin, end] = visibility.among(chunk, chunk + kChunk);
     if (begin >= end) {
       return;
@@ -209,9 +209,9 @@ class Forward {
     }
     const HeadRows<T>& output = problem_.output;
     for (std::int64_t row = 0; row < count; row += kPanel) {
-      unpack_columns(outputs_ + row * panels_ * kPanel, std::min<std::int64_t>(kPanel, count - row), problem_.head_dim,
-                     inverse + row, output.data + (first + row) * output.row_stride + head * output.head_stride,
-                     output.row_stride);
+      unpack_columns(
+          outputs_ + row * panels_ * kPanel, std::min<std::int64_t>(kPanel, count - row), problem_.head_dim, inverse + row,
+          output.data + (first - problem_.first_query + row) * output.row_stride + head * output.head_stride, output.row_stride);
     }
   }
 

@@ -26,6 +26,14 @@ struct HeadRows {
   std::int64_t head_stride = 0;
 };
 
+// Narrows causal attention to a token's ancestors in a tree: query t sees key s <= t if first_keys[t] <= s and t < key_ends[s].
+// All null: no tree. document_starts must then be a lower bound of first_keys.
+struct TreeMask {
+  const std::int32_t* first_keys = nullptr;  // [seq]
+  const std::int32_t* key_ends = nullptr;    // [seq, padded with zeros to a multiple of kChunk]
+  const std::int32_t* panel_ends = nullptr;  // the largest of each kPanel key_ends
+};
+
 template <class T>
 struct AttentionForward {
   std::int64_t seq = 0, head_dim = 0, group = 1;  // group: query heads a key-value head
@@ -34,6 +42,8 @@ struct AttentionForward {
   float* log_sum_exp = nullptr;                   // [group, seq], to base 2: of the scores times log2(e)
   const std::int32_t* document_starts = nullptr;  // [seq] or null
   std::int64_t part = 0, parts = 1;               // of the blocks of queries this is every parts-th, from block `part` on
+  TreeMask tree = {};
+  std::int64_t first_query = 0;  // the token of row 0 of query and output; earlier tokens have only keys and values
 };
 
 template <class T>
@@ -44,6 +54,7 @@ struct AttentionBackward {
   float* key_value_sums = nullptr;  // out, [attention_key_value_sums()]: of the gradients of key and value
   const float* log_sum_exp = nullptr;
   const std::int32_t* document_starts = nullptr;
+  TreeMask tree = {};
 };
 
 // Floats that a call needs as working space, aligned to 64 bytes.

@@ -176,10 +176,12 @@ HWY_INLINE std::int64_t first_key(const std::int32_t* document_starts, std::int6
 class Visibility {
  public:
   // Queries t to t + 15.
-  Visibility(const std::int32_t* document_starts, std::int64_t t, std::int64_t seq)
-      : first_(t), last_start_(first_key(document_starts, t + kPanel - 1, seq)) {
+  Visibility(const std::int32_t* document_starts, const TreeMask& tree, std::int64_t t, std::int64_t seq)
+      : tree_(tree), first_(t), first_start_(first_key(document_starts, t, seq)) {
     for (int i = 0; i < kPanel; ++i) {
-      starts_[i] = static_cast<std::int32_t>(first_key(document_starts, t + i, seq));
+      starts_[i] =
+          static_cast<std::int32_t>(first_key(tree.first_keys != nullptr ? tree.first_keys : document_starts, t + i, seq));
+      last_start_ = std::max<std::int64_t>(last_start_, starts_[i]);
     }
   }
 
@@ -188,11 +190,22 @@ class Visibility {
     std::int64_t begin, end;
   };
   [[nodiscard]] Keys among(std::int64_t begin, std::int64_t end) const {
-    return {std::max(begin, starts_[0] / kPanel * std::int64_t{kPanel}), std::min(end, padded(first_ + 1, kPanel))};
+    Keys keys{std::max(begin, first_start_ / kPanel * kPanel), std::min(end, padded(first_ + kPanel, kPanel))};
+    while (keys.begin < keys.end && is_other_branch(keys.begin)) {
+      keys.begin += kPanel;
+    }
+    while (keys.begin < keys.end && is_other_branch(keys.end - kPanel)) {
+      keys.end -= kPanel;
+    }
+    return keys;
   }
 
   // Whether each of the queries sees each of the keys of a tile.
-  [[nodiscard]] bool all(std::int64_t key) const { return key + kTile - 1 <= first_ && key >= last_start_; }
+  [[nodiscard]] bool all(std::int64_t key) const {
+    const auto is_common_ancestor = [this](std::int32_t end) { return end >= first_ + kPanel; };
+    return key + kTile - 1 <= first_ && key >= last_start_ &&
+           (tree_.key_ends == nullptr || std::all_of(tree_.key_ends + key, tree_.key_ends + key + kTile, is_common_ancestor));
+  }
 
   // Puts `hidden` where a query does not see a key of the tile [keys][queries].
   HWY_INLINE void hide(Tile& tile, std::int64_t key, float hidden) const {
@@ -203,14 +216,23 @@ class Visibility {
 #pragma GCC unroll 16
       for (int r = 0; r < kTile; ++r) {
         const auto at = hn::Set(d, static_cast<std::int32_t>(key + r));
-        const auto outside = hn::Or(hn::Gt(at, query), hn::Gt(start, at));
+        auto outside = hn::Or(hn::Gt(at, query), hn::Gt(start, at));
+        if (tree_.key_ends != nullptr) {
+          outside = hn::Or(outside, hn::Gt(query, hn::Set(d, tree_.key_ends[key + r] - 1)));
+        }
         tile.sums[r][v] = hn::IfThenElse(hn::RebindMask(Lane(), outside), hn::Set(Lane(), hidden), tile.sums[r][v]);
       }
     }
   }
 
  private:
-  std::int64_t first_, last_start_;
+  // Returns whether the subtrees of a panel of keys all end before the first query.
+  [[nodiscard]] bool is_other_branch(std::int64_t key) const {
+    return tree_.panel_ends != nullptr && tree_.panel_ends[key / kPanel] <= first_;
+  }
+
+  TreeMask tree_;
+  std::int64_t first_, first_start_, last_start_ = 0;
   HWY_ALIGN std::int32_t starts_[kPanel];
 };
 

@@ -21,10 +21,11 @@ using Lanes = hn::CappedTag<float, kTokenHeadMultiple>;
 using Floats = hn::Vec<Lanes>;
 constexpr std::int64_t kLanes = hn::MaxLanes(Lanes());
 
-// The products of a query with `count` keys that lie `stride` apart, times `factor`. Sums of several keys at once keep the
+// The products of a query with `count` keys at these offsets, times `factor`. Sums of several keys at once keep the
 // multipliers busy.
 template <int count, class T>
-HWY_INLINE void multiply_keys(std::int64_t n, const T* query, const T* keys, std::int64_t stride, float factor, float* scores) {
+HWY_INLINE void multiply_keys(std::int64_t n, const T* query, const T* keys, const std::int64_t* offsets, float factor,
+                              float* scores) {
   const Lanes d;
   Floats sums[count];
 #pragma GCC unroll 8
@@ -35,7 +36,7 @@ HWY_INLINE void multiply_keys(std::int64_t n, const T* query, const T* keys, std
     const Floats own = load_floats(d, query + i);
 #pragma GCC unroll 8
     for (int key = 0; key < count; ++key) {
-      sums[key] = hn::MulAdd(own, load_floats(d, keys + key * stride + i), sums[key]);
+      sums[key] = hn::MulAdd(own, load_floats(d, keys + offsets[key] + i), sums[key]);
     }
   }
 #pragma GCC unroll 8
@@ -65,9 +66,9 @@ PartWeights exponentials(std::int64_t n, float* scores) {
   return {most, sum};
 }
 
-// to [columns] = the sum of rows [rows, columns], `stride` apart, each times its weight.
+// to [columns] = the sum of rows [rows, columns], at these offsets, each times its weight.
 template <std::int64_t columns, class T>
-HWY_INLINE void sum_rows(std::int64_t rows, const float* weights, const T* from, std::int64_t stride, float* to) {
+HWY_INLINE void sum_rows(std::int64_t rows, const float* weights, const T* from, const std::int64_t* offsets, float* to) {
   const Lanes d;
   constexpr int kParts = columns / kLanes;
   Floats sums[kParts];
@@ -79,7 +80,7 @@ HWY_INLINE void sum_rows(std::int64_t rows, const float* weights, const T* from,
     const Floats weight = hn::Set(d, weights[row]);
 #pragma GCC unroll 16
     for (int part = 0; part < kParts; ++part) {
-      sums[part] = hn::MulAdd(weight, load_floats(d, from + row * stride + part * kLanes), sums[part]);
+      sums[part] = hn::MulAdd(weight, load_floats(d, from + offsets[row] + part * kLanes), sums[part]);
     }
   }
 #pragma GCC unroll 16
@@ -89,14 +90,15 @@ HWY_INLINE void sum_rows(std::int64_t rows, const float* weights, const T* from,
 }
 
 template <class T>
-void sum_rows(std::int64_t rows, const float* weights, std::int64_t columns, const T* from, std::int64_t stride, float* to) {
+void sum_rows(std::int64_t rows, const float* weights, std::int64_t columns, const T* from, const std::int64_t* offsets,
+              float* to) {
   constexpr std::int64_t kWide = 64;
   std::int64_t i = 0;
   for (; i + kWide <= columns; i += kWide) {
-    sum_rows<kWide>(rows, weights, from + i, stride, to + i);
+    sum_rows<kWide>(rows, weights, from + i, offsets, to + i);
   }
   for (; i < columns; i += kTokenHeadMultiple) {
-    sum_rows<kTokenHeadMultiple>(rows, weights, from + i, stride, to + i);
+    sum_rows<kTokenHeadMultiple>(rows, weights, from + i, offsets, to + i);
   }
 }
 
@@ -104,16 +106,20 @@ template <class T>
 PartWeights attend(const TokenAttention<T>& p, float* sums) {
   const float factor = std::numbers::log2e_v<float> / std::sqrt(static_cast<float>(p.head_dim));
   float scores[kTokensPerPart];
+  std::int64_t offsets[kTokensPerPart];
+  for (std::int64_t i = 0; i < p.tokens; ++i) {
+    offsets[i] = (p.slots != nullptr ? p.slots[i] : i) * p.row_stride;
+  }
   constexpr int kKeys = 8;
   std::int64_t t = 0;
   for (; t + kKeys <= p.tokens; t += kKeys) {
-    multiply_keys<kKeys>(p.head_dim, p.query, p.keys + t * p.row_stride, p.row_stride, factor, scores + t);
+    multiply_keys<kKeys>(p.head_dim, p.query, p.keys, offsets + t, factor, scores + t);
   }
   for (; t < p.tokens; ++t) {
-    multiply_keys<1>(p.head_dim, p.query, p.keys + t * p.row_stride, p.row_stride, factor, scores + t);
+    multiply_keys<1>(p.head_dim, p.query, p.keys, offsets + t, factor, scores + t);
   }
   const PartWeights weights = exponentials(p.tokens, scores);
-  sum_rows(p.tokens, scores, p.head_dim, p.values, p.row_stride, sums);
+  sum_rows(p.tokens, scores, p.head_dim, p.values, offsets, sums);
   return weights;
 }
 

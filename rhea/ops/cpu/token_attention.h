@@ -19,6 +19,7 @@ struct TokenAttention {
   const T* query = nullptr;                    // [head_dim]
   const T *keys = nullptr, *values = nullptr;  // [tokens, head_dim], rows row_stride apart
   std::int64_t row_stride = 0;
+  const std::int32_t* slots = nullptr;  // [tokens]: the row of each token; null: consecutive rows
 };
 
 // Each token weighs 2^(its score - the largest score of its part).

@@ -1,0 +1,105 @@
+// How ModelInputs become the Context of a forward pass: as they are, as a prefix tree, or as a ragged batch.
+#include "rhea/core/error.h"
+#include "rhea/models/model.h"
+#include "rhea/models/prefix_tree.h"
+#include "rhea/ops/tree_attention.h"
+
+#include <ATen/TensorOperators.h>
+#include <ATen/ops/arange.h>
+#include <ATen/ops/tensor.h>
+#include <c10/core/GradMode.h>
+
+#include <algorithm>
+#include <memory>
+
+namespace rhea {
+namespace {
+
+void check_per_token(const char* name, const at::Tensor& values, const at::Tensor& tokens) {
+  if (values.defined() && (values.scalar_type() != at::kInt || values.sizes() != tokens.sizes())) {
+    fail("ModelInputs: expected {} {} int32, got {} {}", name, c10::str(tokens.sizes()), c10::str(values.sizes()),
+         c10::toString(values.scalar_type()));
+  }
+}
+
+at::Tensor starts_of_sequences(const at::Tensor& ids) {
+  const at::Tensor begins = ids.ne(ids.roll(1, 1));
+  return std::get<0>((at::arange(ids.size(1), ids.options()) * begins).cummax(1));
+}
+
+// Otherwise the plain batch is as fast, and has the same shape in every step.
+bool saves_work(const PrefixTree& tree, std::size_t tokens) {
+  return !tree.tokens.empty() &&
+         (20 * tree.tokens.size() <= 19 * tokens || (tree.tokens.size() <= tokens && 2 * tree.outputs.size() <= tokens));
+}
+
+}  // namespace
+
+Model::Context Model::context_of(const ModelInputs& inputs) const {
+  check_per_token("positions", inputs.positions, inputs.tokens);
+  check_per_token("sequence_ids", inputs.sequence_ids, inputs.tokens);
+  if (inputs.sequence_ids.defined() && inputs.document_starts.defined()) {
+    fail("ModelInputs: give sequence_ids or document_starts, not both");
+  }
+  Context context{.document_starts =
+                      inputs.sequence_ids.defined() ? starts_of_sequences(inputs.sequence_ids) : inputs.document_starts};
+  if (!inputs.positions.defined()) {
+    return context;
+  }
+  if (!supports_positions()) {
+    fail("this model does not take explicit positions, which batched inference needs: see Model::supports_positions()");
+  }
+  context.positions = inputs.positions;
+  context.num_positions = inputs.positions.max().item<std::int64_t>() + 1;
+  return context;
+}
+
+bool Model::can_share_prefixes(const ModelInputs& inputs) const {
+  const auto has_dropout = [](const Linear& linear) { return linear.addition && linear.addition->dropout.probability > 0; };
+  return inputs.share_prefixes && supports_positions() && !inputs.positions.defined() &&
+         std::ranges::none_of(linears_, has_dropout);
+}
+
+Model::Outputs Model::forward_where(const ModelInputs& inputs, const at::Tensor& wanted) {
+  const Context plain = context_of(inputs);
+  if (!can_share_prefixes(inputs)) {
+    return run(inputs.tokens, plain);
+  }
+  check_per_token("document_starts", plain.document_starts, inputs.tokens);
+  const auto tree = std::make_shared<const PrefixTree>(
+      build_prefix_tree(inputs.tokens, plain.document_starts, wanted.defined() ? wanted.reshape(inputs.tokens.sizes()) : wanted));
+  if (!saves_work(*tree, inputs.tokens.numel())) {
+    return run(inputs.tokens, plain);
+  }
+  const at::Device device = inputs.tokens.device();
+  Context context{.document_starts = {}};
+  context.positions = at::tensor(tree->positions, at::kInt).unsqueeze(0).to(device);
+  context.num_positions = std::ranges::max(tree->positions) + 1;
+  context.output_tokens = at::tensor(tree->outputs, at::kLong).to(device);
+  context.attention = [tree](std::int64_t /*layer*/, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
+                             std::int64_t window) { return ops::tree_attention(query, key, value, tree->parents, window); };
+  auto [hidden, head] = run(at::tensor(tree->tokens, at::kLong).unsqueeze(0).to(device), context);
+  if (hidden.size(1) != context.output_tokens.size(0)) {  // the model did not call needed_tokens()
+    hidden = hidden.index_select(1, context.output_tokens);
+  }
+  const at::Tensor unshared = hidden.squeeze(0).index_select(0, at::tensor(tree->output_of, at::kLong).to(device));
+  return {.hidden_states = unshared.unflatten(0, inputs.tokens.sizes()), .head = head};
+}
+
+at::Tensor Model::needed_tokens(std::int64_t layer, const at::Tensor& x, const Context& context) const {
+  return layer == shape_.layers - 1 && context.output_tokens.defined() ? x.index_select(1, context.output_tokens) : x;
+}
+
+at::Tensor Model::hidden_states_cached(const ModelInputs& inputs, PagedKvCache& cache, PagedKvCache::Sequences sequences) {
+  if (!inputs.positions.defined() || !inputs.sequence_ids.defined() || inputs.tokens.size(0) != 1) {
+    fail("hidden_states_cached: expected tokens, positions and sequence_ids, each [1, tokens]");
+  }
+  const c10::NoGradGuard no_grad;
+  Context context = context_of(inputs);
+  cache.begin_pass(sequences, inputs.sequence_ids, inputs.positions);
+  context.attention = [&cache](std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
+                               std::int64_t window) { return cache.attend(layer, query, key, value, window); };
+  return run(inputs.tokens, context).hidden_states;
+}
+
+}  // namespace rhea

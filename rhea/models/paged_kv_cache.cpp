@@ -1,0 +1,71 @@
+#include "rhea/models/paged_kv_cache.h"
+
+#include "rhea/core/error.h"
+
+#include <ATen/ops/empty.h>
+#include <ATen/ops/tensor.h>
+
+#include <algorithm>
+#include <bit>
+#include <cstring>
+
+namespace rhea {
+
+void PagedKvCache::begin_pass(Sequences sequences, const at::Tensor& sequence_ids, const at::Tensor& positions) {
+  const at::Tensor id_tensor = sequence_ids.cpu(), position_tensor = positions.cpu();
+  const auto ids = id_tensor.accessor<std::int32_t, 2>(), places = position_tensor.accessor<std::int32_t, 2>();
+  segments_.clear();
+  written_.clear();
+  for (std::int64_t t = 0; t < ids.size(1); ++t) {
+    const std::int32_t id = ids[0][t], position = places[0][t];
+    if (id < 0 || id >= std::ssize(sequences) || position < 0 || position >= std::ssize(sequences[id])) {
+      fail("PagedKvCache: sequence {} has no slot for position {}", id, position);
+    }
+    if (t == 0 || id != ids[0][t - 1] || position != places[0][t - 1] + 1) {
+      segments_.push_back({.first_query = t, .queries = 0, .slots = {}});
+    }
+    ++segments_.back().queries;
+    segments_.back().slots = sequences[id].first(position + 1);
+    written_.push_back(sequences[id][position]);
+  }
+  for (const ops::PagedSegment& segment : segments_) {
+    const auto [lowest, highest] = std::ranges::minmax(segment.slots);
+    if (lowest < 0) {
+      fail("PagedKvCache: slot {} is negative", lowest);
+    }
+    num_slots_ = std::max<std::int64_t>(num_slots_, std::int64_t{highest} + 1);
+  }
+}
+
+void PagedKvCache::store(at::Tensor& pool, const at::Tensor& rows) const {
+  if (!pool.defined() || pool.size(0) < num_slots_) {
+    std::vector<std::int64_t> sizes = rows.sizes().vec();
+    sizes[0] = static_cast<std::int64_t>(std::bit_ceil(static_cast<std::uint64_t>(num_slots_)));
+    const at::Tensor larger = at::empty(sizes, rows.options());
+    if (pool.defined()) {
+      larger.narrow(0, 0, pool.size(0)).copy_(pool);
+    }
+    pool = larger;
+  }
+  if (!rows.is_cpu()) {
+    pool.index_copy_(0, at::tensor(written_, at::kLong).to(rows.device()), rows);
+    return;
+  }
+  const at::Tensor source = rows.contiguous();  // index_copy_ would take longer than a decode step's attention
+  const std::size_t bytes = source.nbytes() / written_.size();
+  for (std::size_t t = 0; t < written_.size(); ++t) {
+    std::memcpy(static_cast<char*>(pool.mutable_data_ptr()) + written_[t] * bytes,
+                static_cast<const char*>(source.const_data_ptr()) + t * bytes, bytes);
+  }
+}
+
+at::Tensor PagedKvCache::attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
+                                std::int64_t window) {
+  keys_.resize(std::max<std::size_t>(keys_.size(), layer + 1));
+  values_.resize(keys_.size());
+  store(keys_[layer], key[0]);
+  store(values_[layer], value[0]);
+  return ops::paged_attention(query[0], keys_[layer], values_[layer], segments_, window).unsqueeze(0);
+}
+
+}  // namespace rhea

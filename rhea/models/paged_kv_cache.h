@@ -1,0 +1,37 @@
+// A KV cache that many sequences share, one slot per token. Sequences have their own lengths, and may have slots in common.
+#pragma once
+
+#include "rhea/ops/paged_attention.h"
+
+#include <ATen/core/Tensor.h>
+
+#include <cstdint>
+#include <span>
+#include <vector>
+
+namespace rhea {
+
+class PagedKvCache {
+ public:
+  // By sequence id: the slot of each position, for cached tokens and for those of the next forward pass. The caller assigns them.
+  using Sequences = std::span<const std::span<const std::int32_t>>;
+
+  // Looks up the slots of the next forward pass. sequence_ids and positions are [1, tokens] int32. The slots must outlive that
+  // pass. Throws Error for a token without a slot.
+  void begin_pass(Sequences sequences, const at::Tensor& sequence_ids, const at::Tensor& positions);
+
+  // Stores a layer's keys and values [1, tokens, kv_heads, head_dim], then attends. Returns query's shape.
+  at::Tensor attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
+                    std::int64_t window);
+
+  // Writes rows [tokens, ...] to the slots of this pass in `pool`, which grows as needed.
+  void store(at::Tensor& pool, const at::Tensor& rows) const;
+
+ private:
+  std::vector<at::Tensor> keys_, values_;  // per layer: [slots, kv_heads, head_dim]
+  std::vector<ops::PagedSegment> segments_;
+  std::vector<std::int64_t> written_;  // the slot of each token of the pass
+  std::int64_t num_slots_ = 0;         // 1 + the largest slot so far
+};
+
+}  // namespace rhea

@@ -1,0 +1,22 @@
+// Attention of a ragged batch over a shared KV cache, in which each sequence names the slots of its tokens. No gradients.
+#pragma once
+
+#include <ATen/core/Tensor.h>
+
+#include <cstdint>
+#include <span>
+
+namespace rhea::ops {
+
+// Consecutive queries that are the last tokens of one sequence.
+struct PagedSegment {
+  std::int64_t first_query = 0, queries = 0;
+  std::span<const std::int32_t> slots;  // of all tokens of the sequence, these queries included
+};
+
+// query [queries, heads, head_dim]; keys, values [slots, kv_heads, head_dim], contiguous. The segments cover all queries, and
+// their slots exist. A token sees the last `window` tokens, itself included; 0: all. Returns [queries, heads, head_dim].
+at::Tensor paged_attention(const at::Tensor& query, const at::Tensor& keys, const at::Tensor& values,
+                           std::span<const PagedSegment> segments, std::int64_t window = 0);
+
+}  // namespace rhea::ops
