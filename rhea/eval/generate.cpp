@@ -43,20 +43,6 @@ at::Tensor read(Model& model, std::span<const std::int32_t> tokens, TokenCache& 
   return hidden.narrow(1, hidden.size(1) - 1, 1);
 }
 
-// As transformers does: each token once, however often it was there.
-void make_repetition_unlikely(std::span<float> logits, std::vector<std::int32_t> seen, double penalty) {
-  std::ranges::sort(seen);
-  const auto repeated = std::ranges::unique(seen);
-  seen.erase(repeated.begin(), repeated.end());
-  const auto factor = static_cast<float>(penalty);
-  for (const std::int32_t token : seen) {
-    if (static_cast<std::size_t>(token) < logits.size()) {
-      float& logit = logits[static_cast<std::size_t>(token)];
-      logit = logit > 0 ? logit / factor : logit * factor;
-    }
-  }
-}
-
 }  // namespace
 
 std::vector<std::int32_t> generate(Model& model, std::span<const std::int32_t> prompt, const GenerateOptions& options,
@@ -84,7 +70,7 @@ std::vector<std::int32_t> generate(Model& model, std::span<const std::int32_t> p
     const std::int64_t vocab = options.vocab_size > 0 ? std::min(options.vocab_size, logits.numel()) : logits.numel();
     const std::span<float> choices(logits.mutable_data_ptr<float>(), static_cast<std::size_t>(vocab));
     if (options.repetition_penalty != 1) {
-      make_repetition_unlikely(choices, seen.tokens, options.repetition_penalty);
+      apply_repetition_penalty(choices, seen.tokens, options.repetition_penalty);
     }
     const std::int32_t token = sample_token(choices, options.sampling, /*draw=*/generated.size());
     if (token == options.stop_token || std::ranges::find(options.end_tokens, token) != options.end_tokens.end()) {

@@ -40,6 +40,19 @@ class Ranking {
 
 }  // namespace
 
+void apply_repetition_penalty(std::span<float> logits, std::vector<std::int32_t> seen, double penalty) {
+  std::ranges::sort(seen);
+  const auto repeated = std::ranges::unique(seen);
+  seen.erase(repeated.begin(), repeated.end());
+  const auto factor = static_cast<float>(penalty);
+  for (const std::int32_t token : seen) {
+    if (static_cast<std::size_t>(token) < logits.size()) {
+      float& logit = logits[static_cast<std::size_t>(token)];
+      logit = logit > 0 ? logit / factor : logit * factor;
+    }
+  }
+}
+
 std::int32_t sample_token(std::span<const float> logits, const SamplingOptions& options, std::uint64_t draw) {
   if (std::any_of(logits.begin(), logits.end(), [](float logit) { return std::isnan(logit); })) {
     fail("the model's output is not a number (NaN): its weights are corrupt, or training diverged");

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <span>
+#include <vector>
 
 namespace rhea {
 
@@ -17,5 +18,8 @@ struct SamplingOptions {
 // The token chosen from logits [vocab]. `draw` numbers the draws of one stream: the same (options, logits, draw) always return
 // the same token. Ties go to the smaller id. Throws Error if a logit is not a number.
 std::int32_t sample_token(std::span<const float> logits, const SamplingOptions& options, std::uint64_t draw);
+
+// Lowers the logit of each seen token once, however often it occurs, as transformers does.
+void apply_repetition_penalty(std::span<float> logits, std::vector<std::int32_t> seen, double penalty);
 
 }  // namespace rhea

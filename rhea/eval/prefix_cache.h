@@ -1,0 +1,45 @@
+// Assigns KV cache slots to tokens, so that sequences with a common prefix use the same slots: a trie with one node per token.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <queue>
+#include <unordered_map>
+#include <vector>
+
+namespace rhea {
+
+class PrefixCache {
+ public:
+  using Path = std::vector<std::int32_t>;  // the slots of a sequence, which holds them until release()
+
+  explicit PrefixCache(std::int64_t capacity) : capacity_(capacity) {}
+
+  // Extends the path by the slot that already holds this token after this prefix. Returns false if there is none.
+  bool reuse(Path& path, std::int32_t token);
+  // Extends the path by a new slot, evicting an idle one if necessary. Needs available() > 0.
+  void insert(Path& path, std::int32_t token);
+  // Empties the path. Slots that no path holds become idle, and can still be reused.
+  void release(Path& path);
+  // Evicts the least recently used idle slots.
+  void limit_idle(std::int64_t most);
+
+  [[nodiscard]] std::int64_t size() const { return std::ssize(slots_); }
+  [[nodiscard]] std::int64_t available() const { return capacity_ - size() + std::ssize(idle_); }
+
+ private:
+  struct Node {
+    std::uint64_t key = 0;
+    std::int32_t holders = 0;
+    std::list<std::int32_t>::iterator idle = {};  // valid without holders
+  };
+
+  std::int64_t capacity_;
+  std::vector<Node> nodes_;                                // by slot
+  std::unordered_map<std::uint64_t, std::int32_t> slots_;  // by parent slot and token
+  std::list<std::int32_t> idle_;                           // oldest first, so children come before their parents
+  std::priority_queue<std::int32_t, std::vector<std::int32_t>, std::greater<>> free_;  // lowest first, to keep the cache small
+};
+
+}  // namespace rhea
