@@ -113,6 +113,10 @@ void TrainingConfig::declare(KeyTable& keys) {
            "with sharded weights and several microbatches a step: sum the gradients over the ranks once a step instead of after "
            "each microbatch; less traffic, but each rank holds all gradients");
   keys.add("check_memory", &check_memory, "reject a run that needs more memory than is free");
+  keys.add(
+      "share_prefixes", &share_prefixes,
+      "compute common prefixes of a microbatch's examples, such as a system prompt, only once, and skip padding; the loss and "
+      "gradients stay the same. Not applied with adapter.dropout");
 }
 
 void OptimizerConfig::declare(KeyTable& keys) {

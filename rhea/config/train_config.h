@@ -67,6 +67,7 @@ struct TrainingConfig {
   std::string mixed_precision_param = "bfloat16";
   bool accumulate_unsharded = false;
   bool check_memory = true;
+  bool share_prefixes = true;
   void declare(KeyTable& keys);
 };
 

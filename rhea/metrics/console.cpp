@@ -38,6 +38,14 @@ Field memory_field(double gib, double share) {
   return {kTurquoise, fmt::format("memory: {:5.2f}GiB({:.2f}%)", gib, 100.0 * share)};
 }
 
+std::string named_text(const std::vector<std::pair<std::string, double>>& metrics) {
+  std::string text;
+  for (const auto& [name, value] : metrics) {
+    text += fmt::format("  {}: {:.4g}", name, value);
+  }
+  return text;
+}
+
 Field speed_field(double tokens_per_second) {
   return {kBlue, fmt::format("tps: {}", decimal_with_thousands(tokens_per_second))};
 }
@@ -79,7 +87,7 @@ std::string console_line(const StepMetrics& m, bool colour) {
   if (m.skipped_steps > 0) {
     fields.push_back({kYellow, fmt::format("skipped: {}", m.skipped_steps)});
   }
-  return join(fields, colour);
+  return join(fields, colour) + named_text(m.named);
 }
 
 std::string console_line(const ValidationMetrics& m, bool colour) {
@@ -87,7 +95,8 @@ std::string console_line(const ValidationMetrics& m, bool colour) {
                {kGreen, fmt::format("loss: {:>7.4f}", m.loss)},
                memory_field(m.memory_gib, m.memory_share),
                speed_field(m.tokens_per_second)},
-              colour);
+              colour) +
+         named_text(m.named);
 }
 
 }  // namespace rhea

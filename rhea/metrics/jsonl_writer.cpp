@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 
@@ -15,6 +16,14 @@ namespace {
 
 std::string number(double value) {
   return std::isfinite(value) ? fmt::format("{}", value) : "null";
+}
+
+std::string named_fields(const std::vector<std::pair<std::string, double>>& metrics, std::string_view prefix) {
+  std::string fields;
+  for (const auto& [name, value] : metrics) {
+    fields += fmt::format(",{}:{}", json_string(std::string(prefix) + name), number(value));
+  }
+  return fields;
 }
 
 // The file's lines of steps up to `step`.
@@ -47,15 +56,16 @@ std::filesystem::path prepared(std::filesystem::path path, std::optional<std::in
 
 std::string json_line(const StepMetrics& m) {
   return fmt::format(R"({{"step":{},"loss":{},"max_loss":{},"grad_norm":{},"lr":{},"tokens":{},"tps":{},"mfu":{},)"
-                     R"("memory_gib":{},"time":{},"data_wait":{},"skipped":{}}})",
+                     R"("memory_gib":{},"time":{},"data_wait":{},"skipped":{}{}}})",
                      m.step, number(m.loss), number(m.max_loss), number(m.grad_norm), number(m.lr), m.tokens,
                      number(m.tokens_per_second), m.mfu < 0.0 ? "null" : number(m.mfu), number(m.memory_gib), number(m.seconds),
-                     number(m.data_wait_seconds), m.skipped_steps);
+                     number(m.data_wait_seconds), m.skipped_steps, named_fields(m.named, "train_"));
 }
 
 std::string json_line(const ValidationMetrics& m) {
-  return fmt::format(R"({{"step":{},"validation_loss":{},"validation_tokens":{},"tps":{},"memory_gib":{},"time":{}}})", m.step,
-                     number(m.loss), m.tokens, number(m.tokens_per_second), number(m.memory_gib), number(m.seconds));
+  return fmt::format(R"({{"step":{},"validation_loss":{},"validation_tokens":{},"tps":{},"memory_gib":{},"time":{}{}}})", m.step,
+                     number(m.loss), m.tokens, number(m.tokens_per_second), number(m.memory_gib), number(m.seconds),
+                     named_fields(m.named, "validation_mean_"));
 }
 
 JsonlWriter::JsonlWriter(std::filesystem::path path, std::optional<std::int64_t> resume_step)

@@ -2,6 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
 
 namespace rhea {
 
@@ -22,6 +25,7 @@ struct StepMetrics {
   double data_wait_seconds = 0.0;  // of it, a step's mean time spent waiting for data
   double seconds = 0.0;            // training time since the start of the run, all resumes together
   std::int64_t skipped_steps = 0;  // steps without an update since the start of the run
+  std::vector<std::pair<std::string, double>> named = {};  // the objective's own metrics
 };
 
 struct ValidationMetrics {
@@ -32,6 +36,7 @@ struct ValidationMetrics {
   double memory_gib = 0.0;
   double memory_share = 0.0;
   double seconds = 0.0;  // training time since the start of the run, as in StepMetrics
+  std::vector<std::pair<std::string, double>> named = {};
 };
 
 }  // namespace rhea

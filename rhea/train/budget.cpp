@@ -17,6 +17,9 @@ std::string reason_to_stop(const Progress& progress, const Budget& budget) {
   if (budget.steps > 0 && progress.step >= budget.steps) {
     return fmt::format("training.steps = {}", budget.steps);
   }
+  if (progress.stopped_early) {
+    return "eval.patience: the held-out score no longer improves";
+  }
   if (budget.tokens > 0 && progress.tokens >= budget.tokens) {
     return fmt::format("training.max_tokens = {}", budget.tokens);
   }

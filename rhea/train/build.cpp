@@ -91,6 +91,7 @@ DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& datas
   options.packing = packing(config.dataset);
   options.overlong = overlong(config.dataset, dataset);
   options.weights = config.dataset.weights;
+  options.share_prefixes = config.training.share_prefixes;
   return options;
 }
 

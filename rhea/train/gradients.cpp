@@ -39,12 +39,22 @@ at::Tensor cross_entropy(Model& model, const Microbatch& microbatch) {
 
 StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatches, const Layout& layout,
                              MixedPrecision& precision, const LossFunction& loss_function) {
+  Objective objective;
+  objective.evaluate = [&loss_function](Model& of, const Microbatch& batch) {
+    return ObjectiveSums{.loss = loss_function(of, batch)};
+  };
+  return compute_gradients(model, microbatches, layout, precision, objective);
+}
+
+StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatches, const Layout& layout,
+                             MixedPrecision& precision, const Objective& objective) {
   clear_gradients(model);
   const auto counter = std::make_shared<FlopCounter>();
   const FlopCounting counting(counter);
   const at::Device device = model.device();
-  const std::vector<std::int64_t> labels = count_labels(microbatches, *layout.ranks);
+  const std::vector<std::int64_t> labels = count_items(objective, microbatches, *layout.ranks);
   StepLosses losses;
+  losses.metrics = zero_metrics(objective);
   losses.global_valid_labels = std::accumulate(labels.begin(), labels.end(), std::int64_t{0});
   losses.loss_sum = at::zeros({}, at::TensorOptions(at::kFloat).device(device));
   std::int64_t labels_left = losses.global_valid_labels;
@@ -52,21 +62,23 @@ StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatc
     const Microbatch& microbatch = microbatches[i];
     losses.tokens += microbatch.num_tokens();
     losses.computed_tokens += microbatch.num_computed();
-    losses.valid_labels += microbatch.valid_labels;
+    const std::int64_t items = objective.normalizer(microbatch);
+    losses.valid_labels += items;
     if (labels[i] == 0) {
       continue;  // contributes zero on every rank, and none waits for the others
     }
     labels_left -= labels[i];
     begin_microbatch(layout, /*is_last=*/labels_left == 0);
-    if (microbatch.valid_labels > 0 || layout.shards != nullptr) {  // else nobody needs this rank to compute
+    if (items > 0 || layout.shards != nullptr) {  // else nobody needs this rank to compute
       const std::int64_t allocated = allocated_device_memory(device);
-      const at::Tensor loss_sum = loss_function(model, microbatch);
+      const ObjectiveSums sums = objective.evaluate(model, microbatch);
+      add_metrics(losses.metrics, sums);
       if (layout.shards == nullptr && microbatch.left_out == 0) {  // else matrices come and go, or it is a short one
         losses.activation_bytes =
             std::max(losses.activation_bytes, allocated_device_memory(device) - allocated - head_gradient_bytes(model));
       }
-      losses.loss_sum += loss_sum.detach();
-      precision.scale(loss_sum / static_cast<double>(losses.global_valid_labels)).backward();
+      losses.loss_sum += sums.loss.detach();
+      precision.scale(sums.loss / static_cast<double>(losses.global_valid_labels)).backward();
     }
     end_microbatch(layout, model, /*is_last=*/labels_left == 0);
   }
@@ -85,6 +97,9 @@ StepLosses sum_of(std::span<const StepLosses> steps) {
     sum.computed_tokens += step.computed_tokens;
     sum.flops += step.flops;
     sum.activation_bytes = std::max(sum.activation_bytes, step.activation_bytes);
+    for (std::size_t i = 0; i < sum.metrics.size(); ++i) {
+      sum.metrics[i].second += step.metrics.at(i).second;
+    }
   }
   return sum;
 }

@@ -8,6 +8,7 @@
 #include "rhea/optim/named_tensor.h"
 #include "rhea/parallel/layout.h"
 #include "rhea/train/microbatch.h"
+#include "rhea/train/objective.h"
 
 #include <ATen/core/Tensor.h>
 
@@ -30,6 +31,7 @@ struct StepLosses {
   std::int64_t computed_tokens = 0;      // those that the model saw
   std::int64_t activation_bytes = 0;     // kept for backward at its start, of the largest whole microbatch; 0: not known
   double flops = 0;                      // executed in this rank's forward and backward passes, without recomputation
+  NamedMetrics metrics = {};             // an Objective's, summed like the loss
 };
 
 // Of several steps as if they were one.
@@ -44,6 +46,10 @@ at::Tensor cross_entropy(Model& model, const Microbatch& microbatch);
 // that have the whole model each. All ranks pass the same number of microbatches.
 StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatches, const Layout& layout,
                              MixedPrecision& precision, const LossFunction& loss_function = cross_entropy);
+
+// Computes the gradients of an objective with its own normalizer and metrics. StepLosses counts its items as valid labels.
+StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatches, const Layout& layout,
+                             MixedPrecision& precision, const Objective& objective);
 
 // The model's parameters as checkpoints address them. Of a sharded one, the rows that this rank keeps.
 std::vector<NamedTensor> named_parameters(const Model& model);

@@ -3,10 +3,9 @@
 #include "rhea/core/hash.h"
 #include "rhea/core/work_meter.h"
 #include "rhea/data/loader/batch.h"
-#include "rhea/distributed/process_group.h"
+#include "rhea/train/objective.h"
 
 #include <ATen/ops/from_blob.h>
-#include <ATen/ops/tensor.h>
 
 #include <algorithm>
 
@@ -58,6 +57,7 @@ Microbatch to_microbatch(const Batch& batch, at::Device device) {
   if (!batch.document_starts.empty()) {
     microbatch.inputs.document_starts = to_tensor(batch.document_starts, batch, columns, at::kInt, device);
   }
+  microbatch.inputs.share_prefixes = batch.share_prefixes;
   microbatch.labels = to_tensor(batch.labels, batch, columns, at::kLong, device);
   microbatch.valid_labels = batch.valid_labels;
   microbatch.left_out = batch.rows * (batch.seq_len - columns);
@@ -75,14 +75,7 @@ std::vector<Microbatch> to_microbatches(std::span<const Batch> batches, at::Devi
 }
 
 std::vector<std::int64_t> count_labels(std::span<const Microbatch> microbatches, ProcessGroup& ranks) {
-  std::vector<std::int64_t> counts;
-  for (const Microbatch& microbatch : microbatches) {
-    counts.push_back(microbatch.valid_labels);
-  }
-  at::Tensor sums = at::tensor(counts, at::kLong);
-  ranks.all_reduce(sums, ReduceOp::kSum);
-  const std::int64_t* sum = sums.const_data_ptr<std::int64_t>();
-  return {sum, sum + sums.numel()};
+  return count_items(Objective(), microbatches, ranks);
 }
 
 }  // namespace rhea

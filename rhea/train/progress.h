@@ -32,6 +32,7 @@ struct Progress {
   double last_step_for_seconds = 0;  // that budget
   std::int64_t planned_steps = 0;    // the step that ends the run, as far as that is known now; 0: it is not. Not saved
   bool stopped = false;              // somebody asked for it (SIGINT, SIGTERM); not saved
+  bool stopped_early = false;        // held-out scores no longer improve (eval.patience); not saved
 };
 
 // Adds up training time across the parts of a resumed run.

@@ -145,6 +145,7 @@ void RunLog::log(const Progress& progress, const StepTotals& totals, double lr) 
   metrics.data_wait_seconds = window.step_data_wait_seconds();
   metrics.seconds = progress.seconds;
   metrics.skipped_steps = progress.skipped_steps;
+  metrics.named = totals.metrics;
   logger_->log(metrics);
 }
 
@@ -154,6 +155,7 @@ void RunLog::log(const Progress& progress, const ValidationResult& validation) {
   metrics.step = progress.step;
   metrics.loss = validation.loss;
   metrics.tokens = validation.targets;
+  metrics.named = validation.metrics;
   metrics.tokens_per_second = static_cast<double>(validation.tokens) / validation.seconds / world_.size();
   metrics.memory_gib = memory.peak_gib;
   metrics.memory_share = memory.share;

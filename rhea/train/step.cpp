@@ -69,7 +69,8 @@ StepTotals agree_on_step(const StepLosses& losses, const at::Tensor& gradient_no
           .tokens = static_cast<std::int64_t>(sum[1]),
           .diverged_rank = static_cast<std::int64_t>(most[4]),
           .seconds = most[2],
-          .stop_requested = most[3] != 0};
+          .stop_requested = most[3] != 0,
+          .metrics = mean_metrics(losses.metrics, losses.global_valid_labels, ranks)};
 }
 
 GlobalLosses compute_global_losses(const StepLosses& losses, const Layout& layout) {

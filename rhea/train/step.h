@@ -5,6 +5,9 @@
 #include <ATen/core/Tensor.h>
 
 #include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
 
 namespace rhea {
 
@@ -27,6 +30,7 @@ struct StepTotals {
   std::int64_t diverged_rank = -1;  // a rank whose loss is not finite; -1: none
   double seconds = 0;               // of training so far, on the slowest rank
   bool stop_requested = false;      // of any rank (SIGINT, SIGTERM): all leave the loop after the same step
+  std::vector<std::pair<std::string, double>> metrics = {};  // an Objective's, as means over the whole step
 };
 
 // Two messages to the other ranks. `seconds`: TrainingClock::seconds().

@@ -1,6 +1,8 @@
 // The loss on a validation set: sum of cross entropy over sum of targets, over the whole set and all ranks.
 #pragma once
 
+#include "rhea/train/objective.h"
+
 #include <c10/core/Device.h>
 
 #include <cstdint>
@@ -17,11 +19,16 @@ struct ValidationResult {
   std::int64_t targets = 0;  // of all ranks
   std::int64_t tokens = 0;   // that the model saw, on all ranks
   double seconds = 0.0;
+  NamedMetrics metrics = {};  // the objective's, as means
 };
 
 // One pass (max_steps < 0) or the first max_steps steps of each rank. Starts at the loader's beginning every time.
 // Changes nothing in the model. Nothing when a rank was asked to stop meanwhile. Throws Error when the set has no target.
 std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::int64_t max_steps, const Layout& layout,
                                          at::Device device);
+
+// Validates with another objective than cross entropy; `targets` counts its items.
+std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::int64_t max_steps, const Layout& layout,
+                                         at::Device device, const Objective& objective);
 
 }  // namespace rhea

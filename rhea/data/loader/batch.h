@@ -16,6 +16,7 @@ struct Batch {
   std::vector<std::int32_t>
       document_starts;            // [rows, seq_len] where in the row the token's document begins; empty without document_mask
   std::int64_t valid_labels = 0;  // labels that are not kIgnoredLabel
+  bool share_prefixes = false;    // as in ModelInputs
 };
 
 }  // namespace rhea

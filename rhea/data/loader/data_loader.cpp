@@ -160,6 +160,7 @@ Batch DataLoader::read_microbatch() {
   Batch batch;
   batch.rows = options_.local_batch_size;
   batch.seq_len = options_.seq_len;
+  batch.share_prefixes = options_.share_prefixes;
   const auto size = static_cast<std::size_t>(batch.rows * batch.seq_len);
   batch.tokens.resize(size);
   batch.labels.resize(size);

@@ -44,6 +44,7 @@ struct DataLoaderOptions {
   double held_out_share = 0;         // of the documents, for the splits other than kAll
   std::vector<double> weights = {};  // of the corpora, above 0, in any unit; none: one corpus after the other
   Split side = Split::kAll;          // deprecated name of `split`
+  bool share_prefixes = false;       // passed on to each Batch
 
   Split effective_split() const { return split == Split::kAll ? side : split; }
 };

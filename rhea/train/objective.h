@@ -1,0 +1,52 @@
+// What a step minimizes: a sum over items (target tokens, preference pairs, ...), divided by their number in the whole step.
+//
+//   const Objective objective{.metric_names = {"accuracy"},
+//                             .normalizer = count_pairs,
+//                             .evaluate = [](Model& model, const Microbatch& pairs) { return ObjectiveSums{loss, {correct}}; }};
+//   compute_gradients(*model, microbatches, layout, precision, objective);
+//
+// Because everything is a sum, the loss, the gradients and the metrics do not depend on how the batch is split.
+#pragma once
+
+#include "rhea/train/microbatch.h"
+
+#include <ATen/core/Tensor.h>
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace rhea {
+
+// Sums over the items of one microbatch.
+struct ObjectiveSums {
+  at::Tensor loss;                       // fp32 scalar with gradients
+  std::vector<at::Tensor> metrics = {};  // scalars, in the order of Objective::metric_names
+};
+
+struct Objective {
+  std::vector<std::string> metric_names = {};  // logged as means per item
+  // Counts a microbatch's items. It is separate from `evaluate` because all ranks need the total before the first backward pass.
+  std::function<std::int64_t(const Microbatch&)> normalizer = [](const Microbatch& batch) { return batch.valid_labels; };
+  std::function<ObjectiveSums(Model&, const Microbatch&)> evaluate = [](Model& model, const Microbatch& batch) {
+    return ObjectiveSums{.loss = model.loss_sum(batch.inputs, batch.labels)};
+  };
+};
+
+using NamedMetrics = std::vector<std::pair<std::string, double>>;
+
+// Returns each of the objective's metrics with the value 0.
+NamedMetrics zero_metrics(const Objective& objective);
+
+// Adds a microbatch's metrics to `totals`. Throws Error if their number differs from that of the names.
+void add_metrics(NamedMetrics& totals, const ObjectiveSums& sums);
+
+// All-reduces the sums and divides them by `items`.
+NamedMetrics mean_metrics(NamedMetrics sums, std::int64_t items, ProcessGroup& ranks);
+
+// Returns the items of each microbatch, summed over the ranks.
+std::vector<std::int64_t> count_items(const Objective& objective, std::span<const Microbatch> microbatches, ProcessGroup& ranks);
+
+}  // namespace rhea
