@@ -1,5 +1,5 @@
 # rhea itself never sees libtorch; the programs in torch/ do, and are started by it.
-file(GLOB cli_sources CONFIGURE_DEPENDS *.cpp own_recipe/*.cpp)
+file(GLOB cli_sources CONFIGURE_DEPENDS *.cpp own_recipe/*.cpp report/*.cpp)
 list(REMOVE_ITEM cli_sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
 add_library(rhea_cli STATIC ${cli_sources})
 target_link_libraries(rhea_cli PUBLIC rhea_fault_tolerant_config rhea_data rhea_metrics)

@@ -21,7 +21,7 @@ struct Command {
 };
 
 extern const Command kPretrain, kFinetune, kExport, kResume, kGenerate, kChat, kRun, kList, kCopy, kCat, kValidate, kDoctor,
-    kPlot, kTokenize, kData, kDocs, kLighthouse;
+    kPlot, kReport, kTokenize, kData, kDocs, kLighthouse;
 
 int run(Arguments& arguments);  // for the commands that start a recipe
 

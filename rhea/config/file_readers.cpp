@@ -40,4 +40,8 @@ void read_config_file(KeyTable& keys, const std::filesystem::path& path) {
   }
 }
 
+std::map<std::string, std::string> read_toml_values(const std::filesystem::path& path) {
+  return read_toml_values(path.string(), read_text(path));
+}
+
 }  // namespace rhea

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <filesystem>
+#include <map>
 #include <string>
 
 namespace rhea {
@@ -15,5 +16,9 @@ void read_config_file(KeyTable& keys, const std::filesystem::path& path);
 // The same from the file's text; the path is for messages.
 void read_toml(KeyTable& keys, const std::string& path, const std::string& text);
 void read_yaml(KeyTable& keys, const std::string& path, const std::string& text);
+
+// Returns each "section.key" of a TOML file with its value as TOML, whichever recipe or version declared the key.
+std::map<std::string, std::string> read_toml_values(const std::filesystem::path& path);
+std::map<std::string, std::string> read_toml_values(const std::string& path, const std::string& text);
 
 }  // namespace rhea

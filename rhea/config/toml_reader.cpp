@@ -117,17 +117,36 @@ std::optional<Value> value_of(const toml::node& node) {
   return array != nullptr ? list_of(*array) : std::nullopt;
 }
 
-}  // namespace
-
-void read_toml(KeyTable& keys, const std::string& path, const std::string& text) {
+toml::table parse_toml(const std::string& path, const std::string& text) {
   check_dots(text, path);
-  toml::table document;
   try {
-    document = toml::parse(std::string_view(text), path);
+    return toml::parse(std::string_view(text), path);
   } catch (const toml::parse_error& error) {
     const auto begin = error.source().begin;
     fail_usage("{}:{}:{}: {}{}", path, begin.line, begin.column, error.description(), syntax_advice(text, begin.line));
   }
+}
+
+}  // namespace
+
+std::map<std::string, std::string> read_toml_values(const std::string& path, const std::string& text) {
+  const toml::table document = parse_toml(path, text);
+  std::map<std::string, std::string> values;
+  for (const auto& [section, content] : document) {
+    if (!content.is_table()) {
+      continue;
+    }
+    for (const auto& [name, node] : *content.as_table()) {
+      if (const auto value = value_of(node)) {
+        values.emplace(fmt::format("{}.{}", section.str(), name.str()), to_toml(*value));
+      }
+    }
+  }
+  return values;
+}
+
+void read_toml(KeyTable& keys, const std::string& path, const std::string& text) {
+  const toml::table document = parse_toml(path, text);
   const auto origin_of = [&](const toml::key& key) { return fmt::format("{}:{}", path, key.source().begin.line); };
   for (const auto& [section, content] : document) {
     if (keys.ignores(section.str())) {

@@ -101,7 +101,13 @@ Axis x_axis(std::span<const Chart> charts, int wanted) {
 }
 
 Axis y_axis(const Chart& chart, int wanted) {
-  const auto [low, high] = range_of({&chart, 1}, &Point::y);
+  auto [low, high] = range_of({&chart, 1}, &Point::y);
+  for (const Line& line : chart.lines) {
+    for (std::size_t i = 0; i < line.errors.size(); ++i) {
+      low = std::min(low, line.points[i].y - line.errors[i]);
+      high = std::max(high, line.points[i].y + line.errors[i]);
+    }
+  }
   const double margin = 0.04 * (high - low);
   return make_axis(low - margin, high + margin, wanted);
 }

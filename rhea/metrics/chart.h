@@ -14,8 +14,9 @@ struct Point {
 
 struct Line {
   std::string label;
-  std::vector<Point> points;  // all finite, in order of x
-  bool joined = true;         // false: marks without a line between them
+  std::vector<Point> points;        // all finite, in order of x
+  bool joined = true;               // false: marks without a line between them
+  std::vector<double> errors = {};  // none, or one per point; SVG shades a band that far above and below the line
 };
 
 struct Chart {
@@ -49,5 +50,10 @@ Axis make_axis(double low, double high, int wanted);
 // The axes that hold every point. The x axis is the same for all charts; the y axis leaves a margin above and below.
 Axis x_axis(std::span<const Chart> charts, int wanted);
 Axis y_axis(const Chart& chart, int wanted);
+
+// Draws one chart as an <svg> element for an HTML page, which must style the classes title, tick, grid and axis.
+std::string svg_panel(const Chart& chart, const Axis& x);
+// Draws a short piece of a chart's line with this index as an <svg> element, for a legend.
+std::string svg_line_sample(std::size_t index);
 
 }  // namespace rhea

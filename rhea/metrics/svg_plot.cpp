@@ -94,6 +94,22 @@ std::string draw_line(const Line& line, std::size_t index, const Frame& frame) {
   return text;
 }
 
+std::string draw_error_band(const Line& line, std::size_t index, const Frame& frame) {
+  if (line.errors.empty()) {
+    return "";
+  }
+  const auto corner = [&](std::size_t i, double side) {
+    return fmt::format("{:.1f},{:.1f} ", frame.px(line.points[i].x), frame.py(line.points[i].y + side * line.errors[i]));
+  };
+  std::string upper, lower;
+  for (std::size_t i = 0; i < line.errors.size(); ++i) {
+    upper += corner(i, 1);
+    lower += corner(line.errors.size() - 1 - i, -1);
+  }
+  return fmt::format("<polygon fill=\"{}\" opacity=\"0.15\" points=\"{}{}\"/>\n", kColours[index % kColours.size()], upper,
+                     lower);
+}
+
 std::string draw_axes(const Frame& frame) {
   const double bottom = frame.top + kPlotHeight, right = frame.left + kPlotWidth;
   std::string text;
@@ -120,7 +136,7 @@ std::string draw_panel(const Chart& chart, const Axis& x, double left, double to
   } else {
     text += draw_axes(frame);
     for (std::size_t i = 0; i < chart.lines.size(); ++i) {
-      text += draw_line(chart.lines[i], i, frame);
+      text += draw_error_band(chart.lines[i], i, frame) + draw_line(chart.lines[i], i, frame);
     }
   }
   return text + "</g>\n";
@@ -139,6 +155,15 @@ std::string draw_legend(const std::vector<Line>& lines, std::size_t columns) {
 }
 
 }  // namespace
+
+std::string svg_panel(const Chart& chart, const Axis& x) {
+  return fmt::format("<svg viewBox=\"0 0 {:.0f} {:.0f}\" role=\"img\" aria-label=\"{}\">\n{}</svg>\n", kPanelWidth, kPanelHeight,
+                     escape_xml(chart.title), draw_panel(chart, x, 0, 0));
+}
+
+std::string svg_line_sample(std::size_t index) {
+  return fmt::format(R"(<svg width="24" height="4"><line x2="24" y1="2" y2="2" stroke-width="3" {}/></svg>)", stroke(index));
+}
 
 std::string svg_plot(std::span<const Chart> charts, const std::string& title) {
   const double width = 2 * kPanelWidth + 3 * kGap;

@@ -1,0 +1,45 @@
+#include "cli/commands.h"
+#include "cli/report/sections.h"
+#include "rhea/core/error.h"
+#include "rhea/core/files.h"
+
+namespace rhea::cli {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::string_view kUsage =
+    "usage: rhea report RUN... [--output FILE] [--examples N]\n\n"
+    "Writes one self-contained HTML file with the curves, scores, settings and examples of one or more runs. RUN is a run's\n"
+    "folder, finished or not, or the output folder of rhea eval.\n\n"
+    "  --output FILE   where to write it (default: report.html); replaces an earlier report, but no other file\n"
+    "  --examples N    how many examples to show per run, wrong ones first (default: 100; 0 leaves them out)\n";
+
+// Together, the two checks keep a report from replacing any input, present or yet to be written.
+void check_output(const fs::path& output) {
+  if (output.extension() != ".html" && output.extension() != ".htm") {
+    fail_usage("--output: expected a file name that ends in .html, got \"{}\"", output.string());
+  }
+  if (fs::exists(output) && !(fs::is_regular_file(output) && report::is_report(read_file(output)))) {
+    fail_usage("{} exists and is not a Rhea report; choose another name with --output", output.string());
+  }
+}
+
+int write_report(Arguments& arguments) {
+  const fs::path output = take_option(arguments, "--output", "report.html");
+  const std::int64_t examples = parse_integer("--examples", take_option(arguments, "--examples", "100"), 0, 1'000'000);
+  refuse_unknown_options(arguments, std::vector<std::string>{"--output", "--examples"}, kUsage);
+  if (arguments.empty()) {
+    fail_usage("rhea report needs at least one run; {}", usage_line(kUsage));
+  }
+  check_output(output);
+  const std::vector<report::Run> runs = report::read_runs(std::vector<fs::path>(arguments.begin(), arguments.end()));
+  write_file_atomically(output, report::render_page(runs, static_cast<std::size_t>(examples)));
+  return print(fmt::format("wrote {}\n", output.string()));
+}
+
+}  // namespace
+
+constexpr Command kReport = {"report", "write an HTML report with the curves, scores and examples of runs", kUsage, write_report};
+
+}  // namespace rhea::cli

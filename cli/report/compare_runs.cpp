@@ -1,0 +1,71 @@
+#include "cli/report/compare_runs.h"
+
+#include <algorithm>
+#include <cmath>
+
+namespace rhea::cli::report {
+namespace {
+
+constexpr double kNoiseStandardErrors = 1.96;  // a two-sided 95% interval
+
+const Score* primary_score(const Evaluation& evaluation) {
+  return find_score(evaluation.models.back().scores, evaluation.primary);
+}
+
+bool is_mean_of_examples(const Run& run) {
+  if (!run.evaluation || std::ssize(run.evaluation->examples) != run.evaluation->num_examples) {
+    return false;
+  }
+  double sum = 0;
+  for (const Example& example : run.evaluation->examples) {
+    sum += example.outputs.back().score.value_or(NAN);
+  }
+  const Score* score = primary_score(*run.evaluation);
+  return score != nullptr && score->value && run.evaluation->num_examples > 1 &&
+         std::abs(sum / static_cast<double>(run.evaluation->num_examples) - *score->value) < 1e-6;
+}
+
+bool has_same_examples(const Evaluation& a, const Evaluation& b) {
+  const auto is_same = [](const Example& x, const Example& y) {
+    return x.prompt == y.prompt && x.reference == y.reference && x.choices == y.choices;
+  };
+  return a.primary == b.primary && std::ranges::equal(a.examples, b.examples, is_same);
+}
+
+Score paired_difference(const Evaluation& baseline, const Evaluation& model) {
+  Score difference = *primary_score(model);
+  const double mean = *difference.value - *primary_score(baseline)->value;
+  double squares = 0;
+  for (std::size_t i = 0; i < model.examples.size(); ++i) {
+    squares += std::pow(*model.examples[i].outputs.back().score - *baseline.examples[i].outputs.back().score - mean, 2);
+  }
+  const auto count = static_cast<double>(model.examples.size());
+  difference.value = mean;
+  difference.standard_error = std::sqrt(squares / (count - 1) / count);
+  return difference;
+}
+
+}  // namespace
+
+std::vector<Comparison> compare_runs(std::span<const Run> runs) {
+  std::vector<Comparison> comparisons;
+  std::vector<std::size_t> baselines;
+  for (std::size_t i = 0; i < runs.size(); ++i) {
+    if (!is_mean_of_examples(runs[i])) {
+      continue;
+    }
+    const Evaluation& evaluation = *runs[i].evaluation;
+    const auto baseline = std::ranges::find_if(
+        baselines, [&](std::size_t other) { return has_same_examples(*runs[other].evaluation, evaluation); });
+    if (baseline == baselines.end()) {
+      baselines.push_back(i);
+      continue;
+    }
+    const Score difference = paired_difference(*runs[*baseline].evaluation, evaluation);
+    const bool within_noise = std::abs(*difference.value) <= kNoiseStandardErrors * *difference.standard_error;
+    comparisons.push_back({.baseline = *baseline, .model = i, .difference = difference, .within_noise = within_noise});
+  }
+  return comparisons;
+}
+
+}  // namespace rhea::cli::report

@@ -1,0 +1,78 @@
+// Losses, evaluation scores, learning rate and throughput over steps.
+#include "cli/report/html.h"
+#include "cli/report/sections.h"
+#include "rhea/core/printable.h"
+
+#include <algorithm>
+
+namespace rhea::cli::report {
+namespace {
+
+Line score_line(const Run& run, const std::string& metric) {
+  Line line;
+  for (const ScoresAtStep& entry : run.score_history) {
+    if (const Score* score = find_score(entry.scores, metric); score != nullptr && score->value) {
+      const double scale = score->is_fraction ? 100 : 1;
+      line.points.push_back({.x = static_cast<double>(entry.step), .y = scale * *score->value});
+      line.errors.push_back(scale * score->standard_error.value_or(0));
+    }
+  }
+  return line;
+}
+
+// A single point is no curve, so a metric needs two evaluations in some run.
+std::vector<Chart> score_charts(std::span<const Run> runs) {
+  std::vector<Score> metrics;
+  for (const Run& run : runs) {
+    if (run.score_history.size() > 1) {
+      std::ranges::copy_if(run.score_history.back().scores, std::back_inserter(metrics),
+                           [&](const Score& score) { return find_score(metrics, score.metric) == nullptr; });
+    }
+  }
+  std::vector<Chart> charts;
+  for (const Score& metric : metrics) {
+    Chart& chart = charts.emplace_back(Chart{printable("evaluation: " + metric.metric + (metric.is_fraction ? " (%)" : "")), {}});
+    for (const Run& run : runs) {
+      chart.lines.push_back(score_line(run, metric.metric));
+    }
+  }
+  return charts;
+}
+
+std::vector<Chart> all_charts(std::span<const Run> runs) {
+  constexpr int kLossCharts = 2;  // run_charts() returns them first
+  std::vector<RunHistory> histories;
+  std::ranges::transform(runs, std::back_inserter(histories), &Run::curves);
+  std::vector<Chart> charts = run_charts(histories);
+  const std::vector<Chart> scores = score_charts(runs);
+  charts.insert(charts.begin() + kLossCharts, scores.begin(), scores.end());
+  std::erase_if(charts, [](const Chart& chart) {
+    return std::ranges::all_of(chart.lines, [](const Line& line) { return line.points.empty(); });
+  });
+  return charts;
+}
+
+std::string legend(std::span<const Run> runs) {
+  std::string entries;
+  for (std::size_t i = 0; i < runs.size(); ++i) {
+    entries += element("span", "", svg_line_sample(i) + text(runs[i].name));
+  }
+  return element("p", "legend", entries);
+}
+
+}  // namespace
+
+std::string curves_section(std::span<const Run> runs) {
+  const std::vector<Chart> charts = all_charts(runs);
+  if (charts.empty()) {
+    return "";
+  }
+  const Axis steps = x_axis(charts, 6);
+  std::string panels;
+  for (const Chart& chart : charts) {
+    panels += element("div", "card chart", svg_panel(chart, steps));
+  }
+  return section("curves", "Curves", (runs.size() > 1 ? legend(runs) : "") + element("div", "columns", panels));
+}
+
+}  // namespace rhea::cli::report

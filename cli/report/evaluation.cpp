@@ -1,0 +1,174 @@
+#include "cli/report/evaluation.h"
+
+#include "rhea/core/files.h"
+#include "rhea/core/json_view.h"
+#include "rhea/core/log.h"
+
+#include <algorithm>
+#include <functional>
+#include <limits>
+#include <map>
+
+namespace rhea::cli::report {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::int64_t kResultsVersion = 1;
+
+std::int64_t count_of(const JsonView& value) {
+  return value.integer(0, std::numeric_limits<std::int64_t>::max());
+}
+
+std::optional<double> optional_number(const JsonView& object, std::string_view name) {
+  return object.has(name) ? std::optional(object[name].number()) : std::nullopt;
+}
+
+std::optional<std::string> optional_text(const JsonView& object, std::string_view name) {
+  return object.has(name) ? std::optional(std::string(object[name].string())) : std::nullopt;
+}
+
+std::vector<JsonView> optional_items(const JsonView& object, std::string_view name) {
+  return object.has(name) ? object[name].items() : std::vector<JsonView>{};
+}
+
+// Skips invalid lines with a warning, and silently a last line that a running or killed job has not finished.
+void for_each_json_line(const fs::path& path, const std::function<void(const JsonView&)>& visit) {
+  const std::string bytes = fs::exists(path) ? read_file(path) : "";
+  JsonParser parser;
+  std::string first_error;
+  std::size_t number = 0, skipped = 0;
+  for (std::size_t begin = 0, end = 0; begin < bytes.size(); begin = end + 1) {
+    end = std::min(bytes.find('\n', begin), bytes.size());
+    const std::string place = fmt::format("{}:{}", path.string(), ++number);
+    std::string line = bytes.substr(begin, end - begin);
+    try {
+      visit(parser.parse(place, line));
+    } catch (const Error& error) {
+      if (end < bytes.size() && ++skipped == 1) {
+        first_error = error.what();
+      }
+    }
+  }
+  if (skipped > 0) {
+    log_warning("skipped {} of {} lines; the first is {}", skipped, number, first_error);
+  }
+}
+
+std::vector<Score> read_scores(const JsonView& metrics) {
+  std::vector<Score> scores;
+  for (const auto& [name, metric] : metrics.fields()) {
+    scores.push_back({.metric = std::string(name),
+                      .value = optional_number(metric, "value"),
+                      .standard_error = optional_number(metric, "stderr"),
+                      .higher_is_better = metric["higher_is_better"].boolean(),
+                      .is_fraction = metric.boolean("is_fraction", false)});
+  }
+  return scores;
+}
+
+ModelScores read_model(const JsonView& entry) {
+  ModelScores model{.name = std::string(entry["name"].string()), .scores = read_scores(entry["metrics"]), .confusions = {}};
+  for (const JsonView& confusion : optional_items(entry, "confusions")) {
+    model.confusions.push_back({.expected = std::string(confusion["expected"].string()),
+                                .predicted = std::string(confusion["predicted"].string()),
+                                .count = count_of(confusion["count"])});
+  }
+  std::ranges::stable_sort(model.confusions, std::greater{}, &Confusion::count);
+  return model;
+}
+
+Comparison read_comparison(const JsonView& entry, const std::vector<ModelScores>& models) {
+  const auto model = static_cast<std::size_t>(entry["model"].integer(0, std::ssize(models) - 1));
+  const Score* score = find_score(models[model].scores, entry["metric"].string());
+  if (score == nullptr) {
+    entry["metric"].refuse("the model has no such metric");
+  }
+  Score difference = *score;
+  difference.value = optional_number(entry, "difference");
+  difference.standard_error = optional_number(entry, "stderr");
+  return {.baseline = static_cast<std::size_t>(entry["baseline"].integer(0, std::ssize(models) - 1)),
+          .model = model,
+          .difference = std::move(difference),
+          .within_noise = entry["within_noise"].boolean()};
+}
+
+Output read_output(const JsonView& entry, std::string_view primary) {
+  const std::optional<double> logprob = optional_number(entry, "logprob");
+  const double tokens = optional_number(entry, "tokens").value_or(0);
+  return {.text = optional_text(entry, "text"),
+          .correct = entry.has("correct") ? std::optional(entry["correct"].boolean()) : std::nullopt,
+          .loss = logprob && tokens > 0 ? std::optional((0 - *logprob) / tokens) : std::nullopt,
+          .score = entry.has("scores") ? optional_number(entry["scores"], primary) : std::nullopt};
+}
+
+Example read_example(const JsonView& line, const Evaluation& evaluation) {
+  Example example{.index = count_of(line["index"]),
+                  .prompt = std::string(line["prompt"].string()),
+                  .reference = optional_text(line, "reference"),
+                  .choices = {},
+                  .outputs = {}};
+  for (const JsonView& choice : optional_items(line, "choices")) {
+    example.choices.emplace_back(choice.string());
+  }
+  for (const JsonView& output : line["outputs"].items()) {
+    example.outputs.push_back(read_output(output, evaluation.primary));
+  }
+  if (example.outputs.size() != evaluation.models.size()) {
+    line["outputs"].refuse("expected {} outputs, one per model in results.json", evaluation.models.size());
+  }
+  return example;
+}
+
+Evaluation read_results(const JsonView& results) {
+  if (const std::int64_t version = count_of(results["version"]); version > kResultsVersion) {
+    results["version"].refuse("{} is newer than this Rhea, which reads version {}", version, kResultsVersion);
+  }
+  Evaluation evaluation;
+  evaluation.task = results["task"].string();
+  evaluation.dataset = results.string("dataset", "");
+  evaluation.primary = results["primary"].string();
+  evaluation.num_examples = count_of(results["examples"]);
+  evaluation.step = results.has("step") ? std::optional(count_of(results["step"])) : std::nullopt;
+  for (const JsonView& model : results["models"].items()) {
+    evaluation.models.push_back(read_model(model));
+  }
+  if (evaluation.models.empty()) {
+    results["models"].refuse("expected at least one model");
+  }
+  for (const JsonView& comparison : optional_items(results, "comparisons")) {
+    evaluation.comparisons.push_back(read_comparison(comparison, evaluation.models));
+  }
+  return evaluation;
+}
+
+}  // namespace
+
+const Score* find_score(const std::vector<Score>& scores, std::string_view metric) {
+  const auto found = std::ranges::find(scores, metric, &Score::metric);
+  return found == scores.end() ? nullptr : &*found;
+}
+
+std::optional<Evaluation> read_evaluation(const fs::path& folder) {
+  if (!fs::exists(folder / "results.json")) {
+    return std::nullopt;
+  }
+  Evaluation evaluation = read_results(JsonFile(folder / "results.json").top());
+  for_each_json_line(folder / "examples.jsonl",
+                     [&](const JsonView& line) { evaluation.examples.push_back(read_example(line, evaluation)); });
+  return evaluation;
+}
+
+std::vector<ScoresAtStep> read_score_history(const fs::path& folder) {
+  std::map<std::int64_t, std::vector<Score>> by_step;
+  for_each_json_line(folder / "history.jsonl", [&](const JsonView& line) {
+    by_step.insert_or_assign(count_of(line["step"]), read_scores(line["metrics"]));
+  });
+  std::vector<ScoresAtStep> history;
+  for (auto& [step, scores] : by_step) {
+    history.push_back({.step = step, .scores = std::move(scores)});
+  }
+  return history;
+}
+
+}  // namespace rhea::cli::report

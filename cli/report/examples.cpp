@@ -1,0 +1,147 @@
+// Each model's output for the examples, the worst first.
+#include "cli/report/html.h"
+#include "cli/report/sections.h"
+#include "rhea/core/printable.h"
+#include "rhea/core/utf8.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+namespace rhea::cli::report {
+namespace {
+
+constexpr std::size_t kLongestText = 4000, kVisiblePrompt = 400;  // bytes
+
+// How the last model did compared with the first, in the order shown.
+enum class Outcome { kRegressed, kWrong, kFixed, kCorrect, kUngraded };
+
+Outcome outcome_of(const Example& example) {
+  const std::optional<bool> before = example.outputs.front().correct, after = example.outputs.back().correct;
+  if (!after) {
+    return Outcome::kUngraded;
+  }
+  const bool has_changed = before.value_or(*after) != *after;
+  if (*after) {
+    return has_changed ? Outcome::kFixed : Outcome::kCorrect;
+  }
+  return has_changed ? Outcome::kRegressed : Outcome::kWrong;
+}
+
+std::string badge(Outcome outcome, std::size_t num_models, std::string_view prefix = "") {
+  constexpr std::array kNames = {"regressed", "wrong", "fixed", "correct"};
+  if (outcome == Outcome::kUngraded) {
+    return "";
+  }
+  const bool is_unchanged = num_models > 1 && (outcome == Outcome::kWrong || outcome == Outcome::kCorrect);
+  return element("span", outcome <= Outcome::kWrong ? "badge bad" : "badge good",
+                 fmt::format("{}{}{}", prefix, is_unchanged ? "still " : "", kNames.at(static_cast<std::size_t>(outcome))));
+}
+
+std::vector<const Example*> worst_first(const std::vector<Example>& examples) {
+  std::vector<const Example*> sorted;
+  for (const Example& example : examples) {
+    sorted.push_back(&example);
+  }
+  std::ranges::stable_sort(sorted, {}, [](const Example* example) {
+    return std::pair(outcome_of(*example), -example->outputs.back().loss.value_or(0));
+  });
+  return sorted;
+}
+
+std::string content(const std::string& raw) {
+  return raw.empty() ? element("i", "muted", "(empty)") : text(shortened(raw, kLongestText));
+}
+
+// The end of a prompt is what differs between examples; a system prompt or few-shot examples precede it.
+std::string prompt_html(const std::string& prompt) {
+  if (prompt.size() <= 2 * kVisiblePrompt) {
+    return content(prompt);
+  }
+  std::size_t cut = prompt.size() - kVisiblePrompt;
+  while (cut > 0 && continues_character(prompt[cut])) {
+    --cut;
+  }
+  return collapsed("earlier text", content(prompt.substr(0, cut))) + content(prompt.substr(cut));
+}
+
+std::string field(std::string_view label, std::string_view classes, std::string_view html) {
+  return element("dt", "", label) + element("dd", classes, html);
+}
+
+std::string output_html(const std::string& model, const Output& output) {
+  const std::string loss = output.loss ? element("span", "muted loss", fmt::format("loss {:.3f}", *output.loss)) : "";
+  const std::string_view classes = !output.correct ? "" : *output.correct ? "correct" : "wrong";
+  return field(text(model), classes, output.text ? loss + content(*output.text) : loss);
+}
+
+std::string example_html(const Example& example, const std::vector<ModelScores>& models) {
+  std::string fields =
+      example.reference ? field("prompt", "", prompt_html(example.prompt)) : field("text", "", content(example.prompt));
+  if (!example.choices.empty()) {
+    std::string choices;
+    for (const std::string& choice : example.choices) {
+      choices += element("li", "", content(choice));
+    }
+    fields += field("choices", "", element("ol", "", choices));
+  }
+  if (example.reference) {
+    fields += field("reference", "", content(*example.reference));
+  }
+  for (std::size_t i = 0; i < models.size(); ++i) {
+    fields += output_html(models[i].name, example.outputs[i]);
+  }
+  const std::string head =
+      element("span", "muted", fmt::format("#{}", example.index)) + badge(outcome_of(example), models.size());
+  return element("article", "card", element("header", "", head) + element("dl", "", fields)) + "\n";
+}
+
+std::string outcome_counts(const std::vector<Example>& examples) {
+  std::string badges;
+  for (const Outcome outcome : {Outcome::kRegressed, Outcome::kWrong, Outcome::kFixed, Outcome::kCorrect}) {
+    const auto count = std::ranges::count(examples, outcome, outcome_of);
+    badges += count > 0 ? badge(outcome, examples.front().outputs.size(), with_thousands(count) + " ") + " " : "";
+  }
+  return badges.empty() ? "" : element("p", "outcomes", badges);
+}
+
+std::string describe_selection(const Evaluation& evaluation, std::size_t shown) {
+  const auto available = std::ssize(evaluation.examples);
+  const bool is_graded = outcome_of(evaluation.examples.front()) != Outcome::kUngraded;
+  std::string sentences = fmt::format("Showing {} of {} examples, {} first.", with_thousands(static_cast<std::int64_t>(shown)),
+                                      with_thousands(available), is_graded ? "wrong ones" : "highest loss");
+  if (shown < evaluation.examples.size()) {
+    sentences += " <code>rhea report --examples N</code> shows more.";
+  }
+  if (available < evaluation.num_examples) {
+    sentences +=
+        fmt::format(" Another {} could not be read from examples.jsonl.", with_thousands(evaluation.num_examples - available));
+  }
+  return element("p", "muted selection", sentences);
+}
+
+std::string examples_html(const Evaluation& evaluation, std::size_t max_examples) {
+  std::vector<const Example*> shown = worst_first(evaluation.examples);
+  shown.resize(std::min(shown.size(), max_examples));
+  std::string html = outcome_counts(evaluation.examples) + describe_selection(evaluation, shown.size());
+  for (const Example* example : shown) {
+    html += example_html(*example, evaluation.models);
+  }
+  return html;
+}
+
+}  // namespace
+
+std::string examples_section(std::span<const Run> runs, std::size_t max_examples) {
+  std::string html;
+  for (const Run& run : runs) {
+    if (run.evaluation && !run.evaluation->examples.empty() && max_examples > 0) {
+      const std::string examples = examples_html(*run.evaluation, max_examples);
+      html += runs.size() == 1 ? examples : collapsed(text(run.name), examples);
+    }
+  }
+  return section("examples", "Examples", html);
+}
+
+}  // namespace rhea::cli::report

@@ -1,0 +1,26 @@
+// Builds HTML. Text from files must pass through text(); every other string parameter is HTML already.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace rhea::cli::report {
+
+// Escapes markup. Control characters other than tabs and line ends, and invalid UTF-8, appear as \xNN.
+std::string text(std::string_view raw);
+
+// Returns <TAG class="CLASSES">content</TAG>.
+std::string element(std::string_view tag, std::string_view classes, std::string_view content);
+
+// Returns nothing if there is no content.
+std::string section(std::string_view id, std::string_view title, std::string_view content);
+
+std::string collapsed(std::string_view summary, std::string_view content);
+
+using Row = std::vector<std::string>;
+std::string table(std::string_view classes, const Row& header, const std::vector<Row>& rows);
+
+inline constexpr const char* kMissing = "–";
+
+}  // namespace rhea::cli::report

@@ -1,0 +1,100 @@
+#include "cli/report/runs.h"
+
+#include "rhea/config/file_readers.h"
+#include "rhea/core/error.h"
+#include "rhea/core/files.h"
+#include "rhea/core/log.h"
+
+#include <algorithm>
+
+namespace rhea::cli::report {
+namespace {
+
+namespace fs = std::filesystem;
+
+bool holds_run(const fs::path& folder) {
+  constexpr std::string_view kFiles[] = {"config.toml", "metrics.jsonl", "results.json", "eval/results.json"};
+  return std::ranges::any_of(kFiles, [&](std::string_view name) { return fs::exists(folder / name); });
+}
+
+std::vector<fs::path> run_folders_in(const fs::path& given) {
+  if (!fs::is_directory(given)) {
+    fail_usage("{}: no such folder{}; expected a run's job.dump_folder or the output folder of rhea eval", given.string(),
+               looked_for(given));
+  }
+  const fs::path folder = fs::canonical(given);
+  if (holds_run(folder)) {
+    return {folder};
+  }
+  std::vector<fs::path> replicas;
+  std::string advice;
+  for (const std::string& name : names_in(folder)) {
+    if (name.starts_with("replica-") && holds_run(folder / name)) {
+      replicas.push_back(folder / name);
+    } else if (advice.empty() && holds_run(folder / name)) {
+      advice = fmt::format("; did you mean {}?", (given / name).string());
+    }
+  }
+  if (replicas.empty()) {
+    fail_usage("{}: this folder holds no run: it has no config.toml, metrics.jsonl or results.json{}", given.string(), advice);
+  }
+  return replicas;
+}
+
+// Returns the shortest ending of the path that no other folder shares.
+std::string distinct_name(const fs::path& folder, const std::vector<fs::path>& all) {
+  fs::path name = folder.filename();
+  const auto is_ambiguous = [&](const fs::path& other) {
+    return other != folder && other.string().ends_with("/" + name.string());
+  };
+  for (fs::path above = folder.parent_path(); above.has_filename() && std::ranges::any_of(all, is_ambiguous);
+       above = above.parent_path()) {
+    name = above.filename() / name;
+  }
+  return name.string();
+}
+
+RunHistory read_curves(const fs::path& folder) {
+  if (!fs::exists(folder / "metrics.jsonl")) {
+    return {};
+  }
+  try {
+    return read_run_history(folder);
+  } catch (const UsageError& error) {  // no step has been logged yet
+    log_warning("{}", error.what());
+    return {};
+  }
+}
+
+Run read_run(const fs::path& folder, std::string name) {
+  const fs::path evaluation = fs::exists(folder / "results.json") ? folder : folder / "eval";
+  Run run{.name = std::move(name),
+          .settings = {},
+          .curves = read_curves(folder),
+          .score_history = read_score_history(evaluation),
+          .evaluation = read_evaluation(evaluation)};
+  if (fs::exists(folder / "config.toml")) {
+    run.settings = read_toml_values(folder / "config.toml");
+  }
+  return run;
+}
+
+}  // namespace
+
+std::vector<Run> read_runs(std::span<const fs::path> folders) {
+  std::vector<fs::path> all;
+  for (const fs::path& given : folders) {
+    for (const fs::path& folder : run_folders_in(given)) {
+      if (std::ranges::find(all, folder) == all.end()) {
+        all.push_back(folder);
+      }
+    }
+  }
+  std::vector<Run> runs;
+  for (const fs::path& folder : all) {
+    runs.push_back(read_run(folder, distinct_name(folder, all)));
+  }
+  return runs;
+}
+
+}  // namespace rhea::cli::report

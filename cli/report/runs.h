@@ -1,0 +1,23 @@
+// Reads everything that a report shows about a run, or about an output folder of `rhea eval`.
+#pragma once
+
+#include "cli/report/evaluation.h"
+#include "rhea/metrics/plot.h"
+
+#include <map>
+#include <span>
+
+namespace rhea::cli::report {
+
+struct Run {
+  std::string name;                             // unique within a report
+  std::map<std::string, std::string> settings;  // "optimizer.lr" and its value as TOML
+  RunHistory curves;
+  std::vector<ScoresAtStep> score_history;
+  std::optional<Evaluation> evaluation;
+};
+
+// A fault-tolerant job's folder yields one run per replica group. Throws UsageError for a folder that holds no run.
+std::vector<Run> read_runs(std::span<const std::filesystem::path> folders);
+
+}  // namespace rhea::cli::report

@@ -1,0 +1,172 @@
+// Scores with standard errors, paired differences and confusions.
+#include "cli/report/compare_runs.h"
+#include "cli/report/html.h"
+#include "cli/report/sections.h"
+#include "rhea/core/printable.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+
+namespace rhea::cli::report {
+namespace {
+
+std::string number(double value, bool is_fraction) {
+  if (is_fraction) {
+    return fmt::format("{:.1f}", 100 * value);
+  }
+  return std::abs(value) < 1000 ? fmt::format("{:.3f}", value) : fmt::format("{:.5g}", value);
+}
+
+std::string value_html(const Score* score) {
+  return score == nullptr || !score->value ? kMissing
+                                           : number(*score->value, score->is_fraction) + (score->is_fraction ? "%" : "");
+}
+
+std::string error_html(const Score& score) {
+  return score.standard_error ? " " + element("span", "muted", "± " + number(*score.standard_error, score.is_fraction)) : "";
+}
+
+std::string difference_html(const Comparison& comparison) {
+  const Score& difference = comparison.difference;
+  if (!difference.value) {
+    return kMissing;
+  }
+  const bool is_better = (*difference.value > 0) == difference.higher_is_better;
+  const std::string verdict = comparison.within_noise ? element("span", "badge", "within noise")
+                              : is_better             ? element("span", "badge good", "better")
+                                                      : element("span", "badge bad", "worse");
+  return fmt::format("{}{}{}{} {}", *difference.value < 0 ? "−" : "+",
+                     number(std::abs(*difference.value), difference.is_fraction), error_html(difference),
+                     difference.is_fraction ? element("span", "muted", " points") : "", verdict);
+}
+
+// Returns the metrics of all models, the primary one first.
+std::vector<std::string> metric_names(const Evaluation& evaluation) {
+  std::vector<std::string> names = {evaluation.primary};
+  for (const ModelScores& model : evaluation.models) {
+    for (const Score& score : model.scores) {
+      if (std::ranges::find(names, score.metric) == names.end()) {
+        names.push_back(score.metric);
+      }
+    }
+  }
+  return names;
+}
+
+// A row per metric; a column per model, then one per compared pair.
+std::string score_table(const Evaluation& evaluation) {
+  using Pair = std::pair<std::size_t, std::size_t>;
+  std::map<Pair, std::map<std::string, std::string>> differences;
+  for (const Comparison& comparison : evaluation.comparisons) {
+    differences[{comparison.baseline, comparison.model}][comparison.difference.metric] = difference_html(comparison);
+  }
+  Row header = {"metric"};
+  for (const ModelScores& model : evaluation.models) {
+    header.push_back(text(model.name));
+  }
+  for (const auto& [pair, cells] : differences) {
+    header.push_back(text(evaluation.models[pair.second].name + " − " + evaluation.models[pair.first].name));
+  }
+  std::vector<Row> rows;
+  for (const std::string& metric : metric_names(evaluation)) {
+    Row& row = rows.emplace_back(Row{text(metric)});
+    for (const ModelScores& model : evaluation.models) {
+      row.push_back(score_html(find_score(model.scores, metric)));
+    }
+    for (const auto& [pair, cells] : differences) {
+      row.push_back(cells.contains(metric) ? cells.at(metric) : kMissing);
+    }
+  }
+  return table("numbers", header, rows);
+}
+
+std::string describe(const Evaluation& evaluation) {
+  return text(fmt::format("{} example{}{}{} · task: {}{}", with_thousands(evaluation.num_examples),
+                          evaluation.num_examples == 1 ? "" : "s", evaluation.dataset.empty() ? "" : " of ", evaluation.dataset,
+                          evaluation.task, evaluation.step ? " · step " + with_thousands(*evaluation.step) : ""));
+}
+
+std::string between_runs(std::span<const Run> runs) {
+  std::vector<Row> rows;
+  for (const Comparison& comparison : compare_runs(runs)) {
+    rows.push_back({text(runs[comparison.model].name + " − " + runs[comparison.baseline].name),
+                    text(comparison.difference.metric), difference_html(comparison)});
+  }
+  return rows.empty() ? "" : element("h3", "", "Between runs") + table("numbers between", {"runs", "metric", "difference"}, rows);
+}
+
+std::string headline_card(std::string_view label, std::string_view figure, std::string_view remark) {
+  return element("div", "card",
+                 element("div", "muted", text(label)) + element("div", "figure", figure) + element("div", "", remark));
+}
+
+std::string headline_cards(const Evaluation& evaluation, const std::string& prefix) {
+  const auto primary = [&](std::size_t model) { return find_score(evaluation.models[model].scores, evaluation.primary); };
+  std::string cards;
+  for (const Comparison& comparison : evaluation.comparisons) {
+    if (comparison.difference.metric == evaluation.primary) {
+      cards += headline_card(fmt::format("{}{}: {} → {}", prefix, evaluation.primary, evaluation.models[comparison.baseline].name,
+                                         evaluation.models[comparison.model].name),
+                             value_html(primary(comparison.baseline)) + " → " + value_html(primary(comparison.model)),
+                             difference_html(comparison));
+    }
+  }
+  return cards.empty() ? headline_card(fmt::format("{}{}: {}", prefix, evaluation.primary, evaluation.models.back().name),
+                                       score_html(primary(evaluation.models.size() - 1)), "")
+                       : cards;
+}
+
+std::string confusion_table(const ModelScores& model) {
+  constexpr std::size_t kMostConfusions = 10, kLongestLabel = 120;
+  std::vector<Row> rows;
+  for (const Confusion& confusion : std::span(model.confusions).first(std::min(model.confusions.size(), kMostConfusions))) {
+    rows.push_back({text(shortened(confusion.expected, kLongestLabel)), text(shortened(confusion.predicted, kLongestLabel)),
+                    with_thousands(confusion.count)});
+  }
+  return rows.empty() ? "" : table("confusions", {"expected", "predicted by " + text(model.name), "count"}, rows);
+}
+
+}  // namespace
+
+std::string score_html(const Score* score) {
+  return value_html(score) + (score != nullptr && score->value ? error_html(*score) : "");
+}
+
+std::string headline(std::span<const Run> runs) {
+  std::string cards;
+  for (const Run& run : runs) {
+    cards += run.evaluation ? headline_cards(*run.evaluation, runs.size() > 1 ? run.name + " · " : "") : "";
+  }
+  return cards.empty() ? "" : element("div", "headline", cards);
+}
+
+std::string scores_section(std::span<const Run> runs) {
+  std::string html = between_runs(runs);
+  for (const Run& run : runs) {
+    if (run.evaluation) {
+      html += run_heading(run, runs) + element("p", "muted", describe(*run.evaluation)) + score_table(*run.evaluation);
+    }
+  }
+  constexpr std::string_view kLegend =
+      "± is one standard error. Differences are paired by example; “within noise” means that their 95% interval includes zero.";
+  return section("scores", "Scores", html.empty() ? "" : html + element("p", "muted", kLegend));
+}
+
+std::string confusions_section(std::span<const Run> runs) {
+  std::string html;
+  for (const Run& run : runs) {
+    if (!run.evaluation) {
+      continue;
+    }
+    std::string tables;
+    for (const ModelScores& model : run.evaluation->models) {
+      tables += confusion_table(model);
+    }
+    html += tables.empty() ? "" : run_heading(run, runs) + element("div", "columns", tables);
+  }
+  return section("confusions", "Commonest confusions", html);
+}
+
+}  // namespace rhea::cli::report

@@ -1,0 +1,26 @@
+// The report's HTML, section by section. A section that no run has data for is empty.
+#pragma once
+
+#include "cli/report/runs.h"
+
+namespace rhea::cli::report {
+
+// Returns the full document: it has no scripts and loads nothing.
+std::string render_page(std::span<const Run> runs, std::size_t max_examples);
+// Tells whether a file with this content was written by render_page().
+bool is_report(std::string_view content);
+
+std::string headline(std::span<const Run> runs);  // a card per comparison of the primary metric
+std::string runs_section(std::span<const Run> runs);
+std::string scores_section(std::span<const Run> runs);
+std::string curves_section(std::span<const Run> runs);
+std::string confusions_section(std::span<const Run> runs);
+std::string settings_section(std::span<const Run> runs);
+std::string examples_section(std::span<const Run> runs, std::size_t max_examples);
+
+// Returns a heading with the run's name if there are several runs, else nothing.
+std::string run_heading(const Run& run, std::span<const Run> runs);
+// Returns "62.3% ± 3.9".
+std::string score_html(const Score* score);
+
+}  // namespace rhea::cli::report

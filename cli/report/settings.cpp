@@ -1,0 +1,101 @@
+// The overview of the runs, and their settings.
+#include "cli/report/html.h"
+#include "cli/report/sections.h"
+#include "rhea/core/printable.h"
+#include "rhea/core/text.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+namespace rhea::cli::report {
+namespace {
+
+std::string setting(const Run& run, const std::string& key) {
+  const auto found = run.settings.find(key);
+  return found == run.settings.end() ? "" : found->second;
+}
+
+std::string model_cell(const Run& run) {
+  const auto unquoted = [&](const std::string& key) { return std::string(trimmed(setting(run, key), "\"")); };
+  const std::string path = unquoted("model.path");
+  const std::string model = path.empty() ? std::string(trimmed(unquoted("model.name") + " " + unquoted("model.flavor"))) : path;
+  return model.empty() ? kMissing : text(elide_middle(model, 48));
+}
+
+std::string last_value(const std::vector<Point>& points) {
+  return points.empty() ? kMissing : fmt::format("{:.4f}", points.back().y);
+}
+
+std::string score_cell(const Run& run) {
+  if (!run.evaluation) {
+    return kMissing;
+  }
+  const std::string& primary = run.evaluation->primary;
+  return element("span", "muted", text(primary)) + " " + score_html(find_score(run.evaluation->models.back().scores, primary));
+}
+
+Row overview_row(const Run& run) {
+  const std::vector<Point>& loss = run.curves.loss;
+  return {text(run.name),
+          model_cell(run),
+          loss.empty() ? kMissing : fmt::format("{:.0f}", loss.back().x),
+          last_value(loss),
+          last_value(run.curves.validation_loss),
+          score_cell(run)};
+}
+
+std::string settings_table(const std::vector<const Run*>& runs, const std::set<std::string>& keys) {
+  Row header = {"key"};
+  for (const Run* run : runs) {
+    header.push_back(text(run->name));
+  }
+  std::vector<Row> rows;
+  for (const std::string& key : keys) {
+    Row& row = rows.emplace_back(Row{text(key)});
+    for (const Run* run : runs) {
+      row.push_back(run->settings.contains(key) ? text(setting(*run, key)) : kMissing);
+    }
+  }
+  return table("settings", header, rows);
+}
+
+}  // namespace
+
+std::string runs_section(std::span<const Run> runs) {
+  std::vector<Row> rows;
+  std::ranges::transform(runs, std::back_inserter(rows), overview_row);
+  const bool is_bare_evaluation = runs.size() == 1 && runs[0].evaluation && runs[0].curves.loss.empty();
+  const Row header = {"run", "model", "last step", "loss", "validation loss", "score"};
+  return is_bare_evaluation ? "" : table("numbers runs", header, rows);
+}
+
+std::string settings_section(std::span<const Run> runs) {
+  std::vector<const Run*> configured;
+  std::set<std::string> keys;
+  for (const Run& run : runs) {
+    if (!run.settings.empty()) {
+      configured.push_back(&run);
+    }
+    for (const auto& [key, value] : run.settings) {
+      keys.insert(key);
+    }
+  }
+  if (keys.empty()) {
+    return "";
+  }
+  const std::string all = collapsed(fmt::format("All {} settings", keys.size()), settings_table(configured, keys));
+  if (configured.size() == 1) {
+    return section("settings", "Settings", all);
+  }
+  std::erase_if(keys, [&](const std::string& key) {
+    const auto agrees = [&](const Run* run) { return setting(*run, key) == setting(*configured.front(), key); };
+    return key == "job.dump_folder" || std::ranges::all_of(configured, agrees);
+  });
+  const std::string differing =
+      keys.empty() ? element("p", "", "The runs have the same settings.") : settings_table(configured, keys);
+  return section("settings", "Settings that differ", differing + all);
+}
+
+}  // namespace rhea::cli::report

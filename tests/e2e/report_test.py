@@ -1,0 +1,215 @@
+"""`rhea report`, read in Chromium. RHEA_SCREENSHOTS=FOLDER saves pictures of the pages."""
+
+import json
+import os
+import pathlib
+import statistics
+import sys
+import tarfile
+
+from browser import open_page, screenshot
+from program import ROOT, require, rhea, run_tests, tiny
+
+MARKUP = "</title></svg></dd><script>alert(1)</script><img src=x onerror=alert(2)>&amp;\"'"
+
+
+def equal(found, expected):
+    require(found == expected, f"expected {expected!r}, found {found!r}")
+
+
+def write_lines(path, records):
+    path.write_text("".join(json.dumps(record) + "\n" for record in records))
+
+
+def append(path, text):
+    with open(path, "a", encoding="utf-8") as file:
+        file.write(text)
+
+
+def score(value, stderr, is_accuracy=True):
+    return {"value": value, "stderr": stderr, "higher_is_better": is_accuracy, "is_fraction": is_accuracy}
+
+
+def mean_and_error(values):
+    return statistics.mean(values), statistics.stdev(values) / len(values) ** 0.5
+
+
+def write_evaluation(folder, grades, metric="accuracy", prompt="Question", wrong="no"):
+    """`grades` has a string per model, with 1 for each correct example."""
+    folder.mkdir(parents=True, exist_ok=True)
+    hits = [[int(digit) for digit in digits] for digits in grades.values()]
+    confusions = [{"expected": "yes", "predicted": f"{wrong}{count}", "count": count} for count in range(1, 13)]
+    models = [{"name": name, "metrics": {metric: score(*mean_and_error(own))}, "confusions": confusions}
+              for name, own in zip(grades, hits, strict=True)]
+    difference, stderr = mean_and_error([after - before for before, after in zip(hits[0], hits[-1], strict=True)])
+    comparison = {"baseline": 0, "model": len(hits) - 1, "metric": metric, "difference": difference, "stderr": stderr,
+                  "within_noise": abs(difference) <= 1.96 * stderr}
+    results = {"version": 1, "task": "labels", "dataset": f"{prompt}.jsonl", "examples": len(hits[0]), "primary": metric,
+               "models": models, "comparisons": [comparison] if len(hits) > 1 else []}
+    (folder / "results.json").write_text(json.dumps(results))
+    outputs = [{"text": "yes" if hit else wrong, "correct": bool(hit), "logprob": -1.5, "tokens": 3, "scores": {metric: hit}}
+               for hit in (0, 1)]
+    write_lines(folder / "examples.jsonl",
+                [{"index": i, "prompt": f"{prompt} {i}", "reference": "yes", "outputs": [outputs[own[i]] for own in hits]}
+                 for i in range(len(hits[0]))])
+
+
+def write_run(folder, grades, setting="lr = 0.001", metric="accuracy", **texts):
+    write_evaluation(folder / "eval", grades, metric, **texts)
+    (folder / "config.toml").write_text(f'[job]\ndump_folder = {json.dumps(str(folder))}\n[optimizer]\neps = 1e-8\n{setting}\n')
+    write_lines(folder / "metrics.jsonl", [{"step": step, "loss": 4 / step} for step in range(1, 21)]
+                + [{"step": step, "validation_loss": 5 / step} for step in (10, 20)])
+    write_lines(folder / "eval/history.jsonl",
+                [{"step": step, "metrics": {metric: score(step / 25, 0.05)}} for step in (0, 10, 20, 10)])
+    return folder
+
+
+def report(folder, *arguments):
+    """Returns the report's URL and the warnings."""
+    result = rhea("report", *arguments, cwd=folder)
+    return (pathlib.Path(folder) / "report.html").as_uri(), result.stderr
+
+
+def texts(page, selector):
+    return page.locator(selector).all_text_contents()
+
+
+def rows(page, table):
+    return [row.locator("td").all_text_contents() for row in page.locator(f"{table} tbody tr").all()]
+
+
+def fine_tune(folder, page):
+    write_run(pathlib.Path(folder, "run"), {"base": "1000000010", "tuned": "1110111101"})
+    page.goto(report(folder, "run", "--examples", "4")[0])
+    screenshot(page, "fine_tune")
+    equal(texts(page, ".figure"), ["20.0% → 80.0%"])
+    equal(rows(page, "#scores"), [["accuracy", "20.0% ± 13.3", "80.0% ± 13.3", "+60.0 ± 22.1 points better"]])
+    equal(rows(page, ".runs"), [["run", "–", "20", "0.2000", "0.2500", "accuracy 80.0% ± 13.3"]])
+    equal(texts(page, ".chart .title"), ["loss (nats per token)", "validation loss (nats per token)", "evaluation: accuracy (%)"])
+    equal(page.locator(".chart").last.locator("circle").count(), 3)
+    equal([row[2] for row in rows(page, ".confusions")][:11], [*map(str, range(12, 2, -1)), "12"])
+    equal(texts(page, "article header"), ["#8regressed", "#3still wrong", "#1fixed", "#2fixed"])
+    equal(texts(page, "article dd")[:4], ["Question 8", "yes", "loss 0.500yes", "loss 0.500no"])
+    equal(texts(page, ".outcomes .badge"), ["1 regressed", "1 still wrong", "7 fixed", "1 still correct"])
+    require("Showing 4 of 10 examples, wrong ones first" in texts(page, ".selection")[0], "the selection is not explained")
+    page.goto(report(folder, "run", "--examples=0")[0])
+    require("Question 8" not in page.content(), "--examples=0 leaves examples in the file")
+
+
+def several_runs(folder, page):
+    first, second = "1110111101", "0100100100"
+    write_run(pathlib.Path(folder, "a/run"), {"base": second, "tuned": first})
+    write_run(pathlib.Path(folder, "b/run"), {"base": "0100100010", "tuned": second}, "lr = 0.01\nmomentum = 0.9")
+    write_run(pathlib.Path(folder, "other_data"), {"base": first, "tuned": second}, prompt="Another")
+    page.goto(report(folder, "a/run", "b/run/", "other_data", "./a/run")[0])
+    screenshot(page, "several_runs")
+    equal(texts(page, ".legend span"), ["a/run", "b/run", "other_data"])
+    equal(texts(page, ".headline .badge"), ["better", "within noise", "worse"])
+    mean, error = mean_and_error([int(b) - int(a) for a, b in zip(first, second, strict=True)])
+    equal(rows(page, ".between"), [["b/run − a/run", "accuracy", f"−{-100 * mean:.1f} ± {100 * error:.1f} points worse"]])
+    equal(rows(page, "#settings > .table"), [["optimizer.lr", "0.001", "0.01", "0.001"], ["optimizer.momentum", "–", "0.9", "–"]])
+    equal(page.locator("article:visible").count(), 0)
+    page.click("#examples summary >> nth=1")
+    equal(page.locator("article:visible").count(), 10)
+
+
+def markup_is_text(folder, page):
+    name = "<img src=x onerror=alert(3)>"
+    grades, setting = {MARKUP: "0011", "tuned": "0101"}, f"{json.dumps(MARKUP)} = {json.dumps(MARKUP[:-2])}"
+    write_run(pathlib.Path(folder, name), grades, setting, MARKUP, prompt=MARKUP + "é" * 9000, wrong=MARKUP + "\n\t\x1b")
+    write_run(pathlib.Path(folder, "plain"), grades)
+    for runs in [name], [name, "plain"]:
+        page.goto(report(folder, *runs)[0])
+        equal(page.locator("script, img").count(), 0)
+        for part in ".headline", ".runs", "#scores", "#curves", "#confusions", "#settings", "#examples":
+            require(MARKUP in page.locator(part).text_content(), f"{part} does not show the markup as text")
+        equal(texts(page, ".runs td")[0], name)
+        equal(texts(page, "dd.wrong")[0], f"loss 0.500{MARKUP}\n\t\\x1b")
+    page.set_viewport_size({"width": 400, "height": 800})
+    page.click("#examples summary >> nth=0")
+    equal(page.evaluate("document.documentElement.scrollWidth"), 400)
+    page.set_viewport_size({"width": 1200, "height": 900})
+
+
+def evaluation_folders(folder, page):
+    scores = pathlib.Path(folder, "scores")
+    write_evaluation(scores, {"only": "0111"})
+    page.goto(report(folder, scores)[0])
+    equal(texts(page, "h2"), ["Scores", "Commonest confusions", "Examples"])
+    equal(texts(page, ".figure"), ["75.0% ± 25.0"])
+
+    models = [{"name": name, "metrics": {"perplexity": score(value, None, False), "bits_per_byte": score(None, None, False)}}
+              for name, value in (("a", 20), ("b", 12.5))]
+    comparison = {"baseline": 0, "model": 1, "metric": "perplexity", "difference": -7.5, "stderr": 1, "within_noise": False}
+    (scores / "results.json").write_text(json.dumps(
+        {"version": 1, "task": "text", "examples": 3, "primary": "perplexity", "models": models, "comparisons": [comparison]}))
+    write_lines(scores / "examples.jsonl", [{"index": i, "prompt": "Once", "outputs": [{"logprob": -8, "tokens": tokens}] * 2}
+                                            for i, tokens in enumerate([4, 2, 8])])
+    page.goto(report(folder, scores)[0])
+    screenshot(page, "text")
+    equal(rows(page, "#scores"), [["perplexity", "20.000", "12.500", "−7.500 ± 1.000 better"], ["bits_per_byte", "–", "–", "–"]])
+    equal(texts(page, "article header"), ["#1", "#0", "#2"])
+
+
+def unfinished_runs(folder, page):
+    run = write_run(pathlib.Path(folder, "run"), {"base": "0000", "tuned": "0111"})
+    append(run / "metrics.jsonl", '{"step":21,"lo')
+    append(run / "eval/history.jsonl", '{"step":30,"metrics":{"accu')
+    os.truncate(run / "eval/examples.jsonl", (run / "eval/examples.jsonl").stat().st_size - 20)
+    url, warnings = report(folder, run)
+    equal(warnings, "")
+    page.goto(url)
+    require("Another 1 could not be read" in texts(page, ".selection")[0], "the missing example is not mentioned")
+
+    append(run / "eval/history.jsonl", "\n")
+    (run / "eval/results.json").unlink()
+    url, warnings = report(folder, run)
+    require("history.jsonl:5" in warnings, warnings)
+    page.goto(url)
+    equal((texts(page, "h2"), page.locator(".chart").count()), (["Curves", "Settings"], 3))
+
+    (run / "eval/history.jsonl").unlink()
+    (run / "metrics.jsonl").write_text('{"step":1,')
+    page.goto(report(folder, run)[0])
+    equal(rows(page, ".runs"), [["run", *"–––––"]])
+
+
+def current_and_old_runs(folder, page):
+    rhea("pretrain", *tiny(folder))
+    for archive in (ROOT / "tests/data/versions").glob("*/*.tar.xz"):
+        with tarfile.open(archive) as files:
+            files.extractall(folder)
+    page.goto(report(folder, "run", "gpt2_sgd", "lora", "full", "sharded", "replicas")[0])
+    screenshot(page, "old_runs")
+    equal([row[0] for row in rows(page, ".runs")], ["run", "gpt2_sgd", "lora", "full", "sharded", "replica-0", "replica-1"])
+    equal(page.locator(".chart").first.locator("polyline").count(), 7)
+    require(["optimizer.name", '"AdamW"', '"SGD"'] in [row[:3] for row in rows(page, "#settings > .table")], "SGD is not listed")
+
+
+def wrong_use(folder, _):
+    def rejects(message, *arguments):
+        result = rhea("report", *arguments, cwd=folder, check=False)
+        require(result.returncode in (1, 2) and message in result.stderr, f"{arguments}: {result.stderr}")
+
+    run = write_run(pathlib.Path(folder, "outputs/run"), {"tuned": "01"})
+    pathlib.Path(folder, "page.html").write_text("<!DOCTYPE html>\nmine")
+    pathlib.Path(folder, "link.html").symlink_to(run / "metrics.jsonl")
+    rejects("ends in .html", run, "--output", run / "metrics.jsonl")
+    rejects("is not a Rhea report", run, "--output", "page.html")
+    rejects("is not a Rhea report", run, "--output", "link.html")
+    rejects("no such folder", "nothing")
+    rejects("did you mean outputs/run?", "outputs")
+    rejects("expected an integer", run, "--examples", "-1")
+    rejects("--output", run, "--outptu", "a.html")
+    results = json.loads((run / "eval/results.json").read_text())
+    for message, change in [("newer than this Rhea", {"version": 2}), ("at least one model", {"models": []}),
+                            ("results.json: comparisons", {"comparisons": [{"baseline": 0, "model": 1}]})]:
+        (run / "eval/results.json").write_text(json.dumps(results | change))
+        rejects(message, run)
+    require(not pathlib.Path(folder, "report.html").exists(), "a failed command left a report")
+
+
+if __name__ == "__main__":
+    tests = [fine_tune, several_runs, markup_is_text, evaluation_folders, unfinished_runs, current_and_old_runs, wrong_use]
+    with open_page(ROOT / "tests") as shared_page:
+        run_tests(tests, sys.argv[1:], shared_page)

@@ -1,0 +1,1 @@
+rhea_script_test(e2e.report e2e/report_test.py)
