@@ -13,6 +13,20 @@
 namespace rhea {
 namespace {
 
+// Tells whether a quoted field has exactly the tabs of one table row per line break. It does if a quote at the start of a cell
+// was taken to be closed by a quote in the same column further down. Commas are too common in text to conclude that.
+bool swallows_tsv_rows(std::string_view field, std::size_t columns) {
+  std::size_t tabs = 0, breaks = 0;
+  bool was_break = false;
+  for (const char c : field) {
+    const bool is_break = c == '\n' || c == '\r';
+    breaks += is_break && !was_break ? 1 : 0;
+    tabs += c == '\t' ? 1 : 0;
+    was_break = is_break;
+  }
+  return tabs > 0 && tabs == breaks * (columns - 1);
+}
+
 class CsvReader : public TableRows {
  public:
   CsvReader(std::string path, InputBuffer input, char separator, std::size_t largest_row)
@@ -32,10 +46,25 @@ class CsvReader : public TableRows {
     for (std::size_t i = 0; i < ends_.size(); ++i) {
       row.cells[i] = field(i);
     }
+    check_merged_rows(row);
     return true;
   }
 
+  std::vector<std::string> warnings() const override {
+    return merged_rows_.empty() ? std::vector<std::string>{} : std::vector{merged_rows_};
+  }
+
  private:
+  void check_merged_rows(const TableRow& row) {
+    const auto is_merged = [&](const std::string& cell) { return swallows_tsv_rows(cell, row.cells.size()); };
+    if (dialect_.separator == '\t' && merged_rows_.empty() && std::ranges::any_of(row.cells, is_merged)) {
+      merged_rows_ = fmt::format(
+          "{}: a quote at the start of a field joins this line and the next into one record, but they look like separate rows. "
+          "If the quote is text, put the field in quotes and double the quotes inside it",
+          row.place);
+    }
+  }
+
   std::string place() const { return fmt::format("{}:{}", path_, first_); }
 
   // False at the end of the file.
@@ -166,6 +195,7 @@ class CsvReader : public TableRows {
   std::string row_;                     // the fields of the current row, joined
   std::vector<std::size_t> ends_;       // of the fields in row_
   std::uint64_t line_ = 1, first_ = 1;  // of the input, of the row
+  std::string merged_rows_;             // the warning about the first such row
 };
 
 }  // namespace

@@ -1,11 +1,14 @@
 // Documents of a file of rows: the field of each row that holds the text, or the whole row if a format makes samples of it.
 #include "rhea/core/json_view.h"
+#include "rhea/core/printable.h"
 #include "rhea/data/readers/document_reader.h"
 #include "rhea/data/readers/field_advice.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_reader.h"
+#include "rhea/data/sample_formats/column_advice.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -69,14 +72,39 @@ class TextFieldReader : public DocumentReader {
     } else if (takes_rows_) {
       std::swap(part.text, json_);
     } else {
-      part.text = text_of(parser_.parse(part.place, json_));
+      const JsonView row = parser_.parse(part.place, json_);
+      part.text = text_of(row);
+      check_new_fields(row);
     }
     return true;
   }
 
-  std::vector<std::string> warnings() const override { return records_->warnings(); }
+  std::vector<std::string> warnings() const override {
+    std::vector<std::string> all = records_->warnings();
+    if (!new_field_warning_.empty()) {
+      all.push_back(new_field_warning_);
+    }
+    return all;
+  }
 
  private:
+  // The format is detected from the first record, so nobody has decided to drop a field that appears only later.
+  void check_new_fields(const JsonView& row) {
+    const std::vector<std::string_view> names = row.names();
+    if (first_fields_.empty()) {
+      first_fields_ = {names.begin(), names.end()};
+    }
+    for (const std::string_view name : names) {
+      if (new_field_warning_.empty() && !first_fields_.contains(name) && row.has(name) && !is_metadata_field(name) &&
+          canonical_field_name(name) != canonical_field_name(field_)) {
+        new_field_warning_ = fmt::format(
+            "{}: this record has the field {:?}, which the first record lacks. The file is read as plain text, so the model sees "
+            "only {:?}. To train on other fields, move these records to a file of their own",
+            row.file(), shortened(std::string(name), 80), field_);
+      }
+    }
+  }
+
   std::string_view text_of(const JsonView& row) const {
     if (!row.is_object()) {
       fail("{}: expected a JSON object with the field \"{}\"", row.file(), field_);
@@ -100,6 +128,8 @@ class TextFieldReader : public DocumentReader {
   std::unique_ptr<RecordReader> records_;
   std::string json_;
   JsonParser parser_;
+  std::set<std::string, std::less<>> first_fields_;
+  std::string new_field_warning_;
 };
 
 }  // namespace

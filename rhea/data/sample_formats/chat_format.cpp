@@ -24,6 +24,7 @@ class ChatFormat : public SampleFormat {
     }
     samples.push_back(renderer_.render(std::move(chat.messages), chat.tools, row.file()));
     samples.back().unused_fields = std::move(chat.unused_fields);
+    samples.back().warnings.merge(chat.warnings);
   }
 
   void add_speakers(const JsonView& row, std::set<std::string>& speakers) const override {

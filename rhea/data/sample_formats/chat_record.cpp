@@ -92,6 +92,7 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema) {
     }
   }
   ChatRecord chat;
+  check_input(input, chat.warnings);
   if (!field_text(record, schema.history).empty()) {
     append_history(record[schema.history], chat.messages);
   }

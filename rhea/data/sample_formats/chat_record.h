@@ -5,6 +5,8 @@
 #include "rhea/chat/jinja/value.h"
 #include "rhea/data/sample_formats/column_map.h"
 
+#include <set>
+
 namespace rhea {
 
 // The record's name for each field that is read; empty if it has none. Valid as long as the record.
@@ -19,6 +21,7 @@ struct ChatRecord {
   jinja::Value tools = {};
   std::vector<std::string> unused_fields = {};
   std::string defect = {};  // why the record must be skipped; then there are no messages
+  std::set<std::string> warnings = {};
 };
 
 class ChatRecordReader {

@@ -98,6 +98,9 @@ class InstructFormat : public SampleFormat {
     }
     sample.text += output;
     check_response(output, sample.warnings);
+    if (const auto input = columns_.find(row, "input"); input && input->is_string() && variables_.contains("input")) {
+      check_input(input->string(), sample.warnings);
+    }
     for (const std::string_view name : row.names()) {
       if (row.has(name) && !uses_field(row, name)) {
         sample.unused_fields.emplace_back(name);

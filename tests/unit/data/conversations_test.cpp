@@ -54,6 +54,34 @@ TEST_F(Conversations, AlpacaFieldsAreUsedOrNamed) {
   EXPECT_THAT_SAYS(log_, "does not see: \"history\", \"id\", \"system\"\n");
 }
 
+TEST_F(Conversations, AnInputThatLooksMissingIsCounted) {
+  for (const char* format : {"", "instruct"}) {
+    format_ = format;
+    read("instruction,input,output\nAdd.,1 2,3\nSpell.,banana,b\n", "data.csv");
+    EXPECT_EQ(log_.find("WARN"), std::string::npos) << log_;
+    read("instruction,input,output\nAdd.,1 2,3\nGreet.,nan,Hi\n", "data.csv");
+    EXPECT_THAT_SAYS(log_, "1 of 2 examples: the input \"nan\" looks like a missing value, but is added to the prompt");
+    EXPECT_THAT_SAYS(log_, "data.csv:3");
+  }
+}
+
+TEST_F(Conversations, AStrayQuoteThatMergesTsvRowsIsNamed) {
+  for (const char* rows : {"\"Big?\tYes.\nIs it 12\"\tNo.\n", "Who?\t\"Me\r\nWhy?\tSo.\r\n\r\nSize?\t12\"\r\n"}) {
+    read(std::string("question\tanswer\nWhen?\tAt ten.\n") + rows, "data.tsv");
+    EXPECT_THAT_SAYS(log_, "data.tsv:3: a quote at the start of a field joins this line and the next");
+  }
+  read("question\tanswer\nPoem?\t\"One\nTwo\"\nCode?\t\"if a:\n\tif b:\n\t\tc\"\n", "data.tsv");
+  EXPECT_EQ(log_.find("WARN"), std::string::npos) << log_;
+}
+
+TEST_F(Conversations, FieldsAfterAPlainTextRecordAreNamed) {
+  const std::string plain = "{\"text\":\"Hi.\",\"title\":\"A\"}\n";
+  read(plain + plain + R"({"text":"When?","answer":"At ten."})");
+  EXPECT_THAT_SAYS(log_, "data.jsonl:3: this record has the field \"answer\", which the first record lacks");
+  read(plain + R"({"Text":"When?","id":2,"answer":null})");
+  EXPECT_EQ(log_.find("WARN"), std::string::npos) << log_;
+}
+
 TEST_F(Conversations, WeightZeroIsMasked) {
   const std::string record = chat({kUser, say("assistant", "Go away.", R"("weight":0)"), kUser, kReply});
   EXPECT_EQ(read(record), "At ten." + kEnd);
