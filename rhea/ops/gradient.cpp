@@ -6,6 +6,7 @@
 #include <ATen/core/LegacyTypeDispatch.h>
 #include <ATen/ops/alias.h>
 #include <ATen/ops/empty.h>
+#include <c10/util/ScopeExit.h>
 #include <torch/csrc/autograd/function.h>
 #include <torch/csrc/autograd/functions/utils.h>
 #include <torch/csrc/autograd/variable.h>
@@ -14,6 +15,9 @@
 
 namespace rhea::ops {
 namespace {
+
+// Counts the forward passes of checkpoint() that this thread is in. Per thread, like the grad mode that it qualifies.
+thread_local int checkpoint_depth = 0;  // NOLINT(cppcoreguidelines-avoid-non-const-global-variables)
 
 using torch::autograd::variable_list;
 
@@ -105,6 +109,10 @@ Recomputable recomputable(const char* name, at::TensorList inputs, const std::fu
   return {with_gradient(name, inputs, {forward()}, std::move(backward))[0], forward};
 }
 
+bool is_inference() {
+  return !at::GradMode::is_enabled() && checkpoint_depth == 0;
+}
+
 at::Tensor checkpoint(std::function<at::Tensor(const at::Tensor&)> f, const at::Tensor& x) {
   if (!at::GradMode::is_enabled()) {
     return f(x);
@@ -115,6 +123,8 @@ at::Tensor checkpoint(std::function<at::Tensor(const at::Tensor&)> f, const at::
   {
     // Whether f trains anything shows only in what it records.
     const at::AutoGradMode records(!wants_x);
+    ++checkpoint_depth;
+    const auto leave = c10::make_scope_exit([] { --checkpoint_depth; });
     y = f(saved);
   }
   if (!wants_x && !y.requires_grad()) {

@@ -27,6 +27,10 @@ using Backward = std::function<std::vector<at::Tensor>(at::TensorList grad_outpu
 // True if gradients are being recorded and one of the inputs wants one: whether to save anything at all.
 bool needs_gradient(at::TensorList inputs);
 
+// True if gradients are off and no backward pass will recompute this forward pass, so an op may use a kernel that rounds
+// differently from training's.
+bool is_inference();
+
 // Connects outputs without history to inputs, and returns them: they now require grad. Without a need for gradients it returns
 // them as they are and drops `backward`. Undefined inputs are allowed.
 std::vector<at::Tensor> with_gradient(const char* name, at::TensorList inputs, std::vector<at::Tensor> outputs,

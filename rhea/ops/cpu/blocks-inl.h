@@ -10,6 +10,7 @@
 #include "rhea/core/ggml_type.h"
 #include "rhea/ops/cpu/convert-inl.h"
 
+#include <hwy/cache_control.h>
 #include <hwy/highway.h>
 
 #include <algorithm>
@@ -35,6 +36,17 @@ struct Group {
 
 template <GgmlType type>
 constexpr bool is_plain = ggml_block(type).elements == 1;
+
+// Rows are short and several are read side by side, so the processor does not prefetch the next ones by itself. While the kernels
+// go through some rows, they ask for as many bytes of those behind them.
+template <std::int64_t bytes>
+HWY_INLINE void prefetch(const std::uint8_t* from) {
+  constexpr std::int64_t kCacheLine = 64;
+#pragma GCC unroll 16
+  for (std::int64_t i = 0; i < bytes; i += kCacheLine) {
+    hwy::Prefetch(from + i);
+  }
+}
 
 // An fp16 number.
 HWY_INLINE float half_at(const std::uint8_t* from) {
@@ -208,20 +220,25 @@ HWY_INLINE ScaledGroup unpack_small_block(const std::uint8_t* block) {
   return group;
 }
 
+// Loads one vector of a plain row, from `column` on.
+template <GgmlType type>
+HWY_INLINE Floats load_plain(const std::uint8_t* row, std::int64_t column) {
+  if constexpr (type == GgmlType::kF32) {
+    return load_floats(Lanes(), reinterpret_cast<const float*>(row) + column);
+  } else if constexpr (type == GgmlType::kBF16) {
+    return load_floats(Lanes(), reinterpret_cast<const at::BFloat16*>(row) + column);
+  } else {
+    const hn::Rebind<hwy::float16_t, Lanes> d;
+    return hn::PromoteTo(Lanes(), hn::LoadU(d, reinterpret_cast<const hwy::float16_t*>(row) + column));
+  }
+}
+
 template <GgmlType type>
 HWY_INLINE Group load_plain_group(const std::uint8_t* from) {
   Group group;
 #pragma GCC unroll 8
   for (int v = 0; v < kVectors; ++v) {
-    const std::uint8_t* vector = from + v * kLanes * ggml_block(type).bytes;
-    if constexpr (type == GgmlType::kF32) {
-      group.vectors[v] = load_floats(Lanes(), reinterpret_cast<const float*>(vector));
-    } else if constexpr (type == GgmlType::kBF16) {
-      group.vectors[v] = load_floats(Lanes(), reinterpret_cast<const at::BFloat16*>(vector));
-    } else {
-      const hn::Rebind<hwy::float16_t, Lanes> d;
-      group.vectors[v] = hn::PromoteTo(Lanes(), hn::LoadU(d, reinterpret_cast<const hwy::float16_t*>(vector)));
-    }
+    group.vectors[v] = load_plain<type>(from, v * kLanes);
   }
   return group;
 }
@@ -255,6 +272,15 @@ template <GgmlType type>
 HWY_INLINE Group unpack_last_group(const std::uint8_t* row, std::int64_t i, std::int64_t count) {
   static_assert(is_plain<type>);
   constexpr std::int64_t kBytes = ggml_block(type).bytes;
+  if constexpr (type == GgmlType::kF32 && !HWY_MEM_OPS_MIGHT_FAULT) {  // all of a LoRA adapter's short rows
+    Group group;
+#pragma GCC unroll 8
+    for (int v = 0; v < kVectors; ++v) {
+      const auto inside = hn::FirstN(Lanes(), static_cast<std::size_t>(std::max<std::int64_t>(0, count - v * kLanes)));
+      group.vectors[v] = hn::MaskedLoad(inside, Lanes(), reinterpret_cast<const float*>(row) + i * kGroup + v * kLanes);
+    }
+    return group;
+  }
   std::uint8_t padded[kGroup * kBytes] = {};
   std::memcpy(padded, row + i * kGroup * kBytes, static_cast<std::size_t>(count * kBytes));
   return load_plain_group<type>(padded);

@@ -31,12 +31,21 @@ bool has_avx512() {
                                 __builtin_cpu_supports("avx512vl") && __builtin_cpu_supports("avx512dq");
   return supported;
 }
+
+bool has_avx512_vnni() {
+  static const bool supported = has_avx512() && __builtin_cpu_supports("avx512vnni");
+  return supported;
+}
 #else
 bool multiplies_bfloat16() {
   return false;
 }
 
 bool has_avx512() {
+  return false;
+}
+
+bool has_avx512_vnni() {
   return false;
 }
 #endif

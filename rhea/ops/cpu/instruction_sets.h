@@ -18,4 +18,7 @@ bool multiplies_bfloat16();
 // Whether it has vectors of 16 floats (AVX-512).
 bool has_avx512();
 
+// Whether it also accumulates int16 dot products in one instruction (AVX512-VNNI).
+bool has_avx512_vnni();
+
 }  // namespace rhea::ops::cpu

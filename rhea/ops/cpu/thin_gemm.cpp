@@ -1,53 +1,100 @@
 #include "rhea/ops/cpu/thin_gemm.h"
 
+#include "rhea/ops/cpu/instruction_sets.h"
+#include "rhea/ops/cpu/quantized_kernels.h"
 #include "rhea/ops/cpu/weight_kernels.h"
+#include "rhea/ops/gradient.h"
 
+#include <ATen/EmptyTensor.h>
 #include <ATen/Parallel.h>
-#include <ATen/ops/empty.h>
 #include <ATen/ops/zeros.h>
 
 #include <algorithm>
+#include <memory>
 
 namespace rhea::ops::cpu {
 namespace {
 
-constexpr std::int64_t kMaxRows = 16;
+constexpr std::int64_t kGroup = 32;
 
-// fp32, with zeros up to whole tiles of rows and groups of 32 columns.
-at::Tensor padded(const at::Tensor& x, std::int64_t tile) {
-  constexpr std::int64_t kGroup = 32;
-  const std::int64_t rows = (x.size(0) + tile - 1) / tile * tile, columns = (x.size(1) + kGroup - 1) / kGroup * kGroup;
-  if (rows == x.size(0) && columns == x.size(1)) {
-    return x.to(at::kFloat).contiguous();
+std::int64_t divide_up(std::int64_t n, std::int64_t step) {
+  return (n + step - 1) / step;
+}
+
+std::int64_t max_rows(const at::Tensor& x) {
+  if (!is_inference()) {
+    return 16;
   }
-  at::Tensor result = at::zeros({rows, columns}, x.options().dtype(at::kFloat));
-  result.narrow(0, 0, x.size(0)).narrow(1, 0, x.size(1)).copy_(x);
+  return x.scalar_type() == at::kBFloat16 && multiplies_bfloat16() ? 64 : 512;
+}
+
+// Converts to fp32 and pads the rows with zeros to whole groups.
+at::Tensor padded(const at::Tensor& x) {
+  if (x.size(1) % kGroup == 0) {
+    return (x.scalar_type() == at::kFloat ? x : x.to(at::kFloat)).contiguous();
+  }
+  at::Tensor result = at::zeros({x.size(0), divide_up(x.size(1), kGroup) * kGroup}, x.options().dtype(at::kFloat));
+  result.narrow(1, 0, x.size(1)).copy_(x);
   return result;
+}
+
+// Calls multiply(begin, end) in parallel for ranges of the weight's rows.
+template <class Multiply>
+void split_weight(const at::Tensor& x, std::int64_t out, const Multiply& multiply) {
+  constexpr std::int64_t kRows = QuantizedKernels::kRowMultiple;
+  constexpr std::int64_t kGrainProducts = 1 << 16;  // worth starting a thread for
+  const std::int64_t grain = divide_up(kGrainProducts, std::max<std::int64_t>(1, kRows * x.numel()));
+  at::parallel_for(0, divide_up(out, kRows), grain,
+                   [&](std::int64_t begin, std::int64_t end) { multiply(begin * kRows, std::min(end * kRows, out)); });
+}
+
+void multiply_int16(const QuantizedKernels& kernels, const at::Tensor& x, const Weight& weight, float* y) {
+  constexpr std::int64_t kGrainRows = 32;
+  const std::int64_t count = x.size(0), columns = x.size(1), out = weight.rows();
+  const auto groups = std::make_unique_for_overwrite<ActivationGroup[]>(static_cast<std::size_t>(x.numel() / kGroup));
+  const float* from = x.const_data_ptr<float>();
+  at::parallel_for(0, count, kGrainRows, [&](std::int64_t begin, std::int64_t end) {
+    for (std::int64_t i = begin; i < end; ++i) {
+      kernels.quantize(from + i * columns, columns, groups.get() + i, count);
+    }
+  });
+  const WeightRows rows = weight.cpu_rows();
+  split_weight(x, out,
+               [&](std::int64_t begin, std::int64_t end) { kernels.multiply(rows, begin, end, groups.get(), count, y, out); });
+}
+
+void multiply_float(const at::Tensor& x, const Weight& weight, float* y) {
+  constexpr std::int64_t kBlockFloats = 1 << 16, kMinBlockRows = 32;  // a block of x stays in the L2 cache
+  const std::int64_t count = x.size(0), stride = x.size(1), out = weight.rows();
+  const std::int64_t block_rows = std::max(kMinBlockRows, kBlockFloats / std::max(kGroup, stride));
+  const std::int64_t step = divide_up(count, divide_up(count, block_rows));
+  const auto multiply = weight_kernels(weight.type()).multiply;
+  const WeightRows rows = weight.cpu_rows();
+  const float* from = x.const_data_ptr<float>();
+  split_weight(x, out, [&](std::int64_t begin, std::int64_t end) {
+    for (std::int64_t i = 0; i < count; i += step) {
+      multiply(rows, begin, end, from + i * stride, stride, std::min(step, count - i), y + i * out, out);
+    }
+  });
 }
 
 }  // namespace
 
 bool is_thin(const at::Tensor& x, const Weight& weight) {
-  return x.size(0) <= kMaxRows && x.is_cpu() && x.scalar_type() != at::kDouble && weight.has_kernels();
+  return x.size(0) <= max_rows(x) && x.is_cpu() && x.scalar_type() != at::kDouble && weight.has_kernels();
 }
 
 at::Tensor thin_gemm(const at::Tensor& x, const Weight& weight) {
-  const std::int64_t rows_of_x = x.size(0), tile = rows_of_x == 1 ? 1 : rows_of_x <= 4 ? 4 : 8, out = weight.rows();
-  const at::Tensor factor = padded(x, tile), result = at::empty({factor.size(0), out}, factor.options());
-  const WeightRows rows = weight.cpu_rows();
-  const WeightKernels& kernels = weight_kernels(weight.type());
-  const auto multiply = tile == 1 ? kernels.multiply_1 : tile == 4 ? kernels.multiply_4 : kernels.multiply_8;
-  const float* from = factor.const_data_ptr<float>();
-  float* to = result.mutable_data_ptr<float>();
-  // A thread should have more to read than its start costs.
-  constexpr std::int64_t kGrainBytes = 32 << 10;
-  const std::int64_t grain = std::max<std::int64_t>(8, kGrainBytes / std::max<std::int64_t>(1, rows.stride));
-  at::parallel_for(0, out, grain, [&](std::int64_t begin, std::int64_t end) {
-    for (std::int64_t row = 0; row < factor.size(0); row += tile) {
-      multiply(rows, begin, end, from + row * factor.size(1), factor.size(1), to + row * out, out);
-    }
-  });
-  return result.narrow(0, 0, rows_of_x);
+  at::Tensor y = at::detail::empty_cpu({x.size(0), weight.rows()}, at::kFloat);  // skips the dispatcher
+  if (y.numel() == 0) {
+    return y;
+  }
+  if (const QuantizedKernels* kernels = quantized_kernels(weight.type())) {
+    multiply_int16(*kernels, padded(x), weight, y.mutable_data_ptr<float>());
+  } else {
+    multiply_float(padded(x), weight, y.mutable_data_ptr<float>());
+  }
+  return y;
 }
 
 }  // namespace rhea::ops::cpu

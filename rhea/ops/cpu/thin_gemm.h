@@ -1,6 +1,5 @@
-// Products with few rows, as when text is generated: bound by the time that the weight takes to arrive from memory. So it is read
-// once and as it is stored, unpacked in registers, and multiplied with fp32 activations. A single row is rounded to 16 bits where
-// the weight is quantised (errors of 2e-5): integers multiply in half the time.
+// Matmuls for inference. The weight is read as it is stored and converted in registers, without packing. Activations stay fp32
+// for plain weights, and are rounded to int16 for quantized ones (relative error 2e-5).
 #pragma once
 
 #include "rhea/ops/weight.h"
@@ -9,10 +8,11 @@
 
 namespace rhea::ops::cpu {
 
-// Whether thin_gemm() takes x [m, in] and the weight [out, in]: at most 16 rows, on the CPU, not fp64.
+// Whether thin_gemm() is the faster path for x [m, in] and the weight [out, in]: on the CPU, not fp64, and m is small enough.
+// Outside is_inference() the limit is 16 rows.
 bool is_thin(const at::Tensor& x, const Weight& weight);
 
-// x W^T in fp32, [m, out]. The bits do not depend on the number of threads.
+// x W^T in fp32, [m, out]. Each row is bitwise independent of the other rows, of m and of the number of threads.
 at::Tensor thin_gemm(const at::Tensor& x, const Weight& weight);
 
 }  // namespace rhea::ops::cpu

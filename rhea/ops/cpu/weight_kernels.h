@@ -23,10 +23,12 @@ struct WeightKernels {
 
   // y[i][j] = x[i] . weight[j] for 1, 4 or 8 rows of x and rows [begin, end) of the weight. Rows of x lie x_stride apart, at
   // least `columns` rounded up to a multiple of 32, with zeros at the end. A sum's bits do not depend on `begin` and `end`.
-  // multiply_1 rounds x to 16 bits where the weight is quantised.
   using Multiply = void (*)(const WeightRows& weight, std::int64_t begin, std::int64_t end, const float* x, std::int64_t x_stride,
                             float* y, std::int64_t y_stride);
   Multiply multiply_1, multiply_4, multiply_8;
+  // The same for `count` rows of x. Each row's result is bitwise independent of the others.
+  void (*multiply)(const WeightRows& weight, std::int64_t begin, std::int64_t end, const float* x, std::int64_t x_stride,
+                   std::int64_t count, float* y, std::int64_t y_stride) = nullptr;
 };
 
 // Those for the best instruction set that this processor has.

@@ -41,9 +41,10 @@ Weight random_weight(GgmlType type, std::int64_t rows, std::int64_t columns) {
   // Its fp16 scales, at the beginning, or in Q6_K at the end.
   const std::int64_t first = type == GgmlType::kQ6_K ? 208 : 0, scales = block.elements == 256 && first == 0 ? 2 : 1;
   const bool has_offset = type == GgmlType::kQ4_1 || type == GgmlType::kQ5_1;
-  const at::Half scale = block.elements == 256 ? 1e-4F : 2e-3F;
   for (std::int64_t i = 0; i < bytes.numel(); i += block.bytes) {
     for (std::int64_t j = 0; j < (has_offset ? 2 : scales); ++j) {
+      // They differ between blocks, and some of the K-quants' are subnormal.
+      const at::Half scale = (block.elements == 256 ? 2e-5F : 4e-4F) * static_cast<float>(1 + (i / block.bytes + 3 * j) % 7);
       std::memcpy(bytes.mutable_data_ptr<std::uint8_t>() + i + first + 2 * j, &scale, sizeof(scale));
     }
   }
@@ -59,14 +60,38 @@ TEST_P(FrozenWeight, ThinProductsMatchThoseOfTheUnpackedMatrix) {
     const Weight weight = random_weight(GetParam(), out, columns);
     const at::Tensor x = random_tensor({rows, columns}, 1), matrix = weight.unpacked(at::kFloat).to(at::kFloat);
     const at::Tensor expected = reference::linear(x.to(at::kDouble), matrix.to(at::kDouble), {});
-    // A single row is rounded to 16 bits for quantised weights: by at most 2^-16 of the largest number in each group of 32.
-    const double tolerance = rows == 1 && is_quantised(GetParam()) ? 1e-4 : kFloatTolerance;
+    // x is rounded to 16 bits for quantised weights: by at most 2^-16 of the largest number in each group of 32.
+    const double tolerance = is_quantised(GetParam()) ? 1e-4 : kFloatTolerance;
     ASSERT_TRUE(cpu::is_thin(x, weight));
     on_each_instruction_set([&] {
       EXPECT_TRUE(weight.unpacked(at::kFloat).equal(matrix));
       EXPECT_LE(relative_error(cpu::thin_gemm(x, weight), expected), tolerance);
     });
   }
+}
+
+// Covers every register tile, a second batch of rows, and a partial panel of the weight.
+TEST_P(FrozenWeight, InferenceRowsAreBitwiseIndependentOfTheBatch) {
+  const c10::NoGradGuard no_grad;
+  const std::int64_t columns = is_quantised(GetParam()) ? 512 : 517;
+  const Weight weight = random_weight(GetParam(), 43, columns);
+  const LowRank adapter{.down = random_tensor({8, columns}, 2), .up = random_tensor({43, 8}, 3), .scale = 0.01};
+  const at::Tensor x = random_tensor({143, columns}, 1), bias = random_tensor({43}, 4);
+  on_each_instruction_set([&] {
+    const at::Tensor all = linear(x, weight, bias, &adapter);
+    for (const std::int64_t count : {1, 2, 3, 4, 5, 6, 7, 8, 15, 17, 33}) {
+      const std::int64_t first = x.size(0) - count;
+      EXPECT_TRUE(linear(x.narrow(0, first, count), weight, bias, &adapter).equal(all.narrow(0, first, count))) << count;
+    }
+    EXPECT_EQ(linear(x.narrow(0, 0, 0), weight).sizes(), (at::IntArrayRef{0, 43}));
+  });
+}
+
+// The first forward pass of a checkpoint runs without gradients, and must not take the inference kernels.
+TEST_P(FrozenWeight, ActivationCheckpointingKeepsTheTrainingKernels) {
+  const Weight weight = random_weight(GetParam(), 64, 512);
+  const at::Tensor x = random_tensor({40, 512}, 1).set_requires_grad(true);
+  EXPECT_TRUE(checkpoint([&](const at::Tensor& in) { return linear(in, weight); }, x).equal(linear(x, weight)));
 }
 
 TEST_P(FrozenWeight, WhatIsNotANumberStaysSo) {
