@@ -45,13 +45,14 @@ struct Parameter {
   at::Tensor shard = {};
   std::int64_t first_row = 0;
   std::shared_ptr<const ops::TokenRows> token_rows = {};  // set by rhea/peft/trainable_tokens.h
+  bool int16_matmuls = false;                             // applies while it is frozen; set by MixedPrecision
 
   bool is_trained() const { return tensor.requires_grad(); }
   bool is_sharded() const { return is_trained() && shard.defined(); }
   // What lasts from step to step: the optimizer updates it, and checkpoints hold it.
   const at::Tensor& kept() const { return is_sharded() ? shard : tensor; }
   std::int64_t numel() const;  // of the shape
-  ops::Weight weight() const { return {tensor, blocks, token_rows}; }
+  ops::Weight weight() const { return {tensor, blocks, token_rows, int16_matmuls && !is_trained()}; }
 };
 
 // Allocates what is kept of the parameter on the device with its first values, as one that is trained. On the meta device it has

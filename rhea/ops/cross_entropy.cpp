@@ -89,7 +89,7 @@ void backward_token_rows(const TokenRows& replaced, const at::Tensor& grad_logit
 Sums run(const at::Tensor& hidden, const Weight& weight, const at::Tensor& labels, std::int64_t ignore_index, bool wants_hidden,
          bool wants_weight, const at::Tensor& token_weights = {}) {
   const std::int64_t vocab = weight.rows(), dim = weight.columns();
-  const bool is_frozen = !wants_weight && (weight.blocks || weight.tensor.scalar_type() != at::kFloat);
+  const bool is_frozen = !wants_weight && (weight.blocks || weight.int16_matmuls || weight.tensor.scalar_type() != at::kFloat);
   const at::ScalarType dtype = hidden.scalar_type(), wide = sum_dtype(dtype);
   const auto options = hidden.options().dtype(wide);
   Sums sums{.loss = at::zeros({}, options), .grad_hidden = {}, .grad_weight = {}};
@@ -171,8 +171,7 @@ at::Tensor linear_cross_entropy(const at::Tensor& hidden, const Weight& head, co
   Sums sums;
   {
     const WorkScope scope(Work::kLoss, [&] { return logits_amount(hidden, weight.size(0)); });
-    sums =
-        run(hidden.detach(), {weight.detach(), head.blocks, head.token_rows}, labels, ignore_index, wants_hidden, wants_weight);
+    sums = run(hidden.detach(), head.detached(), labels, ignore_index, wants_hidden, wants_weight);
   }
   const auto hidden_dtype = hidden.scalar_type();
   // In place, and moved out: this is called once, and autograd copies gradients that others still hold.
@@ -192,7 +191,7 @@ at::Tensor token_logprobs(const at::Tensor& hidden, const Weight& head, const at
   const at::Tensor token_rows = head.token_rows ? head.token_rows->values : at::Tensor();
   const bool wants_hidden = needs_gradient({hidden, token_rows}), wants_weight = needs_gradient({head.tensor});
   const at::Tensor saved = hidden.detach();
-  const Weight weight{head.tensor.detach(), head.blocks, head.token_rows};
+  const Weight weight = head.detached();
   const auto run_blocks = [=](bool has_gradients, const at::Tensor& token_weights) {
     const WorkScope scope(Work::kLoss, [&] { return logits_amount(saved, weight.rows()); });
     return run(saved, weight, labels, ignore_index, has_gradients && wants_hidden, has_gradients && wants_weight, token_weights);

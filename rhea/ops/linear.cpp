@@ -88,7 +88,7 @@ at::Tensor linear(const Recomputable& x, const Weight& weight, const at::Tensor&
     return thin_product(rows, weight, bias, addition).to(dtype).view(y_shape);
   }
 
-  Layer layer{.weight = {weight.tensor.detach(), weight.blocks}, .bias = detached(bias), .down = {}, .up = {}, .dtype = dtype};
+  Layer layer{.weight = weight.detached(), .bias = detached(bias), .down = {}, .up = {}, .dtype = dtype};
   at::Tensor u;
   if (addition != nullptr) {
     layer.down = down.detach().to(dtype);
