@@ -20,8 +20,8 @@ struct Command {
   bool needs_arguments = true;  // without any, the usage is printed
 };
 
-extern const Command kPretrain, kFinetune, kExport, kResume, kGenerate, kChat, kRun, kList, kCopy, kCat, kValidate, kDoctor,
-    kPlot, kReport, kTokenize, kData, kDocs, kLighthouse;
+extern const Command kPretrain, kFinetune, kExport, kResume, kGenerate, kChat, kServe, kRun, kList, kCopy, kCat, kValidate,
+    kDoctor, kPlot, kReport, kTokenize, kData, kDocs, kLighthouse;
 
 int run(Arguments& arguments);  // for the commands that start a recipe
 

@@ -15,9 +15,9 @@
 namespace rhea::cli {
 namespace {
 
-const Command* const kCommands[] = {&kPretrain, &kFinetune, &kResume,   &kGenerate, &kChat,     &kExport,
-                                    &kRun,      &kList,     &kCopy,     &kCat,      &kValidate, &kDoctor,
-                                    &kPlot,     &kReport,   &kTokenize, &kData,     &kDocs,     &kLighthouse};
+const Command* const kCommands[] = {&kPretrain, &kFinetune, &kResume, &kGenerate, &kChat,      &kServe,  &kExport,
+                                    &kRun,      &kList,     &kCopy,   &kCat,      &kValidate,  &kDoctor, &kPlot,
+                                    &kReport,   &kTokenize, &kData,   &kDocs,     &kLighthouse};
 
 // What other programs call these commands.
 constexpr std::pair<std::string_view, std::string_view> kOtherNames[] = {

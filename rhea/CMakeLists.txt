@@ -20,6 +20,7 @@ add_subdirectory(eval)
 add_subdirectory(pretrained)
 add_subdirectory(train)
 add_subdirectory(ft)
+add_subdirectory(serve)
 
 # librhea.so: all modules in one shared library. Recipes link it, in this tree and outside.
 get_property(light_modules GLOBAL PROPERTY RHEA_LIGHT_MODULES)

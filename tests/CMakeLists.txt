@@ -20,6 +20,7 @@ rhea_test(parallel rhea_train)
 target_sources(test_parallel PRIVATE unit/distributed/ranks.cpp)
 rhea_test(train)
 rhea_test(lighthouse)
+rhea_test(serve)
 
 # rhea_runner(SOURCE HEADERS targets...): the C++ side of a script test, named after its source. It is compiled like the unit tests,
 # without optimization, to reuse their precompiled HEADERS (tests or torch_tests).

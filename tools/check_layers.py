@@ -17,7 +17,7 @@ LAYERS = [
     ["arrow", "checkpoint", "peft", "parallel", "eval"],
     ["pretrained"],
     ["train"],
-    ["ft"],
+    ["ft", "serve"],
 ]
 LEVEL = {module: level for level, modules in enumerate(LAYERS) for module in modules}
 INCLUDE = re.compile(r'#include\s+[<"]rhea/([a-z_]+)/')

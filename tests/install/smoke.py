@@ -9,6 +9,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import urllib.request
 
 import pyarrow.parquet
 from commands import run
@@ -53,6 +54,20 @@ def export_and_chat():
         assert "seven" in response, response
 
 
+def serve_a_fine_tune():
+    with subprocess.Popen(["rhea", "serve", "tuned", "serve.port=0"], stderr=subprocess.PIPE, text=True) as server:
+        try:
+            url = next(found[0] for line in server.stderr if (found := re.search(r"http://127\.0\.0\.1:\d+", line)))
+            body = json.dumps({"messages": [{"role": "user", "content": "12"}], "temperature": 0, "max_tokens": 8}).encode()
+            with urllib.request.urlopen(f"{url}/v1/chat/completions", body) as response:
+                assert "seven" in json.load(response)["choices"][0]["message"]["content"]
+            with urllib.request.urlopen(f"{url}/v1/models") as response:
+                assert [model["id"] for model in json.load(response)["data"]] == ["tuned", "test/base"]
+        finally:
+            server.terminate()
+    assert server.returncode == 0
+
+
 def train_with_a_lighthouse():
     command = ["rhea", "lighthouse", "--min_replicas", "1", "--bind", "127.0.0.1:0"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as lighthouse:
@@ -85,8 +100,8 @@ def main():
     with tempfile.TemporaryDirectory(prefix="rhea-smoke-") as folder:
         os.chdir(folder)
         os.environ.update(XDG_CACHE_HOME=folder, HF_HOME=folder, HF_TOKEN="", OMP_NUM_THREADS="1", no_proxy="127.0.0.1")
-        for step in (pretrain_on_two_ranks, finetune_a_hub_model_on_parquet, export_and_chat, train_with_a_lighthouse,
-                     run_a_copied_recipe):
+        for step in (pretrain_on_two_ranks, finetune_a_hub_model_on_parquet, export_and_chat, serve_a_fine_tune,
+                     train_with_a_lighthouse, run_a_copied_recipe):
             start = time.monotonic()
             step()
             print(f"{step.__name__}: passed ({time.monotonic() - start:.1f} s)", flush=True)

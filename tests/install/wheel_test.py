@@ -37,7 +37,7 @@ def check_contents(wheel):
     with zipfile.ZipFile(wheel) as archive, tempfile.TemporaryDirectory() as folder:
         names = "\n".join(archive.namelist())
         assert not re.search(r"/lib(torch|c10|gomp|arrow|parquet|cud)", names), "a dependency's library is bundled"
-        for license_name in ("libgrpc", "libcurl", "libedit", "Apache-2.0"):
+        for license_name in ("libgrpc", "libcpp-httplib", "libcurl", "libedit", "Apache-2.0"):
             assert f"licenses/third_party/{license_name}" in names, license_name
         for name in re.findall(r"^rhea_llm/native/(?:bin/.+|lib/.+\.so)$", names, re.MULTILINE):
             for paths in re.findall(r"path: \[(.*)\]", run("readelf", "-d", archive.extract(name, folder))):

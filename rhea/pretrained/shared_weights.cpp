@@ -1,0 +1,67 @@
+#include "rhea/pretrained/shared_weights.h"
+
+#include "rhea/checkpoint/index.h"
+#include "rhea/config/finetune_config.h"
+#include "rhea/core/error.h"
+#include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/finetune_run.h"
+
+#include <algorithm>
+#include <filesystem>
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+// Drops the commit that pins a hub name: "org/name@COMMIT/file" becomes "org/name/file".
+std::string without_commit(std::string name) {
+  constexpr std::size_t kCommitLength = 40;
+  const std::size_t at = name.find('@');
+  if (at == std::string::npos || fs::exists(name)) {
+    return name;
+  }
+  const std::size_t end = std::min(name.find_first_not_of("0123456789abcdef", at + 1), name.size());
+  return end - at - 1 == kCommitLength ? name.erase(at, end - at) : name;
+}
+
+Pretrained renamed(Pretrained source, const std::string& name) {
+  source.name = without_commit(name);
+  return source;
+}
+
+}  // namespace
+
+std::optional<Pretrained> open_base_model(const Pretrained& source) {
+  if (!source.adapter.empty()) {
+    return renamed(open_pretrained(source.pinned_base), source.base);
+  }
+  const fs::path run = source.name;
+  if (!fs::exists(run / kConfigName) || !configures_finetuning(run / kConfigName)) {
+    return std::nullopt;
+  }
+  const std::string name = read_finetune_config(run).model.path;
+  return renamed(open_starting_model(fs::exists(run / "model") ? run / "model" : run, name), name);
+}
+
+bool has_same_base_weights(const Pretrained& a, const Pretrained& b) {
+  std::error_code not_paths;
+  return a.pinned_base == b.pinned_base || fs::equivalent(a.pinned_base, b.pinned_base, not_paths);
+}
+
+std::unique_ptr<Model> load_model_sharing(const Pretrained& source, const Model& loaded) {
+  auto model = build_model(source, loaded.shape().max_seq_len);
+  model->set_compute_dtype(loaded.compute_dtype());
+  for (Parameter& parameter : model->parameters()) {
+    const auto shared = std::ranges::find(loaded.parameters(), parameter.name, &Parameter::name);
+    if (shared == loaded.parameters().end() || shared->shape != parameter.shape) {
+      fail("{}: cannot share the weights of a model with a different {}", source.name, parameter.name);
+    }
+    parameter.tensor = shared->tensor;
+    parameter.blocks = shared->blocks;
+  }
+  load_adapter(*model, source);
+  return model;
+}
+
+}  // namespace rhea

@@ -1,0 +1,28 @@
+#pragma once
+
+#include "rhea/core/error.h"
+
+#include <exception>
+#include <string>
+#include <utility>
+
+namespace rhea::serve {
+
+// A failed request, with the HTTP status and the fields of OpenAI's error object.
+class ApiError : public Error {
+ public:
+  ApiError(int http_status, const std::string& message, std::string code = {}, std::string parameter = {})
+      : Error(message), http_status_(http_status), code_(std::move(code)), parameter_(std::move(parameter)) {}
+
+  [[nodiscard]] int http_status() const { return http_status_; }
+  [[nodiscard]] std::string json() const;
+
+ private:
+  int http_status_;
+  std::string code_, parameter_;
+};
+
+// Keeps an ApiError. Any other Error is about the request's content (400); other exceptions are internal (500).
+ApiError to_api_error(const std::exception_ptr& exception);
+
+}  // namespace rhea::serve

@@ -1,0 +1,208 @@
+#include "rhea/serve/api_request.h"
+
+#include "rhea/chat/messages.h"
+#include "rhea/core/text.h"
+#include "rhea/serve/parameters.h"
+
+#include <algorithm>
+#include <limits>
+
+namespace rhea::serve {
+namespace {
+
+using Tokens = std::vector<std::int32_t>;
+
+constexpr std::int64_t kMaxSequences = 256, kMaxTopLogprobs = 20, kMaxLogprobs = 1'000'000, kDefaultTextTokens = 16;
+constexpr std::size_t kMaxStops = 32, kMaxStopBytes = 256, kMaxGuidedChoices = 1024;
+
+std::vector<std::string> read_stop_strings(const JsonView& stop) {
+  std::vector<std::string> strings;
+  for (const JsonView& item : stop.is_string() ? std::vector{stop} : stop.items()) {
+    if (item.string().size() > kMaxStopBytes || strings.size() == kMaxStops) {
+      reject_parameter("stop", fmt::format("expected at most {} strings of at most {} bytes", kMaxStops, kMaxStopBytes));
+    }
+    if (!item.string().empty()) {
+      strings.emplace_back(item.string());
+    }
+  }
+  return strings;
+}
+
+OutputOptions read_output_options(Endpoint endpoint, const JsonView& body) {
+  return {.endpoint = endpoint,
+          .stream = body.boolean("stream", false),
+          .stream_usage = body.has("stream_options") && body["stream_options"].boolean("include_usage", false),
+          .echo = body.boolean("echo", false),
+          .logprobs = endpoint == Endpoint::kChat ? body.boolean("logprobs", false) : body.has("logprobs"),
+          .skip_special_tokens = body.boolean("skip_special_tokens", true),
+          .stop = body.has("stop") ? read_stop_strings(body["stop"]) : std::vector<std::string>(),
+          .parallel_tool_calls = body.boolean("parallel_tool_calls", true)};
+}
+
+// Returns no names if the model is not to call tools.
+std::vector<std::string> read_tool_names(const JsonView& body) {
+  const std::string choice = body.has("tool_choice") ? body["tool_choice"].to_json() : R"("auto")";
+  if (choice != R"("auto")" && choice != R"("none")") {
+    reject_parameter("tool_choice", R"(only "auto" and "none" are supported)", "unsupported_value");
+  }
+  std::vector<std::string> names;
+  if (!body.has("tools") || choice == R"("none")") {
+    return names;
+  }
+  for (const JsonView& tool : body["tools"].items()) {
+    if (tool.string("type", "function") != "function" || tool["function"].boolean("strict", false)) {
+      reject_parameter("tools", "only function tools without strict=true are supported", "unsupported_value");
+    }
+    names.emplace_back(tool["function"]["name"].string());
+  }
+  return names;
+}
+
+TemplateVariables read_template_options(const JsonView& body) {
+  TemplateVariables options;
+  if (body.has("reasoning_effort")) {
+    const std::string_view effort = body["reasoning_effort"].string();
+    if (effort != "none") {
+      reject_parameter("reasoning_effort", R"(only "none" is supported)", "unsupported_value");
+    }
+    options.emplace_back("enable_thinking", false);
+  }
+  if (body.has("chat_template_kwargs")) {
+    for (const auto& [name, value] : body["chat_template_kwargs"].fields()) {
+      options.emplace_back(name, to_jinja(value));
+    }
+  }
+  return options;
+}
+
+Tokens read_chat_prompt(const JsonView& body, const ServedModel& model, OutputOptions& output) {
+  if (!model.chat) {
+    reject_parameter("model", fmt::format("{} serves /v1/completions only: {}", model.name, model.no_chat_reason));
+  }
+  output.tool_names = read_tool_names(body);
+  const jinja::Value tools = output.tool_names.empty() ? jinja::Value() : read_tools(body["tools"]);
+  const std::string text = model.chat->render(read_messages(body["messages"]), tools, read_template_options(body));
+  output.in_reasoning = trimmed(text).ends_with("<think>") && !body.has("guided_choice");
+  if (output.in_reasoning && body.has("reasoning_effort")) {
+    reject_parameter("reasoning_effort", "this model's chat template always asks for reasoning", "unsupported_value");
+  }
+  return encode_text(model, text, /*with_bos=*/false);
+}
+
+// `prompt` is a text, a list of ids, or a list of either.
+std::vector<Tokens> read_text_prompts(const JsonView& prompt, const ServedModel& model) {
+  std::vector<JsonView> items = prompt.is_string() ? std::vector{prompt} : prompt.items();
+  if (items.empty() || !(items.front().is_string() || items.front().is_array())) {
+    items = {prompt};
+  }
+  std::vector<Tokens> prompts;
+  for (const JsonView& item : items) {
+    prompts.push_back(item.is_string() ? encode_text(model, item.string(), model.adds_bos) : read_token_ids(item, model));
+    if (item.is_string() && prompts.back().empty()) {  // as in rhea generate
+      prompts.back().push_back(model.tokenizer->eos_id().value_or(0));
+    }
+  }
+  return prompts;
+}
+
+std::vector<Tokens> read_guided_choices(const JsonView& choices, const ServedModel& model, const Tokens& end_tokens) {
+  const std::vector<JsonView> items = choices.items();
+  if (items.empty() || items.size() > kMaxGuidedChoices || end_tokens.empty()) {
+    reject_parameter("guided_choice", fmt::format("expected 1 to {} strings, and a model with an EOS token", kMaxGuidedChoices));
+  }
+  std::vector<Tokens> sequences;
+  for (const JsonView& choice : items) {
+    sequences.push_back(model.tokenizer->encode(choice.string()));
+    sequences.back().push_back(end_tokens.back());
+  }
+  return sequences;
+}
+
+// Returns what all sequences of the request have in common.
+Request read_common(const JsonView& body, const ServedModel& model, const OutputOptions& output, std::int64_t default_tokens) {
+  const bool is_chat = output.endpoint == Endpoint::kChat;
+  Request request = read_sampling(body, model);
+  const std::string_view length = body.has("max_completion_tokens") ? "max_completion_tokens" : "max_tokens";
+  request.max_new_tokens =
+      body.has(length) ? body[length].integer(output.echo ? 0 : 1, std::numeric_limits<std::int64_t>::max()) : default_tokens;
+
+  request.logprobs = output.logprobs;
+  if (const std::string_view top = is_chat ? "top_logprobs" : "logprobs"; body.has(top)) {
+    request.top_logprobs = body[top].integer(0, kMaxTopLogprobs);
+  }
+  if (request.top_logprobs > 0 && !output.logprobs) {
+    reject_parameter("top_logprobs", "requires logprobs=true");
+  }
+
+  if (const auto end = is_chat && model.chat ? model.chat->answer_end().token : std::nullopt) {
+    request.end_tokens.push_back(*end);
+  }
+  if (body.has("guided_choice")) {
+    request.choices = read_guided_choices(body["guided_choice"], model, request.end_tokens);
+  } else if (body.boolean("ignore_eos", false)) {
+    request.end_tokens.clear();
+  }
+  return request;
+}
+
+void add_sequences(ApiRequest& request, Request sequence, Tokens prompt) {
+  const std::string_view field = request.output.endpoint == Endpoint::kChat ? "messages" : "prompt";
+  const std::int64_t length = std::ssize(prompt), context = request.model->context;
+  if (length == 0) {
+    reject_parameter(field, "the prompt has no tokens");
+  }
+  if (length > context) {
+    reject_parameter(field, fmt::format("the prompt has {} tokens, but the maximum context length is {}", length, context),
+                     "context_length_exceeded");
+  }
+  sequence.prompt = std::move(prompt);
+  sequence.max_new_tokens = std::min(sequence.max_new_tokens, context - length + 1);  // the last token is not fed back
+  sequence.score_from = request.output.echo && request.output.logprobs && length > 1 ? 1 : 0;
+  for (std::int64_t sample = 0; sample < request.samples; ++sample, ++sequence.sampling.seed) {
+    request.sequences.push_back(sequence);
+  }
+}
+
+void limit_logprobs(const ApiRequest& request) {
+  std::int64_t count = 0;
+  for (const Request& sequence : request.sequences) {
+    count += (sequence.max_new_tokens + (request.output.echo ? std::ssize(sequence.prompt) : 0)) * (1 + sequence.top_logprobs);
+  }
+  if (request.output.logprobs && count > kMaxLogprobs) {
+    reject_parameter("logprobs",
+                     fmt::format("the response could hold {} log-probabilities; the limit is {}", count, kMaxLogprobs));
+  }
+}
+
+}  // namespace
+
+std::vector<std::int32_t> read_token_ids(const JsonView& list, const ServedModel& model) {
+  Tokens ids;
+  for (const JsonView& id : list.items()) {
+    ids.push_back(static_cast<std::int32_t>(id.integer(0, model.vocab_size - 1)));
+  }
+  return ids;
+}
+
+ApiRequest parse_request(Endpoint endpoint, const JsonView& body, std::span<const ServedModel> models,
+                         std::int64_t default_chat_tokens) {
+  reject_unsupported(endpoint, body);
+  const bool is_chat = endpoint == Endpoint::kChat;
+  const ServedModel& model = find_model(models, body.string("model", ""));
+  ApiRequest request{.model = &model,
+                     .output = read_output_options(endpoint, body),
+                     .samples = body.has("n") ? body["n"].integer(1, kMaxSequences) : 1};
+  std::vector<Tokens> prompts =
+      is_chat ? std::vector<Tokens>{read_chat_prompt(body, model, request.output)} : read_text_prompts(body["prompt"], model);
+  if (std::ssize(prompts) * request.samples > kMaxSequences) {
+    reject_parameter("prompt", fmt::format("the number of prompts times n may be at most {}", kMaxSequences));
+  }
+  const Request common = read_common(body, model, request.output, is_chat ? default_chat_tokens : kDefaultTextTokens);
+  for (Tokens& prompt : prompts) {
+    add_sequences(request, common, std::move(prompt));
+  }
+  limit_logprobs(request);
+  return request;
+}
+
+}  // namespace rhea::serve

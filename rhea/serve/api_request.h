@@ -1,0 +1,43 @@
+// Parses and validates the body of a completion request.
+#pragma once
+
+#include "rhea/core/json_view.h"
+#include "rhea/serve/served_model.h"
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace rhea::serve {
+
+enum class Endpoint : std::uint8_t { kChat, kText };
+
+// How generated tokens become a response.
+struct OutputOptions {
+  Endpoint endpoint = Endpoint::kText;
+  bool stream = false;
+  bool stream_usage = false;
+  bool echo = false;
+  bool logprobs = false;
+  bool skip_special_tokens = true;
+  std::vector<std::string> stop = {};
+  bool in_reasoning = false;                 // the prompt ends in <think>
+  std::vector<std::string> tool_names = {};  // empty: tool calls are not parsed
+  bool parallel_tool_calls = true;
+};
+
+struct ApiRequest {
+  const ServedModel* model = nullptr;
+  OutputOptions output = {};
+  std::int64_t samples = 1;             // per prompt: the parameter n
+  std::vector<Request> sequences = {};  // in the order of the response's choices
+};
+
+// Throws Error or ApiError that names the field.
+ApiRequest parse_request(Endpoint endpoint, const JsonView& body, std::span<const ServedModel> models,
+                         std::int64_t default_chat_tokens);
+
+std::vector<std::int32_t> read_token_ids(const JsonView& list, const ServedModel& model);
+
+}  // namespace rhea::serve

@@ -1,0 +1,35 @@
+// Turns the messages of a chat request into a prompt. Any thread may call the members.
+#pragma once
+
+#include "rhea/chat/answer_end.h"
+#include "rhea/chat/chat_template.h"
+#include "rhea/chat/normalize/template_dialect.h"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace rhea::serve {
+
+using TemplateVariables = std::vector<std::pair<std::string, jinja::Value>>;
+
+class ChatFormat {
+ public:
+  // Throws Error if the template cannot render a simple chat.
+  ChatFormat(ChatTemplate chat_template, const Tokenizer& tokenizer, TemplateVariables special_tokens);
+
+  // Renders the prompt for the next response. Throws Error if the template rejects the messages or would drop tool calls.
+  [[nodiscard]] std::string render(std::vector<jinja::Value> messages, const jinja::Value& tools,
+                                   const TemplateVariables& options) const;
+
+  [[nodiscard]] const AnswerEnd& answer_end() const { return answer_end_; }
+  [[nodiscard]] const std::string& source() const { return template_.source(); }
+
+ private:
+  ChatTemplate template_;
+  TemplateVariables special_tokens_;
+  TemplateDialect dialect_;
+  AnswerEnd answer_end_;
+};
+
+}  // namespace rhea::serve

@@ -1,0 +1,131 @@
+#include "rhea/serve/choice_decoder.h"
+
+#include "rhea/core/utf8.h"
+
+#include <algorithm>
+
+namespace rhea::serve {
+namespace {
+
+// SentencePiece decodes control tokens to nothing, so special tokens are spelled out here.
+std::string token_bytes(const Tokenizer& tokenizer, TokenDecoder& decoder, std::int32_t id) {
+  if (id >= tokenizer.vocab_size()) {  // padding of the embedding matrix
+    return {};
+  }
+  std::string bytes = decoder.decode(id);
+  return bytes.empty() && tokenizer.is_special(id) ? std::string(tokenizer.token(id)) : bytes;
+}
+
+}  // namespace
+
+ChoiceDecoder::ChoiceDecoder(const ServedModel& model, const OutputOptions& options, const Request& sequence)
+    : tokenizer_(*model.tokenizer),
+      options_(options),
+      end_tokens_(sequence.end_tokens),
+      tokens_(tokenizer_,
+              options.endpoint == Endpoint::kText && !options.echo ? std::optional(sequence.prompt.back()) : std::nullopt),
+      stops_(options.stop) {
+  if (options.endpoint == Endpoint::kChat && model.chat) {
+    answer_.emplace(options.in_reasoning, model.chat->answer_end().text,
+                    [this](std::string_view text, bool is_reasoning) { add_answer(text, is_reasoning); });
+  }
+  if (!options.tool_names.empty()) {
+    tools_.emplace(options.tool_names);
+  }
+  if (options.echo) {
+    const std::size_t unscored = sequence.score_from > 0 ? sequence.score_from : sequence.prompt.size();
+    for (const std::int32_t id : std::span(sequence.prompt).first(unscored)) {
+      delta_.content += decode({.id = id}, /*has_score=*/false);
+    }
+  }
+}
+
+void ChoiceDecoder::add_prompt_scores(const std::vector<ScoredToken>& scores) {
+  for (const ScoredToken& token : scores) {
+    delta_.content += decode(token, /*has_score=*/true);
+  }
+}
+
+void ChoiceDecoder::add_token(const ScoredToken& token) {
+  if (is_finished_) {
+    return;
+  }
+  ++generated_tokens_;
+  const bool is_end = std::ranges::count(end_tokens_, token.id) > 0;
+  if (is_end && answer_) {
+    return;
+  }
+  const std::string text = decode(token, /*has_score=*/true);  // lm-eval counts on a log-probability for EOS too
+  if (!is_end) {
+    add_text(stops_.push(text));
+  }
+  if (stops_.has_stopped() || (answer_ && answer_->has_ended())) {
+    finish(/*hit_length_limit=*/false);
+  }
+}
+
+void ChoiceDecoder::finish(bool hit_length_limit) {
+  if (std::exchange(is_finished_, true)) {
+    return;
+  }
+  if (!stops_.has_stopped()) {
+    add_text(stops_.take_rest() + characters_.finish());
+  }
+  if (answer_) {
+    answer_->finish();
+  }
+  if (tools_) {
+    ToolCallParser::Rest rest = tools_->finish();
+    delta_.content += rest.content;
+    delta_.tool_calls = std::move(rest.calls);
+  }
+  if (!options_.parallel_tool_calls && delta_.tool_calls.size() > 1) {
+    delta_.tool_calls.resize(1);
+  }
+  const std::string_view natural_reason = delta_.tool_calls.empty() ? "stop" : "tool_calls";
+  delta_.finish_reason = hit_length_limit ? "length" : natural_reason;
+}
+
+// Records the token's log-probabilities and returns the characters that it completes.
+std::string ChoiceDecoder::decode(const ScoredToken& token, bool has_score) {
+  TokenLogprob entry{
+      .bytes = {}, .logprob = has_score ? std::optional(token.logprob) : std::nullopt, .top = {}, .text_offset = text_offset_};
+  for (const auto& [id, logprob] : token.top) {
+    TokenDecoder alternative = tokens_;
+    entry.top.emplace_back(token_bytes(tokenizer_, alternative, id), logprob);
+  }
+  entry.bytes = token_bytes(tokenizer_, tokens_, token.id);
+  std::string text = is_hidden(token.id) ? "" : characters_.push(entry.bytes);
+  text_offset_ += std::ranges::count_if(text, [](char byte) { return !continues_character(byte); });
+  if (options_.logprobs) {
+    delta_.logprobs.push_back(std::move(entry));
+  }
+  return text;
+}
+
+bool ChoiceDecoder::is_hidden(std::int32_t id) const {
+  if (!options_.skip_special_tokens || !tokenizer_.is_special(id)) {
+    return false;
+  }
+  const std::string_view token = tokenizer_.token(id);
+  const bool is_parsed = (answer_ && (token == "<think>" || token == "</think>")) || (tools_ && is_tool_call_token(token));
+  return !is_parsed && std::ranges::count(options_.stop, token) == 0;
+}
+
+void ChoiceDecoder::add_text(const std::string& text) {
+  if (answer_) {
+    answer_->push(text);
+  } else {
+    delta_.content += text;
+  }
+}
+
+void ChoiceDecoder::add_answer(std::string_view text, bool is_reasoning) {
+  if (is_reasoning) {
+    delta_.reasoning += text;
+  } else {
+    delta_.content += tools_ ? tools_->push(text) : std::string(text);
+  }
+}
+
+}  // namespace rhea::serve

@@ -1,0 +1,136 @@
+#include "rhea/serve/load_models.h"
+
+#include "rhea/chat/find_template.h"
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/inference_defaults.h"
+#include "rhea/pretrained/shared_weights.h"
+
+#include <algorithm>
+
+namespace rhea::serve {
+namespace {
+
+struct NamedSource {
+  std::string name;
+  Pretrained source;
+  std::string base_name = {};
+};
+
+std::optional<Pretrained> try_open_base(const Pretrained& source) {
+  try {
+    return open_base_model(source);
+  } catch (const Error& error) {
+    log_warning("serving {} without its base model: {}", source.name, error.what());
+    return std::nullopt;
+  }
+}
+
+// Returns the name under which the base is served.
+std::string add_base(std::vector<NamedSource>& sources, Pretrained base) {
+  const auto same = std::ranges::find_if(sources, [&](const NamedSource& other) {
+    return has_same_base_weights(other.source, base) && other.source.adapter == base.adapter;
+  });
+  if (same != sources.end()) {
+    return same->name;
+  }
+  std::string name = base.name;
+  while (std::ranges::count(sources, name, &NamedSource::name) > 0) {
+    name += "-base";
+  }
+  sources.push_back({.name = name, .source = std::move(base)});
+  return name;
+}
+
+std::vector<NamedSource> open_sources(const ServeConfig& config) {
+  std::vector<NamedSource> sources;
+  for (std::size_t i = 0; i < config.models.size(); ++i) {
+    sources.push_back(
+        {.name = config.names.empty() ? config.models[i] : config.names[i], .source = open_pretrained(config.models[i])});
+  }
+  for (std::size_t i = 0; config.with_base && i < config.models.size(); ++i) {
+    if (auto base = try_open_base(sources[i].source)) {
+      const std::string name = add_base(sources, std::move(*base));
+      sources[i].base_name = name;
+    }
+  }
+  return sources;
+}
+
+// A model whose own template is missing or broken still serves /v1/completions.
+void load_chat_format(const ServeConfig& config, const Pretrained& source, ServedModel& served) {
+  try {
+    served.chat.emplace(
+        with_training_defaults(find_chat_template(config.chat_template, source.tokenizer, "serve.template"), source),
+        *served.tokenizer, special_token_variables(*served.tokenizer, source.tokenizer));
+  } catch (const Error& error) {
+    if (!config.chat_template.empty()) {
+      throw;
+    }
+    served.no_chat_reason = error.what();
+    log_warning("{} serves text completions only: {}", served.name, error.what());
+  }
+}
+
+Request default_request(const Pretrained& source) {
+  const GenerationDefaults defaults = sampling_defaults(source);
+  Request request;
+  request.sampling = {.temperature = defaults.temperature.value_or(1),
+                      .top_k = defaults.top_k.value_or(0),
+                      .top_p = defaults.top_p.value_or(1),
+                      .min_p = defaults.min_p};
+  request.repetition_penalty = defaults.repetition_penalty.value_or(1);
+  request.end_tokens = source.end_tokens;
+  return request;
+}
+
+std::unique_ptr<Model> load_own_weights(const ServeConfig& config, const Pretrained& source, at::Device device) {
+  const std::int64_t longest = std::visit([](const auto& args) { return args.max_seq_len; }, source.args);
+  return load_model(source, config.dtype == "bfloat16" ? at::kBFloat16 : at::kFloat, device, std::min(config.context, longest));
+}
+
+void start_engine(const ServeConfig& config, std::int64_t cache_bytes, ServedModel& served) {
+  constexpr std::int64_t kIdleTokens = 8192;  // keeps the history of a few chats between their turns
+  const ModelShape& shape = served.model->shape();
+  const auto element_bytes = static_cast<std::int64_t>(c10::elementSize(served.model->compute_dtype()));
+  const std::int64_t token_bytes = (2 * shape.layers * shape.kv_heads * shape.head_dim + shape.dim) * element_bytes;
+  const std::int64_t cache_tokens = std::min(cache_bytes / token_bytes, config.max_batch * shape.max_seq_len + kIdleTokens);
+  if (cache_tokens < 2) {
+    fail_usage("serve.cache_mib = {} is too small: a token of {} takes {} bytes", config.cache_mib, served.name, token_bytes);
+  }
+  served.vocab_size = std::min(served.tokenizer->vocab_size(), shape.vocab_size);
+  served.engine = std::make_unique<Engine>(*served.model, EngineOptions{.max_requests = config.max_batch,
+                                                                        .cache_tokens = cache_tokens,
+                                                                        .idle_tokens = kIdleTokens,
+                                                                        .vocab_size = served.vocab_size});
+  served.context = config.context > 0 ? std::min(config.context, served.engine->context()) : served.engine->context();
+}
+
+}  // namespace
+
+std::vector<ServedModel> load_models(const ServeConfig& config, at::Device device) {
+  const std::vector<NamedSource> sources = open_sources(config);
+  std::vector<ServedModel> models;
+  for (const NamedSource& named : sources) {
+    const Pretrained& source = named.source;
+    ServedModel& served = models.emplace_back();
+    served.name = named.name;
+    served.base_name = named.base_name;
+    served.tokenizer = load_tokenizer(source.tokenizer);
+    served.adds_bos = begins_with_bos(source, *served.tokenizer);
+    served.defaults = default_request(source);
+    load_chat_format(config, source, served);
+
+    const auto first =
+        std::ranges::find_if(sources, [&](const auto& other) { return has_same_base_weights(other.source, source); });
+    const ServedModel& owner = models[first - sources.begin()];
+    served.model = owner.model ? load_model_sharing(source, *owner.model) : load_own_weights(config, source, device);
+    start_engine(config, (config.cache_mib << 20) / std::ssize(sources), served);
+    log_info("{}: {} tokens of context{}", served.name, served.context,
+             &owner == &served ? "" : ", sharing the weights of " + owner.name);
+  }
+  return models;
+}
+
+}  // namespace rhea::serve

@@ -1,0 +1,16 @@
+#pragma once
+
+#include "rhea/config/serve_config.h"
+#include "rhea/serve/served_model.h"
+
+#include <c10/core/Device.h>
+
+#include <vector>
+
+namespace rhea::serve {
+
+// Loads serve.models and then their base models, each with an engine and an equal part of serve.cache_mib. A base and its
+// adapters share one copy of the weights.
+std::vector<ServedModel> load_models(const ServeConfig& config, at::Device device);
+
+}  // namespace rhea::serve

@@ -1,0 +1,87 @@
+#include "rhea/serve/reply.h"
+
+#include "rhea/serve/api_error.h"
+
+namespace rhea::serve {
+namespace {
+
+std::string server_sent_event(std::string_view data) {
+  return fmt::format("data: {}\n\n", data);
+}
+
+}  // namespace
+
+Reply::Reply(ApiRequest request, EngineLoop& engines)
+    : options_(std::move(request.output)), samples_(request.samples), writer_(request.model->name, options_) {
+  for (const Request& sequence : request.sequences) {
+    prompt_usage_.prompt_tokens += choices_.size() % samples_ == 0 ? std::ssize(sequence.prompt) : 0;
+    choices_.emplace_back(*request.model, options_, sequence);
+  }
+  job_ = engines.submit(*request.model, std::move(request.sequences));
+}
+
+std::string Reply::collect(const IsConnected& is_connected) {
+  while (!is_finished()) {
+    receive(is_connected);
+  }
+  std::vector<Delta> whole;
+  for (ChoiceDecoder& choice : choices_) {
+    whole.push_back(choice.take());
+  }
+  return writer_.completion(whole, usage());
+}
+
+void Reply::stream(const IsConnected& is_connected, const std::function<void(const std::string&)>& send) {
+  try {
+    std::vector<bool> has_begun(choices_.size());
+    while (!is_finished()) {
+      receive(is_connected);
+      std::string events;
+      for (std::size_t index = 0; index < choices_.size(); ++index) {
+        if (const Delta delta = choices_[index].take(); !delta.empty()) {
+          events += server_sent_event(writer_.chunk(index, delta, !has_begun[index]));
+          has_begun[index] = true;
+        }
+      }
+      if (!events.empty()) {
+        send(events);
+      }
+    }
+    job_.reset();
+    send((options_.stream_usage ? server_sent_event(writer_.usage_chunk(usage())) : "") + server_sent_event("[DONE]"));
+  } catch (const std::exception&) {
+    send(server_sent_event(to_api_error(std::current_exception()).json()));
+  }
+}
+
+void Reply::receive(const IsConnected& is_connected) {
+  constexpr std::chrono::milliseconds kDisconnectLatency{100};
+  if (!is_connected()) {
+    throw ApiError(400, "the client has disconnected");
+  }
+  for (const auto& [sequence, what] : job_->wait(kDisconnectLatency)) {
+    ChoiceDecoder& choice = choices_[sequence];
+    if (const auto* token = std::get_if<ScoredToken>(&what)) {
+      choice.add_token(*token);
+    } else if (const auto* end = std::get_if<Job::Finished>(&what)) {
+      choice.finish(end->reason == FinishReason::kLength);
+      prompt_usage_.cached_tokens += sequence % samples_ == 0 ? end->cached_tokens : 0;
+      ++finished_sequences_;
+    } else {
+      choice.add_prompt_scores(std::get<std::vector<ScoredToken>>(what));
+    }
+    if (choice.is_finished()) {
+      job_->stop(sequence);
+    }
+  }
+}
+
+Usage Reply::usage() const {
+  Usage usage = prompt_usage_;
+  for (const ChoiceDecoder& choice : choices_) {
+    usage.completion_tokens += choice.generated_tokens();
+  }
+  return usage;
+}
+
+}  // namespace rhea::serve

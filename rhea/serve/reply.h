@@ -1,0 +1,43 @@
+// One completion request from submission to response. Destroying it frees its place in the queue and the engine.
+#pragma once
+
+#include "rhea/serve/engine_loop.h"
+#include "rhea/serve/response_writer.h"
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace rhea::serve {
+
+class Reply {
+ public:
+  using IsConnected = std::function<bool()>;
+
+  // Throws ApiError if the queue is full.
+  Reply(ApiRequest request, EngineLoop& engines);
+
+  [[nodiscard]] bool is_streamed() const { return options_.stream; }
+
+  // Waits for all choices and returns the response body. Throws ApiError if the engine fails or the client disconnects.
+  std::string collect(const IsConnected& is_connected);
+  // Sends server-sent events up to [DONE], or up to an error event.
+  void stream(const IsConnected& is_connected, const std::function<void(const std::string&)>& send);
+
+ private:
+  [[nodiscard]] bool is_finished() const { return finished_sequences_ == choices_.size(); }
+  void receive(const IsConnected& is_connected);
+  [[nodiscard]] Usage usage() const;
+
+  OutputOptions options_;
+  std::size_t samples_;
+  ResponseWriter writer_;
+  std::deque<ChoiceDecoder> choices_;
+  Usage prompt_usage_;
+  std::size_t finished_sequences_ = 0;
+  std::shared_ptr<Job> job_;
+};
+
+}  // namespace rhea::serve

@@ -1,0 +1,208 @@
+#include "rhea/serve/routes.h"
+
+#include "rhea/serve/api_error.h"
+#include "rhea/serve/model_info.h"
+#include "rhea/serve/peer_socket.h"
+#include "rhea/serve/reply.h"
+
+#include <array>
+#include <ctime>
+#include <optional>
+
+namespace rhea::serve {
+namespace {
+
+struct PageFile {
+  std::string_view path;
+  const char* type;
+  const char* text;
+};
+constexpr std::array kPageFiles = {
+    PageFile{
+        "/",
+        "text/html; charset=utf-8",
+#include "page/index.html.inc"
+    },
+    PageFile{
+        "/chat.css",
+        "text/css; charset=utf-8",
+#include "page/chat.css.inc"
+    },
+    PageFile{
+        "/chat.js",
+        "text/javascript; charset=utf-8",
+#include "page/chat.js.inc"
+    },
+};
+
+// With a charset, cpp-httplib does not compress the body: its Brotli setting takes seconds per megabyte.
+void set_json(httplib::Response& response, const std::string& json) {
+  response.set_content(json, "application/json; charset=utf-8");
+}
+
+void set_error(httplib::Response& response, const ApiError& error) {
+  response.status = error.http_status();
+  set_json(response, error.json());
+}
+
+bool serve_page_file(const std::string& path, httplib::Response& response) {
+  for (const PageFile& file : kPageFiles) {
+    if (file.path == path) {
+      response.set_header("Content-Security-Policy",
+                          "default-src 'self'; img-src data:; base-uri 'none'; frame-ancestors 'none'");
+      response.set_content(file.text, file.type);
+      return true;
+    }
+  }
+  return false;
+}
+
+[[noreturn]] void reject_route(const httplib::Request& request) {
+  throw ApiError(
+      404,
+      fmt::format("there is no route {} {}; the API has GET /v1/models, POST /v1/chat/completions and POST /v1/completions",
+                  request.method, request.path),
+      "unknown_url");
+}
+
+// Reads past the limit and discards that part, because a client that is still sending would miss the error response. The limit
+// applies to the decoded bytes, so it covers chunked and compressed bodies too.
+std::string read_body(const httplib::Request& request, const httplib::ContentReader& reader, std::size_t limit) {
+  constexpr std::size_t kMaxDiscardedBytes = std::size_t{64} << 20U;
+  if (request.is_multipart_form_data() || !(request.has_header("Content-Length") || request.has_header("Transfer-Encoding"))) {
+    throw ApiError(400, "expected a JSON body");
+  }
+  std::string body;
+  std::size_t received = 0;
+  const bool is_complete = reader([&](const char* data, std::size_t size) {
+    received += size;
+    body.append(data, received <= limit ? size : 0);
+    return received <= limit + kMaxDiscardedBytes;
+  });
+  if (received > limit) {
+    throw ApiError(413, fmt::format("the body is larger than {} MiB (serve.max_body_mib)", limit >> 20U), "request_too_large");
+  }
+  if (!is_complete) {
+    throw ApiError(400, "the body is incomplete or its encoding is invalid");
+  }
+  return body;
+}
+
+}  // namespace
+
+Routes::Routes(const ServeConfig& config, std::span<const ServedModel> models, EngineLoop& engines)
+    : models_(models),
+      engines_(engines),
+      access_(config),
+      max_body_bytes_(static_cast<std::size_t>(config.max_body_mib) << 20U),
+      default_chat_tokens_(config.max_new_tokens),
+      started_(std::time(nullptr)) {}
+
+void Routes::install(httplib::Server& server) const {
+  using Result = httplib::Server::HandlerResponse;
+  constexpr std::size_t kMaxRoutedPath = 256;  // std::regex recurses once per character
+  server.set_default_headers({{"X-Content-Type-Options", "nosniff"}, {"Cache-Control", "no-store"}});
+  // Other methods are answered here, before cpp-httplib would read a body without a limit.
+  server.set_pre_routing_handler([this](const httplib::Request& request, httplib::Response& response) {
+    if (request.method == "POST" && request.path.size() <= kMaxRoutedPath) {
+      return Result::Unhandled;
+    }
+    handle_without_body(request, response);
+    return Result::Handled;
+  });
+  server.Post(R"([\s\S]*)", [this](const httplib::Request& request, httplib::Response& response,
+                                   const httplib::ContentReader& reader) { handle_post(request, response, reader); });
+  server.set_exception_handler([](const httplib::Request&, httplib::Response& response, const std::exception_ptr& exception) {
+    set_error(response, to_api_error(exception));
+  });
+  server.set_error_handler(httplib::Server::HandlerWithResponse([](const httplib::Request&, httplib::Response& response) {
+    if (!response.body.empty()) {
+      return Result::Unhandled;
+    }
+    set_error(response, ApiError(response.status, "malformed HTTP request"));
+    return Result::Handled;
+  }));
+}
+
+void Routes::check_site(const httplib::Request& request, httplib::Response& response) const {
+  const std::string host = request.get_header_value("Host"), origin = request.get_header_value("Origin");
+  access_.check_host(host);
+  access_.check_origin(origin, host);
+  if (!origin.empty()) {
+    response.set_header("Access-Control-Allow-Origin", origin);
+  }
+}
+
+void Routes::handle_without_body(const httplib::Request& request, httplib::Response& response) const {
+  check_site(request, response);
+  if (request.method == "GET" || request.method == "HEAD") {
+    handle_get(request, response);
+  } else if (request.method == "OPTIONS") {  // a CORS preflight, which carries no key
+    response.status = 204;
+    response.set_header("Access-Control-Allow-Methods", "GET, POST");
+    response.set_header("Access-Control-Allow-Headers", "Authorization, *");
+  } else {
+    reject_route(request);
+  }
+}
+
+void Routes::handle_get(const httplib::Request& request, httplib::Response& response) const {
+  constexpr std::string_view kModelPrefix = "/v1/models/";
+  if (serve_page_file(request.path, response)) {
+    return;
+  }
+  if (request.path == "/health") {
+    set_json(response, fmt::format(R"({{"status":"ok","requests":{},"sequences":{}}})", engines_.jobs(), engines_.sequences()));
+    return;
+  }
+  access_.check_key(request.get_header_value("Authorization"));
+  if (request.path == "/v1/models" || request.path == kModelPrefix) {
+    set_json(response, describe_models(models_, started_));
+  } else if (request.path.starts_with(kModelPrefix)) {
+    set_json(response, describe_model(find_model(models_, request.path.substr(kModelPrefix.size())), started_));
+  } else if (request.path == "/tokenizer_info") {
+    set_json(response, describe_tokenizer(models_, request.get_param_value("model")));
+  } else {
+    reject_route(request);
+  }
+}
+
+void Routes::handle_post(const httplib::Request& request, httplib::Response& response,
+                         const httplib::ContentReader& reader) const {
+  std::string text = read_body(request, reader, max_body_bytes_);
+  check_site(request, response);
+  access_.check_key(request.get_header_value("Authorization"));
+  const std::string source_name = "request";
+  JsonParser parser;
+  const auto body = [&] { return parser.parse(source_name, text); };
+  if (request.path == "/v1/chat/completions") {
+    complete(parse_request(Endpoint::kChat, body(), models_, default_chat_tokens_), request, response);
+  } else if (request.path == "/v1/completions") {
+    complete(parse_request(Endpoint::kText, body(), models_, default_chat_tokens_), request, response);
+  } else if (request.path == "/tokenize") {
+    set_json(response, tokenize(models_, body()));
+  } else if (request.path == "/detokenize") {
+    set_json(response, detokenize(models_, body()));
+  } else {
+    reject_route(request);
+  }
+}
+
+void Routes::complete(ApiRequest parsed, const httplib::Request& request, httplib::Response& response) const {
+  const PeerSocket peer(request.local_port, request.remote_addr, request.remote_port);
+  const auto reply = std::make_shared<Reply>(std::move(parsed), engines_);
+  if (!reply->is_streamed()) {
+    set_json(response, reply->collect([&] { return peer.is_connected(); }));
+    return;
+  }
+  response.set_header("X-Accel-Buffering", "no");  // for nginx
+  response.set_chunked_content_provider("text/event-stream", [reply, peer](std::size_t /*offset*/, httplib::DataSink& sink) {
+    bool is_writable = true;
+    reply->stream([&] { return is_writable && peer.is_connected(); },
+                  [&](const std::string& events) { is_writable = sink.write(events.data(), events.size()); });
+    sink.done();
+    return true;
+  });
+}
+
+}  // namespace rhea::serve

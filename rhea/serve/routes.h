@@ -1,0 +1,40 @@
+// Maps HTTP requests to the API and the chat page.
+#pragma once
+
+#include "rhea/config/serve_config.h"
+#include "rhea/serve/access_policy.h"
+#include "rhea/serve/api_request.h"
+#include "rhea/serve/engine_loop.h"
+
+#include <httplib.h>
+
+#include <span>
+#include <string>
+
+namespace rhea::serve {
+
+class Routes {
+ public:
+  Routes(const ServeConfig& config, std::span<const ServedModel> models, EngineLoop& engines);
+
+  // Installs the handlers. This object must outlive the server's threads.
+  void install(httplib::Server& server) const;
+
+  [[nodiscard]] const AccessPolicy& access() const { return access_; }
+
+ private:
+  void check_site(const httplib::Request& request, httplib::Response& response) const;
+  void handle_without_body(const httplib::Request& request, httplib::Response& response) const;
+  void handle_get(const httplib::Request& request, httplib::Response& response) const;
+  void handle_post(const httplib::Request& request, httplib::Response& response, const httplib::ContentReader& reader) const;
+  void complete(ApiRequest parsed, const httplib::Request& request, httplib::Response& response) const;
+
+  std::span<const ServedModel> models_;
+  EngineLoop& engines_;
+  AccessPolicy access_;
+  std::size_t max_body_bytes_;
+  std::int64_t default_chat_tokens_;
+  std::int64_t started_;
+};
+
+}  // namespace rhea::serve

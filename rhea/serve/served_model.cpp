@@ -1,0 +1,32 @@
+#include "rhea/serve/served_model.h"
+
+#include "rhea/serve/api_error.h"
+
+#include <fmt/ranges.h>
+
+namespace rhea::serve {
+
+const ServedModel& find_model(std::span<const ServedModel> models, std::string_view name) {
+  std::vector<std::string> names;
+  for (const ServedModel& model : models) {
+    if (name.empty() || model.name == name) {
+      return model;
+    }
+    names.push_back(model.name);
+  }
+  throw ApiError(404, fmt::format("there is no model {:?}; this server has {}", name, names), "model_not_found", "model");
+}
+
+std::vector<std::int32_t> encode_text(const ServedModel& model, std::string_view text, bool with_bos) {
+  std::vector<std::int32_t> ids;
+  for (const LocatedToken& token : model.tokenizer->encode_located(text)) {
+    ids.push_back(token.id);
+  }
+  const auto bos = model.tokenizer->bos_id();
+  if (with_bos && bos && (ids.empty() || ids.front() != *bos)) {
+    ids.insert(ids.begin(), *bos);
+  }
+  return ids;
+}
+
+}  // namespace rhea::serve

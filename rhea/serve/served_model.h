@@ -1,0 +1,38 @@
+// A model as the server sees it. Any thread may read it; only the EngineLoop uses `engine`.
+#pragma once
+
+#include "rhea/eval/engine.h"
+#include "rhea/serve/chat_format.h"
+#include "rhea/tokenizers/tokenizer.h"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace rhea::serve {
+
+struct ServedModel {
+  std::string name;
+  std::string base_name;  // of the served model that this one was fine-tuned from; empty: none
+  std::unique_ptr<Tokenizer> tokenizer;
+  bool adds_bos = false;  // to a text prompt
+  std::optional<ChatFormat> chat;
+  std::string no_chat_reason;
+  Request defaults;             // recommended sampling parameters and end tokens
+  std::int64_t vocab_size = 0;  // ids that both the tokenizer and the model know
+  std::int64_t context = 0;
+  std::shared_ptr<Model> model;
+  std::unique_ptr<Engine> engine;
+};
+
+// Throws ApiError (404) for an unknown name. An empty name means the first model.
+const ServedModel& find_model(std::span<const ServedModel> models, std::string_view name);
+
+// Encodes a text prompt, in which special tokens may be written out.
+std::vector<std::int32_t> encode_text(const ServedModel& model, std::string_view text, bool with_bos);
+
+}  // namespace rhea::serve

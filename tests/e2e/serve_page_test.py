@@ -1,0 +1,81 @@
+#!/usr/bin/env python3
+"""The chat page of `rhea serve` in Chromium. RHEA_SCREENSHOTS=FOLDER saves screenshots."""
+
+import json
+import sys
+
+import tiny_base
+from browser import open_page, screenshot
+from playwright.sync_api import expect
+from program import require, run_tests
+from server import edit_json, serve, user
+
+MARKUP = "<script>alert(1)</script><img src=x onerror=alert(2)> & <b>bold</b>"
+TUNED = "<i>tuned</i>"
+
+
+def send(page, text):
+    page.fill("#message", text)
+    page.press("#message", "Enter")
+    return page.locator(".turn").last
+
+
+def check_login(page):
+    expect(page.locator("#send")).to_be_disabled()
+    page.fill("#key", "wrong")
+    page.press("#key", "Enter")
+    expect(page.locator("#status")).to_have_text("That is not the API key.")
+    page.fill("#key", "secret")
+    page.press("#key", "Enter")
+    expect(page.locator("#login")).to_be_hidden()
+
+
+def chat_page(folder):
+    folder = tiny_base.prepare(folder)
+    edit_json(folder / "base/config.json", max_position_embeddings=1_000_000)
+    tiny_base.finetune(folder)
+    plain = tiny_base.make_base(folder / "plain")
+    edit_json(plain / "tokenizer_config.json", chat_template=None)
+    base, bodies, extra = str(folder / "base"), [], {}
+
+    def add_parameters(route):  # makes the random models write what the test needs
+        bodies.append(route.request.post_data_json)
+        route.continue_(post_data=json.dumps(bodies[-1] | extra[bodies[-1]["model"]]))
+
+    arguments = [folder / "run", plain, f"serve.names={TUNED},plain", "serve.api_key=secret"]
+    with serve(*arguments) as server, open_page(server.url) as page:
+        page.route("**/completions", add_parameters)
+        check_login(page)
+
+        extra = {base: {"guided_choice": ["I am the base. 🐦"]}, TUNED: {"guided_choice": [f"<think>{MARKUP}</think>{MARKUP}"]}}
+        turn = send(page, MARKUP)
+        expect(turn.locator(".note")).to_contain_text(["tokens in"] * 2)
+        expect(turn.locator("h2")).to_have_text([f"{base} (base)", f"{TUNED} (fine-tuned)"])
+        expect(turn.locator(".content")).to_have_text(["I am the base. 🐦", MARKUP])
+        expect(turn.locator(".user")).to_have_text(MARKUP)
+        turn.locator("summary").last.click()
+        expect(turn.locator(".reasoning").last).to_have_text(MARKUP)
+        expect(page.locator("body script, body img, body b, body i")).to_have_count(0)
+        left, right = (card.bounding_box() for card in turn.locator(".response").all())
+        require(left["y"] == right["y"] and left["x"] + left["width"] < right["x"], f"not side by side: {left} {right}")
+
+        page.fill("#system", "Be brief.")
+        extra[base] = {"top_p": 7}
+        expect(send(page, "Again").locator(".note")).to_contain_text(["top_p: expected a number", "tokens in"])
+        history = [{"role": "system", "content": "Be brief."}, *user(MARKUP), {"role": "assistant", "content": MARKUP}]
+        require([body for body in bodies if body["model"] == TUNED][-1]["messages"] == history + user("Again"), f"{bodies}")
+        screenshot(page, "chat")
+
+        page.select_option("#models select >> nth=0", "plain")
+        extra = {"plain": {"guided_choice": [" upon a time"]}, TUNED: {"ignore_eos": True, "max_tokens": 1_000_000}}
+        turn = send(page, "Once")
+        expect(page.locator(".turn")).to_have_count(1)
+        expect(turn.locator(".note").first).to_contain_text("no chat template")
+        expect(turn.locator(".content").first).to_have_text("upon a time")
+        page.click("#stop")
+        expect(turn.locator(".note").last).to_have_text("stopped")
+        server.wait_for_load(requests=0, sequences=0, timeout=10)
+
+
+if __name__ == "__main__":
+    run_tests([chat_page], sys.argv[1:])
