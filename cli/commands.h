@@ -20,10 +20,13 @@ struct Command {
   bool needs_arguments = true;  // without any, the usage is printed
 };
 
-extern const Command kPretrain, kFinetune, kExport, kResume, kGenerate, kChat, kServe, kRun, kList, kCopy, kCat, kValidate,
-    kDoctor, kPlot, kReport, kTokenize, kData, kDocs, kLighthouse;
+extern const Command kCat, kChat, kCopy, kData, kDocs, kDoctor, kEval, kExport, kFinetune, kGenerate, kLighthouse, kList, kPlot,
+    kPretrain, kReport, kResume, kRun, kServe, kTokenize, kValidate;
 
 int run(Arguments& arguments);  // for the commands that start a recipe
+
+// Replaces the arguments that are not settings by KEY=LIST of them. Throws UsageError for one that is not a model.
+void name_models(Arguments& arguments, std::string_view key, std::string_view usage);
 
 // For main(): runs it and returns its exit status, or that of its error, which is logged.
 int report_errors(const std::function<int()>& body);

@@ -15,15 +15,15 @@
 namespace rhea::cli {
 namespace {
 
-const Command* const kCommands[] = {&kPretrain, &kFinetune, &kResume, &kGenerate, &kChat,      &kServe,  &kExport,
-                                    &kRun,      &kList,     &kCopy,   &kCat,      &kValidate,  &kDoctor, &kPlot,
-                                    &kReport,   &kTokenize, &kData,   &kDocs,     &kLighthouse};
+const Command* const kCommands[] = {&kPretrain, &kFinetune, &kResume,   &kEval, &kGenerate, &kChat,      &kServe,
+                                    &kExport,   &kRun,      &kList,     &kCopy, &kCat,      &kValidate,  &kDoctor,
+                                    &kPlot,     &kReport,   &kTokenize, &kData, &kDocs,     &kLighthouse};
 
 // What other programs call these commands.
 constexpr std::pair<std::string_view, std::string_view> kOtherNames[] = {
-    {"train", "pretrain"}, {"sft", "finetune"},      {"fit", "pretrain"},   {"continue", "resume"}, {"sample", "generate"},
-    {"talk", "chat"},      {"complete", "generate"}, {"list", "ls"},        {"copy", "cp"},         {"show", "cat"},
-    {"check", "validate"}, {"info", "doctor"},       {"encode", "tokenize"}};
+    {"train", "pretrain"}, {"sft", "finetune"},      {"fit", "pretrain"},    {"continue", "resume"}, {"sample", "generate"},
+    {"talk", "chat"},      {"complete", "generate"}, {"list", "ls"},         {"copy", "cp"},         {"show", "cat"},
+    {"check", "validate"}, {"info", "doctor"},       {"encode", "tokenize"}, {"evaluate", "eval"}};
 
 std::string help() {
   std::string text = "rhea " RHEA_VERSION

@@ -1,11 +1,5 @@
 // rhea serve: turns its leading arguments into serve.models.
 #include "cli/commands.h"
-#include "rhea/core/error.h"
-#include "rhea/core/files.h"
-#include "rhea/hub/hub.h"
-
-#include <algorithm>
-#include <filesystem>
 
 namespace rhea::cli {
 namespace {
@@ -19,26 +13,10 @@ constexpr std::string_view kUsage =
     "  rhea serve HuggingFaceTB/SmolLM2-135M-Instruct serve.port=8080\n\n"
     "rhea run serve --help lists all settings.\n";
 
-bool is_setting(const std::string& argument) {
-  return argument.starts_with("--") || (argument.find('=') != std::string::npos && !std::filesystem::exists(argument));
-}
-
 int serve(Arguments& arguments) {
-  const auto settings = std::ranges::find_if(arguments, is_setting);
-  std::string list;
-  for (const std::string& model : std::span(arguments.begin(), settings)) {
-    if (!std::filesystem::exists(model) && !looks_like_hub_name(model)) {
-      fail_usage("{}: there is no such model{}; {}", model, looked_for(model), usage_line(kUsage));
-    }
-    const char quote = model.find('"') == std::string::npos ? '"' : '\'';
-    list += fmt::format("{0}{1}{2}{1}", list.empty() ? "" : ",", quote, model);
-  }
-  Arguments command = {"serve"};
-  if (!list.empty()) {
-    command.push_back("serve.models=" + list);
-  }
-  command.insert(command.end(), settings, arguments.end());
-  return run(command);
+  name_models(arguments, "serve.models", kUsage);
+  arguments.insert(arguments.begin(), "serve");
+  return run(arguments);
 }
 
 }  // namespace

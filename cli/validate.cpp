@@ -1,5 +1,6 @@
 #include "cli/commands.h"
 #include "cli/installation.h"
+#include "cli/recipes.h"
 #include "cli/training_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/text.h"
@@ -48,6 +49,13 @@ int validate(Arguments& arguments) {
     fail_usage("--nproc {}: a machine cannot have more ranks than there are, {}", ranks_here, ranks);
   }
   name_leading_config(arguments);
+  Arguments named = arguments;
+  for (const std::string& name : take_values(named, "--config")) {
+    if (recipe_of_config(find_config(name)) == "eval") {
+      fail_usage("{0} is an evaluation task, not a training run. To try it: rhea eval MODEL --config {0} eval.max_examples=5",
+                 name);
+    }
+  }
   with_training_config(arguments, [&]<class Config>(const Config& /*defaults*/) {
     check_arguments<Config>({"validate", "check a configuration"}, arguments, [](const Config& config) { check_plan(config); });
   });

@@ -73,6 +73,26 @@ int chat(Arguments& arguments) {
 
 }  // namespace
 
+void name_models(Arguments& arguments, std::string_view key, std::string_view usage) {
+  Arguments settings;
+  std::string list;
+  for (std::size_t i = 0; i < arguments.size(); ++i) {
+    const std::string& argument = arguments[i];
+    const bool is_value = i > 0 && arguments[i - 1].starts_with("--") && arguments[i - 1].find('=') == std::string::npos;
+    if (is_value || argument.starts_with("--") ||
+        (argument.find('=') != std::string::npos && !std::filesystem::exists(argument))) {
+      settings.push_back(argument);
+      continue;
+    }
+    require_model(argument, usage);
+    list += fmt::format("{0}{1}{2}{1}", list.empty() ? "" : ",", argument.find('"') == std::string::npos ? '"' : '\'', argument);
+  }
+  if (!list.empty()) {
+    settings.insert(settings.begin(), fmt::format("{}={}", key, list));
+  }
+  arguments = std::move(settings);
+}
+
 constexpr Command kGenerate = {"generate", "continue a text with a model", kGenerateUsage, generate};
 constexpr Command kChat = {"chat", "chat with a model", kChatUsage, chat};
 

@@ -3,8 +3,8 @@
 #include "rhea/core/error.h"
 
 #include <algorithm>
+#include <cmath>
 #include <map>
-#include <numeric>
 
 namespace rhea {
 namespace {
@@ -88,7 +88,12 @@ void check_request(const Request& request, std::int64_t context, std::int64_t vo
   }
 }
 
-ScoredToken score_token(std::span<const float> logprobs, float largest, std::int32_t token, std::int64_t top) {
+ScoredToken Logprobs::score(std::int64_t row, std::int32_t token, std::int64_t top) const {
+  const float largest = largest_.const_data_ptr<float>()[row];
+  if (std::isnan(largest)) {
+    fail("the model's output is not a number (NaN): its weights are corrupt, or training diverged");
+  }
+  const std::span logprobs(rows_.const_data_ptr<float>() + row * rows_.size(1), rows_.size(1));
   ScoredToken scored{.id = token, .logprob = logprobs[token], .is_greedy = logprobs[token] == largest};
   const auto count = std::min(static_cast<std::size_t>(top), logprobs.size());
   for (std::size_t id = 0; count > 0 && id < logprobs.size(); ++id) {

@@ -11,30 +11,11 @@
 #include <c10/core/GradMode.h>
 
 #include <algorithm>
-#include <cmath>
 #include <deque>
 #include <map>
 
 namespace rhea {
 namespace {
-
-// Rows of log-probabilities on the CPU.
-class Logprobs {
- public:
-  explicit Logprobs(const at::Tensor& logits) : rows_(logits.log_softmax(-1).cpu()), largest_(rows_.amax(-1)) {}
-
-  [[nodiscard]] ScoredToken score(std::int64_t row, std::int32_t token, std::int64_t top) const {
-    const float largest = largest_.const_data_ptr<float>()[row];
-    if (std::isnan(largest)) {
-      fail("the model's output is not a number (NaN): its weights are corrupt, or training diverged");
-    }
-    const auto vocab = static_cast<std::size_t>(rows_.size(1));
-    return score_token({rows_.const_data_ptr<float>() + row * vocab, vocab}, largest, token, top);
-  }
-
- private:
-  at::Tensor rows_, largest_;
-};
 
 std::int64_t cache_capacity(const Model& model, const EngineOptions& options) {
   if (options.max_requests < 1 || options.step_tokens < 1 || options.cache_tokens < 0 || options.idle_tokens < 0) {

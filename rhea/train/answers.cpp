@@ -4,10 +4,10 @@
 #include "rhea/chat/find_template.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/log.h"
-#include "rhea/core/text.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/token_files/token_corpus.h"
 #include "rhea/eval/generate.h"
+#include "rhea/eval/tasks/answers.h"
 #include "rhea/models/model.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/tokenizers/text_stream.h"
@@ -88,28 +88,8 @@ std::vector<Tokens> held_out_prompts(DataLoader& validation, std::int64_t count)
   return prompts;
 }
 
-// Templates set off each turn by special tokens: "<|im_start|>user\n...<|im_end|>\n<|im_start|>assistant\n". The last piece that
-// is more than a role is the question.
 std::string question_of(const Tokenizer& tokenizer, std::span<const std::int32_t> prompt) {
-  std::vector<Tokens> pieces(1);
-  for (const std::int32_t id : prompt) {
-    if (tokenizer.is_special(id)) {
-      pieces.emplace_back();
-    } else {
-      pieces.back().push_back(id);
-    }
-  }
-  for (auto piece = pieces.rbegin(); piece != pieces.rend(); ++piece) {
-    const std::string decoded = to_valid_text(tokenizer.decode(*piece));
-    std::string_view text = trimmed(decoded);
-    for (const std::string_view role : {"user\n", "assistant", "model", "user"}) {
-      text = text.starts_with(role) ? trimmed(text.substr(role.size())) : text;
-    }
-    if (!text.empty()) {
-      return std::string(text);
-    }
-  }
-  return {};
+  return last_user_message(tokenizer, prompt);
 }
 
 void print_answers(const ResultConfig& config, Model& model, const Pretrained& base, const Tokenizer& tokenizer,

@@ -62,4 +62,46 @@ std::optional<TextSpan> Regex::find(std::string_view text, std::size_t from) con
   return TextSpan{std::min(bounds[0], bounds[1]), bounds[1]};
 }
 
+std::vector<std::string> Regex::capture_all(std::string_view text) const {
+  const auto* code = static_cast<const pcre2_code*>(code_.get());
+  const std::shared_ptr<pcre2_match_data> data(pcre2_match_data_create_from_pattern(code, nullptr), pcre2_match_data_free);
+  const std::size_t* bounds = pcre2_get_ovector_pointer(data.get());
+  std::vector<std::string> captures;
+  for (std::size_t from = 0; from < text.size(); from = bounds[1]) {
+    const int found =
+        pcre2_match(code, reinterpret_cast<PCRE2_SPTR>(text.data()), text.size(), from, PCRE2_NOTEMPTY, data.get(), nullptr);
+    if (found == PCRE2_ERROR_NOMATCH) {
+      break;
+    }
+    if (found < 0) {
+      fail("regular expression \"{}\" failed on a text of {} bytes: {}", pattern_, text.size(), reason_of(found));
+    }
+    std::string& capture = captures.emplace_back();
+    for (int group = pcre2_get_ovector_count(data.get()) > 1 ? 1 : 0; group < found && capture.empty(); ++group) {
+      const std::size_t begin = bounds[2 * group], end = bounds[2 * group + 1];
+      capture = begin < end ? text.substr(begin, end - begin) : "";
+    }
+  }
+  return captures;
+}
+
+std::string Regex::replace_all(std::string_view text, std::string_view replacement) const {
+  const std::string subject(text), inserted(replacement);  // never null pointers
+  std::string result(text.size() + 1, '\0');
+  for (;;) {
+    std::size_t size = result.size();
+    const int status = pcre2_substitute(
+        static_cast<const pcre2_code*>(code_.get()), reinterpret_cast<PCRE2_SPTR>(subject.data()), subject.size(), 0,
+        PCRE2_SUBSTITUTE_GLOBAL | PCRE2_SUBSTITUTE_OVERFLOW_LENGTH | PCRE2_SUBSTITUTE_UNSET_EMPTY, nullptr, nullptr,
+        reinterpret_cast<PCRE2_SPTR>(inserted.data()), inserted.size(), reinterpret_cast<PCRE2_UCHAR*>(result.data()), &size);
+    if (status < 0 && (status != PCRE2_ERROR_NOMEMORY || size <= result.size())) {
+      fail("regular expression \"{}\": cannot replace with \"{}\": {}", pattern_, replacement, reason_of(status));
+    }
+    result.resize(size);  // the length of the result, or the space that it needs
+    if (status >= 0) {
+      return result;
+    }
+  }
+}
+
 }  // namespace rhea

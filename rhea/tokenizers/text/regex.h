@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace rhea {
 
@@ -34,6 +35,11 @@ class Regex {
   // The first match that begins at or after `from`. `text` must be valid UTF-8 (utf8.h) and `from` the start of a
   // character. An empty match at `from` counts. Throws Error if the pattern needs more than its share of work.
   std::optional<TextSpan> find(std::string_view text, std::size_t from) const;
+
+  // Returns, for each match, its first non-empty capture group; the full match if the pattern has no groups. Needs valid UTF-8.
+  std::vector<std::string> capture_all(std::string_view text) const;
+  // Replaces every match. $1 in the replacement stands for the first capture group. Needs valid UTF-8.
+  std::string replace_all(std::string_view text, std::string_view replacement) const;
 
  private:
   std::string pattern_;

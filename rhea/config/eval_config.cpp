@@ -1,0 +1,153 @@
+#include "rhea/config/eval_config.h"
+
+#include "rhea/config/parse.h"
+#include "rhea/core/error.h"
+
+#include <algorithm>
+#include <array>
+
+namespace rhea {
+namespace {
+
+void declare_evaluation_data(DatasetConfig& dataset, KeyTable& keys) {
+  constexpr std::array kShared = {"path",       "subset",          "format",        "text_key",  "document_start",
+                                  "column_map", "prompt_template", "chat_template", "chat_date", "cache_folder"};
+  keys.section("dataset", "The examples to evaluate on");
+  const KeyTable all = key_table_of(dataset);
+  for (const Key& key : all.keys()) {
+    if (std::ranges::count(kShared, key.name) > 0) {
+      keys.add(key.name, key.field, key.help, key.limits, key.saved);
+    }
+  }
+  keys.add("split", &dataset.split, "the split of a Hugging Face dataset, such as test; empty: train, if the dataset has splits");
+}
+
+void require_no_effect_lost(bool is_lost, std::string_view keys, std::string_view requirement) {
+  if (is_lost) {
+    fail_usage("{} would have no effect: it needs {}", keys, requirement);
+  }
+}
+
+void check_task(const EvalConfig& config) {
+  const TaskConfig& task = config.task;
+  if (task.prompt.empty() != task.answer.empty() || (!task.choices.empty() && task.prompt.empty())) {
+    fail_usage("a task needs both task.prompt and task.answer, as in task.prompt='Q: {{{{ q }}}} A:' task.answer='{{{{ a }}}}'");
+  }
+  if (!task.text.empty() && !task.prompt.empty()) {
+    fail_usage("task.text scores documents and task.prompt scores answers: give only one of them");
+  }
+  if (task.replace.size() % 2 != 0) {
+    fail_usage("task.replace: expected pairs of a regular expression and its replacement, got {} entries", task.replace.size());
+  }
+  require_no_effect_lost(!task.replace.empty() && task.text.empty(), "task.replace", "task.text");
+  require_no_effect_lost(config.eval.kind == "completion" && task.prompt.empty(), "eval.kind=completion", "task.prompt");
+  require_no_effect_lost(task.few_shot == 0 && (!task.few_shot_path.empty() || !task.few_shot_split.empty()),
+                         "task.few_shot_path or few_shot_split", "task.few_shot");
+  const DatasetConfig &dataset = config.dataset, defaults = EvalConfig().dataset;
+  const bool has_format = dataset.format != defaults.format || !dataset.column_map.empty() || !dataset.document_start.empty() ||
+                          dataset.prompt_template != defaults.prompt_template || dataset.text_key != defaults.text_key;
+  require_no_effect_lost(has_format && !(task.prompt + task.text).empty(),
+                         "dataset.format, column_map, prompt_template, text_key or document_start",
+                         "a run without [task] templates");
+}
+
+}  // namespace
+
+void ScoringConfig::declare_keys(KeyTable& keys) {
+  keys.add("kind", &kind,
+           "how responses are scored. generation: exact match and token F1; labels: accuracy and confusions; completion: whether "
+           "greedy decoding continues task.prompt with task.answer; auto: labels if the responses are a closed set",
+           one_of({"auto", "generation", "labels", "completion"}));
+  keys.add("max_examples", &max_examples, "evaluate a fixed random sample of this many examples; 0: all", at_least(0));
+  keys.add("max_new_tokens", &max_new_tokens,
+           "generate at most this many tokens per example; 0: a little more than the reference has, or 256 with task.prompt",
+           at_least(0));
+  keys.add("constrain", &constrain, "labels: constrain decoding so that every response is one of the labels");
+  keys.add("batch_size", &batch_size, "sequences that run at once; a larger batch is faster and takes more memory",
+           between(1, 4096));
+}
+
+void EvaluatorConfig::declare(KeyTable& keys) {
+  keys.section("eval", "Scoring the model on the validation set");
+  keys.add("enable", &enable, "at the end, score the base and the fine-tuned model on the validation set, if there is one");
+  declare_keys(keys);
+  keys.add("freq", &freq, "also evaluate every this many steps; 0: never", at_least(0));
+  keys.add("metric", &metric, "the metric for keep_best and patience; auto: accuracy for labels, else loss",
+           one_of({"auto", "loss", "accuracy", "exact_match", "token_f1"}));
+  keys.add("keep_best", &keep_best, "keep the weights of the best evaluation in best/, and write the results from them");
+  keys.add("patience", &patience, "stop early after this many evaluations without improvement; 0: never", at_least(0));
+}
+
+void EvalSection::declare(KeyTable& keys) {
+  keys.section("eval", "Scoring and comparing models");
+  keys.add("models", &models,
+           "required: runs, adapters, Hugging Face folders, GGUF files or hub names; the first is the baseline");
+  keys.add("with_base", &with_base, "compare a single fine-tuned model with its base model");
+  declare_keys(keys);
+  keys.add("output", &output, "folder for results.json and examples.jsonl; empty: a new folder outputs/eval-N");
+  keys.add("context", &context, "the most tokens that the model sees at once, and the window for texts; 0: the model's own limit",
+           at_least(0));
+  keys.add("dtype", &dtype, "precision of activations and matmuls", one_of({"float32", "bfloat16"}));
+  keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));
+}
+
+void TaskConfig::declare(KeyTable& keys) {
+  keys.section("task", "Prompts built from records, as in lm-eval. Templates are Jinja over a record's fields");
+  keys.add("prompt", &prompt, "template of the prompt; empty: read the dataset as finetune does");
+  keys.add("answer", &answer, "template of the reference answer; with choices, the right one's text or its index from 0");
+  keys.add("choices", &choices,
+           "multiple choice: a template per choice, or one expression that gives the list, such as choices.text");
+  keys.add("text", &text, "template of a document whose perplexity is measured, instead of prompt and answer");
+  keys.add("replace", &replace,
+           "pairs of a regular expression and its replacement ($1), applied to text after its bytes and words are counted");
+  keys.add("description", &description, "template of what precedes the examples; with chat, the system prompt");
+  keys.add("chat", &chat, "apply the model's chat template to the prompt");
+  keys.add("few_shot", &few_shot, "solved examples to put before each prompt", between(0, 1000));
+  keys.add("few_shot_path", &few_shot_path, "the dataset of these examples; empty: dataset.path");
+  keys.add("few_shot_split", &few_shot_split, "their split; empty: dataset.split, or train for another few_shot_path");
+  keys.add("sampler", &sampler,
+           "random: the examples that lm-eval draws; first_n: the same first ones each time, which is faster",
+           one_of({"random", "first_n"}));
+  keys.add("stop", &stop, "strings that end a response");
+  keys.add("extract", &extract,
+           "a regular expression: the answer is its first match in the response, or that match's capture group");
+  keys.add("extract_last", &extract_last, "the same with the last match; with both keys, it gives the metric exact_match_last");
+  keys.add("ignore", &ignore, "regular expressions whose matches are removed from answer and reference before comparing");
+  keys.add("ignore_case", &ignore_case, "compare answer and reference in lower case");
+}
+
+void EvalConfig::declare(KeyTable& keys) {
+  eval.declare(keys);
+  declare_evaluation_data(dataset, keys);
+  task.declare(keys);
+}
+
+void check(const EvalConfig& config) {
+  if (config.eval.models.empty()) {
+    fail_usage("eval.models is not set: name a model, as in rhea eval outputs/mine dataset.path=test.jsonl");
+  }
+  if (config.dataset.path.empty()) {
+    fail_usage("dataset.path is not set: name a file of examples, or a standard task (--config eval/arc_easy)");
+  }
+  if (config.dataset.format == "preference") {
+    fail_usage(
+        "dataset.format=preference cannot be evaluated. To score the chosen responses: dataset.column_map=response=chosen");
+  }
+  check_dataset(config.dataset);
+  check_task(config);
+}
+
+void check(const EvaluatorConfig& config, const TrainConfig& training) {
+  const EvaluatorConfig defaults;
+  const bool selects = config.keep_best || config.patience > 0;
+  const bool is_set = selects || config.freq > 0 || config.constrain || config.kind != defaults.kind ||
+                      config.max_examples != defaults.max_examples || config.max_new_tokens != defaults.max_new_tokens ||
+                      config.batch_size != defaults.batch_size;
+  require_no_effect_lost(is_set && !(config.enable && training.validation.enable), "[eval]", "eval.enable and validation.enable");
+  require_no_effect_lost(selects && config.freq == 0, "eval.keep_best or eval.patience", "eval.freq");
+  require_no_effect_lost(config.metric != defaults.metric && !selects, "eval.metric", "eval.keep_best or eval.patience");
+  require_no_effect_lost(config.keep_best && !training.checkpoint.enable, "eval.keep_best", "checkpoint.enable");
+  require_no_effect_lost(config.kind == "completion", "eval.kind=completion", "task.prompt, which only rhea eval has");
+}
+
+}  // namespace rhea

@@ -1,0 +1,95 @@
+#include "rhea/eval/scores/judge.h"
+
+#include "rhea/core/text.h"
+#include "rhea/tokenizers/text/unicode.h"
+#include "rhea/tokenizers/text_stream.h"
+
+#include <algorithm>
+#include <numeric>
+
+namespace rhea {
+namespace {
+
+// acc takes the likeliest choice, acc_norm the likeliest per character.
+void judge_choices(const Example& example, const std::vector<double>& logprobs, Outcome& outcome) {
+  std::vector<double> normalized = logprobs;
+  for (std::size_t i = 0; i < normalized.size(); ++i) {
+    normalized[i] /= static_cast<double>(count_characters(example.choices[i]));
+  }
+  const auto best = std::ranges::max_element(logprobs) - logprobs.begin();
+  outcome.text = example.choices[best];
+  outcome.correct = best == example.gold;
+  outcome.scores["acc"] = outcome.correct ? 1 : 0;
+  outcome.scores["acc_norm"] = std::ranges::max_element(normalized) - normalized.begin() == example.gold ? 1 : 0;
+  outcome.choice_logprobs = logprobs;
+  outcome.logprob = logprobs[example.gold];
+  outcome.tokens = std::ssize(example.scored[example.gold].tokens) - example.scored[example.gold].score_from;
+}
+
+}  // namespace
+
+Judge::Judge(const Task& task, const Tokenizer& tokenizer) : task_(&task), tokenizer_(&tokenizer), matcher_(task.matching) {
+  for (const auto& [label, tokens] : task.labels) {
+    labels_.emplace(matcher_.normalized(label), label);
+  }
+}
+
+bool Judge::has_stopped(std::span<const std::int32_t> response) const {
+  return !task_->matching.stop.empty() && matcher_.find_stop(tokenizer_->decode(response)) != std::string::npos;
+}
+
+void Judge::judge_response(const Completion& response, Outcome& outcome) const {
+  std::vector<std::int32_t> ids(response.tokens.size());
+  std::ranges::transform(response.tokens, ids.begin(), &ScoredToken::id);
+  if (has_stopped(ids)) {
+    const std::string text = to_valid_text(tokenizer_->decode(ids));
+    outcome.text = trimmed(std::string_view(text).substr(0, matcher_.find_stop(text)));
+  } else {
+    outcome.text = response_text(*tokenizer_, ids, task_->end_tokens);
+  }
+  outcome.is_cut_off = response.reason == FinishReason::kLength;
+
+  const auto answers = matcher_.extract(outcome.text);
+  const std::string expected = matcher_.normalized(outcome.reference);
+  const auto matches = [&](const std::optional<std::string>& answer) {
+    return answer && matcher_.normalized(*answer) == expected;
+  };
+  outcome.answer = answers.front().value_or("");
+  outcome.correct = matches(answers.front());
+  if (task_->kind == TaskKind::kLabels) {
+    const auto label = labels_.find(matcher_.normalized(outcome.answer));
+    outcome.answer = label == labels_.end() ? "(not a label)" : label->second;
+    outcome.scores = {{"accuracy", outcome.correct ? 1 : 0}, {"valid_label", label == labels_.end() ? 0 : 1}};
+    return;
+  }
+  outcome.scores["exact_match"] = outcome.correct ? 1 : 0;
+  if (answers.size() > 1) {
+    outcome.scores["exact_match_last"] = matches(answers.back()) ? 1 : 0;
+  }
+  if ((task_->matching.extract + task_->matching.extract_last).empty()) {
+    outcome.scores["token_f1"] = token_f1(matcher_.normalized(outcome.text), expected);
+  }
+}
+
+Outcome Judge::outcome(const Example& example, const ExampleResults& results) const {
+  Outcome outcome{.index = example.index,
+                  .question = to_valid_text(example.question),
+                  .reference = example.reference,
+                  .choices = example.choices,
+                  .bytes = example.bytes,
+                  .words = example.words,
+                  .logprob = std::accumulate(results.logprobs.begin(), results.logprobs.end(), 0.0),
+                  .tokens = results.tokens,
+                  .is_truncated = results.is_truncated};
+  if (task_->kind == TaskKind::kMultipleChoice) {
+    judge_choices(example, results.logprobs, outcome);
+  } else if (task_->kind == TaskKind::kCompletion) {
+    outcome.correct = results.is_greedy;
+    outcome.scores["acc"] = outcome.correct ? 1 : 0;
+  } else if (results.response) {
+    judge_response(*results.response, outcome);
+  }
+  return outcome;
+}
+
+}  // namespace rhea

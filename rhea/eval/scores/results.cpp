@@ -1,0 +1,134 @@
+#include "rhea/eval/scores/results.h"
+
+#include "rhea/core/error.h"
+#include "rhea/core/files.h"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+using ResultJson = nlohmann::ordered_json;
+
+std::string json_text(const ResultJson& json, int indent = -1) {
+  return json.dump(indent, ' ', false, ResultJson::error_handler_t::replace) + "\n";
+}
+
+ResultJson model_json(const ModelResults& model, TaskKind kind) {
+  ResultJson json = {{"name", model.name},
+                     {"metrics", metrics_json(model.metrics)},
+                     {"truncated_prompts", std::ranges::count_if(model.outcomes, &Outcome::is_truncated)},
+                     {"cut_off_responses", std::ranges::count_if(model.outcomes, &Outcome::is_cut_off)},
+                     {"confusions", ResultJson::array()}};
+  for (const Confusion& confusion : commonest_confusions(model.outcomes, kind == TaskKind::kLabels ? 20 : 0)) {
+    json["confusions"].push_back(
+        {{"expected", confusion.expected}, {"predicted", confusion.predicted}, {"count", confusion.count}});
+  }
+  return json;
+}
+
+ResultJson output_json(const Outcome& outcome, TaskKind kind) {
+  ResultJson json;
+  if (kind != TaskKind::kText) {
+    json["text"] = outcome.text;
+    json["correct"] = outcome.correct;
+  }
+  if (!outcome.answer.empty() && outcome.answer != outcome.text) {
+    json["answer"] = outcome.answer;
+  }
+  if (outcome.tokens > 0) {
+    json["logprob"] = outcome.logprob;
+    json["tokens"] = outcome.tokens;
+  }
+  if (kind == TaskKind::kMultipleChoice) {
+    json["choice_logprobs"] = outcome.choice_logprobs;
+  }
+  json["scores"] = outcome.scores;
+  return json;
+}
+
+}  // namespace
+
+nlohmann::ordered_json metrics_json(std::span<const Metric> metrics) {
+  ResultJson json = ResultJson::object();
+  for (const Metric& metric : metrics) {
+    json[metric.name] = {{"value", metric.value},
+                         {"stderr", metric.standard_error()},
+                         {"higher_is_better", metric.is_fraction},
+                         {"is_fraction", metric.is_fraction}};
+  }
+  return json;
+}
+
+void Results::add(std::string name, const Task& task, std::vector<Outcome> outcomes) {
+  if (models_.empty()) {
+    kind_ = task.kind;
+    dataset_ = task.dataset;
+  } else if (task.kind != kind_ || outcomes.size() != models_.front().outcomes.size()) {
+    fail("{} and {} were given different examples, so they cannot be compared", models_.front().name, name);
+  }
+  std::vector<Metric> metrics = compute_metrics(task.kind, outcomes);
+  models_.push_back({.name = std::move(name), .outcomes = std::move(outcomes), .metrics = std::move(metrics)});
+}
+
+std::optional<Difference> Results::difference(std::size_t model, std::size_t metric) const {
+  const ModelResults &baseline = models_.front(), &other = models_[model];
+  const std::string& name = baseline.metrics[metric].name;
+  if ((name == "loss" || name == "perplexity") &&
+      !std::ranges::equal(baseline.outcomes, other.outcomes, {}, &Outcome::tokens, &Outcome::tokens)) {
+    return std::nullopt;
+  }
+  return paired_difference(baseline.metrics[metric], other.metrics.at(metric));
+}
+
+std::string Results::example_line(std::size_t example) const {
+  const Outcome& first = models_.front().outcomes[example];
+  ResultJson json = {{"index", first.index}, {"prompt", first.question}};
+  if (kind_ != TaskKind::kText) {
+    json["reference"] = first.reference;
+  }
+  if (kind_ == TaskKind::kMultipleChoice) {
+    json["choices"] = first.choices;
+  }
+  for (const ModelResults& model : models_) {
+    json["outputs"].push_back(output_json(model.outcomes[example], kind_));
+  }
+  return json_text(json);
+}
+
+void Results::write(const std::filesystem::path& folder, std::optional<std::int64_t> step) const {
+  const ModelResults& baseline = models_.at(0);
+  write_file_atomically(folder / "examples.jsonl", [&](FileWriter& file) {
+    for (std::size_t example = 0; example < baseline.outcomes.size(); ++example) {
+      file.write(example_line(example));
+    }
+  });
+  ResultJson json = {{"version", 1},
+                     {"task", name_of(kind_)},
+                     {"dataset", dataset_},
+                     {"examples", baseline.outcomes.size()},
+                     {"primary", baseline.metrics.at(0).name},
+                     {"models", ResultJson::array()},
+                     {"comparisons", ResultJson::array()}};
+  if (step) {
+    json["step"] = *step;
+  }
+  for (std::size_t model = 0; model < models_.size(); ++model) {
+    json["models"].push_back(model_json(models_[model], kind_));
+    for (std::size_t metric = 0; model > 0 && metric < baseline.metrics.size(); ++metric) {
+      if (const auto paired = difference(model, metric)) {
+        json["comparisons"].push_back({{"baseline", 0},
+                                       {"model", model},
+                                       {"metric", baseline.metrics[metric].name},
+                                       {"difference", paired->value},
+                                       {"stderr", paired->standard_error},
+                                       {"within_noise", paired->is_within_noise}});
+      }
+    }
+  }
+  write_file_atomically(folder / "results.json", json_text(json, 2));
+}
+
+}  // namespace rhea

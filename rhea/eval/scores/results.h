@@ -1,0 +1,49 @@
+// The results of several models on one task, as a table and as files. docs/evaluation.md describes the formats.
+#pragma once
+
+#include "rhea/eval/scores/statistics.h"
+
+#include <nlohmann/json_fwd.hpp>
+
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace rhea {
+
+struct ModelResults {
+  std::string name;
+  std::vector<Outcome> outcomes;
+  std::vector<Metric> metrics = {};
+};
+
+class Results {
+ public:
+  // The first model is the baseline of the others. Throws Error if their examples differ in number or kind.
+  void add(std::string name, const Task& task, std::vector<Outcome> outcomes);
+
+  [[nodiscard]] const std::vector<ModelResults>& models() const { return models_; }
+
+  // Returns the scores with standard errors, the paired differences, confusions, and what may distort them.
+  [[nodiscard]] std::string table() const;
+
+  // Writes results.json and examples.jsonl, each atomically. step: of the training run.
+  void write(const std::filesystem::path& folder, std::optional<std::int64_t> step = {}) const;
+
+ private:
+  // Returns nothing for a metric per token of models with different tokenizers.
+  [[nodiscard]] std::optional<Difference> difference(std::size_t model, std::size_t metric) const;
+  [[nodiscard]] std::string comparison_lines(std::size_t model) const;
+  [[nodiscard]] std::string example_line(std::size_t example) const;
+
+  TaskKind kind_ = TaskKind::kText;
+  std::string dataset_;
+  std::vector<ModelResults> models_;
+};
+
+// Returns "42.0 % ± 4.0" or "1.2345 ± 0.0123".
+std::string metric_text(const Metric& metric);
+nlohmann::ordered_json metrics_json(std::span<const Metric> metrics);
+
+}  // namespace rhea

@@ -1,0 +1,198 @@
+#include "rhea/eval/scores/run_task.h"
+
+#include "rhea/core/clock.h"
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/core/progress_bar.h"
+#include "rhea/core/stop_signal.h"
+#include "rhea/distributed/process_group.h"
+#include "rhea/eval/scores/judge.h"
+
+#include <unistd.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <memory>
+
+namespace rhea {
+
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Outcome, index, question, reference, choices, bytes, words, text, answer, scores, correct,
+                                   logprob, tokens, choice_logprobs, is_truncated, is_cut_off)
+
+namespace {
+
+// A bar on a terminal, else a log line now and then.
+class TaskProgress {
+ public:
+  explicit TaskProgress(std::string title)
+      : title_(std::move(title)),
+        bar_(log_rank() == 0 && isatty(STDERR_FILENO) != 0 ? std::make_unique<ProgressBar>(STDERR_FILENO) : nullptr) {}
+
+  void show(double fraction) {
+    constexpr double kSecondsPerLine = 15;
+    const double now = monotonic_seconds();
+    if (bar_) {
+      bar_->update(fraction, title_, now);
+    } else if (now - logged_at_ > kSecondsPerLine) {
+      log_info("{}: {:.0f} %", title_, 100 * fraction);
+      logged_at_ = now;
+    }
+  }
+
+ private:
+  std::string title_;
+  std::unique_ptr<ProgressBar> bar_;
+  double logged_at_ = monotonic_seconds();
+};
+
+class TaskRun {
+ public:
+  TaskRun(Model& model, const Tokenizer& tokenizer, const Task& task, const RunTaskOptions& options)
+      : task_(&task),
+        options_(options),
+        judge_(task, tokenizer),
+        engine_(model, {.max_requests = options.batch_size, .vocab_size = tokenizer.vocab_size()}) {
+    for (const auto& [label, tokens] : task.labels) {
+      if (task.constrain) {
+        label_tokens_.push_back(tokens);
+      }
+    }
+  }
+
+  // Runs every world-th example from `rank` on. Examples are built only as the engine needs them, so that memory stays flat.
+  std::optional<std::vector<Outcome>> run(std::int64_t rank, std::int64_t world) {
+    TaskProgress progress(options_.title);
+    outcomes_.resize((task_->size - rank + world - 1) / world);
+    std::int64_t next = 0;
+    while (!stop_requested()) {
+      for (; next < std::ssize(outcomes_) && engine_.stats().waiting < options_.batch_size; ++next) {
+        submit(next, task_->example(rank + next * world, engine_.context()));
+      }
+      if (!engine_.step()) {
+        return std::move(outcomes_);
+      }
+      progress.show(done_ / static_cast<double>(outcomes_.size()));
+    }
+    return std::nullopt;
+  }
+
+ private:
+  struct OpenExample {
+    std::int64_t place = 0;  // in outcomes_
+    Example example;
+    ExampleResults results = {};
+    std::int64_t requests = 0, finished = 0;
+  };
+
+  void submit(std::int64_t place, Example example) {
+    const auto open = std::make_shared<OpenExample>(OpenExample{.place = place, .example = std::move(example)});
+    const bool generates = options_.generates && open->example.max_new_tokens > 0;
+    open->requests = std::ssize(open->example.scored) + (generates ? 1 : 0);
+    open->results.logprobs.resize(open->example.scored.size());
+    for (std::size_t i = 0; i < open->example.scored.size(); ++i) {
+      engine_.submit(scoring_request(open, i));
+    }
+    if (generates) {
+      engine_.submit(generation_request(open));
+    }
+    if (open->requests == 0) {  // an empty text
+      outcomes_[place] = judge_.outcome(open->example, open->results);
+    }
+  }
+
+  // Returns how many tokens it dropped from the beginning.
+  static std::int64_t keep_last(std::vector<std::int32_t>& tokens, std::int64_t most, ExampleResults& results) {
+    const std::int64_t dropped = std::max<std::int64_t>(0, std::ssize(tokens) - most);
+    tokens.erase(tokens.begin(), tokens.begin() + dropped);
+    results.is_truncated = results.is_truncated || dropped > 0;
+    return dropped;
+  }
+
+  Request scoring_request(const std::shared_ptr<OpenExample>& open, std::size_t i) {
+    Request request{.prompt = open->example.scored[i].tokens};
+    const std::int64_t dropped = keep_last(request.prompt, engine_.context() + 1, open->results);
+    request.score_from = std::max<std::int64_t>(1, open->example.scored[i].score_from - dropped);
+    request.on_finish = [this, open, i](const Completion& completion) {
+      for (const ScoredToken& token : completion.prompt) {
+        open->results.logprobs[i] += token.logprob;
+        open->results.is_greedy = open->results.is_greedy && token.is_greedy;
+      }
+      open->results.tokens += std::ssize(completion.prompt);
+      finish_request(*open);
+    };
+    return request;
+  }
+
+  Request generation_request(const std::shared_ptr<OpenExample>& open) {
+    Request request{.prompt = open->example.prompt,
+                    .max_new_tokens = open->example.max_new_tokens,
+                    .end_tokens = task_->end_tokens,
+                    .choices = label_tokens_};
+    keep_last(request.prompt, engine_.context() - std::min(request.max_new_tokens, engine_.context() / 2), open->results);
+    request.on_token = [this, response = std::vector<std::int32_t>()](const ScoredToken& token) mutable {
+      response.push_back(token.id);
+      return !judge_.has_stopped(response);
+    };
+    request.on_finish = [this, open](Completion completion) {
+      open->results.response = std::move(completion);
+      finish_request(*open);
+    };
+    return request;
+  }
+
+  void finish_request(OpenExample& open) {
+    done_ += 1.0 / static_cast<double>(open.requests);
+    if (++open.finished == open.requests) {
+      outcomes_[open.place] = judge_.outcome(open.example, open.results);
+    }
+  }
+
+  const Task* task_;
+  RunTaskOptions options_;
+  Judge judge_;
+  Engine engine_;
+  std::vector<std::vector<std::int32_t>> label_tokens_;  // empty: unconstrained
+  std::vector<Outcome> outcomes_;
+  double done_ = 0;  // examples
+};
+
+// A rank's message is its outcomes, its error as a string, or null if it was asked to stop.
+std::optional<std::vector<Outcome>> gather_outcomes(const nlohmann::json& own, std::int64_t size, ProcessGroup& ranks) {
+  ranks.barrier();  // has no timeout, and a rank's share may take much longer than another's
+  std::vector<Outcome> outcomes(size);
+  std::int64_t rank = 0;
+  for (const std::string& text : all_gather(ranks, own.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace))) {
+    const auto message = nlohmann::json::parse(text);
+    if (message.is_string()) {
+      fail("{}", message.get<std::string>());
+    }
+    if (message.is_null()) {
+      return std::nullopt;
+    }
+    for (std::size_t i = 0; i < message.size(); ++i) {
+      message[i].get_to(outcomes.at(rank + i * ranks.size()));
+    }
+    ++rank;
+  }
+  return outcomes;
+}
+
+}  // namespace
+
+std::optional<std::vector<Outcome>> run_task(Model& model, const Tokenizer& tokenizer, const Task& task, ProcessGroup& ranks,
+                                             const RunTaskOptions& options) {
+  if (ranks.size() == 1) {
+    return TaskRun(model, tokenizer, task, options).run(0, 1);
+  }
+  nlohmann::json own;
+  try {
+    if (const auto outcomes = TaskRun(model, tokenizer, task, options).run(ranks.rank(), ranks.size())) {
+      own = *outcomes;
+    }
+  } catch (const Error& error) {
+    own = error.what();
+  }
+  return gather_outcomes(own, task.size, ranks);
+}
+
+}  // namespace rhea

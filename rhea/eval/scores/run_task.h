@@ -1,0 +1,45 @@
+// Runs a task's examples through the inference engine and judges each response.
+#pragma once
+
+#include "rhea/eval/tasks/task.h"
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace rhea {
+
+class Model;
+class ProcessGroup;
+
+// What one model did with one example.
+struct Outcome {
+  std::int64_t index = 0;
+  std::string question = {}, reference = {};  // as in Example
+  std::vector<std::string> choices = {};
+  std::int64_t bytes = 0, words = 0;
+  std::string text = {};                      // the response, or the likeliest choice
+  std::string answer = {};                    // extracted from the response
+  std::map<std::string, double> scores = {};  // by metric, each from 0 to 1
+  bool correct = false;
+  double logprob = 0;  // of the reference, or of the full text
+  std::int64_t tokens = 0;
+  std::vector<double> choice_logprobs = {};
+  bool is_truncated = false;  // the prompt lost its beginning to fit the context
+  bool is_cut_off = false;    // the response reached max_new_tokens
+};
+
+struct RunTaskOptions {
+  std::int64_t batch_size = 32;
+  bool generates = true;   // false: only score the references
+  std::string title = {};  // for the progress display
+};
+
+// Returns the outcomes of all examples in order, on every rank; nothing if a rank was asked to stop. A collective: each rank runs
+// its share on its own unsharded model, and an Error on one rank is thrown on all.
+std::optional<std::vector<Outcome>> run_task(Model& model, const Tokenizer& tokenizer, const Task& task, ProcessGroup& ranks,
+                                             const RunTaskOptions& options);
+
+}  // namespace rhea

@@ -1,0 +1,126 @@
+#include "rhea/eval/scores/statistics.h"
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <functional>
+#include <numbers>
+#include <numeric>
+
+namespace rhea {
+namespace {
+
+using PerOutcome = std::function<double(const Outcome&)>;
+
+Metric ratio_metric(std::string name, std::span<const Outcome> outcomes, const PerOutcome& numerator,
+                    const PerOutcome& denominator) {
+  double above = 0, below = 0;
+  for (const Outcome& outcome : outcomes) {
+    above += numerator(outcome);
+    below += denominator(outcome);
+  }
+  Metric metric{.name = std::move(name), .value = above / below};
+  for (const Outcome& outcome : outcomes) {
+    metric.deviations.push_back((numerator(outcome) - metric.value * denominator(outcome)) *
+                                static_cast<double>(outcomes.size()) / below);
+  }
+  return metric;
+}
+
+Metric exponential(Metric metric) {
+  metric.value = std::exp(metric.value);
+  for (double& deviation : metric.deviations) {
+    deviation *= metric.value;
+  }
+  return metric;
+}
+
+double standard_error_of(std::span<const double> deviations) {
+  const auto count = static_cast<double>(deviations.size());
+  const double squares = std::inner_product(deviations.begin(), deviations.end(), deviations.begin(), 0.0);
+  return count > 1 ? std::sqrt(squares / (count - 1) / count) : NAN;
+}
+
+// Returns the two-sided p-value of so uneven a split of wins and losses under a fair coin.
+double sign_test(std::int64_t wins, std::int64_t losses) {
+  const auto flips = static_cast<double>(wins + losses);
+  double log_probability = -flips * std::numbers::ln2, tail = 0;
+  for (std::int64_t k = 0; k <= std::min(wins, losses); ++k) {
+    tail += std::exp(log_probability);
+    log_probability += std::log((flips - static_cast<double>(k)) / static_cast<double>(k + 1));
+  }
+  return 2 * tail;
+}
+
+// Returns the 97.5 % quantile of Student's t, to within 0.01.
+double t_quantile(std::size_t degrees) {
+  constexpr std::array kFirst = {12.706, 4.303, 3.182, 2.776};
+  const auto n = static_cast<double>(degrees);
+  return degrees <= kFirst.size() ? kFirst.at(degrees - 1) : 1.96 + 2.37 / n + 3.4 / (n * n);
+}
+
+}  // namespace
+
+double Metric::standard_error() const {
+  return standard_error_of(deviations);
+}
+
+std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outcomes) {
+  const PerOutcome nats = [](const Outcome& outcome) { return -outcome.logprob; }, one = [](const Outcome&) { return 1.0; };
+  const auto nats_per = [&](const char* name, std::int64_t Outcome::* unit, double scale = 1) {
+    return ratio_metric(name, outcomes, nats, [=](const Outcome& outcome) { return scale * static_cast<double>(outcome.*unit); });
+  };
+  std::vector<Metric> metrics;
+  for (const std::string name : {"accuracy", "acc", "acc_norm", "token_f1", "exact_match", "exact_match_last", "valid_label"}) {
+    if (outcomes.front().scores.contains(name)) {
+      metrics.push_back(ratio_metric(name, outcomes, [&name](const Outcome& outcome) { return outcome.scores.at(name); }, one));
+      metrics.back().is_fraction = true;
+      metrics.back().is_binary = name != "token_f1";
+    }
+  }
+  if (kind == TaskKind::kText) {
+    metrics = {nats_per("bits_per_byte", &Outcome::bytes, std::numbers::ln2),
+               exponential(nats_per("perplexity", &Outcome::tokens)), exponential(nats_per("word_perplexity", &Outcome::words))};
+  }
+  if (kind == TaskKind::kCompletion) {
+    metrics.push_back(exponential(ratio_metric("answer_perplexity", outcomes, nats, one)));
+  } else if (kind != TaskKind::kMultipleChoice && std::ranges::any_of(outcomes, &Outcome::tokens)) {
+    metrics.push_back(nats_per("loss", &Outcome::tokens));
+  }
+  return metrics;
+}
+
+Difference paired_difference(const Metric& baseline, const Metric& model) {
+  std::vector<double> deviations(model.deviations.size());
+  std::ranges::transform(model.deviations, baseline.deviations, deviations.begin(), std::minus<>());
+  Difference difference{.value = model.value - baseline.value, .standard_error = standard_error_of(deviations)};
+  if (model.is_binary) {
+    const auto wins = std::ranges::count_if(deviations, [&](double deviation) { return deviation + difference.value > 0.5; });
+    const auto losses = std::ranges::count_if(deviations, [&](double deviation) { return deviation + difference.value < -0.5; });
+    difference.is_within_noise = sign_test(wins, losses) >= 0.05;
+  } else if (deviations.size() > 1) {
+    const double rounding = 1e-5 * std::abs(baseline.value);  // equal models may differ by their summation order
+    difference.is_within_noise =
+        !(std::abs(difference.value) > rounding + t_quantile(deviations.size() - 1) * difference.standard_error);
+  }
+  return difference;
+}
+
+std::vector<Confusion> commonest_confusions(std::span<const Outcome> outcomes, std::size_t most) {
+  std::map<std::pair<std::string, std::string>, std::int64_t> counts;
+  for (const Outcome& outcome : outcomes) {
+    if (!outcome.correct) {
+      ++counts[{outcome.reference, outcome.answer}];
+    }
+  }
+  std::vector<Confusion> confusions;
+  confusions.reserve(counts.size());
+  for (const auto& [pair, count] : counts) {
+    confusions.push_back({.expected = pair.first, .predicted = pair.second, .count = count});
+  }
+  std::ranges::stable_sort(confusions, std::greater<>(), &Confusion::count);
+  confusions.resize(std::min(most, confusions.size()));
+  return confusions;
+}
+
+}  // namespace rhea

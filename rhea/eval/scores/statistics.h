@@ -1,0 +1,42 @@
+// Metrics over a task's outcomes, with standard errors, and paired differences between two models.
+#pragma once
+
+#include "rhea/eval/scores/run_task.h"
+
+#include <span>
+#include <string>
+#include <vector>
+
+namespace rhea {
+
+struct Metric {
+  std::string name;
+  double value = 0;
+  bool is_fraction = false;  // from 0 to 1, and higher is better; for the others, lower is better
+  bool is_binary = false;    // each example scores 0 or 1
+  // How far each example moves the value: its score minus the mean, or for a ratio of sums the same to first order.
+  std::vector<double> deviations = {};
+
+  [[nodiscard]] double standard_error() const;  // NaN for one example
+};
+
+// Returns the task's metrics, the primary one first.
+std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outcomes);
+
+struct Difference {
+  double value = 0, standard_error = 0;
+  bool is_within_noise = true;  // p >= 0.05, two-sided: by the exact sign test for binary scores, else by the paired t-test
+};
+
+// Returns model minus baseline, of one metric on the same examples.
+Difference paired_difference(const Metric& baseline, const Metric& model);
+
+struct Confusion {
+  std::string expected, predicted;
+  std::int64_t count = 0;
+};
+
+// Returns the commonest wrong answers of a labels task, in descending order.
+std::vector<Confusion> commonest_confusions(std::span<const Outcome> outcomes, std::size_t most);
+
+}  // namespace rhea

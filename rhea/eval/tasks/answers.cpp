@@ -1,0 +1,124 @@
+#include "rhea/eval/tasks/answers.h"
+
+#include "rhea/core/text.h"
+#include "rhea/tokenizers/text/unicode.h"
+#include "rhea/tokenizers/text_stream.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+std::vector<std::string> sorted_words(std::string_view text) {
+  std::vector<std::string> words(1);
+  for_each_character(text, [&words](const Character& character) {
+    if (is_cjk_ideograph(character.code)) {
+      words.insert(words.end(), {std::string(character.bytes), ""});
+    } else if (is_white_space(character.code)) {
+      words.emplace_back();
+    } else if (character.code >= 0 && !is_punctuation(character.code)) {
+      append_lower_case(character.code, words.back());
+    }
+  });
+  std::erase_if(words, [](const std::string& word) { return word.empty() || word == "a" || word == "an" || word == "the"; });
+  std::ranges::sort(words);
+  return words;
+}
+
+std::optional<Regex> optional_regex(const std::string& pattern) {
+  return pattern.empty() ? std::nullopt : std::optional(Regex(pattern));
+}
+
+std::optional<std::string> captured(const Regex& regex, const std::string& text, bool takes_last) {
+  const std::vector<std::string> captures = regex.capture_all(text);
+  return captures.empty() ? std::nullopt : std::optional<std::string>(trimmed(takes_last ? captures.back() : captures.front()));
+}
+
+}  // namespace
+
+// Templates set off each turn by special tokens: "<|im_start|>user\n...<|im_end|>\n<|im_start|>assistant\n". The last piece that
+// is more than a role is the question.
+std::string last_user_message(const Tokenizer& tokenizer, std::span<const std::int32_t> prompt) {
+  std::vector<std::vector<std::int32_t>> pieces(1);
+  for (const std::int32_t id : prompt) {
+    if (tokenizer.is_special(id)) {
+      pieces.emplace_back();
+    } else {
+      pieces.back().push_back(id);
+    }
+  }
+  for (auto piece = pieces.rbegin(); piece != pieces.rend(); ++piece) {
+    const std::string decoded = to_valid_text(tokenizer.decode(*piece));
+    std::string_view text = trimmed(decoded);
+    for (const std::string_view role : {"user\n", "assistant", "model", "user"}) {
+      text = text.starts_with(role) ? trimmed(text.substr(role.size())) : text;
+    }
+    if (!text.empty()) {
+      return std::string(text);
+    }
+  }
+  return {};
+}
+
+std::string response_text(const Tokenizer& tokenizer, std::span<const std::int32_t> tokens,
+                          std::span<const std::int32_t> end_tokens) {
+  constexpr std::string_view kReasoningEnd = "</think>";
+  const bool has_end = !tokens.empty() && std::ranges::count(end_tokens, tokens.back()) > 0;
+  const std::string text = to_valid_text(tokenizer.decode(tokens.first(tokens.size() - (has_end ? 1 : 0))));
+  const std::size_t reasoning = text.find(kReasoningEnd);
+  return std::string(
+      trimmed(std::string_view(text).substr(reasoning == std::string::npos ? 0 : reasoning + kReasoningEnd.size())));
+}
+
+double token_f1(std::string_view answer, std::string_view reference) {
+  const std::vector<std::string> given = sorted_words(answer), expected = sorted_words(reference);
+  if (given.empty() && expected.empty()) {
+    return answer == reference ? 1 : 0;
+  }
+  std::vector<std::string> common;
+  std::ranges::set_intersection(given, expected, std::back_inserter(common));
+  return 2.0 * static_cast<double>(common.size()) / static_cast<double>(given.size() + expected.size());
+}
+
+AnswerMatcher::AnswerMatcher(const TaskConfig& config)
+    : stop_(config.stop),
+      first_(optional_regex(config.extract)),
+      last_(optional_regex(config.extract_last)),
+      ignore_(config.ignore.begin(), config.ignore.end()),
+      ignores_case_(config.ignore_case) {}
+
+std::size_t AnswerMatcher::find_stop(std::string_view response) const {
+  std::size_t first = std::string_view::npos;
+  for (const std::string& stop : stop_) {
+    first = stop.empty() ? first : std::min(first, response.find(stop));
+  }
+  return first;
+}
+
+std::vector<std::optional<std::string>> AnswerMatcher::extract(const std::string& response) const {
+  std::vector<std::optional<std::string>> answers;
+  if (first_) {
+    answers.push_back(captured(*first_, response, /*takes_last=*/false));
+  }
+  if (last_) {
+    answers.push_back(captured(*last_, response, /*takes_last=*/true));
+  }
+  if (answers.empty()) {
+    answers.emplace_back(response);
+  }
+  return answers;
+}
+
+std::string AnswerMatcher::normalized(std::string text) const {
+  for (const Regex& regex : ignore_) {
+    text = regex.replace_all(text, "");
+  }
+  if (!ignores_case_) {
+    return text;
+  }
+  std::string lower;
+  for_each_character(text, [&lower](const Character& character) { append_lower_case(character.code, lower); });
+  return lower;
+}
+
+}  // namespace rhea

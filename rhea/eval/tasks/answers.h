@@ -1,0 +1,46 @@
+// From generated tokens to an answer, and its comparison with the reference.
+#pragma once
+
+#include "rhea/config/eval_config.h"
+#include "rhea/tokenizers/text/regex.h"
+#include "rhea/tokenizers/tokenizer.h"
+
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace rhea {
+
+// Returns the last user message of a rendered prompt, without the chat template around it.
+std::string last_user_message(const Tokenizer& tokenizer, std::span<const std::int32_t> prompt);
+
+// Decodes a response as valid UTF-8: without its end token, its reasoning (up to </think>) and surrounding white space.
+std::string response_text(const Tokenizer& tokenizer, std::span<const std::int32_t> tokens,
+                          std::span<const std::int32_t> end_tokens);
+
+// Returns SQuAD's F1 over words, ignoring case, punctuation and English articles. Each CJK ideograph counts as a word.
+double token_f1(std::string_view answer, std::string_view reference);
+
+// Applies the matching keys of [task] as lm-eval's regex filter and exact_match do.
+class AnswerMatcher {
+ public:
+  explicit AnswerMatcher(const TaskConfig& config);  // throws UsageError for a bad regular expression
+
+  // Returns where the first stop string begins, or npos.
+  [[nodiscard]] std::size_t find_stop(std::string_view response) const;
+
+  // Returns the answer by extract, then that by extract_last, as far as they are set; else the response itself. Nothing stands
+  // for a pattern without a match.
+  [[nodiscard]] std::vector<std::optional<std::string>> extract(const std::string& response) const;
+
+  [[nodiscard]] std::string normalized(std::string text) const;
+
+ private:
+  std::vector<std::string> stop_;
+  std::optional<Regex> first_, last_;
+  std::vector<Regex> ignore_;
+  bool ignores_case_;
+};
+
+}  // namespace rhea

@@ -1,0 +1,147 @@
+// Examples from tokenized documents: what finetune trains and validates on.
+#include "rhea/core/error.h"
+#include "rhea/data/loader/split.h"
+#include "rhea/eval/tasks/answers.h"
+#include "rhea/eval/tasks/task.h"
+
+#include <algorithm>
+#include <memory>
+
+namespace rhea {
+namespace {
+
+using Ids = std::vector<std::int32_t>;
+
+struct CorpusDocument {
+  std::shared_ptr<const TokenCorpus> corpus;
+  std::int64_t number = 0;
+
+  [[nodiscard]] Ids tokens() const {
+    return std::visit([](const auto& ids) { return Ids(ids.begin(), ids.end()); }, corpus->tokens(number).ids());
+  }
+};
+
+class ChatDocuments {
+ public:
+  ChatDocuments(const DataLoaderOptions& options, const Tokenizer& tokenizer)
+      : bos_(options.bos_id), eos_(options.eos_id), tokenizer_(&tokenizer) {}
+
+  // Returns the document up to the end of its last response, which begins at score_from. It is empty if it has none.
+  [[nodiscard]] Continuation last_response(const CorpusDocument& document) const {
+    Ids tokens = document.tokens();
+    const TargetSpan targets = document.corpus->targets(document.number);
+    std::int64_t end = std::ssize(tokens);
+    while (end > 0 && !targets[end - 1]) {
+      --end;
+    }
+    std::int64_t begin = end;
+    while (begin > 0 && targets[begin - 1]) {
+      --begin;
+    }
+    const bool adds_eos = eos_ && end == std::ssize(tokens);
+    tokens.resize(end);
+    if (adds_eos) {
+      tokens.push_back(eos_.value_or(0));
+    }
+    if (bos_) {
+      tokens.insert(tokens.begin(), *bos_);
+    }
+    return {.tokens = std::move(tokens), .score_from = std::max<std::int64_t>(1, begin + (bos_ ? 1 : 0))};
+  }
+
+  // Returns the response's tokens up to and including the first end token.
+  [[nodiscard]] Ids response(const CorpusDocument& document, const Ids& end_tokens) const {
+    const Continuation chat = last_response(document);
+    const auto begin = chat.tokens.begin() + std::min<std::int64_t>(chat.score_from, std::ssize(chat.tokens));
+    const auto end = std::find_first_of(begin, chat.tokens.end(), end_tokens.begin(), end_tokens.end());
+    return {begin, end == chat.tokens.end() ? end : end + 1};
+  }
+
+  [[nodiscard]] Example example(const CorpusDocument& document, const Ids& end_tokens) const {
+    Continuation chat = last_response(document);
+    if (chat.score_from >= std::ssize(chat.tokens)) {
+      fail("{}: example {} has no response to evaluate", document.corpus->name(), document.number + 1);
+    }
+    Example example{.index = document.number,
+                    .reference = response_text(*tokenizer_, response(document, end_tokens), end_tokens),
+                    .prompt = {chat.tokens.begin(), chat.tokens.begin() + chat.score_from}};
+    example.question = last_user_message(*tokenizer_, example.prompt);
+    example.max_new_tokens = (std::ssize(chat.tokens) - chat.score_from) * 3 / 2 + 8;
+    example.scored.push_back(std::move(chat));
+    return example;
+  }
+
+ private:
+  std::optional<std::int32_t> bos_, eos_;
+  const Tokenizer* tokenizer_;
+};
+
+std::vector<CorpusDocument> documents_of(const Corpora& corpora, Split split, double share) {
+  std::vector<CorpusDocument> documents;
+  for (const auto& corpus : corpora) {
+    const CorpusSplit part(corpus, split, share);
+    for (std::int64_t number = 0; number < corpus->num_documents(); ++number) {
+      if (part.contains(number)) {
+        documents.push_back({.corpus = corpus, .number = number});
+      }
+    }
+  }
+  return documents;
+}
+
+// Labels come from all documents, so that a small held-out split still has the full set.
+void add_labels(Task& task, const Corpora& corpora, const ChatDocuments& chats, const Tokenizer& tokenizer,
+                const ScoringConfig& config) {
+  const std::vector<CorpusDocument> all = documents_of(corpora, Split::kAll, 0);
+  const auto reference = [&](std::int64_t i) {
+    return response_text(tokenizer, chats.response(all[i], task.end_tokens), task.end_tokens);
+  };
+  for (const auto& [label, i] : find_labels(config, std::ssize(all), reference)) {
+    task.labels[label] = chats.response(all[i], task.end_tokens);
+  }
+  task.kind = task.labels.empty() ? TaskKind::kGeneration : TaskKind::kLabels;
+}
+
+// A label's own length would tell the model when to stop.
+std::int64_t response_limit(const Task& task, const ScoringConfig& config) {
+  std::int64_t longest = 0;
+  for (const auto& [label, tokens] : task.labels) {
+    longest = std::max<std::int64_t>(longest, std::ssize(tokens) + 2);
+  }
+  return config.max_new_tokens > 0 ? config.max_new_tokens : longest;
+}
+
+}  // namespace
+
+Task corpus_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
+                 const ScoringConfig& config, std::vector<std::int32_t> end_tokens) {
+  const std::vector<CorpusDocument> split = documents_of(corpora, options.effective_split(), options.held_out_share);
+  std::vector<CorpusDocument> documents;
+  for (const std::int64_t i : sample_indices(std::ssize(split), config.max_examples)) {
+    documents.push_back(split[i]);
+  }
+  Task task{.dataset = corpora.front()->name(),
+            .size = std::ssize(documents),
+            .constrain = config.constrain,
+            .end_tokens = std::move(end_tokens)};
+  if (std::ranges::all_of(corpora, [](const auto& corpus) { return corpus->num_targets() == corpus->num_tokens(); })) {
+    task.example = [documents = std::move(documents), &tokenizer](std::int64_t i, std::int64_t context) {
+      const Ids tokens = documents[i].tokens();
+      Example example = text_example(tokenizer.decode(tokens), tokens, tokenizer, context);
+      example.index = documents[i].number;
+      return example;
+    };
+    return task;
+  }
+  const ChatDocuments chats(options, tokenizer);
+  add_labels(task, corpora, chats, tokenizer, config);
+  task.example = [documents = std::move(documents), chats, ends = task.end_tokens, limit = response_limit(task, config)](
+                     std::int64_t i, std::int64_t /*context*/) {
+    Example example = chats.example(documents[i], ends);
+    example.max_new_tokens = limit > 0 ? limit : example.max_new_tokens;
+    return example;
+  };
+  return task;
+}
+
+}  // namespace rhea

@@ -1,0 +1,69 @@
+// An evaluation task: examples as token ids for one model, and how their responses are judged.
+#pragma once
+
+#include "rhea/config/eval_config.h"
+#include "rhea/data/loader/data_loader_options.h"
+#include "rhea/tokenizers/tokenizer.h"
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+namespace rhea {
+
+enum class TaskKind { kText, kGeneration, kLabels, kMultipleChoice, kCompletion };
+std::string_view name_of(TaskKind kind);
+
+// Tokens whose log-likelihood is summed from score_from on.
+struct Continuation {
+  std::vector<std::int32_t> tokens;
+  std::int64_t score_from = 1;
+};
+
+struct Example {
+  std::int64_t index = 0;  // in the dataset
+  std::string question = {}, reference = {};
+  std::vector<std::string> choices = {};
+  std::int64_t gold = -1;                 // index into choices
+  std::vector<Continuation> scored = {};  // one per choice, the windows of a text, or the reference after its prompt
+  std::vector<std::int32_t> prompt = {};  // to generate from, if max_new_tokens > 0
+  std::int64_t max_new_tokens = 0;
+  std::int64_t bytes = 0, words = 0;  // of a text
+};
+
+struct Task {
+  TaskKind kind = TaskKind::kText;
+  std::string dataset = {};  // for people
+  std::int64_t size = 0;
+  // Builds example i < size on demand. context: the most tokens that the model sees, which is the window of a text.
+  std::function<Example(std::int64_t i, std::int64_t context)> example = {};
+  std::map<std::string, std::vector<std::int32_t>> labels = {};  // each with its tokens, up to and including an end token
+  bool constrain = false;                                        // decoding to these labels
+  std::vector<std::int32_t> end_tokens = {};
+  TaskConfig matching = {};  // only stop, extract, extract_last, ignore and ignore_case are read
+};
+
+// Builds a task from tokenized documents, split and framed as `options` says. A chat's last response is the reference; documents
+// without a loss mask are texts. The tokenizer must outlive the task. Throws UsageError for settings that do not fit the data.
+Task corpus_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
+                 const ScoringConfig& config, std::vector<std::int32_t> end_tokens);
+
+// The rest is for code that builds tasks.
+
+// Returns `most` of the indices below `size` in ascending order: always the same random sample. 0: all.
+std::vector<std::int64_t> sample_indices(std::int64_t size, std::int64_t most);
+
+// Makes a text's example, with lm-eval's rolling windows: every token is scored once, the first after BOS (or EOS without one).
+// Bytes and words are those of `text`.
+Example text_example(std::string_view text, std::vector<std::int32_t> tokens, const Tokenizer& tokenizer, std::int64_t context);
+
+// Decides between generation and labels by eval.kind and the references. Returns the labels' first examples; none for generation.
+std::map<std::string, std::int64_t> find_labels(const ScoringConfig& config, std::int64_t size,
+                                                const std::function<std::string(std::int64_t)>& reference);
+
+// Throws UsageError if the config has settings for generation that a task of this kind would ignore.
+void check_generation_settings(const Task& task, const ScoringConfig& config);
+
+}  // namespace rhea

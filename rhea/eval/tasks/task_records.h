@@ -1,0 +1,26 @@
+// A dataset's records, rendered by the templates of [task]. Nothing here depends on a model.
+#pragma once
+
+#include "rhea/config/eval_config.h"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace rhea {
+
+struct TaskRecord {
+  std::string description = {}, prompt = {}, answer = {};  // a text's document is its prompt
+  std::vector<std::string> choices = {};
+  std::int64_t gold = -1;
+  bool operator==(const TaskRecord&) const = default;
+};
+
+// Reads all records. Throws Error naming the record that a template does not fit.
+std::vector<TaskRecord> read_task_records(const DatasetConfig& dataset, const TaskConfig& task);
+
+// Returns `task`, with templates filled in if it has none and the first record is a multiple-choice question: a list `choices`,
+// a question and an answer.
+TaskConfig with_detected_choices(const DatasetConfig& dataset, TaskConfig task);
+
+}  // namespace rhea

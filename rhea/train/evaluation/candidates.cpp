@@ -1,0 +1,166 @@
+#include "rhea/train/evaluation/candidates.h"
+
+#include "rhea/chat/answer_end.h"
+#include "rhea/chat/find_template.h"
+#include "rhea/checkpoint/index.h"
+#include "rhea/checkpoint/step_folders.h"
+#include "rhea/config/finetune_config.h"
+#include "rhea/core/error.h"
+#include "rhea/core/files.h"
+#include "rhea/core/log.h"
+#include "rhea/eval/tasks/task_records.h"
+#include "rhea/eval/tasks/template_task.h"
+#include "rhea/pretrained/finetune_run.h"
+#include "rhea/pretrained/inference_defaults.h"
+#include "rhea/pretrained/provenance.h"
+#include "rhea/train/build.h"
+#include "rhea/train/run/protect_inputs.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+// Returns the model that an adapter or a fine-tuning run started from; nothing for other models.
+std::optional<Pretrained> base_of(const Pretrained& tuned) {
+  Pretrained base = tuned;
+  if (!tuned.adapter.empty()) {
+    base.adapter.clear();
+    base.name = tuned.base;
+    return base;
+  }
+  const fs::path run = tuned.name;
+  if (!fs::exists(run / kConfigName) || !configures_finetuning(run / kConfigName)) {
+    return std::nullopt;
+  }
+  const FinetuneConfig config = read_finetune_config(run);
+  const std::vector<std::int64_t> steps = list_complete_steps(run / config.checkpoint.folder);
+  const fs::path checkpoint = steps.empty() ? run : run / config.checkpoint.folder / step_folder_name(steps.back());
+  const Pretrained start = open_starting_model(checkpoint, config.model.path);
+  if (const auto provenance = read_provenance(checkpoint)) {
+    require_recorded_base(*provenance, checkpoint, start.name, weights_fingerprint(start, /*with_adapter=*/true));
+  }
+  base = start;
+  base.name = config.model.path;
+  return base;
+}
+
+// Adds what ends a response in the chat template. Its token goes last.
+void add_answer_end(const AnswerEnd& end, std::vector<std::int32_t>& end_tokens, TaskConfig& task) {
+  if (end.token) {
+    std::erase(end_tokens, *end.token);
+    end_tokens.push_back(*end.token);
+  } else if (!end.text.empty()) {
+    task.ignore.push_back(fmt::format(R"(\s*\Q{}\E\s*$)", end.text));
+    task.stop.push_back(end.text);
+  }
+}
+
+Task build_template_task(EvalConfig config, const Pretrained& source, const Tokenizer& tokenizer) {
+  Prompter prompter{.tokenizer = &tokenizer, .adds_bos = begins_with_bos(source, tokenizer), .end_tokens = source.end_tokens};
+  if (!config.task.text.empty() && (config.task.chat || config.task.few_shot > 0 || !config.task.description.empty())) {
+    fail_usage("task.text scores documents alone: leave out task.chat, few_shot and description");
+  }
+  if (!config.task.chat) {
+    if (!config.dataset.chat_template.empty()) {
+      fail_usage("dataset.chat_template would have no effect: it needs task.chat=true");
+    }
+    return template_task(config, prompter);
+  }
+  Pretrained dated = source;
+  dated.chat_date = config.dataset.chat_date;
+  prompter.chat = std::make_shared<const ChatTemplate>(
+      with_training_defaults(find_chat_template(config.dataset.chat_template, source.tokenizer, "dataset.chat_template"), dated));
+  prompter.chat_input = {
+      .messages = {}, .variables = special_token_variables(tokenizer, source.tokenizer), .now = prompt_date(dated)};
+  const AnswerEnd end = find_answer_end(*prompter.chat, tokenizer, prompter.chat_input.variables);
+  TaskConfig matching = config.task;
+  add_answer_end(end, prompter.end_tokens, matching);
+  Task task = template_task(config, prompter);
+  if (task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels) {
+    task.matching = matching;
+  }
+  return task;
+}
+
+void warn_of_other_prompts(const DatasetConfig& dataset, const Pretrained& source) {
+  if (!source.system_prompt.empty() && common_system_prompt(dataset) != source.system_prompt) {
+    log_warning("{} was fine-tuned with a system prompt that these examples do not all have, which may lower its scores: {:?}",
+                source.name, source.system_prompt);
+  }
+}
+
+Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const Tokenizer& tokenizer) {
+  if (config.task.few_shot > 0 || config.task.chat || !config.task.description.empty()) {
+    fail_usage("task.few_shot, task.chat and task.description need task.prompt and task.answer");
+  }
+  const Dataset dataset = build_dataset(config.dataset, tokenizer);
+  const std::string format = resolve_format(config.dataset).format;
+  DataLoaderOptions options;
+  std::vector<std::int32_t> end_tokens = source.end_tokens;
+  TaskConfig matching = config.task;
+  if (format == "chat") {
+    const ChatTemplate chat = find_chat_template(config.dataset.chat_template, tokenizer.file(), "dataset.chat_template");
+    add_answer_end(find_answer_end(chat, tokenizer, special_token_variables(tokenizer, tokenizer.file())), end_tokens, matching);
+    warn_of_other_prompts(config.dataset, source);
+  } else if (format == "instruct") {
+    options.bos_id = dataset.framing.add_bos ? tokenizer.bos_id() : std::nullopt;
+    options.eos_id = tokenizer.eos_id();
+    add_answer_end({.token = options.eos_id, .text = {}}, end_tokens, matching);
+  }
+  Task task = corpus_task(dataset.corpora, options, tokenizer, config.eval, end_tokens);
+  task.matching = matching;
+  return task;
+}
+
+}  // namespace
+
+Task build_task(const EvalConfig& config, const Pretrained& source, const Tokenizer& tokenizer) {
+  const bool has_templates = !(config.task.prompt + config.task.text).empty();
+  Task task = has_templates ? build_template_task(config, source, tokenizer) : build_corpus_task(config, source, tokenizer);
+  check_generation_settings(task, config.eval);
+  return task;
+}
+
+std::vector<Candidate> build_candidates(const EvalConfig& config) {
+  EvalConfig detected = config;
+  detected.task = with_detected_choices(config.dataset, config.task);
+  std::vector<Candidate> candidates;
+  for (const std::string& name : config.eval.models) {
+    Candidate& candidate = candidates.emplace_back(Candidate{.name = name, .source = open_pretrained(name)});
+    candidate.tokenizer = load_tokenizer(candidate.source.tokenizer);
+    candidate.task = build_task(detected, candidate.source, *candidate.tokenizer);
+    const Task& first = candidates.front().task;
+    if (candidate.task.size != first.size || candidate.task.kind != first.kind) {
+      fail_usage(
+          "with their chat templates, {} has {} usable examples of kind {}, and {} has {} of kind {}. Evaluate them separately",
+          candidates.front().name, first.size, name_of(first.kind), name, candidate.task.size, name_of(candidate.task.kind));
+    }
+  }
+  if (auto base = config.eval.with_base && candidates.size() == 1 ? base_of(candidates.front().source) : std::nullopt) {
+    const Candidate& tuned = candidates.front();  // both get its prompts, whose chat template the base may lack
+    Candidate baseline{
+        .name = base->name, .source = *base, .tokenizer = load_tokenizer(tuned.source.tokenizer), .task = tuned.task};
+    candidates.insert(candidates.begin(), std::move(baseline));
+  }
+  return candidates;
+}
+
+fs::path make_results_folder(const EvalConfig& config) {
+  fs::path folder = config.eval.output;
+  for (int number = 1; config.eval.output.empty() && (folder.empty() || !names_in(folder).empty()); ++number) {
+    folder = fmt::format("outputs/eval-{}", number);
+  }
+  const bool has_results = fs::exists(folder / "results.json") && fs::exists(folder / "examples.jsonl");
+  const auto is_input = [&](const std::string& path) { return lies_within(path, folder / "examples.jsonl"); };
+  if (std::ranges::any_of(config.dataset.path, is_input) ||
+      (!has_results && (fs::exists(folder / "results.json") || fs::exists(folder / "examples.jsonl")))) {
+    fail_usage("eval.output = {}: its results.json or examples.jsonl would be replaced. Choose another folder", folder.string());
+  }
+  require_writable_folder(folder, "eval.output");
+  return folder;
+}
+
+}  // namespace rhea

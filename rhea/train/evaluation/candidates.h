@@ -1,0 +1,33 @@
+// Builders for recipes/eval.cpp: the models to compare, each with its task, and the folder for the results.
+#pragma once
+
+#include "rhea/config/eval_config.h"
+#include "rhea/eval/tasks/task.h"
+#include "rhea/pretrained/pretrained.h"
+
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace rhea {
+
+// A model whose weights are not loaded yet.
+struct Candidate {
+  std::string name;
+  Pretrained source;
+  std::unique_ptr<Tokenizer> tokenizer = nullptr;
+  Task task = {};
+};
+
+// Opens eval.models and builds their tasks, so that bad input fails before any model runs. A single fine-tuned model gets its
+// base model as the baseline, with the same prompts.
+std::vector<Candidate> build_candidates(const EvalConfig& config);
+
+// Builds the task for one model: from the templates of [task], else from the dataset as finetune reads it.
+Task build_task(const EvalConfig& config, const Pretrained& source, const Tokenizer& tokenizer);
+
+// Creates and returns eval.output, or a new folder outputs/eval-N. Throws UsageError if the results would replace an input.
+std::filesystem::path make_results_folder(const EvalConfig& config);
+
+}  // namespace rhea
