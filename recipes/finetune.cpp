@@ -42,6 +42,7 @@ void finetune(const FinetuneConfig& config) {
   const TrainingState state{*model, *optimizer, progress, *loader, precision, guard.get(), fingerprint(*model)};
   RunContext run(folder, {config, world, layout, *tokenizer, state, budget, validation.get()});
   run.checkpointer.add_file(kProvenanceName, provenance_json(plan));
+  run.evaluator = build_evaluator(config, base, run);  // held-out scores, best checkpoint, early stopping
 
   while (should_continue_training(progress, budget)) {
     const auto batches = begin_step(run, schedule);
@@ -59,7 +60,7 @@ void finetune(const FinetuneConfig& config) {
     const double lr = config.optimizer.lr * schedule.factor(progress.schedule_step);
     const Update update = run_optimizer_step(*optimizer, lr, precision, guard.get(), totals, progress);
 
-    end_step(run, losses, totals, update, lr);  // log, checkpoint, validate
+    end_step(run, losses, totals, update, lr);  // log, checkpoint, validate, evaluate
   }
   end_run(run);
   write_results(run, config, base);  // adapter/ or model/, for PEFT, transformers and llama.cpp

@@ -87,6 +87,7 @@ void FinetuneConfig::declare(KeyTable& keys) {
   model.declare(keys);
   adapter.declare(keys);
   declare_training(keys);
+  eval.declare(keys);
   result.declare(keys);
 }
 
@@ -122,6 +123,7 @@ void check_plan(const FinetuneConfig& config) {
   }
   check_training(config, /*has_tokenizer=*/true);
   refuse_pairs(config.dataset);
+  check(config.eval, config);
   if (config.metrics.final_sample_tokens > 0) {
     fail_usage("metrics.final_sample_tokens is for pretrain; here, result.answers shows what the model says");
   }

@@ -1,6 +1,7 @@
 // The configuration of the finetune recipe.
 #pragma once
 
+#include "rhea/config/eval_config.h"
 #include "rhea/config/train_config.h"
 
 #include <cstdint>
@@ -39,6 +40,7 @@ struct FinetuneConfig : TrainConfig {
   BaseModelConfig model;
   LoraConfig adapter;
   ResultConfig result;
+  EvaluatorConfig eval;
 
   FinetuneConfig();  // with defaults for small sets of chats
   void declare(KeyTable& keys) override;

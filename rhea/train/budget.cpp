@@ -17,9 +17,6 @@ std::string reason_to_stop(const Progress& progress, const Budget& budget) {
   if (budget.steps > 0 && progress.step >= budget.steps) {
     return fmt::format("training.steps = {}", budget.steps);
   }
-  if (progress.stopped_early) {
-    return "eval.patience: the held-out score no longer improves";
-  }
   if (budget.tokens > 0 && progress.tokens >= budget.tokens) {
     return fmt::format("training.max_tokens = {}", budget.tokens);
   }
@@ -40,7 +37,7 @@ std::string reason_to_stop(const Progress& progress, const Budget& budget) {
   if (budget.target_loss > 0 && progress.loss <= budget.target_loss) {
     return fmt::format("training.target_loss = {}", budget.target_loss);
   }
-  return {};
+  return progress.stopped_early ? "eval.patience (the held-out score no longer improves)" : "";
 }
 
 bool has_last_step(const Progress& progress, const Budget& budget) {

@@ -117,9 +117,9 @@ void Checkpointer::add_file(const std::string& name, std::string contents) {
   text_.files[name] = std::move(contents);
 }
 
-std::shared_ptr<ProcessGroup> Checkpointer::writers() const {
+std::shared_ptr<ProcessGroup> Checkpointer::writers(const std::string& name) const {
   if (layout_.shards != nullptr) {
-    return world_.ranks().background_group("checkpoint");
+    return world_.ranks().background_group(name);
   }
   return world_.rank() == 0 ? single_rank_group() : nullptr;
 }
@@ -159,7 +159,7 @@ void Checkpointer::require_room(const TrainingState& state) const {
   }
 }
 
-void Checkpointer::save(const TrainingState& state, bool model_only) {
+Snapshot Checkpointer::snapshot_of(const TrainingState& state, bool model_only) const {
   Snapshot snapshot = gather(state, folder_.request(), model_only);
   snapshot.config_toml = text_.config_toml;
   snapshot.files = text_.files;
@@ -167,8 +167,28 @@ void Checkpointer::save(const TrainingState& state, bool model_only) {
     snapshot.model.clear();
     snapshot.optimizer.clear();
   }
-  manager_->save(state.progress.step, snapshot);
+  return snapshot;
+}
+
+void Checkpointer::save(const TrainingState& state, bool model_only) {
+  manager_->save(state.progress.step, snapshot_of(state, model_only));
   saved_step_ = state.progress.step;
+}
+
+void Checkpointer::save_weights(const TrainingState& state, const fs::path& folder, std::map<std::string, std::string> files) {
+  if (!weight_writers_) {
+    weight_writers_ = writers("weights");
+  }
+  Snapshot snapshot = snapshot_of(state, /*model_only=*/true);
+  snapshot.files.merge(files);
+  CheckpointManager({.folder = folder, .keep_latest_k = 1, .async = false, .writers = *weight_writers_})
+      .save(state.progress.step, snapshot);
+  world_.group().barrier();
+  for (const std::int64_t step : list_steps(folder)) {
+    if (world_.rank() == 0 && step > state.progress.step) {  // from before a resume
+      fs::remove_all(folder / step_folder_name(step));
+    }
+  }
 }
 
 // Does it, or notes that saving has failed.

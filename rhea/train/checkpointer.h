@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,6 +41,9 @@ class Checkpointer {
   // Returns the folder of the last checkpoint; empty without [checkpoint] enable, or before the first step.
   std::string finish(const TrainingState& state, bool run_is_complete);
 
+  // Saves the weights and these files as the only checkpoint in `folder`, and waits until it is on disk. A collective.
+  void save_weights(const TrainingState& state, const std::filesystem::path& folder, std::map<std::string, std::string> files);
+
   // Adds a file to every checkpoint from now on.
   void add_file(const std::string& name, std::string contents);
 
@@ -51,12 +55,13 @@ class Checkpointer {
 
  private:
   Checkpointer(const PretrainConfig& config, const World& world, const std::shared_ptr<RunFolder>& folder);
+  Snapshot snapshot_of(const TrainingState& state, bool model_only) const;
   void save(const TrainingState& state, bool model_only);
   void attempt(const std::function<void()>& saving);
   void require_room(const TrainingState& state) const;
   bool restore_newest(const TrainingState& state) const;
   void restore_from(const TrainingState& state, const std::filesystem::path& checkpoint) const;
-  std::shared_ptr<ProcessGroup> writers() const;
+  std::shared_ptr<ProcessGroup> writers(const std::string& name = "checkpoint") const;
   std::filesystem::path path_of(std::int64_t step) const;
   bool is_async() const;
 
@@ -65,8 +70,9 @@ class Checkpointer {
   const Layout layout_;
   std::shared_ptr<RunFolder> owned_folder_;  // set by the deprecated constructor only
   RunFolder& folder_;
-  Snapshot text_;                               // what is the same in every checkpoint: configuration, tokenizer
-  std::unique_ptr<CheckpointManager> manager_;  // null before load(), and without [checkpoint] enable
+  Snapshot text_;                                                // what is the same in every checkpoint: configuration, tokenizer
+  std::unique_ptr<CheckpointManager> manager_;                   // null before load(), and without [checkpoint] enable
+  std::optional<std::shared_ptr<ProcessGroup>> weight_writers_;  // of save_weights(), once it was called
   std::int64_t saved_step_ = -1;
   std::chrono::milliseconds retry_pause_ = std::chrono::minutes(1);
   std::optional<std::chrono::steady_clock::time_point> failed_at_;

@@ -100,7 +100,7 @@ bool is_budget(const std::string& change) {
   return change.starts_with("training.steps") || change.starts_with("training.max_tokens") ||
          change.starts_with("training.max_seconds") || change.starts_with("training.max_flops") ||
          change.starts_with("training.target_loss") || change.starts_with("lr_scheduler.total_steps") ||
-         change.starts_with("dataset.epochs");
+         change.starts_with("dataset.epochs") || change.starts_with("eval.patience");
 }
 
 // Returns whether a fine-tune's model/ lacks the adapter, or has a different dtype from the one asked for.
@@ -113,6 +113,13 @@ bool wants_another_model(const TrainConfig& config) {
   const std::string& dtype = finetune->result.dtype;
   return (finetune->result.merged_model && !wrote_merged_model(folder)) ||
          (dtype != "auto" && dtype != saved_dtype(folder / "model"));
+}
+
+// Returns whether the results are those of `step`, although the same limits would let the run continue.
+bool has_stopped_early(const TrainConfig& before, const TrainConfig& now, std::int64_t step) {
+  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&now);
+  return finetune != nullptr && finetune->eval.patience > 0 && read_result_step(now.job.dump_folder) == step &&
+         std::ranges::none_of(changes(before, now), is_budget);
 }
 
 // Returns whether a finished run is checked against the content of its base model and data before it counts as done.
@@ -378,7 +385,8 @@ StartingPoint RunFolder::find_initial_start() const {
 }
 
 void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_over) const {
-  const Progress progress = progress_of(read_checkpoint_index(checkpoint).values_json);
+  Progress progress = progress_of(read_checkpoint_index(checkpoint).values_json);
+  progress.stopped_early = has_stopped_early(*read_config(checkpoint / "config.toml"), config_, progress.step);
   const std::string reason =
       epochs_are_over ? "the end of dataset.epochs" : reason_to_stop(progress, build_budget(config_.training));
   const std::string result = config_.result_name();
@@ -461,8 +469,8 @@ void RunFolder::set_aside_run() const {
   make_folder(aside);
   for (const std::string& name :
        {std::string("config.toml"), std::string("metrics.jsonl"), std::string("tokenizer"), std::string("adapter"),
-        std::string("adapter.gguf"), std::string("model"), std::string(kResultName), config_.metrics.save_tb_folder,
-        config_.profiling.save_traces_folder}) {
+        std::string("adapter.gguf"), std::string("model"), std::string(kResultName), std::string("eval"), std::string("best"),
+        config_.metrics.save_tb_folder, config_.profiling.save_traces_folder}) {
     if (name.empty() || !fs::exists(folder_ / name)) {
       continue;
     }

@@ -38,6 +38,9 @@ class RunLog {
   void log(const Progress& progress, const StepTotals& totals, double lr);
   void log(const Progress& progress, const ValidationResult& validation);
 
+  // Leaves time that was not spent training out of the throughput.
+  void exclude(double seconds) { meter_.exclude(seconds); }
+
   // Says why and where training ended, with the loss curve where it is wanted. Closes the files.
   void finish(const Progress& progress, const Budget& budget, const std::string& last_checkpoint);
 

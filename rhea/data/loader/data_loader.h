@@ -65,6 +65,7 @@ class DataLoader {
   std::int64_t global_batch_size() const { return options_.world * options_.microbatches * options_.local_batch_size; }
 
   const Corpora& corpora() const { return corpora_; }
+  const DataLoaderOptions& options() const { return options_; }
 
   // Seconds that next_step() has waited for data since this was last asked.
   double waited_seconds() { return std::exchange(waited_, 0.0); }

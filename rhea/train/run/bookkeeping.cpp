@@ -1,6 +1,7 @@
 #include "rhea/train/run/bookkeeping.h"
 
 #include "rhea/train/build.h"
+#include "rhea/train/evaluation/evaluator.h"
 #include "rhea/train/run_length.h"
 #include "rhea/train/sample.h"
 #include "rhea/train/validate.h"
@@ -62,6 +63,9 @@ void end_step(RunContext& run, const StepLosses& losses, const StepTotals& total
   log_step(run, losses, totals, lr);
   run.checkpointer.save_if_due(run.state);  // before validation, which may take long
   validate_if_due(run);
+  if (run.evaluator) {
+    run.evaluator->evaluate_if_due();
+  }
 }
 
 void end_run(RunContext& run, bool saves) {

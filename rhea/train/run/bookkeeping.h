@@ -8,11 +8,13 @@
 #include "rhea/train/run_log.h"
 #include "rhea/train/step.h"
 
+#include <memory>
 #include <optional>
 #include <vector>
 
 namespace rhea {
 
+class Evaluator;
 class LrSchedule;
 
 // The parts of a run that the bookkeeping uses. All must outlive the RunContext.
@@ -34,12 +36,13 @@ struct RunContext : RunParts {
   RunLog log;
   Profiler profiler;
   TrainingClock clock;
+  std::shared_ptr<Evaluator> evaluator;  // from build_evaluator(); null: none
 };
 
 // Fits the schedule to the length of the run and returns this rank's microbatches; nothing when the epochs are over.
 std::optional<std::vector<Batch>> begin_step(RunContext& run, LrSchedule& schedule);
 
-// Counts the step, then logs, saves and validates if they are due.
+// Counts the step, then logs, saves, validates and evaluates if they are due.
 void end_step(RunContext& run, const StepLosses& losses, const StepTotals& totals, Update update, double lr);
 
 // Saves the last checkpoint unless `saves` is false, validates, and prints the summaries and the sample.

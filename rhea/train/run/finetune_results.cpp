@@ -4,8 +4,11 @@
 #include "rhea/distributed/world.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/train/answers.h"
+#include "rhea/train/evaluation/evaluator.h"
 #include "rhea/train/finetuned_model.h"
 #include "rhea/train/run/bookkeeping.h"
+
+#include <cstdio>
 
 namespace rhea {
 namespace {
@@ -34,6 +37,7 @@ void write_results(RunContext& run, const FinetuneConfig& config, const Pretrain
   if (run.state.progress.stopped) {
     return;
   }
+  const std::string scores = run.evaluator ? run.evaluator->finish(base) : "";
   std::unique_ptr<Model> gathered;
   if (run.layout.shards != nullptr && config.adapter.kind == "none") {
     gathered = gather_master_weights(run, base);
@@ -44,6 +48,7 @@ void write_results(RunContext& run, const FinetuneConfig& config, const Pretrain
     Model& model = gathered ? *gathered : run.state.model;
     save_finetuned(config, model, base, run.state.progress.step);
     print_answers(config.result, model, base, run.tokenizer, run.validation);
+    std::fputs(scores.c_str(), stdout);
   }
 }
 
