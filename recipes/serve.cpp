@@ -15,6 +15,8 @@
 #include <rhea/serve/load_models.h>
 #include <rhea/train/program.h>
 
+#include <csignal>
+
 using namespace rhea;
 
 namespace {
@@ -28,6 +30,7 @@ void serve_models(const ServeConfig& config) {
   const serve::HttpServer server(config, models, engines);
   log_info("chat page: {0}/  API: {0}/v1  Ctrl-C stops the server", server.url());
   engines.run(stop_requested);
+  std::signal(SIGINT, SIG_DFL);  // a second Ctrl-C does not wait for slow clients
   log_info("stopping");
 }
 

@@ -1,5 +1,6 @@
 #include "rhea/serve/reply.h"
 
+#include "rhea/core/log.h"
 #include "rhea/serve/api_error.h"
 
 namespace rhea::serve {
@@ -12,7 +13,10 @@ std::string server_sent_event(std::string_view data) {
 }  // namespace
 
 Reply::Reply(ApiRequest request, EngineLoop& engines)
-    : options_(std::move(request.output)), samples_(request.samples), writer_(request.model->name, options_) {
+    : model_name_(request.model->name),
+      options_(std::move(request.output)),
+      samples_(request.samples),
+      writer_(model_name_, options_) {
   for (const Request& sequence : request.sequences) {
     prompt_usage_.prompt_tokens += choices_.size() % samples_ == 0 ? std::ssize(sequence.prompt) : 0;
     choices_.emplace_back(*request.model, options_, sequence);
@@ -24,6 +28,7 @@ std::string Reply::collect(const IsConnected& is_connected) {
   while (!is_finished()) {
     receive(is_connected);
   }
+  log_usage();
   std::vector<Delta> whole;
   for (ChoiceDecoder& choice : choices_) {
     whole.push_back(choice.take());
@@ -48,6 +53,7 @@ void Reply::stream(const IsConnected& is_connected, const std::function<void(con
       }
     }
     job_.reset();
+    log_usage();
     send((options_.stream_usage ? server_sent_event(writer_.usage_chunk(usage())) : "") + server_sent_event("[DONE]"));
   } catch (const std::exception&) {
     send(server_sent_event(to_api_error(std::current_exception()).json()));
@@ -82,6 +88,13 @@ Usage Reply::usage() const {
     usage.completion_tokens += choice.generated_tokens();
   }
   return usage;
+}
+
+void Reply::log_usage() const {
+  const Usage total = usage();
+  const std::chrono::duration<double> elapsed = std::chrono::steady_clock::now() - start_;
+  log_info("{}: {} prompt tokens ({} cached), {} generated, {:.2f} s", model_name_, total.prompt_tokens, total.cached_tokens,
+           total.completion_tokens, elapsed.count());
 }
 
 }  // namespace rhea::serve

@@ -4,6 +4,7 @@
 #include "rhea/serve/engine_loop.h"
 #include "rhea/serve/response_writer.h"
 
+#include <chrono>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -30,7 +31,10 @@ class Reply {
   [[nodiscard]] bool is_finished() const { return finished_sequences_ == choices_.size(); }
   void receive(const IsConnected& is_connected);
   [[nodiscard]] Usage usage() const;
+  void log_usage() const;
 
+  std::string model_name_;
+  std::chrono::steady_clock::time_point start_ = std::chrono::steady_clock::now();
   OutputOptions options_;
   std::size_t samples_;
   ResponseWriter writer_;

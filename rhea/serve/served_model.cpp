@@ -7,9 +7,10 @@
 namespace rhea::serve {
 
 const ServedModel& find_model(std::span<const ServedModel> models, std::string_view name) {
+  const auto unslashed = [](std::string_view path) { return path.substr(0, path.find_last_not_of('/') + 1); };
   std::vector<std::string> names;
   for (const ServedModel& model : models) {
-    if (name.empty() || model.name == name) {
+    if (name.empty() || unslashed(model.name) == unslashed(name)) {  // shells complete a folder with a slash
       return model;
     }
     names.push_back(model.name);

@@ -206,14 +206,16 @@ def fine_tune_beside_its_base(folder):
     with serve("run", checkpoint, "full", cwd=folder) as server:
         parents = {model["id"]: model["parent"] for model in server.call("/v1/models")["data"]}
         require(parents == {"run": base, checkpoint: base, "full": base, base: None}, f"{parents}")
-        require(server.log.read_text().count("sharing the weights of run") == 2, server.log.read_text())
+        mappings = pathlib.Path(f"/proc/{server.process.pid}/maps").read_text().count("base/model.safetensors")
+        require(mappings == 1, f"a base and its two adapters hold {mappings} copies of the weights")
         texts = {name: greedy(server, "Is 3 fine?", name) for name in parents}
     require(len(set(texts.values())) == 4, f"two models respond alike: {texts}")
     for name in ("run", base):
         expected = rhea("chat", name, "chat.temperature=0", "chat.max_new_tokens=40", input="Is 3 fine?\n", cwd=folder).stdout
         require(printable(texts[name]) == printable(expected), f"{name}: {texts[name]!r}, but rhea chat: {expected!r}")
-    with serve("run", "serve.with_base=false", "serve.context=64", cwd=folder) as server:
+    with serve("run/", "serve.with_base=false", "serve.context=64", cwd=folder) as server:
         require([model["max_model_len"] for model in server.call("/v1/models")["data"]] == [64], "with_base or context")
+        require(greedy(server, "Is 3 fine?", "run") == texts["run"], "the adapter responds differently without its base")
 
 
 def printable(text):
