@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Concurrent chats over HTTP on two threads: `rhea serve` beside llama.cpp's server on the same GGUF file.
 
-  .venv/bin/python benchmarks/serving.py [MODEL.gguf] [--chats N] [--tokens N] [--rounds N] [--temperature T]
+  .venv/bin/python benchmarks/serving.py [MODEL.gguf] [--chats N] [--tokens N] [--rounds N] [--temperature T] [--llama-server PROGRAM]
 
 Both servers get the same streamed requests from the same client, and take turns. Each round has new questions, so only the
 template's system prompt can come from a prefix cache. Medians are shown.
@@ -9,18 +9,22 @@ template's system prompt can come from a prefix cache. Medians are shown.
 
 import argparse
 import concurrent.futures
+import contextlib
 import json
 import pathlib
+import socket
 import statistics
+import subprocess
 import sys
 import time
 import urllib.request
+from collections.abc import Iterator
 from typing import NamedTuple
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT / "tests" / "parity"), str(ROOT / "tests" / "e2e")]
 import llama_cpp  # noqa: E402
-from server import CHAT, serve  # noqa: E402
+from server import CHAT, serve, wait_for  # noqa: E402
 
 THREADS = 2
 BIRDS = ["rhea", "kiwi", "heron", "raven", "swift", "puffin", "condor", "wren"]
@@ -35,6 +39,31 @@ class Round(NamedTuple):
     tokens_per_second: float  # all generated tokens over the time from the first request to the last token
     first_token_seconds: float  # until every chat has its first token
     step_milliseconds: float  # between two tokens of a chat, from then on
+
+
+def is_ready(url: str) -> bool:
+    with contextlib.suppress(OSError), urllib.request.urlopen(f"{url}/health"):
+        return True
+    return False
+
+
+@contextlib.contextmanager
+def llama_server(args: argparse.Namespace) -> Iterator[str]:
+    context = 1024 * args.chats
+    if not args.llama_server:
+        server = llama_cpp.start(args.model, threads=THREADS, parallel=args.chats, context=context, exact=False)
+        yield server.listening_address
+        return
+    with socket.create_server(("127.0.0.1", 0)) as unused:
+        port = unused.getsockname()[1]
+    command = [args.llama_server, "-m", args.model, "-t", THREADS, "-np", args.chats, "-c", context, "--port", port]
+    with subprocess.Popen(list(map(str, command)), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+        try:
+            url = f"http://127.0.0.1:{port}"
+            wait_for(lambda: is_ready(url), args.llama_server)
+            yield url
+        finally:
+            process.terminate()
 
 
 def stream_chat(url: str, question: str, tokens: int, temperature: float) -> Timing:
@@ -67,11 +96,11 @@ def main() -> None:
     parser.add_argument("--tokens", type=int, default=128)
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--temperature", type=float, default=0)
+    parser.add_argument("--llama-server", help="a llama-server program to use instead of the one in xllamacpp")
     args = parser.parse_args()
 
-    peer = llama_cpp.start(args.model, threads=THREADS, parallel=args.chats, context=1024 * args.chats, exact=False)
-    with serve(args.model, env={"OMP_NUM_THREADS": str(THREADS)}) as server:
-        urls = {"Rhea": server.url, "llama.cpp": peer.listening_address}
+    with llama_server(args) as peer, serve(args.model, env={"OMP_NUM_THREADS": str(THREADS)}) as server:
+        urls = {"Rhea": server.url, "llama.cpp": peer}
         rounds = [{side: run_round(url, number, args) for side, url in urls.items()} for number in range(1 + args.rounds)]
     del rounds[0]  # the warm-up
     for side in urls:

@@ -15,7 +15,8 @@ from lm_eval.models.openai_completions import LocalCompletionsAPI  # noqa: E402
 from program import require, scratch  # noqa: E402
 from server import edit_json, serve  # noqa: E402
 
-CONTEXTS = ["Question: Which bird cannot fly?\nAnswer:", "Kérdés: 鸟会飞吗？ ", "1, 2, 3, 4,", "The capital of France is"]
+# No digit follows two spaces: there transformers departs from the tokenizer.json of SmolLM2, which the server follows.
+CONTEXTS = ["Question: Which bird cannot fly?\nAnswer:", "Kérdés: 鸟会飞吗？", "1, 2, 3, 4,", "The capital of France is"]
 CONTINUATIONS = [" the rhea", " 5", " Paris", " 会 🐦"]
 DOCUMENT = "The rhea is a large flightless bird of South America. It runs fast, and the male hatches the eggs."
 TOLERANCE = 1e-3  # of a summed log-likelihood; fp32 summation order explains about 1e-5
