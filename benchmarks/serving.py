@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Concurrent chats over HTTP on two threads: `rhea serve` beside llama.cpp's server on the same GGUF file.
 
-  .venv/bin/python benchmarks/serving.py [MODEL.gguf] [--chats N] [--tokens N] [--rounds N] [--temperature T] [--llama-server PROGRAM]
+  .venv/bin/python benchmarks/serving.py [MODEL.gguf] [--chats N] [--tokens N] [--rounds N] [--llama-server PROGRAM] ...
 
 Both servers get the same streamed requests from the same client, and take turns. Each round has new questions, so only the
 template's system prompt can come from a prefix cache. Medians are shown.
