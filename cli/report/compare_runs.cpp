@@ -1,12 +1,12 @@
 #include "cli/report/compare_runs.h"
 
+#include "rhea/metrics/significance.h"
+
 #include <algorithm>
 #include <cmath>
 
 namespace rhea::cli::report {
 namespace {
-
-constexpr double kNoiseStandardErrors = 1.96;  // a two-sided 95% interval
 
 const Score* primary_score(const Evaluation& evaluation) {
   return find_score(evaluation.models.back().scores, evaluation.primary);
@@ -45,6 +45,20 @@ Score paired_difference(const Evaluation& baseline, const Evaluation& model) {
   return difference;
 }
 
+// Uses the tests of rhea eval: the exact sign test for scores of 0 and 1, else the paired t-test.
+bool is_within_noise(const Evaluation& baseline, const Evaluation& model, const Score& difference) {
+  std::int64_t wins = 0, losses = 0;
+  for (std::size_t i = 0; i < model.examples.size(); ++i) {
+    const double before = *baseline.examples[i].outputs.back().score, after = *model.examples[i].outputs.back().score;
+    if ((before != 0 && before != 1) || (after != 0 && after != 1)) {
+      return std::abs(*difference.value) <= t_quantile(model.examples.size() - 1) * *difference.standard_error;
+    }
+    wins += after > before ? 1 : 0;
+    losses += after < before ? 1 : 0;
+  }
+  return sign_test(wins, losses) >= 0.05;
+}
+
 }  // namespace
 
 std::vector<Comparison> compare_runs(std::span<const Run> runs) {
@@ -62,7 +76,7 @@ std::vector<Comparison> compare_runs(std::span<const Run> runs) {
       continue;
     }
     const Score difference = paired_difference(*runs[*baseline].evaluation, evaluation);
-    const bool within_noise = std::abs(*difference.value) <= kNoiseStandardErrors * *difference.standard_error;
+    const bool within_noise = is_within_noise(*runs[*baseline].evaluation, evaluation, difference);
     comparisons.push_back({.baseline = *baseline, .model = i, .difference = difference, .within_noise = within_noise});
   }
   return comparisons;

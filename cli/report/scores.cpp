@@ -150,7 +150,7 @@ std::string scores_section(std::span<const Run> runs) {
     }
   }
   constexpr std::string_view kLegend =
-      "± is one standard error. Differences are paired by example; “within noise” means that their 95% interval includes zero.";
+      "± is one standard error. Differences are paired by example; “within noise” means p ≥ 0.05.";
   return section("scores", "Scores", html.empty() ? "" : html + element("p", "muted", kLegend));
 }
 

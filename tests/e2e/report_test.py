@@ -9,6 +9,7 @@ import tarfile
 
 from browser import open_page, screenshot
 from program import ROOT, require, rhea, run_tests, tiny
+from tiny_base import make_base
 
 MARKUP = "</title></svg></dd><script>alert(1)</script><img src=x onerror=alert(2)>&amp;\"'"
 
@@ -106,11 +107,15 @@ def several_runs(folder, page):
     equal(texts(page, ".legend span"), ["a/run", "b/run", "other_data"])
     equal(texts(page, ".headline .badge"), ["better", "within noise", "worse"])
     mean, error = mean_and_error([int(b) - int(a) for a, b in zip(first, second, strict=True)])
-    equal(rows(page, ".between"), [["b/run − a/run", "accuracy", f"−{-100 * mean:.1f} ± {100 * error:.1f} points worse"]])
+    noise = "within noise"  # five losses and no win: the sign test gives p = 2 / 32
+    equal(rows(page, ".between"), [["b/run − a/run", "accuracy", f"−{-100 * mean:.1f} ± {100 * error:.1f} points {noise}"]])
     equal(rows(page, "#settings > .table"), [["optimizer.lr", "0.001", "0.01", "0.001"], ["optimizer.momentum", "–", "0.9", "–"]])
     equal(page.locator("article:visible").count(), 0)
     page.click("#examples summary >> nth=1")
     equal(page.locator("article:visible").count(), 10)
+    write_run(pathlib.Path(folder, "b/run"), {"tuned": "0100100000"})  # six losses: p = 2 / 64
+    page.goto(report(folder, "a/run", "b/run")[0])
+    equal(texts(page, ".between .badge"), ["worse"])
 
 
 def markup_is_text(folder, page):
@@ -186,6 +191,22 @@ def current_and_old_runs(folder, page):
     require(["optimizer.name", '"AdamW"', '"SGD"'] in [row[:3] for row in rows(page, "#settings > .table")], "SGD is not listed")
 
 
+def real_evaluation(folder, page):
+    make_base(f"{folder}/base")
+    write_lines(pathlib.Path(folder, "labels.jsonl"), [{"prompt": f"{MARKUP} {i}", "completion": "ab"[i % 2]} for i in range(40)])
+    rhea("finetune", "model.path=base", "dataset.path=labels.jsonl", "validation.path=labels.jsonl", "dataset.cache_folder=cache",
+         "job.dump_folder=run", "training.steps=4", "training.seq_len=128", "eval.freq=2", "result.answers=0", cwd=folder)
+    results = json.loads(pathlib.Path(folder, "run/eval/results.json").read_text())
+    base, tuned = (model["metrics"]["loss"]["value"] for model in results["models"])
+    url, warnings = report(folder, "run")
+    equal(warnings, "")
+    page.goto(url)
+    loss = next(row for row in rows(page, "#scores") if row[0] == "loss")
+    equal([cell.split()[0] for cell in loss[1:3]], [f"{base:.3f}", f"{tuned:.3f}"])
+    equal(page.locator(".chart", has_text="evaluation: accuracy").locator("circle").count(), 3)
+    equal(page.locator("article", has_text=MARKUP).count(), 40)
+
+
 def wrong_use(folder, _):
     def rejects(message, *arguments):
         result = rhea("report", *arguments, cwd=folder, check=False)
@@ -210,6 +231,7 @@ def wrong_use(folder, _):
 
 
 if __name__ == "__main__":
-    tests = [fine_tune, several_runs, markup_is_text, evaluation_folders, unfinished_runs, current_and_old_runs, wrong_use]
+    tests = [fine_tune, several_runs, markup_is_text, evaluation_folders, unfinished_runs, current_and_old_runs,
+             real_evaluation, wrong_use]
     with open_page(ROOT / "tests") as shared_page:
         run_tests(tests, sys.argv[1:], shared_page)

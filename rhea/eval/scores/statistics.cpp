@@ -1,7 +1,8 @@
 #include "rhea/eval/scores/statistics.h"
 
+#include "rhea/metrics/significance.h"
+
 #include <algorithm>
-#include <array>
 #include <cmath>
 #include <functional>
 #include <numbers>
@@ -39,24 +40,6 @@ double standard_error_of(std::span<const double> deviations) {
   const auto count = static_cast<double>(deviations.size());
   const double squares = std::inner_product(deviations.begin(), deviations.end(), deviations.begin(), 0.0);
   return count > 1 ? std::sqrt(squares / (count - 1) / count) : NAN;
-}
-
-// Returns the two-sided p-value of so uneven a split of wins and losses under a fair coin.
-double sign_test(std::int64_t wins, std::int64_t losses) {
-  const auto flips = static_cast<double>(wins + losses);
-  double log_probability = -flips * std::numbers::ln2, tail = 0;
-  for (std::int64_t k = 0; k <= std::min(wins, losses); ++k) {
-    tail += std::exp(log_probability);
-    log_probability += std::log((flips - static_cast<double>(k)) / static_cast<double>(k + 1));
-  }
-  return 2 * tail;
-}
-
-// Returns the 97.5 % quantile of Student's t, to within 0.01.
-double t_quantile(std::size_t degrees) {
-  constexpr std::array kFirst = {12.706, 4.303, 3.182, 2.776};
-  const auto n = static_cast<double>(degrees);
-  return degrees <= kFirst.size() ? kFirst.at(degrees - 1) : 1.96 + 2.37 / n + 3.4 / (n * n);
 }
 
 }  // namespace
