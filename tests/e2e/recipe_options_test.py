@@ -3,16 +3,20 @@
 recipe_options_test.py RECIPE
 """
 
+import contextlib
 import functools
 import itertools
 import json
 import os
 import pathlib
+import signal
 import socket
+import subprocess
 import sys
+import time
 import tomllib
 
-from program import metrics, require, rhea, scratch, tensors, write_texts
+from program import BIN, metrics, require, rhea, scratch, tensors, write_texts
 from replica_job import start_lighthouse
 from tiny_base import make_base
 
@@ -114,10 +118,8 @@ TEXTS = {
     "profiling.profiler_active=2": "last 2 steps",
 }
 CHANGES_STDOUT = ["metrics.final_plot=true", "metrics.final_sample_tokens=5"]
-# These change only timing, colors on a terminal, or the traffic between several ranks, and never a result. All recipes hand them
-# to the same builders, which have tests of their own.
-NOT_OBSERVABLE = """dataset.prefetch checkpoint.async_mode comm.train_timeout_seconds metrics.disable_color_printing
-training.accumulate_unsharded parallelism.fsdp_reshard_after_forward""".split()
+TRACE = "profiling.enable_profiling=true profiling.profile_freq=5"
+FSDP = "--nproc=2 parallelism.data_parallel_shard_degree=2 training.global_batch_size=8"
 
 
 def key_of(option):
@@ -137,18 +139,23 @@ class Recipe:
         self.options += ["fault_tolerance.sync_steps=1"] if name == "pretrain_diloco" else []
         self.run = functools.cache(self.start)
 
-    def start(self, *options, env=None):
+    @contextlib.contextmanager
+    def job(self, groups=1):
+        """Yields the arguments of a new run, and its folder. A fault-tolerant recipe gets a lighthouse."""
         folder, lighthouse, group = pathlib.Path(f"run{next(self.numbers)}"), None, []
         if self.name.startswith("pretrain_"):
-            lighthouse, port = start_lighthouse("lighthouse.log", "--min_replicas=1", "--bind=localhost:0")
-            group = ["fault_tolerance.group_size=1", f"fault_tolerance.lighthouse=http://localhost:{port}"]
+            lighthouse, port = start_lighthouse("lighthouse.log", f"--min_replicas={groups}", "--bind=localhost:0")
+            group = [f"fault_tolerance.group_size={groups}", f"fault_tolerance.lighthouse=http://localhost:{port}"]
         try:
-            arguments = [*self.options, *group, f"job.dump_folder={folder}", *options]
-            return rhea("run", self.name, *arguments, check=False, env={"CUDA_VISIBLE_DEVICES": "", **(env or {})}), folder
+            yield ["run", self.name, *self.options, *group, f"job.dump_folder={folder}"], folder
         finally:
             if lighthouse:
                 lighthouse.kill()
                 lighthouse.wait()
+
+    def start(self, *options, env=None):
+        with self.job() as (arguments, folder):
+            return rhea(*arguments, *options, check=False, env={"CUDA_VISIBLE_DEVICES": "", **(env or {})}), folder
 
     def expect(self, line, observe=None):
         """Requires that the last option changes what `observe` sees, or that the run is rejected."""
@@ -169,7 +176,7 @@ def training(_, folder):
 
 
 def traced_operators(_, folder):
-    events = json.loads(next(folder.rglob("*trace.json")).read_text())["traceEvents"]
+    events = json.loads(min(folder.rglob("*trace.json")).read_text())["traceEvents"]
     return sum(event["name"].startswith("aten::") for event in events)
 
 
@@ -185,9 +192,91 @@ def check_bookkeeping(recipe):
     for option in CHANGES_STDOUT:
         recipe.expect(option, lambda result, _: result.stdout.count("\n"))
     recipe.expect("metrics.progress_bar=on", lambda result, _: "\x1b" in result.stdout + result.stderr)
-    selective = "profiling.enable_profiling=true profiling.profile_freq=5 activation_checkpoint.mode=selective"
+    selective = f"{TRACE} activation_checkpoint.mode=selective"
     recipe.expect(selective, traced_operators)
     recipe.expect(f"{selective} activation_checkpoint.selective_ac_option=1", traced_operators)
+    # An asynchronous save first copies the tensors.
+    recipe.expect(f"{TRACE} profiling.profiler_active=2 checkpoint.interval=4 checkpoint.async_mode=disabled", traced_operators)
+
+
+def check_fsdp(recipe):
+    for option in "training.accumulate_unsharded=true", "parallelism.fsdp_reshard_after_forward=never":
+        if recipe.name == "pretrain_torchft":  # its groups have one rank
+            recipe.expect(option, lambda result, _: "has no effect" in result.stderr)
+        else:
+            recipe.expect(f"{FSDP} {TRACE} {option}", traced_operators)
+
+
+@contextlib.contextmanager
+def background(arguments, output):
+    env = {name: value for name, value in os.environ.items() if name != "NO_COLOR"}
+    env |= {"TERM": "xterm", "OMP_NUM_THREADS": "1", "CUDA_VISIBLE_DEVICES": ""}
+    process = subprocess.Popen([BIN / "rhea", *arguments], stdout=output, stderr=output, start_new_session=True, env=env)
+    try:
+        yield process
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
+
+
+def happens(condition, seconds=60):
+    deadline = time.time() + seconds
+    while not (result := condition()) and time.time() < deadline:
+        time.sleep(0.01)
+    return result
+
+
+def logged(folder):
+    """The complete lines of metrics.jsonl, which a job may be appending to."""
+    return [json.loads(line) for path in folder.rglob("metrics.jsonl") for line in path.read_text().split("\n")[:-1]]
+
+
+def check_colors(recipe):
+    for is_disabled in False, True:
+        terminal, child = os.openpty()
+        option = f"metrics.disable_color_printing={str(is_disabled).lower()}"
+        with recipe.job() as (arguments, _), background([*arguments, option, "metrics.progress_bar=off"], child):
+            os.close(child)
+            with open(terminal, encoding="utf-8") as lines:
+                step = next(line for line in lines if "grad_norm" in line)
+        require(("\x1b[" in step) != is_disabled, f"{recipe.name} ignores {option}: {step!r}")
+    recipe.tested.add("metrics.disable_color_printing")
+
+
+def check_prefetch(recipe):
+    """1,024 steps of 4,096 tokens and labels take 64 MiB."""
+    batch = ["training.global_batch_size=64", "training.local_batch_size=8"]
+    usual = logged(recipe.run(*batch)[1])[-1]["memory_gib"]
+    with recipe.job() as (arguments, folder):
+        with background([*arguments, *batch, "training.steps=2000", "dataset.prefetch=1024"], subprocess.DEVNULL):
+            grew = happens(lambda: any(line["memory_gib"] > usual + 0.04 for line in logged(folder)))
+    require(grew, f"{recipe.name} ignores dataset.prefetch")
+    recipe.tested.add("dataset.prefetch")
+
+
+def check_train_timeout(recipe):
+    """Suspends one of two ranks, or of two torchft groups. The default timeout is longer than this test waits."""
+    groups = 2 if recipe.name == "pretrain_torchft" else 1
+    starts = [[f"fault_tolerance.replica_id={i}"] for i in range(groups)] if groups > 1 else [["--nproc=2"]]
+    log = pathlib.Path("timeout.log")
+
+    def has_timed_out():
+        return "comm.train_timeout_seconds" in log.read_text()
+
+    with recipe.job(groups) as (arguments, folder), open(log, "w") as output, contextlib.ExitStack() as stack:
+        arguments += ["training.steps=100000", "training.global_batch_size=32", "comm.train_timeout_seconds=1"]
+        pid = [stack.enter_context(background([*arguments, *own], output)) for own in starts][-1].pid
+        require(happens(lambda: logged(folder) or has_timed_out()), log.read_text())
+        victim = pid if groups > 1 else int(pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()[-1])
+        for _ in range(10):  # a group that is suspended between two steps leaves the other waiting for a quorum instead
+            os.kill(victim, signal.SIGSTOP)
+            if happens(has_timed_out, 5):
+                break
+            os.kill(victim, signal.SIGCONT)
+            time.sleep(0.1)
+    require(has_timed_out(), f"{recipe.name} ignores comm.train_timeout_seconds:\n{log.read_text()[-2000:]}")
+    recipe.tested.add("comm.train_timeout_seconds")
 
 
 def check_rendezvous_timeout(recipe):
@@ -202,7 +291,7 @@ def check_rendezvous_timeout(recipe):
 def check_all_keys_are_listed(recipe):
     config = tomllib.loads(next(recipe.run()[1].rglob("config.toml")).read_text())
     keys = {f"{name}.{key}" for name in config.keys() - {"model", "adapter", "result", "fault_tolerance"} for key in config[name]}
-    missing = keys - recipe.tested - set(NOT_OBSERVABLE)
+    missing = keys - recipe.tested
     require(not missing, f"add these keys to this test: {sorted(missing)}")
 
 
@@ -221,6 +310,10 @@ def main():
     for line in REJECTED.strip().splitlines():
         recipe.expect(line)
     check_bookkeeping(recipe)
+    check_fsdp(recipe)
+    check_colors(recipe)
+    check_prefetch(recipe)
+    check_train_timeout(recipe)
     check_rendezvous_timeout(recipe)
     check_all_keys_are_listed(recipe)
     print(f"{recipe.name}: {len(recipe.tested)} options have an effect or are rejected")

@@ -4,6 +4,7 @@
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/log.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -193,6 +194,14 @@ FaultTolerantConfig for_this_torchft_group(const FaultTolerantConfig& config, in
   for (const auto& [is_set, key] : refused) {
     if (is_set) {
       fail_usage("{} cannot be used beside groups of torchft's: they would not do the same", key);
+    }
+  }
+  const std::pair<bool, const char*> needs_fsdp[] = {
+      {config.training.accumulate_unsharded, "training.accumulate_unsharded"},
+      {config.parallelism.fsdp_reshard_after_forward != "default", "parallelism.fsdp_reshard_after_forward"}};
+  for (const auto& [is_set, key] : needs_fsdp) {
+    if (is_set) {
+      log_warning("{} has no effect: a replica group of a torchft job has one rank, so it does not use FSDP", key);
     }
   }
   FaultTolerantConfig own = for_this_group(config, ranks);

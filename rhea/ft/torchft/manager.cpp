@@ -92,7 +92,9 @@ void TorchftManager::meet(const Quorum& quorum, const Assignment& own) {
     return;
   }
   losses_ = std::make_shared<PeerWatch>();
-  watch_ = std::make_unique<ft::PortWatch>([losses = losses_](const std::string& name) {
+  has_logged_loss_ = false;
+  watch_ = std::make_unique<ft::PortWatch>([this, losses = losses_](const std::string& name) {
+    has_logged_loss_ = true;
     log_warning("{} was lost", ft::name_of(name));
     losses->break_off();
   });
@@ -166,8 +168,7 @@ void TorchftManager::download(const std::string& address, const std::filesystem:
 void TorchftManager::leave(const std::exception& error) {
   is_complete_ = false;
   group_.reset();
-  const bool is_known = losses_ && losses_->lost(std::chrono::seconds(0));  // and logged
-  log_warning("step {} is made again{}", progress_.step + 1, is_known ? "" : ": " + reason_of(error));
+  log_warning("step {} is made again{}", progress_.step + 1, has_logged_loss_ ? "" : ": " + reason_of(error));
 }
 
 void TorchftManager::average_gradient(const at::Tensor& parameter) {

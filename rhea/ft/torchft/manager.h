@@ -20,6 +20,7 @@
 
 #include <ATen/core/Tensor.h>
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
@@ -82,8 +83,9 @@ class TorchftManager {
   std::int64_t failures_ = 0;  // steps in a row
   bool is_complete_ = false;   // all of this step has succeeded so far
   std::shared_ptr<PeerWatch> losses_;
-  std::shared_ptr<ProcessGroup> group_;   // null after a loss
-  std::unique_ptr<ft::PortWatch> watch_;  // of the other groups
+  std::atomic<bool> has_logged_loss_ = false;  // in this quorum
+  std::shared_ptr<ProcessGroup> group_;        // null after a loss
+  std::unique_ptr<ft::PortWatch> watch_;       // of the other groups
 };
 
 }  // namespace rhea
