@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Cross-compiles the kernel tests for aarch64 and runs a selection under qemu-user.
 
-    aarch64_test.py [NINJA_ARGUMENT...]    such as `programs`, to cross-compile those too
+    aarch64_test.py [NINJA_ARGUMENT...]    with `programs`, also cross-compiles those and trains a tiny model
 """
 import os
 import pathlib
@@ -10,6 +10,9 @@ import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests/e2e"))
+from program import losses, rhea, scratch, tiny, write_texts  # noqa: E402
+
 BUILD = ROOT / "build-aarch64"
 # Every family of kernels, at small shapes: emulating all of test_ops takes more than 20 minutes.
 SELECTION = ["InstructionSets.*", "*b1t65h3kv1d24", "CachedAttention.Continues*", "Dropout.DropsTheSameGradients",
@@ -27,17 +30,38 @@ def describe_cpu(sysroot):
         (sysroot / name).write_text(text)
 
 
+def emulate(program, *arguments):
+    command = ["nice", "-n", "19", "qemu-aarch64", "-cpu", "neoverse-n1", "-L", BUILD / "sysroot", BUILD / "bin" / program]
+    result = subprocess.run([*command, *arguments], env=dict(os.environ, OMP_NUM_THREADS="1", OMP_WAIT_POLICY="passive"),
+                            timeout=1200, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    print(result.stdout)
+    result.check_returncode()
+    return result.stdout
+
+
+def check_programs():
+    """qemu-user cannot follow `rhea` into another aarch64 program, so the recipe is started directly."""
+    assert "usage: rhea COMMAND" in emulate("rhea", "--help")
+    with scratch() as folder:
+        write_texts(folder)
+        rhea("pretrain", *tiny(folder, training__steps=5, job__dump_folder=f"{folder}/native"))
+        log = emulate("rhea-pretrain", *tiny(folder, training__steps=5, dataset__cache_folder=f"{folder}/arm_cache"))
+        native, emulated = losses(f"{folder}/native"), losses(f"{folder}/run")
+    assert "mkldnn_matmul failed" not in log
+    assert len(emulated) == 5, emulated
+    worst = max(abs(emulated[step][0] - native[step][0]) for step in native)
+    print(f"largest difference from the x86-64 loss: {worst:.1e}")
+    assert worst < 1e-4  # fp32 sums in another order
+
+
 def main():
     subprocess.run([ROOT / "tools/cross_aarch64.sh", "test_ops", *sys.argv[1:]], check=True)
     describe_cpu(BUILD / "sysroot")
-    command = ["nice", "-n", "19", "qemu-aarch64", "-cpu", "neoverse-n1", "-L", BUILD / "sysroot", BUILD / "bin/test_ops",
-               "--gtest_filter=" + ":".join(SELECTION)]
-    result = subprocess.run(command, env=dict(os.environ, OMP_NUM_THREADS="1", OMP_WAIT_POLICY="passive"), timeout=1200,
-                            stdout=subprocess.PIPE, text=True, check=False)
-    print(result.stdout)
-    result.check_returncode()
+    output = emulate("test_ops", "--gtest_filter=" + ":".join(SELECTION))
     for pattern in SELECTION:
-        assert re.search(r"OK \] " + pattern.replace("*", ".*"), result.stdout), f"no test matches {pattern}"
+        assert re.search(r"OK \] " + pattern.replace("*", ".*"), output), f"no test matches {pattern}"
+    if "programs" in sys.argv:
+        check_programs()
 
 
 if __name__ == "__main__":

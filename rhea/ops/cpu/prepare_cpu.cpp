@@ -48,32 +48,48 @@ LargeBlocks& large_blocks() {
   return blocks;
 }
 
+// oneDNN allocates through raw_allocate(), which needs one deleter that takes nothing but the data pointer. So large blocks begin
+// at a page, and small ones never do; they keep malloc's pointer just before their data.
 class ReusingAllocator final : public c10::Allocator {
  public:
   c10::DataPtr allocate(std::size_t bytes) override {
     if (bytes == 0) {
-      return {nullptr, nullptr, &std::free, at::kCPU};
+      return {nullptr, nullptr, &release, at::kCPU};
     }
-    if (bytes >= kLarge) {
-      void* const large = large_blocks().allocate(bytes);
-      if (large == nullptr) {
-        throw std::bad_alloc();
-      }
-      return {large, large, [](void* block) { large_blocks().release(block); }, at::kCPU};
-    }
-    void* block = bytes <= SIZE_MAX - kAlignment ? std::malloc(bytes + kAlignment) : nullptr;
-    if (block == nullptr) {
+    void* const data = bytes >= kLarge ? large_blocks().allocate(bytes) : allocate_small(bytes);
+    if (data == nullptr) {
       throw std::bad_alloc();
     }
-    const auto address = reinterpret_cast<std::uintptr_t>(block);
-    void* data = static_cast<char*>(block) + (kAlignment - address % kAlignment) % kAlignment;
-    return {data, block, &std::free, at::kCPU};
+    return {data, data, &release, at::kCPU};
   }
 
+  c10::DeleterFnPtr raw_deleter() const override { return &release; }
   void copy_data(void* to, const void* from, std::size_t bytes) const override { default_copy_data(to, from, bytes); }
 
  private:
   static constexpr std::size_t kAlignment = 64;  // as libtorch's own
+  static constexpr std::size_t kPage = 4096;
+
+  static bool begins_page(const void* data) { return reinterpret_cast<std::uintptr_t>(data) % kPage == 0; }
+
+  static void* allocate_small(std::size_t bytes) {
+    void* const block = bytes <= SIZE_MAX - 2 * kAlignment ? std::malloc(bytes + 2 * kAlignment) : nullptr;
+    if (block == nullptr) {
+      return nullptr;
+    }
+    char* data = static_cast<char*>(block) + kAlignment - reinterpret_cast<std::uintptr_t>(block) % kAlignment;
+    data += begins_page(data) ? kAlignment : 0;
+    reinterpret_cast<void**>(data)[-1] = block;
+    return data;
+  }
+
+  static void release(void* data) {
+    if (begins_page(data)) {
+      large_blocks().release(data);
+    } else {
+      std::free(static_cast<void**>(data)[-1]);
+    }
+  }
 };
 
 int number_in(const std::string& path) {

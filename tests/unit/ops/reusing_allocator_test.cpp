@@ -1,6 +1,7 @@
 #include "rhea/ops/cpu/prepare_cpu.h"
 
 #include <ATen/ops/empty.h>
+#include <c10/core/CPUAllocator.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -23,6 +24,22 @@ TEST(ReusingAllocator, AlignsAsLibtorchDoes) {
     EXPECT_EQ(reinterpret_cast<std::uintptr_t>(tensors.back().data_ptr()) % 64, 0U) << size;
   }
   EXPECT_EQ(bytes(0).numel(), 0);
+}
+
+// oneDNN uses this interface for its matmuls on aarch64.
+TEST(ReusingAllocator, HasTheRawInterface) {
+  use_reusing_allocator();
+  c10::Allocator& allocator = *c10::GetCPUAllocator();
+  const std::size_t before = allocated_in_large_blocks();
+  std::vector<void*> blocks;
+  for (std::size_t size = 1; size < 300'000; size += 1 + size / 100) {  // enough small blocks to meet every offset in a page
+    blocks.push_back(allocator.raw_allocate(size));
+    std::fill_n(static_cast<char*>(blocks.back()), size, 1);
+  }
+  for (void* block : blocks) {
+    allocator.raw_deallocate(block);
+  }
+  EXPECT_EQ(allocated_in_large_blocks(), before);
 }
 
 #ifndef __SANITIZE_ADDRESS__  // whose allocator keeps freed blocks back, and ends the program where there is no memory
