@@ -50,7 +50,7 @@ at::Tensor forward_rms_norm(const at::Tensor& rows, const at::Tensor& weight, do
   cpu::with_element_type(rows.scalar_type(), [&]<class T>(T) {
     const T* x = rows.const_data_ptr<T>();
     T* out = y.mutable_data_ptr<T>();
-    at::parallel_for(0, rows.size(0), kRmsBlock, [&](std::int64_t begin, std::int64_t end) {
+    at::parallel_for(0, rows.size(0), cpu::kElementsPerThread / rows.size(1), [&](std::int64_t begin, std::int64_t end) {
       cpu::rowwise_kernels<T>().rms_norm(end - begin, dim, x + begin * stride, stride, w.const_data_ptr<float>(),
                                          static_cast<float>(eps), out + begin * dim);
     });

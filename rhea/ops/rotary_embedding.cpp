@@ -25,8 +25,6 @@
 namespace rhea::ops {
 namespace {
 
-constexpr std::int64_t kTokens = 64;  // tokens a thread should at least have
-
 at::Tensor scale(const at::Tensor& freqs, const Llama3Scaling& scaling) {
   const auto original = static_cast<double>(scaling.original_max_position);
   const at::Tensor wavelength = 2 * std::numbers::pi / freqs;
@@ -108,16 +106,18 @@ at::Tensor rotate(const at::Tensor& x, const Rotation& rotation, float direction
     const auto rotate_token = rotation.layout == RopeLayout::kHalves ? kernels.rotate_halves : kernels.rotate_neighbours;
     const T* from = source.const_data_ptr<T>();
     T* to = y.mutable_data_ptr<T>();
-    at::parallel_for(0, x.size(0) * seq, kTokens, [&](std::int64_t begin, std::int64_t end) {
-      for (std::int64_t i = begin; i < end; ++i) {
-        const std::int64_t row = i / seq, t = i % seq;
-        const std::int64_t position =
-            positions != nullptr ? positions[i] : rotation.first_position + t - (starts != nullptr ? starts[i] : 0);
-        const std::int64_t at = position * pairs;
-        rotate_token(heads, head_dim, 2 * pairs, from + row * source.stride(0) + t * source.stride(1), source.stride(2), cos + at,
-                     sin + at, direction, to + i * heads * head_dim);
-      }
-    });
+    at::parallel_for(0, x.size(0) * seq, cpu::kElementsPerThread / std::max<std::int64_t>(1, heads * head_dim),
+                     [&](std::int64_t begin, std::int64_t end) {
+                       for (std::int64_t i = begin; i < end; ++i) {
+                         const std::int64_t row = i / seq, t = i % seq;
+                         const std::int64_t position = positions != nullptr
+                                                           ? positions[i]
+                                                           : rotation.first_position + t - (starts != nullptr ? starts[i] : 0);
+                         const std::int64_t at = position * pairs;
+                         rotate_token(heads, head_dim, 2 * pairs, from + row * source.stride(0) + t * source.stride(1),
+                                      source.stride(2), cos + at, sin + at, direction, to + i * heads * head_dim);
+                       }
+                     });
   });
   return y;
 }

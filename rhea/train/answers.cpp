@@ -10,6 +10,7 @@
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/models/model.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/shared_weights.h"
 #include "rhea/tokenizers/text_stream.h"
 #include "rhea/tokenizers/tokenizer.h"
 #include "rhea/train/build.h"
@@ -92,6 +93,12 @@ std::string question_of(const Tokenizer& tokenizer, std::span<const std::int32_t
   return last_user_message(tokenizer, prompt);
 }
 
+std::unique_ptr<Model> load_untuned(const Pretrained& base, const Model& tuned) {
+  const bool has_adapter = std::ranges::any_of(tuned.linears(), [](const Linear& linear) { return linear.addition != nullptr; });
+  return has_adapter ? load_model_sharing(base, tuned)
+                     : load_model(base, tuned.compute_dtype(), tuned.device(), tuned.shape().max_seq_len);
+}
+
 void print_answers(const ResultConfig& config, Model& model, const Pretrained& base, const Tokenizer& tokenizer,
                    DataLoader* validation) {
   if (validation == nullptr || config.answers == 0) {
@@ -104,7 +111,7 @@ void print_answers(const ResultConfig& config, Model& model, const Pretrained& b
   options.vocab_size = tokenizer.vocab_size();
   std::printf("\nanswers to prompts of your data that the model was not trained on:\n");
   std::fflush(stdout);
-  const auto untrained = load_model(base, model.compute_dtype(), model.device(), model.shape().max_seq_len);
+  const auto untrained = load_untuned(base, model);
   for (const Tokens& prompt : held_out_prompts(*validation, config.answers)) {
     std::printf("\n%s\n", terminal_text(question_of(tokenizer, prompt)).c_str());
     std::printf("  before  %s\n", answer(*untrained, tokenizer, prompt, options).c_str());

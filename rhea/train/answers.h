@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <vector>
@@ -21,6 +22,9 @@ std::vector<std::vector<std::int32_t>> held_out_prompts(DataLoader& validation, 
 
 // The last question in a prompt, without the template around it.
 std::string question_of(const Tokenizer& tokenizer, std::span<const std::int32_t> prompt);
+
+// Returns the base model as it was before training. It shares the frozen weights of a model with an adapter.
+std::unique_ptr<Model> load_untuned(const Pretrained& base, const Model& tuned);
 
 // To standard output: question, answer of the base, answer of the model. Without validation there is nothing to ask.
 void print_answers(const ResultConfig& config, Model& model, const Pretrained& base, const Tokenizer& tokenizer,

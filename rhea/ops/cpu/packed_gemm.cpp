@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <type_traits>
@@ -27,6 +28,13 @@ constexpr std::int64_t kMaxTaskColumns = 1024;     // of c that one task compute
 
 std::int64_t blocks(std::int64_t n, std::int64_t size) {
   return (n + size - 1) / size;
+}
+
+// Returns the grain for at::parallel_for. Waking a sleeping thread takes about as long as a matmul of this size, as LoRA has
+// many.
+std::int64_t grain_for(std::int64_t m, std::int64_t k, std::int64_t n, std::int64_t grain = 1) {
+  constexpr std::int64_t kWorthAThread = 12'000'000;  // multiply-adds
+  return m * k * n < kWorthAThread ? std::numeric_limits<std::int32_t>::max() : grain;
 }
 
 bool has_contiguous_rows(const at::Tensor& x) {
@@ -229,7 +237,7 @@ template <class T>
 void run(const at::Tensor& a, const PackedFactor& b, bool accumulate, const at::Tensor& c, const PackedTerm* term = nullptr) {
   const std::int64_t row_blocks = blocks(c.size(0), kRows), columns = task_columns<T>(row_blocks, b.n);
   const std::int64_t column_blocks = blocks(b.n, columns);
-  at::parallel_for(0, row_blocks * column_blocks, 1, [&](std::int64_t begin, std::int64_t end) {
+  at::parallel_for(0, row_blocks * column_blocks, grain_for(c.size(0), b.k, b.n), [&](std::int64_t begin, std::int64_t end) {
     const ReleaseKernel release;
     for (std::int64_t task = begin; task < end; ++task) {
       const std::int64_t row = task / column_blocks * kRows, column = task % column_blocks * columns;
@@ -263,8 +271,10 @@ PackedFactor pack(const at::Tensor& b) {
   const bool in_rows = b.stride(1) == 1;
   const std::int64_t height = in_rows ? kStep<T> : kDepth, panels = blocks(n, kColumns<T>), pieces = blocks(k, height);
   T* out = packed.data.mutable_data_ptr<T>();
+  constexpr std::int64_t kCostOfACopy = 32;  // in multiply-adds
+  const std::int64_t grain = grain_for(kCostOfACopy, k, n, in_rows ? kGrain * panels : 1);
   with_packer<T>(b, [&](const auto& pack_piece) {
-    at::parallel_for(0, panels * pieces, in_rows ? kGrain * panels : 1, [&](std::int64_t begin, std::int64_t end) {
+    at::parallel_for(0, panels * pieces, grain, [&](std::int64_t begin, std::int64_t end) {
       for (std::int64_t task = begin; task < end; ++task) {
         const std::int64_t row = (in_rows ? task / panels : task % pieces) * height,
                            column = (in_rows ? task % panels : task / pieces) * kColumns<T>,
@@ -276,46 +286,49 @@ PackedFactor pack(const at::Tensor& b) {
   return packed;
 }
 
-// All rows of c under one panel of b, which is packed here, a part at a time, into `part`.
-template <class T, class Pack>
-void run_panel(const at::Tensor& a, std::int64_t column, const Pack& pack_piece, T* part, bool accumulate, const at::Tensor& c,
-               const PackedTerm* term) {
-  const std::int64_t k = a.size(1), width = c.size(1);
-  const Sums sums(c);
-  RowBlock<T> block(a, 0, a.size(0));
-  for (std::int64_t begin = 0; begin < k;) {
-    const Depth depth = next_depth<T>(begin, k);
-    pack_piece(begin, depth.size, column, width, part);
-    multiply_part<T>(a.size(0), width, padded<T>(depth.size), columns_at(block, begin, depth), part, accumulate || begin > 0,
-                     sums.data(), sums.stride());
-    begin += depth.size;
-  }
-  if (term != nullptr) {
-    add_product<T>(term->left, term->right, /*accumulate=*/true, sums, {0, a.size(0), column, width});
-  }
-  sums.finish();
-}
-
+// Adds a times the columns of b from `column` on to the sums of one panel. b is packed here, a part at a time, into `part`.
 template <class T>
-void run_panels(const at::Tensor& a, const at::Tensor& b, bool accumulate, const at::Tensor& c, const PackedTerm* term) {
+void add_panel(const at::Tensor& a, const at::Tensor& b, std::int64_t column, std::int64_t width, T* part, bool accumulate,
+               const Sums& sums) {
+  RowBlock<T> block(a, 0, a.size(0));
   with_packer<T>(b, [&](const auto& pack_piece) {
-    at::parallel_for(0, blocks(b.size(1), kColumns<T>), 1, [&](std::int64_t begin, std::int64_t end) {
-      const ReleaseKernel release;
-      const auto part = std::make_unique_for_overwrite<T[]>(kDepth * kColumns<T>);
-      for (std::int64_t panel = begin; panel < end; ++panel) {
-        const std::int64_t column = panel * kColumns<T>, width = std::min(kColumns<T>, b.size(1) - column);
-        run_panel<T>(a, column, pack_piece, part.get(), accumulate, c.narrow(1, column, width), term);
-      }
-    });
+    for (std::int64_t begin = 0; begin < a.size(1);) {
+      const Depth depth = next_depth<T>(begin, a.size(1));
+      pack_piece(begin, depth.size, column, width, part);
+      multiply_part<T>(a.size(0), width, padded<T>(depth.size), columns_at(block, begin, depth), part, accumulate || begin > 0,
+                       sums.data(), sums.stride());
+      begin += depth.size;
+    }
   });
 }
 
-// With few rows in a, a panel is rarely reused, so its way to memory and back counts; but all threads need panels. Columns of
-// a that lie apart would be copied for each panel.
+// Threads get equal numbers of strips, and join them into panels.
+constexpr std::int64_t kStripColumns = 32;
+
 template <class T>
+void run_panels(const at::Tensor& a, const at::Tensor& b, bool accumulate, const at::Tensor& c, const LowRankTerm* term) {
+  const std::int64_t n = b.size(1);
+  at::parallel_for(0, blocks(n, kStripColumns), grain_for(a.size(0), a.size(1), n), [&](std::int64_t begin, std::int64_t end) {
+    const ReleaseKernel release;
+    const auto part = std::make_unique_for_overwrite<T[]>(kDepth * kColumns<T>);
+    const std::int64_t last = std::min(n, end * kStripColumns);
+    for (std::int64_t column = begin * kStripColumns; column < last; column += kColumns<T>) {
+      const std::int64_t width = std::min(kColumns<T>, last - column);
+      const Sums sums(c.narrow(1, column, width));
+      add_panel<T>(a, b, column, width, part.get(), accumulate, sums);
+      if (term != nullptr) {
+        add_panel<T>(term->left, term->right, column, width, part.get(), /*accumulate=*/true, sums);
+      }
+      sums.finish();
+    }
+  });
+}
+
+// With few rows in a, a panel is rarely reused, so its way to memory and back counts; but all threads need strips. Columns of
+// a that lie apart would be copied for each panel.
 bool pays_to_pack_panels(const at::Tensor& a, const at::Tensor& b) {
   constexpr std::int64_t kFewRows = 1024;
-  return a.size(0) <= kFewRows && has_contiguous_rows(a) && blocks(b.size(1), kColumns<T>) >= 2 * at::get_num_threads();
+  return a.size(0) <= kFewRows && has_contiguous_rows(a) && blocks(b.size(1), kStripColumns) >= 2 * at::get_num_threads();
 }
 
 // c = a b by one thread: each part of a is copied once and each part of b packed once, into `packed`.
@@ -375,15 +388,17 @@ void run_chunks(const at::Tensor& a, const at::Tensor& b, bool accumulate, const
 
 template <class T>
 void run_unpacked(const at::Tensor& a, const at::Tensor& b, bool accumulate, const at::Tensor& c, const LowRankTerm* term) {
+  const bool cuts_sums = pays_to_cut_sums<T>(a, b);
+  if (!cuts_sums && pays_to_pack_panels(a, b)) {
+    return run_panels<T>(a, b, accumulate, c, term);
+  }
   std::optional<PackedTerm> packed;
   if (term != nullptr) {
     packed = {term->left, pack<T>(term->right)};
   }
   const PackedTerm* added = packed ? &*packed : nullptr;
-  if (pays_to_cut_sums<T>(a, b)) {
+  if (cuts_sums) {
     run_chunks<T>(a, b, accumulate, c, added);
-  } else if (pays_to_pack_panels<T>(a, b)) {
-    run_panels<T>(a, b, accumulate, c, added);
   } else {
     run<T>(a, pack<T>(b), accumulate, c, added);
   }

@@ -8,7 +8,7 @@
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
-#include "rhea/pretrained/adapter.h"
+#include "rhea/train/answers.h"
 #include "rhea/train/run/bookkeeping.h"
 
 #include <fmt/ranges.h>
@@ -130,8 +130,7 @@ std::string Evaluator::finish(const Pretrained& base) {
     restore_model(run_->state, folder_ / "best" / step_folder_name(step));
     latest_ = outcomes_of(model, fmt::format("step {}", step));
   }
-  const auto before =
-      outcomes_of(*load_model(base, model.compute_dtype(), model.device(), model.shape().max_seq_len), "the base model");
+  const auto before = outcomes_of(*load_untuned(base, model), "the base model");
   if (!has_scores || !latest_ || !before) {
     return {};
   }
