@@ -27,16 +27,17 @@ def read_intents(path: Path) -> dict[str, list[str]]:
     return intents
 
 
-def make_chat(text: str, intent: str) -> Chat:
-    return [{"role": "system", "content": SYSTEM}, {"role": "user", "content": text}, {"role": "assistant", "content": intent}]
+def make_chat(text: str, intent: str, system: str = SYSTEM) -> Chat:
+    turns = [{"role": "user", "content": text}, {"role": "assistant", "content": intent}]
+    return [{"role": "system", "content": system}, *turns]
 
 
-def write_data(source: Path, folder: Path) -> None:
+def write_data(source: Path, folder: Path, system: str = SYSTEM) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     rng = random.Random(0)
     for split, count in EXAMPLES_PER_INTENT.items():
         intents = read_intents(source / f"{split}.csv")
-        chats = [make_chat(text, intent) for intent, texts in intents.items() for text in rng.sample(texts, count)]
+        chats = [make_chat(text, intent, system) for intent, texts in intents.items() for text in rng.sample(texts, count)]
         rng.shuffle(chats)
         (folder / f"{split}.jsonl").write_text("".join(json.dumps({"messages": chat}) + "\n" for chat in chats))
 
@@ -45,7 +46,7 @@ def read_chats(path: Path) -> list[Chat]:
     return [json.loads(line)["messages"] for line in path.read_text().splitlines()]
 
 
-def train_with_trl(folder: Path, epochs: float) -> None:
+def train_with_trl(folder: Path, epochs: float, packing: bool) -> None:
     from datasets import Dataset
     from peft import LoraConfig
     from trl import SFTConfig, SFTTrainer
@@ -53,7 +54,7 @@ def train_with_trl(folder: Path, epochs: float) -> None:
     data = Dataset.from_list([{"prompt": chat[:2], "completion": chat[2:]} for chat in read_chats(folder / "train.jsonl")])
     config = SFTConfig(output_dir=str(folder / "trl"), use_cpu=True, bf16=False, gradient_checkpointing=False, learning_rate=5e-4,
                        warmup_steps=5, num_train_epochs=epochs, save_strategy="no", report_to=[],
-                       model_init_kwargs={"dtype": "float32"})
+                       model_init_kwargs={"dtype": "float32"}, packing=packing, per_device_train_batch_size=1 if packing else 8)
     lora = LoraConfig(r=16, lora_alpha=32, target_modules="all-linear")
     trainer = SFTTrainer(MODEL, args=config, train_dataset=data, peft_config=lora)
     print("seconds", trainer.train().metrics["train_runtime"])
@@ -88,12 +89,13 @@ def main() -> None:
         command.add_argument("folder", type=Path, help="the task's working folder")
     data.add_argument("source", type=Path, help="the folder with BANKING77's train.csv and test.csv")
     baseline.add_argument("--epochs", type=float, default=1.0)
+    baseline.add_argument("--packing", action="store_true", help="one packed sequence of 1,024 tokens per step")
     scoring.add_argument("adapter", help="a PEFT adapter folder")
     arguments = parser.parse_args()
     if arguments.command == "data":
         write_data(arguments.source, arguments.folder)
     elif arguments.command == "trl":
-        train_with_trl(arguments.folder, arguments.epochs)
+        train_with_trl(arguments.folder, arguments.epochs, arguments.packing)
     else:
         score(arguments.folder, arguments.adapter)
 
