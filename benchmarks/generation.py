@@ -59,7 +59,7 @@ def main():
         first, speed = (statistics.median(column) for column in zip(*results))
         print(f"{side:10} {speed:6.1f} tokens/s, the first after {first:.2f} s")
     ratio = statistics.median(ours[1] / theirs[1] for ours, theirs in zip(*rows.values()))
-    print(f"Rhea / llama.cpp in the same round: {ratio:.2f} (wanted: 0.8)")
+    print(f"Rhea / llama.cpp in the same round: {ratio:.2f} (wanted: 1)")
 
 
 if __name__ == "__main__":

@@ -25,10 +25,12 @@ at::Tensor detached(const at::Tensor& x) {
   return x.defined() ? x.detach() : x;
 }
 
-// Few rows and no gradient, as when text is generated.
+// The inference path: see cpu/thin_gemm.h.
 at::Tensor thin_product(const at::Tensor& rows, const Weight& weight, const at::Tensor& bias, const LowRank* addition) {
   const WorkScope scope(Work::kMatmul, [&] {
-    return WorkAmount{.flops = 2.0 * static_cast<double>(rows.numel()) * static_cast<double>(weight.rows())};
+    const std::int64_t adapter = addition != nullptr ? addition->down.numel() + addition->up.numel() : 0;
+    return WorkAmount{.flops = 2.0 * static_cast<double>(rows.size(0)) *
+                               static_cast<double>(weight.rows() * weight.columns() + adapter)};
   });
   at::Tensor y = cpu::thin_gemm(rows, weight);
   if (addition != nullptr) {

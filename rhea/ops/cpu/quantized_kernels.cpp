@@ -104,9 +104,10 @@ struct PanelGroup {
 
 template <GgmlType type>
 HWY_INLINE void widen_block(const std::uint8_t* from, std::int64_t stride, int v, PanelGroup* out) {
+  constexpr int kGroups = ggml_block(type).elements / kGroup;
   const TransposedBlock<type> block(from, stride);
 #pragma GCC unroll 8
-  for (int group = 0; group < ggml_block(type).elements / kGroup; ++group) {
+  for (int group = 0; group < kGroups; ++group) {
 #pragma GCC unroll 16
     for (int pair = 0; pair < kPairs; ++pair) {
       out[group].pairs[pair][v] = widen<type>(block.bytes(group, pair / 2), pair % 2);

@@ -10,6 +10,7 @@
 #include <ATen/ops/zeros.h>
 
 #include <algorithm>
+#include <limits>
 #include <memory>
 
 namespace rhea::ops::cpu {
@@ -21,11 +22,15 @@ std::int64_t divide_up(std::int64_t n, std::int64_t step) {
   return (n + step - 1) / step;
 }
 
-std::int64_t max_rows(const at::Tensor& x) {
+// The packed GEMM overtakes these kernels where it multiplies in bf16, and for plain weights once packing is amortized.
+std::int64_t max_rows(const at::Tensor& x, const Weight& weight) {
   if (!is_inference()) {
     return 16;
   }
-  return x.scalar_type() == at::kBFloat16 && multiplies_bfloat16() ? 64 : 512;
+  if (x.scalar_type() == at::kBFloat16 && multiplies_bfloat16()) {
+    return 64;
+  }
+  return weight.blocks ? std::numeric_limits<std::int64_t>::max() : 512;
 }
 
 // Converts to fp32 and pads the rows with zeros to whole groups.
@@ -71,6 +76,14 @@ void multiply_float(const at::Tensor& x, const Weight& weight, float* y) {
   const auto multiply = weight_kernels(weight.type()).multiply;
   const WeightRows rows = weight.cpu_rows();
   const float* from = x.const_data_ptr<float>();
+  if (out <= QuantizedKernels::kRowMultiple) {  // a LoRA adapter's few rows cannot be split
+    at::parallel_for(0, count, kMinBlockRows, [&](std::int64_t begin, std::int64_t end) {
+      for (std::int64_t i = begin; i < end; i += kMinBlockRows) {
+        multiply(rows, 0, out, from + i * stride, stride, std::min(kMinBlockRows, end - i), y + i * out, out);
+      }
+    });
+    return;
+  }
   split_weight(x, out, [&](std::int64_t begin, std::int64_t end) {
     for (std::int64_t i = 0; i < count; i += step) {
       multiply(rows, begin, end, from + i * stride, stride, std::min(step, count - i), y + i * out, out);
@@ -81,7 +94,7 @@ void multiply_float(const at::Tensor& x, const Weight& weight, float* y) {
 }  // namespace
 
 bool is_thin(const at::Tensor& x, const Weight& weight) {
-  return x.size(0) <= max_rows(x) && x.is_cpu() && x.scalar_type() != at::kDouble && weight.has_kernels();
+  return x.size(0) <= max_rows(x, weight) && x.is_cpu() && x.scalar_type() != at::kDouble && weight.has_kernels();
 }
 
 at::Tensor thin_gemm(const at::Tensor& x, const Weight& weight) {
