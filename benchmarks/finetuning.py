@@ -15,7 +15,8 @@ from training import BIN, ROOT, Side, run_limited
 ROWS, TOKENS = 4, 512
 # name: {side: command}
 WORKS = {
-    "fp32": {"Rhea": ["float32", "float32"], "Rhea, Q4_1 weights": ["float32", "Q4_1"], "PEFT": "float32"},
+    "fp32": {"Rhea": ["float32", "float32"], "Rhea, int16 matmuls": ["int16", "float32"],
+             "Rhea, Q4_1 weights": ["float32", "Q4_1"], "PEFT": "float32"},
     "bf16": {"Rhea": ["bfloat16", "bfloat16"], "Rhea, Q4_1 weights": ["bfloat16", "Q4_1"], "PEFT": "bfloat16"},
 }
 

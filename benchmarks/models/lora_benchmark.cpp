@@ -1,6 +1,6 @@
 // Steps of LoRA fine-tuning on the 134M llama with random weights and tokens: the other side of benchmarks/peft_llama.py.
 //
-//   lora_benchmark DTYPE WEIGHTS ROWS TOKENS STEPS   (float32 or bfloat16; the same, or Q4_0, Q8_0, Q4_K, ...)
+//   lora_benchmark DTYPE WEIGHTS ROWS TOKENS STEPS   (float32, bfloat16 or int16; float32, bfloat16, Q4_0, Q8_0, Q4_K, ...)
 //
 // Prints one line of JSON: the seconds of each step.
 #include "rhea/models/build_model.h"
@@ -89,6 +89,9 @@ int main(int argc, char** argv) {
   model->materialize(at::kCPU, 0);
   model->set_compute_dtype(dtype == "bfloat16" ? at::kBFloat16 : at::kFloat);
   freeze(*model, weights);
+  for (Parameter& parameter : model->parameters()) {
+    parameter.int16_matmuls = dtype == "int16";
+  }
   const auto optimizer = build_optimizer({}, add_low_rank(*model));
   const at::Tensor tokens = at::randint(0, model->shape().vocab_size, {rows, length}, at::kLong);
   std::vector<double> seconds;

@@ -117,8 +117,8 @@ void validate(const FinetuneConfig& config, const Plan& plan) {
   Pretrained source{.name = config.model.path};
   source.args = read_model_args(config.model.path);
   const auto model = build_model(source, config.training.seq_len);
-  const MixedPrecision precision(config.training.mixed_precision_param, *model, at::kMeta);
   const at::Device device = planned_device(config, plan);
+  const MixedPrecision precision(resolve_precision(config.training.mixed_precision_param, device), *model, at::kMeta);
   fmt::print("model       {}: {} parameters\n", config.model.path, with_thousands(model->num_parameters()));
   fmt::print("batch       {}\n", describe_batch(config.training, ranks));
   fmt::print("memory      of a rank: {}\n", to_line(plan_finetuning(config, *model, ranks, device)));

@@ -4,25 +4,31 @@
 #include "rhea/core/error.h"
 
 #include <algorithm>
+#include <optional>
 #include "rhea/config/file_readers.h"
 #include "rhea/core/files.h"
 
 namespace rhea {
 namespace {
 
-// Returns whether `folder` holds a full fine-tune with checkpoints that uses LoRA's default rate, as earlier releases did.
-bool resumes_at_lora_rate(const std::filesystem::path& folder) {
+// Returns the config of the fine-tune in `folder`, if there is one with checkpoints to resume from.
+std::optional<FinetuneConfig> resumed_config(const std::filesystem::path& folder) {
   FinetuneConfig saved;
-  const double lora_rate = saved.optimizer.lr;
   KeyTable keys;
   saved.declare(keys);
   keys.allow_other_sections();
   try {
     read_config_file(keys, folder / "config.toml");
   } catch (const UsageError&) {
-    return false;  // no fine-tune is there
+    return std::nullopt;  // no fine-tune is there
   }
-  return saved.adapter.kind == "none" && saved.optimizer.lr == lora_rate && !names_in(folder / saved.checkpoint.folder).empty();
+  return names_in(folder / saved.checkpoint.folder).empty() ? std::nullopt : std::optional(saved);
+}
+
+// Returns whether `folder` holds a full fine-tune with checkpoints that uses LoRA's default rate, as earlier releases did.
+bool resumes_at_lora_rate(const std::filesystem::path& folder) {
+  const auto saved = resumed_config(folder);
+  return saved && saved->adapter.kind == "none" && saved->optimizer.lr == FinetuneConfig().optimizer.lr;
 }
 
 }  // namespace
@@ -71,6 +77,7 @@ FinetuneConfig::FinetuneConfig() {
   dataset.epochs = -1;
   training.local_batch_size = 1;
   training.seq_len = 1024;
+  training.mixed_precision_param = "auto";
   optimizer.lr = 5e-4;
   optimizer.beta2 = 0.999;
   optimizer.weight_decay = 0;
@@ -107,6 +114,20 @@ void settle_learning_rate(KeyTable& keys) {
   }
 }
 
+void settle_precision(KeyTable& keys) {
+  if (!keys.has_key("adapter.kind") || !keys.has_key("training.mixed_precision_param") || !keys.has_key("job.dump_folder")) {
+    return;
+  }
+  const Key& key = keys.require_key("training", "mixed_precision_param", "");
+  std::string& precision = *std::get<std::string*>(key.field);
+  if (key.is_given || precision != "auto") {
+    return;
+  }
+  if (const auto saved = resumed_config(*std::get<std::string*>(keys.require_key("job", "dump_folder", "").field))) {
+    precision = saved->training.mixed_precision_param;
+  }
+}
+
 bool configures_finetuning(const std::filesystem::path& config) {
   const std::string recipe = declared_recipe(config);
   return recipe.empty() ? config_sets(config, "adapter") || config_sets(config, "model.path") : recipe == "finetune";
@@ -140,6 +161,9 @@ void check_plan(const FinetuneConfig& config) {
   }
   if (adapter.kind == "none" && config.optimizer.loraplus_lr_ratio != 1) {
     fail_usage("optimizer.loraplus_lr_ratio = {} needs adapter.kind=lora: leave it out", config.optimizer.loraplus_lr_ratio);
+  }
+  if (adapter.kind == "none" && config.training.mixed_precision_param == "int16") {
+    fail_usage("training.mixed_precision_param=int16 applies to frozen weights, and adapter.kind=none has none: use auto");
   }
   if (config.result.dtype != "auto" && config.result_name() != "model") {
     fail_usage("result.dtype applies to model/: add result.merged_model=true. An adapter is always saved in float32");

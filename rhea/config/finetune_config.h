@@ -52,6 +52,10 @@ struct FinetuneConfig : TrainConfig {
 // Lowers the default of optimizer.lr for adapter.kind=none, where LoRA's rate would ruin the model. parse_config() calls it.
 void settle_learning_rate(KeyTable& keys);
 
+// Keeps the precision of a fine-tune that resumes, unless one is given: earlier releases defaulted to bfloat16. parse_config()
+// calls it.
+void settle_precision(KeyTable& keys);
+
 // Returns whether the file names this recipe in job.recipe or, without that key, has [adapter] or model.path.
 bool configures_finetuning(const std::filesystem::path& config);
 

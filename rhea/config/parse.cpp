@@ -189,6 +189,7 @@ bool parse_arguments(KeyTable& keys, const Program& program, std::span<const std
   apply_overrides(keys, rest);
   settle_recipe(keys, program.name);
   settle_learning_rate(keys);
+  settle_precision(keys);
   return true;
 }
 

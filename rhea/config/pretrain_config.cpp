@@ -39,6 +39,9 @@ void check_data(const PretrainConfig& config) {
 }
 
 void check_plan(const PretrainConfig& config) {
+  if (config.training.mixed_precision_param == "int16") {
+    fail_usage("training.mixed_precision_param=int16 applies to frozen weights, and pre-training has none: use auto");
+  }
   check_training(config, /*has_tokenizer=*/false);
   if (config.optimizer.loraplus_lr_ratio != 1) {
     fail_usage("optimizer.loraplus_lr_ratio is for finetune: pre-training has no LoRA adapter");

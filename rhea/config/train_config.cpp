@@ -107,8 +107,10 @@ void TrainingConfig::declare(KeyTable& keys) {
   keys.add("max_norm", &max_norm,
            "clip gradients to this norm; smaller values tame spikes but slow down learning; 0: no clipping", at_least(0));
   keys.add("norm_type", &norm_type, "the norm that max_norm limits", one_of({"2", "inf"}));
-  keys.add("mixed_precision_param", &mixed_precision_param, "precision of activations and matmuls; weights are always float32",
-           one_of({"float32", "bfloat16", "float16"}));
+  keys.add("mixed_precision_param", &mixed_precision_param,
+           "precision of activations and matmuls; trained weights are always float32. int16: float32 with int16 matmuls for "
+           "frozen weights, for LoRA on CPUs; auto: the fastest on this device",
+           one_of({"float32", "bfloat16", "float16", "int16", "auto"}));
   keys.add("accumulate_unsharded", &accumulate_unsharded,
            "with sharded weights and several microbatches a step: sum the gradients over the ranks once a step instead of after "
            "each microbatch; less traffic, but each rank holds all gradients");

@@ -1,6 +1,7 @@
 #include "rhea/ops/peak_speed.h"
 
 #include "rhea/core/clock.h"
+#include "rhea/ops/cpu/int16_gemm.h"
 #include "rhea/ops/gemm.h"
 
 #include <ATen/Parallel.h>
@@ -31,6 +32,16 @@ double speed_of_products(c10::Device device, c10::ScalarType dtype, std::int64_t
   return best_speed(flops, /*tries=*/8, [&] { multiply(a, b, dtype).select(0, 0).select(0, 0).item<double>(); }, seconds);
 }
 
+double sum_over_threads(const std::function<double()>& measure) {
+  std::vector<double> speeds(at::get_num_threads());
+  at::parallel_for(0, at::get_num_threads(), 1, [&](std::int64_t begin, std::int64_t end) {
+    for (std::int64_t thread = begin; thread < end; ++thread) {
+      speeds[thread] = measure();
+    }
+  });
+  return std::accumulate(speeds.begin(), speeds.end(), 0.0);
+}
+
 }  // namespace
 
 double best_speed(double work, int tries, const std::function<void()>& run, const std::function<double()>& seconds) {
@@ -47,13 +58,14 @@ double measure_gemm_peak(c10::Device device, c10::ScalarType dtype) {
   if (!device.is_cpu()) {
     return speed_of_products(device, dtype, 4096, monotonic_seconds);
   }
-  std::vector<double> speeds(at::get_num_threads());
-  at::parallel_for(0, at::get_num_threads(), 1, [&](std::int64_t begin, std::int64_t end) {
-    for (std::int64_t thread = begin; thread < end; ++thread) {
-      speeds[thread] = speed_of_products(device, dtype, 512, thread_seconds);
-    }
-  });
-  return std::accumulate(speeds.begin(), speeds.end(), 0.0);
+  return sum_over_threads([&] { return speed_of_products(device, dtype, 512, thread_seconds); });
+}
+
+double measure_int16_gemm_peak() {
+  constexpr std::int64_t kRows = 1536, kSize = 512;  // enough rows to amortize quantizing the weight
+  const at::Tensor a = at::full({kRows, kSize}, 0.5F, at::kFloat), weight = at::full({kSize, kSize}, 0.25F, at::kFloat);
+  const auto multiply = [&] { cpu::int16_gemm(a, weight, /*transposed=*/true); };
+  return sum_over_threads([&] { return best_speed(2.0 * kRows * kSize * kSize, /*tries=*/4, multiply, thread_seconds); });
 }
 
 double measure_memory_bandwidth(c10::Device device) {

@@ -1,5 +1,7 @@
 #include "rhea/ops/weight_gemm.h"
 
+#include "rhea/ops/cpu/int16_gemm.h"
+
 #include <ATen/ops/empty.h>
 
 #include <algorithm>
@@ -40,6 +42,9 @@ at::Tensor multiply_panels(const at::Tensor& a, const Weight& weight, bool trans
 
 at::Tensor multiply_weight(const at::Tensor& a, const Weight& weight, bool transposed, at::ScalarType dtype,
                            const LowRankTerm* term) {
+  if (weight.int16_matmuls && a.scalar_type() == at::kFloat && weight.has_kernels() && cpu::has_int16_gemm()) {
+    return cpu::int16_gemm(a, weight, transposed, term).to(dtype);
+  }
   if (is_read_whole(a, weight)) {
     return multiply(a, transposed ? weight.tensor.t() : weight.tensor, dtype, term);
   }

@@ -3,12 +3,16 @@
 #include "rhea/core/error.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/models/model.h"
+#include "rhea/ops/cpu/instruction_sets.h"
+#include "rhea/ops/cpu/int16_gemm.h"
+
+#include <algorithm>
 
 namespace rhea {
 namespace {
 
 at::ScalarType dtype_of(std::string_view name) {
-  if (name == "float32") {
+  if (name == "float32" || name == "int16") {
     return at::kFloat;
   }
   if (name == "bfloat16") {
@@ -17,13 +21,30 @@ at::ScalarType dtype_of(std::string_view name) {
   if (name == "float16") {
     return at::kHalf;
   }
-  fail_usage("training.mixed_precision_param = \"{}\": expected float32, bfloat16 or float16", name);
+  fail_usage("training.mixed_precision_param = \"{}\": expected float32, bfloat16, float16, int16 or auto", name);
 }
 
 }  // namespace
 
+std::string_view resolve_precision(std::string_view name, at::Device device) {
+  if (name != "auto") {
+    return name;
+  }
+  if (device.is_cuda() || ops::cpu::multiplies_bfloat16()) {
+    return "bfloat16";
+  }
+  return ops::cpu::int16_gemm_is_faster() ? "int16" : "float32";
+}
+
 MixedPrecision::MixedPrecision(std::string_view name, Model& model, at::Device device) {
-  model.set_compute_dtype(dtype_of(name));
+  const std::string_view chosen = resolve_precision(name, device);
+  if (chosen == "int16" && (device.is_cuda() || !ops::cpu::has_int16_gemm())) {
+    fail_usage("training.mixed_precision_param=int16 needs a CPU with SIMD instructions: use auto on this device");
+  }
+  model.set_compute_dtype(dtype_of(chosen));
+  for (Parameter& parameter : model.parameters()) {
+    parameter.int16_matmuls = chosen == "int16";
+  }
   if (model.compute_dtype() == at::kHalf) {
     scaler_.emplace(LossScaleOptions{}, device);
   }
@@ -59,6 +80,10 @@ void MixedPrecision::load_state(const LossScaleState& state) {
   if (scaler_) {
     scaler_->load_state(state);
   }
+}
+
+bool uses_int16_matmuls(const Model& model) {
+  return std::ranges::any_of(model.parameters(), [](const Parameter& parameter) { return parameter.weight().int16_matmuls; });
 }
 
 }  // namespace rhea

@@ -17,7 +17,8 @@ class ProcessGroup;
 
 class MixedPrecision {
  public:
-  // "float32", "bfloat16" or "float16" (UsageError else); only float16 scales the loss. Sets the model's compute dtype.
+  // "float32", "bfloat16", "float16", "int16" or "auto" (UsageError else); only float16 scales the loss. Sets the model's compute
+  // dtype. int16 is float32 with int16 matmuls for frozen weights, on CPUs only; auto is the fastest on the device.
   // The model may still be on the meta device; `device` is where it will compute.
   // Without a loss scale all functions below are no-ops.
   MixedPrecision(std::string_view name, Model& model, at::Device device);
@@ -41,5 +42,11 @@ class MixedPrecision {
   std::optional<LossScaler> scaler_;
   at::Tensor overflow_;
 };
+
+// Returns what "auto" means on the device (for the meta device, on this CPU), and any other name unchanged.
+std::string_view resolve_precision(std::string_view name, at::Device device);
+
+// Returns whether a frozen weight of the model is multiplied in int16.
+bool uses_int16_matmuls(const Model& model);
 
 }  // namespace rhea

@@ -14,6 +14,7 @@
 #include "rhea/tokenizers/tokenizer.h"
 #include "rhea/train/build.h"
 #include "rhea/train/memory/device_memory.h"
+#include "rhea/train/mixed_precision.h"
 #include "rhea/train/step.h"
 #include "rhea/train/tokenizer_files.h"
 #include "rhea/train/validate.h"
@@ -30,8 +31,11 @@ namespace {
 namespace fs = std::filesystem;
 
 // The device's peak: from its data sheet, or measured where there is none.
-double peak_of(const World& world, at::ScalarType dtype) {
-  return world.device().is_cpu() ? ops::measure_gemm_peak(world.device(), dtype) : peak_flops(world.device_name()).value_or(-1.0);
+double peak_of(const World& world, at::ScalarType dtype, bool int16) {
+  if (!world.device().is_cpu()) {
+    return peak_flops(world.device_name()).value_or(-1.0);
+  }
+  return int16 ? ops::measure_int16_gemm_peak() : ops::measure_gemm_peak(world.device(), dtype);
 }
 
 std::string describe_flops_per_second(double rate) {
@@ -60,7 +64,9 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
                std::optional<std::int64_t> resumed_step)
     : config_(config),
       world_(world),
-      peak_flops_([&world, dtype = model.compute_dtype()] { return world.rank() == 0 ? peak_of(world, dtype) : -1.0; }),
+      peak_flops_([&world, dtype = model.compute_dtype(), int16 = uses_int16_matmuls(model)] {
+        return world.rank() == 0 ? peak_of(world, dtype, int16) : -1.0;
+      }),
       plan_(plan_memory(model, memory_plan_options(config, model, world.size(), world.device()))),
       resumed_step_(resumed_step),
       meter_(monotonic_seconds()) {

@@ -114,6 +114,11 @@ TEST_P(FrozenWeight, LinearMatchesTheReferenceWithItsGradient) {
   const at::Tensor bias = random_tensor({300}, 2);
   expect_matches(op, plain, {random_tensor({40, 512}, 3), at::Tensor()}, kFloatTolerance);
   expect_matches(op, plain, {random_tensor({40, 512}, 3), bias}, kFloatTolerance);
+  // Both operands are rounded to int16: see int16_gemm_test.cpp.
+  const Op int16 = [&](const std::vector<at::Tensor>& in) {
+    return linear(in[0], Weight(weight.tensor, weight.blocks, {}, true), in[1]);
+  };
+  expect_matches(int16, plain, {random_tensor({40, 512}, 3), bias}, 4e-4);
   // The weight is rounded to bf16 for the product.
   expect_matches(op, plain, {random_tensor({40, 512}, 3, at::kBFloat16), at::Tensor()}, 2 * kBFloat16Tolerance);
 }

@@ -1,0 +1,142 @@
+#include "rhea/ops/cpu/int16_gemm.h"
+
+#include "rhea/core/work_meter.h"
+#include "rhea/ops/cpu/instruction_sets.h"
+#include "rhea/ops/cpu/int16_kernels.h"
+
+#include <ATen/Parallel.h>
+#include <ATen/ops/empty.h>
+
+#include <algorithm>
+#include <atomic>
+#include <vector>
+
+namespace rhea::ops::cpu {
+namespace {
+
+constexpr std::int64_t kChunk = Int16Kernels::kChunkColumns;
+constexpr std::int64_t kMaxRange = 2048;  // a quantized chunk of the weight then stays in the L2 cache
+
+std::int64_t divide_up(std::int64_t n, std::int64_t step) {
+  return (n + step - 1) / step;
+}
+
+// Returns the length of the fewest equal parts of `size` that are multiples of 32 and at most `limit`.
+std::int64_t even_part(std::int64_t size, std::int64_t limit) {
+  return divide_up(divide_up(size, 32), divide_up(size, limit)) * 32;
+}
+
+InnerRange inner_range(std::int64_t first, std::int64_t size) {
+  const std::int64_t depth = even_part(size, InnerRange::kMaxDepth);
+  return {.first = first, .size = size, .blocks = divide_up(size, depth), .depth = depth};
+}
+
+// Memory for `count` operands of `width` rows or columns each.
+class Int16Buffer {
+ public:
+  Int16Buffer(std::int64_t count, std::int64_t width, const InnerRange& range)
+      : steps_(at::empty({count, range.blocks * range.depth * width}, at::kShort)),
+        scales_(at::empty({count, range.blocks * width}, at::kFloat)) {}
+
+  Int16Operand operator[](std::int64_t i) const {
+    return {steps_.mutable_data_ptr<std::int16_t>() + i * steps_.size(1),
+            scales_.mutable_data_ptr<float>() + i * scales_.size(1)};
+  }
+
+ private:
+  at::Tensor steps_, scales_;
+};
+
+struct Int16Matmul {
+  const Int16Kernels& kernels;
+  at::Tensor a, result;
+  const Weight& weight;
+  bool transposed;
+  LowRankTerm term;  // contiguous, or undefined
+
+  void add_range(const InnerRange& range) const {
+    const Int16Buffer tiles = pack_tiles(range);
+    const std::int64_t chunks = divide_up(result.size(1), kChunk),
+                       threads = std::min<std::int64_t>(at::get_num_threads(), chunks);
+    const Int16Buffer packed(threads, kChunk, range);
+    const auto pack = transposed ? kernels.pack_weight_rows : kernels.pack_weight_columns;
+    std::atomic<std::int64_t> next = 0;  // balances threads that wake late or share their core
+    at::parallel_for(0, threads, 1, [&](std::int64_t thread, std::int64_t /*end*/) {
+      for (std::int64_t chunk = next++; chunk < chunks; chunk = next++) {
+        const std::int64_t first = chunk * kChunk, width = std::min(kChunk, result.size(1) - first);
+        pack(weight.cpu_rows(), weight_kernels(weight.type()), first, width, range, packed[thread]);
+        multiply_columns(tiles, packed[thread], range, first, width);
+      }
+    });
+  }
+
+  Int16Buffer pack_tiles(const InnerRange& range) const {
+    const std::int64_t rows = a.size(0), step = kernels.tile_rows;
+    Int16Buffer tiles(divide_up(rows, step), step, range);
+    at::parallel_for(0, divide_up(rows, step), 16, [&](std::int64_t begin, std::int64_t end) {
+      for (std::int64_t i = begin; i < end; ++i) {
+        const float* first = a.const_data_ptr<float>() + i * step * a.stride(0);
+        kernels.pack_tile(first, a.stride(0), std::min(step, rows - i * step), range, tiles[i]);
+      }
+    });
+    return tiles;
+  }
+
+  void multiply_columns(const Int16Buffer& tiles, Int16Operand chunk, const InnerRange& range, std::int64_t first,
+                        std::int64_t width) const {
+    const std::int64_t rows = result.size(0), columns = result.size(1), step = kernels.tile_rows;
+    const std::int64_t rank = range.first == 0 && term.left.defined() ? term.left.size(1) : 0;
+    std::vector<float> right(static_cast<std::size_t>(rank * kChunk));
+    for (std::int64_t r = 0; r < rank; ++r) {
+      std::copy_n(term.right.const_data_ptr<float>() + r * columns + first, width, right.begin() + r * kChunk);
+    }
+    const float* left = rank > 0 ? term.left.const_data_ptr<float>() : nullptr;
+    float* c = result.mutable_data_ptr<float>() + first;
+    for (std::int64_t row = 0; row < rows; row += step) {
+      kernels.multiply(tiles[row / step], chunk, range, {left + row * rank, right.data(), rank},
+                       {c + row * columns, columns, std::min(step, rows - row), width, /*accumulate=*/range.first > 0});
+    }
+  }
+};
+
+}  // namespace
+
+bool has_int16_gemm() {
+  return int16_kernels() != nullptr;
+}
+
+bool int16_gemm_is_faster() {
+#if defined(__x86_64__)
+  // Without VNNI, a multiply and an add replace two FMAs. That gains only with more than two vector pipes: not with AVX-512, and
+  // not on AMD before Zen 3, which has a single integer multiplier.
+  const bool is_early_amd = __builtin_cpu_is("amdfam15h") || __builtin_cpu_is("amdfam17h");
+  return has_int16_gemm() && (has_avx512() ? has_avx512_vnni() : __builtin_cpu_supports("avx2") && !is_early_amd);
+#else
+  return false;
+#endif
+}
+
+at::Tensor int16_gemm(const at::Tensor& a, const Weight& weight, bool transposed, const LowRankTerm* term) {
+  const std::int64_t inner = a.size(1), columns = transposed ? weight.rows() : weight.columns();
+  const WorkScope scope(Work::kMatmul, [&] {
+    const std::int64_t per_column = a.numel() + (term != nullptr ? term->left.numel() : 0);
+    return WorkAmount{.flops = 2.0 * static_cast<double>(per_column) * static_cast<double>(columns)};
+  });
+  const Int16Matmul matmul{
+      .kernels = *int16_kernels(),
+      .a = a.stride(1) == 1 ? a : a.contiguous(),
+      .result = at::empty({a.size(0), columns}, a.options()),
+      .weight = weight,
+      .transposed = transposed,
+      .term = term != nullptr ? LowRankTerm{term->left.contiguous(), term->right.contiguous()} : LowRankTerm()};
+  if (a.numel() == 0 || columns == 0) {
+    return matmul.result.zero_();
+  }
+  const std::int64_t step = even_part(inner, kMaxRange);
+  for (std::int64_t first = 0; first < inner; first += step) {
+    matmul.add_range(inner_range(first, std::min(step, inner - first)));
+  }
+  return matmul.result;
+}
+
+}  // namespace rhea::ops::cpu

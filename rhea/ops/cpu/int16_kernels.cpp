@@ -1,0 +1,277 @@
+#undef HWY_TARGET_INCLUDE
+#define HWY_TARGET_INCLUDE "rhea/ops/cpu/int16_kernels.cpp"
+#include "rhea/ops/cpu/instruction_sets.h"
+
+#include <hwy/foreach_target.h>
+
+#include "rhea/ops/cpu/int16_kernels.h"
+#include "rhea/ops/cpu/int16_pairs-inl.h"
+
+#include <algorithm>
+
+HWY_BEFORE_NAMESPACE();
+namespace rhea::ops::cpu {
+namespace HWY_NAMESPACE {
+#if HWY_TARGET == HWY_SCALAR
+
+const Int16Kernels* int16_kernels_of() {
+  return nullptr;
+}
+
+#else
+
+// A tile is stored as [groups of 32, kRows, 32], and a chunk as [panels, pairs, kPanel, 2].
+constexpr int kRows = HWY_TARGET == HWY_AVX3 ? 12 : 6;
+constexpr std::int64_t kPanel = 2 * kLanes, kChunk = Int16Kernels::kChunkColumns, kMaxDepth = InnerRange::kMaxDepth;
+
+// The largest magnitude and the sum of squares, in each lane.
+struct Magnitudes {
+  HWY_INLINE Magnitudes() : largest(hn::Zero(Lanes())), squares(hn::Zero(Lanes())) {}
+  Floats largest, squares;
+
+  HWY_INLINE void add(Floats x) {
+    largest = hn::Max(largest, hn::Abs(x));
+    squares = hn::MulAdd(x, x, squares);
+  }
+
+  // Returns the smallest step that keeps the values in int16 and their norm, after rounding, below sqrt(2^31) = 46341.
+  HWY_INLINE Floats step() const {
+    const Lanes d;
+    static_assert(kMaxDepth <= 18 * 18);
+    const auto squares_fit = hn::And(hn::Gt(largest, hn::Set(d, 1e-15F)), hn::Lt(largest, hn::Set(d, 1e15F)));
+    const Floats by_norm = hn::IfThenElse(squares_fit, hn::Mul(hn::Sqrt(squares), hn::Set(d, 1 / 46300.0F)),
+                                          hn::Mul(largest, hn::Set(d, 18 / 46300.0F)));
+    return hn::IfThenElse(hn::IsNaN(squares), squares, hn::Max(by_norm, hn::Mul(largest, hn::Set(d, 1 / 32767.0F))));
+  }
+};
+
+HWY_INLINE Floats reciprocal_or_zero(Floats step) {
+  return hn::IfThenElseZero(hn::Gt(step, hn::Set(Lanes(), 1e-37F)), hn::Div(hn::Set(Lanes(), 1.0F), step));
+}
+
+// Quantizes `depth` values into groups of 32 that lie group_stride apart, and returns their step.
+HWY_INLINE float quantize_block(const float* x, std::int64_t depth, std::int16_t* out, std::int64_t group_stride) {
+  const Lanes d;
+  const hn::Rebind<std::int16_t, Lanes> narrow;
+  Magnitudes even, odd;
+  for (std::int64_t k = 0; k < depth; k += 2 * kLanes) {
+    even.add(hn::LoadU(d, x + k));
+    odd.add(hn::LoadU(d, x + k + kLanes));
+  }
+  even.largest = hn::MaxOfLanes(d, hn::Max(even.largest, odd.largest));
+  even.squares = hn::SumOfLanes(d, hn::Add(even.squares, odd.squares));
+  const Floats step = even.step(), factor = reciprocal_or_zero(step);
+  for (std::int64_t k = 0; k < depth; k += kGroup, out += group_stride) {
+#pragma GCC unroll 8
+    for (std::int64_t i = 0; i < kGroup; i += kLanes) {
+      hn::StoreU(hn::DemoteTo(narrow, hn::NearestInt(hn::Mul(hn::LoadU(d, x + k + i), factor))), narrow, out + i);
+    }
+  }
+  return hn::GetLane(step);
+}
+
+std::int64_t values_in_block(const InnerRange& range, std::int64_t block) {
+  return std::clamp<std::int64_t>(range.size - block * range.depth, 0, range.depth);
+}
+
+void pack_tile(const float* x, std::int64_t stride, std::int64_t count, const InnerRange& range, Int16Operand out) {
+  alignas(64) float padded[kMaxDepth];
+  for (std::int64_t row = 0; row < kRows; ++row) {
+    for (std::int64_t block = 0; block < range.blocks; ++block) {
+      const std::int64_t size = row < count ? values_in_block(range, block) : 0;
+      const float* from = size > 0 ? x + row * stride + range.first + block * range.depth : x;
+      if (size < range.depth) {
+        std::fill(std::copy_n(from, size, padded), padded + range.depth, 0.0F);
+        from = padded;
+      }
+      out.scales[block * kRows + row] =
+          quantize_block(from, range.depth, out.steps + block * range.depth * kRows + row * kGroup, kRows * kGroup);
+    }
+  }
+}
+
+// Returns where the first pair of a column's block is stored. Its next pairs follow 2 * kPanel apart.
+HWY_INLINE std::int16_t* column_start(Int16Operand chunk, const InnerRange& range, std::int64_t column, std::int64_t block) {
+  return chunk.steps + (column / kPanel * range.blocks + block) * range.depth * kPanel + column % kPanel * 2;
+}
+
+void pack_weight_rows(const WeightRows& weight, const WeightKernels& reader, std::int64_t first, std::int64_t count,
+                      const InnerRange& range, Int16Operand out) {
+  alignas(64) float values[kLanes][kMaxDepth];
+  alignas(64) std::int16_t steps[kLanes][kMaxDepth];
+  for (std::int64_t column = 0; column < kChunk; column += kLanes) {
+    for (std::int64_t block = 0; block < range.blocks; ++block) {
+      for (std::int64_t i = 0; i < kLanes; ++i) {
+        const std::int64_t size = column + i < count ? values_in_block(range, block) : 0;
+        if (size > 0) {
+          reader.unpack_floats(weight.data + (first + column + i) * weight.stride, range.first + block * range.depth, size,
+                               values[i]);
+        }
+        std::fill(values[i] + size, values[i] + range.depth, 0.0F);
+      }
+      for (std::int64_t i = 0; i < kLanes; ++i) {
+        out.scales[block * kChunk + column + i] = quantize_block(values[i], range.depth, steps[i], kGroup);
+      }
+      std::int16_t* to = column_start(out, range, column, block);
+      for (std::int64_t k = 0; k < range.depth; k += 8) {
+        Words pairs[4];
+        load_transposed(reinterpret_cast<const std::uint8_t*>(steps[0] + k), sizeof(steps[0]), pairs);
+#pragma GCC unroll 4
+        for (std::int64_t i = 0; i < 4; ++i) {
+          hn::StoreU(hn::BitCast(PairLanes(), pairs[i]), PairLanes(), to + (k + 2 * i) * kPanel);
+        }
+      }
+    }
+  }
+}
+
+// Quantizes kLanes columns of values [depth, kChunk], and returns their steps.
+HWY_INLINE Floats quantize_columns(const float* values, std::int64_t depth, std::int16_t* to) {
+  const Lanes d;
+  Magnitudes even, odd;
+  for (std::int64_t k = 0; k < depth; k += 2) {
+    even.add(hn::Load(d, values + k * kChunk));
+    odd.add(hn::Load(d, values + (k + 1) * kChunk));
+  }
+  even.largest = hn::Max(even.largest, odd.largest);
+  even.squares = hn::Add(even.squares, odd.squares);
+  const Floats step = even.step(), factor = reciprocal_or_zero(step);
+  for (std::int64_t k = 0; k < depth; k += 2) {
+    const auto low = hn::NearestInt(hn::Mul(hn::Load(d, values + k * kChunk), factor));
+    const auto high = hn::NearestInt(hn::Mul(hn::Load(d, values + (k + 1) * kChunk), factor));
+    const auto both = hn::Or(hn::And(low, hn::Set(IntLanes(), 0xFFFF)), hn::ShiftLeft<16>(high));
+    hn::StoreU(hn::BitCast(PairLanes(), both), PairLanes(), to + k * kPanel);
+  }
+  return step;
+}
+
+void pack_weight_columns(const WeightRows& weight, const WeightKernels& reader, std::int64_t first, std::int64_t count,
+                         const InnerRange& range, Int16Operand out) {
+  constexpr std::int64_t kRowsAhead = 16;
+  const std::int64_t ahead = kRowsAhead * weight.stride + weight.stride * first / weight.columns;
+  const std::int64_t bytes = std::min(weight.stride * count / weight.columns, 4 * kChunk);
+  alignas(64) float values[kMaxDepth][kChunk];
+  for (std::int64_t block = 0; block < range.blocks; ++block) {
+    const std::int64_t size = values_in_block(range, block);
+    for (std::int64_t k = 0; k < size; ++k) {
+      const std::uint8_t* row = weight.data + (range.first + block * range.depth + k) * weight.stride;
+      for (std::int64_t i = 0; i <= bytes; i += 64) {
+        hwy::Prefetch(row + ahead + i);
+      }
+      reader.unpack_floats(row, first, count, values[k]);
+    }
+    for (std::int64_t k = 0; k < range.depth; ++k) {
+      std::fill(values[k] + (k < size ? count : 0), values[k] + kChunk, 0.0F);
+    }
+    for (std::int64_t column = 0; column < kChunk; column += kLanes) {
+      const Floats step = quantize_columns(values[0] + column, range.depth, column_start(out, range, column, block));
+      hn::StoreU(step, Lanes(), out.scales + block * kChunk + column);
+    }
+  }
+}
+
+// Writes one panel of the low-rank term to sums [kRows, kChunk].
+HWY_INLINE void start_panel(const TileTerm& term, std::int64_t rows, std::int64_t column, float* sums) {
+  const Lanes d;
+  constexpr int kSums = 2 * kRows;
+  Floats own[kSums];
+#pragma GCC unroll 24
+  for (Floats& sum : own) {
+    sum = hn::Zero(d);
+  }
+  for (std::int64_t r = 0; r < term.rank; ++r) {
+#pragma GCC unroll 24
+    for (std::int64_t i = 0; i < kSums; ++i) {
+      const Floats right = hn::LoadU(d, term.right + r * kChunk + column + i % 2 * kLanes);
+      own[i] = hn::MulAdd(hn::Set(d, term.left[std::min(i / 2, rows - 1) * term.rank + r]), right, own[i]);
+    }
+  }
+#pragma GCC unroll 24
+  for (std::int64_t i = 0; i < kSums; ++i) {
+    hn::Store(own[i], d, sums + i / 2 * kChunk + column + i % 2 * kLanes);
+  }
+}
+
+// Adds the product of one block of a tile and a panel to sums [kRows, kChunk].
+template <bool vnni>
+HWY_NOINLINE void add_block(Int16Operand tile, Int16Operand panel, std::int64_t depth, float* sums) {
+  const Lanes d;
+  constexpr std::int64_t kAhead = 1024;  // tiles come from the last-level cache, one after the other
+  PairAccumulators<vnni, 2 * kRows> products;
+  const std::int16_t* b = panel.steps;
+  for (const std::int16_t* a = tile.steps; a < tile.steps + depth * kRows; a += kRows * kGroup) {
+#pragma GCC unroll 16
+    for (std::int64_t k = 0; k < kGroup; k += 2, b += 2 * kPanel) {
+      prefetch<2 * kRows * sizeof(*a)>(reinterpret_cast<const std::uint8_t*>(a + k * kRows + kAhead));
+      const Pairs left = hn::LoadU(PairLanes(), b), right = hn::LoadU(PairLanes(), b + kPanel);
+#pragma GCC unroll 12
+      for (int i = 0; i < kRows; ++i) {
+        const Pairs x = broadcast_pair(a + i * kGroup + k);
+        products.add(2 * i, left, x);
+        products.add(2 * i + 1, right, x);
+      }
+    }
+  }
+#pragma GCC unroll 24
+  for (int i = 0; i < 2 * kRows; ++i) {
+    float* to = sums + i / 2 * kChunk + i % 2 * kLanes;
+    const Floats scale = hn::Mul(hn::Set(d, tile.scales[i / 2]), hn::LoadU(d, panel.scales + i % 2 * kLanes));
+    hn::StoreU(hn::MulAdd(hn::ConvertTo(d, products.total(i)), scale, hn::LoadU(d, to)), d, to);
+  }
+}
+
+HWY_INLINE void store_row(const float* sums, std::int64_t count, bool accumulate, float* to) {
+  const Lanes d;
+  std::int64_t i = 0;
+  for (; i + kLanes <= count; i += kLanes) {
+    hn::StoreU(accumulate ? hn::Add(hn::Load(d, sums + i), hn::LoadU(d, to + i)) : hn::Load(d, sums + i), d, to + i);
+  }
+  for (; i < count; ++i) {
+    to[i] = accumulate ? sums[i] + to[i] : sums[i];
+  }
+}
+
+template <bool vnni>
+void multiply_chunk(Int16Operand tile, Int16Operand chunk, const InnerRange& range, const TileTerm& term,
+                    const TileTarget& target) {
+  alignas(64) float sums[kRows][kChunk];
+  for (std::int64_t column = 0; column < target.columns; column += kPanel) {
+    for (std::int64_t row = 0; row < target.rows; ++row) {
+      prefetch<kPanel * sizeof(float)>(reinterpret_cast<const std::uint8_t*>(target.data + row * target.stride + column));
+    }
+    start_panel(term, target.rows, column, sums[0]);
+    for (std::int64_t block = 0; block < range.blocks; ++block) {
+      add_block<vnni>({tile.steps + block * range.depth * kRows, tile.scales + block * kRows},
+                      {column_start(chunk, range, column, block), chunk.scales + block * kChunk + column}, range.depth,
+                      sums[0] + column);
+    }
+  }
+  for (std::int64_t row = 0; row < target.rows; ++row) {
+    store_row(sums[row], target.columns, target.accumulate, target.data + row * target.stride);
+  }
+}
+
+const Int16Kernels* int16_kernels_of() {
+  static constexpr Int16Kernels kPortable{kRows, pack_tile, pack_weight_rows, pack_weight_columns, multiply_chunk<false>};
+  static constexpr Int16Kernels kVnni{kRows, pack_tile, pack_weight_rows, pack_weight_columns,
+                                      multiply_chunk<HWY_TARGET == HWY_AVX3>};
+  return has_avx512_vnni() ? &kVnni : &kPortable;
+}
+
+#endif
+// NOLINTNEXTLINE(google-readability-namespace-comments)
+}  // namespace HWY_NAMESPACE
+}  // namespace rhea::ops::cpu
+HWY_AFTER_NAMESPACE();
+
+#if HWY_ONCE
+namespace rhea::ops::cpu {
+
+HWY_EXPORT(int16_kernels_of);
+
+const Int16Kernels* int16_kernels() {
+  return HWY_DYNAMIC_DISPATCH(int16_kernels_of)();
+}
+
+}  // namespace rhea::ops::cpu
+#endif

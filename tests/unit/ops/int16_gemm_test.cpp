@@ -1,0 +1,120 @@
+#include "rhea/ops/cpu/int16_gemm.h"
+
+#include "compare.h"
+#include "rhea/ops/cross_entropy.h"
+#include "rhea/ops/embedding.h"
+#include "rhea/ops/linear.h"
+#include "rhea/ops/reference.h"
+
+#include <ATen/Parallel.h>
+#include <ATen/TensorOperators.h>
+#include <ATen/ops/arange.h>
+#include <ATen/ops/full.h>
+#include <ATen/ops/zeros.h>
+#include <c10/util/ScopeExit.h>
+#include <gtest/gtest.h>
+
+#include <array>
+#include <limits>
+
+namespace rhea::ops {
+namespace {
+
+// A block of 320 values with norm 46300 has an RMS of 2588 steps, and rounding errs by 0.29 steps: 1.1e-4 per operand, 1.6e-4
+// for two. The tolerance leaves room for the maximum over a matrix.
+constexpr double kInt16Tolerance = 4e-4;
+
+void on_each_int16_kernel(const std::function<void()>& check) {
+  on_each_instruction_set([&] {
+    if (cpu::has_int16_gemm()) {
+      check();
+    }
+  });
+}
+
+at::Tensor exact_product(const at::Tensor& a, const at::Tensor& b) {
+  return a.to(at::kDouble).mm(b.to(at::kDouble));
+}
+
+Weight int16_weight(const at::Tensor& matrix) {
+  return {matrix, {}, {}, /*int16=*/true};
+}
+
+// Partial tiles, chunks and blocks, and more than one range of the inner dimension.
+TEST(Int16Gemm, MatchesFloat64InBothDirections) {
+  for (const auto& [m, k, n] : {std::array<std::int64_t, 3>{1, 5, 3}, {25, 333, 130}, {13, 4200, 70}}) {
+    const at::Tensor a = random_tensor({k, m}, 1).t(), b = random_tensor({k, n}, 2).to(at::kBFloat16);
+    const cpu::LowRankTerm term{random_tensor({m, 3}, 3), random_tensor({n, 3}, 4).t()};
+    const at::Tensor expected = exact_product(a, b) + exact_product(term.left, term.right);
+    on_each_int16_kernel([&] {
+      EXPECT_LE(relative_error(cpu::int16_gemm(a, b, /*transposed=*/false, &term), expected), kInt16Tolerance);
+      EXPECT_LE(relative_error(cpu::int16_gemm(a, b.t().contiguous(), /*transposed=*/true, &term), expected), kInt16Tolerance);
+    });
+  }
+}
+
+// Parallel vectors reach the Cauchy-Schwarz bound. At the extreme sizes their squares leave fp32's range.
+TEST(Int16Gemm, DoesNotOverflow) {
+  for (const float size : {1e-25F, 1.0F, 1e25F}) {
+    for (const std::int64_t k : {1, 2, 3, 320, 640}) {
+      const at::Tensor a = at::full({2, k}, size), b = at::full({k, k}, -3.0F);
+      on_each_int16_kernel([&] {
+        for (const bool transposed : {false, true}) {
+          EXPECT_LE(relative_error(cpu::int16_gemm(a, b, transposed), exact_product(a, b)), kInt16Tolerance) << size << " " << k;
+        }
+      });
+    }
+  }
+}
+
+TEST(Int16Gemm, KeepsZerosAndNonFiniteRowsApart) {
+  const at::Tensor a = random_tensor({4, 96}, 1), b = random_tensor({70, 96}, 2);
+  a[0].zero_();
+  a[1][40] = std::numeric_limits<float>::infinity();
+  a[2][40] = std::numeric_limits<float>::quiet_NaN();
+  on_each_int16_kernel([&] {
+    const at::Tensor c = cpu::int16_gemm(a, b, /*transposed=*/true);
+    EXPECT_TRUE(c[0].equal(at::zeros({70})));
+    EXPECT_FALSE(c.narrow(0, 1, 2).isfinite().any().item<bool>());
+    EXPECT_TRUE(c[3].equal(cpu::int16_gemm(a.narrow(0, 3, 1), b, /*transposed=*/true)[0]));
+  });
+}
+
+TEST(Int16Gemm, DoesNotDependOnTheNumberOfThreads) {
+  const auto restore = c10::make_scope_exit([threads = at::get_num_threads()] { at::set_num_threads(threads); });
+  const at::Tensor a = random_tensor({300, 200}, 1), b = random_tensor({200, 200}, 2);
+  at::set_num_threads(1);
+  const at::Tensor alone = cpu::int16_gemm(a, b, /*transposed=*/false);
+  at::set_num_threads(3);
+  EXPECT_TRUE(cpu::int16_gemm(a, b, /*transposed=*/false).equal(alone));
+}
+
+TEST(Int16Gemm, LoraGradientsMatchFloat64) {
+  const at::Tensor matrix = random_tensor({130, 96}, 2);
+  const Op op = [&](const std::vector<at::Tensor>& in) {
+    const LowRank adapter{.down = in[1], .up = in[2], .scale = 0.5};
+    return linear(in[0], int16_weight(matrix), in[3], &adapter);
+  };
+  const Op plain = [&](const std::vector<at::Tensor>& in) {
+    const at::Tensor low_rank = reference::linear(reference::linear(in[0], in[1], {}), in[2], {});
+    return reference::linear(in[0], matrix.to(in[0].scalar_type()), in[3]) + 0.5 * low_rank;
+  };
+  const at::Tensor x = random_tensor({50, 96}, 1).set_requires_grad(true);
+  expect_matches(op, plain, {x.detach(), random_tensor({8, 96}, 3), random_tensor({130, 8}, 4), random_tensor({130}, 5)},
+                 kInt16Tolerance);
+  EXPECT_TRUE(linear(x, int16_weight(matrix)).equal(cpu::int16_gemm(x.detach(), matrix, /*transposed=*/true)));
+}
+
+TEST(Int16Gemm, TiedHeadGradientMatchesFloat64) {
+  const at::Tensor matrix = random_tensor({2500, 64}, 2) * 0.1, labels = at::arange(40) * 61, hidden = random_tensor({40, 64}, 1);
+  const Weight head = tied_embedding(labels, int16_weight(matrix), at::kFloat).head;
+  const Op op = [&](const std::vector<at::Tensor>& in) { return linear_cross_entropy(in[0], head, labels); };
+  const Op plain = [&](const std::vector<at::Tensor>& in) {
+    return reference::linear_cross_entropy(in[0], matrix.to(in[0].scalar_type()), labels, -100);
+  };
+  expect_matches(op, plain, {hidden}, kInt16Tolerance);
+  EXPECT_FALSE(token_logprobs(hidden, head, labels).equal(token_logprobs(hidden, matrix, labels))) << "the head ran in fp32";
+}
+
+}  // namespace
+}  // namespace rhea::ops
