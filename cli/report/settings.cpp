@@ -36,14 +36,17 @@ std::string score_cell(const Run& run) {
   return element("span", "muted", text(primary)) + " " + score_html(find_score(run.evaluation->models.back().scores, primary));
 }
 
+// A run whose data ends between two logged steps still validates at its last one.
+std::string last_step(const RunHistory& curves) {
+  const auto end_of = [](const std::vector<Point>& points) { return points.empty() ? -1 : points.back().x; };
+  const double step = std::max(end_of(curves.loss), end_of(curves.validation_loss));
+  return step < 0 ? kMissing : fmt::format("{:.0f}", step);
+}
+
 Row overview_row(const Run& run) {
-  const std::vector<Point>& loss = run.curves.loss;
-  return {text(run.name),
-          model_cell(run),
-          loss.empty() ? kMissing : fmt::format("{:.0f}", loss.back().x),
-          last_value(loss),
-          last_value(run.curves.validation_loss),
-          score_cell(run)};
+  return {
+      text(run.name), model_cell(run), last_step(run.curves), last_value(run.curves.loss), last_value(run.curves.validation_loss),
+      score_cell(run)};
 }
 
 std::string settings_table(const std::vector<const Run*>& runs, const std::set<std::string>& keys) {

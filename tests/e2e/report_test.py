@@ -58,8 +58,8 @@ def write_evaluation(folder, grades, metric="accuracy", prompt="Question", wrong
 def write_run(folder, grades, setting="lr = 0.001", metric="accuracy", **texts):
     write_evaluation(folder / "eval", grades, metric, **texts)
     (folder / "config.toml").write_text(f'[job]\ndump_folder = {json.dumps(str(folder))}\n[optimizer]\neps = 1e-8\n{setting}\n')
-    write_lines(folder / "metrics.jsonl", [{"step": step, "loss": 4 / step} for step in range(1, 21)]
-                + [{"step": step, "validation_loss": 5 / step} for step in (10, 20)])
+    write_lines(folder / "metrics.jsonl", [{"step": step, "loss": 4 / step} for step in range(1, 17)]
+                + [{"step": step, "validation_loss": 6 / step} for step in (10, 20)])
     write_lines(folder / "eval/history.jsonl",
                 [{"step": step, "metrics": {metric: score(step / 25, 0.05)}} for step in (0, 10, 20, 10)])
     return folder
@@ -85,7 +85,7 @@ def fine_tune(folder, page):
     screenshot(page, "fine_tune")
     equal(texts(page, ".figure"), ["20.0% → 80.0%"])
     equal(rows(page, "#scores"), [["accuracy", "20.0% ± 13.3", "80.0% ± 13.3", "+60.0 ± 22.1 points better"]])
-    equal(rows(page, ".runs"), [["run", "–", "20", "0.2000", "0.2500", "accuracy 80.0% ± 13.3"]])
+    equal(rows(page, ".runs"), [["run", "–", "20", "0.2500", "0.3000", "accuracy 80.0% ± 13.3"]])
     equal(texts(page, ".chart .title"), ["loss (nats per token)", "validation loss (nats per token)", "evaluation: accuracy (%)"])
     equal(page.locator(".chart").last.locator("circle").count(), 3)
     equal([row[2] for row in rows(page, ".confusions")][:11], [*map(str, range(12, 2, -1)), "12"])
