@@ -37,7 +37,7 @@ struct Magnitudes {
   // Returns the smallest step that keeps the values in int16 and their norm, after rounding, below sqrt(2^31) = 46341.
   HWY_INLINE Floats step() const {
     const Lanes d;
-    static_assert(kMaxDepth <= 18 * 18);
+    static_assert(kMaxDepth <= 324, "18 must bound its square root");
     const auto squares_fit = hn::And(hn::Gt(largest, hn::Set(d, 1e-15F)), hn::Lt(largest, hn::Set(d, 1e15F)));
     const Floats by_norm = hn::IfThenElse(squares_fit, hn::Mul(hn::Sqrt(squares), hn::Set(d, 1 / 46300.0F)),
                                           hn::Mul(largest, hn::Set(d, 18 / 46300.0F)));
@@ -202,7 +202,7 @@ HWY_NOINLINE void add_block(Int16Operand tile, Int16Operand panel, std::int64_t 
   for (const std::int16_t* a = tile.steps; a < tile.steps + depth * kRows; a += kRows * kGroup) {
 #pragma GCC unroll 16
     for (std::int64_t k = 0; k < kGroup; k += 2, b += 2 * kPanel) {
-      prefetch<2 * kRows * sizeof(*a)>(reinterpret_cast<const std::uint8_t*>(a + k * kRows + kAhead));
+      prefetch<sizeof(*a) * 2 * kRows>(reinterpret_cast<const std::uint8_t*>(a + k * kRows + kAhead));
       const Pairs left = hn::LoadU(PairLanes(), b), right = hn::LoadU(PairLanes(), b + kPanel);
 #pragma GCC unroll 12
       for (int i = 0; i < kRows; ++i) {
