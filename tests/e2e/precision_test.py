@@ -23,8 +23,9 @@ def int16_follows_float32(folder):
     exact, rounded = (losses(train(folder, name, name)) for name in ("float32", "int16"))
     require(exact != rounded, "int16 ran in float32")
     for step, values in exact.items():
-        # Each matmul errs by 1.5e-4; bfloat16 would miss this bound.
-        require(all(abs(a - b) <= 1e-3 * abs(a) for a, b in zip(values, rounded[step])), f"step {step}: {values} against {rounded[step]}")
+        # Each matmul errs by 1.5e-4, and a step chains a few of them.
+        close = all(abs(a - b) <= 1e-3 * abs(a) for a, b in zip(values, rounded[step], strict=True))
+        require(close, f"step {step}: {values} against {rounded[step]}")
 
 
 def int16_resumes_and_recomputes_bitwise(folder):
@@ -52,8 +53,9 @@ def a_saved_run_keeps_its_precision(folder):
 
 def int16_needs_frozen_weights(folder):
     prepare(folder)
-    for result in (finetune(folder, f"{KEY}=int16", "adapter.kind=none", check=False),
-                   rhea("pretrain", "--config", "llama3/first_run", f"{KEY}=int16", f"job.dump_folder={folder}/new", check=False)):
+    full = finetune(folder, f"{KEY}=int16", "adapter.kind=none", check=False)
+    pretrain = rhea("pretrain", "--config", "llama3/first_run", f"{KEY}=int16", f"job.dump_folder={folder}/new", check=False)
+    for result in (full, pretrain):
         require(result.returncode == 2 and "applies to frozen weights" in result.stderr, result.stderr)
 
 
