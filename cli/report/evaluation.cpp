@@ -90,7 +90,7 @@ Comparison read_comparison(const JsonView& entry, const std::vector<ModelScores>
   return {.baseline = static_cast<std::size_t>(entry["baseline"].integer(0, std::ssize(models) - 1)),
           .model = model,
           .difference = std::move(difference),
-          .within_noise = entry["within_noise"].boolean()};
+          .within_noise = entry.boolean("within_noise", true)};
 }
 
 Output read_output(const JsonView& entry, std::string_view primary) {

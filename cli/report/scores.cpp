@@ -34,9 +34,10 @@ std::string difference_html(const Comparison& comparison) {
     return kMissing;
   }
   const bool is_better = (*difference.value > 0) == difference.higher_is_better;
-  const std::string verdict = comparison.within_noise ? element("span", "badge", "within noise")
-                              : is_better             ? element("span", "badge good", "better")
-                                                      : element("span", "badge bad", "worse");
+  const std::string verdict = comparison.within_noise
+                                  ? element("span", "badge", difference.standard_error ? "within noise" : "no test")
+                              : is_better ? element("span", "badge good", "better")
+                                          : element("span", "badge bad", "worse");
   return fmt::format("{}{}{}{} {}", *difference.value < 0 ? "−" : "+",
                      number(std::abs(*difference.value), difference.is_fraction), error_html(difference),
                      difference.is_fraction ? element("span", "muted", " points") : "", verdict);

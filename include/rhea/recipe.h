@@ -8,7 +8,7 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/peft/dropout.h"
 #include "rhea/train/build.h"
-#include "rhea/train/evaluation/evaluator.h"
+#include "rhea/train/evaluation/build_evaluator.h"
 #include "rhea/train/gradients.h"
 #include "rhea/train/losses.h"
 #include "rhea/train/memory/memory_check.h"

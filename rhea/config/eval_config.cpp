@@ -94,7 +94,8 @@ void EvalSection::declare(KeyTable& keys) {
 void TaskConfig::declare(KeyTable& keys) {
   keys.section("task", "Prompts built from records, as in lm-eval. Templates are Jinja over a record's fields");
   keys.add("prompt", &prompt, "template of the prompt; empty: read the dataset as finetune does");
-  keys.add("answer", &answer, "template of the reference answer; with choices, the right one's text or its index from 0");
+  keys.add("answer", &answer,
+           "template of the reference answer; with choices, the right one's index from 0, or its text unless that is an integer");
   keys.add("choices", &choices,
            "multiple choice: a template per choice, or one expression that gives the list, such as choices.text");
   keys.add("text", &text, "template of a document whose perplexity is measured, instead of prompt and answer");

@@ -118,7 +118,7 @@ void TrainingConfig::declare(KeyTable& keys) {
   keys.add(
       "share_prefixes", &share_prefixes,
       "compute common prefixes of a microbatch's examples, such as a system prompt, only once, and skip padding; the loss and "
-      "gradients stay the same. Not applied with adapter.dropout");
+      "gradients stay the same. Not applied with adapter.dropout, in float16 or on a GPU");
 }
 
 void OptimizerConfig::declare(KeyTable& keys) {

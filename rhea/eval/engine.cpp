@@ -25,13 +25,16 @@ std::int64_t cache_capacity(const Model& model, const EngineOptions& options) {
     return options.cache_tokens;
   }
   constexpr std::int64_t kDefaultBytes = std::int64_t{2} << 30;
-  const ModelShape& shape = model.shape();
-  const auto element = static_cast<std::int64_t>(at::elementSize(model.compute_dtype()));
-  const std::int64_t token_bytes = (2 * shape.layers * shape.kv_heads * shape.head_dim + shape.dim) * element;
-  return std::min(options.max_requests * shape.max_seq_len, kDefaultBytes / token_bytes);
+  return std::min(options.max_requests * model.shape().max_seq_len, kDefaultBytes / cache_bytes_per_token(model));
 }
 
 }  // namespace
+
+std::int64_t cache_bytes_per_token(const Model& model) {
+  const ModelShape& shape = model.shape();
+  const auto element = static_cast<std::int64_t>(at::elementSize(model.compute_dtype()));
+  return (2 * shape.layers * shape.kv_heads * shape.head_dim + shape.dim) * element;
+}
 
 class Engine::Scheduler {
   struct Sequence {

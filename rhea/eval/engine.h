@@ -80,6 +80,9 @@ struct EngineStats {
   std::int64_t preemptions = 0;
 };
 
+// Returns the bytes of cache that one token takes.
+std::int64_t cache_bytes_per_token(const Model& model);
+
 class Engine {
  public:
   using RequestId = std::int64_t;

@@ -38,6 +38,23 @@ class Ranking {
   std::size_t sorted_ = 0;
 };
 
+// Throws Error for NaN. One pass with a branch that is rarely taken: this runs for every token of every request.
+std::ptrdiff_t first_maximum(std::span<const float> logits) {
+  std::ptrdiff_t best = 0;
+  float largest = -INFINITY;
+  for (std::ptrdiff_t i = 0; i < std::ssize(logits); ++i) {
+    if (logits[i] <= largest) [[likely]] {
+      continue;
+    }
+    if (std::isnan(logits[i])) {
+      fail("the model's output is not a number (NaN): its weights are corrupt, or training diverged");
+    }
+    largest = logits[i];
+    best = i;
+  }
+  return best;
+}
+
 }  // namespace
 
 void apply_repetition_penalty(std::span<float> logits, std::vector<std::int32_t> seen, double penalty) {
@@ -54,15 +71,12 @@ void apply_repetition_penalty(std::span<float> logits, std::vector<std::int32_t>
 }
 
 std::int32_t sample_token(std::span<const float> logits, const SamplingOptions& options, std::uint64_t draw) {
-  if (std::any_of(logits.begin(), logits.end(), [](float logit) { return std::isnan(logit); })) {
-    fail("the model's output is not a number (NaN): its weights are corrupt, or training diverged");
-  }
+  const auto likeliest = logits.begin() + first_maximum(logits);
   if (options.temperature < 0 || (options.temperature > 0 && options.top_p < 0)) {
     fail_usage(
         "sample_token: temperature = {} and top_p = {} must not be negative; generate_options() resolves a config's defaults",
         options.temperature, options.top_p);
   }
-  const auto likeliest = std::max_element(logits.begin(), logits.end());
   if (options.temperature <= 0.0) {
     return static_cast<std::int32_t>(likeliest - logits.begin());
   }

@@ -56,7 +56,9 @@ Model::Context Model::context_of(const ModelInputs& inputs) const {
 
 bool Model::can_share_prefixes(const ModelInputs& inputs) const {
   const auto has_dropout = [](const Linear& linear) { return linear.addition && linear.addition->dropout.probability > 0; };
-  return inputs.share_prefixes && supports_positions() && !inputs.positions.defined() &&
+  // Elsewhere the tree needs a dense mask over all tokens of the batch.
+  const bool has_kernel = inputs.tokens.is_cpu() && (compute_dtype_ == at::kFloat || compute_dtype_ == at::kBFloat16);
+  return inputs.share_prefixes && has_kernel && supports_positions() && !inputs.positions.defined() &&
          std::ranges::none_of(linears_, has_dropout);
 }
 

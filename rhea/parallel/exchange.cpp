@@ -189,6 +189,7 @@ void Exchange::abandon() {
 
 void Exchange::gather_all() {
   build_units();
+  stays_open_ = false;  // the shards may have changed since an earlier call
   for (std::size_t unit = 0; unit < units_.size(); ++unit) {
     close(unit);
   }

@@ -131,7 +131,9 @@ Pretrained open_finetune_run(const fs::path& path, bool as_base) {
   if (has_adapter || newest != result_step || (!as_base && saved_dtype(result) == "float32")) {
     return source;
   }
-  return open_master_weights(checkpoint, std::move(source));
+  const std::vector<std::int64_t> best = list_complete_steps(path / "best");
+  const bool is_from_best = config.eval.keep_best && !best.empty();
+  return open_master_weights(is_from_best ? path / "best" / step_folder_name(best.back()) : checkpoint, std::move(source));
 }
 
 void load_checkpoint_adapter(Model& model, const fs::path& checkpoint) {

@@ -1,10 +1,12 @@
 #include "rhea/pretrained/shared_weights.h"
 
 #include "rhea/checkpoint/index.h"
+#include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/finetune_run.h"
+#include "rhea/pretrained/provenance.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -40,8 +42,14 @@ std::optional<Pretrained> open_base_model(const Pretrained& source) {
   if (!fs::exists(run / kConfigName) || !configures_finetuning(run / kConfigName)) {
     return std::nullopt;
   }
-  const std::string name = read_finetune_config(run).model.path;
-  return renamed(open_starting_model(fs::exists(run / "model") ? run / "model" : run, name), name);
+  const FinetuneConfig config = read_finetune_config(run);
+  const std::vector<std::int64_t> steps = list_complete_steps(run / config.checkpoint.folder);
+  const fs::path checkpoint = steps.empty() ? run : run / config.checkpoint.folder / step_folder_name(steps.back());
+  const Pretrained start = open_starting_model(checkpoint, config.model.path);
+  if (const auto provenance = read_provenance(checkpoint)) {
+    require_recorded_base(*provenance, checkpoint, start.name, weights_fingerprint(start, /*with_adapter=*/true));
+  }
+  return renamed(start, config.model.path);
 }
 
 bool has_same_base_weights(const Pretrained& a, const Pretrained& b) {

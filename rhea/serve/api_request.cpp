@@ -111,7 +111,13 @@ std::vector<Tokens> read_guided_choices(const JsonView& choices, const ServedMod
     reject_parameter("guided_choice", fmt::format("expected 1 to {} strings, and a model with an EOS token", kMaxGuidedChoices));
   }
   std::vector<Tokens> sequences;
+  constexpr std::size_t kMaxBytes = 64 << 10;  // each of up to 256 sequences gets a copy
+  std::size_t bytes = 0;
   for (const JsonView& choice : items) {
+    bytes += choice.string().size();
+    if (bytes > kMaxBytes) {
+      reject_parameter("guided_choice", fmt::format("the choices together may have at most {} bytes", kMaxBytes));
+    }
     sequences.push_back(model.tokenizer->encode(choice.string()));
     sequences.back().push_back(end_tokens.back());
   }

@@ -93,8 +93,7 @@ std::unique_ptr<Model> load_own_weights(const ServeConfig& config, const Pretrai
 void start_engine(const ServeConfig& config, std::int64_t cache_bytes, ServedModel& served) {
   constexpr std::int64_t kIdleTokens = 8192;  // keeps the history of a few chats between their turns
   const ModelShape& shape = served.model->shape();
-  const auto element_bytes = static_cast<std::int64_t>(c10::elementSize(served.model->compute_dtype()));
-  const std::int64_t token_bytes = (2 * shape.layers * shape.kv_heads * shape.head_dim + shape.dim) * element_bytes;
+  const std::int64_t token_bytes = cache_bytes_per_token(*served.model);
   const std::int64_t cache_tokens = std::min(cache_bytes / token_bytes, config.max_batch * shape.max_seq_len + kIdleTokens);
   if (cache_tokens < 2) {
     fail_usage("serve.cache_mib = {} is too small: a token of {} takes {} bytes", config.cache_mib, served.name, token_bytes);

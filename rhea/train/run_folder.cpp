@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <tuple>
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/train/run/protect_inputs.h"
@@ -100,7 +101,7 @@ bool is_budget(const std::string& change) {
   return change.starts_with("training.steps") || change.starts_with("training.max_tokens") ||
          change.starts_with("training.max_seconds") || change.starts_with("training.max_flops") ||
          change.starts_with("training.target_loss") || change.starts_with("lr_scheduler.total_steps") ||
-         change.starts_with("dataset.epochs") || change.starts_with("eval.patience");
+         change.starts_with("dataset.epochs");
 }
 
 // Returns whether a fine-tune's model/ lacks the adapter, or has a different dtype from the one asked for.
@@ -117,9 +118,12 @@ bool wants_another_model(const TrainConfig& config) {
 
 // Returns whether the results are those of `step`, although the same limits would let the run continue.
 bool has_stopped_early(const TrainConfig& before, const TrainConfig& now, std::int64_t step) {
-  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&now);
-  return finetune != nullptr && finetune->eval.patience > 0 && read_result_step(now.job.dump_folder) == step &&
-         std::ranges::none_of(changes(before, now), is_budget);
+  const auto *saved = dynamic_cast<const FinetuneConfig*>(&before), *asked = dynamic_cast<const FinetuneConfig*>(&now);
+  if (saved == nullptr || asked == nullptr || asked->eval.patience == 0 || read_result_step(now.job.dump_folder) != step) {
+    return false;
+  }
+  const auto rule = [](const EvaluatorConfig& eval) { return std::tie(eval.patience, eval.metric, eval.freq); };
+  return rule(saved->eval) == rule(asked->eval) && std::ranges::none_of(changes(before, now), is_budget);
 }
 
 // Returns whether a finished run is checked against the content of its base model and data before it counts as done.
@@ -473,6 +477,10 @@ void RunFolder::set_aside_run() const {
         config_.metrics.save_tb_folder, config_.profiling.save_traces_folder}) {
     if (name.empty() || !fs::exists(folder_ / name)) {
       continue;
+    }
+    if ((name == "eval" && !fs::exists(folder_ / name / "history.jsonl")) ||
+        (name == "best" && list_steps(folder_ / name).empty())) {
+      continue;  // the user's own
     }
     if (!fs::exists(aside / "config.toml") && name != "config.toml" && name != "tokenizer") {
       continue;  // without a config.toml, no run wrote it

@@ -98,6 +98,12 @@ def every_format_gets_its_metrics(folder):
     require(example["reference"] == "Second." and example["prompt"].endswith("Two?") and "lost their beginning" in output, output)
     require(results["models"][0]["metrics"]["token_f1"]["stderr"] is None, results)
 
+    quiz = [{"question": "1+1?", "choices": ["1", "2", "3"], "answer": answer} for answer in ("2", 1, "B")]
+    pathlib.Path(folder, "quiz.json").write_text(json.dumps(quiz))
+    require([e["reference"] for e in evaluate(folder, f"{folder}/base", f"dataset.path={folder}/quiz.json")[1]] == ["2"] * 3, "gold")
+    output = evaluate(folder, f"{folder}/run", f"dataset.path={folder}/texts.jsonl", "eval.max_examples=1")[2]
+    require("no test" in output and "noise" not in output, output)
+
     pathlib.Path(folder, "alpaca.json").write_text(json.dumps([{"instruction": "Add.", "output": "Done"}]))
     (example,) = evaluate(folder, f"{folder}/base", f"dataset.path={folder}/alpaca.json", "dataset.format=instruct")[1]
     require(example["reference"] == "Done" and example["outputs"][0]["tokens"] == 5, example)
@@ -147,12 +153,14 @@ def overfitting_run(folder, name, *extra):
 
 def the_best_weights_are_kept_and_training_stops_early(folder):
     prepare(folder)
-    for name, extra in (("run", []), ("sharded", ["--nproc", "2", "parallelism.data_parallel_shard_degree=2", "adapter.kind=none"])):
+    for name, extra in (("run", []), ("sharded", ["--nproc", "2", "parallelism.data_parallel_shard_degree=2", "adapter.kind=none", "result.dtype=bfloat16"])):
         rhea("finetune", *overfitting_run(folder, name, *extra))
         losses = {entry["step"]: entry["metrics"]["loss"]["value"] for entry in lines(f"{folder}/{name}/eval/history.jsonl")}
         best = min(losses, key=losses.get)
         require(max(losses) == best + 12 < 200 and results_in(f"{folder}/{name}/eval")[0]["step"] == best, losses)
         require([path.name for path in pathlib.Path(folder, name, "best").iterdir()] == [f"step-{best}"], "best/")
+        reported = results_in(f"{folder}/{name}/eval")[0]["models"][1]["metrics"]["loss"]["value"]
+        require(math.isclose(reported, losses[best], rel_tol=1e-5), f"{reported} is not the best of {losses}")
         rescored = evaluate(folder, f"{folder}/{name}", f"dataset.path={folder}/flipped.csv", "eval.with_base=false")[0]
         require(math.isclose(rescored["models"][0]["metrics"]["loss"]["value"], losses[best], rel_tol=1e-4), f"{rescored}, {losses}")
     require("nothing to do" in rhea("finetune", *overfitting_run(folder, "run")).stderr, "an early stop ends the run")
@@ -167,6 +175,11 @@ def the_best_weights_are_kept_and_training_stops_early(folder):
     rhea("finetune", *overfitting_run(folder, "killed"))
     require(same_weights(exported(folder, f"{folder}/killed"), exported(folder, f"{folder}/run")), "kills changed the result")
     require(lines(f"{folder}/killed/eval/history.jsonl") == lines(f"{folder}/run/eval/history.jsonl"), "kills changed the history")
+
+    rhea("resume", f"{folder}/killed", "eval.patience=6")
+    require(lines(f"{folder}/killed/eval/history.jsonl")[-1]["step"] == last + 6, "more patience must train further")
+    rhea("resume", f"{folder}/killed", "eval.patience=7", "eval.max_examples=4")
+    require(pathlib.Path(f"{folder}/killed/best/step-{last - 12}.earlier").is_dir(), "the best weights on other examples were lost")
 
 
 def a_run_that_was_still_improving_says_how_to_continue(folder):

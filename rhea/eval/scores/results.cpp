@@ -119,12 +119,13 @@ void Results::write(const std::filesystem::path& folder, std::optional<std::int6
     json["models"].push_back(model_json(models_[model], kind_));
     for (std::size_t metric = 0; model > 0 && metric < baseline.metrics.size(); ++metric) {
       if (const auto paired = difference(model, metric)) {
-        json["comparisons"].push_back({{"baseline", 0},
-                                       {"model", model},
-                                       {"metric", baseline.metrics[metric].name},
-                                       {"difference", paired->value},
-                                       {"stderr", paired->standard_error},
-                                       {"within_noise", paired->is_within_noise}});
+        json["comparisons"].push_back(
+            {{"baseline", 0},
+             {"model", model},
+             {"metric", baseline.metrics[metric].name},
+             {"difference", paired->value},
+             {"stderr", paired->standard_error},
+             {"within_noise", baseline.outcomes.size() > 1 ? ResultJson(paired->is_within_noise) : ResultJson()}});
       }
     }
   }

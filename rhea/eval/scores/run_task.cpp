@@ -51,7 +51,9 @@ class TaskRun {
       : task_(&task),
         options_(options),
         judge_(task, tokenizer),
-        engine_(model, {.max_requests = options.batch_size, .vocab_size = tokenizer.vocab_size()}) {
+        engine_(
+            model,
+            {.max_requests = options.batch_size, .cache_tokens = options.cache_tokens, .vocab_size = tokenizer.vocab_size()}) {
     for (const auto& [label, tokens] : task.labels) {
       if (task.constrain) {
         label_tokens_.push_back(tokens);

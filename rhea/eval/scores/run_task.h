@@ -33,8 +33,9 @@ struct Outcome {
 
 struct RunTaskOptions {
   std::int64_t batch_size = 32;
-  bool generates = true;   // false: only score the references
-  std::string title = {};  // for the progress display
+  std::int64_t cache_tokens = 0;  // as in EngineOptions
+  bool generates = true;          // false: only score the references
+  std::string title = {};         // for the progress display
 };
 
 // Returns the outcomes of all examples in order, on every rank; nothing if a rank was asked to stop. A collective: each rank runs

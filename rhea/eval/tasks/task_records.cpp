@@ -147,8 +147,13 @@ TaskConfig with_detected_choices(const DatasetConfig& dataset, TaskConfig task) 
   }
   task.prompt = fmt::format("{{% if not {0}.startswith('Question:') %}}Question: {{% endif %}}{{{{ {0} }}}}\nAnswer:", question);
   task.choices = {"choices"};
-  task.answer = fmt::format("{{{{ {} }}}}", answer);
-  log_info("detected multiple choice: task.prompt = {:?}, task.answer = {:?}", task.prompt, task.answer);
+  // A string is a choice's text or letter; a number is an index.
+  task.answer = fmt::format(
+      "{{{{ choices.index({0}) if {0} is string and {0} in choices else "
+      "('ABCDEFGHIJ' | list).index({0}) if {0} in ('ABCDEFGHIJ' | list) else {0} }}}}",
+      answer);
+  log_info("detected multiple choice (question: {:?}; answer: {:?}, as a choice's text, its letter or its index from 0)",
+           question, answer);
   return task;
 }
 

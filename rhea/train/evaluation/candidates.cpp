@@ -2,17 +2,13 @@
 
 #include "rhea/chat/answer_end.h"
 #include "rhea/chat/find_template.h"
-#include "rhea/checkpoint/index.h"
-#include "rhea/checkpoint/step_folders.h"
-#include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/eval/tasks/task_records.h"
 #include "rhea/eval/tasks/template_task.h"
-#include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/inference_defaults.h"
-#include "rhea/pretrained/provenance.h"
+#include "rhea/pretrained/shared_weights.h"
 #include "rhea/train/build.h"
 #include "rhea/train/run/protect_inputs.h"
 
@@ -22,30 +18,6 @@ namespace rhea {
 namespace {
 
 namespace fs = std::filesystem;
-
-// Returns the model that an adapter or a fine-tuning run started from; nothing for other models.
-std::optional<Pretrained> base_of(const Pretrained& tuned) {
-  Pretrained base = tuned;
-  if (!tuned.adapter.empty()) {
-    base.adapter.clear();
-    base.name = tuned.base;
-    return base;
-  }
-  const fs::path run = tuned.name;
-  if (!fs::exists(run / kConfigName) || !configures_finetuning(run / kConfigName)) {
-    return std::nullopt;
-  }
-  const FinetuneConfig config = read_finetune_config(run);
-  const std::vector<std::int64_t> steps = list_complete_steps(run / config.checkpoint.folder);
-  const fs::path checkpoint = steps.empty() ? run : run / config.checkpoint.folder / step_folder_name(steps.back());
-  const Pretrained start = open_starting_model(checkpoint, config.model.path);
-  if (const auto provenance = read_provenance(checkpoint)) {
-    require_recorded_base(*provenance, checkpoint, start.name, weights_fingerprint(start, /*with_adapter=*/true));
-  }
-  base = start;
-  base.name = config.model.path;
-  return base;
-}
 
 // Adds what ends a response in the chat template. Its token goes last.
 void add_answer_end(const AnswerEnd& end, std::vector<std::int32_t>& end_tokens, TaskConfig& task) {
@@ -139,7 +111,7 @@ std::vector<Candidate> build_candidates(const EvalConfig& config) {
           candidates.front().name, first.size, name_of(first.kind), name, candidate.task.size, name_of(candidate.task.kind));
     }
   }
-  if (auto base = config.eval.with_base && candidates.size() == 1 ? base_of(candidates.front().source) : std::nullopt) {
+  if (auto base = config.eval.with_base && candidates.size() == 1 ? open_base_model(candidates.front().source) : std::nullopt) {
     const Candidate& tuned = candidates.front();  // both get its prompts, whose chat template the base may lack
     Candidate baseline{
         .name = base->name, .source = *base, .tokenizer = load_tokenizer(tuned.source.tokenizer), .task = tuned.task};

@@ -1,14 +1,12 @@
 #include "rhea/train/evaluation/evaluator.h"
 
 #include "rhea/checkpoint/step_folders.h"
-#include "rhea/config/finetune_config.h"
 #include "rhea/core/clock.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
-#include "rhea/train/answers.h"
 #include "rhea/train/run/bookkeeping.h"
 
 #include <fmt/ranges.h>
@@ -56,24 +54,46 @@ Evaluator::Evaluator(EvaluatorConfig config, Task task, RunContext& run)
       examples_(hash_of_examples(task_, run.config.training.seq_len)),
       metric_(selection_metric(config_.metric, task_.kind)),
       history_(folder_ / "eval" / "history.jsonl", run.state.progress.step, examples_, run.world.rank() == 0),
-      best_(read_best()) {}
+      best_(resume_best()) {}
 
-// best/ holds its own scores: it may be newer than the checkpoint that the run resumes from.
-std::optional<EvalEntry> Evaluator::read_best() const {
+// best/ holds its own scores: it may be newer than the checkpoint that the run resumes from. Weights that were scored on other
+// examples, or after the step that the run was rolled back to, are set aside.
+std::optional<EvalEntry> Evaluator::resume_best() {
+  const std::int64_t rollback = run_->config.checkpoint.load_step;
   std::optional<EvalEntry> best;
-  for (const std::int64_t step : list_complete_steps(folder_ / "best")) {
-    const auto entry = parse_eval_entry(read_file(folder_ / "best" / step_folder_name(step) / kBestScoresName));
-    if (config_.keep_best && entry && entry->examples == examples_ && (!best || entry->is_better_than(*best, metric_))) {
+  std::vector<std::filesystem::path> outdated;
+  for (const std::int64_t step : config_.keep_best ? list_complete_steps(folder_ / "best") : std::vector<std::int64_t>()) {
+    const std::filesystem::path path = folder_ / "best" / step_folder_name(step);
+    const auto entry = parse_eval_entry(read_file(path / kBestScoresName));
+    if (!entry || entry->examples != examples_ || (rollback == run_->state.progress.step && step > rollback)) {
+      outdated.push_back(path);
+    } else if (!best || entry->is_better_than(*best, metric_)) {
       best = entry;
     }
+  }
+  run_->world.wait_for_all();  // every rank has read these and the history before rank 0 changes them
+  for (const std::filesystem::path& path : run_->world.rank() == 0 ? outdated : decltype(outdated)()) {
+    std::filesystem::path aside = path;
+    while (std::filesystem::exists(aside)) {
+      aside += ".earlier";
+    }
+    std::filesystem::rename(path, aside);
+    log_warning("the best weights so far do not compare with this run's evaluations any more; they are now in {}",
+                aside.string());
   }
   return best;
 }
 
 std::optional<std::vector<Outcome>> Evaluator::outcomes_of(Model& model, const std::string& title, bool generates) {
-  gather_weights(run_->layout);
+  constexpr std::int64_t kCachedSequences = 8;  // take less memory than the activations of one sequence in training
+  if (&model == &run_->state.model) {
+    gather_weights(run_->layout);
+  }
   return run_task(model, run_->tokenizer, task_, *run_->layout.ranks,
-                  {.batch_size = config_.batch_size, .generates = generates, .title = "evaluating " + title});
+                  {.batch_size = config_.batch_size,
+                   .cache_tokens = kCachedSequences * run_->config.training.seq_len,
+                   .generates = generates,
+                   .title = "evaluating " + title});
 }
 
 std::optional<EvalEntry> Evaluator::evaluate_step(bool generates) {
@@ -120,28 +140,36 @@ void Evaluator::evaluate_if_due() {
   progress.stopped_early = config_.patience > 0 && history_.evaluations_since_best(metric_, config_.freq) >= config_.patience;
 }
 
-std::string Evaluator::finish(const Pretrained& base) {
-  Model& model = run_->state.model;
+bool Evaluator::select_result() {
   const std::int64_t last_step = run_->state.progress.step;
-  const bool has_scores = latest_step_ == last_step || evaluate_step(/*generates=*/true);
-  const std::int64_t step = best_ ? best_->step : last_step;
-  if (step != last_step) {
-    log_info("step {} had the best {}: the results are written from its weights", step, metric_);
-    restore_model(run_->state, folder_ / "best" / step_folder_name(step));
-    latest_ = outcomes_of(model, fmt::format("step {}", step));
+  if (run_->world.rank() == 0) {
+    std::filesystem::remove(folder_ / "eval" / "results.json");  // of an earlier end of this run
   }
-  const auto before = outcomes_of(*load_untuned(base, model), "the base model");
-  if (!has_scores || !latest_ || !before) {
-    return {};
+  if (latest_step_ != last_step && !evaluate_step(/*generates=*/true)) {
+    latest_.reset();
+  } else if (best_ && best_->step != last_step) {
+    latest_step_ = best_->step;
+    log_info("step {} had the best {}: the results are written from its weights", latest_step_, metric_);
+    restore_model(run_->state, folder_ / "best" / step_folder_name(latest_step_));
+    latest_ = outcomes_of(run_->state.model, fmt::format("step {}", latest_step_));
+  }
+  return latest_.has_value();
+}
+
+std::string Evaluator::compare_with(Model& base) {
+  const auto before = outcomes_of(base, "the base model");
+  if (!latest_ || !before) {
+    return fmt::format("\nThe model is saved, but its evaluation was interrupted. To score it: rhea eval {} dataset.path=FILE\n",
+                       folder_.string());
   }
   Results results;
   results.add("base", task_, *before);
   results.add("tuned", task_, *latest_);
   history_.add(make_eval_entry(0, examples_, results.models().front().metrics));
   if (run_->world.rank() == 0) {
-    results.write(folder_ / "eval", step);
+    results.write(folder_ / "eval", latest_step_);
   }
-  return results.table() + advice(step);
+  return results.table() + advice(latest_step_);
 }
 
 std::string Evaluator::advice(std::int64_t result_step) const {
@@ -172,21 +200,6 @@ std::string Evaluator::advice(std::int64_t result_step) const {
   return fmt::format(
       "\nThe held-out loss was still falling, {}. To train further: rhea resume {} {}{}", change, folder_.string(),
       ran_all_epochs ? fmt::format("dataset.epochs={}", 2 * epochs) : fmt::format("training.steps={}", 2 * last_step), report);
-}
-
-std::shared_ptr<Evaluator> build_evaluator(const FinetuneConfig& config, const Pretrained& base, RunContext& run) {
-  if (!config.eval.enable || run.validation == nullptr) {
-    return nullptr;
-  }
-  Task task = corpus_task(run.validation->corpora(), run.validation->options(), run.tokenizer, config.eval, base.end_tokens);
-  check_generation_settings(task, config.eval);
-  if (run.validation->options().effective_split() == Split::kHeldOut) {
-    task.dataset = "held out from " + task.dataset;
-  }
-  auto evaluator = std::make_shared<Evaluator>(config.eval, std::move(task), run);
-  run.world.wait_for_all();      // every rank has read the history before rank 0 adds to it
-  evaluator->evaluate_if_due();  // the run may have been killed between a checkpoint and its evaluation
-  return evaluator;
 }
 
 }  // namespace rhea

@@ -232,6 +232,10 @@ int ranks_on_this_machine(int otherwise) {
   return otherwise;
 }
 
+double free_bytes_per_rank(const World& world) {
+  return place_of(world).free.bytes;
+}
+
 RunPlace run_place_here(int ranks, int ranks_here, at::Device device) {
   return {.ranks = ranks, .device = device, .free = free_device_memory(device, ranks_here)};
 }

@@ -25,6 +25,9 @@ struct RunPlace {
 // On this machine as it is now, with `ranks_here` of the ranks on it.
 RunPlace run_place_here(int ranks, int ranks_here, at::Device device);
 
+// Returns the least free memory that any rank has. A collective.
+double free_bytes_per_rank(const World& world);
+
 // How many ranks are on this machine, as torchrun, `rhea run --nproc`, mpirun and srun say; `otherwise` where nothing does.
 int ranks_on_this_machine(int otherwise);
 

@@ -37,7 +37,10 @@ void write_results(RunContext& run, const FinetuneConfig& config, const Pretrain
   if (run.state.progress.stopped) {
     return;
   }
-  const std::string scores = run.evaluator ? run.evaluator->finish(base) : "";
+  if (run.evaluator && !run.evaluator->select_result() && config.checkpoint.enable) {
+    log_info("stopped before the results were written. To finish: rhea resume {}", config.job.dump_folder);
+    return;
+  }
   std::unique_ptr<Model> gathered;
   if (run.layout.shards != nullptr && config.adapter.kind == "none") {
     gathered = gather_master_weights(run, base);
@@ -48,7 +51,11 @@ void write_results(RunContext& run, const FinetuneConfig& config, const Pretrain
     Model& model = gathered ? *gathered : run.state.model;
     save_finetuned(config, model, base, run.state.progress.step);
     print_answers(config.result, model, base, run.tokenizer, run.validation);
-    std::fputs(scores.c_str(), stdout);
+  }
+  if (run.evaluator) {
+    run.world.group().barrier();  // saving takes rank 0 long
+    const std::string scores = run.evaluator->compare_with(*load_untuned(base, run.state.model));
+    std::fputs(run.world.rank() == 0 ? scores.c_str() : "", stdout);
   }
 }
 

@@ -11,7 +11,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::array kFinetuneResults = {"adapter", "adapter.gguf", "model", kResultName};
+constexpr std::array kFinetuneResults = {
+    "adapter", "adapter.gguf", "model", kResultName, "eval/results.json", "eval/examples.jsonl", "eval/history.jsonl"};
 
 void require_free_result_paths(const fs::path& folder) {
   if (fs::exists(folder / "config.json") || fs::exists(folder / "adapter_config.json")) {
@@ -49,7 +50,7 @@ void require_input_survives(const TrainConfig& config, std::string_view key, con
   std::vector<std::string> outputs = {"metrics.jsonl"};
   if (!config.result_name().empty()) {
     outputs.insert(outputs.end(), kFinetuneResults.begin(), kFinetuneResults.end());
-    outputs.push_back(config.checkpoint.folder);
+    outputs.insert(outputs.end(), {config.checkpoint.folder, "best"});
   }
   for (const std::string& name : outputs) {
     const fs::path output = fs::path(config.job.dump_folder) / name;

@@ -1,0 +1,53 @@
+#include "rhea/train/evaluation/build_evaluator.h"
+
+#include "rhea/config/finetune_config.h"
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/data/loader/data_loader.h"
+#include "rhea/distributed/world.h"
+#include "rhea/pretrained/pretrained.h"
+#include "rhea/train/evaluation/evaluator.h"
+#include "rhea/train/memory/memory_check.h"
+#include "rhea/train/run/bookkeeping.h"
+
+namespace rhea {
+namespace {
+
+// A full fine-tune under FSDP was planned without the unsharded model and its base, which each rank holds for the comparison.
+bool fits_unsharded(const FinetuneConfig& config, const RunContext& run) {
+  if (run.layout.shards == nullptr || config.adapter.kind != "none" || !config.training.check_memory) {
+    return true;
+  }
+  const Model& model = run.state.model;
+  const auto parameters = static_cast<double>(model.num_parameters());
+  const double state_to_come = 12 * parameters / run.layout.shards->size();  // gradients and optimizer moments, at most
+  const double two_copies = 2 * parameters * static_cast<double>(at::elementSize(model.compute_dtype()));
+  return state_to_come + two_copies <= free_bytes_per_rank(run.world);
+}
+
+}  // namespace
+
+std::shared_ptr<Evaluator> build_evaluator(const FinetuneConfig& config, const Pretrained& base, RunContext& run) {
+  if (!config.eval.enable || run.validation == nullptr) {
+    return nullptr;
+  }
+  if (!fits_unsharded(config, run)) {
+    if (config.eval.freq > 0) {
+      fail_usage(
+          "eval.freq: evaluation needs the unsharded model on each rank, which does not fit in memory. Use validation.freq");
+    }
+    log_warning("the run will not be evaluated, because the unsharded model does not fit in memory. Use rhea eval afterwards");
+    return nullptr;
+  }
+  const DataLoaderOptions& options = run.validation->options();
+  Task task = corpus_task(run.validation->corpora(), options, run.tokenizer, config.eval, base.end_tokens);
+  check_generation_settings(task, config.eval);
+  if (options.effective_split() == Split::kHeldOut) {
+    task.dataset = "held out from " + task.dataset;
+  }
+  auto evaluator = std::make_shared<Evaluator>(config.eval, std::move(task), run);
+  evaluator->evaluate_if_due();  // the run may have been killed between a checkpoint and its evaluation
+  return evaluator;
+}
+
+}  // namespace rhea
