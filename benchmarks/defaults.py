@@ -25,7 +25,9 @@ def write_task(task: str, data: Path, folder: Path) -> None:
         write_data(data / "banking77", folder)
         tested = {chat[1]["content"] for chat in read_chats(folder / "test.jsonl")}
         intents = read_intents(data / "banking77/test.csv")
-        chats = [make_chat(text, intent) for intent, texts in intents.items() for text in [t for t in texts if t not in tested][::13]]
+        chats = [
+            make_chat(text, intent) for intent, texts in intents.items() for text in [t for t in texts if t not in tested][::13]
+        ]
         write_records(folder / "dev.jsonl", [{"messages": chat} for chat in chats])
         return
     with (data / task / "train.jsonl").open() as file:
@@ -38,8 +40,19 @@ def write_task(task: str, data: Path, folder: Path) -> None:
 
 
 def score(model: str, path: Path, folder: Path, *settings: str) -> dict[str, float]:
-    measure([RHEA, "eval", model, f"dataset.path={path}", f"dataset.cache_folder={folder}/cache", f"eval.output={folder}/scores",
-             "eval.with_base=false", "eval.dtype=bfloat16", *settings])
+    measure(
+        [
+            RHEA,
+            "eval",
+            model,
+            f"dataset.path={path}",
+            f"dataset.cache_folder={folder}/cache",
+            f"eval.output={folder}/scores",
+            "eval.with_base=false",
+            "eval.dtype=bfloat16",
+            *settings,
+        ]
+    )
     metrics = json.loads((folder / "scores/results.json").read_text())["models"][0]["metrics"]
     return {name: metric["value"] for name, metric in metrics.items()}
 
@@ -57,11 +70,23 @@ def main() -> None:
         write_task(arguments.task, arguments.data, folder)
         for number, settings in enumerate(arguments.settings):
             run = f"{folder}/run{number}"
-            measure([RHEA, "finetune", f"model.path={arguments.model}", f"dataset.path={folder}/train.jsonl", f"job.dump_folder={run}",
-                     f"dataset.cache_folder={folder}/cache", "validation.enable=false", *settings.split()])
+            measure(
+                [
+                    RHEA,
+                    "finetune",
+                    f"model.path={arguments.model}",
+                    f"dataset.path={folder}/train.jsonl",
+                    f"job.dump_folder={run}",
+                    f"dataset.cache_folder={folder}/cache",
+                    "validation.enable=false",
+                    *settings.split(),
+                ]
+            )
             is_banking = arguments.task == "banking"
             scores = score(run, folder / "dev.jsonl", folder, *([] if is_banking else ["eval.max_new_tokens=1"]))
-            line = f"{arguments.task} [{settings}] loss {scores['loss']:.4f}" + (f", accuracy {scores['accuracy']:.3f}" if is_banking else "")
+            line = f"{arguments.task} [{settings}] loss {scores['loss']:.4f}" + (
+                f", accuracy {scores['accuracy']:.3f}" if is_banking else ""
+            )
             if arguments.arc:
                 arc = score(run, arguments.data / "arc_easy/test.jsonl", folder, f"eval.max_examples={arguments.arc}")
                 line += f", ARC-Easy {arc['acc']:.3f}"

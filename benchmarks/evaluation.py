@@ -27,9 +27,16 @@ def run_lm_eval(folder: Path, batch_size: int) -> tuple[float, float]:
     from lm_eval.models.huggingface import HFLM
     from lm_eval.tasks import TaskManager
 
-    task = {"task": "arc", "dataset_path": "json", "test_split": "test", "output_type": "multiple_choice",
-            "dataset_kwargs": {"data_files": {"test": f"{folder}/arc.jsonl"}, "cache_dir": f"{folder}/cache"},
-            "doc_to_text": "{{query}}\nAnswer:", "doc_to_choice": "choices", "doc_to_target": "gold"}
+    task = {
+        "task": "arc",
+        "dataset_path": "json",
+        "test_split": "test",
+        "output_type": "multiple_choice",
+        "dataset_kwargs": {"data_files": {"test": f"{folder}/arc.jsonl"}, "cache_dir": f"{folder}/cache"},
+        "doc_to_text": "{{query}}\nAnswer:",
+        "doc_to_choice": "choices",
+        "doc_to_target": "gold",
+    }
     model, manager = HFLM(MODEL, dtype="float32", device="cpu", batch_size=batch_size), TaskManager(include_defaults=False)
     start = time.perf_counter()
     results = lm_eval.simple_evaluate(model, tasks=[task], task_manager=manager)
@@ -52,7 +59,10 @@ def main() -> None:
         print(f"Rhea: {ours.seconds:.1f} s, {ours.peak_gib:.3f} GiB, acc {accuracy:.4f}", flush=True)
         for batch_size in arguments.batch_sizes:
             seconds, accuracy = run_lm_eval(folder, batch_size)
-            print(f"lm-eval, batch size {batch_size}: {seconds:.1f} s ({seconds / ours.seconds:.2f} x), acc {accuracy:.4f}", flush=True)
+            print(
+                f"lm-eval, batch size {batch_size}: {seconds:.1f} s ({seconds / ours.seconds:.2f} x), acc {accuracy:.4f}",
+                flush=True,
+            )
         if arguments.memory:
             larger = run_rhea(lines[: 10 * arguments.examples], folder)
             print(f"Rhea, ten times the examples: {larger.peak_gib:.3f} GiB ({larger.peak_gib / ours.peak_gib:.3f} x)")

@@ -22,14 +22,32 @@ EQUAL_SETTINGS = ["dataset.epochs=1", "optimizer.lr=5e-4", "optimizer.loraplus_l
 
 def score(model: str, data: Path, folder: Path, metric: str = "accuracy") -> tuple[float, float]:
     """Returns the metric in percent, and the seconds that it took."""
-    run = measure([RHEA, "eval", model, f"dataset.path={data}", f"dataset.cache_folder={folder}/cache", f"eval.output={folder}/scores",
-                   "eval.with_base=false"])
+    run = measure(
+        [
+            RHEA,
+            "eval",
+            model,
+            f"dataset.path={data}",
+            f"dataset.cache_folder={folder}/cache",
+            f"eval.output={folder}/scores",
+            "eval.with_base=false",
+        ]
+    )
     return 100 * json.loads((folder / "scores/results.json").read_text())["models"][0]["metrics"][metric]["value"], run.seconds
 
 
 def run_rhea(name: str, folder: Path, settings: list[str]) -> float:
-    run = measure([RHEA, "finetune", f"model.path={MODEL}", f"dataset.path={folder}/train.jsonl", f"job.dump_folder={folder}/{name}",
-                   f"dataset.cache_folder={folder}/cache", *settings])
+    run = measure(
+        [
+            RHEA,
+            "finetune",
+            f"model.path={MODEL}",
+            f"dataset.path={folder}/train.jsonl",
+            f"job.dump_folder={folder}/{name}",
+            f"dataset.cache_folder={folder}/cache",
+            *settings,
+        ]
+    )
     accuracy = score(f"{folder}/{name}", folder / "test.jsonl", folder)[0]
     print(f"Rhea, {name}: {run.seconds:.1f} s, {run.peak_gib:.2f} GiB, accuracy {accuracy:.1f} %", flush=True)
     return run.seconds
@@ -41,18 +59,25 @@ def run_trl(folder: Path, options: list[str]) -> float:
     accuracy, ours = score(f"{folder}/trl", folder / "test.jsonl", folder)
     print(f"TRL: {seconds:.1f} s, {run.peak_gib:.2f} GiB, accuracy {accuracy:.1f} %", flush=True)
     theirs = measure([*TASK, "score", str(folder), f"{folder}/trl"])
-    print(f"scoring it: rhea eval {ours:.1f} s, transformers {theirs.seconds:.1f} s ({theirs.seconds / ours:.1f} x), "
-          f"{theirs.output.splitlines()[-1]}", flush=True)
+    print(
+        f"scoring it: rhea eval {ours:.1f} s, transformers {theirs.seconds:.1f} s ({theirs.seconds / ours:.1f} x), "
+        f"{theirs.output.splitlines()[-1]}",
+        flush=True,
+    )
     return seconds
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("source", type=Path)
-    parser.add_argument("--short-prompt", action="store_true", help="an empty system prompt, which leaves almost no shared prefix")
+    parser.add_argument(
+        "--short-prompt", action="store_true", help="an empty system prompt, which leaves almost no shared prefix"
+    )
     parser.add_argument("--packing", action="store_true", help="let TRL pack its examples")
     parser.add_argument("--defaults", action="store_true", help="also run Rhea without any setting")
-    parser.add_argument("--arc", type=Path, help="with --defaults: ARC-Easy as JSONL (query, choices, gold), to measure forgetting")
+    parser.add_argument(
+        "--arc", type=Path, help="with --defaults: ARC-Easy as JSONL (query, choices, gold), to measure forgetting"
+    )
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)

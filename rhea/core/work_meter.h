@@ -12,7 +12,7 @@
 // pointers, and its amount is not computed.
 #pragma once
 
-#include "rhea/core/flop_counter.h"
+#include "rhea/core/flops/flop_counter.h"
 
 #include <array>
 #include <chrono>

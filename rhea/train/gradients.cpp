@@ -1,7 +1,7 @@
 #include "rhea/train/gradients.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/flop_counter.h"
+#include "rhea/core/flops/flop_counter.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/models/model.h"
 #include "rhea/optim/clip.h"

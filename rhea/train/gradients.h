@@ -8,7 +8,7 @@
 #include "rhea/optim/named_tensor.h"
 #include "rhea/parallel/layout.h"
 #include "rhea/train/microbatch.h"
-#include "rhea/train/objective.h"
+#include "rhea/train/objectives/objective.h"
 
 #include <ATen/core/Tensor.h>
 

@@ -3,7 +3,7 @@
 #include "rhea/core/hash.h"
 #include "rhea/core/work_meter.h"
 #include "rhea/data/loader/batch.h"
-#include "rhea/train/objective.h"
+#include "rhea/train/objectives/objective.h"
 
 #include <ATen/ops/from_blob.h>
 

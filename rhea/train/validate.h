@@ -1,7 +1,7 @@
 // The loss on a validation set: sum of cross entropy over sum of targets, over the whole set and all ranks.
 #pragma once
 
-#include "rhea/train/objective.h"
+#include "rhea/train/objectives/objective.h"
 
 #include <c10/core/Device.h>
 

@@ -58,7 +58,9 @@ def a_fine_tune_is_compared_with_its_base(folder):
     results, examples = results_in(f"{folder}/run/eval")
     require(results["task"] == "labels" and "tuned minus base" in output and "better" in output, output)
     validation = [line["validation_loss"] for line in lines(f"{folder}/run/metrics.jsonl") if "validation_loss" in line][-1]
-    require(math.isclose(results["models"][1]["metrics"]["loss"]["value"], validation, abs_tol=1e-4), f"{results}, but {validation}")
+    require(
+        math.isclose(results["models"][1]["metrics"]["loss"]["value"], validation, abs_tol=1e-4), f"{results}, but {validation}"
+    )
     require([entry["step"] for entry in lines(f"{folder}/run/eval/history.jsonl")] == [0, 40, 60], "history")
 
     run = f"{folder}/run"
@@ -75,11 +77,22 @@ def a_fine_tune_is_compared_with_its_base(folder):
 
     on_ranks = evaluate(folder, run, data, "--nproc", "2", "eval.batch_size=3")[1]
     for a, b in zip(examples, on_ranks, strict=True):
-        require(all(x["text"] == y["text"] and abs(x["logprob"] - y["logprob"]) < 1e-4 for x, y in zip(a["outputs"], b["outputs"], strict=True)), (a, b))
+        require(
+            all(
+                x["text"] == y["text"] and abs(x["logprob"] - y["logprob"]) < 1e-4
+                for x, y in zip(a["outputs"], b["outputs"], strict=True)
+            ),
+            (a, b),
+        )
     constrained = evaluate(folder, f"{folder}/base", data, "eval.constrain=true")[1]
     require({example["outputs"][0]["text"] for example in constrained} <= {"yes", "no", "ok"}, constrained)
-    wrong = evaluate(folder, run, f"dataset.path={write_labels(f'{folder}/flipped.csv', flipped=True)}", "eval.with_base=false")[0]
-    require(len(wrong["models"]) == 1 and {"expected": "no", "predicted": "yes", "count": 20} in wrong["models"][0]["confusions"], wrong)
+    wrong = evaluate(folder, run, f"dataset.path={write_labels(f'{folder}/flipped.csv', flipped=True)}", "eval.with_base=false")[
+        0
+    ]
+    require(
+        len(wrong["models"]) == 1 and {"expected": "no", "predicted": "yes", "count": 20} in wrong["models"][0]["confusions"],
+        wrong,
+    )
     same = evaluate(folder, run, f"{run}/adapter", data)[0]
     require(all(entry["within_noise"] for entry in same["comparisons"]), same)
 
@@ -89,10 +102,18 @@ def every_format_gets_its_metrics(folder):
     finetune(folder, "adapter.kind=none", "optimizer.lr=1e-3")
     results = evaluate(folder, f"{folder}/run", f"dataset.path={folder}/texts.jsonl", "eval.max_examples=9")[0]
     alone = evaluate(folder, f"{folder}/base", f"dataset.path={folder}/texts.jsonl", "eval.max_examples=9")[0]
-    require(results["task"] == "text" and results["models"][0]["metrics"] == alone["models"][0]["metrics"], "base of a full fine-tune")
+    require(
+        results["task"] == "text" and results["models"][0]["metrics"] == alone["models"][0]["metrics"], "base of a full fine-tune"
+    )
     require(results["comparisons"][0]["difference"] != 0, results)
 
-    turns = [("system", "Be brief."), ("user", "One?"), ("assistant", "First."), ("user", "x" * 300 + " Two?"), ("assistant", "Second.")]
+    turns = [
+        ("system", "Be brief."),
+        ("user", "One?"),
+        ("assistant", "First."),
+        ("user", "x" * 300 + " Two?"),
+        ("assistant", "Second."),
+    ]
     pathlib.Path(folder, "long.jsonl").write_text(json.dumps({"messages": [{"role": r, "content": c} for r, c in turns]}))
     results, (example,), output = evaluate(folder, f"{folder}/base", f"dataset.path={folder}/long.jsonl")
     require(example["reference"] == "Second." and example["prompt"].endswith("Two?") and "lost their beginning" in output, output)
@@ -100,7 +121,9 @@ def every_format_gets_its_metrics(folder):
 
     quiz = [{"question": "1+1?", "choices": ["1", "2", "3"], "answer": answer} for answer in ("2", 1, "B")]
     pathlib.Path(folder, "quiz.json").write_text(json.dumps(quiz))
-    require([e["reference"] for e in evaluate(folder, f"{folder}/base", f"dataset.path={folder}/quiz.json")[1]] == ["2"] * 3, "gold")
+    require(
+        [e["reference"] for e in evaluate(folder, f"{folder}/base", f"dataset.path={folder}/quiz.json")[1]] == ["2"] * 3, "gold"
+    )
     output = evaluate(folder, f"{folder}/run", f"dataset.path={folder}/texts.jsonl", "eval.max_examples=1")[2]
     require("no test" in output and "noise" not in output, output)
 
@@ -112,22 +135,39 @@ def every_format_gets_its_metrics(folder):
 def bad_input_is_rejected(folder):
     prepare(folder)
     base, chats = f"{folder}/base", f"dataset.path={folder}/chats.jsonl"
-    pathlib.Path(folder, "quiz.jsonl").write_text('{"question": "?", "choices": ["a", "b"], "answer": 1}\n'
-                                                  '{"question": "?", "choices": ["a", "b"], "answer": 2}\n')
+    pathlib.Path(folder, "quiz.jsonl").write_text(
+        '{"question": "?", "choices": ["a", "b"], "answer": 1}\n{"question": "?", "choices": ["a", "b"], "answer": 2}\n'
+    )
     quiz = f"dataset.path={folder}/quiz.jsonl"
-    for arguments, message in (([base], "dataset.path is not set"), ([chats], "eval.models"), ([base, "nothing", chats], "no such model"),
-                               ([base, quiz], "quiz.jsonl:2"), ([base, chats, "task.few_shot=2"], "need task.prompt"),
-                               ([base, chats, "dataset.packing=best_fit"], "packing"),
-                               ([base, quiz, "task.prompt={{ q }}", "task.answer={{ answer }}"], 'the record has "question"'),
-                               ([base, quiz, "task.prompt=Q", "task.answer={{ answer }}", "task.few_shot=2"], "too few"),
-                               ([base, chats, "task.extract=("], "regular expression"),
-                               ([base, f"dataset.path={folder}/texts.jsonl", "eval.constrain=true"], "eval.constrain")):
+    for arguments, message in (
+        ([base], "dataset.path is not set"),
+        ([chats], "eval.models"),
+        ([base, "nothing", chats], "no such model"),
+        ([base, quiz], "quiz.jsonl:2"),
+        ([base, chats, "task.few_shot=2"], "need task.prompt"),
+        ([base, chats, "dataset.packing=best_fit"], "packing"),
+        ([base, quiz, "task.prompt={{ q }}", "task.answer={{ answer }}"], 'the record has "question"'),
+        ([base, quiz, "task.prompt=Q", "task.answer={{ answer }}", "task.few_shot=2"], "too few"),
+        ([base, chats, "task.extract=("], "regular expression"),
+        ([base, f"dataset.path={folder}/texts.jsonl", "eval.constrain=true"], "eval.constrain"),
+    ):
         failed = evaluate(folder, *arguments, check=False)
         require(not isinstance(failed, tuple) and message in failed.stderr, f"{arguments}: {failed}")
     pathlib.Path(folder, "chats.jsonl").rename(f"{folder}/examples.jsonl")
-    failed = rhea("eval", base, f"dataset.path={folder}/examples.jsonl", f"eval.output={folder}", f"dataset.cache_folder={folder}/cache", check=False)
+    failed = rhea(
+        "eval",
+        base,
+        f"dataset.path={folder}/examples.jsonl",
+        f"eval.output={folder}",
+        f"dataset.cache_folder={folder}/cache",
+        check=False,
+    )
     require(failed.returncode == 2 and "would be replaced" in failed.stderr, failed.stderr)
-    for setting in ("eval.keep_best=true", "eval.freq=1 validation.enable=false", "eval.freq=1 eval.patience=1 eval.metric=accuracy"):
+    for setting in (
+        "eval.keep_best=true",
+        "eval.freq=1 validation.enable=false",
+        "eval.freq=1 eval.patience=1 eval.metric=accuracy",
+    ):
         failed = finetune(folder, f"dataset.path={folder}/examples.jsonl", *setting.split(), check=False)
         require(failed.returncode == 2 and "eval." in failed.stderr, f"{setting}: {failed.stderr}")
 
@@ -135,8 +175,11 @@ def bad_input_is_rejected(folder):
 def evaluating_leaves_the_weights_bitwise_identical(folder):
     prepare(folder)
     fsdp = ["--nproc", "2", "parallelism.data_parallel_shard_degree=2"]
-    for name, extra in (("lora", ["adapter.dropout=0.1"]), ("sharded_lora", fsdp),
-                        ("sharded_full", [*fsdp, "adapter.kind=none", "training.mixed_precision_param=bfloat16"])):
+    for name, extra in (
+        ("lora", ["adapter.dropout=0.1"]),
+        ("sharded_lora", fsdp),
+        ("sharded_full", [*fsdp, "adapter.kind=none", "training.mixed_precision_param=bfloat16"]),
+    ):
         for variant in ("eval.freq=1", "eval.enable=false"):
             finetune(folder, *extra, variant, "validation.share=0.2", f"job.dump_folder={folder}/{name}{variant}")
         a, b = (tensors(f"{folder}/{name}{variant}/checkpoint/step-4") for variant in ("eval.freq=1", "eval.enable=false"))
@@ -146,14 +189,28 @@ def evaluating_leaves_the_weights_bitwise_identical(folder):
 
 def overfitting_run(folder, name, *extra):
     """The validation labels contradict the training labels, so their loss falls and then rises."""
-    return settings(folder, f"dataset.path={write_labels(f'{folder}/labels.csv')}", "training.steps=200", "optimizer.lr=1e-2",
-                    f"validation.path={write_labels(f'{folder}/flipped.csv', 9, flipped=True)}", "eval.freq=3", "eval.metric=loss",
-                    "eval.keep_best=true", "eval.patience=4", "checkpoint.interval=2", f"job.dump_folder={folder}/{name}", *extra)
+    return settings(
+        folder,
+        f"dataset.path={write_labels(f'{folder}/labels.csv')}",
+        "training.steps=200",
+        "optimizer.lr=1e-2",
+        f"validation.path={write_labels(f'{folder}/flipped.csv', 9, flipped=True)}",
+        "eval.freq=3",
+        "eval.metric=loss",
+        "eval.keep_best=true",
+        "eval.patience=4",
+        "checkpoint.interval=2",
+        f"job.dump_folder={folder}/{name}",
+        *extra,
+    )
 
 
 def the_best_weights_are_kept_and_training_stops_early(folder):
     prepare(folder)
-    for name, extra in (("run", []), ("sharded", ["--nproc", "2", "parallelism.data_parallel_shard_degree=2", "adapter.kind=none", "result.dtype=bfloat16"])):
+    for name, extra in (
+        ("run", []),
+        ("sharded", ["--nproc", "2", "parallelism.data_parallel_shard_degree=2", "adapter.kind=none", "result.dtype=bfloat16"]),
+    ):
         rhea("finetune", *overfitting_run(folder, name, *extra))
         losses = {entry["step"]: entry["metrics"]["loss"]["value"] for entry in lines(f"{folder}/{name}/eval/history.jsonl")}
         best = min(losses, key=losses.get)
@@ -162,24 +219,32 @@ def the_best_weights_are_kept_and_training_stops_early(folder):
         reported = results_in(f"{folder}/{name}/eval")[0]["models"][1]["metrics"]["loss"]["value"]
         require(math.isclose(reported, losses[best], rel_tol=1e-5), f"{reported} is not the best of {losses}")
         rescored = evaluate(folder, f"{folder}/{name}", f"dataset.path={folder}/flipped.csv", "eval.with_base=false")[0]
-        require(math.isclose(rescored["models"][0]["metrics"]["loss"]["value"], losses[best], rel_tol=1e-4), f"{rescored}, {losses}")
+        require(
+            math.isclose(rescored["models"][0]["metrics"]["loss"]["value"], losses[best], rel_tol=1e-4), f"{rescored}, {losses}"
+        )
     require("nothing to do" in rhea("finetune", *overfitting_run(folder, "run")).stderr, "an early stop ends the run")
     require(rhea("finetune", *overfitting_run(folder, "run", "optimizer.lr=0.5"), check=False).returncode == 2, "another rate")
 
     last = lines(f"{folder}/run/eval/history.jsonl")[-1]["step"]
     for step, number in ((6, signal.SIGKILL), (last - 12, signal.SIGINT), (last - 6, signal.SIGKILL)):
-        process = subprocess.Popen([BIN / "rhea", "finetune", *overfitting_run(folder, "killed")], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        process = subprocess.Popen(
+            [BIN / "rhea", "finetune", *overfitting_run(folder, "killed")], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+        )
         wait_until_step(process, f"{folder}/killed", step)
         process.send_signal(number)
         process.wait()
     rhea("finetune", *overfitting_run(folder, "killed"))
     require(same_weights(exported(folder, f"{folder}/killed"), exported(folder, f"{folder}/run")), "kills changed the result")
-    require(lines(f"{folder}/killed/eval/history.jsonl") == lines(f"{folder}/run/eval/history.jsonl"), "kills changed the history")
+    require(
+        lines(f"{folder}/killed/eval/history.jsonl") == lines(f"{folder}/run/eval/history.jsonl"), "kills changed the history"
+    )
 
     rhea("resume", f"{folder}/killed", "eval.patience=6")
     require(lines(f"{folder}/killed/eval/history.jsonl")[-1]["step"] == last + 6, "more patience must train further")
     rhea("resume", f"{folder}/killed", "eval.patience=7", "eval.max_examples=4")
-    require(pathlib.Path(f"{folder}/killed/best/step-{last - 12}.earlier").is_dir(), "the best weights on other examples were lost")
+    require(
+        pathlib.Path(f"{folder}/killed/best/step-{last - 12}.earlier").is_dir(), "the best weights on other examples were lost"
+    )
 
 
 def a_run_that_was_still_improving_says_how_to_continue(folder):
@@ -191,10 +256,22 @@ def a_run_that_was_still_improving_says_how_to_continue(folder):
     before = results_in(f"{folder}/run/eval")[0]
     rhea(*command.split()[1:])
     after = results_in(f"{folder}/run/eval")[0]
-    require(after["step"] > before["step"] and after["models"][1]["metrics"]["loss"]["value"] < before["models"][1]["metrics"]["loss"]["value"], after)
+    require(
+        after["step"] > before["step"]
+        and after["models"][1]["metrics"]["loss"]["value"] < before["models"][1]["metrics"]["loss"]["value"],
+        after,
+    )
 
 
 if __name__ == "__main__":
-    run_tests([a_fine_tune_is_compared_with_its_base, every_format_gets_its_metrics, bad_input_is_rejected,
-               evaluating_leaves_the_weights_bitwise_identical, the_best_weights_are_kept_and_training_stops_early,
-               a_run_that_was_still_improving_says_how_to_continue], sys.argv[1:])
+    run_tests(
+        [
+            a_fine_tune_is_compared_with_its_base,
+            every_format_gets_its_metrics,
+            bad_input_is_rejected,
+            evaluating_leaves_the_weights_bitwise_identical,
+            the_best_weights_are_kept_and_training_stops_early,
+            a_run_that_was_still_improving_says_how_to_continue,
+        ],
+        sys.argv[1:],
+    )

@@ -15,7 +15,11 @@ def write_conversations(path):
     """A common system prompt, one or two turns, and duplicates."""
     chats = []
     for i in range(30):
-        turns = [("system", "Answer every question in one word."), ("user", f"Is {i % 11} odd?"), ("assistant", "Yes" if i % 11 % 2 else "No")]
+        turns = [
+            ("system", "Answer every question in one word."),
+            ("user", f"Is {i % 11} odd?"),
+            ("assistant", "Yes" if i % 11 % 2 else "No"),
+        ]
         turns += [("user", "Sure?"), ("assistant", "Quite")] if i % 3 == 0 else []
         chats.append(json.dumps({"messages": [{"role": role, "content": content} for role, content in turns]}))
     pathlib.Path(path).write_text("\n".join(chats))
@@ -23,10 +27,22 @@ def write_conversations(path):
 
 def train(folder, name, *extra):
     """With plain SGD, the checkpoint is the sum of the gradients."""
-    finetune(folder, "training.seq_len=256", "training.local_batch_size=2", "optimizer.name=SGD", "optimizer.lr=0.1", "eval.enable=false",
-             f"job.dump_folder={folder}/{name}", *extra)
+    finetune(
+        folder,
+        "training.seq_len=256",
+        "training.local_batch_size=2",
+        "optimizer.name=SGD",
+        "optimizer.lr=0.1",
+        "eval.enable=false",
+        f"job.dump_folder={folder}/{name}",
+        *extra,
+    )
     steps = [line for line in metrics(f"{folder}/{name}") if "loss" in line]
-    weights = {key: np.frombuffer(data, np.float32) for key, data in tensors(f"{folder}/{name}/checkpoint/step-4").items() if key.startswith("model")}
+    weights = {
+        key: np.frombuffer(data, np.float32)
+        for key, data in tensors(f"{folder}/{name}/checkpoint/step-4").items()
+        if key.startswith("model")
+    }
     return np.array([[line["loss"], line["grad_norm"]] for line in steps]), weights
 
 
@@ -36,11 +52,18 @@ def sharing_is_exact(folder):
     config |= {"model_type": "mistral", "architectures": ["MistralForCausalLM"], "sliding_window": 48, "num_key_value_heads": 2}
     (base / "config.json").write_text(json.dumps(config))
     write_conversations(f"{folder}/chats.jsonl")
-    cases = {"lora": [], "recomputed": ["activation_checkpoint.mode=full", "training.global_batch_size=4"],
-             "sharded": [*FSDP, "activation_checkpoint.mode=full"], "sharded_full": [*FSDP, "adapter.kind=none"],
-             "dropout": ["adapter.dropout=0.2", "validation.enable=false"]}
+    cases = {
+        "lora": [],
+        "recomputed": ["activation_checkpoint.mode=full", "training.global_batch_size=4"],
+        "sharded": [*FSDP, "activation_checkpoint.mode=full"],
+        "sharded_full": [*FSDP, "adapter.kind=none"],
+        "dropout": ["adapter.dropout=0.2", "validation.enable=false"],
+    }
     for name, extra in cases.items():
-        (losses, weights), (plain_losses, plain) = train(folder, name, *extra), train(folder, f"{name}_off", *extra, "training.share_prefixes=false")
+        (losses, weights), (plain_losses, plain) = (
+            train(folder, name, *extra),
+            train(folder, f"{name}_off", *extra, "training.share_prefixes=false"),
+        )
         require(np.allclose(losses, plain_losses, rtol=1e-5, atol=0), f"{name}: {losses} and {plain_losses}")
         errors = [np.linalg.norm(weights[key] - plain[key]) / np.linalg.norm(plain[key]) for key in plain]
         require(max(errors) < 1e-5, f"{name}: the weights differ by {max(errors)}")

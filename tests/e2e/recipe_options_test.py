@@ -44,6 +44,7 @@ training.max_flops=1
 training.target_loss=100
 training.max_norm=0
 training.norm_type=inf
+dataset.path=alike.jsonl dataset.packing=best_fit training.share_prefixes=false
 training.mixed_precision_param=bfloat16
 {SGD}
 {SGD} optimizer.momentum=0.9
@@ -119,6 +120,7 @@ TEXTS = {
 }
 CHANGES_STDOUT = ["metrics.final_plot=true", "metrics.final_sample_tokens=5"]
 TRACE = "profiling.enable_profiling=true profiling.profile_freq=5"
+OWN_SECTIONS = {"model", "adapter", "result", "eval", "fault_tolerance"}  # that not all recipes have
 FSDP = "--nproc=2 parallelism.data_parallel_shard_degree=2 training.global_batch_size=8"
 
 
@@ -290,7 +292,7 @@ def check_rendezvous_timeout(recipe):
 
 def check_all_keys_are_listed(recipe):
     config = tomllib.loads(next(recipe.run()[1].rglob("config.toml")).read_text())
-    keys = {f"{name}.{key}" for name in config.keys() - {"model", "adapter", "result", "fault_tolerance"} for key in config[name]}
+    keys = {f"{name}.{key}" for name in config.keys() - OWN_SECTIONS for key in config[name]}
     missing = keys - recipe.tested
     require(not missing, f"add these keys to this test: {sorted(missing)}")
 
@@ -299,6 +301,7 @@ def main():
     write_texts(".")
     os.mkdir("other")
     write_texts("other", documents=30, seed=2)
+    pathlib.Path("alike.jsonl").write_text("".join(f'{{"text": "the quick brown fox {i}"}}\n' for i in range(99)))
     pathlib.Path("book.txt").write_text("the quick brown fox jumps over a lazy dog " * 10)
     make_base("base")
     recipe = Recipe(sys.argv[1])

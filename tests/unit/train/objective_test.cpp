@@ -1,5 +1,5 @@
 // An objective with its own normalizer and metrics does not depend on how the batch is split.
-#include "rhea/train/objective.h"
+#include "rhea/train/objectives/objective.h"
 
 #include "rhea/core/error.h"
 #include "rhea/train/gradients.h"

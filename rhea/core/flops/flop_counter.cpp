@@ -1,4 +1,4 @@
-#include "rhea/core/flop_counter.h"
+#include "rhea/core/flops/flop_counter.h"
 
 #include <utility>
 

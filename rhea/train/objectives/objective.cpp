@@ -1,4 +1,4 @@
-#include "rhea/train/objective.h"
+#include "rhea/train/objectives/objective.h"
 
 #include "rhea/core/error.h"
 #include "rhea/distributed/process_group.h"
