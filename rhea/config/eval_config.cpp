@@ -36,6 +36,14 @@ void check_task(const EvalConfig& config) {
   if (!task.text.empty() && !task.prompt.empty()) {
     fail_usage("task.text scores documents and task.prompt scores answers: give only one of them");
   }
+  for (const std::string& source : {task.prompt, task.answer, task.text}) {
+    if (!source.empty() && source.find("{{") == std::string::npos && source.find("{%") == std::string::npos) {
+      fail_usage("the template {:?} of [task] uses no field. Write a field as {{{{ question }}}}", source);
+    }
+  }
+  if (task.prompt.find("}}\\n") != std::string::npos) {
+    fail_usage("task.prompt has a backslash and an n, not a line break. In bash, write $'...\\n...'; in TOML, use double quotes");
+  }
   if (task.replace.size() % 2 != 0) {
     fail_usage("task.replace: expected pairs of a regular expression and its replacement, got {} entries", task.replace.size());
   }
@@ -75,7 +83,10 @@ void EvaluatorConfig::declare(KeyTable& keys) {
   keys.add("metric", &metric, "the metric for keep_best and patience; auto: accuracy for labels, else loss",
            one_of({"auto", "loss", "accuracy", "exact_match", "token_f1"}));
   keys.add("keep_best", &keep_best, "keep the weights of the best evaluation in best/, and write the results from them");
-  keys.add("patience", &patience, "stop early after this many evaluations without improvement; 0: never", at_least(0));
+  keys.add(
+      "patience", &patience,
+      "stop early after this many evaluations in which neither the metric nor the loss improved; implies keep_best; 0: never",
+      at_least(0));
 }
 
 void EvalSection::declare(KeyTable& keys) {
@@ -94,8 +105,7 @@ void EvalSection::declare(KeyTable& keys) {
 void TaskConfig::declare(KeyTable& keys) {
   keys.section("task", "Prompts built from records, as in lm-eval. Templates are Jinja over a record's fields");
   keys.add("prompt", &prompt, "template of the prompt; empty: read the dataset as finetune does");
-  keys.add("answer", &answer,
-           "template of the reference answer; with choices, the right one's index from 0, or its text unless that is an integer");
+  keys.add("answer", &answer, "template of the reference answer; with choices, the right one's text, letter or index from 0");
   keys.add("choices", &choices,
            "multiple choice: a template per choice, or one expression that gives the list, such as choices.text");
   keys.add("text", &text, "template of a document whose perplexity is measured, instead of prompt and answer");
@@ -128,7 +138,7 @@ void check(const EvalConfig& config) {
     fail_usage("eval.models is not set: name a model, as in rhea eval outputs/mine dataset.path=test.jsonl");
   }
   if (config.dataset.path.empty()) {
-    fail_usage("dataset.path is not set: name a file of examples, or a standard task (--config eval/arc_easy)");
+    fail_usage("dataset.path is not set: name the examples (dataset.path=test.csv), or a standard task (--config eval/arc_easy)");
   }
   if (config.dataset.format == "preference") {
     fail_usage(
@@ -147,7 +157,7 @@ void check(const EvaluatorConfig& config, const TrainConfig& training) {
   require_no_effect_lost(is_set && !(config.enable && training.validation.enable), "[eval]", "eval.enable and validation.enable");
   require_no_effect_lost(selects && config.freq == 0, "eval.keep_best or eval.patience", "eval.freq");
   require_no_effect_lost(config.metric != defaults.metric && !selects, "eval.metric", "eval.keep_best or eval.patience");
-  require_no_effect_lost(config.keep_best && !training.checkpoint.enable, "eval.keep_best", "checkpoint.enable");
+  require_no_effect_lost(selects && !training.checkpoint.enable, "eval.keep_best or eval.patience", "checkpoint.enable");
   require_no_effect_lost(config.kind == "completion", "eval.kind=completion", "task.prompt, which only rhea eval has");
 }
 

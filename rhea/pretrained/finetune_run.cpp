@@ -132,7 +132,7 @@ Pretrained open_finetune_run(const fs::path& path, bool as_base) {
     return source;
   }
   const std::vector<std::int64_t> best = list_complete_steps(path / "best");
-  const bool is_from_best = config.eval.keep_best && !best.empty();
+  const bool is_from_best = (config.eval.keep_best || config.eval.patience > 0) && !best.empty();
   return open_master_weights(is_from_best ? path / "best" / step_folder_name(best.back()) : checkpoint, std::move(source));
 }
 

@@ -1,6 +1,7 @@
 #include "rhea/pretrained/pretrained.h"
 
 #include "rhea/checkpoint/index.h"
+#include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -111,6 +112,10 @@ Pretrained open_path(const fs::path& path) {
   }
   if (fs::exists(path / kConfigName) && configures_finetuning(path / kConfigName)) {
     return open_finetune_run(path);
+  }
+  if (const auto steps = list_complete_steps(path); !steps.empty()) {  // a fine-tune's best/ or checkpoint/
+    const fs::path newest = path / step_folder_name(steps.back());
+    return configures_finetuning(newest / kConfigName) ? open_finetune_run(newest) : open_run(path);
   }
   if (is_run(path)) {
     return open_run(path);

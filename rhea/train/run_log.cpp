@@ -125,7 +125,8 @@ void RunLog::log_activations(std::int64_t measured_bytes) {
 }
 
 bool RunLog::is_due(const Progress& progress, const Budget& budget) const {
-  return progress.step == 1 || progress.step % config_.metrics.log_freq == 0 || !should_continue_training(progress, budget);
+  return progress.step == 1 || progress.step % config_.metrics.log_freq == 0 || progress.step == progress.planned_steps ||
+         !should_continue_training(progress, budget);
 }
 
 void RunLog::log(const Progress& progress, const StepTotals& totals, double lr) {

@@ -119,17 +119,37 @@ def every_format_gets_its_metrics(folder):
     require(example["reference"] == "Second." and example["prompt"].endswith("Two?") and "lost their beginning" in output, output)
     require(results["models"][0]["metrics"]["token_f1"]["stderr"] is None, results)
 
-    quiz = [{"question": "1+1?", "choices": ["1", "2", "3"], "answer": answer} for answer in ("2", 1, "B")]
-    pathlib.Path(folder, "quiz.json").write_text(json.dumps(quiz))
-    require(
-        [e["reference"] for e in evaluate(folder, f"{folder}/base", f"dataset.path={folder}/quiz.json")[1]] == ["2"] * 3, "gold"
-    )
     output = evaluate(folder, f"{folder}/run", f"dataset.path={folder}/texts.jsonl", "eval.max_examples=1")[2]
     require("no test" in output and "noise" not in output, output)
 
     pathlib.Path(folder, "alpaca.json").write_text(json.dumps([{"instruction": "Add.", "output": "Done"}]))
     (example,) = evaluate(folder, f"{folder}/base", f"dataset.path={folder}/alpaca.json", "dataset.format=instruct")[1]
     require(example["reference"] == "Done" and example["outputs"][0]["tokens"] == 5, example)
+
+
+def common_layouts_are_read(folder):
+    prepare(folder)
+    numbers, labelled = ["1", "2", "3"], {"text": ["1", "2", "3"], "label": ["x", "y", "z"]}
+    files = {
+        "texts.json": json.dumps([{"question": "?", "choices": numbers, "answer": answer} for answer in ("2", "3")]),
+        "indices.json": json.dumps([{"question": "?", "options": numbers, "label": answer} for answer in (1, 2.0, 0)]),
+        "arc.json": json.dumps([{"question": "?", "choices": labelled, "answerKey": answer} for answer in "yz"]),
+        "columns.csv": "question,A,B,C,answer\n?,1,2,3,B\n?,1,2,3,C\n",
+        "cell.csv": 'context,question,choices,answer\nSee.,?,"[1,2,3]",B\nSee.,?,"[1,2,3]",C\n',
+    }
+    for name, text in files.items():
+        pathlib.Path(folder, name).write_text(text)
+        examples = evaluate(folder, f"{folder}/base", f"dataset.path={folder}/{name}")[1]
+        require([example["reference"] for example in examples[:2]] == ["2", "3"], f"{name}: {examples}")
+    require(examples[0]["prompt"] == "See.\nQuestion: ?\nAnswer:", examples[0])
+
+    pathlib.Path(folder, "own.csv").write_text(
+        "mail,topic\n" + "".join(f"m{i},{('Fee', 'fee', 'card')[i % 3]}\n" for i in range(9))
+    )
+    data = f"dataset.path={folder}/own.csv"
+    finetune(folder, data, "dataset.column_map=prompt=mail,response=topic")
+    log = rhea("eval", f"{folder}/run", data, f"eval.output={folder}/out", f"dataset.cache_folder={folder}/cache").stderr
+    require("too optimistic" in log and "different labels" in log and results_in(f"{folder}/out")[0]["task"] == "labels", log)
 
 
 def bad_input_is_rejected(folder):
@@ -147,7 +167,8 @@ def bad_input_is_rejected(folder):
         ([base, chats, "task.few_shot=2"], "need task.prompt"),
         ([base, chats, "dataset.packing=best_fit"], "packing"),
         ([base, quiz, "task.prompt={{ q }}", "task.answer={{ answer }}"], 'the record has "question"'),
-        ([base, quiz, "task.prompt=Q", "task.answer={{ answer }}", "task.few_shot=2"], "too few"),
+        ([base, quiz, "task.prompt={{ question }}", "task.answer={{ answer }}", "task.few_shot=2"], "too few"),
+        ([base, quiz, "task.prompt={question}", "task.answer=answer"], "uses no field"),
         ([base, chats, "task.extract=("], "regular expression"),
         ([base, f"dataset.path={folder}/texts.jsonl", "eval.constrain=true"], "eval.constrain"),
     ):
@@ -222,6 +243,7 @@ def the_best_weights_are_kept_and_training_stops_early(folder):
         require(
             math.isclose(rescored["models"][0]["metrics"]["loss"]["value"], losses[best], rel_tol=1e-4), f"{rescored}, {losses}"
         )
+    require(same_weights(exported(folder, f"{folder}/run/best"), exported(folder, f"{folder}/run")), "best/ must open")
     require("nothing to do" in rhea("finetune", *overfitting_run(folder, "run")).stderr, "an early stop ends the run")
     require(rhea("finetune", *overfitting_run(folder, "run", "optimizer.lr=0.5"), check=False).returncode == 2, "another rate")
 
@@ -268,6 +290,7 @@ if __name__ == "__main__":
         [
             a_fine_tune_is_compared_with_its_base,
             every_format_gets_its_metrics,
+            common_layouts_are_read,
             bad_input_is_rejected,
             evaluating_leaves_the_weights_bitwise_identical,
             the_best_weights_are_kept_and_training_stops_early,

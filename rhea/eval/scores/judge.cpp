@@ -1,8 +1,11 @@
 #include "rhea/eval/scores/judge.h"
 
+#include "rhea/core/printable.h"
 #include "rhea/core/text.h"
 #include "rhea/tokenizers/text/unicode.h"
 #include "rhea/tokenizers/text_stream.h"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <numeric>
@@ -58,7 +61,7 @@ void Judge::judge_response(const Completion& response, Outcome& outcome) const {
   outcome.correct = matches(answers.front());
   if (task_->kind == TaskKind::kLabels) {
     const auto label = labels_.find(matcher_.normalized(outcome.answer));
-    outcome.answer = label == labels_.end() ? "(not a label)" : label->second;
+    outcome.answer = label == labels_.end() ? fmt::format("{:?} (not a label)", elide_middle(outcome.answer, 40)) : label->second;
     outcome.scores = {{"accuracy", outcome.correct ? 1 : 0}, {"valid_label", label == labels_.end() ? 0 : 1}};
     return;
   }

@@ -1,7 +1,9 @@
 #include "rhea/eval/tasks/task.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
 #include "rhea/core/random.h"
+#include "rhea/core/text.h"
 #include "rhea/data/loader/shuffle.h"
 #include "rhea/tokenizers/text/unicode.h"
 
@@ -20,6 +22,18 @@ std::int64_t count_words(std::string_view text) {
     in_space = is_space;
   });
   return words;
+}
+
+void warn_of_similar_labels(const std::map<std::string, std::int64_t>& labels) {
+  std::map<std::string, std::string> by_letters;
+  for (const auto& [label, example] : labels) {
+    std::string letters;
+    for_each_character(trimmed(label, ". "),
+                       [&letters](const Character& character) { append_lower_case(character.code, letters); });
+    if (const auto [other, is_new] = by_letters.try_emplace(letters, label); !is_new) {
+      return log_warning("{:?} and {:?} count as different labels. If they are the same, correct the data", other->second, label);
+    }
+  }
 }
 
 }  // namespace
@@ -68,16 +82,19 @@ std::map<std::string, std::int64_t> find_labels(const ScoringConfig& config, std
     return {};
   }
   std::map<std::string, std::int64_t> labels;
+  std::int64_t long_ones = 0;
   for (std::int64_t i = 0; i < size; ++i) {
     const std::string label = reference(i);
     labels.try_emplace(label, i);
-    if (decides && (label.size() > kMostBytes || label.find('\n') != std::string::npos || labels.size() > kMostLabels)) {
+    long_ones += label.size() > kMostBytes || label.find('\n') != std::string::npos ? 1 : 0;
+    if (decides && (10 * long_ones > size || labels.size() > kMostLabels)) {
       return {};
     }
   }
   if (decides && (labels.size() < 2 || 2 * std::ssize(labels) > size)) {
     return {};
   }
+  warn_of_similar_labels(labels);
   return labels;
 }
 

@@ -19,18 +19,50 @@ ChatTemplate field_template(const char* key, const std::string& source) {
   return {key, source + "\n"};  // Jinja drops one final line break
 }
 
-std::vector<SourceFile> task_files(const DatasetConfig& dataset) {
-  return find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset});
+std::int64_t index_of_text(const TaskRecord& record) {
+  const auto found =
+      std::ranges::find(record.choices, trimmed(record.answer), [](const std::string& choice) { return trimmed(choice); });
+  return found == record.choices.end() ? -1 : found - record.choices.begin();
 }
 
+// Returns -1 unless the answer is an index from 0, a choice's text or a capital letter.
 std::int64_t gold_index(const TaskRecord& record) {
   const std::string_view answer = trimmed(record.answer);
-  const auto named = std::ranges::find(record.choices, answer, [](const std::string& choice) { return trimmed(choice); });
-  const std::int64_t index = parse_number<std::int64_t>(answer).value_or(named - record.choices.begin());
-  if (index < 0 || index >= std::ssize(record.choices)) {
-    fail("task.answer gives {:?}, which is neither one of the {} choices nor an index from 0", answer, record.choices.size());
+  std::int64_t index = index_of_text(record);
+  if (const auto number = parse_number<std::int64_t>(answer.substr(0, answer.size() - (answer.ends_with(".0") ? 2 : 0)))) {
+    index = *number;
+  } else if (index < 0 && answer.size() == 1) {
+    index = answer.front() - 'A';
   }
-  return index;
+  return index >= 0 && index < std::ssize(record.choices) ? index : -1;
+}
+
+// An answer of "2" may be an index or a choice's text. It is the text only if every answer in the dataset is one.
+void resolve_answers(std::vector<TaskRecord>& records, const std::vector<std::string>& places, bool computes_index) {
+  const bool are_texts =
+      !computes_index && std::ranges::all_of(records, [](const TaskRecord& record) { return index_of_text(record) >= 0; });
+  const auto is_valid = [](const TaskRecord& record) { return gold_index(record) >= 0; };
+  const auto differs = [](const TaskRecord& record) { return gold_index(record) != index_of_text(record); };
+  if (are_texts && std::ranges::all_of(records, is_valid) && std::ranges::any_of(records, differs)) {
+    log_warning(
+        "the answers could be indices, but are read as the texts of choices. For indices: task.answer='{{{{ choices[answer] "
+        "}}}}'");
+  }
+  for (std::size_t i = 0; i < records.size(); ++i) {
+    TaskRecord& record = records[i];
+    record.gold = are_texts ? index_of_text(record) : gold_index(record);
+    if (record.gold < 0) {
+      fail(
+          "{}: the answer {:?} is not an index from 0 or a letter of its {} choices, and not all answers are a choice's text. If "
+          "they count from 1: task.answer='{{{{ answer - 1 }}}}'",
+          places[i], record.answer, record.choices.size());
+    }
+    record.answer = record.choices[record.gold];
+  }
+  constexpr std::size_t kEnoughToTell = 10;
+  if (!are_texts && records.size() >= kEnoughToTell && std::ranges::count(records, 0, &TaskRecord::gold) == 0) {
+    log_warning("the first choice is never the answer. Indices must count from 0");
+  }
 }
 
 class RecordTemplates {
@@ -53,15 +85,10 @@ class RecordTemplates {
         fields.emplace_back(name, to_jinja(value));
       }
     }
-    TaskRecord record{.description = description_.render_prompt(fields),
-                      .prompt = prompt_.render_prompt(fields),
-                      .answer = answer_.render_prompt(fields),
-                      .choices = render_choices(fields)};
-    if (!choices_.empty()) {
-      record.gold = gold_index(record);
-      record.answer = record.choices[record.gold];
-    }
-    return record;
+    return {.description = description_.render_prompt(fields),
+            .prompt = prompt_.render_prompt(fields),
+            .answer = answer_.render_prompt(fields),
+            .choices = render_choices(fields)};
   }
 
  private:
@@ -72,8 +99,9 @@ class RecordTemplates {
       const std::string key = "task.choices";
       std::string json = std::move(choices.front());
       choices.clear();
-      JsonParser parser;
-      for (const JsonView& item : parser.parse(key, json).items()) {
+      JsonParser parser, cell_parser;
+      const JsonView list = parser.parse(key, json);
+      for (const JsonView& item : (list.is_string() ? cell_parser.parse(list) : list).items()) {  // a CSV cell holds it as text
         choices.push_back(item.is_string() ? std::string(item.string()) : item.to_json());
       }
     }
@@ -87,18 +115,14 @@ class RecordTemplates {
   std::vector<ChatTemplate> choices_;
 };
 
-std::string first_present(const JsonView& row, std::initializer_list<const char*> names) {
-  const auto* found = std::ranges::find_if(names, [&row](const char* name) { return row.has(name); });
-  return found == names.end() ? "" : *found;
-}
-
 }  // namespace
 
 std::vector<TaskRecord> read_task_records(const DatasetConfig& dataset, const TaskConfig& task) {
   const RecordTemplates templates(task);
   std::vector<TaskRecord> records;
+  std::vector<std::string> places;
   JsonParser parser;
-  for (const SourceFile& file : task_files(dataset)) {
+  for (const SourceFile& file : find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset})) {
     if (!is_records(file.kind)) {
       fail_usage("{}: the templates of [task] need records with fields, such as JSONL, CSV or Parquet", file.path.string());
     }
@@ -108,6 +132,7 @@ std::vector<TaskRecord> read_task_records(const DatasetConfig& dataset, const Ta
       const JsonView row = parser.parse(place, json);
       try {
         records.push_back(templates.render(row));
+        places.push_back(place);
       } catch (const Error& error) {
         fail("{}: {}; the record has {}", place, error.what(), list_fields(row));
       }
@@ -119,42 +144,10 @@ std::vector<TaskRecord> read_task_records(const DatasetConfig& dataset, const Ta
   if (records.empty()) {
     fail_usage("{}: there are no records", fmt::join(dataset.path, ", "));
   }
+  if (!task.choices.empty()) {
+    resolve_answers(records, places, /*computes_index=*/task.answer.find(".index(") != std::string::npos);
+  }
   return records;
-}
-
-TaskConfig with_detected_choices(const DatasetConfig& dataset, TaskConfig task) {
-  if (!(task.prompt + task.text).empty() || dataset.format != "auto" || !dataset.column_map.empty()) {
-    return task;
-  }
-  const SourceFile file = task_files(dataset).front();
-  std::string json;
-  const auto reader = is_records(file.kind) ? open_records(file) : nullptr;
-  if (reader == nullptr || !reader->next(json)) {
-    return task;
-  }
-  const std::string place = reader->place();
-  JsonParser parser;
-  const JsonView row = parser.parse(place, json);
-  if (!row.is_object() || !row.has("choices") || !row["choices"].is_array()) {
-    return task;
-  }
-  const std::string question = first_present(row, {"query", "question", "prompt"}),
-                    answer = first_present(row, {"gold", "answer", "label"});
-  if (question.empty() || answer.empty()) {
-    fail_usage(
-        "{}: this looks like multiple choice. Name its fields with task.prompt, task.choices and task.answer; the record has {}",
-        place, list_fields(row));
-  }
-  task.prompt = fmt::format("{{% if not {0}.startswith('Question:') %}}Question: {{% endif %}}{{{{ {0} }}}}\nAnswer:", question);
-  task.choices = {"choices"};
-  // A string is a choice's text or letter; a number is an index.
-  task.answer = fmt::format(
-      "{{{{ choices.index({0}) if {0} is string and {0} in choices else "
-      "('ABCDEFGHIJ' | list).index({0}) if {0} in ('ABCDEFGHIJ' | list) else {0} }}}}",
-      answer);
-  log_info("detected multiple choice (question: {:?}; answer: {:?}, as a choice's text, its letter or its index from 0)",
-           question, answer);
-  return task;
 }
 
 }  // namespace rhea

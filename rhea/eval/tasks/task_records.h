@@ -19,8 +19,4 @@ struct TaskRecord {
 // Reads all records. Throws Error naming the record that a template does not fit.
 std::vector<TaskRecord> read_task_records(const DatasetConfig& dataset, const TaskConfig& task);
 
-// Returns `task`, with templates filled in if it has none and the first record is a multiple-choice question: a list `choices`,
-// a question and an answer.
-TaskConfig with_detected_choices(const DatasetConfig& dataset, TaskConfig task);
-
 }  // namespace rhea

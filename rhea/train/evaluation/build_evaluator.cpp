@@ -43,7 +43,7 @@ std::shared_ptr<Evaluator> build_evaluator(const FinetuneConfig& config, const P
   Task task = corpus_task(run.validation->corpora(), options, run.tokenizer, config.eval, base.end_tokens);
   check_generation_settings(task, config.eval);
   if (options.effective_split() == Split::kHeldOut) {
-    task.dataset = "held out from " + task.dataset;
+    task.dataset += " (held out)";
   }
   auto evaluator = std::make_shared<Evaluator>(config.eval, std::move(task), run);
   evaluator->evaluate_if_due();  // the run may have been killed between a checkpoint and its evaluation

@@ -2,11 +2,13 @@
 
 #include "rhea/chat/answer_end.h"
 #include "rhea/chat/find_template.h"
+#include "rhea/checkpoint/index.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
-#include "rhea/eval/tasks/task_records.h"
+#include "rhea/eval/tasks/detect_choices.h"
 #include "rhea/eval/tasks/template_task.h"
+#include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/shared_weights.h"
 #include "rhea/train/build.h"
@@ -87,6 +89,39 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   return task;
 }
 
+// Reads the data as a fine-tuning run among the models did, unless the user says how or the columns differ.
+void adopt_run_settings(const fs::path& run, EvalConfig& config) {
+  if (!fs::exists(run / kConfigName) || !configures_finetuning(run / kConfigName)) {
+    return;
+  }
+  const DatasetConfig trained = read_finetune_config(run).dataset, defaults = EvalConfig().dataset;
+  const auto is_evaluated = [&config](const std::string& path) { return lies_within(config.dataset.path.front(), path); };
+  if (std::ranges::any_of(trained.path, is_evaluated) && config.dataset.split == trained.split) {
+    log_warning("{} was trained on {}, so its scores there are too optimistic", run.string(), config.dataset.path.front());
+  }
+  DatasetConfig adopted = config.dataset;
+  if (adopted.format != defaults.format || !adopted.column_map.empty() || adopted.prompt_template != defaults.prompt_template ||
+      adopted.text_key != defaults.text_key || !adopted.document_start.empty() ||
+      !(config.task.prompt + config.task.text).empty()) {
+    return;
+  }
+  adopted.column_map = trained.column_map;
+  try {
+    if (adopted.column_map.empty() && trained.format != "instruct" && trained.prompt_template == defaults.prompt_template) {
+      return;
+    }
+    if (trained.prompt_template == defaults.prompt_template && resolve_format(adopted).format != "chat") {
+      return;
+    }
+    adopted.format = trained.format;
+    adopted.prompt_template = trained.prompt_template;
+    config.dataset = resolve_format(adopted);
+    log_info("reading the data with the format, column_map and prompt_template of {}", run.string());
+  } catch (const Error&) {
+    return;  // these are other columns, which are detected as usual
+  }
+}
+
 }  // namespace
 
 Task build_task(const EvalConfig& config, const Pretrained& source, const Tokenizer& tokenizer) {
@@ -99,6 +134,9 @@ Task build_task(const EvalConfig& config, const Pretrained& source, const Tokeni
 std::vector<Candidate> build_candidates(const EvalConfig& config) {
   EvalConfig detected = config;
   detected.task = with_detected_choices(config.dataset, config.task);
+  for (const std::string& name : config.eval.models) {
+    adopt_run_settings(name, detected);
+  }
   std::vector<Candidate> candidates;
   for (const std::string& name : config.eval.models) {
     Candidate& candidate = candidates.emplace_back(Candidate{.name = name, .source = open_pretrained(name)});

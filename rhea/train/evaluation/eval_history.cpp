@@ -66,15 +66,17 @@ void EvalHistory::add(const EvalEntry& entry) {
 }
 
 std::int64_t EvalHistory::evaluations_since_best(const std::string& metric, std::int64_t freq) const {
-  const EvalEntry* best = nullptr;
+  const EvalEntry *best = nullptr, *lowest = nullptr;
   std::int64_t since = 0;
   for (const auto& [step, entry] : entries_) {
     if (step == 0 || step % freq != 0) {
       continue;
     }
     const bool improves = best == nullptr || entry.is_better_than(*best, metric);
+    const bool lowers_loss = lowest == nullptr || entry.is_better_than(*lowest, "loss");
     best = improves ? &entry : best;
-    since = improves ? 0 : since + 1;
+    lowest = lowers_loss ? &entry : lowest;
+    since = improves || lowers_loss ? 0 : since + 1;
   }
   return since;
 }

@@ -36,7 +36,7 @@ class EvalHistory {
 
   [[nodiscard]] const std::map<std::int64_t, EvalEntry>& entries() const { return entries_; }
 
-  // Counts the evaluations at multiples of `freq` after the best of them.
+  // Counts the evaluations at multiples of `freq` since `metric` or the loss last improved. Accuracy alone is too noisy.
   [[nodiscard]] std::int64_t evaluations_since_best(const std::string& metric, std::int64_t freq) const;
 
  private:

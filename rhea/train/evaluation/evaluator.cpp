@@ -39,6 +39,12 @@ std::string selection_metric(const std::string& asked, TaskKind kind) {
   return asked;
 }
 
+// The last weights of a run that stopped early are known to be worse than the best.
+EvaluatorConfig with_implied_settings(EvaluatorConfig config) {
+  config.keep_best = config.keep_best || config.patience > 0;
+  return config;
+}
+
 // Without eval.freq, the loss is measured once at this step, to tell at the end whether it was still falling.
 std::int64_t probe_step(std::int64_t last_step) {
   return 2 * last_step / 3;
@@ -47,7 +53,7 @@ std::int64_t probe_step(std::int64_t last_step) {
 }  // namespace
 
 Evaluator::Evaluator(EvaluatorConfig config, Task task, RunContext& run)
-    : config_(std::move(config)),
+    : config_(with_implied_settings(std::move(config))),
       task_(std::move(task)),
       run_(&run),
       folder_(run.config.job.dump_folder),
@@ -169,7 +175,11 @@ std::string Evaluator::compare_with(Model& base) {
   if (run_->world.rank() == 0) {
     results.write(folder_ / "eval", latest_step_);
   }
-  return results.table() + advice(latest_step_);
+  constexpr std::int64_t kFewExamples = 30;
+  const bool has_few = task_.size < kFewExamples && task_.size != config_.max_examples && task_.kind != TaskKind::kText;
+  return results.table() +
+         (has_few ? "\nSo few examples show only large differences. For more, set validation.share or validation.path.\n" : "") +
+         advice(latest_step_);
 }
 
 std::string Evaluator::advice(std::int64_t result_step) const {
