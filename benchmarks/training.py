@@ -13,7 +13,6 @@ import argparse
 import json
 import os
 import pathlib
-import re
 import signal
 import statistics
 import subprocess
@@ -59,7 +58,7 @@ class Side:
     """One program on one work: the step times and the peak memory of all its runs."""
 
     def __init__(self):
-        self.seconds, self.peak, self.bounded = [], 0.0, False
+        self.seconds, self.peak, self.bounded, self.mfu = [], 0.0, False, []
 
     def add(self, seconds, peak, bounded=False):
         self.seconds += seconds
@@ -95,25 +94,14 @@ def run_rhea(side, work, args, environment, folder, ranks):
     _, peak, seconds, ended = run_limited(command, args.limit, environment)
     lines = [json.loads(line) for line in (run / "metrics.jsonl").read_text().splitlines()]
     steps = [rows * seq / line["tps"] for line in lines][1:]
+    side.mfu += [line["mfu"] for line in lines[1:]]
     side.add(steps or [seconds], peak, bounded=not (ended or steps))
 
 
-def gemm_peaks():
-    out = subprocess.run([BIN / "rhea", "doctor"], capture_output=True, text=True, check=True).stdout
-    return {name: float(value) for name, value in re.findall(r"(float32|bfloat16)\s+([\d.]+) GFLOP/s", out)}
-
-
-def causal_flops(work):
-    family, flavor, _, _, _, seq = WORKS[work]
-    out = subprocess.run([BIN / "rhea", "validate", ROOT / "configs/llama3/debugmodel.toml", f"model.name={family}", f"model.flavor={flavor}",
-                          f"training.seq_len={seq}"], capture_output=True, text=True, check=True).stdout
-    return float(re.search(r"formula\), ([\d,]+) with causal attention", out).group(1).replace(",", ""))
-
-
-def show(work, rhea, pytorch, alone, peaks, ranks):
-    _, _, _, dtype, rows, seq = WORKS[work]
+def show(work, rhea, pytorch, alone, ranks):
+    _, _, _, _, rows, seq = WORKS[work]
     ours, theirs = (side.tokens_per_second(ranks * rows * seq) for side in (rhea, pytorch))
-    share = 100 * ours * causal_flops(work) / 1e9 / peaks[dtype]
+    share = 100 * statistics.median(rhea.mfu or [float("nan")])
     bound = ("<" if pytorch.bounded else "") + f"{theirs:,.0f}"
     ratio = (">" if pytorch.bounded else "") + f"{ours / theirs:.2f}"
     print(f"| {work:15} | {ours:9,.0f} | {bound:>9} | {ratio:>6} | {rhea.peak:5.2f} | {pytorch.peak:5.2f} | {share:4.0f} % |"
@@ -134,10 +122,9 @@ def main():
             parser.error(f"{work} is none of {', '.join(WORKS)}")
     environment = dict(os.environ, OMP_NUM_THREADS=os.environ.get("OMP_NUM_THREADS", str(len(os.sched_getaffinity(0)))))
     shared = dict(environment, OMP_NUM_THREADS=str(max(1, int(environment["OMP_NUM_THREADS"]) // args.ranks)))
-    peaks = gemm_peaks()
-    print(f"{environment['OMP_NUM_THREADS']} threads; GEMM peak: float32 {peaks['float32']:.0f}, bfloat16 {peaks['bfloat16']:.0f} GFLOP/s\n")
+    print(f"{environment['OMP_NUM_THREADS']} threads\n")
     title = ("compiled" if args.compile else "eager") + (" fully_shard" if args.ranks > 1 else "")
-    columns = ["work           ", "Rhea tok/s", f"{title} tok/s", "ratio", "Rhea GiB", f"{title} GiB", "Rhea, share of peak"]
+    columns = ["work           ", "Rhea tok/s", f"{title} tok/s", "ratio", "Rhea GiB", f"{title} GiB", "Rhea MFU"]
     columns += ["Rhea, share of one process's speed"] * (args.ranks > 1)
     print(f"| {' | '.join(columns)} |\n{'|---' * len(columns)}|")
     with tempfile.TemporaryDirectory(prefix="rhea-benchmark-") as folder:
@@ -149,7 +136,7 @@ def main():
                     turns.append(lambda: run_rhea(alone, work, args, environment, pathlib.Path(folder), 1))
                 for turn in turns if number % 2 == 0 else reversed(turns):
                     turn()
-            show(work, rhea, pytorch, alone, peaks, args.ranks)
+            show(work, rhea, pytorch, alone, args.ranks)
 
 
 if __name__ == "__main__":

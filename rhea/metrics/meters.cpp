@@ -41,10 +41,11 @@ std::optional<double> peak_flops(std::string_view device_name) {
 
 PeakFlops::PeakFlops(std::function<double()> measure) : measure_(std::move(measure)), peak_(measure_()) {}
 
-void PeakFlops::measure_if_due(double seconds) {
-  if (seconds >= due_seconds_) {
+void PeakFlops::measure_if_due(double seconds, double reached) {
+  const double due = reached > peak_ ? measured_at_ + 1 : std::max(2.0, 4 * measured_at_);
+  if (peak_ > 0 && seconds >= due) {
     peak_ = std::max(peak_, measure_());
-    due_seconds_ = 4 * seconds;
+    measured_at_ = seconds;
   }
 }
 

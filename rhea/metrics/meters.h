@@ -61,8 +61,9 @@ class PeakFlops {
   explicit PeakFlops(std::function<double()> measure);
 
   // Measures again once `seconds` have passed since construction: after 2, then after four times as many as at the last
-  // measurement. A run that starts on a busy machine thus finds the peak later, at little cost.
-  void measure_if_due(double seconds);
+  // measurement. A run that starts on a busy machine thus finds the peak later, at little cost. Also measures again if training
+  // reaches more FLOP/s than the peak, at most once a second.
+  void measure_if_due(double seconds, double reached);
 
   // FLOP/s; below 0: not known.
   double value() const { return peak_; }
@@ -73,7 +74,7 @@ class PeakFlops {
  private:
   std::function<double()> measure_;
   double peak_;
-  double due_seconds_ = 2.0;
+  double measured_at_ = 0.0;  // seconds
 };
 
 }  // namespace rhea

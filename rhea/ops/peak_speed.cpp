@@ -7,42 +7,63 @@
 #include <ATen/Parallel.h>
 #include <ATen/ops/full.h>
 
-#include <time.h>
-
 #include <algorithm>
 #include <limits>
-#include <numeric>
 #include <vector>
 
 namespace rhea::ops {
 namespace {
 
-// Those in which another process had this thread's processor do not count.
-double thread_seconds() {
-  timespec time{};
-  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-  return static_cast<double>(time.tv_sec) + 1e-9 * static_cast<double>(time.tv_nsec);
-}
-
-double speed_of_products(c10::Device device, c10::ScalarType dtype, std::int64_t n, const std::function<double()>& seconds) {
-  const at::Tensor a = at::full({n, n}, 0.5, at::TensorOptions(dtype).device(device));
+// Returns a function that runs one matmul [rows, n] x [n, n] and waits for the device.
+std::function<void()> timed_matmul(c10::Device device, c10::ScalarType dtype, std::int64_t rows, std::int64_t n) {
+  const at::Tensor a = at::full({rows, n}, 0.5, at::TensorOptions(dtype).device(device));
   const at::Tensor b = at::full({n, n}, 0.25, at::TensorOptions(dtype).device(device));
-  const double flops = 2.0 * static_cast<double>(n) * static_cast<double>(n) * static_cast<double>(n);
-  // Reading one element waits for the device.
-  return best_speed(flops, /*tries=*/8, [&] { multiply(a, b, dtype).select(0, 0).select(0, 0).item<double>(); }, seconds);
+  return [a, b, dtype] { multiply(a, b, dtype).select(0, 0).select(0, 0).item<double>(); };
 }
 
-double sum_over_threads(const std::function<double()>& measure) {
-  std::vector<double> speeds(at::get_num_threads());
-  at::parallel_for(0, at::get_num_threads(), 1, [&](std::int64_t begin, std::int64_t end) {
-    for (std::int64_t thread = begin; thread < end; ++thread) {
-      speeds[thread] = measure();
-    }
-  });
-  return std::accumulate(speeds.begin(), speeds.end(), 0.0);
+double matmul_flops(std::int64_t rows, std::int64_t n) {
+  return 2.0 * static_cast<double>(rows * n * n);
+}
+
+std::vector<TimedRun> repeat_for(double seconds, const std::function<void()>& run) {
+  std::vector<TimedRun> runs;
+  const double start = monotonic_seconds();
+  for (double now = start; now < start + seconds; now = runs.back().end) {
+    run();
+    runs.push_back({.begin = now, .end = monotonic_seconds()});
+  }
+  return runs;
+}
+
+// Timing threads one by one would overstate the peak: a thread runs twice as fast while its SMT sibling is idle.
+double cpu_peak(double flops_per_run, const std::function<void()>& run) {
+  constexpr double kSeconds = 0.025, kWindow = 0.002;
+  std::vector<std::vector<TimedRun>> of_threads(at::get_num_threads());
+  at::parallel_for(0, std::ssize(of_threads), 1,
+                   [&](std::int64_t thread, std::int64_t /*end*/) { of_threads[thread] = repeat_for(kSeconds, run); });
+  std::vector<TimedRun> runs;
+  for (const std::vector<TimedRun>& of_thread : of_threads) {
+    runs.insert(runs.end(), of_thread.begin(), of_thread.end());
+  }
+  return flops_per_run * best_joint_rate(runs, kWindow);
 }
 
 }  // namespace
+
+double best_joint_rate(std::span<const TimedRun> runs, double window) {
+  constexpr int kMostWindows = 512;  // many threads make many runs
+  double best = 0;
+  for (std::size_t i = 0; i < runs.size(); i += 1 + runs.size() / kMostWindows) {
+    const double begin = runs[i].begin, end = begin + window;
+    double done = 0;
+    for (const TimedRun& run : runs) {
+      const double overlap = std::min(end, run.end) - std::max(begin, run.begin);
+      done += overlap > 0 ? overlap / (run.end - run.begin) : 0;
+    }
+    best = std::max(best, done / window);
+  }
+  return best;
+}
 
 double best_speed(double work, int tries, const std::function<void()>& run, const std::function<double()>& seconds) {
   double best = std::numeric_limits<double>::infinity();
@@ -55,17 +76,18 @@ double best_speed(double work, int tries, const std::function<void()>& run, cons
 }
 
 double measure_gemm_peak(c10::Device device, c10::ScalarType dtype) {
-  if (!device.is_cpu()) {
-    return speed_of_products(device, dtype, 4096, monotonic_seconds);
+  if (device.is_cpu()) {
+    constexpr std::int64_t kRows = 512, kWidth = 256;  // stays in L2, and takes a fraction of a millisecond
+    return cpu_peak(matmul_flops(kRows, kWidth), timed_matmul(device, dtype, kRows, kWidth));
   }
-  return sum_over_threads([&] { return speed_of_products(device, dtype, 512, thread_seconds); });
+  constexpr std::int64_t kSide = 4096;
+  return best_speed(matmul_flops(kSide, kSide), /*tries=*/8, timed_matmul(device, dtype, kSide, kSide), monotonic_seconds);
 }
 
 double measure_int16_gemm_peak() {
   constexpr std::int64_t kRows = 1536, kSize = 512;  // enough rows to amortize quantizing the weight
   const at::Tensor a = at::full({kRows, kSize}, 0.5F, at::kFloat), weight = at::full({kSize, kSize}, 0.25F, at::kFloat);
-  const auto multiply = [&] { cpu::int16_gemm(a, weight, /*transposed=*/true); };
-  return sum_over_threads([&] { return best_speed(2.0 * kRows * kSize * kSize, /*tries=*/4, multiply, thread_seconds); });
+  return cpu_peak(matmul_flops(kRows, kSize), [&] { cpu::int16_gemm(a, weight, /*transposed=*/true); });
 }
 
 double measure_memory_bandwidth(c10::Device device) {

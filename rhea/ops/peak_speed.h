@@ -5,12 +5,13 @@
 #include <c10/core/ScalarType.h>
 
 #include <functional>
+#include <span>
 
 namespace rhea::ops {
 
-// FLOP/s of matrix products with the present number of threads. On a CPU each thread multiplies for itself and is timed by its
-// own processor time, so that other processes hardly lower the result. bf16 on a CPU without bf16 arithmetic is measured in fp32,
-// which is how our ops compute it there. Takes some 20 ms.
+// Returns the FLOP/s of matmuls with the present number of threads. On a CPU, all threads multiply for 25 ms, and their best 2 ms
+// together count. Other processes can lower the result but not raise it, so keep the best of several calls. bf16 on a CPU without
+// bf16 arithmetic is measured in fp32, which is how our ops compute it there.
 double measure_gemm_peak(c10::Device device, c10::ScalarType dtype);
 
 // The same for the int16 matmuls of frozen weights, on the CPU.
@@ -23,5 +24,11 @@ double measure_memory_bandwidth(c10::Device device);
 
 // Work a second in the fastest of `tries` runs; `seconds` is the clock.
 double best_speed(double work, int tries, const std::function<void()>& run, const std::function<double()>& seconds);
+
+struct TimedRun {
+  double begin, end;  // seconds of one clock
+};
+// Returns how many runs per second all threads together complete in their best `window` seconds. Partial runs count in part.
+double best_joint_rate(std::span<const TimedRun> runs, double window);
 
 }  // namespace rhea::ops

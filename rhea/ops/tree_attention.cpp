@@ -91,13 +91,15 @@ at::Tensor tree_attention(const at::Tensor& query, const at::Tensor& key, const 
   const double matmul_flops = 2 * mask->pairs * static_cast<double>(query.size(2) * query.size(3));
   const WorkScope scope(Work::kAttention, [&] { return WorkAmount{.flops = 2 * matmul_flops}; });
   if (!cpu::has_kernels_for(query)) {
-    return dense_tree_attention(query, key, value, *mask);
+    // ATen's backward pass opens no WorkScope.
+    return when_backward(dense_tree_attention(query, key, value, *mask), [matmul_flops] { count_flops(4 * matmul_flops); });
   }
   const at::Tensor q = query.detach().contiguous(), k = key.detach().contiguous(), v = value.detach().contiguous();
   const cpu::AttentionResult result = cpu::attention_forward(q, k, v, mask->lower_bounds, mask->view());
   const cpu::AttentionResult saved{.output = result.output.detach(), .log_sum_exp = result.log_sum_exp};
   auto backward = [=](at::TensorList grad) {
-    const WorkScope backward_scope(Work::kAttention, [&] { return WorkAmount{.flops = 5 * matmul_flops}; });
+    const WorkScope backward_scope(Work::kAttention,
+                                   [&] { return WorkAmount{.flops = 5 * matmul_flops, .recomputed_flops = matmul_flops}; });
     const auto grads = cpu::attention_backward(grad[0].contiguous(), q, k, v, saved, mask->lower_bounds, mask->view());
     return std::vector<at::Tensor>(grads.begin(), grads.end());
   };

@@ -98,10 +98,10 @@ void RunLog::log_head(const Model& model) const {
   }
 }
 
-void RunLog::update_peak() {
+void RunLog::update_peak(double reached) {
   constexpr double kWorthTelling = 1.05;
   const double before = peak_flops_.value(), now = monotonic_seconds();
-  peak_flops_.measure_if_due(now - start_seconds_);
+  peak_flops_.measure_if_due(now - start_seconds_, reached);
   meter_.exclude(monotonic_seconds() - now);
   if (before > 0 && peak_flops_.value() > kWorthTelling * before) {
     log_info("mfu now refers to {}, a better measurement of the device", describe_flops_per_second(peak_flops_.value()));
@@ -133,8 +133,8 @@ void RunLog::log(const Progress& progress, const StepTotals& totals, double lr) 
   if (totals.valid_labels == 0) {
     return;  // no target in the step: it was skipped, and a warning has said so
   }
-  update_peak();
   const ThroughputWindow window = meter_.take_window(monotonic_seconds());
+  update_peak(window.flops_per_second());
   const DeviceMemory memory = peak_device_memory(world_.device());
   StepMetrics metrics;
   metrics.step = progress.step;

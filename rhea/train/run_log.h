@@ -55,7 +55,7 @@ class RunLog {
  private:
   void log_head(const Model& model) const;
   void log_activations(std::int64_t measured_bytes);
-  void update_peak();
+  void update_peak(double reached);
 
   const TrainConfig& config_;
   const World& world_;

@@ -76,7 +76,11 @@ TEST(PeakFlops, GivesTheShareThatAModelReaches) {
 }
 
 TEST(PeakFlops, IsNotRaisedToTheSpeedOfTraining) {
-  const PeakFlops peak([] { return 100.0; });
+  int measurements = 0;
+  PeakFlops peak([&] { return ++measurements == 1 ? 80.0 : 100.0; });
+  peak.measure_if_due(/*seconds=*/1, /*reached=*/150);
+  peak.measure_if_due(/*seconds=*/1.5, /*reached=*/150);
+  EXPECT_EQ(measurements, 2);
   EXPECT_DOUBLE_EQ(peak.utilization(150), 1.5);
   EXPECT_DOUBLE_EQ(peak.utilization(50), 0.5);
 }
@@ -86,7 +90,7 @@ TEST(PeakFlops, IsTheBestOfEverRarerMeasurements) {
   std::size_t count = 0;
   PeakFlops peak([&] { return measured.at(count++); });
   for (const auto& [seconds, expected] : {std::pair{1, 100}, {3, 400}, {11, 400}, {12, 400}, {47, 400}}) {
-    peak.measure_if_due(seconds);
+    peak.measure_if_due(seconds, /*reached=*/10);
     EXPECT_DOUBLE_EQ(peak.value(), expected) << seconds;
   }
   EXPECT_EQ(count, 3U);

@@ -19,5 +19,16 @@ TEST(BestSpeed, IsThatOfTheFastestRun) {
   EXPECT_EQ(run, durations.size());
 }
 
+TEST(BestJointRate, AddsOnlyThreadsThatRunAtTheSameTime) {
+  const std::vector<TimedRun> in_turn = {{0, 1}, {1, 2}, {2, 3}, {3, 4}}, together = {{0, 1}, {1, 2}, {0, 1}, {1, 2}};
+  EXPECT_DOUBLE_EQ(best_joint_rate(in_turn, 2), 1);
+  EXPECT_DOUBLE_EQ(best_joint_rate(together, 2), 2);
+}
+
+TEST(BestJointRate, FindsTheUndisturbedWindowAndCountsPartialRuns) {
+  const std::vector<TimedRun> runs = {{0, 8}, {8, 9}, {9, 11}, {11, 20}};
+  EXPECT_DOUBLE_EQ(best_joint_rate(runs, 2), 1.5 / 2);
+}
+
 }  // namespace
 }  // namespace rhea::ops
