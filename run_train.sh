@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Sets up, builds, trains. With no argument: a small llama on the English dictionary WordNet, in about three minutes.
+# Sets up, builds, trains. With no argument: a small llama on the English dictionary WordNet, in about two minutes.
 #
 #   ./run_train.sh                                                     the first run
 #   ./run_train.sh optimizer.lr=1e-3 job.dump_folder=outputs/second    another run, beside the first
