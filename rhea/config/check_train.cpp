@@ -46,18 +46,6 @@ void check_optimizer(const OptimizerConfig& optimizer) {
     fail_usage("optimizer.momentum = {} has no effect with optimizer.name={}: leave it out ({} has optimizer.{} instead)",
                optimizer.momentum, optimizer.name, optimizer.name, is_muon ? "muon_momentum" : "beta1");
   }
-  const OptimizerConfig defaults;
-  const std::pair<bool, const char*> muon_keys[] = {{optimizer.muon_lr_ratio != defaults.muon_lr_ratio, "muon_lr_ratio"},
-                                                    {optimizer.muon_momentum != defaults.muon_momentum, "muon_momentum"},
-                                                    {optimizer.muon_ns_steps != defaults.muon_ns_steps, "muon_ns_steps"},
-                                                    {optimizer.muon_adjust_lr != defaults.muon_adjust_lr, "muon_adjust_lr"},
-                                                    {optimizer.muon_dtype != defaults.muon_dtype, "muon_dtype"}};
-  for (const auto& [is_set, key] : muon_keys) {
-    if (is_set && !is_muon) {
-      fail_usage("optimizer.{} has no effect with optimizer.name={}: leave it out, or set optimizer.name=Muon", key,
-                 optimizer.name);
-    }
-  }
 }
 
 // Refuses a setting that the other settings would make useless.

@@ -246,6 +246,17 @@ std::unique_ptr<Tokenizer> open_tokenizer(const TokenizerConfig& config, const s
   return tokenizer;
 }
 
+// Not an error, so that optimizer.name can be overridden for a config or a run that uses Muon.
+void warn_of_unused_muon_keys(const OptimizerConfig& config) {
+  const OptimizerConfig defaults;
+  const bool has_muon_keys = config.muon_lr_ratio != defaults.muon_lr_ratio || config.muon_momentum != defaults.muon_momentum ||
+                             config.muon_ns_steps != defaults.muon_ns_steps || config.muon_adjust_lr != defaults.muon_adjust_lr ||
+                             config.muon_dtype != defaults.muon_dtype;
+  if (has_muon_keys && config.name != "Muon") {
+    log_warning("the optimizer.muon_* settings have no effect with optimizer.name={}", config.name);
+  }
+}
+
 }  // namespace
 
 WorldOptions world_options(const TrainConfig& config) {
@@ -439,6 +450,7 @@ DataPlan plan_data(const TrainConfig& config) {
 }
 
 std::unique_ptr<Optimizer> build_optimizer(const OptimizerConfig& config, std::vector<NamedTensor> parameters) {
+  warn_of_unused_muon_keys(config);
   return build_optimizer({.name = config.name,
                           .beta1 = config.beta1,
                           .beta2 = config.beta2,

@@ -360,7 +360,15 @@ StartingPoint RunFolder::find_own_start(const std::vector<std::int64_t>& steps) 
         "from that step: checkpoint.initial_load_path={} checkpoint.initial_load_model_only=false job.dump_folder=NAME",
         path_of(config_.checkpoint.load_step).string());
   }
-  const auto different = changes(*read_config(start.checkpoints.front() / "config.toml"), config_);
+  const auto saved = read_config(start.checkpoints.front() / "config.toml");
+  if (saved->optimizer.name != config_.optimizer.name && !contains(start.exclude, "optimizer")) {
+    fail_usage(
+        "{} was trained with optimizer.name={}, not {}. Continue it with `rhea resume`, choose another job.dump_folder, or "
+        "switch "
+        "with checkpoint.exclude_from_loading=optimizer",
+        folder_.string(), saved->optimizer.name, config_.optimizer.name);
+  }
+  const auto different = changes(*saved, config_);
   if (!different.empty()) {
     log_info("the run continues with other settings: {}", fmt::join(different, ", "));
   }

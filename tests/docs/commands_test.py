@@ -6,6 +6,7 @@ are run as scripts. Blocks marked console show commands behind "$ ", and lines o
 that order; where one begins with ERROR the command must be refused. Blocks with file=NAME are written to that file
 first. Blocks marked diff are edits of recipes/pretrain.cpp, or of recipes/NAME.cpp with recipe=NAME: they are applied to the copy
 that the page makes with `rhea cp`, so its commands run the edited recipe. If the page resumes a run, resuming must be exact.
+If it shards the edited recipe, the losses must be those of one rank.
 
     commands_test.py [PAGE.md ...]   all pages, or the commands of these only
 
@@ -247,11 +248,24 @@ def check_resume(source, folder):
     return [] if resumed == uninterrupted else [f"{source} resumes to {resumed} instead of {uninterrupted}"]
 
 
+def check_sharding(source, folder):
+    found = []
+    for ranks in (1, 2):
+        options = program.tiny(folder, dataset__path="my_texts", model__vocab_size=0, training__steps=6, training__global_batch_size=4,
+                               optimizer__lr=0.005, parallelism__data_parallel_shard_degree=ranks, job__dump_folder=f"shards-{ranks}")
+        program.rhea("run", source, "--nproc", ranks, *options, cwd=folder, env=environment(folder))
+        found.append([loss for loss, _, _ in program.losses(folder / f"shards-{ranks}").values()])
+    agree = all(abs(sharded / alone - 1) <= 1e-5 for alone, sharded in zip(*found, strict=True))
+    return [] if agree else [f"{source} has the losses {found[1]} under FSDP instead of {found[0]}"]
+
+
 def check_edits(text, edited, folder):
     problems = [f"edits {path.name}, but does not copy it with `rhea cp` and run the copy" for path in ROOT.glob("recipes/*.cpp")
                 if edits(text, path.stem) and not re.search(rf"^(\$ )?rhea run .*{edited.get(path.stem)}", text, re.MULTILINE)]
     if "pretrain" in edited and re.search(r"^rhea resume ", text, re.MULTILINE):
         problems += check_resume(edited["pretrain"], folder)
+    if "pretrain" in edited and re.search(r"^rhea run \S+\.cpp .*shard_degree", text, re.MULTILINE):
+        problems += check_sharding(edited["pretrain"], folder)
     return problems
 
 

@@ -55,6 +55,13 @@ def recipes_with_equal_replicas_reject_muon(folder):
         tiny_base.require_error(rhea("run", recipe, *tiny(folder, **MUON), check=False), "optimizer.name=Muon")
 
 
+def switching_the_optimizer_needs_a_fresh_state(folder):
+    train(folder, f"{folder}/run", "one rank", 2, optimizer__muon_ns_steps=3, **MUON)
+    tiny_base.require_error(rhea("resume", f"{folder}/run", "training.steps=4", "optimizer.name=AdamW", check=False), "not AdamW")
+    result = rhea("resume", f"{folder}/run", "training.steps=4", "optimizer.name=AdamW", "checkpoint.exclude_from_loading=optimizer")
+    require("optimizer.muon_* settings have no effect" in result.stderr and 4 in losses(f"{folder}/run"), result.stderr)
+
+
 def loraplus_scales_the_first_step_of_lora_b(folder):
     tiny_base.prepare(folder)
     found = {}
@@ -75,6 +82,7 @@ if __name__ == "__main__":
         recipes_with_equal_replicas_reject_muon,
         muon_has_one_loss_and_resumes_on_any_layout,
         muon_resumes_bitwise,
+        switching_the_optimizer_needs_a_fresh_state,
         diloco_runs_muon_on_shards,
     ]
     run_tests(tests, sys.argv[1:])

@@ -98,7 +98,6 @@ dataset.chat_template=nothing
 dataset.chat_date=2001-01-01
 dataset.train_on=last
 optimizer.loraplus_lr_ratio=4
-optimizer.muon_momentum=0.5
 parallelism.data_parallel_replicate_degree=3
 parallelism.data_parallel_shard_degree=3
 checkpoint.load_step=3
