@@ -57,8 +57,9 @@ def recipes_with_equal_replicas_reject_muon(folder):
 
 def switching_the_optimizer_needs_a_fresh_state(folder):
     train(folder, f"{folder}/run", "one rank", 2, optimizer__muon_ns_steps=3, **MUON)
-    tiny_base.require_error(rhea("resume", f"{folder}/run", "training.steps=4", "optimizer.name=AdamW", check=False), "not AdamW")
-    result = rhea("resume", f"{folder}/run", "training.steps=4", "optimizer.name=AdamW", "checkpoint.exclude_from_loading=optimizer")
+    switch = ["resume", f"{folder}/run", "training.steps=4", "optimizer.name=AdamW"]
+    tiny_base.require_error(rhea(*switch, check=False), "not AdamW")
+    result = rhea(*switch, "checkpoint.exclude_from_loading=optimizer")
     require("optimizer.muon_* settings have no effect" in result.stderr and 4 in losses(f"{folder}/run"), result.stderr)
 
 
