@@ -57,15 +57,16 @@ def main() -> None:
         ours = run_rhea(lines[: arguments.examples], folder)
         accuracy = json.loads((folder / "out/results.json").read_text())["models"][0]["metrics"]["acc"]["value"]
         print(f"Rhea: {ours.seconds:.1f} s, {ours.peak_gib:.3f} GiB, acc {accuracy:.4f}", flush=True)
+        if arguments.memory:  # before torch is imported: a child's peak starts at the size of its parent
+            larger = run_rhea(lines[: 10 * arguments.examples], folder)
+            print(f"Rhea, ten times the examples: {larger.peak_gib:.3f} GiB ({larger.peak_gib / ours.peak_gib:.3f} x)")
+            (folder / "arc.jsonl").write_text("".join(lines[: arguments.examples]))
         for batch_size in arguments.batch_sizes:
             seconds, accuracy = run_lm_eval(folder, batch_size)
             print(
                 f"lm-eval, batch size {batch_size}: {seconds:.1f} s ({seconds / ours.seconds:.2f} x), acc {accuracy:.4f}",
                 flush=True,
             )
-        if arguments.memory:
-            larger = run_rhea(lines[: 10 * arguments.examples], folder)
-            print(f"Rhea, ten times the examples: {larger.peak_gib:.3f} GiB ({larger.peak_gib / ours.peak_gib:.3f} x)")
 
 
 if __name__ == "__main__":
