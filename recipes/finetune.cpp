@@ -71,8 +71,7 @@ void finetune(const FinetuneConfig& config) {
 int main(int argc, char** argv) {
   run_program([&] {
     FinetuneConfig config;
-    if (parse_config(config, {"finetune", "fine-tune a pretrained model (LoRA or full)"}, argc, argv)) {
-      check(config);
+    if (parse_finetune_config(config, {"finetune", "fine-tune a pretrained model (LoRA or full)"}, argc, argv)) {
       finetune(config);
     }
   });

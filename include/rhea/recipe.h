@@ -17,6 +17,7 @@
 #include "rhea/train/run/bookkeeping.h"
 #include "rhea/train/run/finetune_results.h"
 #include "rhea/train/run/prepare_model.h"
+#include "rhea/train/run/tuned_defaults.h"
 #include "rhea/train/run_folder.h"
 #include "rhea/train/sample.h"
 #include "rhea/train/step.h"

@@ -11,20 +11,6 @@
 namespace rhea {
 namespace {
 
-// Returns the config of the fine-tune in `folder`, if there is one with checkpoints to resume from.
-std::optional<FinetuneConfig> resumed_config(const std::filesystem::path& folder) {
-  FinetuneConfig saved;
-  KeyTable keys;
-  saved.declare(keys);
-  keys.allow_other_sections();
-  try {
-    read_config_file(keys, folder / "config.toml");
-  } catch (const UsageError&) {
-    return std::nullopt;  // no fine-tune is there
-  }
-  return names_in(folder / saved.checkpoint.folder).empty() ? std::nullopt : std::optional(saved);
-}
-
 // Returns whether `folder` holds a full fine-tune with checkpoints that uses LoRA's default rate, as earlier releases did.
 bool resumes_at_lora_rate(const std::filesystem::path& folder) {
   const auto saved = resumed_config(folder);
@@ -96,6 +82,19 @@ void FinetuneConfig::declare(KeyTable& keys) {
   declare_training(keys);
   eval.declare(keys);
   result.declare(keys);
+}
+
+std::optional<FinetuneConfig> resumed_config(const std::filesystem::path& folder) {
+  FinetuneConfig saved;
+  KeyTable keys;
+  saved.declare(keys);
+  keys.allow_other_sections();
+  try {
+    read_config_file(keys, folder / "config.toml");
+  } catch (const UsageError&) {
+    return std::nullopt;  // no fine-tune is there
+  }
+  return names_in(folder / saved.checkpoint.folder).empty() ? std::nullopt : std::optional(saved);
 }
 
 void settle_learning_rate(KeyTable& keys) {

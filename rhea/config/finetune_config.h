@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -55,6 +56,9 @@ void settle_learning_rate(KeyTable& keys);
 // Keeps the precision of a fine-tune that resumes, unless one is given: earlier releases defaulted to bfloat16. parse_config()
 // calls it.
 void settle_precision(KeyTable& keys);
+
+// Returns the config of the fine-tune in `folder`, if there is one with checkpoints to resume from.
+std::optional<FinetuneConfig> resumed_config(const std::filesystem::path& folder);
 
 // Returns whether the file names this recipe in job.recipe or, without that key, has [adapter] or model.path.
 bool configures_finetuning(const std::filesystem::path& config);

@@ -80,9 +80,12 @@ void DatasetConfig::declare(KeyTable& keys) {
   keys.add("add_eos", &add_eos, "text and instruct: put an end-of-text token after each document");
   keys.add("shuffle", &shuffle, "shuffle the documents in each epoch; debug.seed decides the order");
   keys.add("epochs", &epochs,
-           "stop after this many passes over the data (in a mixture, over any one of the paths); 0: no limit; -1: 2, or as many "
-           "as make 30 steps of a small dataset",
+           "stop after this many passes over the data (in a mixture, over any one of the paths); 0: no limit; -1: 2, or more for "
+           "a small dataset",
            at_least(-1));
+  keys.add("small_dataset_epochs", &small_dataset_epochs,
+           "with epochs=-1: the passes over a dataset of at most 200 steps, or as many as make 30 steps; a new LoRA run takes 3",
+           between(1, 30));
   keys.add("prefetch", &prefetch, "steps of data to prepare in advance; a larger number hides a slow disk but takes memory",
            between(1, 1024));
   keys.add("cache_folder", &cache_folder, "folder for trained tokenizers and tokenized data, shared by all runs", {},
@@ -126,7 +129,9 @@ void OptimizerConfig::declare(KeyTable& keys) {
   keys.add("name", &name,
            "the optimizer; Muon updates the matrices of the layers and leaves embeddings, head and vectors to AdamW",
            one_of({"AdamW", "SGD", "Muon"}));
-  keys.add("lr", &lr, "peak learning rate; if it is too high the loss diverges, if it is too low the loss falls slowly",
+  keys.add("lr", &lr,
+           "peak learning rate; if it is too high the loss diverges, if it is too low the loss falls slowly; finetune chooses it "
+           "by the model's size",
            at_least(0));
   keys.add("beta1", &beta1, "AdamW: decay of the average gradient; closer to 1 is smoother but reacts later", below_one());
   keys.add("beta2", &beta2, "AdamW: decay of the average squared gradient; closer to 1 is steadier but adapts more slowly",

@@ -50,6 +50,7 @@ struct DatasetConfig {
   std::int64_t prefetch = 4;
   std::string cache_folder = "outputs/cache";
   std::string subset = {};
+  std::int64_t small_dataset_epochs = 2;
   void declare(KeyTable& keys);
 };
 

@@ -100,13 +100,14 @@ std::int64_t epochs(const TrainConfig& config, const Corpora& corpora, const Dat
   if (config.dataset.epochs >= 0) {
     return config.dataset.epochs;
   }
-  constexpr std::int64_t kLeast = 2, kSteps = 30;
+  constexpr std::int64_t kLargeDatasetEpochs = 2, kSmallDatasetSteps = 200, kSteps = 30;
   std::int64_t tokens = 0;
   for (const auto& corpus : corpora) {
     tokens += corpus->num_tokens();
   }
   const std::int64_t step = options.world * options.microbatches * options.local_batch_size * options.seq_len;
-  const std::int64_t epochs = std::clamp(kSteps * step / std::max<std::int64_t>(tokens, 1), kLeast, kSteps);
+  const std::int64_t least = tokens <= kSmallDatasetSteps * step ? config.dataset.small_dataset_epochs : kLargeDatasetEpochs;
+  const std::int64_t epochs = std::clamp(kSteps * step / std::max<std::int64_t>(tokens, 1), least, kSteps);
   log_info("training on the data {} times (dataset.epochs)", epochs);
   if (const std::int64_t steps = config.training.steps; steps != TrainingConfig().steps && steps > 1 + epochs * tokens / step) {
     log_warning("these epochs may end the run before training.steps = {}. To train for all steps, add dataset.epochs=0", steps);

@@ -27,13 +27,18 @@ def an_output_never_replaces_an_input(folder):
 
 def the_default_learning_rate_follows_the_adapter(folder):
     root = prepare(folder)
-    cases = {5e-4: [], 2e-5: ["adapter.kind=none"], 3e-4: ["optimizer.lr=3e-4", "adapter.kind=none"]}
+    cases = {2e-3: [], 1e-3: ["adapter.alpha=128"], 2e-5: ["adapter.kind=none"], 3e-4: ["optimizer.lr=3e-4", "adapter.kind=none"]}
     for lr, options in cases.items():
         finetune(root, f"job.dump_folder={root}/{lr}", *options)
         peak = max(step[2] for step in losses(root / str(lr)).values())
         require(np.isclose(peak, lr), f"{options}: {peak}")
     finetune(root, "adapter.kind=none", "optimizer.lr=5e-4")  # the default of earlier releases
     require("optimizer.lr = 0.0005" in finetune(root, "adapter.kind=none", "training.steps=5").stderr, "changed in mid-run")
+
+    earlier = ["optimizer.lr=5e-4", "optimizer.beta2=0.999", "lr_scheduler.decay_ratio=-1", "dataset.small_dataset_epochs=2"]
+    finetune(root, f"job.dump_folder={root}/earlier", *earlier)
+    log = finetune(root, f"job.dump_folder={root}/earlier", "training.steps=5").stderr
+    require("with other settings: training.steps = 5 (was 4)\n" in log, f"a saved run must keep its values:\n{log}")
 
 
 def an_adapter_rejects_a_changed_base(folder):

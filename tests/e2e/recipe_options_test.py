@@ -34,6 +34,7 @@ dataset.add_bos=false
 dataset.add_eos=false
 dataset.shuffle=false
 dataset.path=book.txt dataset.epochs=1
+dataset.path=other/texts.jsonl training.steps=99 dataset.epochs=-1 dataset.small_dataset_epochs=30
 training.local_batch_size=1
 training.global_batch_size=4
 training.seq_len=48

@@ -1,5 +1,5 @@
 // The FLOPs behind MFU, against closed forms. A matmul costs 2 FLOPs per weight and token forward, and as many for each gradient.
-#include "rhea/core/flop_counter.h"
+#include "rhea/core/flops/flop_counter.h"
 #include "rhea/data/loader/batch.h"
 #include "rhea/models/build_model.h"
 #include "rhea/ops/attention.h"

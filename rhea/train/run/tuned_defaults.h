@@ -1,0 +1,18 @@
+// LoRA defaults that depend on the base model. docs/performance.md has the measurements behind them.
+#pragma once
+
+#include "rhea/config/finetune_config.h"
+#include "rhea/config/parse.h"
+
+#include <cstdint>
+
+namespace rhea {
+
+// Returns AdamW's learning rate for a LoRA adapter on a model of this hidden size.
+double lora_learning_rate(std::int64_t hidden_size);
+
+// Parses and checks the arguments. For the tuned keys that the user has not set, a run that resumes then gets its saved values,
+// and a new LoRA run with AdamW gets the tuned ones. Reads the base model's config for that.
+bool parse_finetune_config(FinetuneConfig& config, const Program& program, int argc, char** argv);
+
+}  // namespace rhea
