@@ -16,8 +16,8 @@ from banking_task import MODEL, SYSTEM, write_data
 from measure import RHEA, measure
 
 TASK = [sys.executable, str(Path(__file__).with_name("banking_task.py"))]
-# TRL's settings: all examples, about eight in a step, and no evaluation.
-EQUAL_SETTINGS = ["dataset.epochs=1", "optimizer.lr=5e-4", "optimizer.loraplus_lr_ratio=1", "validation.enable=false"]
+# TRL's epoch and rate, on all examples and without evaluation.
+EQUAL_SETTINGS = ["dataset.epochs=1", "optimizer.lr=5e-4", "validation.enable=false"]
 
 
 def score(model: str, data: Path, folder: Path, metric: str = "accuracy") -> tuple[float, float]:

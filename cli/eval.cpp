@@ -4,7 +4,7 @@
 namespace rhea::cli {
 namespace {
 
-constexpr std::string_view kUsage =
+constexpr std::string_view kEvalUsage =
     "usage: rhea eval MODEL [MODEL ...] [--config TASK] [--nproc N] dataset.path=FILE [section.key=value ...]\n\n"
     "Scores models on a dataset, with standard errors, and compares them with the first. A single fine-tuned model is compared\n"
     "with its base. MODEL is the folder of a run or an adapter, a GGUF file, a Hugging Face folder, or a name on the hub.\n"
@@ -14,13 +14,13 @@ constexpr std::string_view kUsage =
     "rhea run eval --help lists all settings.\n";
 
 int eval(Arguments& arguments) {
-  name_models(arguments, "eval.models", kUsage);
+  name_models(arguments, "eval.models", kEvalUsage);
   arguments.insert(arguments.begin(), "eval");
   return run(arguments);
 }
 
 }  // namespace
 
-constexpr Command kEval = {"eval", "score models on a dataset and compare them", kUsage, eval};
+constexpr Command kEval = {"eval", "score models on a dataset and compare them", kEvalUsage, eval};
 
 }  // namespace rhea::cli

@@ -4,7 +4,7 @@
 namespace rhea::cli {
 namespace {
 
-constexpr std::string_view kUsage =
+constexpr std::string_view kServeUsage =
     "usage: rhea serve MODEL [MODEL ...] [serve.key=value ...]\n\n"
     "Serves the models over OpenAI's API at http://127.0.0.1:8000/v1, with a chat page at http://127.0.0.1:8000/. MODEL is a\n"
     "run's folder, an adapter, a GGUF file, a Hugging Face folder, or a name on the hub. A fine-tune is served beside its "
@@ -14,13 +14,13 @@ constexpr std::string_view kUsage =
     "rhea run serve --help lists all settings.\n";
 
 int serve(Arguments& arguments) {
-  name_models(arguments, "serve.models", kUsage);
+  name_models(arguments, "serve.models", kServeUsage);
   arguments.insert(arguments.begin(), "serve");
   return run(arguments);
 }
 
 }  // namespace
 
-constexpr Command kServe = {"serve", "serve models over OpenAI's API, with a chat page", kUsage, serve};
+constexpr Command kServe = {"serve", "serve models over OpenAI's API, with a chat page", kServeUsage, serve};
 
 }  // namespace rhea::cli

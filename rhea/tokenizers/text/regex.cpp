@@ -77,7 +77,7 @@ std::vector<std::string> Regex::capture_all(std::string_view text) const {
       fail("regular expression \"{}\" failed on a text of {} bytes: {}", pattern_, text.size(), reason_of(found));
     }
     std::string& capture = captures.emplace_back();
-    for (int group = pcre2_get_ovector_count(data.get()) > 1 ? 1 : 0; group < found && capture.empty(); ++group) {
+    for (std::ptrdiff_t group = pcre2_get_ovector_count(data.get()) > 1 ? 1 : 0; group < found && capture.empty(); ++group) {
       const std::size_t begin = bounds[2 * group], end = bounds[2 * group + 1];
       capture = begin < end ? text.substr(begin, end - begin) : "";
     }

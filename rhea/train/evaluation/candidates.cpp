@@ -3,6 +3,7 @@
 #include "rhea/chat/answer_end.h"
 #include "rhea/chat/find_template.h"
 #include "rhea/checkpoint/index.h"
+#include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
@@ -32,7 +33,7 @@ void add_answer_end(const AnswerEnd& end, std::vector<std::int32_t>& end_tokens,
   }
 }
 
-Task build_template_task(EvalConfig config, const Pretrained& source, const Tokenizer& tokenizer) {
+Task build_template_task(const EvalConfig& config, const Pretrained& source, const Tokenizer& tokenizer) {
   Prompter prompter{.tokenizer = &tokenizer, .adds_bos = begins_with_bos(source, tokenizer), .end_tokens = source.end_tokens};
   if (!config.task.text.empty() && (config.task.chat || config.task.few_shot > 0 || !config.task.description.empty())) {
     fail_usage("task.text scores documents alone: leave out task.chat, few_shot and description");
@@ -54,7 +55,7 @@ Task build_template_task(EvalConfig config, const Pretrained& source, const Toke
   add_answer_end(end, prompter.end_tokens, matching);
   Task task = template_task(config, prompter);
   if (task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels) {
-    task.matching = matching;
+    task.matching = std::move(matching);
   }
   return task;
 }
@@ -85,7 +86,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
     add_answer_end({.token = options.eos_id, .text = {}}, end_tokens, matching);
   }
   Task task = corpus_task(dataset.corpora, options, tokenizer, config.eval, end_tokens);
-  task.matching = matching;
+  task.matching = std::move(matching);
   return task;
 }
 

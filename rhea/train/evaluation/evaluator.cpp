@@ -2,6 +2,7 @@
 
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/core/clock.h"
+#include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/log.h"
@@ -115,7 +116,7 @@ std::optional<EvalEntry> Evaluator::evaluate_step(bool generates) {
     line += fmt::format("  {}: {}", metric.name, metric_text(metric));
   }
   log_info("{}", line);
-  const EvalEntry entry = make_eval_entry(step, examples_, metrics);
+  EvalEntry entry = make_eval_entry(step, examples_, metrics);
   keep_if_best(entry);
   history_.add(entry);
   latest_ = std::move(outcomes);
@@ -185,7 +186,7 @@ std::string Evaluator::compare_with(Model& base) {
 std::string Evaluator::advice(std::int64_t result_step) const {
   constexpr double kStillFalling = 0.95, kRising = 1.05;
   const std::int64_t last_step = run_->state.progress.step, epochs = run_->state.loader.options().epochs;
-  const std::string report = fmt::format("\nFor curves and examples: rhea report {}\n", folder_.string());
+  std::string report = fmt::format("\nFor curves and examples: rhea report {}\n", folder_.string());
   const auto distance = [&](const auto& entry) { return std::abs(entry.first - probe_step(last_step)); };
   const auto &earlier = *std::ranges::min_element(history_.entries(), {}, distance), &last = *history_.entries().rbegin();
   if (result_step != last_step || earlier.first == 0 || !earlier.second.values.contains("loss") ||
