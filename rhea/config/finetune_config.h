@@ -15,6 +15,7 @@ namespace rhea {
 
 struct BaseModelConfig {
   std::string path;
+  std::string quantize = "none";
   void declare(KeyTable& keys);
 };
 

@@ -5,13 +5,18 @@
 
 #include <ATen/core/Tensor.h>
 
+#include <memory>
+
 namespace rhea::ops {
+
+class Magnitude;  // magnitude.h
 
 struct LowRank {
   at::Tensor down;  // [rank, in] fp32
   at::Tensor up;    // [out, rank] fp32
   double scale = 1;
-  Dropout dropout = {};  // of x, in this addition alone
+  Dropout dropout = {};                                  // of x, in this addition alone
+  std::shared_ptr<const Magnitude> magnitude = nullptr;  // DoRA: rescales the rows of W + scale up down; null: plain LoRA
 };
 
 }  // namespace rhea::ops

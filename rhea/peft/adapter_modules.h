@@ -28,6 +28,7 @@ struct AdapterModule {
   at::Tensor down;  // [rank, in] fp32
   at::Tensor up;    // [out, rank] fp32
   double scale = 1;
+  at::Tensor magnitude = {};  // DoRA: [out] fp32; undefined: plain LoRA
 };
 
 // Those of all layers that have an addition. Adapters of rank r on n parts of a module are one of rank n r: each part has its own

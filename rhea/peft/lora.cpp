@@ -110,7 +110,7 @@ void merge_lora(Model& model, at::ScalarType dtype) {
     if (linear.addition == nullptr) {
       continue;
     }
-    const auto& [down, up, scale, dropout] = *linear.addition;
+    const auto& [down, up, scale, dropout, magnitude] = *linear.addition;
     const at::Tensor weight = linear.weight->weight().unpacked(at::kFloat).to(at::kFloat);
     linear.weight->tensor = at::addmm(weight, up, down, /*beta=*/1, scale).to(dtype);
     linear.weight->blocks.reset();

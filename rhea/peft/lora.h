@@ -21,6 +21,7 @@ struct LoraOptions {
   double alpha = 32;  // the addition is scaled by alpha / rank, or with rank_stabilized by alpha / sqrt(rank)
   bool rank_stabilized = false;
   std::vector<std::string> targets = {};  // layers by the end of their names ("wq"); empty: all linear layers but the head
+  bool use_dora = false;  // DoRA (Liu et al. 2024): also trains "<layer>.lora_magnitude" [out], the norms of the weight's rows
 };
 
 // Freezes the model and adds the parameters "<layer>.lora_A" [rank, in], drawn by (seed, name), and "<layer>.lora_B" [out, rank],
@@ -33,6 +34,8 @@ void add_lora(Model& model, const LoraOptions& options, std::uint64_t seed);
 void freeze(Model& model);
 bool gets_lora(const Linear& linear, const std::vector<std::string>& targets);
 void attach_lora(Model& model, Linear& linear, std::int64_t rank, double scale, std::optional<std::uint64_t> seed);
+// Turns a layer's LoRA adapter into DoRA without changing its output. Returns the magnitudes.
+at::Tensor attach_magnitude(Model& model, Linear& linear);
 
 // Adds the products to the weights, in fp32, and rounds each weight once to `dtype`; quantised ones are unpacked. The parameters
 // of the adapter are gone afterwards, and all that remain are frozen.

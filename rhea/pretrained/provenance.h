@@ -22,6 +22,7 @@ struct Provenance {
   std::vector<std::int32_t> stop_tokens = {};
   std::vector<std::int32_t> trained_tokens = {};  // whose embedding and head rows the run added to the adapter
   std::string data_fingerprint = {};              // of the training tokens
+  std::string quantization = {};                  // that the base was given on load
 };
 
 std::string provenance_json(const Provenance& provenance);
