@@ -3,6 +3,7 @@
 #include "cli/commands.h"
 #include "cli/installation.h"
 #include "cli/own_recipe/own_recipe.h"
+#include "rhea/config/finetune_recipes.h"
 #include "rhea/config/parse.h"
 #include "rhea/core/did_you_mean.h"
 #include "rhea/core/error.h"
@@ -31,6 +32,11 @@ std::string help() {
                      "usage: rhea COMMAND [arguments]\n\n";
   for (const Command* command : kCommands) {
     text += fmt::format("  {:<10} {}\n", command->name, command->summary);
+    if (command == &kFinetune) {
+      for (const FinetuneRecipe& recipe : finetune_recipes().subspan(1)) {
+        text += fmt::format("  {:<10} {}\n", recipe.name, recipe.summary);
+      }
+    }
   }
   return text +
          "\n"
@@ -57,6 +63,9 @@ std::string help() {
   std::vector<std::string> names;
   for (const Command* command : kCommands) {
     names.emplace_back(command->name);
+  }
+  for (const FinetuneRecipe& recipe : finetune_recipes().subspan(1)) {
+    names.emplace_back(recipe.name);
   }
   const auto* other =
       std::find_if(std::begin(kOtherNames), std::end(kOtherNames), [&](const auto& each) { return each.first == word; });
@@ -89,6 +98,9 @@ int dispatch(Arguments arguments) {
     if (arguments[0] == command->name) {
       return start(*command, Arguments(arguments.begin() + 1, arguments.end()));
     }
+  }
+  if (find_finetune_recipe(arguments[0]) != nullptr) {
+    return run(arguments);
   }
   if (is_recipe_file(arguments[0]) && !names_config(arguments[0]) && std::filesystem::exists(arguments[0])) {
     return run(arguments);  // rhea mine.cpp

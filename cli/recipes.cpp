@@ -1,6 +1,6 @@
 #include "cli/recipes.h"
 
-#include "rhea/config/finetune_config.h"
+#include "rhea/config/finetune_recipes.h"
 #include "rhea/config/generate_config.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/recipe_name.h"
@@ -19,6 +19,25 @@ bool check_as(const Program& program, std::span<const std::string> arguments) {
   return check_arguments<Config>(program, arguments, [](const Config& config) { check(config); });
 }
 
+bool check_finetune_arguments(const Program& program, std::span<const std::string> arguments) {
+  const auto config = find_finetune_recipe(program.name)->make_config();
+  KeyTable keys = key_table_of(*config);
+  if (!parse_arguments(keys, program, arguments)) {
+    return false;
+  }
+  check(*config);
+  return true;
+}
+
+// Inserts them after the first recipe.
+std::vector<Recipe> with_finetune_recipes(std::vector<Recipe> recipes) {
+  auto place = recipes.begin();
+  for (const FinetuneRecipe& recipe : finetune_recipes()) {
+    place = recipes.insert(place + 1, {{std::string(recipe.name), std::string(recipe.summary)}, true, check_finetune_arguments});
+  }
+  return recipes;
+}
+
 // A key as one recipe declares it.
 struct DocumentedKey {
   std::string recipe;
@@ -32,10 +51,7 @@ struct DocumentedKey {
 using DocumentedKeys = std::vector<DocumentedKey>;
 using KeyColumn = std::string DocumentedKey::*;
 
-template <class Config>
-void document_keys(const std::string& recipe, DocumentedKeys& documented) {
-  Config config = Config();
-  const KeyTable table = key_table_of(config);
+void document_table(const std::string& recipe, const KeyTable& table, DocumentedKeys& documented) {
   for (const SectionHelp& section : table.sections()) {
     for (const Key& key : table.keys()) {
       if (key.section == section.name) {
@@ -49,6 +65,12 @@ void document_keys(const std::string& recipe, DocumentedKeys& documented) {
       }
     }
   }
+}
+
+template <class Config>
+void document_keys(const std::string& recipe, DocumentedKeys& documented) {
+  Config config = Config();
+  document_table(recipe, key_table_of(config), documented);
 }
 
 // Groups the keys by a column, in order of first appearance.
@@ -102,18 +124,17 @@ std::string section_documentation(const DocumentedKeys& section) {
 }  // namespace
 
 const std::vector<Recipe>& builtin_recipes() {
-  static const std::vector<Recipe> recipes = {
-      {{"pretrain", "pre-train a language model from scratch, or continue pre-training"}, true, check_as<PretrainConfig>},
-      {{"finetune", "fine-tune a pretrained model (LoRA or full)"}, true, check_as<FinetuneConfig>},
-      {{"pretrain_fault_tolerant", "pre-train with replica groups that may fail and rejoin"},
-       true,
-       check_as<FaultTolerantConfig>},
-      {{"pretrain_torchft", "pre-train as a replica group of a torchft job"}, true, check_as<FaultTolerantConfig>},
-      {{"pretrain_diloco", "pre-train with DiLoCo or Local SGD over slow networks"}, true, check_as<DilocoConfig>},
-      {{"serve", "serve models over OpenAI's API, with a chat page"}, false, check_as<ServeConfig>},
-      {{"eval", "score models on a dataset and compare them"}, false, check_as<EvalConfig>},
-      {{"generate", "generate text with a model"}, false, check_as<GenerateConfig>},
-      {{"chat", "chat with a model"}, false, check_as<ChatConfig>}};
+  static const std::vector<Recipe> recipes = with_finetune_recipes(
+      {{{"pretrain", "pre-train a language model from scratch, or continue pre-training"}, true, check_as<PretrainConfig>},
+       {{"pretrain_fault_tolerant", "pre-train with replica groups that may fail and rejoin"},
+        true,
+        check_as<FaultTolerantConfig>},
+       {{"pretrain_torchft", "pre-train as a replica group of a torchft job"}, true, check_as<FaultTolerantConfig>},
+       {{"pretrain_diloco", "pre-train with DiLoCo or Local SGD over slow networks"}, true, check_as<DilocoConfig>},
+       {{"serve", "serve models over OpenAI's API, with a chat page"}, false, check_as<ServeConfig>},
+       {{"eval", "score models on a dataset and compare them"}, false, check_as<EvalConfig>},
+       {{"generate", "generate text with a model"}, false, check_as<GenerateConfig>},
+       {{"chat", "chat with a model"}, false, check_as<ChatConfig>}});
   return recipes;
 }
 
@@ -127,7 +148,8 @@ std::string recipe_of_config(const std::filesystem::path& config) {
   if (configures_replica_groups(config)) {
     return configures_diloco(config) ? "pretrain_diloco" : "pretrain_fault_tolerant";
   }
-  return configures_finetuning(config) ? "finetune" : "pretrain";
+  const FinetuneRecipe* finetune = finetune_recipe_of(config);
+  return finetune != nullptr ? std::string(finetune->name) : "pretrain";
 }
 
 const Recipe* find_recipe(std::string_view name) {
@@ -140,7 +162,10 @@ const Recipe* find_recipe(std::string_view name) {
 std::string config_documentation() {
   DocumentedKeys keys;
   document_keys<PretrainConfig>("pretrain", keys);
-  document_keys<FinetuneConfig>("finetune", keys);
+  for (const FinetuneRecipe& recipe : finetune_recipes()) {
+    const auto config = recipe.make_config();
+    document_table(std::string(recipe.name), key_table_of(*config), keys);
+  }
   document_keys<FaultTolerantConfig>("pretrain_fault_tolerant", keys);
   document_keys<FaultTolerantConfig>("pretrain_torchft", keys);
   document_keys<DilocoConfig>("pretrain_diloco", keys);

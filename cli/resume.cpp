@@ -2,7 +2,7 @@
 #include "cli/commands.h"
 #include "cli/installation.h"
 #include "rhea/config/file_readers.h"
-#include "rhea/config/finetune_config.h"
+#include "rhea/config/finetune_recipes.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/core/error.h"
@@ -74,9 +74,10 @@ int resume(Arguments& arguments) {
     fail_usage("{}: not a run's folder, because there is no config.toml in it; {}", folder.string(), usage_line(kResumeUsage));
   }
   Arguments command = started_with(file);
-  const std::string recipe = configures_finetuning(file) ? "finetune" : "pretrain";
+  const FinetuneRecipe* finetune = finetune_recipe_of(file);
+  const std::string_view recipe = finetune != nullptr ? finetune->name : "pretrain";
   std::unique_ptr<TrainConfig> config = std::make_unique<PretrainConfig>();
-  if (recipe == "finetune") {
+  if (finetune != nullptr) {
     config = std::make_unique<FinetuneConfig>();
   }
   KeyTable keys = key_table_of(*config);

@@ -1,7 +1,7 @@
 // Which recipe's config a command line describes, for the commands that take any: `rhea validate` and `rhea data inspect`.
 #pragma once
 
-#include "rhea/config/finetune_config.h"
+#include "rhea/config/finetune_recipes.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/shipped_files.h"
@@ -20,20 +20,37 @@ inline void name_leading_config(std::vector<std::string>& arguments) {
   }
 }
 
-inline bool is_finetuning_setting(std::string_view argument) {
-  argument.remove_prefix(argument.starts_with("--") ? 2 : 0);
-  return argument.starts_with("model.path") || argument == "job.recipe=finetune";
+// Returns the recipe that job.recipe=NAME or a key of its own section names, else that of a file, else finetune for model.path.
+inline const FinetuneRecipe* find_finetuning(std::span<const std::string> files, std::span<const std::string> settings) {
+  const FinetuneRecipe* found = nullptr;
+  for (std::string_view setting : settings) {
+    setting.remove_prefix(setting.starts_with("--") ? 2 : 0);
+    constexpr std::string_view kKey = "job.recipe=";
+    const bool names_section = setting.find('=') != std::string_view::npos;
+    const std::string_view section = names_section ? setting.substr(0, setting.find('.')) : "";
+    if (const auto* named = find_finetune_recipe(setting.starts_with(kKey) ? setting.substr(kKey.size()) : section)) {
+      return named;
+    }
+    found = setting.starts_with("model.path") ? &finetune_recipes().front() : found;
+  }
+  for (const std::string& file : files) {
+    if (const FinetuneRecipe* named = finetune_recipe_of(find_config(file))) {
+      found = found == nullptr || found == &finetune_recipes().front() ? named : found;
+    }
+  }
+  return found;
 }
 
-// Calls use(config) with the default config of the recipe that the arguments are for.
+// Calls use(config) with the default config of the recipe that the arguments are for. Configs that extend FinetuneConfig are
+// passed as a reference to it.
 template <class Use>
 void with_training_config(std::vector<std::string> arguments, const Use& use) {
   const std::vector<std::string> files = take_values(arguments, "--config");
   const auto any_file = [&](bool (*configures)(const std::filesystem::path&)) {
     return std::ranges::any_of(files, [&](const std::string& name) { return configures(find_config(name)); });
   };
-  if (any_file(configures_finetuning) || std::ranges::any_of(arguments, is_finetuning_setting)) {
-    return use(FinetuneConfig());
+  if (const FinetuneRecipe* recipe = find_finetuning(files, arguments)) {
+    return use(*recipe->make_config());
   }
   const auto any_setting = [&](std::string_view start) {
     return std::ranges::any_of(arguments, [start](const std::string& argument) { return argument.starts_with(start); });

@@ -56,8 +56,11 @@ int validate(Arguments& arguments) {
                  name);
     }
   }
-  with_training_config(arguments, [&]<class Config>(const Config& /*defaults*/) {
-    check_arguments<Config>({"validate", "check a configuration"}, arguments, [](const Config& config) { check_plan(config); });
+  with_training_config(arguments, [&](auto&& config) {
+    KeyTable keys = key_table_of(config);
+    if (parse_arguments(keys, {"validate", "check a configuration"}, arguments)) {
+      check_plan(config);
+    }
   });
   arguments.insert(arguments.begin(), {std::to_string(ranks), std::to_string(ranks_here), memory});
   exec_program(sibling_program("validate"), arguments);

@@ -112,7 +112,7 @@ int main(int argc, char** argv) {
       fail_usage("rhea-inspect cannot be run directly; use `rhea data inspect`");
     }
     const ShowOptions options{.colour = wants_colour(STDOUT_FILENO), .most_tokens = std::stoll(argv[2])};
-    cli::with_training_config({argv + 3, argv + argc}, [&](auto config) {
+    cli::with_training_config({argv + 3, argv + argc}, [&](auto&& config) {
       if (parse_config(config, {"inspect", "show a dataset as the model will see it"}, argc - 2, argv + 2)) {
         check_dataset(config.dataset);
         check_plan(config);

@@ -148,12 +148,12 @@ int main(int argc, char** argv) {
     const Plan plan{.ranks = std::stoi(argv[1]), .ranks_here = std::stoi(argv[2]), .memory_gib = std::stod(argv[3])};
     argc -= 3;
     argv += 3;
-    cli::with_training_config({argv + 1, argv + argc}, [&]<class Config>(Config config) {
+    cli::with_training_config({argv + 1, argv + argc}, [&](auto&& config) {
       if (!parse_config(config, {"validate", "check a configuration"}, argc, argv)) {
         return;
       }
       check_plan(config);
-      if constexpr (std::is_base_of_v<FaultTolerantConfig, Config>) {
+      if constexpr (std::is_base_of_v<FaultTolerantConfig, std::remove_reference_t<decltype(config)>>) {
         if (config.job.recipe == "pretrain_torchft") {
           for_this_torchft_group(config, plan.ranks);  // rejects what that recipe rejects
         }

@@ -1,6 +1,6 @@
 #include "rhea/config/finetune_config.h"
 
-#include "rhea/config/recipe_name.h"
+#include "rhea/config/finetune_recipes.h"
 #include "rhea/core/error.h"
 
 #include <algorithm>
@@ -98,18 +98,19 @@ std::optional<FinetuneConfig> resumed_config(const std::filesystem::path& folder
 }
 
 void settle_learning_rate(KeyTable& keys) {
-  constexpr double kFullFinetuning = 2e-5;
   if (!keys.has_key("adapter.kind") || !keys.has_key("optimizer.lr") || !keys.has_key("job.dump_folder")) {
     return;
   }
   const Key& key = keys.require_key("optimizer", "lr", "");
   double& lr = *std::get<double*>(key.field);
-  const bool is_default = !key.is_given && lr == FinetuneConfig().optimizer.lr;
   const auto text = [&keys](const char* section, const char* name) {
     return *std::get<std::string*>(keys.require_key(section, name, "").field);
   };
+  const FinetuneRecipe* named = keys.has_key("job.recipe") ? find_finetune_recipe(text("job", "recipe")) : nullptr;
+  const FinetuneRecipe& recipe = named != nullptr ? *named : finetune_recipes().front();
+  const bool is_default = !key.is_given && lr == recipe.make_config()->optimizer.lr;
   if (is_default && text("adapter", "kind") == "none" && !resumes_at_lora_rate(text("job", "dump_folder"))) {
-    lr = kFullFinetuning;
+    lr = recipe.full_lr;
   }
 }
 
@@ -128,8 +129,7 @@ void settle_precision(KeyTable& keys) {
 }
 
 bool configures_finetuning(const std::filesystem::path& config) {
-  const std::string recipe = declared_recipe(config);
-  return recipe.empty() ? config_sets(config, "adapter") || config_sets(config, "model.path") : recipe == "finetune";
+  return finetune_recipe_of(config) != nullptr;
 }
 
 void check(const FinetuneConfig& config) {
@@ -142,7 +142,7 @@ void check_plan(const FinetuneConfig& config) {
     fail_usage("model.path is not set: name the model to start from (model.path=HuggingFaceTB/SmolLM2-135M-Instruct)");
   }
   check_training(config, /*has_tokenizer=*/true);
-  refuse_pairs(config.dataset);
+  config.check_recipe();
   check(config.eval, config);
   if (config.metrics.final_sample_tokens > 0) {
     fail_usage("metrics.final_sample_tokens is for pretrain; here, result.answers shows what the model says");

@@ -43,12 +43,15 @@ struct FinetuneConfig : TrainConfig {
   LoraConfig adapter;
   ResultConfig result;
   EvaluatorConfig eval;
+  std::int64_t extra_weight_bytes = 0;  // not a key: of a second model, for the memory plan
 
   FinetuneConfig();  // with defaults for small sets of chats
   void declare(KeyTable& keys) override;
   std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<FinetuneConfig>(); }
   std::string model_name() const override { return model.path; }
   std::string result_name() const override { return adapter.kind == "none" || result.merged_model ? "model" : "adapter"; }
+  // The part of check() that differs between the recipes of finetune_recipes.h. Throws UsageError.
+  virtual void check_recipe() const { refuse_pairs(dataset); }
 };
 
 // Lowers the default of optimizer.lr for adapter.kind=none, where LoRA's rate would ruin the model. parse_config() calls it.
@@ -61,7 +64,7 @@ void settle_precision(KeyTable& keys);
 // Returns the config of the fine-tune in `folder`, if there is one with checkpoints to resume from.
 std::optional<FinetuneConfig> resumed_config(const std::filesystem::path& folder);
 
-// Returns whether the file names this recipe in job.recipe or, without that key, has [adapter] or model.path.
+// Returns whether the file configures one of the recipes of finetune_recipes.h.
 bool configures_finetuning(const std::filesystem::path& config);
 
 // Checks that the values fit together. Throws UsageError naming the keys and numbers.

@@ -1,6 +1,7 @@
 #include "rhea/config/recipe_name.h"
 
 #include "rhea/config/file_readers.h"
+#include "rhea/config/finetune_recipes.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
@@ -15,7 +16,7 @@ namespace rhea {
 namespace {
 
 bool is_training_recipe(const std::string& name) {
-  return name == "finetune" || name == "pretrain" || name.starts_with("pretrain_");
+  return find_finetune_recipe(name) != nullptr || name == "pretrain" || name.starts_with("pretrain_");
 }
 
 void require_known_recipe(const std::string& name) {
@@ -72,7 +73,7 @@ void settle_recipe(KeyTable& keys, const std::string& program) {
   if (!is_training_recipe(program)) {
     return;
   }
-  if (!recipe.empty() && (recipe == "finetune") != (program == "finetune")) {
+  if (!recipe.empty() && find_finetune_recipe(recipe) != find_finetune_recipe(program)) {
     fail_usage("job.recipe = {0}, but this is the {1} recipe: use rhea run {0}", recipe, program);
   }
   recipe = program;

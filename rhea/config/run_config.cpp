@@ -1,5 +1,6 @@
 #include "rhea/config/run_config.h"
 
+#include "rhea/config/finetune_recipes.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/train_config.h"
 
@@ -98,7 +99,7 @@ bool changes_learning(const Key& key) {
   const auto is_in = [](const auto& names, std::string_view name) {
     return std::find(std::begin(names), std::end(names), name) != std::end(names);
   };
-  return is_in(kLearning, key.section) && !is_in(kHarmless, key.full_name());
+  return (is_in(kLearning, key.section) || find_finetune_recipe(key.section) != nullptr) && !is_in(kHarmless, key.full_name());
 }
 
 std::vector<std::string> changed_settings(const KeyTable& before, const KeyTable& now) {

@@ -4,9 +4,10 @@
 #include "rhea/checkpoint/store.h"
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/config/file_readers.h"
-#include "rhea/config/finetune_config.h"
+#include "rhea/config/finetune_recipes.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/pretrain_config.h"
+#include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -93,6 +94,16 @@ void require_same_adapter(const TrainConfig& config_before, const FinetuneConfig
       a.rank_stabilized != b.rank_stabilized || a.train_tokens != b.train_tokens) {
     fail_usage("{} holds a run that trains something else ({}): {}", folder, changes_of_model(config_before, now, "adapter"),
                advice);
+  }
+}
+
+// The fine-tuning recipes can read each other's checkpoints, but must not resume them.
+void require_same_recipe(const fs::path& checkpoint, const TrainConfig& now) {
+  const auto recipe_named = [](const std::string& name) { return find_finetune_recipe(name.empty() ? "finetune" : name); };
+  const FinetuneRecipe *saved = recipe_named(declared_recipe(checkpoint / "config.toml")), *asked = recipe_named(now.job.recipe);
+  if (saved != nullptr && asked != nullptr && saved != asked) {
+    fail_usage("{0} holds a run of the {1} recipe. Choose another job.dump_folder; to start from its result, add model.path={0}",
+               now.job.dump_folder, saved->name);
   }
 }
 
@@ -323,6 +334,7 @@ StartingPoint RunFolder::find_own_start(const std::vector<std::int64_t>& steps) 
   const auto path_of = [this](std::int64_t step) { return checkpoints_ / step_folder_name(step); };
   const fs::path newest = path_of(steps.front());
   require_same_model_(*read_config(newest / "config.toml"), folder_.string(), "choose another job.dump_folder");
+  require_same_recipe(newest, config_);
   const bool is_done = !request_.empty() && request_of(read_checkpoint_index(newest).values_json) == request_;
   const bool goes_back = config_.checkpoint.load_step >= 0 && !is_done;
 

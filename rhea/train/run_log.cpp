@@ -169,7 +169,9 @@ void RunLog::log(const Progress& progress, const ValidationResult& validation) {
   metrics.seconds = progress.seconds;
   logger_->log(metrics);
   meter_.exclude(validation.seconds);
-  validation_loss_ = validation.loss;
+  if (validation.metrics.empty()) {  // else it is another objective, without a perplexity
+    validation_loss_ = validation.loss;
+  }
 }
 
 void RunLog::finish(const Progress& progress, const Budget& budget, const std::string& last_checkpoint) {

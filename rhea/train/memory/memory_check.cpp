@@ -275,7 +275,10 @@ MemoryPlan plan_finetuning(const FinetuneConfig& config, Model& model, int ranks
           parameter.tensor.is_meta() ? parameter.numel() * kHalf : static_cast<std::int64_t>(parameter.tensor.nbytes());
     }
   }
-  return plan_memory(model, options);
+  MemoryPlan plan = plan_memory(model, options);
+  plan.weights += config.extra_weight_bytes;
+  plan.peak += config.extra_weight_bytes;
+  return plan;
 }
 
 void check_memory(const FinetuneConfig& config, Model& model, const World& world) {

@@ -18,7 +18,8 @@ void run_validation(RunContext& run) {
   if (run.validation == nullptr || progress.stopped) {
     return;
   }
-  const auto result = validate(run.state.model, *run.validation, run.config.validation.steps, run.layout, run.world.device());
+  const auto result =
+      validate(run.state.model, *run.validation, run.config.validation.steps, run.layout, run.world.device(), run.objective);
   progress.stopped = !result;
   if (result) {
     run.log.log(progress, *result);

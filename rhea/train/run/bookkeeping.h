@@ -4,6 +4,7 @@
 
 #include "rhea/data/loader/batch.h"
 #include "rhea/train/checkpointer.h"
+#include "rhea/train/objectives/objective.h"
 #include "rhea/train/profiler.h"
 #include "rhea/train/run_log.h"
 #include "rhea/train/step.h"
@@ -37,6 +38,7 @@ struct RunContext : RunParts {
   Profiler profiler;
   TrainingClock clock;
   std::shared_ptr<Evaluator> evaluator;  // from build_evaluator(); null: none
+  Objective objective;                   // of validation; cross entropy unless the recipe sets another
 };
 
 // Fits the schedule to the length of the run and returns this rank's microbatches; nothing when the epochs are over.
