@@ -257,6 +257,15 @@ def check_prefetch(recipe):
     recipe.tested.add("dataset.prefetch")
 
 
+def suspend_until(condition, pid):
+    for _ in range(10):  # a group that is suspended between two steps leaves the other waiting for a quorum instead
+        os.kill(pid, signal.SIGSTOP)
+        if happens(condition, 5):
+            return
+        os.kill(pid, signal.SIGCONT)
+        time.sleep(0.1)
+
+
 def check_train_timeout(recipe):
     """Suspends one of two ranks, or of two torchft groups. The default timeout is longer than this test waits."""
     groups = 2 if recipe.name == "pretrain_torchft" else 1
@@ -270,13 +279,10 @@ def check_train_timeout(recipe):
         arguments += ["training.steps=100000", "training.global_batch_size=32", "comm.train_timeout_seconds=1"]
         pid = [stack.enter_context(background([*arguments, *own], output)) for own in starts][-1].pid
         require(happens(lambda: logged(folder) or has_timed_out()), log.read_text())
-        victim = pid if groups > 1 else int(pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()[-1])
-        for _ in range(10):  # a group that is suspended between two steps leaves the other waiting for a quorum instead
-            os.kill(victim, signal.SIGSTOP)
-            if happens(has_timed_out, 5):
-                break
-            os.kill(victim, signal.SIGCONT)
-            time.sleep(0.1)
+        with contextlib.suppress(ProcessLookupError, FileNotFoundError, IndexError):  # on a busy machine it times out by itself
+            victim = pid if groups > 1 else int(pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()[-1])
+            suspend_until(has_timed_out, victim)
+        happens(has_timed_out, 10)
     require(has_timed_out(), f"{recipe.name} ignores comm.train_timeout_seconds:\n{log.read_text()[-2000:]}")
     recipe.tested.add("comm.train_timeout_seconds")
 
