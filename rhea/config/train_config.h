@@ -106,12 +106,24 @@ struct ParallelismConfig {
   std::int64_t data_parallel_replicate_degree = -1;
   std::int64_t data_parallel_shard_degree = 1;
   std::string fsdp_reshard_after_forward = "default";
+  std::int64_t tensor_parallel_degree = 1;
+  std::int64_t pipeline_parallel_degree = 1;
+  std::string pipeline_parallel_schedule = "1F1B";
+  std::int64_t pipeline_parallel_layers_per_stage = 0;
+  std::int64_t pipeline_parallel_first_stage_less_layers = 1;
+  std::int64_t pipeline_parallel_last_stage_less_layers = 1;
+  std::int64_t context_parallel_degree = 1;
+  std::int64_t expert_parallel_degree = 1;
+  std::string frozen_weights = "auto";
+  // The ranks that work on one microbatch together.
+  std::int64_t model_parallel_size() const { return tensor_parallel_degree * pipeline_parallel_degree * context_parallel_degree; }
   void declare(KeyTable& keys);
 };
 
 struct CommConfig {
   std::int64_t init_timeout_seconds = 300;
   std::int64_t train_timeout_seconds = 100;
+  std::string collectives = "auto";
   void declare(KeyTable& keys);
 };
 

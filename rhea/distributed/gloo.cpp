@@ -29,6 +29,7 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::seconds kForever = std::chrono::hours(24 * 365);
+constexpr int kCollectiveTags = 1 << 24;  // those of send() and recv() follow
 
 class GlooGroup : public ProcessGroup {
  public:
@@ -138,6 +139,22 @@ class GlooGroup : public ProcessGroup {
     return Pending([this, messages = std::move(messages), on_host] { finish(messages); });
   }
 
+  Pending send(const at::Tensor& tensor, int to, int tag) override {
+    const at::Tensor on_host = tensor.detach().cpu();
+    Messages messages("send");
+    name_losses(messages.what, [&] { send(messages, on_host, to, kCollectiveTags + tag); });
+    return Pending([this, messages = std::move(messages), on_host] { finish(messages); });
+  }
+
+  Pending recv(const at::Tensor& tensor, int from, int tag) override {
+    if (!tensor.is_cpu()) {
+      return through_host({tensor}, [&](const std::vector<at::Tensor>& copies) { return recv(copies.front(), from, tag); });
+    }
+    Messages messages("receive");
+    name_losses(messages.what, [&] { receive(messages, tensor, from, kCollectiveTags + tag); });
+    return Pending([this, messages = std::move(messages), tensor] { finish(messages); });
+  }
+
   void barrier() override {
     const std::chrono::seconds timeout = std::exchange(timeout_, kForever);
     backend_->setTimeout(kForever);
@@ -178,8 +195,7 @@ class GlooGroup : public ProcessGroup {
 
   // The same on all ranks, which call the collectives in one order.
   int next_tag() {
-    constexpr int kTags = 1 << 24;
-    last_tag_ = (last_tag_ + 1) % kTags;
+    last_tag_ = (last_tag_ + 1) % kCollectiveTags;
     return last_tag_;
   }
 

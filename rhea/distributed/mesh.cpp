@@ -3,13 +3,13 @@
 #include "rhea/core/error.h"
 #include "rhea/distributed/ranks.h"
 
-#include <c10/util/Exception.h>
-
 #include <algorithm>
+#include <iterator>
+#include <utility>
 
 namespace rhea {
 
-Mesh::Mesh(const Ranks& ranks, std::vector<MeshDim> dims) {
+Mesh::Mesh(const Ranks& ranks, std::vector<MeshDim> dims) : ranks_(std::make_shared<const Ranks>(ranks)) {
   int product = 1;
   std::string shape;
   for (const MeshDim& dim : dims) {
@@ -26,13 +26,10 @@ Mesh::Mesh(const Ranks& ranks, std::vector<MeshDim> dims) {
   for (MeshDim& dim : dims) {
     stride /= dim.size;
     const int coordinate = ranks.rank() / stride % dim.size;
-    std::vector<int> members;
-    for (int i = 0; i < dim.size; ++i) {
-      members.push_back(ranks.rank() + (i - coordinate) * stride);
-    }
-    const std::string name = fmt::format("{}/{}", dim.name, members.front());
-    auto group = ranks.subgroup(name, members);
-    axes_.push_back({std::move(dim), coordinate, std::move(group)});
+    axes_.push_back({std::move(dim), coordinate, stride});
+  }
+  for (const Axis& axis : axes_) {
+    group(axis.dim.name);
   }
 }
 
@@ -42,9 +39,30 @@ const Mesh::Axis* Mesh::find(std::string_view name) const {
 }
 
 ProcessGroup& Mesh::group(std::string_view name) const {
-  const Axis* axis = find(name);
-  TORCH_INTERNAL_ASSERT(axis != nullptr, "the mesh has no dimension ", std::string(name));
-  return *axis->group;
+  return flattened_group({name});
+}
+
+ProcessGroup& Mesh::flattened_group(std::initializer_list<std::string_view> names) const {
+  std::string key;
+  std::vector<int> offsets = {0};  // from this rank
+  for (const Axis& axis : axes_) {
+    if (axis.dim.size == 1 || std::ranges::count(names, axis.dim.name) == 0) {
+      continue;
+    }
+    key += axis.dim.name + "/";
+    for (const int outer : std::exchange(offsets, {})) {
+      for (int i = 0; i < axis.dim.size; ++i) {
+        offsets.push_back(outer + (i - axis.coordinate) * axis.stride);
+      }
+    }
+  }
+  std::shared_ptr<ProcessGroup>& found = groups_[key];
+  if (!found) {
+    std::vector<int> members;
+    std::ranges::transform(offsets, std::back_inserter(members), [this](int offset) { return ranks_->rank() + offset; });
+    found = ranks_->subgroup(key + std::to_string(members.front()), members);
+  }
+  return *found;
 }
 
 BatchDimInfo batch_dim_info(const Mesh& mesh) {

@@ -4,6 +4,8 @@
 
 #include "rhea/distributed/process_group.h"
 
+#include <initializer_list>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -30,15 +32,21 @@ class Mesh {
   int size(std::string_view name) const { return find(name) ? find(name)->dim.size : 1; }
   int rank(std::string_view name) const { return find(name) ? find(name)->coordinate : 0; }  // this rank's
   ProcessGroup& group(std::string_view name) const;
+  // Returns the ranks that differ from this one only in these dimensions, in the order of the world. The group is made at the
+  // first call, which all its ranks must make.
+  ProcessGroup& flattened_group(std::initializer_list<std::string_view> names) const;
 
  private:
   struct Axis {
     MeshDim dim;
     int coordinate;
-    std::shared_ptr<ProcessGroup> group;
+    int stride;
   };
   const Axis* find(std::string_view name) const;  // null: not given
+
+  std::shared_ptr<const Ranks> ranks_;
   std::vector<Axis> axes_;
+  mutable std::map<std::string, std::shared_ptr<ProcessGroup>> groups_;
 };
 
 // Into how many parts the global batch is split, and which one is this rank's. By default the two data-parallel dimensions
@@ -51,5 +59,7 @@ BatchDimInfo batch_dim_info(const Mesh& mesh);
 
 // Ranks along the first have copies of the same weights, those along the second have parts of one copy.
 inline constexpr std::string_view kDataParallelReplicate = "dp_replicate", kDataParallelShard = "dp_shard";
+// Ranks along these work on the same microbatches.
+inline constexpr std::string_view kPipelineParallel = "pp", kContextParallel = "cp", kTensorParallel = "tp";
 
 }  // namespace rhea

@@ -59,6 +59,14 @@ Pending ProcessGroup::all_to_all(const std::vector<at::Tensor>& /*outputs*/, con
   fail("this process group does not implement all_to_all()");
 }
 
+Pending ProcessGroup::send(const at::Tensor& /*tensor*/, int /*to*/, int /*tag*/) {
+  fail("this process group does not implement send()");
+}
+
+Pending ProcessGroup::recv(const at::Tensor& /*tensor*/, int /*from*/, int /*tag*/) {
+  fail("this process group does not implement recv()");
+}
+
 std::shared_ptr<ProcessGroup> single_rank_group() {
   return std::make_shared<SingleRankGroup>();
 }

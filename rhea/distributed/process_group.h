@@ -57,6 +57,11 @@ class ProcessGroup {
   // Sends inputs[r] to rank r and fills outputs[r] with what rank r sends here. Tensors are contiguous and may be empty. Only
   // starts. The default throws Error.
   virtual Pending all_to_all(const std::vector<at::Tensor>& outputs, const std::vector<at::Tensor>& inputs);
+  // Point-to-point messages of contiguous tensors; both only start. Between two ranks, those of one tag arrive in order, and
+  // different tags do not block each other. Tags are below kMessageTags. The defaults throw Error.
+  static constexpr int kMessageTags = 3;
+  virtual Pending send(const at::Tensor& tensor, int to, int tag);
+  virtual Pending recv(const at::Tensor& tensor, int from, int tag);
 };
 
 // The group of this rank alone.

@@ -47,13 +47,24 @@ Decoder::Decoder(const DecoderArgs& args) : Model(shape_of(args)), args_(args), 
   // The head's std is dim^-1/2, cut at three of them. A tied table is initialized as a head: N(0, 1) would make logits of std
   // sqrt(dim).
   const auto head_init = Initializer::truncated_normal(1.0 / std::sqrt(static_cast<double>(args.dim)), 3.0);
+  begin_unit(0);
   tok_embeddings_ =
       &add_parameter("tok_embeddings.weight", {args.vocab_size, args.dim}, args.tied ? head_init : Initializer::normal(1.0));
   for (std::int64_t i = 0; i < args.layers; ++i) {
+    begin_unit(i + 1);
     layers_.push_back(build_layer(i));
   }
+  begin_unit(args.layers + 1);
   norm_ = &add_parameter("norm.weight", {args.dim}, Initializer::ones());
   output_ = args.tied ? tok_embeddings_ : &add_parameter("output.weight", {args.vocab_size, args.dim}, head_init);
+  begin_unit(std::nullopt);
+}
+
+std::string Decoder::why_unsupported(Parallelism kind) const {
+  if (typeid(*this) != typeid(Decoder)) {
+    return Model::why_unsupported(kind);
+  }
+  return kind == Parallelism::kTensor && args_.qk_norm == QkNorm::kWhole ? "it normalizes queries and keys over all heads" : "";
 }
 
 Decoder::Layer Decoder::build_layer(std::int64_t index) {
@@ -66,8 +77,10 @@ Decoder::Layer Decoder::build_layer(std::int64_t index) {
   const auto norm = [&](bool exists, const char* name, std::int64_t size) {
     return exists ? &add_parameter(prefix + name + ".weight", {size}, Initializer::ones()) : nullptr;
   };
-  const auto linear = [&](const char* name, std::int64_t out, std::int64_t in, Initializer init, bool has_bias = false) {
-    return &add_linear(prefix + name, out, in, init, has_bias);
+  const auto linear = [&](const char* name, Split split, std::int64_t out, std::int64_t in, Initializer init, bool has_bias) {
+    Linear& added = add_linear(prefix + name, out, in, init, has_bias);
+    added.split = split;
+    return &added;
   };
   const bool has_qk_norm = args_.qk_norm != QkNorm::kNone, is_whole = args_.qk_norm == QkNorm::kWhole;
 
@@ -75,17 +88,17 @@ Decoder::Layer Decoder::build_layer(std::int64_t index) {
   layer.rope = args_.kind_of_layer.empty() ? 0 : args_.kind_of_layer.at(static_cast<std::size_t>(index));
   layer.kind = &args_.kinds.at(layer.rope);
   layer.attention_norm = norm(args_.norm_before, "attention_norm", dim);
-  layer.wq = linear("attention.wq", q_dim, dim, inner, args_.qkv_bias);
-  layer.wk = linear("attention.wk", kv_dim, dim, inner, args_.qkv_bias);
-  layer.wv = linear("attention.wv", kv_dim, dim, inner, args_.qkv_bias);
-  layer.wo = linear("attention.wo", dim, q_dim, residual, args_.attention_out_bias);
+  layer.wq = linear("attention.wq", Split::kColumnwise, q_dim, dim, inner, args_.qkv_bias);
+  layer.wk = linear("attention.wk", Split::kColumnwise, kv_dim, dim, inner, args_.qkv_bias);
+  layer.wv = linear("attention.wv", Split::kColumnwise, kv_dim, dim, inner, args_.qkv_bias);
+  layer.wo = linear("attention.wo", Split::kRowwise, dim, q_dim, residual, args_.attention_out_bias);
   layer.q_norm = norm(has_qk_norm, "attention.q_norm", is_whole ? q_dim : args_.head_dim);
   layer.k_norm = norm(has_qk_norm, "attention.k_norm", is_whole ? kv_dim : args_.head_dim);
   layer.attention_norm_after = norm(args_.norm_after, "attention_norm_after", dim);
   layer.ffn_norm = norm(args_.norm_before, "ffn_norm", dim);
-  layer.w1 = linear("feed_forward.w1", hidden, dim, inner, args_.feed_forward_bias);
-  layer.w2 = linear("feed_forward.w2", dim, hidden, residual, args_.feed_forward_bias);
-  layer.w3 = linear("feed_forward.w3", hidden, dim, residual, args_.feed_forward_bias);
+  layer.w1 = linear("feed_forward.w1", Split::kColumnwise, hidden, dim, inner, args_.feed_forward_bias);
+  layer.w2 = linear("feed_forward.w2", Split::kRowwise, dim, hidden, residual, args_.feed_forward_bias);
+  layer.w3 = linear("feed_forward.w3", Split::kColumnwise, hidden, dim, residual, args_.feed_forward_bias);
   layer.ffn_norm_after = norm(args_.norm_after, "ffn_norm_after", dim);
   return layer;
 }
@@ -105,8 +118,11 @@ void Decoder::extend_rope_tables(std::int64_t positions) {
   }
 }
 
-ops::TiedEmbedding Decoder::embed(const at::Tensor& tokens, const Context& context) {
-  extend_rope_tables(context.positions.defined() ? context.num_positions : context.first_position() + tokens.size(1));
+void Decoder::begin_forward(const Context& context) {
+  extend_rope_tables(context.positions.defined() ? context.num_positions : context.first_position() + context.seq);
+}
+
+ops::TiedEmbedding Decoder::embed(const at::Tensor& tokens, const Context& /*context*/) {
   ops::TiedEmbedding embedding =
       args_.tied ? ops::tied_embedding(tokens, tok_embeddings_->weight(), compute_dtype())
                  : ops::TiedEmbedding{ops::embedding(tokens, tok_embeddings_->weight(), compute_dtype()), output_->weight()};
@@ -127,9 +143,11 @@ ops::Recomputable Decoder::norm(const Parameter* weight, const at::Tensor& x) co
 
 at::Tensor Decoder::run_layer(std::int64_t index, const at::Tensor& x, const Context& context) {
   const Layer& layer = layers_[index];
-  const at::Tensor attended = norm(layer.attention_norm_after, attention(index, norm(layer.attention_norm, x), context));
+  const Block mixer = [&](const ops::Recomputable& input) { return attention(index, input, context); };
+  const Block mlp = [&](const ops::Recomputable& input) { return feed_forward(layer, input); };
+  const at::Tensor attended = norm(layer.attention_norm_after, run_block(norm(layer.attention_norm, x), context, mixer));
   const at::Tensor h = needed_tokens(index, x + attended, context);
-  return h + norm(layer.ffn_norm_after, feed_forward(layer, norm(layer.ffn_norm, h))).tensor;
+  return h + norm(layer.ffn_norm_after, run_block(norm(layer.ffn_norm, h), context, mlp)).tensor;
 }
 
 at::Tensor Decoder::attention(std::int64_t index, const ops::Recomputable& x, const Context& context) const {

@@ -63,8 +63,10 @@ class Decoder : public Model {
   const DecoderArgs& args() const { return args_; }
   const Parameter& output_weight() const override { return *output_; }
   bool supports_positions() const override { return typeid(*this) == typeid(Decoder); }  // a subclass must opt in itself
+  std::string why_unsupported(Parallelism kind) const override;
 
  protected:
+  void begin_forward(const Context& context) override;
   ops::TiedEmbedding embed(const at::Tensor& tokens, const Context& context) override;
   at::Tensor run_layer(std::int64_t index, const at::Tensor& x, const Context& context) override;
   at::Tensor final_norm(const at::Tensor& x) const override { return norm(norm_, x); }

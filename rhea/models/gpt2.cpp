@@ -35,23 +35,30 @@ Gpt2::Gpt2(const Gpt2Args& args) : Model(shape_of(args)), args_(args) {
   const std::int64_t dim = args.dim;
   // Residual projections shrink with the number of residual additions, 2 a layer (Radford et al. 2019, 2.3).
   const double residual_std = kStd / std::sqrt(2.0 * static_cast<double>(args.layers));
+  begin_unit(0);
   wte_ = &add_parameter("wte.weight", {args.vocab_size, dim}, Initializer::normal(kStd));
   wpe_ = &add_parameter("wpe.weight", {args.max_seq_len, dim}, Initializer::normal(kStd));
   for (std::int64_t i = 0; i < args.layers; ++i) {
     const std::string prefix = fmt::format("h.{}.", i);
-    const auto linear = [&](const char* name, std::int64_t out, std::int64_t in, double std) {
-      return &add_linear(prefix + name, out, in, Initializer::normal(std), /*has_bias=*/true);
+    begin_unit(i + 1);
+    const auto linear = [&](const char* name, Split split, std::int64_t out, std::int64_t in, double std, int fused = 1) {
+      Linear& added = add_linear(prefix + name, out, in, Initializer::normal(std), /*has_bias=*/true);
+      added.split = split;
+      added.fused = fused;
+      return &added;
     };
     Layer layer{};
     layer.ln_1 = add_norm(prefix + "ln_1");
-    layer.c_attn = linear("attn.c_attn", 3 * dim, dim, kStd);
-    layer.attn_c_proj = linear("attn.c_proj", dim, dim, residual_std);
+    layer.c_attn = linear("attn.c_attn", Split::kColumnwise, 3 * dim, dim, kStd, /*fused=*/3);
+    layer.attn_c_proj = linear("attn.c_proj", Split::kRowwise, dim, dim, residual_std);
     layer.ln_2 = add_norm(prefix + "ln_2");
-    layer.c_fc = linear("mlp.c_fc", 4 * dim, dim, kStd);
-    layer.mlp_c_proj = linear("mlp.c_proj", dim, 4 * dim, residual_std);
+    layer.c_fc = linear("mlp.c_fc", Split::kColumnwise, 4 * dim, dim, kStd);
+    layer.mlp_c_proj = linear("mlp.c_proj", Split::kRowwise, dim, 4 * dim, residual_std);
     layers_.push_back(layer);
   }
+  begin_unit(args.layers + 1);
   ln_f_ = add_norm("ln_f");
+  begin_unit(std::nullopt);
 }
 
 Gpt2::Norm Gpt2::add_norm(const std::string& name) {
@@ -77,9 +84,13 @@ ops::Recomputable Gpt2::norm(const Norm& norm, const at::Tensor& x) const {
 
 at::Tensor Gpt2::run_layer(std::int64_t index, const at::Tensor& x, const Context& context) {
   const Layer& layer = layers_[index];
-  const auto qkv = (*layer.c_attn)(norm(layer.ln_1, x)).unflatten(-1, {3, args_.heads, -1}).unbind(2);
-  const at::Tensor h = needed_tokens(index, x + (*layer.attn_c_proj)(attend(index, qkv[0], qkv[1], qkv[2], context)), context);
-  return h + (*layer.mlp_c_proj)(ops::gelu_tanh((*layer.c_fc)(norm(layer.ln_2, h))));
+  const Block attention = [&](const ops::Recomputable& input) {
+    const auto qkv = (*layer.c_attn)(input).unflatten(-1, {3, -1, shape().head_dim}).unbind(2);
+    return (*layer.attn_c_proj)(attend(index, qkv[0], qkv[1], qkv[2], context));
+  };
+  const Block mlp = [&](const ops::Recomputable& input) { return (*layer.mlp_c_proj)(ops::gelu_tanh((*layer.c_fc)(input))); };
+  const at::Tensor h = needed_tokens(index, x + run_block(norm(layer.ln_1, x), context, attention), context);
+  return h + run_block(norm(layer.ln_2, h), context, mlp);
 }
 
 }  // namespace rhea

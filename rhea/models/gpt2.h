@@ -31,6 +31,9 @@ class Gpt2 : public Model {
 
   const Parameter& output_weight() const override { return *wte_; }
   bool supports_positions() const override { return typeid(*this) == typeid(Gpt2); }  // a subclass must opt in itself
+  std::string why_unsupported(Parallelism kind) const override {
+    return typeid(*this) == typeid(Gpt2) ? "" : Model::why_unsupported(kind);
+  }
 
  protected:
   ops::TiedEmbedding embed(const at::Tensor& tokens, const Context& context) override;

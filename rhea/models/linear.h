@@ -10,16 +10,31 @@
 
 namespace rhea {
 
+// How tensor parallelism may split a linear layer, in PyTorch's terms. kColumnwise: each rank computes some of the outputs.
+// kRowwise: each rank has some of the inputs and computes a partial sum.
+enum class Split { kNone, kColumnwise, kRowwise };
+
 struct Linear {
   std::string name;             // "layers.0.attention.wq"; its parameters are name + ".weight" and ".bias"
   Parameter* weight = nullptr;  // [out, in]
   Parameter* bias = nullptr;    // [out], or none
   std::shared_ptr<const ops::LowRank> addition = nullptr;  // set from outside (rhea/peft); a model never looks at it
+  Split split = Split::kNone;                              // declared by the model
+  std::int64_t fused = 1;                                  // projections that are stacked in the output; each is split
+  int slice = 0, slices = 1;                               // which one this rank computes; set by rhea/parallel
 
   // x [..., in] -> [..., out] in x's dtype.
   at::Tensor operator()(const ops::Recomputable& x) const {
+    if (slices > 1) {
+      return run_slice(x);
+    }
     return ops::linear(x, weight->weight(), bias != nullptr ? bias->tensor : at::Tensor(), addition.get());
   }
+
+  at::Tensor run_slice(const ops::Recomputable& x) const;
 };
+
+// Returns a view of some of a matrix's columns. Throws UsageError if that would cut a quantized block.
+ops::Weight narrow_columns(const ops::Weight& weight, RowRange columns, const std::string& name);
 
 }  // namespace rhea

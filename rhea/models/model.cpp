@@ -2,7 +2,6 @@
 
 #include "rhea/core/error.h"
 #include "rhea/ops/attention.h"
-#include "rhea/ops/cross_entropy.h"
 #include "rhea/ops/linear.h"
 
 #include <ATen/ops/empty.h>
@@ -38,29 +37,42 @@ Model::Model(ModelShape shape) : shape_(shape) {
   }
 }
 
-Model::Outputs Model::run(const at::Tensor& tokens, const Context& context) {
+Model::Outputs Model::run(at::Tensor tokens, Context context) {
   const std::int64_t length = context.positions.defined() ? context.num_positions : context.first_position() + tokens.size(1);
   if (length > shape_.max_seq_len) {
     fail("a sequence of {} tokens is longer than the model's {} positions (training.seq_len)", length, shape_.max_seq_len);
   }
+  for (const Hooks& hook : hooks_) {
+    if (hook.before_forward) {
+      hook.before_forward(tokens, context);
+    }
+  }
+  context.batch = tokens.size(0);
+  context.seq = tokens.size(1);
+  begin_forward(context);
   ops::Weight head;
   const auto embedding = [&](const at::Tensor& ids) {
     auto [rows, weight] = embed(ids, context);
     head = std::move(weight);
     return rows;
   };
-  at::Tensor x = run_part(0, embedding, tokens);
+  at::Tensor x = run_part(0, embedding, tokens, context);
   for (std::int64_t i = 0; i < shape_.layers; ++i) {
     const Body layer = [this, i, context](const at::Tensor& input) { return run_layer(i, input, context); };
     const bool recompute = recompute_every_ > 0 && i % recompute_every_ == 0;
-    x = run_part(i + 1, recompute ? [layer](const at::Tensor& input) { return ops::checkpoint(layer, input); } : layer, x);
+    x = run_part(i + 1, recompute ? [layer](const at::Tensor& input) { return ops::checkpoint(layer, input); } : layer, x,
+                 context);
   }
-  x = run_part(shape_.layers + 1, [this](const at::Tensor& input) { return final_norm(input); }, x);
-  return {x, head};
+  x = run_part(shape_.layers + 1, [this](const at::Tensor& input) { return final_norm(input); }, x, context);
+  return {x, head.tensor.defined() ? head : output_weight().weight()};
 }
 
-at::Tensor Model::run_part(std::int64_t part, const Body& body, const at::Tensor& x) const {
-  return around_ ? around_(part, body, x) : body(x);
+Model::Outputs Model::forward(const ModelInputs& inputs) {
+  const auto [hidden, head] = forward_where(inputs, {});
+  if (!hidden.defined()) {
+    fail("only the last pipeline stage has hidden states: write the loss with Model::loss_sum() or Model::token_logprobs()");
+  }
+  return {.hidden_states = hidden, .head = full_head(head)};
 }
 
 at::Tensor Model::hidden_states_cached(const at::Tensor& tokens, KeyValueCache& cache) {
@@ -86,19 +98,17 @@ at::Tensor Model::attend(std::int64_t layer, const at::Tensor& query, const at::
 }
 
 at::Tensor Model::logits(const at::Tensor& hidden_states) const {
-  const at::Tensor hidden = hidden_states.to(at::kFloat), all = ops::linear(hidden, output_weight().weight());
+  const at::Tensor hidden = hidden_states.to(at::kFloat), all = ops::linear(hidden, full_head(output_weight().weight()));
   const auto& replaced = output_weight().token_rows;
   return replaced ? all.index_copy(-1, replaced->ids, hidden.matmul(replaced->values.t())) : all;
 }
 
 at::Tensor Model::loss_sum(const ModelInputs& inputs, const at::Tensor& labels) {
-  const auto [hidden, head] = forward_where(inputs, labels.ne(-100));
-  return ops::linear_cross_entropy(hidden.reshape({-1, shape_.dim}), head, labels.reshape({-1}));
+  return run_head(inputs, labels, /*is_per_token=*/false);
 }
 
 at::Tensor Model::token_logprobs(const ModelInputs& inputs, const at::Tensor& labels) {
-  const auto [hidden, head] = forward_where(inputs, labels.ne(-100));
-  return ops::token_logprobs(hidden.reshape({-1, shape_.dim}), head, labels.reshape({-1})).view(labels.sizes());
+  return run_head(inputs, labels, /*is_per_token=*/true).view(labels.sizes());
 }
 
 std::int64_t Model::num_parameters() const {
@@ -135,7 +145,9 @@ void Model::materialize(at::Device device, std::uint64_t seed) {
 
 Parameter& Model::add_parameter(std::string name, std::vector<std::int64_t> shape, Initializer initializer) {
   at::Tensor tensor = at::empty(shape, at::TensorOptions(at::kFloat).device(at::kMeta)).set_requires_grad(true);
-  return parameters_.emplace_back(Parameter{std::move(name), std::move(shape), initializer, std::move(tensor)});
+  Parameter& parameter = parameters_.emplace_back(Parameter{std::move(name), std::move(shape), initializer, std::move(tensor)});
+  parameter.unit = unit_;
+  return parameter;
 }
 
 Linear& Model::add_linear(const std::string& name, std::int64_t out, std::int64_t in, Initializer initializer, bool has_bias) {

@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -54,6 +55,8 @@ struct ModelShape {
   bool qk_norm = false;  // queries and keys are normalised
 };
 
+enum class Parallelism { kTensor, kPipeline, kContext };
+
 class Model {
  public:
   virtual ~Model() = default;
@@ -66,7 +69,7 @@ class Model {
     at::Tensor hidden_states;  // [batch, seq, dim] in compute_dtype
     ops::Weight head;          // [vocab, dim]: output_weight(), connected to the graph
   };
-  Outputs forward(const ModelInputs& inputs) { return forward_where(inputs, {}); }
+  Outputs forward(const ModelInputs& inputs);
   at::Tensor hidden_states(const ModelInputs& inputs) { return forward(inputs).hidden_states; }
 
   // Hidden states of the next tokens [batch, new] after those in the cache, which grows by them. No gradients.
@@ -123,15 +126,12 @@ class Model {
   // outside, as when its weights have to be fetched first.
   using Body = std::function<at::Tensor(const at::Tensor& x)>;
   using Around = std::function<at::Tensor(std::int64_t part, const Body& body, const at::Tensor& x)>;
-  void set_around(Around around) { around_ = std::move(around); }
+  void set_around(Around around) { around_ = std::move(around); }  // runs inside all hooks
 
-  // Activation checkpointing: every n-th layer keeps only its input and is recomputed in backward. 0: none.
-  void set_recompute_every(std::int64_t n) { recompute_every_ = n; }
-
- protected:
-  explicit Model(ModelShape shape);
-  // A new layer without a bias, or with one that starts at zero. It stays valid as long as the model.
-  Linear& add_linear(const std::string& name, std::int64_t out, std::int64_t in, Initializer initializer, bool has_bias = false);
+  // Returns the part that uses a parameter: Parameter::unit if the model has set it, else a guess from its name and order.
+  std::int64_t unit_of(const Parameter& parameter) const;
+  // The token embedding [vocab, dim].
+  virtual const Parameter& input_embedding() const { return parameters_.front(); }
 
   // What comes before the tokens: their documents' beginnings, or the tokens in a cache.
   struct Context {
@@ -146,10 +146,50 @@ class Model {
     std::function<at::Tensor(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                              std::int64_t window)>
         attention = {};
-    at::Tensor output_tokens = {};  // [n] int64, ascending: the only hidden states that are needed; undefined: all
+    at::Tensor output_tokens = {};    // [n] int64, ascending: the only hidden states that are needed; undefined: all
+    std::int64_t batch = 0, seq = 0;  // the shape of the pass's tokens
   };
+
+  // Hooks change how the model runs without changing the model (rhea/parallel). Each is optional, and calls `next` to go on.
+  using Block = std::function<at::Tensor(const ops::Recomputable& x)>;
+  struct HeadInputs {
+    at::Tensor hidden;  // [tokens, dim]; undefined if a hook has skipped the last part
+    ops::Weight head;
+    at::Tensor labels;  // [tokens]
+    bool is_per_token;  // token_logprobs(); else loss_sum()
+  };
+  using Head = std::function<at::Tensor(const HeadInputs&)>;
+  struct Hooks {
+    std::function<void(at::Tensor& tokens, Context& context)> before_forward = {};
+    std::function<at::Tensor(std::int64_t part, const at::Tensor& x, const Context& context, const Body& next)> part = {};
+    std::function<at::Tensor(const ops::Recomputable& x, const Context& context, const Block& next)> block = {};  // run_block()
+    std::function<at::Tensor(const HeadInputs& inputs, const Head& next)> head = {};
+    std::function<ops::Weight(const ops::Weight& head)> full_head = {};  // for forward() and logits()
+    bool allows_prefix_sharing = true;
+  };
+  std::vector<Hooks>& hooks() { return hooks_; }  // each runs inside those before it
+
+  // Returns why this parallelism cannot be applied to the model, or "" if it can. kTensor needs run_block() around all linear
+  // layers with a Split; kPipeline needs layers that pass nothing but x to each other; kContext needs supports_positions().
+  virtual std::string why_unsupported(Parallelism /*kind*/) const { return "its class does not override why_unsupported()"; }
+
+  // Activation checkpointing: every n-th layer keeps only its input and is recomputed in backward. 0: none.
+  void set_recompute_every(std::int64_t n) { recompute_every_ = n; }
+
+ protected:
+  explicit Model(ModelShape shape);
+  // A new layer without a bias, or with one that starts at zero. It stays valid as long as the model.
+  Linear& add_linear(const std::string& name, std::int64_t out, std::int64_t in, Initializer initializer, bool has_bias = false);
+  // Sets Parameter::unit of the parameters that are added from now on.
+  void begin_unit(std::optional<std::int64_t> part) { unit_ = part; }
+
+  // Runs an attention or feed-forward block, x [batch, seq, dim] -> [batch, seq, dim]. Outside blocks, a layer must treat each
+  // token alone: sequence parallelism gives it only some of them.
+  at::Tensor run_block(const ops::Recomputable& x, const Context& context, const Block& body) const;
   // Returns the tokens of x [batch, seq, dim] that the rest of this layer must compute. Call it after the layer's attention.
   at::Tensor needed_tokens(std::int64_t layer, const at::Tensor& x, const Context& context) const;
+  // Called before each forward pass, also on a pipeline stage that does not call embed().
+  virtual void begin_forward(const Context& /*context*/) {}
   virtual ops::TiedEmbedding embed(const at::Tensor& tokens, const Context& context) = 0;
   // Backward calls it again with the same arguments where the layer is recomputed.
   virtual at::Tensor run_layer(std::int64_t layer, const at::Tensor& x, const Context& context) = 0;
@@ -166,8 +206,10 @@ class Model {
   Outputs forward_where(const ModelInputs& inputs, const at::Tensor& wanted);
   Context context_of(const ModelInputs& inputs) const;
   bool can_share_prefixes(const ModelInputs& inputs) const;
-  Outputs run(const at::Tensor& tokens, const Context& context);
-  at::Tensor run_part(std::int64_t part, const Body& body, const at::Tensor& x) const;
+  Outputs run(at::Tensor tokens, Context context);
+  at::Tensor run_part(std::int64_t part, const Body& body, const at::Tensor& x, const Context& context) const;
+  at::Tensor run_head(const ModelInputs& inputs, const at::Tensor& labels, bool is_per_token);
+  ops::Weight full_head(ops::Weight head) const;
   std::int64_t product_flops_per_token() const;
 
   ModelShape shape_;
@@ -176,6 +218,8 @@ class Model {
   at::ScalarType compute_dtype_ = at::kFloat;
   std::int64_t recompute_every_ = 0;
   Around around_;  // empty: nothing
+  std::vector<Hooks> hooks_;
+  std::optional<std::int64_t> unit_;
 };
 
 }  // namespace rhea

@@ -59,7 +59,7 @@ bool Model::can_share_prefixes(const ModelInputs& inputs) const {
   // Elsewhere the tree needs a dense mask over all tokens of the batch.
   const bool has_kernel = inputs.tokens.is_cpu() && (compute_dtype_ == at::kFloat || compute_dtype_ == at::kBFloat16);
   return inputs.share_prefixes && has_kernel && supports_positions() && !inputs.positions.defined() &&
-         std::ranges::none_of(linears_, has_dropout);
+         std::ranges::none_of(linears_, has_dropout) && std::ranges::all_of(hooks_, &Hooks::allows_prefix_sharing);
 }
 
 Model::Outputs Model::forward_where(const ModelInputs& inputs, const at::Tensor& wanted) {
@@ -81,6 +81,9 @@ Model::Outputs Model::forward_where(const ModelInputs& inputs, const at::Tensor&
   context.attention = [tree](std::int64_t /*layer*/, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                              std::int64_t window) { return ops::tree_attention(query, key, value, tree->parents, window); };
   auto [hidden, head] = run(at::tensor(tree->tokens, at::kLong).unsqueeze(0).to(device), context);
+  if (!hidden.defined()) {
+    return {};  // on an earlier pipeline stage
+  }
   if (hidden.size(1) != context.output_tokens.size(0)) {  // the model did not call needed_tokens()
     hidden = hidden.index_select(1, context.output_tokens);
   }

@@ -34,6 +34,23 @@ void draw(std::span<float> out, const Initializer& rule, std::uint64_t key, std:
   });
 }
 
+void draw_shard(const Parameter& parameter, std::span<float> out, std::uint64_t key) {
+  if (!parameter.shard.defined() || out.empty()) {
+    return draw(out, parameter.initializer, key, 0);
+  }
+  const std::vector<std::int64_t> offset = parameter.shard_offset();
+  const std::int64_t row_size = parameter.numel() / parameter.shape.front(), rows = parameter.shard.size(0);
+  const std::int64_t columns = std::ssize(out) / rows;
+  if (columns == row_size) {
+    return draw(out, parameter.initializer, key, offset[0] * row_size);
+  }
+  at::parallel_for(0, rows, 16, [&](std::int64_t begin, std::int64_t end) {
+    for (std::int64_t row = begin; row < end; ++row) {
+      draw(out.subspan(row * columns, columns), parameter.initializer, key, (offset[0] + row) * row_size + offset[1]);
+    }
+  });
+}
+
 void write_first_values(const Parameter& parameter, const at::Tensor& to, std::uint64_t seed) {
   switch (parameter.initializer.kind) {
     case Initializer::Kind::kZeros: to.zero_(); return;
@@ -42,9 +59,8 @@ void write_first_values(const Parameter& parameter, const at::Tensor& to, std::u
   }
   // Drawn on the CPU in fp32, then copied: the bits must not depend on the device.
   at::Tensor values = to.is_cpu() ? to : at::empty(to.sizes(), at::TensorOptions(at::kFloat));
-  const std::int64_t start = parameter.first_row == 0 ? 0 : parameter.first_row * (parameter.numel() / parameter.shape.front());
-  draw({values.mutable_data_ptr<float>(), static_cast<std::size_t>(values.numel())}, parameter.initializer,
-       stream_key(seed, parameter.name), start);
+  draw_shard(parameter, {values.mutable_data_ptr<float>(), static_cast<std::size_t>(values.numel())},
+             stream_key(seed, parameter.name));
   if (!to.is_cpu()) {
     to.copy_(values);
   }
@@ -54,6 +70,25 @@ void write_first_values(const Parameter& parameter, const at::Tensor& to, std::u
 
 std::int64_t Parameter::numel() const {
   return std::accumulate(shape.begin(), shape.end(), std::int64_t{1}, std::multiplies<>());
+}
+
+std::vector<std::int64_t> Parameter::local_shape() const {
+  std::vector<std::int64_t> local = shape;
+  local[placement.dim] = placement.range(shape[placement.dim]).count;
+  local.front() = placement.is_present ? local.front() : 0;
+  return local;
+}
+
+std::vector<std::int64_t> Parameter::shard_offset() const {
+  std::vector<std::int64_t> offset(shape.size(), 0);
+  offset[placement.dim] = placement.range(shape[placement.dim]).first;
+  offset.front() += first_row;
+  return offset;
+}
+
+at::Tensor Parameter::shard_of(const at::Tensor& full) const {
+  const RowRange slice = placement.range(shape[placement.dim]);
+  return full.narrow(placement.dim, slice.first, slice.count).narrow(0, first_row, shard.size(0));
 }
 
 void materialize(Parameter& parameter, at::Device device, std::uint64_t seed) {

@@ -4,6 +4,7 @@
 // ranks, in any sharding, on CPU and GPU.
 #pragma once
 
+#include "rhea/core/row_range.h"
 #include "rhea/ops/weight.h"
 
 #include <ATen/core/Tensor.h>
@@ -32,6 +33,15 @@ struct Initializer {
 // Ends the name of the parameter that holds the trainable rows of a frozen matrix.
 inline constexpr std::string_view kTokenRowsSuffix = ".token_rows";
 
+// Which slice of a sharded matrix this rank computes with. FSDP shards the rows of that slice further (Parameter::shard).
+struct Placement {
+  std::int64_t dim = 0;  // that tensor parallelism splits
+  int rank = 0, size = 1;
+  bool is_present = true;  // false: it belongs to the pipeline stages of other ranks
+  bool is_copy = false;    // a tied embedding on the last stage; the first stage saves it and counts its gradient
+  RowRange range(std::int64_t extent) const { return rows_of_part(extent, rank, size); }
+};
+
 struct Parameter {
   std::string name;  // "layers.0.attention.wq.weight"
   std::vector<std::int64_t> shape;
@@ -46,12 +56,19 @@ struct Parameter {
   std::int64_t first_row = 0;
   std::shared_ptr<const ops::TokenRows> token_rows = {};  // set by rhea/peft/trainable_tokens.h
   bool int16_matmuls = false;                             // applies while it is frozen; set by MixedPrecision
+  std::optional<std::int64_t> unit = {};                  // the part of the model that uses it: see Model::unit_of()
+  Placement placement = {};                               // applies where `shard` is defined; first_row counts within its slice
+  ops::Weight host = {};  // of a frozen matrix that is sharded: all of it in host memory, usually mapped from its file
 
   bool is_trained() const { return tensor.requires_grad(); }
   bool is_sharded() const { return is_trained() && shard.defined(); }
   // What lasts from step to step: the optimizer updates it, and checkpoints hold it.
   const at::Tensor& kept() const { return is_sharded() ? shard : tensor; }
-  std::int64_t numel() const;  // of the shape
+  std::int64_t numel() const;                      // of the shape
+  std::vector<std::int64_t> local_shape() const;   // of the placement's slice
+  std::vector<std::int64_t> shard_offset() const;  // where `shard` begins in the full matrix
+  // Returns the view of a full matrix that `shard` holds.
+  at::Tensor shard_of(const at::Tensor& full) const;
   ops::Weight weight() const { return {tensor, blocks, token_rows, int16_matmuls && !is_trained()}; }
 };
 
