@@ -77,7 +77,8 @@ Decoder::Layer Decoder::build_layer(std::int64_t index) {
   const auto norm = [&](bool exists, const char* name, std::int64_t size) {
     return exists ? &add_parameter(prefix + name + ".weight", {size}, Initializer::ones()) : nullptr;
   };
-  const auto linear = [&](const char* name, Split split, std::int64_t out, std::int64_t in, Initializer init, bool has_bias) {
+  const auto linear = [&](const char* name, TensorSplit split, std::int64_t out, std::int64_t in, Initializer init,
+                          bool has_bias) {
     Linear& added = add_linear(prefix + name, out, in, init, has_bias);
     added.split = split;
     return &added;
@@ -88,17 +89,17 @@ Decoder::Layer Decoder::build_layer(std::int64_t index) {
   layer.rope = args_.kind_of_layer.empty() ? 0 : args_.kind_of_layer.at(static_cast<std::size_t>(index));
   layer.kind = &args_.kinds.at(layer.rope);
   layer.attention_norm = norm(args_.norm_before, "attention_norm", dim);
-  layer.wq = linear("attention.wq", Split::kColumnwise, q_dim, dim, inner, args_.qkv_bias);
-  layer.wk = linear("attention.wk", Split::kColumnwise, kv_dim, dim, inner, args_.qkv_bias);
-  layer.wv = linear("attention.wv", Split::kColumnwise, kv_dim, dim, inner, args_.qkv_bias);
-  layer.wo = linear("attention.wo", Split::kRowwise, dim, q_dim, residual, args_.attention_out_bias);
+  layer.wq = linear("attention.wq", TensorSplit::kColumnwise, q_dim, dim, inner, args_.qkv_bias);
+  layer.wk = linear("attention.wk", TensorSplit::kColumnwise, kv_dim, dim, inner, args_.qkv_bias);
+  layer.wv = linear("attention.wv", TensorSplit::kColumnwise, kv_dim, dim, inner, args_.qkv_bias);
+  layer.wo = linear("attention.wo", TensorSplit::kRowwise, dim, q_dim, residual, args_.attention_out_bias);
   layer.q_norm = norm(has_qk_norm, "attention.q_norm", is_whole ? q_dim : args_.head_dim);
   layer.k_norm = norm(has_qk_norm, "attention.k_norm", is_whole ? kv_dim : args_.head_dim);
   layer.attention_norm_after = norm(args_.norm_after, "attention_norm_after", dim);
   layer.ffn_norm = norm(args_.norm_before, "ffn_norm", dim);
-  layer.w1 = linear("feed_forward.w1", Split::kColumnwise, hidden, dim, inner, args_.feed_forward_bias);
-  layer.w2 = linear("feed_forward.w2", Split::kRowwise, dim, hidden, residual, args_.feed_forward_bias);
-  layer.w3 = linear("feed_forward.w3", Split::kColumnwise, hidden, dim, residual, args_.feed_forward_bias);
+  layer.w1 = linear("feed_forward.w1", TensorSplit::kColumnwise, hidden, dim, inner, args_.feed_forward_bias);
+  layer.w2 = linear("feed_forward.w2", TensorSplit::kRowwise, dim, hidden, residual, args_.feed_forward_bias);
+  layer.w3 = linear("feed_forward.w3", TensorSplit::kColumnwise, hidden, dim, residual, args_.feed_forward_bias);
   layer.ffn_norm_after = norm(args_.norm_after, "ffn_norm_after", dim);
   return layer;
 }

@@ -41,7 +41,7 @@ Gpt2::Gpt2(const Gpt2Args& args) : Model(shape_of(args)), args_(args) {
   for (std::int64_t i = 0; i < args.layers; ++i) {
     const std::string prefix = fmt::format("h.{}.", i);
     begin_unit(i + 1);
-    const auto linear = [&](const char* name, Split split, std::int64_t out, std::int64_t in, double std, int fused = 1) {
+    const auto linear = [&](const char* name, TensorSplit split, std::int64_t out, std::int64_t in, double std, int fused = 1) {
       Linear& added = add_linear(prefix + name, out, in, Initializer::normal(std), /*has_bias=*/true);
       added.split = split;
       added.fused = fused;
@@ -49,11 +49,11 @@ Gpt2::Gpt2(const Gpt2Args& args) : Model(shape_of(args)), args_(args) {
     };
     Layer layer{};
     layer.ln_1 = add_norm(prefix + "ln_1");
-    layer.c_attn = linear("attn.c_attn", Split::kColumnwise, 3 * dim, dim, kStd, /*fused=*/3);
-    layer.attn_c_proj = linear("attn.c_proj", Split::kRowwise, dim, dim, residual_std);
+    layer.c_attn = linear("attn.c_attn", TensorSplit::kColumnwise, 3 * dim, dim, kStd, /*fused=*/3);
+    layer.attn_c_proj = linear("attn.c_proj", TensorSplit::kRowwise, dim, dim, residual_std);
     layer.ln_2 = add_norm(prefix + "ln_2");
-    layer.c_fc = linear("mlp.c_fc", Split::kColumnwise, 4 * dim, dim, kStd);
-    layer.mlp_c_proj = linear("mlp.c_proj", Split::kRowwise, dim, 4 * dim, residual_std);
+    layer.c_fc = linear("mlp.c_fc", TensorSplit::kColumnwise, 4 * dim, dim, kStd);
+    layer.mlp_c_proj = linear("mlp.c_proj", TensorSplit::kRowwise, dim, 4 * dim, residual_std);
     layers_.push_back(layer);
   }
   begin_unit(args.layers + 1);

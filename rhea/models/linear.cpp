@@ -33,7 +33,7 @@ at::Tensor Linear::run_slice(const ops::Recomputable& x) const {
   ops::Weight matrix = weight->weight();
   ops::LowRank adapter = addition ? *addition : ops::LowRank();
   at::Tensor offset = bias != nullptr ? bias->tensor : at::Tensor();
-  if (split == Split::kColumnwise) {
+  if (split == TensorSplit::kColumnwise) {
     matrix.tensor = matrix.rows() == weight->shape[0] ? output_slice(*this, matrix.tensor) : matrix.tensor;
     adapter.up = addition ? output_slice(*this, adapter.up) : at::Tensor();
     offset = offset.defined() ? output_slice(*this, offset) : offset;

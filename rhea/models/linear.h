@@ -12,14 +12,14 @@ namespace rhea {
 
 // How tensor parallelism may split a linear layer, in PyTorch's terms. kColumnwise: each rank computes some of the outputs.
 // kRowwise: each rank has some of the inputs and computes a partial sum.
-enum class Split { kNone, kColumnwise, kRowwise };
+enum class TensorSplit { kNone, kColumnwise, kRowwise };
 
 struct Linear {
   std::string name;             // "layers.0.attention.wq"; its parameters are name + ".weight" and ".bias"
   Parameter* weight = nullptr;  // [out, in]
   Parameter* bias = nullptr;    // [out], or none
   std::shared_ptr<const ops::LowRank> addition = nullptr;  // set from outside (rhea/peft); a model never looks at it
-  Split split = Split::kNone;                              // declared by the model
+  TensorSplit split = TensorSplit::kNone;                  // declared by the model
   std::int64_t fused = 1;                                  // projections that are stacked in the output; each is split
   int slice = 0, slices = 1;                               // which one this rank computes; set by rhea/parallel
 

@@ -170,7 +170,7 @@ class Model {
   std::vector<Hooks>& hooks() { return hooks_; }  // each runs inside those before it
 
   // Returns why this parallelism cannot be applied to the model, or "" if it can. kTensor needs run_block() around all linear
-  // layers with a Split; kPipeline needs layers that pass nothing but x to each other; kContext needs supports_positions().
+  // layers with a TensorSplit; kPipeline needs layers that pass nothing but x to each other; kContext needs supports_positions().
   virtual std::string why_unsupported(Parallelism /*kind*/) const { return "its class does not override why_unsupported()"; }
 
   // Activation checkpointing: every n-th layer keeps only its input and is recomputed in backward. 0: none.
