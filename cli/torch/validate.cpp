@@ -22,6 +22,7 @@
 #include <ATen/Context.h>
 
 #include <rhea/train/run/protect_inputs.h>
+#include <rhea/train/run/tuned_defaults.h>
 #include <cstdio>
 #include <string>
 
@@ -121,6 +122,7 @@ void validate(const FinetuneConfig& config, const Plan& plan) {
   const MixedPrecision precision(resolve_precision(config.training.mixed_precision_param, device), *model, at::kMeta);
   fmt::print("model       {}: {} parameters\n", config.model.path, with_thousands(model->num_parameters()));
   fmt::print("batch       {}\n", describe_batch(config.training, ranks));
+  fmt::print("optimizer   {}, learning rate {:g}\n", config.optimizer.name, config.optimizer.lr);
   fmt::print("memory      of a rank: {}\n", to_line(plan_finetuning(config, *model, ranks, device)));
   DataPlan data = config.dataset.path.empty() ? DataPlan() : plan_data(config);
   data.tokenizer_entries = model->shape().vocab_size;
@@ -149,11 +151,18 @@ int main(int argc, char** argv) {
     argc -= 3;
     argv += 3;
     cli::with_training_config({argv + 1, argv + argc}, [&](auto&& config) {
-      if (!parse_config(config, {"validate", "check a configuration"}, argc, argv)) {
+      using Config = std::remove_reference_t<decltype(config)>;
+      KeyTable keys = key_table_of(config);
+      if (!parse_arguments(keys, {"validate", "check a configuration"}, std::vector<std::string>(argv + 1, argv + argc))) {
         return;
       }
       check_plan(config);
-      if constexpr (std::is_base_of_v<FaultTolerantConfig, std::remove_reference_t<decltype(config)>>) {
+      if constexpr (std::is_base_of_v<FinetuneConfig, Config>) {
+        if (config.job.recipe.empty() || config.job.recipe == "finetune") {
+          apply_tuned_defaults(config, keys);
+        }
+      }
+      if constexpr (std::is_base_of_v<FaultTolerantConfig, Config>) {
         if (config.job.recipe == "pretrain_torchft") {
           for_this_torchft_group(config, plan.ranks);  // rejects what that recipe rejects
         }

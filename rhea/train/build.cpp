@@ -95,6 +95,20 @@ DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& datas
   return options;
 }
 
+// Labels and other short answers gain accuracy in epochs that would overfit free text. docs/performance.md has the measurements.
+std::int64_t small_dataset_epochs(const DatasetConfig& dataset, const Corpora& corpora) {
+  if (dataset.small_dataset_epochs > 0) {
+    return dataset.small_dataset_epochs;
+  }
+  constexpr std::int64_t kShortAnswerTokens = 16, kShortAnswerEpochs = 6, kFreeTextEpochs = 3;
+  std::int64_t targets = 0, documents = 0;
+  for (const auto& corpus : corpora) {
+    targets += corpus->num_targets();
+    documents += corpus->num_documents();
+  }
+  return targets <= kShortAnswerTokens * documents ? kShortAnswerEpochs : kFreeTextEpochs;
+}
+
 // A model that has seen a small data set only a few times has not learned its style yet.
 std::int64_t epochs(const TrainConfig& config, const Corpora& corpora, const DataLoaderOptions& options) {
   if (config.dataset.epochs >= 0) {
@@ -106,7 +120,8 @@ std::int64_t epochs(const TrainConfig& config, const Corpora& corpora, const Dat
     tokens += corpus->num_tokens();
   }
   const std::int64_t step = options.world * options.microbatches * options.local_batch_size * options.seq_len;
-  const std::int64_t least = tokens <= kSmallDatasetSteps * step ? config.dataset.small_dataset_epochs : kLargeDatasetEpochs;
+  const std::int64_t least =
+      tokens <= kSmallDatasetSteps * step ? small_dataset_epochs(config.dataset, corpora) : kLargeDatasetEpochs;
   const std::int64_t epochs = std::clamp(kSteps * step / std::max<std::int64_t>(tokens, 1), least, kSteps);
   log_info("training on the data {} times (dataset.epochs)", epochs);
   if (const std::int64_t steps = config.training.steps; steps != TrainingConfig().steps && steps > 1 + epochs * tokens / step) {

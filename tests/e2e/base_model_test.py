@@ -1,14 +1,16 @@
 """A fine-tune never replaces its base model, knows it by content, and opens at any checkpoint without losing precision."""
 
 import json
+import re
 import shutil
 import sys
+import tomllib
 
 import numpy as np
 from safetensors.numpy import load_file, save_file
 
 from program import losses, require, rhea, run_tests, small
-from tiny_base import contents, exported, finetune, make_base, prepare, require_error, same_weights, write_chats
+from tiny_base import contents, exported, finetune, make_base, prepare, require_error, same_weights, settings, write_chats
 
 
 def an_output_never_replaces_an_input(folder):
@@ -39,6 +41,31 @@ def the_default_learning_rate_follows_the_adapter(folder):
     finetune(root, f"job.dump_folder={root}/earlier", *earlier)
     log = finetune(root, f"job.dump_folder={root}/earlier", "training.steps=5").stderr
     require("with other settings: training.steps = 5 (was 4)\n" in log, f"a saved run must keep its values:\n{log}")
+
+
+def validate_and_the_run_choose_the_same_defaults(folder):
+    root = prepare(folder)
+    write_chats(root / "labels.jsonl", count=60)
+    write_chats(root / "prose.jsonl", count=60, answer="Yes, " + "it is fine and " * 2 + "so on.")
+
+    def both(*overrides):
+        """Returns the learning rate and the epochs."""
+        arguments = settings(root, "dataset.epochs=-1", *overrides)
+        plan, run = rhea("validate", *arguments), rhea("finetune", *arguments)
+        planned = float(re.search(r"learning rate (\S+)", plan.stdout)[1]), int(re.search(r"data (\d+) times", plan.stderr)[1])
+        used = tomllib.loads((root / "run/config.toml").read_text())["optimizer"]["lr"]
+        require(planned == (used, int(re.search(r"data (\d+) times", run.stderr)[1])), f"{planned}:\n{run.stderr}")
+        return planned
+
+    labels = f"dataset.path={root}/labels.jsonl"
+    for overrides, expected in (
+        ([labels], (2e-3, 6)),
+        ([f"dataset.path={root}/prose.jsonl"], (2e-3, 3)),
+        ([labels, "optimizer.lr=7e-4", "dataset.small_dataset_epochs=3"], (7e-4, 3)),
+    ):
+        shutil.rmtree(root / "run", ignore_errors=True)
+        require(both(*overrides) == expected, f"{overrides}: expected {expected}")
+    require(both(labels, "training.steps=5") == (7e-4, 3), "a saved run must keep its values")
 
 
 def an_adapter_rejects_a_changed_base(folder):
@@ -192,6 +219,7 @@ if __name__ == "__main__":
     TESTS = [
         an_output_never_replaces_an_input,
         the_default_learning_rate_follows_the_adapter,
+        validate_and_the_run_choose_the_same_defaults,
         an_adapter_rejects_a_changed_base,
         a_pretraining_run_keeps_the_base_checkpoint,
         a_full_finetune_keeps_the_base_checkpoint,

@@ -11,7 +11,7 @@ namespace {
 FinetuneConfig with_lora_defaults(FinetuneConfig config, bool needs_rate) {
   config.optimizer.beta2 = 0.95;
   config.lr_scheduler.decay_ratio = 0.5;
-  config.dataset.small_dataset_epochs = 3;
+  config.dataset.small_dataset_epochs = 0;
   if (needs_rate) {
     // A larger alpha than the default's scales the updates as a larger rate does.
     const LoraConfig &adapter = config.adapter, usual;
@@ -30,12 +30,7 @@ double lora_learning_rate(std::int64_t hidden_size) {
   return std::clamp(1.152 / static_cast<double>(hidden_size), 2e-4, 2e-3);
 }
 
-bool parse_finetune_config(FinetuneConfig& config, const Program& program, int argc, char** argv) {
-  KeyTable keys = key_table_of(config);
-  if (!parse_arguments(keys, program, std::vector<std::string>(argv + std::min(argc, 1), argv + argc))) {
-    return false;
-  }
-  check(config);
+void apply_tuned_defaults(FinetuneConfig& config, KeyTable& keys) {
   const auto is_open = [&keys](const char* section, const char* name) { return !keys.require_key(section, name, "").is_given; };
   std::optional<FinetuneConfig> source = resumed_config(config.job.dump_folder);
   if (!source && config.adapter.kind == "lora" && config.optimizer.name == "AdamW") {
@@ -50,6 +45,15 @@ bool parse_finetune_config(FinetuneConfig& config, const Program& program, int a
     adopt("lr_scheduler", "decay_ratio", config.lr_scheduler.decay_ratio, source->lr_scheduler.decay_ratio);
     adopt("dataset", "small_dataset_epochs", config.dataset.small_dataset_epochs, source->dataset.small_dataset_epochs);
   }
+}
+
+bool parse_finetune_config(FinetuneConfig& config, const Program& program, int argc, char** argv) {
+  KeyTable keys = key_table_of(config);
+  if (!parse_arguments(keys, program, std::vector<std::string>(argv + std::min(argc, 1), argv + argc))) {
+    return false;
+  }
+  check(config);
+  apply_tuned_defaults(config, keys);
   note_invocation(keys, argc > 0 ? argv[0] : program.name);
   return true;
 }
