@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Fine-tunes on the banking task with Rhea and with TRL (benchmarks/requirements.txt), and scores both on its test set.
+"""Fine-tunes on the banking task with Rhea and with TRL, and scores both on its test set.
 
 SOURCE is the folder with BANKING77's train.csv and test.csv. Times are those of whole commands, except that TRL's is its own
 train_runtime, without imports and loading.

@@ -3,8 +3,8 @@
 //   rhea eval outputs/mine dataset.path=test.jsonl
 //   rhea eval MODEL_A MODEL_B --config eval/arc_easy
 //
-// The data decides the metrics: perplexity for text, exact match and token F1 for chats, accuracy for labels and multiple choice.
-// With --nproc N, each rank runs a share of the examples.
+// The data decides the metrics: perplexity for text, exact match and token F1 for chats, accuracy for labels, multiple choice and
+// preference pairs. With --nproc N, each rank runs a share of the examples.
 
 #include <rhea/config/parse.h>
 #include <rhea/core/log.h>
@@ -25,11 +25,13 @@ void evaluate(const EvalConfig& config) {
   const std::vector<Candidate> candidates = build_candidates(config);  // the first is the baseline
   const auto folder = world.rank() == 0 ? make_results_folder(config) : "";
   const at::ScalarType dtype = config.eval.dtype == "bfloat16" ? at::kBFloat16 : at::kFloat;
+  const auto teacher = load_eval_teacher(config, candidates, dtype, world.device());  // null without eval.teacher
 
   Results results;
   for (const auto& [name, source, tokenizer, task] : candidates) {
     const auto model = load_model(source, dtype, world.device(), config.eval.context);  // one model in memory at a time
-    auto outcomes = run_task(*model, *tokenizer, task, world.group(), {.batch_size = config.eval.batch_size, .title = name});
+    auto outcomes = run_task(*model, *tokenizer, task, world.group(),
+                             {.batch_size = config.eval.batch_size, .title = name, .teacher = teacher.get()});
     if (!outcomes) {
       return;  // stopped by a signal
     }

@@ -96,7 +96,11 @@ void inspect(TrainConfig& config, std::unique_ptr<Tokenizer> tokenizer, std::int
   Data data{.tokenizer = std::move(tokenizer), .dataset = {}};
   data.dataset = build_dataset(config.dataset, *data.tokenizer);
   print_statistics(config, data);
-  if (config.dataset.format == "preference") {
+  if (config.dataset.format.starts_with("preference")) {
+    if (config.job.recipe == "dpo") {
+      const auto loader = build_dataloader(config, data.dataset, *data.tokenizer, {.size = 1, .rank = 0});
+      fmt::print("packing     {}\n", loader->packing_summary());
+    }
     return print_pairs(data, count, options);
   }
   const auto loader = build_dataloader(config, data.dataset, *data.tokenizer, {.size = 1, .rank = 0});

@@ -13,6 +13,7 @@
 #include <rhea/parallel/traffic.h>
 #include <rhea/pretrained/pretrained.h>
 #include <rhea/train/build.h>
+#include <rhea/train/distillation/teacher.h>
 #include <rhea/train/finetuned_model.h>
 #include <rhea/train/memory/memory_check.h>
 #include <rhea/train/memory/memory_plan.h>
@@ -112,9 +113,26 @@ void validate(const PretrainConfig& config, const Plan& plan) {
   fmt::print("valid\n");
 }
 
-void validate(const FinetuneConfig& config, const Plan& plan) {
+void plan_teacher(DistillConfig& config) {
+  const std::string& name = config.distill.teacher;
+  require_same_vocabulary(name, *load_tokenizer(cli::find_model_tokenizer(name)), config.model.path,
+                          *cli::tokenizer_of_run(config));
+  Pretrained source{.name = name};
+  source.args = read_model_args(name);
+  auto teacher = build_model(source, config.training.seq_len);
+  if (std::filesystem::is_regular_file(name)) {  // a GGUF file, which may be quantized
+    load_weights(*teacher, open_pretrained(name), at::kCPU);
+  }
+  config.extra_weight_bytes = teacher_bytes(*teacher);
+  fmt::print("teacher     {}: {} parameters\n", name, with_thousands(teacher->num_parameters()));
+}
+
+void validate(FinetuneConfig& config, const Plan& plan) {
   const int ranks = plan.ranks;
   protect_inputs(config);
+  if (auto* distill = dynamic_cast<DistillConfig*>(&config)) {
+    plan_teacher(*distill);
+  }
   Pretrained source{.name = config.model.path};
   source.args = read_model_args(config.model.path);
   const auto model = build_model(source, config.training.seq_len);

@@ -82,7 +82,7 @@ void check_format(const DatasetConfig& dataset, bool has_tokenizer) {
     }
   };
   const bool is_text = dataset.format == "text", is_instruct = dataset.format == "instruct";
-  const bool is_chat = !is_text && !is_instruct;
+  const bool is_chat = !is_text && !is_instruct && dataset.format != "preference_text";
   refuse_unused(!is_text && dataset.text_key != defaults.text_key, "text_key", "text");
   refuse_unused(!is_text && !dataset.document_start.empty(), "document_start", "text");
   refuse_unused(is_text && !dataset.column_map.empty(), "column_map", "instruct, chat or preference");
@@ -135,10 +135,11 @@ void check_training(const TrainConfig& config, bool has_tokenizer) {
 }
 
 void refuse_pairs(const DatasetConfig& config) {
-  if (config.format == "preference") {
+  if (config.format.starts_with("preference")) {
     fail_usage(
-        "dataset.format=preference: this recipe cannot train on pairs of answers. To train on the chosen answers only, use "
-        "dataset.format=chat dataset.column_map=messages=chosen");
+        "dataset.format={}: this recipe cannot train on pairs of answers. To train on the chosen answers only, use "
+        "dataset.format=chat dataset.column_map=messages=chosen; to train on the pairs, use rhea dpo (job.recipe=dpo)",
+        config.format);
   }
 }
 

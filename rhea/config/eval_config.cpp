@@ -80,8 +80,9 @@ void EvaluatorConfig::declare(KeyTable& keys) {
   keys.add("enable", &enable, "at the end, score the base and the fine-tuned model on the validation set, if there is one");
   declare_keys(keys);
   keys.add("freq", &freq, "also evaluate every this many steps; 0: never", at_least(0));
-  keys.add("metric", &metric, "the metric for keep_best and patience; auto: accuracy for labels, else loss",
-           one_of({"auto", "loss", "accuracy", "exact_match", "token_f1"}));
+  keys.add("metric", &metric,
+           "the metric for keep_best and patience; auto: accuracy for labels and preference pairs, kl in distill, else loss",
+           one_of({"auto", "loss", "accuracy", "exact_match", "token_f1", "kl"}));
   keys.add("keep_best", &keep_best, "keep the weights of the best evaluation in best/, and write the results from them");
   keys.add(
       "patience", &patience,
@@ -94,6 +95,7 @@ void EvalSection::declare(KeyTable& keys) {
   keys.add("models", &models,
            "required: runs, adapters, Hugging Face folders, GGUF files or hub names; the first is the baseline");
   keys.add("with_base", &with_base, "compare a single fine-tuned model with its base model");
+  keys.add("teacher", &teacher, "also measure each model's KL divergence from this one, which needs the same tokenizer");
   declare_keys(keys);
   keys.add("output", &output, "folder for results.json and examples.jsonl; empty: a new folder outputs/eval-N");
   keys.add("context", &context, "the most tokens that the model sees at once, and the window for texts; 0: the model's own limit",
@@ -139,10 +141,6 @@ void check(const EvalConfig& config) {
   }
   if (config.dataset.path.empty()) {
     fail_usage("dataset.path is not set: name the examples (dataset.path=test.csv), or a standard task (--config eval/arc_easy)");
-  }
-  if (config.dataset.format == "preference") {
-    fail_usage(
-        "dataset.format=preference cannot be evaluated. To score the chosen responses: dataset.column_map=response=chosen");
   }
   check_dataset(config.dataset);
   check_task(config);

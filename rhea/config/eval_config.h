@@ -38,6 +38,7 @@ struct EvalSection : ScoringConfig {
   std::int64_t context = 0;
   std::string dtype = "float32";
   std::string device = "auto";
+  std::string teacher = {};
   void declare(KeyTable& keys);
 };
 

@@ -31,7 +31,7 @@ void LoraConfig::declare(KeyTable& keys) {
   keys.section("adapter", "What is trained: a LoRA adapter, or all weights");
   keys.add("kind", &kind,
            "lora: a LoRA adapter on frozen weights, with little memory; none: full fine-tuning, with eight times the memory and "
-           "a default optimizer.lr of 2e-5",
+           "a lower default optimizer.lr (2e-5 in finetune)",
            one_of({"lora", "none"}));
   keys.add("rank", &rank, "LoRA rank (r); a larger rank learns more from large datasets, and costs memory", between(1, 4096));
   keys.add("alpha", &alpha, "LoRA alpha: the adapter's output is multiplied by alpha / rank", greater_than(0));

@@ -1,6 +1,8 @@
 #include "rhea/config/finetune_recipes.h"
 
 #include "rhea/config/recipe_name.h"
+#include "rhea/config/recipes/distill_config.h"
+#include "rhea/config/recipes/dpo_config.h"
 
 #include <algorithm>
 #include <array>
@@ -16,6 +18,9 @@ std::unique_ptr<FinetuneConfig> make_config() {
 
 constexpr std::array kFinetuneRecipes = {
     FinetuneRecipe{"finetune", "fine-tune a pretrained model (LoRA or full)", make_config<FinetuneConfig>, 2e-5},
+    FinetuneRecipe{"dpo", "train a model on preference pairs (DPO, IPO, SimPO or ORPO)", make_config<DpoConfig>, 2e-6},
+    FinetuneRecipe{"distill", "train a model to imitate a teacher model (knowledge distillation)", make_config<DistillConfig>,
+                   5e-5},
 };
 
 }  // namespace

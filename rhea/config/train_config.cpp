@@ -44,8 +44,9 @@ void DatasetConfig::declare(KeyTable& keys) {
   keys.add("format", &format,
            "auto: detect chat or text from the first record; text: plain text; chat: OpenAI messages, ShareGPT, Alpaca, "
            "prompt/completion or question/answer, rendered with the chat template; instruct: prompt_template and a response, "
-           "without the chat template; preference: chosen and rejected conversations, for recipes that compare them",
-           one_of({"text", "instruct", "chat", "preference", "auto"}));
+           "without the chat template; preference: chosen and rejected conversations, for rhea dpo; preference_text: the same as "
+           "plain text, without the chat template",
+           one_of({"text", "instruct", "chat", "preference", "preference_text", "auto"}));
   keys.add("text_key", &text_key, "format=text: the field that holds the text");
   keys.add("document_start", &document_start,
            "a regular expression: a new document starts at each match in a text file; empty: each file is one document");

@@ -35,7 +35,10 @@ void add_prompts(const Batch& batch, std::int64_t row, std::vector<Tokens>& prom
       continue;
     }
     asked = document;
-    prompts.emplace_back(batch.tokens.begin() + begin + document, batch.tokens.begin() + i + 1);
+    Tokens prompt(batch.tokens.begin() + begin + document, batch.tokens.begin() + i + 1);
+    if (prompts.empty() || prompts.back() != prompt) {  // a preference pair has it twice
+      prompts.push_back(std::move(prompt));
+    }
   }
 }
 
@@ -129,7 +132,7 @@ void learn_answer_end(Pretrained& base, const DatasetConfig& config, const Datas
   if (dataset.framing.add_eos) {
     return learn(tokenizer.eos_id());
   }
-  if (resolve_format(config).format == "chat") {
+  if (config.format == "preference" || resolve_format(config).format == "chat") {
     const ChatTemplate chat = find_chat_template(config.chat_template, tokenizer.file(), "dataset.chat_template");
     learn(find_answer_end(chat, tokenizer, special_token_variables(tokenizer, tokenizer.file())).token);
   }

@@ -92,6 +92,7 @@ DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& datas
   options.overlong = overlong(config.dataset, dataset);
   options.weights = config.dataset.weights;
   options.share_prefixes = config.training.share_prefixes;
+  options.pairs = config.dataset.format.starts_with("preference") && options.overlong != Overlong::kSplit;
   return options;
 }
 
@@ -176,7 +177,7 @@ bool holds_out(const ValidationConfig& validation) {
 }
 
 // Of a small data set, where each document counts.
-void log_held_out(const Corpora& corpora, double share) {
+void log_held_out(const Corpora& corpora, double share, bool pairs) {
   constexpr std::int64_t kMany = 10'000;
   std::int64_t held_out = 0, all = 0;
   for (const auto& corpus : corpora) {
@@ -184,10 +185,11 @@ void log_held_out(const Corpora& corpora, double share) {
     if (all > kMany) {
       return;
     }
-    held_out += CorpusSplit(corpus, Split::kHeldOut, share).num_documents();
+    held_out += CorpusSplit(corpus, Split::kHeldOut, share, pairs).num_documents();
   }
-  log_info("{} of {} documents {} kept for validation, not trained on (validation.share)", with_thousands(held_out),
-           with_thousands(all), held_out == 1 ? "is" : "are");
+  const std::int64_t size = pairs ? 2 : 1;
+  log_info("{} of {} {} {} kept for validation, not trained on (validation.share)", with_thousands(held_out / size),
+           with_thousands(all / size), pairs ? "pairs" : "documents", held_out == size ? "is" : "are");
 }
 
 void log_truncation(const FramedDocuments& documents, const DataLoaderOptions& options) {
@@ -210,7 +212,7 @@ void log_training_data(const DatasetConfig& config, const Dataset& dataset, cons
     log_info("a training example; text between \u2039 and \u203A is masked from the loss:\n{}",
              show_example({dataset.corpora.front(), options}, tokenizer, options.seq_len));
   }
-  if (options.overlong == Overlong::kSplit) {
+  if (options.overlong == Overlong::kSplit || options.pairs) {
     return;
   }
   for (const auto& corpus : dataset.corpora) {
@@ -227,10 +229,11 @@ void warn_of_leakage(const Corpora& training, const Corpora& validation, const D
   std::vector<CorpusSplit> trained, validated;
   std::int64_t examples = 0;
   for (const auto& corpus : training) {
-    trained.emplace_back(corpus, options.split == Split::kHeldOut ? Split::kTraining : Split::kAll, options.held_out_share);
+    trained.emplace_back(corpus, options.split == Split::kHeldOut ? Split::kTraining : Split::kAll, options.held_out_share,
+                         options.pairs);
   }
   for (const auto& corpus : validation) {
-    examples += validated.emplace_back(corpus, options.split, options.held_out_share).num_documents();
+    examples += validated.emplace_back(corpus, options.split, options.held_out_share, options.pairs).num_documents();
   }
   if (const std::int64_t leaked = count_leaked_examples(trained, validated); leaked > 0) {
     log_warning(
@@ -383,6 +386,10 @@ DatasetConfig resolve_format(const DatasetConfig& config) {
   return config.format == "auto" ? with_format(config, detect_dataset_format(config)) : config;
 }
 
+bool has_preference_pairs(const DatasetConfig& config) {
+  return has_preference_fields(find_sources(source_options(config, config.path)), config.column_map);
+}
+
 std::optional<std::string> common_system_prompt(const DatasetConfig& config) {
   if (resolve_format(config).format != "chat") {
     return std::nullopt;
@@ -438,7 +445,7 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   if (holds_out(section)) {
     options.split = Split::kHeldOut;
     options.held_out_share = section.share;
-    log_held_out(dataset.corpora, section.share);
+    log_held_out(dataset.corpora, section.share, options.pairs);
     warn_of_leakage(dataset.corpora, dataset.corpora, options);
     return build_validation_loader(dataset.corpora, tokenizer, dataset.framing, options);
   }

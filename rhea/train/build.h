@@ -68,6 +68,9 @@ Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer);
 // settings that the detected format does not use.
 DatasetConfig resolve_format(const DatasetConfig& config);
 
+// Tells whether the first record has a chosen and a rejected response.
+bool has_preference_pairs(const DatasetConfig& config);
+
 // Returns the system prompt that all examples have in common. Stops reading at the first example without it.
 std::optional<std::string> common_system_prompt(const DatasetConfig& config);
 

@@ -1,5 +1,6 @@
 #include "rhea/train/run_log.h"
 
+#include "rhea/config/finetune_config.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/train_config.h"
@@ -42,6 +43,15 @@ std::string describe_flops_per_second(double rate) {
   return rate < 1e12 ? fmt::format("{:.0f} GFLOP/s", rate / 1e9) : fmt::format("{:.1f} TFLOP/s", rate / 1e12);
 }
 
+MemoryPlan plan_run_memory(const TrainConfig& config, const Model& model, const World& world) {
+  MemoryPlan plan = plan_memory(model, memory_plan_options(config, model, world.size(), world.device()));
+  if (const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config)) {
+    plan.weights += finetune->extra_weight_bytes;
+    plan.peak += finetune->extra_weight_bytes;
+  }
+  return plan;
+}
+
 LoggerOptions logger_options(const TrainConfig& config, const World& world, std::optional<std::int64_t> resumed_step) {
   const fs::path folder = config.job.dump_folder;
   LoggerOptions options;
@@ -67,7 +77,7 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
       peak_flops_([&world, dtype = model.compute_dtype(), int16 = uses_int16_matmuls(model)] {
         return world.rank() == 0 ? peak_of(world, dtype, int16) : -1.0;
       }),
-      plan_(plan_memory(model, memory_plan_options(config, model, world.size(), world.device()))),
+      plan_(plan_run_memory(config, model, world)),
       resumed_step_(resumed_step),
       meter_(monotonic_seconds()) {
   if (world.rank() == 0) {

@@ -48,6 +48,8 @@ if recipe "$@" && [[ " $* " != *" --help "* ]]; then
   set -- "$@" dataset.cache_folder="{cache}"
 elif [ "$1" = finetune ] || {{ [ "$1" = run ] && {{ [ "$2" = finetune ] || grep -qs FinetuneConfig "$2"; }}; }}; then
   set -- "$@" training.steps=1 training.seq_len=128 result.answers=1 result.answer_tokens=4 dataset.cache_folder="{cache}"
+elif [ "$1" = dpo ] || [ "$1" = distill ]; then
+  set -- "$@" training.steps=1 training.seq_len=256 result.answers=0 dataset.cache_folder="{cache}"
 elif [ "$1 $2" = "data inspect" ]; then
   set -- "$@" dataset.cache_folder="{cache}"
 elif {{ [ "$1" = generate ] || [ "$1 $2" = "run generate" ]; }} && [[ " $* " != *" --help "* ]]; then
@@ -130,9 +132,11 @@ def smollm2_files():
 def start_hub():
     """What pages and configurations name: data sets in small, one model whole, of the others their shape."""
     story = b'{"text": "One day, a little girl named Lily found a needle in her room. She went to her mom to share it."}\n'
+    smollm2 = smollm2_files()
     repositories = {
         "datasets/roneneldan/TinyStories": Repository({"data/train-00000-of-00001.jsonl": story * 500}),
-        "models/HuggingFaceTB/SmolLM2-135M-Instruct": Repository(smollm2_files()),
+        "models/HuggingFaceTB/SmolLM2-135M-Instruct": Repository(smollm2),
+        "models/HuggingFaceTB/SmolLM2-360M-Instruct": Repository(smollm2),
     }
     for name, shape in SHAPES.items():
         repositories["models/" + name] = Repository({"config.json": json.dumps(shape).encode()})

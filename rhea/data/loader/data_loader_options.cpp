@@ -13,9 +13,9 @@ std::string describe_packing(const DataLoaderOptions& options) {
   if (options.packing == Packing::kConcat) {
     return "";
   }
-  return fmt::format(", packed whole by {} fit into rows of {} in windows of {}, over-long ones {}",
-                     options.packing == Packing::kFirstFit ? "first" : "best", options.seq_len, options.packing_window,
-                     fate_of_overlong(options.overlong));
+  return fmt::format(", packed {} by {} fit into rows of {} in windows of {}, over-long ones {}",
+                     options.pairs ? "in pairs" : "whole", options.packing == Packing::kFirstFit ? "first" : "best",
+                     options.seq_len, options.packing_window, fate_of_overlong(options.overlong));
 }
 
 std::string describe_rows(const TokenCorpus& corpus, const DataLoaderOptions& options) {
@@ -67,6 +67,9 @@ void check(const DataLoaderOptions& options, std::size_t num_corpora) {
   }
   if (options.packing == Packing::kConcat && options.overlong != Overlong::kSplit) {
     fail_usage("data loader: packing=concat needs overlong=split, because it splits documents where a sequence ends");
+  }
+  if (options.pairs && options.overlong == Overlong::kSplit) {
+    fail_usage("data loader: preference pairs need first_fit or best_fit packing, with overlong=truncate or drop");
   }
   check_weights(options.weights, num_corpora);
   if (num_corpora > 1 && options.weights.empty() && options.epochs == 0) {

@@ -45,6 +45,7 @@ struct DataLoaderOptions {
   std::vector<double> weights = {};  // of the corpora, above 0, in any unit; none: one corpus after the other
   Split side = Split::kAll;          // deprecated name of `split`
   bool share_prefixes = false;       // passed on to each Batch
+  bool pairs = false;                // documents 2i and 2i + 1 share a split and a row: preference_pairs.h
 
   Split effective_split() const { return split == Split::kAll ? side : split; }
 };

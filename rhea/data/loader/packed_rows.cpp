@@ -11,6 +11,8 @@
 // If documents are shuffled and some are split, the pieces of all documents are shuffled instead, so that a long document is
 // spread over the epoch.
 //
+// A preference pair is packed as one piece, of two documents.
+//
 // A place is (epoch, index of the window's first document or piece in the epoch's order, row in the window, rows of the epoch
 // served in pieces): to go there costs the packing of one window. In the middle of an epoch without rows served in pieces, the
 // place is from an old checkpoint, from before there were pieces: that epoch continues by documents.
@@ -19,6 +21,7 @@
 #include "rhea/core/random.h"
 #include "rhea/data/loader/bin_packing.h"
 #include "rhea/data/loader/data_report.h"
+#include "rhea/data/loader/preference_pairs.h"
 #include "rhea/data/loader/row_source.h"
 #include "rhea/data/loader/size_index.h"
 
@@ -40,7 +43,7 @@ class PackedRows : public RowSource {
         options_(options),
         seq_len_(options.seq_len),
         key_(stream_key(options.seed, "order of packed rows")) {
-    survey();
+    options.pairs ? survey_pairs() : survey();
     open_window(0, 0, pieces_.total() > 0);
     const auto rows_a_target = static_cast<double>(window_.rows.size()) / static_cast<double>(window_.targets);
     rows_per_epoch_ = std::llround(static_cast<double>(num_targets_ - targets_left_out_) * rows_a_target);
@@ -85,7 +88,8 @@ class PackedRows : public RowSource {
     std::int64_t at = 0;
     if (!ended()) {
       for (const std::int32_t piece : window_.rows[row_]) {
-        at = write_piece(window_.pieces[piece], at, batch, row);
+        at = options_.pairs ? write_pair(window_.pieces[piece].number, at, batch, row)
+                            : write_piece(window_.pieces[piece], at, batch, row);
       }
     }
     // Padding is a document of its own: no token that counts looks at it.
@@ -103,6 +107,10 @@ class PackedRows : public RowSource {
     const std::int64_t rows = std::ssize(window_.rows), positions = rows * seq_len_;
     std::string text = fmt::format("{:.2f} % of the first {} sequences is padding",
                                    percent(positions - window_.targets, positions), with_thousands(rows));
+    if (options_.pairs) {
+      return fmt::format("{}; {:.1f} pairs per sequence; {}", pair_counts_.summary(seq_len_),
+                         static_cast<double>(window_.pieces.size()) / static_cast<double>(rows), text);
+    }
     if (num_overlong_ == 0) {
       return text + "; every document fits into a sequence";
     }
@@ -161,6 +169,11 @@ class PackedRows : public RowSource {
     }
   }
 
+  void survey_pairs() {
+    pair_counts_ = count_pairs(documents_, options_);
+    num_targets_ = pair_counts_.positions;
+  }
+
   // How many of a document's targets are in rows.
   std::int64_t served_targets(std::int64_t number) const {
     const std::int64_t targets = documents_.length(number) - 1;
@@ -203,6 +216,10 @@ class PackedRows : public RowSource {
         add_piece(number, piece);
         continue;
       }
+      if (options_.pairs) {
+        add_pair(next);
+        continue;
+      }
       for (std::int64_t piece = 0; piece < num_pieces(next); ++piece) {
         add_piece(next, piece);
       }
@@ -216,6 +233,16 @@ class PackedRows : public RowSource {
     if (documents_.has_target(number, first + 1, targets)) {
       window_.pieces.push_back({number, first, targets});
       window_.targets += targets;
+    }
+  }
+
+  void add_pair(std::int64_t number) {
+    if (number % 2 != 0 || !documents_.split().contains(number)) {
+      return;
+    }
+    if (const PairLengths pair = fit_pair(documents_, number, options_); pair.chosen > 0) {
+      window_.pieces.push_back({number, 0, pair.chosen + pair.rejected});
+      window_.targets += pair.chosen + pair.rejected;
     }
   }
 
@@ -245,6 +272,12 @@ class PackedRows : public RowSource {
     return at + piece.targets;
   }
 
+  std::int64_t write_pair(std::int64_t chosen, std::int64_t at, Batch& batch, std::int64_t row) {
+    const PairLengths pair = fit_pair(documents_, chosen, options_);
+    const std::int64_t middle = write_piece({chosen, 0, pair.chosen}, at, batch, row);
+    return write_piece({chosen + 1, 0, pair.rejected}, middle, batch, row);
+  }
+
   FramedDocuments documents_;
   DataLoaderOptions options_;
   std::int64_t seq_len_;
@@ -252,6 +285,7 @@ class PackedRows : public RowSource {
   std::int64_t rows_per_epoch_ = 0;                                         // if all windows are packed like the first
   std::int64_t num_overlong_ = 0, targets_left_out_ = 0, num_targets_ = 0;  // of an epoch
   SizeIndex pieces_;                                                        // of each document; empty: not to be shuffled
+  PairCounts pair_counts_;
   Window window_;
   std::int64_t row_ = 0;              // in the window
   std::int64_t served_ = 0;           // rows of the epoch, if it is taken in pieces

@@ -5,8 +5,15 @@
 
 namespace rhea {
 
-CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, Split split, double held_out_share)
-    : corpus_(std::move(corpus)), split_(split), share_(held_out_share), key_(stream_key(0, "held-out documents")) {
+CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, Split split, double held_out_share, bool pairs)
+    : corpus_(std::move(corpus)),
+      split_(split),
+      share_(held_out_share),
+      key_(stream_key(0, "held-out documents")),
+      item_size_(pairs ? 2 : 1) {
+  if (corpus_->num_documents() % item_size_ != 0) {
+    fail_usage("{}: {} documents cannot be preference pairs", corpus_->name(), corpus_->num_documents());
+  }
   if (split_ != Split::kAll && !(share_ > 0 && share_ < 1)) {
     fail_usage("the fraction of held-out documents is {}; it must be between 0 and 1", share_);
   }
@@ -29,7 +36,7 @@ CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, Split split,
 
 // A few documents, and a small share of them: one is better than none.
 void CorpusSplit::hold_out_one() {
-  const std::int64_t count = corpus_->num_documents();
+  const std::int64_t count = corpus_->num_documents() / item_size_;
   const auto draw = [this](std::int64_t document) { return uniform(key_, static_cast<std::uint64_t>(document)); };
   std::int64_t least = 0;
   for (std::int64_t i = 0; i < count; ++i) {
@@ -45,7 +52,8 @@ bool CorpusSplit::contains(std::int64_t document) const {
   if (split_ == Split::kAll) {
     return true;
   }
-  const bool is_held_out = document == only_held_out_ || uniform(key_, static_cast<std::uint64_t>(document)) < share_;
+  const std::int64_t item = document / item_size_;
+  const bool is_held_out = item == only_held_out_ || uniform(key_, static_cast<std::uint64_t>(item)) < share_;
   return is_held_out == (split_ == Split::kHeldOut);
 }
 

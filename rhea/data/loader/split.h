@@ -11,7 +11,8 @@ namespace rhea {
 class CorpusSplit {
  public:
   // At least one document is held out, if there are two. Throws UsageError if that leaves one split without a document.
-  CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, Split split, double held_out_share);
+  // With `pairs`, documents 2i and 2i + 1 stay together.
+  CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, Split split, double held_out_share, bool pairs = false);
 
   // A hash of the document's number decides: the same for every seed, number of ranks and machine.
   bool contains(std::int64_t document) const;
@@ -27,6 +28,7 @@ class CorpusSplit {
   Split split_;
   double share_;
   std::uint64_t key_;
+  std::int64_t item_size_;           // in documents
   std::int64_t only_held_out_ = -1;  // where the share is less than a document
   std::int64_t num_documents_ = 0, num_tokens_ = 0;
 };

@@ -114,7 +114,8 @@ std::string column_map_advice(const JsonView& record) {
            "conversation into JSONL lines of the form {\"messages\": [{\"role\": \"user\", \"content\": \"...\"}, ...]}";
   }
   if (record.has("chosen") && record.has("rejected") && record.has("prompt") && record["chosen"].is_string()) {
-    return ". These are preference pairs. To train on the chosen responses, add dataset.column_map=response=chosen";
+    return ". These are preference pairs. To train on the chosen responses, add dataset.column_map=response=chosen; to train on "
+           "the pairs, use rhea dpo";
   }
   std::vector<std::string_view> columns;
   for (const auto& [name, field] : record.fields()) {

@@ -72,6 +72,16 @@ DetectedFormat detect_format(std::span<const SourceFile> files, const std::vecto
   return detected;
 }
 
+bool has_preference_fields(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
+  const ColumnMap columns(column_map);
+  bool has_both = false;
+  visit_records(files, [&](const JsonView& record) {
+    has_both = record.is_object() && columns.find(record, "chosen") && columns.find(record, "rejected");
+    return false;
+  });
+  return has_both;
+}
+
 std::optional<std::string> find_common_system_prompt(std::span<const SourceFile> files,
                                                      const std::vector<std::string>& column_map) {
   const ChatRecordReader reader(column_map);

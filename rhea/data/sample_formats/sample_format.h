@@ -3,6 +3,7 @@
 //   instruct    one sample a row: a prompt that a template makes of the row's fields, and the field "output"
 //   chat        one sample a row: the conversation that chat_record.h reads, rendered by the tokenizer's chat template
 //   preference  two samples a row: the chats that end with the fields "chosen" and "rejected", in this order
+//   preference_text  the same as plain text: the field "prompt" followed by each of the two
 //
 // Text (one field of each row, or whole files) needs no format: document_reader.h.
 #pragma once
@@ -54,6 +55,7 @@ std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& opt
 // What that chooses from: a .cpp file each.
 class ChatRenderer;
 std::shared_ptr<const SampleFormat> build_instruct_format(const FormatOptions& options);
+std::shared_ptr<const SampleFormat> build_preference_text_format(const FormatOptions& options);
 std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer);
 std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer);
 

@@ -29,6 +29,18 @@ void judge_choices(const Example& example, const std::vector<double>& logprobs, 
   outcome.tokens = std::ssize(example.scored[example.gold].tokens) - example.scored[example.gold].score_from;
 }
 
+// accuracy compares the log-probs of the responses, accuracy_norm their means per token.
+void judge_pair(const Example& example, const std::vector<double>& logprobs, Outcome& outcome) {
+  const auto tokens = [&](std::size_t i) { return std::ssize(example.scored[i].tokens) - example.scored[i].score_from; };
+  const auto mean = [&](std::size_t i) { return logprobs[i] / static_cast<double>(tokens(i)); };
+  outcome.correct = logprobs[0] > logprobs[1];
+  outcome.text = example.choices[outcome.correct ? 0 : 1];
+  outcome.scores = {{"accuracy", outcome.correct ? 1 : 0}, {"accuracy_norm", mean(0) > mean(1) ? 1 : 0}};
+  outcome.choice_logprobs = logprobs;
+  outcome.logprob = logprobs[0];
+  outcome.tokens = tokens(0);
+}
+
 }  // namespace
 
 Judge::Judge(const Task& task, const Tokenizer& tokenizer) : task_(&task), tokenizer_(&tokenizer), matcher_(task.matching) {
@@ -86,6 +98,8 @@ Outcome Judge::outcome(const Example& example, const ExampleResults& results) co
                   .is_truncated = results.is_truncated};
   if (task_->kind == TaskKind::kMultipleChoice) {
     judge_choices(example, results.logprobs, outcome);
+  } else if (task_->kind == TaskKind::kPreference) {
+    judge_pair(example, results.logprobs, outcome);
   } else if (task_->kind == TaskKind::kCompletion) {
     outcome.correct = results.is_greedy;
     outcome.scores["acc"] = outcome.correct ? 1 : 0;

@@ -42,11 +42,20 @@ ResultJson output_json(const Outcome& outcome, TaskKind kind) {
     json["logprob"] = outcome.logprob;
     json["tokens"] = outcome.tokens;
   }
-  if (kind == TaskKind::kMultipleChoice) {
+  if (!outcome.choice_logprobs.empty()) {
     json["choice_logprobs"] = outcome.choice_logprobs;
   }
   json["scores"] = outcome.scores;
   return json;
+}
+
+// DPO's implicit reward is a response's log-prob minus that of the reference model. Ties, as of that model itself, count half.
+void add_reward_accuracy(std::span<Outcome> outcomes, std::span<const Outcome> reference) {
+  const auto margin = [](const Outcome& outcome) { return outcome.choice_logprobs.at(0) - outcome.choice_logprobs.at(1); };
+  for (std::size_t i = 0; i < outcomes.size(); ++i) {
+    const double reward_margin = margin(outcomes[i]) - margin(reference[i]);
+    outcomes[i].scores["reward_accuracy"] = reward_margin == 0 ? 0.5 : static_cast<double>(reward_margin > 0);
+  }
 }
 
 }  // namespace
@@ -69,6 +78,12 @@ void Results::add(std::string name, const Task& task, std::vector<Outcome> outco
   } else if (task.kind != kind_ || outcomes.size() != models_.front().outcomes.size()) {
     fail("{} and {} were given different examples, so they cannot be compared", models_.front().name, name);
   }
+  if (kind_ == TaskKind::kPreference && !models_.empty()) {
+    ModelResults& baseline = models_.front();
+    add_reward_accuracy(outcomes, baseline.outcomes);
+    add_reward_accuracy(baseline.outcomes, baseline.outcomes);
+    baseline.metrics = compute_metrics(kind_, baseline.outcomes);
+  }
   std::vector<Metric> metrics = compute_metrics(task.kind, outcomes);
   models_.push_back({.name = std::move(name), .outcomes = std::move(outcomes), .metrics = std::move(metrics)});
 }
@@ -76,7 +91,7 @@ void Results::add(std::string name, const Task& task, std::vector<Outcome> outco
 std::optional<Difference> Results::difference(std::size_t model, std::size_t metric) const {
   const ModelResults &baseline = models_.front(), &other = models_[model];
   const std::string& name = baseline.metrics[metric].name;
-  if ((name == "loss" || name == "perplexity") &&
+  if ((name == "loss" || name == "chosen_loss" || name == "perplexity") &&
       !std::ranges::equal(baseline.outcomes, other.outcomes, {}, &Outcome::tokens, &Outcome::tokens)) {
     return std::nullopt;
   }
@@ -89,7 +104,7 @@ std::string Results::example_line(std::size_t example) const {
   if (kind_ != TaskKind::kText) {
     json["reference"] = first.reference;
   }
-  if (kind_ == TaskKind::kMultipleChoice) {
+  if (kind_ == TaskKind::kMultipleChoice || kind_ == TaskKind::kPreference) {
     json["choices"] = first.choices;
   }
   for (const ModelResults& model : models_) {

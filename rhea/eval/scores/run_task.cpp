@@ -7,6 +7,7 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/eval/scores/judge.h"
+#include "rhea/eval/scores/teacher_kl.h"
 
 #include <unistd.h>
 #include <nlohmann/json.hpp>
@@ -77,6 +78,8 @@ class TaskRun {
     }
     return std::nullopt;
   }
+
+  [[nodiscard]] std::int64_t context() const { return engine_.context(); }
 
  private:
   struct OpenExample {
@@ -158,6 +161,22 @@ class TaskRun {
   double done_ = 0;  // examples
 };
 
+std::optional<std::vector<Outcome>> run_share(Model& model, const Tokenizer& tokenizer, const Task& task,
+                                              const RunTaskOptions& options, std::int64_t rank, std::int64_t world) {
+  std::optional<std::vector<Outcome>> outcomes;
+  std::int64_t context = 0;
+  {
+    TaskRun run(model, tokenizer, task, options);  // its key-value cache is freed before the teacher runs
+    outcomes = run.run(rank, world);
+    context = run.context();
+  }
+  const auto example = [&](std::int64_t i) { return task.example(rank + i * world, context); };
+  if (outcomes && options.teacher != nullptr && !add_teacher_kl(model, *options.teacher, example, *outcomes)) {
+    return std::nullopt;
+  }
+  return outcomes;
+}
+
 // A rank's message is its outcomes, its error as a string, or null if it was asked to stop.
 std::optional<std::vector<Outcome>> gather_outcomes(const nlohmann::json& own, std::int64_t size, ProcessGroup& ranks) {
   ranks.barrier();  // has no timeout, and a rank's share may take much longer than another's
@@ -184,11 +203,11 @@ std::optional<std::vector<Outcome>> gather_outcomes(const nlohmann::json& own, s
 std::optional<std::vector<Outcome>> run_task(Model& model, const Tokenizer& tokenizer, const Task& task, ProcessGroup& ranks,
                                              const RunTaskOptions& options) {
   if (ranks.size() == 1) {
-    return TaskRun(model, tokenizer, task, options).run(0, 1);
+    return run_share(model, tokenizer, task, options, 0, 1);
   }
   nlohmann::json own;
   try {
-    if (const auto outcomes = TaskRun(model, tokenizer, task, options).run(ranks.rank(), ranks.size())) {
+    if (const auto outcomes = run_share(model, tokenizer, task, options, ranks.rank(), ranks.size())) {
       own = *outcomes;
     }
   } catch (const Error& error) {

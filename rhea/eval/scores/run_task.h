@@ -36,6 +36,7 @@ struct RunTaskOptions {
   std::int64_t cache_tokens = 0;  // as in EngineOptions
   bool generates = true;          // false: only score the references
   std::string title = {};         // for the progress display
+  Model* teacher = nullptr;       // for the scores kl and reverse_kl; null: none
 };
 
 // Returns the outcomes of all examples in order, on every rank; nothing if a rank was asked to stop. A collective: each rank runs

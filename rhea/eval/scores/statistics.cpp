@@ -28,6 +28,12 @@ Metric ratio_metric(std::string name, std::span<const Outcome> outcomes, const P
   return metric;
 }
 
+// Of a score that is a mean over each example's tokens.
+Metric token_mean(const std::string& name, std::span<const Outcome> outcomes) {
+  const PerOutcome tokens = [](const Outcome& outcome) { return static_cast<double>(outcome.tokens); };
+  return ratio_metric(name, outcomes, [&](const Outcome& outcome) { return outcome.scores.at(name) * tokens(outcome); }, tokens);
+}
+
 Metric exponential(Metric metric) {
   metric.value = std::exp(metric.value);
   for (double& deviation : metric.deviations) {
@@ -54,11 +60,12 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
     return ratio_metric(name, outcomes, nats, [=](const Outcome& outcome) { return scale * static_cast<double>(outcome.*unit); });
   };
   std::vector<Metric> metrics;
-  for (const std::string name : {"accuracy", "acc", "acc_norm", "token_f1", "exact_match", "exact_match_last", "valid_label"}) {
+  for (const std::string name : {"reward_accuracy", "accuracy", "accuracy_norm", "acc", "acc_norm", "token_f1", "exact_match",
+                                 "exact_match_last", "valid_label"}) {
     if (outcomes.front().scores.contains(name)) {
       metrics.push_back(ratio_metric(name, outcomes, [&name](const Outcome& outcome) { return outcome.scores.at(name); }, one));
       metrics.back().is_fraction = true;
-      metrics.back().is_binary = name != "token_f1";
+      metrics.back().is_binary = name != "token_f1" && name != "reward_accuracy";
     }
   }
   if (kind == TaskKind::kText) {
@@ -68,7 +75,10 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
   if (kind == TaskKind::kCompletion) {
     metrics.push_back(exponential(ratio_metric("answer_perplexity", outcomes, nats, one)));
   } else if (kind != TaskKind::kMultipleChoice && std::ranges::any_of(outcomes, &Outcome::tokens)) {
-    metrics.push_back(nats_per("loss", &Outcome::tokens));
+    metrics.push_back(nats_per(kind == TaskKind::kPreference ? "chosen_loss" : "loss", &Outcome::tokens));
+  }
+  if (outcomes.front().scores.contains("kl")) {
+    metrics.insert(metrics.begin(), {token_mean("kl", outcomes), token_mean("reverse_kl", outcomes)});
   }
   return metrics;
 }

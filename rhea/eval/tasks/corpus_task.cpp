@@ -1,5 +1,6 @@
 // Examples from tokenized documents: what finetune trains and validates on.
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/eval/tasks/task.h"
@@ -76,10 +77,10 @@ class ChatDocuments {
   const Tokenizer* tokenizer_;
 };
 
-std::vector<CorpusDocument> documents_of(const Corpora& corpora, Split split, double share) {
+std::vector<CorpusDocument> documents_of(const Corpora& corpora, Split split, double share, bool pairs = false) {
   std::vector<CorpusDocument> documents;
   for (const auto& corpus : corpora) {
-    const CorpusSplit part(corpus, split, share);
+    const CorpusSplit part(corpus, split, share, pairs);
     for (std::int64_t number = 0; number < corpus->num_documents(); ++number) {
       if (part.contains(number)) {
         documents.push_back({.corpus = corpus, .number = number});
@@ -111,10 +112,57 @@ std::int64_t response_limit(const Task& task, const ScoringConfig& config) {
   return config.max_new_tokens > 0 ? config.max_new_tokens : longest;
 }
 
+// Returns the chosen document of each pair whose responses differ.
+std::vector<CorpusDocument> distinct_pairs(const Corpora& corpora, const DataLoaderOptions& options) {
+  const std::vector<CorpusDocument> all =
+      documents_of(corpora, options.effective_split(), options.held_out_share, /*pairs=*/true);
+  std::vector<CorpusDocument> chosen;
+  for (std::size_t i = 0; i < all.size(); i += 2) {
+    if (all[i].tokens() != all[i + 1].tokens()) {
+      chosen.push_back(all[i]);
+    }
+  }
+  if (chosen.empty()) {
+    fail_usage("{}: both responses are identical in every pair to evaluate on", corpora.front()->name());
+  }
+  if (const std::size_t identical = all.size() / 2 - chosen.size(); identical > 0) {
+    log_info("{} of {} pairs are not evaluated, because both responses are identical", identical, all.size() / 2);
+  }
+  return chosen;
+}
+
+Task preference_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
+                     const ScoringConfig& config, std::vector<std::int32_t> end_tokens) {
+  const std::vector<CorpusDocument> all = distinct_pairs(corpora, options);
+  std::vector<CorpusDocument> pairs;
+  for (const std::int64_t i : sample_indices(std::ssize(all), config.max_examples)) {
+    pairs.push_back(all[i]);
+  }
+  Task task{.kind = TaskKind::kPreference,
+            .dataset = corpora.front()->name(),
+            .size = std::ssize(pairs),
+            .end_tokens = std::move(end_tokens)};
+  task.example = [pairs = std::move(pairs), chats = ChatDocuments(options, tokenizer), ends = task.end_tokens](
+                     std::int64_t i, std::int64_t /*context*/) {
+    Example example = chats.example(pairs[i], ends);
+    Example rejected = chats.example({.corpus = pairs[i].corpus, .number = pairs[i].number + 1}, ends);
+    example.index /= 2;
+    example.choices = {example.reference, rejected.reference};
+    example.gold = 0;
+    example.scored.push_back(std::move(rejected.scored.front()));
+    example.max_new_tokens = 0;
+    return example;
+  };
+  return task;
+}
+
 }  // namespace
 
 Task corpus_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
                  const ScoringConfig& config, std::vector<std::int32_t> end_tokens) {
+  if (options.pairs) {
+    return preference_task(corpora, options, tokenizer, config, std::move(end_tokens));
+  }
   const std::vector<CorpusDocument> split = documents_of(corpora, options.effective_split(), options.held_out_share);
   std::vector<CorpusDocument> documents;
   for (const std::int64_t i : sample_indices(std::ssize(split), config.max_examples)) {

@@ -45,6 +45,7 @@ std::string_view name_of(TaskKind kind) {
     case TaskKind::kLabels: return "labels";
     case TaskKind::kMultipleChoice: return "multiple_choice";
     case TaskKind::kCompletion: return "completion";
+    case TaskKind::kPreference: return "preference";
   }
   return "";
 }

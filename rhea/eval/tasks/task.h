@@ -13,7 +13,7 @@
 
 namespace rhea {
 
-enum class TaskKind { kText, kGeneration, kLabels, kMultipleChoice, kCompletion };
+enum class TaskKind { kText, kGeneration, kLabels, kMultipleChoice, kCompletion, kPreference };
 std::string_view name_of(TaskKind kind);
 
 // Tokens whose log-likelihood is summed from score_from on.
@@ -46,7 +46,8 @@ struct Task {
 };
 
 // Builds a task from tokenized documents, split and framed as `options` says. A chat's last response is the reference; documents
-// without a loss mask are texts. The tokenizer must outlive the task. Throws UsageError for settings that do not fit the data.
+// without a loss mask are texts; with options.pairs, the two responses of a pair are choices, of which the first is right. The
+// tokenizer must outlive the task. Throws UsageError for settings that do not fit the data.
 Task corpus_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
                  const ScoringConfig& config, std::vector<std::int32_t> end_tokens);
 

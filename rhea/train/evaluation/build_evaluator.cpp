@@ -27,7 +27,8 @@ bool fits_unsharded(const FinetuneConfig& config, const RunContext& run) {
 
 }  // namespace
 
-std::shared_ptr<Evaluator> build_evaluator(const FinetuneConfig& config, const Pretrained& base, RunContext& run) {
+std::shared_ptr<Evaluator> build_evaluator(const FinetuneConfig& config, const Pretrained& base, RunContext& run,
+                                           Model* teacher) {
   if (!config.eval.enable || run.validation == nullptr) {
     return nullptr;
   }
@@ -45,7 +46,7 @@ std::shared_ptr<Evaluator> build_evaluator(const FinetuneConfig& config, const P
   if (options.effective_split() == Split::kHeldOut) {
     task.dataset += " (held out)";
   }
-  auto evaluator = std::make_shared<Evaluator>(config.eval, std::move(task), run);
+  auto evaluator = std::make_shared<Evaluator>(config.eval, std::move(task), run, teacher);
   evaluator->evaluate_if_due();  // the run may have been killed between a checkpoint and its evaluation
   return evaluator;
 }

@@ -10,12 +10,14 @@
 namespace rhea {
 
 class Evaluator;  // evaluator.h
+class Model;
 struct FinetuneConfig;
 struct Pretrained;
 struct RunContext;
 
 // Returns an evaluator on the run's validation set; null without one, with eval.enable=false, or if the unsharded model would not
-// fit in memory. A collective.
-std::shared_ptr<Evaluator> build_evaluator(const FinetuneConfig& config, const Pretrained& base, RunContext& run);
+// fit in memory. A collective. With a teacher, it also measures the KL divergence from it.
+std::shared_ptr<Evaluator> build_evaluator(const FinetuneConfig& config, const Pretrained& base, RunContext& run,
+                                           Model* teacher = nullptr);
 
 }  // namespace rhea

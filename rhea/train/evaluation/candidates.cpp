@@ -9,10 +9,12 @@
 #include "rhea/core/log.h"
 #include "rhea/eval/tasks/detect_choices.h"
 #include "rhea/eval/tasks/template_task.h"
+#include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/shared_weights.h"
 #include "rhea/train/build.h"
+#include "rhea/train/distillation/teacher.h"
 #include "rhea/train/run/protect_inputs.h"
 
 #include <algorithm>
@@ -71,16 +73,19 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   if (config.task.few_shot > 0 || config.task.chat || !config.task.description.empty()) {
     fail_usage("task.few_shot, task.chat and task.description need task.prompt and task.answer");
   }
-  const Dataset dataset = build_dataset(config.dataset, tokenizer);
   const std::string format = resolve_format(config.dataset).format;
   DataLoaderOptions options;
+  options.pairs = format.starts_with("preference");
+  DatasetConfig data = config.dataset;
+  data.train_on = options.pairs ? "last" : data.train_on;
+  const Dataset dataset = build_dataset(data, tokenizer);
   std::vector<std::int32_t> end_tokens = source.end_tokens;
   TaskConfig matching = config.task;
   if (format == "chat") {
     const ChatTemplate chat = find_chat_template(config.dataset.chat_template, tokenizer.file(), "dataset.chat_template");
     add_answer_end(find_answer_end(chat, tokenizer, special_token_variables(tokenizer, tokenizer.file())), end_tokens, matching);
     warn_of_other_prompts(config.dataset, source);
-  } else if (format == "instruct") {
+  } else if (format == "instruct" || format == "preference_text") {
     options.bos_id = dataset.framing.add_bos ? tokenizer.bos_id() : std::nullopt;
     options.eos_id = tokenizer.eos_id();
     add_answer_end({.token = options.eos_id, .text = {}}, end_tokens, matching);
@@ -88,6 +93,21 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   Task task = corpus_task(dataset.corpora, options, tokenizer, config.eval, end_tokens);
   task.matching = std::move(matching);
   return task;
+}
+
+// Records that also hold a chat, as some preference datasets do, are evaluated as chats.
+void detect_preference_pairs(EvalConfig& config) {
+  if (config.dataset.format != "auto" || !(config.task.prompt + config.task.text).empty()) {
+    return;
+  }
+  try {
+    resolve_format(config.dataset);
+  } catch (const Error&) {
+    if (!has_preference_pairs(config.dataset)) {
+      throw;
+    }
+    config.dataset.format = "preference";
+  }
 }
 
 // Reads the data as a fine-tuning run among the models did, unless the user says how or the columns differ.
@@ -108,6 +128,11 @@ void adopt_run_settings(const fs::path& run, EvalConfig& config) {
   }
   adopted.column_map = trained.column_map;
   try {
+    if (trained.format.starts_with("preference")) {
+      adopted.format = trained.format;
+      config.dataset = has_preference_pairs(adopted) ? adopted : config.dataset;
+      return;
+    }
     if (adopted.column_map.empty() && trained.format != "instruct" && trained.prompt_template == defaults.prompt_template) {
       return;
     }
@@ -138,6 +163,7 @@ std::vector<Candidate> build_candidates(const EvalConfig& config) {
   for (const std::string& name : config.eval.models) {
     adopt_run_settings(name, detected);
   }
+  detect_preference_pairs(detected);
   std::vector<Candidate> candidates;
   for (const std::string& name : config.eval.models) {
     Candidate& candidate = candidates.emplace_back(Candidate{.name = name, .source = open_pretrained(name)});
@@ -157,6 +183,22 @@ std::vector<Candidate> build_candidates(const EvalConfig& config) {
     candidates.insert(candidates.begin(), std::move(baseline));
   }
   return candidates;
+}
+
+std::unique_ptr<Model> load_eval_teacher(const EvalConfig& config, std::span<const Candidate> candidates, at::ScalarType dtype,
+                                         at::Device device) {
+  if (config.eval.teacher.empty()) {
+    return nullptr;
+  }
+  if (const TaskKind kind = candidates.front().task.kind; kind == TaskKind::kMultipleChoice || kind == TaskKind::kPreference) {
+    fail_usage("eval.teacher needs texts or responses, but this task is of kind {}", name_of(kind));
+  }
+  const Pretrained source = open_pretrained(config.eval.teacher);
+  const auto tokenizer = load_tokenizer(source.tokenizer);
+  for (const Candidate& candidate : candidates) {
+    require_same_vocabulary(config.eval.teacher, *tokenizer, candidate.name, *candidate.tokenizer);
+  }
+  return load_model(source, dtype, device, config.eval.context);
 }
 
 fs::path make_results_folder(const EvalConfig& config) {

@@ -7,6 +7,7 @@
 
 #include <filesystem>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,10 @@ struct Candidate {
 // Opens eval.models and builds their tasks, so that bad input fails before any model runs. A single fine-tuned model gets its
 // base model as the baseline, with the same prompts.
 std::vector<Candidate> build_candidates(const EvalConfig& config);
+
+// Loads eval.teacher; null without one. Throws UsageError if it does not suit the candidates or their task.
+std::unique_ptr<Model> load_eval_teacher(const EvalConfig& config, std::span<const Candidate> candidates, at::ScalarType dtype,
+                                         at::Device device);
 
 // Builds the task for one model: from the templates of [task], else from the dataset as finetune reads it.
 Task build_task(const EvalConfig& config, const Pretrained& source, const Tokenizer& tokenizer);

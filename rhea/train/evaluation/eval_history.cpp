@@ -14,7 +14,7 @@ bool EvalEntry::is_better_than(const EvalEntry& other, const std::string& metric
     return values.contains(metric);
   }
   if (metric != "loss" && values.at(metric) != other.values.at(metric)) {
-    return values.at(metric) > other.values.at(metric);
+    return (values.at(metric) > other.values.at(metric)) != (metric == "kl");
   }
   return values.contains("loss") && other.values.contains("loss") && values.at("loss") < other.values.at("loss");
 }

@@ -29,11 +29,24 @@ std::string hash_of_examples(const Task& task, std::int64_t context) {
   return fmt::format("{:016x}", xxh64(hashes));
 }
 
-std::string selection_metric(const std::string& asked, TaskKind kind) {
-  if (asked == "auto") {
-    return kind == TaskKind::kLabels ? "accuracy" : "loss";
+bool has_metric(const std::string& name, TaskKind kind) {
+  if (kind == TaskKind::kPreference) {
+    return name == "accuracy";
   }
-  if (asked != "loss" && kind != (asked == "accuracy" ? TaskKind::kLabels : TaskKind::kGeneration)) {
+  return name == "loss" || kind == (name == "accuracy" ? TaskKind::kLabels : TaskKind::kGeneration);
+}
+
+std::string selection_metric(const std::string& asked, TaskKind kind, bool has_teacher) {
+  if (has_teacher && (asked == "auto" || asked == "kl")) {
+    return "kl";
+  }
+  if (asked == "auto") {
+    return has_metric("accuracy", kind) ? "accuracy" : "loss";
+  }
+  if (asked == "kl") {
+    fail_usage("eval.metric = kl needs a teacher, which only rhea distill has");
+  }
+  if (!has_metric(asked, kind)) {
     fail_usage("eval.metric = {}: the validation set is scored as {}, which has no such metric. Change eval.metric or eval.kind",
                asked, name_of(kind));
   }
@@ -53,13 +66,14 @@ std::int64_t probe_step(std::int64_t last_step) {
 
 }  // namespace
 
-Evaluator::Evaluator(EvaluatorConfig config, Task task, RunContext& run)
+Evaluator::Evaluator(EvaluatorConfig config, Task task, RunContext& run, Model* teacher)
     : config_(with_implied_settings(std::move(config))),
       task_(std::move(task)),
       run_(&run),
+      teacher_(teacher),
       folder_(run.config.job.dump_folder),
       examples_(hash_of_examples(task_, run.config.training.seq_len)),
-      metric_(selection_metric(config_.metric, task_.kind)),
+      metric_(selection_metric(config_.metric, task_.kind, teacher != nullptr)),
       history_(folder_ / "eval" / "history.jsonl", run.state.progress.step, examples_, run.world.rank() == 0),
       best_(resume_best()) {}
 
@@ -100,7 +114,8 @@ std::optional<std::vector<Outcome>> Evaluator::outcomes_of(Model& model, const s
                   {.batch_size = config_.batch_size,
                    .cache_tokens = kCachedSequences * run_->config.training.seq_len,
                    .generates = generates,
-                   .title = "evaluating " + title});
+                   .title = "evaluating " + title,
+                   .teacher = teacher_});
 }
 
 std::optional<EvalEntry> Evaluator::evaluate_step(bool generates) {
@@ -137,7 +152,8 @@ void Evaluator::evaluate_if_due() {
   const bool is_periodic = config_.freq > 0;
   const std::int64_t probe = probe_step(progress.planned_steps);  // moves a little, as the length of an epoch is an estimate
   const bool has_probed = history_.entries().upper_bound(probe * 9 / 10) != history_.entries().end();
-  const bool is_due = is_periodic ? progress.step % config_.freq == 0 : probe > 0 && progress.step >= probe && !has_probed;
+  const bool is_due =
+      is_periodic ? progress.step % config_.freq == 0 : trains_on_loss() && probe > 0 && progress.step >= probe && !has_probed;
   if (progress.step == 0 || progress.stopped || !is_due) {
     return;
   }
@@ -189,7 +205,7 @@ std::string Evaluator::advice(std::int64_t result_step) const {
   std::string report = fmt::format("\nFor curves and examples: rhea report {}\n", folder_.string());
   const auto distance = [&](const auto& entry) { return std::abs(entry.first - probe_step(last_step)); };
   const auto &earlier = *std::ranges::min_element(history_.entries(), {}, distance), &last = *history_.entries().rbegin();
-  if (result_step != last_step || earlier.first == 0 || !earlier.second.values.contains("loss") ||
+  if (!trains_on_loss() || result_step != last_step || earlier.first == 0 || !earlier.second.values.contains("loss") ||
       !last.second.values.contains("loss")) {
     return report;
   }

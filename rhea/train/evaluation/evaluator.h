@@ -16,8 +16,8 @@ struct RunContext;
 // All member functions are collectives.
 class Evaluator {
  public:
-  // `run` must outlive the evaluator. Throws UsageError if the task lacks config.metric.
-  Evaluator(EvaluatorConfig config, Task task, RunContext& run);
+  // `run` and `teacher` must outlive the evaluator. Throws UsageError if the task lacks config.metric.
+  Evaluator(EvaluatorConfig config, Task task, RunContext& run, Model* teacher = nullptr);
 
   // Evaluates if the step is due, keeps the best weights, and sets Progress::stopped_early when patience has run out.
   void evaluate_if_due();
@@ -34,11 +34,14 @@ class Evaluator {
   std::optional<EvalEntry> evaluate_step(bool generates);
   void keep_if_best(const EvalEntry& entry);
   std::optional<EvalEntry> resume_best();
+  // Tells whether the metric `loss` is what the run minimizes.
+  [[nodiscard]] bool trains_on_loss() const { return teacher_ == nullptr && task_.kind != TaskKind::kPreference; }
   [[nodiscard]] std::string advice(std::int64_t result_step) const;
 
   EvaluatorConfig config_;
   Task task_;
   RunContext* run_;
+  Model* teacher_;                // null: none
   std::filesystem::path folder_;  // of the run
   std::string examples_, metric_;
   EvalHistory history_;

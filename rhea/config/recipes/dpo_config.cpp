@@ -1,0 +1,57 @@
+#include "rhea/config/recipes/dpo_config.h"
+
+#include "rhea/core/error.h"
+
+namespace rhea {
+
+void PreferenceLossConfig::declare(KeyTable& keys) {
+  keys.section("dpo", "The preference loss");
+  keys.add("loss", &loss,
+           "sigmoid: DPO; ipo: IPO, which overfits less; simpo: SimPO, without a reference model; orpo: ORPO, without a "
+           "reference model and with the cross entropy of the chosen sequence",
+           one_of({"sigmoid", "ipo", "simpo", "orpo"}));
+  keys.add("beta", &beta,
+           "scales the rewards; with sigmoid and ipo, a larger beta keeps the model closer to the reference. 0: 0.1, or 2 for "
+           "simpo",
+           at_least(0));
+  keys.add("simpo_gamma", &simpo_gamma, "simpo: the target reward margin", at_least(0));
+}
+
+double PreferenceLossConfig::resolved_beta() const {
+  if (beta > 0) {
+    return beta;
+  }
+  return loss == "simpo" ? 2.0 : 0.1;
+}
+
+DpoConfig::DpoConfig() {
+  job.recipe = "dpo";
+  dataset.format = "preference";
+  dataset.train_on = "last";
+  training.seq_len = 2048;  // holds both sequences of a pair
+  optimizer.lr = 1e-4;
+  validation.local_batch_size = 1;
+}
+
+void DpoConfig::declare(KeyTable& keys) {
+  FinetuneConfig::declare(keys);
+  dpo.declare(keys);
+}
+
+void DpoConfig::check_recipe() const {
+  if (!dataset.format.starts_with("preference")) {
+    fail_usage("dataset.format={}: rhea dpo trains on pairs. Use preference, or preference_text for no chat template",
+               dataset.format);
+  }
+  if (dataset.packing == "concat" || dataset.overlong == "split") {
+    fail_usage("dataset.packing=concat and dataset.overlong=split would cut pairs apart: leave them out");
+  }
+  if (parallelism.model_parallel_size() > 1) {
+    fail_usage("rhea dpo does not support tensor, pipeline or context parallelism: use parallelism.data_parallel_shard_degree");
+  }
+  if (dpo.loss != "simpo" && dpo.simpo_gamma != PreferenceLossConfig().simpo_gamma) {
+    fail_usage("dpo.simpo_gamma has no effect with dpo.loss={}: leave it out", dpo.loss);
+  }
+}
+
+}  // namespace rhea

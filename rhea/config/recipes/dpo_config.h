@@ -1,0 +1,30 @@
+// The configuration of the dpo recipe.
+#pragma once
+
+#include "rhea/config/finetune_config.h"
+
+#include <memory>
+#include <string>
+
+namespace rhea {
+
+struct PreferenceLossConfig {
+  std::string loss = "sigmoid";
+  double beta = 0;  // 0: the default of the loss
+  double simpo_gamma = 0.5;
+  void declare(KeyTable& keys);
+
+  [[nodiscard]] double resolved_beta() const;
+  [[nodiscard]] bool needs_reference() const { return loss == "sigmoid" || loss == "ipo"; }
+};
+
+struct DpoConfig : FinetuneConfig {
+  PreferenceLossConfig dpo;
+
+  DpoConfig();
+  void declare(KeyTable& keys) override;
+  [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<DpoConfig>(); }
+  void check_recipe() const override;
+};
+
+}  // namespace rhea

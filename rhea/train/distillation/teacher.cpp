@@ -1,0 +1,77 @@
+#include "rhea/train/distillation/teacher.h"
+
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/core/printable.h"
+#include "rhea/data/loader/batch.h"
+#include "rhea/eval/scores/teacher_kl.h"
+#include "rhea/pretrained/adapter.h"
+#include "rhea/tokenizers/tokenizer.h"
+#include "rhea/train/mixed_precision.h"
+#include "rhea/train/run/protect_inputs.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+// GGUF files pad the vocabulary to the size of the embedding with tokens named [PAD123].
+std::string_view token_or_nothing(const Tokenizer& tokenizer, std::int32_t id) {
+  const std::string_view token = id < tokenizer.vocab_size() ? tokenizer.token(id) : "";
+  return token == fmt::format("[PAD{}]", id) ? "" : token;
+}
+
+}  // namespace
+
+void require_same_vocabulary(const std::string& teacher, const Tokenizer& teacher_tokenizer, const std::string& student,
+                             const Tokenizer& tokenizer) {
+  const auto shown = [](std::string_view token) { return token.empty() ? "unused" : '"' + printable(token) + '"'; };
+  for (std::int32_t id = 0; id < std::max(tokenizer.vocab_size(), teacher_tokenizer.vocab_size()); ++id) {
+    const std::string_view ours = token_or_nothing(tokenizer, id), theirs = token_or_nothing(teacher_tokenizer, id);
+    if (ours != theirs) {
+      fail_usage(
+          "the teacher {} has another tokenizer than {}: token {} is {} for the teacher and {} for the student. Choose a teacher "
+          "of the same family, or fine-tune on answers that the teacher has written",
+          teacher, student, id, shown(theirs), shown(ours));
+    }
+  }
+}
+
+Pretrained open_teacher(const DistillConfig& config, const Tokenizer& tokenizer) {
+  const std::string& name = config.distill.teacher;
+  if (std::error_code ignored; std::filesystem::equivalent(name, config.job.dump_folder, ignored)) {
+    fail_usage("distill.teacher and job.dump_folder are the same folder. Choose another job.dump_folder");
+  }
+  require_input_survives(config, "distill.teacher", name);
+  Pretrained source = open_pretrained(name);
+  require_same_vocabulary(name, *load_tokenizer(source.tokenizer), config.model.path, tokenizer);
+  return source;
+}
+
+std::unique_ptr<Model> load_teacher(const DistillConfig& config, const Pretrained& source, at::Device device) {
+  auto teacher = load_model(source, at::kFloat, device, config.training.seq_len);
+  const MixedPrecision precision(config.training.mixed_precision_param, *teacher, device);
+  log_info("teacher {}: {} parameters", source.name, with_thousands(teacher->num_parameters()));
+  return teacher;
+}
+
+std::int64_t teacher_bytes(const Model& teacher) {
+  constexpr std::int64_t kHalf = 2, kLogitBytesPerEntry = 256 * sizeof(float);
+  std::int64_t bytes = kLogitBytesPerEntry * teacher.shape().vocab_size;
+  for (const Parameter& parameter : teacher.parameters()) {
+    bytes += parameter.tensor.is_meta() ? parameter.numel() * kHalf : static_cast<std::int64_t>(parameter.tensor.nbytes());
+  }
+  return bytes;
+}
+
+Objective distillation_objective(const DistillationConfig& config, Model& teacher) {
+  const ops::KlOptions options{.is_reverse = config.loss == "reverse_kl", .temperature = config.temperature};
+  Objective objective{.metric_names = {"kl", "reverse_kl"}};
+  objective.evaluate = [&teacher, options](Model& student, const Microbatch& batch) {
+    const ops::KlDivergence kl = kl_divergence(student, teacher, batch.inputs, batch.labels.ne(kIgnoredLabel), options);
+    return ObjectiveSums{.loss = kl.loss, .metrics = {kl.forward.sum(), kl.reverse.sum()}};
+  };
+  return objective;
+}
+
+}  // namespace rhea

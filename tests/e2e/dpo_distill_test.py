@@ -1,0 +1,248 @@
+"""rhea dpo and rhea distill on a tiny model. tests/parity/trl_losses_test.py compares their losses with TRL's."""
+
+import json
+import math
+import pathlib
+import random
+import shutil
+import signal
+import subprocess
+import sys
+import time
+
+from program import BIN, LONG, logged_step, losses, metrics, require, rhea, run_tests, tensors, wait_until_step
+from tiny_base import exported, make_base, prepare, require_error, settings
+
+FSDP = ["--nproc=2", "parallelism.data_parallel_shard_degree=2"]
+
+
+def write_pairs(folder, extra=()):
+    pairs = [
+        {"prompt": f"Is {7 ** (i % 9) + i} fine?", "chosen": "Yes, sure." + "!" * (i % 4), "rejected": "No." + "?" * (i % 7)}
+        for i in range(31)
+    ]
+    pathlib.Path(f"{folder}/pairs.jsonl").write_text("".join(json.dumps(pair) + "\n" for pair in [*pairs, *extra]))
+
+
+def set_up(folder):
+    prepare(folder)
+    make_base(f"{folder}/teacher", seed=1)
+    write_pairs(folder)
+
+
+def arguments(recipe, folder, run, *overrides):
+    own = (
+        [f"dataset.path={folder}/pairs.jsonl", "training.seq_len=256"]
+        if recipe == "dpo"
+        else [f"distill.teacher={folder}/teacher"]
+    )
+    return [recipe, *settings(folder, *own, f"job.dump_folder={folder}/{run}", "optimizer.lr=3e-3", *overrides)]
+
+
+def train(recipe, folder, run, *overrides, **options):
+    return rhea(*arguments(recipe, folder, run, *overrides), **options)
+
+
+def logged_values(run):
+    names = ("loss", "grad_norm", "train_reward_margin", "train_kl", "validation_loss")
+    return [line[name] for line in metrics(run) for name in names if name in line]
+
+
+def results_do_not_depend_on_the_split(folder):
+    """The last step of the epoch has rows of padding, so that some ranks have no item."""
+    set_up(folder)
+    common = [
+        "training.global_batch_size=4",
+        "dataset.epochs=1",
+        "training.steps=99",
+        "optimizer.name=SGD",
+        "validation.share=0.2",
+    ]
+    for recipe, *own in (
+        ("dpo", "adapter.dropout=0.1"),
+        ("dpo", "dpo.loss=orpo", "adapter.kind=none"),
+        ("distill", "adapter.kind=none"),
+    ):
+        splits = {"whole": ["training.local_batch_size=4"], "fsdp": FSDP}
+        if LONG or "adapter.kind=none" not in own:
+            splits |= {"microbatches": [], "ddp": ["--nproc=2", "training.local_batch_size=2"]}
+        values = {}
+        for name, split in splits.items():
+            run = f"{recipe}{len(own)}-{name}"
+            train(recipe, folder, run, *common, *own, *split, f"dataset.cache_folder={folder}/{run}-cache")
+            values[name] = logged_values(f"{folder}/{run}")
+            errors = [abs(a - b) / max(1, abs(a)) for a, b in zip(values["whole"], values[name], strict=True)]
+            require(len(errors) >= 7 and max(errors) < 2e-5, f"{run}: {values}")  # fp32 sums in another order
+
+
+def the_reference_is_the_starting_model(folder):
+    set_up(folder)
+
+    def computes_reference(run, *overrides):
+        log = train("dpo", folder, run, "eval.enable=false", *overrides).stderr
+        first = losses(f"{folder}/{run}")[1][0]
+        require(abs(first - math.log(2)) < 1e-5, f"{run}: the first loss is {first}, so the reference is another model")
+        return ": 0 computed" not in log
+
+    require(computes_reference("whole", "lr_scheduler.total_steps=4"), "the first run computed no reference")
+    require(not computes_reference("halves", "lr_scheduler.total_steps=4", "training.steps=2"), "the cache was not used")
+    (cache,) = pathlib.Path(folder).glob("cache/reference-*")
+    cache.write_bytes(cache.read_bytes()[:8] + bytes(8) + cache.read_bytes()[16:])
+    rhea("resume", f"{folder}/halves", "training.steps=4")
+    require(tensors(f"{folder}/halves/adapter") == tensors(f"{folder}/whole/adapter"), "a resumed run has another reference")
+
+    shutil.copytree(f"{folder}/whole/adapter", f"{folder}/adapter")
+    require(computes_reference("further", f"model.path={folder}/adapter"), "an adapter got the reference of its base")
+    for path, change in (("adapter/adapter_config.json", {"lora_alpha": 64}), ("base/config.json", {"rope_theta": 50})):
+        file = pathlib.Path(folder) / path
+        file.write_text(json.dumps(json.loads(file.read_text()) | change))
+        require(computes_reference(f"changed-{file.parent.name}", f"model.path={file.parent}"), f"a stale cache after {change}")
+
+
+def unusable_pairs_are_counted(folder):
+    set_up(folder)
+    write_pairs(
+        folder,
+        [
+            {"prompt": "a", "chosen": "same", "rejected": "same"},
+            {"prompt": "long " * 40, "chosen": "a", "rejected": "b"},
+            {"prompt": "a", "chosen": "same " * 40 + "a", "rejected": "same " * 40 + "b"},
+            {"prompt": "a", "chosen": "good " * 60, "rejected": "bad"},
+        ],
+    )
+    _, *options = arguments("dpo", folder, "run", "validation.enable=false", "dataset.epochs=1", "training.steps=99")
+    counts = "35 pairs; 1 left out because both responses are identical; {} left out because they do not fit training.seq_len=256"
+    shown = rhea("data", "inspect", "job.recipe=dpo", *options).stdout
+    require(counts.format(2) + "; 1 truncated" in shown and "-- rejected" in shown, shown)
+    log = rhea("dpo", *options).stderr
+    require(counts.format(2) in log and "reference log-probs of 64 sequences" in log, log)
+    log = rhea("validate", "dpo.loss=ipo", *options, "dataset.overlong=drop").stderr
+    require(counts.format(3) in log and "truncated" not in log, log)
+    require_error(train("dpo", folder, "short", "training.seq_len=16", check=False), "no pair is left")
+
+
+def runs_learn_and_open_in_other_commands(folder):
+    set_up(folder)
+    for recipe, metric in ("dpo", "reward_accuracy"), ("distill", "kl"):
+        run = pathlib.Path(folder) / recipe
+        train(
+            recipe,
+            folder,
+            recipe,
+            "training.steps=20",
+            "validation.share=0.3",
+            "eval.freq=5",
+            "eval.keep_best=true",
+            "result.answers=2",
+            "result.answer_tokens=4",
+            "training.mixed_precision_param=bfloat16",
+        )
+        results = json.loads((run / "eval/results.json").read_text())
+        before, after = (model["metrics"][metric]["value"] for model in results["models"])
+        require(results["primary"] == metric and (after == 1 if recipe == "dpo" else after < 0.8 * before), f"{results}")
+        require(f"validation_mean_{metric}" in metrics(run)[-1], "validation uses another objective")
+        rhea("report", run, "--output", run / "report.html")
+        require(metric in (run / "report.html").read_text(), "the report lacks the metric")
+        require(len(exported(folder, run)) == 20, "the export is incomplete")
+        rhea("chat", run, "chat.max_new_tokens=2", input="Hello\n")
+        require("valid" in rhea("validate", run / "config.toml").stdout, "the run's config is not valid")
+
+
+def any_model_can_teach(folder):
+    """The student itself is a perfect teacher, and its quantized copy a nearly perfect one."""
+    set_up(folder)
+    rhea("export", f"{folder}/base", f"{folder}/base.gguf", "--type", "Q8_0")
+    for teacher, least, most in ("base", -1e-6, 1e-6), ("base.gguf", 1e-6, 1e-2):
+        train(
+            "distill",
+            folder,
+            f"from-{teacher}",
+            f"distill.teacher={folder}/{teacher}",
+            "training.steps=1",
+            "validation.enable=false",
+        )
+        first = losses(f"{folder}/from-{teacher}")[1][0]
+        require(least < first < most, f"the KL divergence from {teacher} is {first}")
+
+
+def the_memory_plan_includes_the_teacher(folder):
+    set_up(folder)
+    config = json.loads(pathlib.Path(f"{folder}/teacher/config.json").read_text())
+    pathlib.Path(f"{folder}/teacher/config.json").write_text(json.dumps(config | {"intermediate_size": 10**7}))
+    _, *options = arguments("distill", folder, "run")
+    plan = rhea("validate", *options, "--memory", "8").stdout
+    require("weights 3.58" in plan, f"2 layers of 3 x 32 x 10^7 16-bit weights take 3.58 GiB:\n{plan}")
+    require_error(rhea("validate", *options, "--memory", "2", check=False), "this run needs")
+
+
+def wrong_use_is_rejected(folder):
+    set_up(folder)
+    tokenizer = make_base(f"{folder}/foreign") / "tokenizer.json"
+    tokenizer.write_text(tokenizer.read_text().replace("<|unused_3|>", "<|other|>"))
+    train("dpo", folder, "used", "training.steps=1", "validation.enable=false")
+    for recipe, override, message in [
+        ("dpo", "dataset.format=chat", "rhea dpo trains on pairs"),
+        ("dpo", f"dataset.path={folder}/chats.jsonl", 'no field "chosen"'),
+        ("dpo", "dataset.packing=concat", "would cut pairs apart"),
+        ("dpo", "dpo.simpo_gamma=1", "has no effect with dpo.loss=sigmoid"),
+        ("dpo", "job.recipe=finetune", "but this is the dpo recipe"),
+        ("distill", "distill.teacher=", "distill.teacher is not set"),
+        ("distill", f"distill.teacher={folder}/foreign", 'token 6 is "<|other|>" for the teacher and "<|unused_3|>"'),
+        ("distill", "dataset.format=preference", "use rhea dpo"),
+        ("distill", f"job.dump_folder={folder}/used", "holds a run of the dpo recipe"),
+    ]:
+        require_error(train(recipe, folder, "run", override, check=False), message)
+    scoring = ["eval", f"{folder}/base", f"dataset.cache_folder={folder}/cache", f"eval.output={folder}/eval"]
+    require_error(
+        rhea(*scoring, f"dataset.path={folder}/chats.jsonl", f"eval.teacher={folder}/foreign", check=False), "another tokenizer"
+    )
+    require_error(
+        rhea(*scoring, f"dataset.path={folder}/pairs.jsonl", f"eval.teacher={folder}/base", check=False), "kind preference"
+    )
+
+
+def killed_runs_end_with_the_same_weights(folder):
+    """Every other restart has lost the cached reference."""
+    set_up(folder)
+    kills = 10 if LONG else 2
+    steps = 30 * kills
+    random.seed(1)
+    for recipe in "dpo", "distill":
+        overrides = [
+            f"training.steps={steps}",
+            "adapter.dropout=0.1" if recipe == "dpo" else "adapter.kind=none",
+            "eval.enable=false",
+        ]
+        train(recipe, folder, f"{recipe}-whole", *overrides)
+        command, run = arguments(recipe, folder, recipe, *overrides), f"{folder}/{recipe}"
+        for kill in range(kills):
+            for cache in pathlib.Path(folder).glob("cache/reference-*") if kill % 2 else []:
+                cache.unlink()
+            saving = [] if kill % 2 else ["checkpoint.async_mode=disabled"]
+            process = subprocess.Popen([BIN / "rhea", *command, *saving], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            wait_until_step(process, run, min(steps, logged_step(run) + 5))
+            time.sleep(random.uniform(0, 0.005))
+            process.kill()
+            require(process.wait() == -signal.SIGKILL or not LONG, f"{recipe} ended before kill {kill + 1}")
+        rhea(*command)
+        ours, theirs = (tensors(f"{path}/checkpoint/step-{steps}") for path in (run, f"{run}-whole"))
+        require(
+            len(ours) > 20 and ours == theirs and losses(run) == losses(f"{run}-whole"),
+            f"{recipe}: other bits after {kills} kills",
+        )
+
+
+if __name__ == "__main__":
+    run_tests(
+        [
+            results_do_not_depend_on_the_split,
+            the_reference_is_the_starting_model,
+            unusable_pairs_are_counted,
+            runs_learn_and_open_in_other_commands,
+            any_model_can_teach,
+            the_memory_plan_includes_the_teacher,
+            wrong_use_is_rejected,
+            killed_runs_end_with_the_same_weights,
+        ],
+        sys.argv[1:],
+    )
