@@ -86,7 +86,7 @@ void DatasetConfig::declare(KeyTable& keys) {
            at_least(-1));
   keys.add("small_dataset_epochs", &small_dataset_epochs,
            "with epochs=-1: the passes over a dataset of at most 200 steps, or as many as make 30 steps; 0, which a "
-           "new LoRA run takes: 3, or 6 if the examples average at most 16 target tokens",
+           "new LoRA run takes: 2, or 6 if the examples average at most 12 target tokens",
            between(0, 30));
   keys.add("prefetch", &prefetch, "steps of data to prepare in advance; a larger number hides a slow disk but takes memory",
            between(1, 1024));

@@ -101,7 +101,7 @@ std::int64_t small_dataset_epochs(const DatasetConfig& dataset, const Corpora& c
   if (dataset.small_dataset_epochs > 0) {
     return dataset.small_dataset_epochs;
   }
-  constexpr std::int64_t kShortAnswerTokens = 16, kShortAnswerEpochs = 6, kFreeTextEpochs = 3;
+  constexpr std::int64_t kShortAnswerTokens = 12, kShortAnswerEpochs = 6, kFreeTextEpochs = 2;
   std::int64_t targets = 0, documents = 0;
   for (const auto& corpus : corpora) {
     targets += corpus->num_targets();

@@ -60,7 +60,7 @@ def validate_and_the_run_choose_the_same_defaults(folder):
     labels = f"dataset.path={root}/labels.jsonl"
     for overrides, expected in (
         ([labels], (2e-3, 6)),
-        ([f"dataset.path={root}/prose.jsonl"], (2e-3, 3)),
+        ([f"dataset.path={root}/prose.jsonl"], (2e-3, 2)),
         ([labels, "optimizer.lr=7e-4", "dataset.small_dataset_epochs=3"], (7e-4, 3)),
     ):
         shutil.rmtree(root / "run", ignore_errors=True)
