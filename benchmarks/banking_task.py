@@ -7,7 +7,9 @@ import argparse
 import csv
 import json
 import random
+import time
 from pathlib import Path
+from typing import Any
 
 Chat = list[dict[str, str]]
 
@@ -46,7 +48,18 @@ def read_chats(path: Path) -> list[Chat]:
     return [json.loads(line)["messages"] for line in path.read_text().splitlines()]
 
 
-def train_with_trl(folder: Path, epochs: float, packing: bool) -> None:
+def load_with_unsloth() -> dict[str, Any]:
+    """Returns SFTTrainer's model arguments. Call it before importing TRL, which Unsloth patches."""
+    import torch
+    from unsloth import FastLanguageModel
+
+    model, tokenizer = FastLanguageModel.from_pretrained(MODEL, max_seq_length=1024, dtype=torch.float32, load_in_4bit=False)
+    model = FastLanguageModel.get_peft_model(model, r=16, lora_alpha=32, use_gradient_checkpointing=False)
+    return {"model": model, "processing_class": tokenizer}
+
+
+def train_with_trl(folder: Path, epochs: float, packing: bool, unsloth: bool) -> None:
+    loaded = load_with_unsloth() if unsloth else None
     from datasets import Dataset
     from peft import LoraConfig
     from trl import SFTConfig, SFTTrainer
@@ -54,10 +67,14 @@ def train_with_trl(folder: Path, epochs: float, packing: bool) -> None:
     data = Dataset.from_list([{"prompt": chat[:2], "completion": chat[2:]} for chat in read_chats(folder / "train.jsonl")])
     config = SFTConfig(output_dir=str(folder / "trl"), use_cpu=True, bf16=False, gradient_checkpointing=False, learning_rate=5e-4,
                        warmup_steps=5, num_train_epochs=epochs, save_strategy="no", report_to=[],
-                       model_init_kwargs={"dtype": "float32"}, packing=packing, per_device_train_batch_size=1 if packing else 8)
+                       model_init_kwargs=None if unsloth else {"dtype": "float32"}, packing=packing,
+                       per_device_train_batch_size=1 if packing else 8)
     lora = LoraConfig(r=16, lora_alpha=32, target_modules="all-linear")
-    trainer = SFTTrainer(MODEL, args=config, train_dataset=data, peft_config=lora)
+    trainer = SFTTrainer(args=config, train_dataset=data, **(loaded or {"model": MODEL, "peft_config": lora}))
+    start = time.process_time()
     print("seconds", trainer.train().metrics["train_runtime"])
+    per_epoch = (time.process_time() - start) / trainer.state.epoch
+    print(f"CPU seconds per epoch {per_epoch:.0f}, from {trainer.state.global_step} steps")
     trainer.model.save_pretrained(folder / "trl")
 
 
@@ -90,12 +107,13 @@ def main() -> None:
     data.add_argument("source", type=Path, help="the folder with BANKING77's train.csv and test.csv")
     baseline.add_argument("--epochs", type=float, default=1.0)
     baseline.add_argument("--packing", action="store_true", help="one packed sequence of 1,024 tokens per step")
+    baseline.add_argument("--unsloth", action="store_true", help="use Unsloth's CPU mode; install it in another environment")
     scoring.add_argument("adapter", help="a PEFT adapter folder")
     arguments = parser.parse_args()
     if arguments.command == "data":
         write_data(arguments.source, arguments.folder)
     elif arguments.command == "trl":
-        train_with_trl(arguments.folder, arguments.epochs, arguments.packing)
+        train_with_trl(arguments.folder, arguments.epochs, arguments.packing, arguments.unsloth)
     else:
         score(arguments.folder, arguments.adapter)
 

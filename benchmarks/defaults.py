@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
-"""Compares fine-tuning settings on three kinds of task, and measures forgetting on ARC-Easy.
+"""Compares fine-tuning settings on four tasks, and measures forgetting on ARC-Easy.
 
-DATA has the folders banking77 (train.csv, test.csv), gsm8k (train.jsonl), politeness (train.jsonl with prompt and chosen) and
-arc_easy (test.jsonl). Each SETTINGS argument is one run, such as "optimizer.lr=1e-3 dataset.epochs=3".
+DATA has the folders banking77 (train.csv, test.csv), gsm8k (train.jsonl), politeness (train.jsonl with prompt, chosen and
+rejected) and arc_easy (test.jsonl). The task "tone" labels politeness's responses as polite or rude.
+Each SETTINGS argument is one run, such as "optimizer.lr=1e-3 dataset.epochs=3".
 """
 
 import argparse
+import itertools
 import json
 import tempfile
 from pathlib import Path
@@ -30,10 +32,13 @@ def write_task(task: str, data: Path, folder: Path) -> None:
         ]
         write_records(folder / "dev.jsonl", [{"messages": chat} for chat in chats])
         return
-    with (data / task / "train.jsonl").open() as file:
+    with (data / ("politeness" if task == "tone" else task) / "train.jsonl").open() as file:
         records = [json.loads(line) for line in file]
     if task == "politeness":
         records = [{"prompt": record["prompt"], "completion": record["chosen"]} for record in records]
+    if task == "tone":
+        labels = itertools.cycle([("chosen", "polite"), ("rejected", "rude")])
+        records = [{"prompt": record[key], "completion": label} for record, (key, label) in zip(records, labels, strict=False)]
     train, dev = (100, 30) if task == "gsm8k" else (300, 120)
     write_records(folder / "train.jsonl", records[:train])
     write_records(folder / "dev.jsonl", records[-dev:])
@@ -60,7 +65,7 @@ def score(model: str, path: Path, folder: Path, *settings: str) -> dict[str, flo
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("data", type=Path)
-    parser.add_argument("task", choices=["banking", "gsm8k", "politeness"])
+    parser.add_argument("task", choices=["banking", "gsm8k", "politeness", "tone"])
     parser.add_argument("settings", nargs="+")
     parser.add_argument("--model", default=MODEL)
     parser.add_argument("--arc", type=int, default=0, help="how many ARC-Easy questions to score after each run")
@@ -82,10 +87,10 @@ def main() -> None:
                     *settings.split(),
                 ]
             )
-            is_banking = arguments.task == "banking"
-            scores = score(run, folder / "dev.jsonl", folder, *([] if is_banking else ["eval.max_new_tokens=1"]))
+            has_labels = arguments.task in ("banking", "tone")
+            scores = score(run, folder / "dev.jsonl", folder, *([] if has_labels else ["eval.max_new_tokens=1"]))
             line = f"{arguments.task} [{settings}] loss {scores['loss']:.4f}" + (
-                f", accuracy {scores['accuracy']:.3f}" if is_banking else ""
+                f", accuracy {scores['accuracy']:.3f}" if has_labels else ""
             )
             if arguments.arc:
                 arc = score(run, arguments.data / "arc_easy/test.jsonl", folder, f"eval.max_examples={arguments.arc}")
