@@ -28,7 +28,7 @@ constexpr const char* kUsage =
     "CONFIG is a .toml or .yaml file, or a name from rhea ls. Settings on the command line, such as training.steps=100, "
     "override\n"
     "those in CONFIG. rhea run RECIPE --help lists all settings.\n\n"
-    "--nproc N starts N processes (ranks) on this machine for data parallelism. Do not use it under torchrun, srun or mpirun.\n"
+    "--nproc N starts N processes (ranks) on this machine (see [parallelism]). Do not use it under torchrun, srun or mpirun.\n"
     "You see the output of rank 0. Set LOG_RANK=1 in the environment to see rank 1, or LOG_RANK=all to see all.\n"
     "--restarts N starts the job again, at most N times, when it fails or is killed. It resumes from its last checkpoint.\n";
 

@@ -16,7 +16,7 @@ constexpr std::string_view kUsage =
     "Checks a configuration without training: the settings, the data files, whether the tokenizer fits the model, and whether\n"
     "the run fits in free memory. Prints the number of parameters, and the memory and compute that training needs.\n"
     "Fine-tuning data is tokenized and checked in full: rhea validate model.path=MODEL dataset.path=FILE\n\n"
-    "--world N     plans for N processes (ranks), and shows what each sends to the others\n"
+    "--world N     plans for N processes (ranks), and ranks their layouts by memory, traffic and pipeline bubble\n"
     "--nproc M     M of them are on each machine (default: 1; without --world: all, on this machine)\n"
     "--memory GIB  what each of them may use, instead of its share of what is free on this machine\n";
 

@@ -10,11 +10,11 @@
 #include <rhea/core/printable.h>
 #include <rhea/ft/config/fault_tolerant_config.h>
 #include <rhea/models/model.h>
-#include <rhea/parallel/traffic.h>
 #include <rhea/pretrained/pretrained.h>
 #include <rhea/train/build.h>
 #include <rhea/train/distillation/teacher.h>
 #include <rhea/train/finetuned_model.h>
+#include <rhea/train/memory/layout_plans.h>
 #include <rhea/train/memory/memory_check.h>
 #include <rhea/train/memory/memory_plan.h>
 #include <rhea/train/mixed_precision.h>
@@ -22,6 +22,7 @@
 
 #include <ATen/Context.h>
 
+#include <rhea/train/run/prepare_model.h>
 #include <rhea/train/run/protect_inputs.h>
 #include <rhea/train/run/tuned_defaults.h>
 #include <cstdio>
@@ -50,17 +51,21 @@ at::Device planned_device(const TrainConfig& config, const Plan& plan) {
 }
 
 // `model` knows which of its parameters are trained.
-void print_ranks(const TrainConfig& config, const Model& model, int ranks, DataParallelDegrees degrees) {
-  if (ranks == 1) {
+template <class Config>
+void print_ranks(Config config, const Model& model, const RunPlace& place, const PlannedMemory& memory) {
+  if (place.ranks == 1) {
     return;
   }
-  const auto sent = bytes_sent_in_step(model, {.replicas = degrees.replicate,
-                                               .shards = degrees.shard,
-                                               .microbatches = microbatches_per_step(config.training, ranks),
-                                               .parallel = parallel_options(config)});
-  fmt::print("ranks       {}: {} cop{} of the model, each on {}\n", ranks, degrees.replicate,
-             degrees.replicate == 1 ? "y" : "ies", degrees.shard == 1 ? "one rank" : fmt::format("{} ranks", degrees.shard));
-  fmt::print("traffic     each rank sends and receives {:.3g} GiB in a step\n", static_cast<double>(sent) / (1 << 30));
+  const LayoutPlan plan = plan_layout(config, model, place.ranks, place.device, memory);
+  const std::int64_t copies = plan.parallelism.data_parallel_replicate_degree, each = place.ranks / copies;
+  fmt::print("ranks       {}: {} cop{} of the model, each on {}\n", place.ranks, copies, copies == 1 ? "y" : "ies",
+             each == 1 ? "one rank" : fmt::format("{} ranks", each));
+  fmt::print("traffic     each rank sends and receives {:.3g} GiB in a step\n", static_cast<double>(plan.traffic) / (1 << 30));
+  if (config.parallelism.pipeline_parallel_degree > 1) {
+    fmt::print("bubble      pipeline stages idle for {:.0f}% of a step\n", 100 * plan.bubble);
+  }
+  const double free = place.free.bytes;
+  fmt::print("{}", layouts_table(rank_layouts(config, model, place.ranks, place.device, free, memory), free));
 }
 
 void print_data(const TrainConfig& config, const DataPlan& data) {
@@ -89,8 +94,8 @@ void validate(const PretrainConfig& config, const Plan& plan) {
   const auto model = build_model(config, data.tokenizer_entries);
   const MixedPrecision precision(config.training.mixed_precision_param, *model, at::kMeta);
   const std::int64_t seq_len = config.training.seq_len;
-  microbatches_per_step(config.training, ranks);
-  const DataParallelDegrees degrees = data_parallel_degrees(config.parallelism, ranks);
+  const int batch_parts = data_parallel_degrees(config.parallelism, ranks).size();
+  microbatches_per_step(config.training, batch_parts);
   build_lr_schedule(config.lr_scheduler, config.training.steps);
   profiler_options(config);
 
@@ -101,13 +106,15 @@ void validate(const PretrainConfig& config, const Plan& plan) {
   fmt::print("parameters  {}\n", with_thousands(model->num_parameters()));
   fmt::print("FLOPs       {} per token at length {} (torchtitan's formula), {} with causal attention\n",
              with_thousands(model->flops_per_token(seq_len)), seq_len, with_thousands(model->causal_flops_per_token(seq_len)));
-  fmt::print("batch       {}\n", describe_batch(config.training, ranks));
+  fmt::print("batch       {}\n", describe_batch(config.training, batch_parts));
   const at::Device device = planned_device(config, plan);
   fmt::print("memory      of a rank: {}\n", to_line(plan_memory(*model, memory_plan_options(config, *model, ranks, device))));
-  print_ranks(config, *model, ranks, degrees);
+  print_ranks(config, *model, plan.place(device), [&](const TrainConfig& candidate) {
+    return plan_memory(*model, memory_plan_options(candidate, *model, ranks, device)).peak;
+  });
   print_data(config, data);
   if (!config.dataset.path.empty() && resolve_format(config.dataset).format != "text") {
-    check_examples(config, *cli::tokenizer_of_run(config), *model, ranks);
+    check_examples(config, *cli::tokenizer_of_run(config), *model, batch_parts);
   }
   check_memory(config, plan.place(device));
   fmt::print("valid\n");
@@ -129,6 +136,7 @@ void plan_teacher(DistillConfig& config) {
 
 void validate(FinetuneConfig& config, const Plan& plan) {
   const int ranks = plan.ranks;
+  const int batch_parts = data_parallel_degrees(config.parallelism, ranks).size();
   protect_inputs(config);
   if (auto* distill = dynamic_cast<DistillConfig*>(&config)) {
     plan_teacher(*distill);
@@ -139,22 +147,25 @@ void validate(FinetuneConfig& config, const Plan& plan) {
   const at::Device device = planned_device(config, plan);
   const MixedPrecision precision(resolve_precision(config.training.mixed_precision_param, device), *model, at::kMeta);
   fmt::print("model       {}: {} parameters\n", config.model.path, with_thousands(model->num_parameters()));
-  fmt::print("batch       {}\n", describe_batch(config.training, ranks));
+  fmt::print("batch       {}\n", describe_batch(config.training, batch_parts));
   fmt::print("optimizer   {}, learning rate {:g}\n", config.optimizer.name, config.optimizer.lr);
   fmt::print("memory      of a rank: {}\n", to_line(plan_finetuning(config, *model, ranks, device)));
   DataPlan data = config.dataset.path.empty() ? DataPlan() : plan_data(config);
   data.tokenizer_entries = model->shape().vocab_size;
   print_data(config, data);
   if (!config.dataset.path.empty()) {
-    check_examples(config, *cli::tokenizer_of_run(config), *model, ranks);
+    check_examples(config, *cli::tokenizer_of_run(config), *model, batch_parts);
   }
-  check_memory(config, *model, plan.place(device));
-  DataParallelDegrees degrees = data_parallel_degrees(config.parallelism, ranks);
+  const auto trainable = build_model(source, config.training.seq_len);
+  trainable->set_compute_dtype(model->compute_dtype());
   if (config.adapter.kind != "none") {
-    make_trainable(*model, config.adapter, /*seed=*/0);  // refuses targets that the model does not have
-    degrees = {.replicate = ranks, .shard = 1};          // each rank has the whole adapter
+    make_trainable(*trainable, config.adapter, /*seed=*/0);  // refuses targets that the model does not have
   }
-  print_ranks(config, *model, ranks, degrees);
+  check_adapter_layout(*trainable, config);
+  print_ranks(config, *trainable, plan.place(device), [&](const TrainConfig& candidate) {
+    return plan_finetuning(dynamic_cast<const FinetuneConfig&>(candidate), *model, ranks, device).peak;
+  });
+  check_memory(config, *model, plan.place(device));
   fmt::print("valid\n");
 }
 

@@ -25,6 +25,11 @@ LrSchedule build_lr_schedule(const PretrainConfig& config) {
 }
 
 Mesh compat::build_replicated_mesh(const World& world, const ParallelismConfig& config) {
+  if (config.model_parallel_size() > 1) {
+    fail_usage(
+        "this recipe does not support tensor, pipeline or context parallelism. Use build_mesh(world, config.parallelism) and "
+        "parallelize() (docs/upgrading.md)");
+  }
   if (data_parallel_degrees(config, world.size()).shard > 1) {
     fail_usage(
         "parallelism.data_parallel_shard_degree = {}: this recipe does not support FSDP. Use build_mesh(world, "

@@ -50,6 +50,10 @@ std::pair<std::vector<std::int64_t>, std::vector<std::int64_t>> place_of(const s
   if (const auto rows = sharded.find(name); rows != sharded.end()) {
     shape.front() = rows->second.all;
     offset.front() = rows->second.first;
+    if (rows->second.all_columns > 0) {
+      shape[1] = rows->second.all_columns;
+      offset[1] = rows->second.first_column;
+    }
   }
   return {std::move(shape), std::move(offset)};
 }
@@ -112,7 +116,10 @@ CheckpointIndex write_part(const fs::path& folder, std::int64_t step, const Snap
          folder.string());
   }
   const auto written_here = [&](TensorMap tensors) {
-    std::erase_if(tensors, [&](const auto& entry) { return writer > 0 && !snapshot.sharded.contains(entry.first); });
+    std::erase_if(tensors, [&](const auto& entry) {
+      const auto rows = snapshot.sharded.find(entry.first);
+      return rows == snapshot.sharded.end() ? writer > 0 : rows->second.is_copy;
+    });
     return tensors;
   };
   CheckpointIndex part{.step = step};

@@ -18,6 +18,8 @@ namespace rhea {
 // The first row of a tensor in a larger one that has `all` rows, and whose other rows other ranks have.
 struct SomeRows {
   std::int64_t first = 0, all = 0;
+  std::int64_t first_column = 0, all_columns = 0;  // likewise; all_columns = 0: it has them all
+  bool is_copy = false;                            // another rank has the same elements, and writes them
 };
 
 inline constexpr std::uint64_t kDefaultShardBytes = std::uint64_t{4} << 30;

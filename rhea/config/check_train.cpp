@@ -1,5 +1,6 @@
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
 
 #include <filesystem>
 
@@ -37,6 +38,15 @@ void check_batch(const TrainingConfig& training, const ParallelismConfig& parall
   }
   if (parallelism.data_parallel_shard_degree == 0) {
     fail_usage("parallelism.data_parallel_shard_degree = 0: expected at least 1, or -1 for all ranks");
+  }
+  const ParallelismConfig usual;
+  const bool has_pipeline_keys =
+      parallelism.pipeline_parallel_schedule != usual.pipeline_parallel_schedule ||
+      parallelism.pipeline_parallel_layers_per_stage != usual.pipeline_parallel_layers_per_stage ||
+      parallelism.pipeline_parallel_first_stage_less_layers != usual.pipeline_parallel_first_stage_less_layers ||
+      parallelism.pipeline_parallel_last_stage_less_layers != usual.pipeline_parallel_last_stage_less_layers;
+  if (has_pipeline_keys && parallelism.pipeline_parallel_degree == 1) {
+    log_warning("the parallelism.pipeline_parallel_* settings have no effect with parallelism.pipeline_parallel_degree=1");
   }
 }
 

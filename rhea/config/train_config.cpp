@@ -180,7 +180,8 @@ void LrSchedulerConfig::declare(KeyTable& keys) {
 }
 
 void ParallelismConfig::declare(KeyTable& keys) {
-  keys.section("parallelism", "Data parallelism: DDP, FSDP and HSDP");
+  keys.section("parallelism",
+               "Data, tensor, pipeline and context parallelism. The product of the degrees is the number of ranks");
   keys.add("data_parallel_replicate_degree", &data_parallel_replicate_degree,
            "DDP: replicas of the model, each training on its part of the batch; -1: as many as there are ranks for",
            at_least(-1));
@@ -192,6 +193,27 @@ void ParallelismConfig::declare(KeyTable& keys) {
            "with sharded weights: whether a layer's weights leave after its forward pass and are fetched again for the backward "
            "pass. never: less traffic, more memory; default: always, except for the last layer",
            one_of({"default", "always", "never"}));
+  constexpr double kMostRanks = 1 << 16;
+  keys.add("tensor_parallel_degree", &tensor_parallel_degree,
+           "ranks that split each layer's heads and hidden units, with sequence and loss parallelism", between(1, kMostRanks));
+  keys.add("pipeline_parallel_degree", &pipeline_parallel_degree,
+           "ranks that split the layers into stages; a step should have at least as many microbatches", between(1, kMostRanks));
+  keys.add("pipeline_parallel_schedule", &pipeline_parallel_schedule,
+           "the order of forward and backward passes; Interleaved1F1B idles less, and needs more memory and traffic",
+           one_of({"1F1B", "Interleaved1F1B", "GPipe"}));
+  keys.add("pipeline_parallel_layers_per_stage", &pipeline_parallel_layers_per_stage,
+           "layers of a stage; 0: two stages per rank with Interleaved1F1B, else one", between(0, kMostRanks));
+  keys.add("pipeline_parallel_first_stage_less_layers", &pipeline_parallel_first_stage_less_layers,
+           "layers that the embedding counts as when the stages are balanced", between(0, kMostRanks));
+  keys.add("pipeline_parallel_last_stage_less_layers", &pipeline_parallel_last_stage_less_layers,
+           "layers that the head counts as when the stages are balanced", between(0, kMostRanks));
+  keys.add("context_parallel_degree", &context_parallel_degree,
+           "ranks that split each sequence, and all-gather keys and values; with FSDP they shard the weights too",
+           between(1, kMostRanks));
+  keys.add("frozen_weights", &frozen_weights,
+           "the base model under an adapter: shard it like trained weights, or replicate it on every rank; auto: shard on GPUs, "
+           "because CPU ranks share one memory-mapped file",
+           one_of({"auto", "shard", "replicate"}));
 }
 
 void CommConfig::declare(KeyTable& keys) {

@@ -12,6 +12,7 @@
 #include <ATen/ops/empty.h>
 #include <ATen/ops/full_like.h>
 #include <ATen/ops/logsumexp.h>
+#include <ATen/ops/stack.h>
 #include <ATen/ops/zeros.h>
 #include <fmt/ranges.h>
 
@@ -75,6 +76,27 @@ BlockLoss softmax_loss(const at::Tensor& logits, const at::Tensor& labels, at::S
   return {losses, dtype == at::kFloat ? logits : logits.view(at::kBFloat16).narrow(1, 0, vocab)};
 }
 
+// Computes the softmax of the slice alone, then rescales it by the slice's share of the denominator. A token whose label is in
+// another slice uses column 0 meanwhile.
+BlockLoss sliced_softmax_loss(const at::Tensor& logits, const at::Tensor& labels, at::ScalarType dtype, bool wants_gradient,
+                              const VocabularySlice& slice) {
+  if (slice.ranks == 1) {
+    return softmax_loss(logits, labels, dtype, wants_gradient);
+  }
+  const at::Tensor shifted = labels - slice.first, is_foreign = shifted.lt(0).logical_or(shifted.ge(logits.size(1)));
+  const at::Tensor column = shifted.masked_fill(is_foreign, 0), logit = logits.gather(1, column.unsqueeze(1)).squeeze(1);
+  const BlockLoss own = softmax_loss(logits, column, dtype, wants_gradient);
+  const at::Tensor own_log_sum = own.losses + logit;
+  const at::Tensor all = slice.all_gather(at::stack({own_log_sum, logit.masked_fill(is_foreign, 0)}));
+  const at::Tensor log_sum = all.select(1, 0).logsumexp(0);
+  if (wants_gradient) {
+    const at::Tensor at_column = (logit - log_sum).exp() - is_foreign.logical_not().to(logit.scalar_type());
+    own.grad_logits.mul_((own_log_sum - log_sum).exp().unsqueeze(1).to(dtype));
+    own.grad_logits.scatter_(1, column.unsqueeze(1), at_column.unsqueeze(1).to(dtype));
+  }
+  return {log_sum - all.select(1, 1).sum(0), own.grad_logits};
+}
+
 // Accumulates the gradients that flow through the replaced rows. Zeroes their columns of grad_logits, so that the frozen rows
 // contribute nothing.
 void backward_token_rows(const TokenRows& replaced, const at::Tensor& grad_logits, const at::Tensor& rows,
@@ -87,7 +109,7 @@ void backward_token_rows(const TokenRows& replaced, const at::Tensor& grad_logit
 
 // token_weights [tokens] scale each token's gradient; undefined: 1.
 Sums run(const at::Tensor& hidden, const Weight& weight, const at::Tensor& labels, std::int64_t ignore_index, bool wants_hidden,
-         bool wants_weight, const at::Tensor& token_weights = {}) {
+         bool wants_weight, const VocabularySlice& slice, const at::Tensor& token_weights = {}) {
   const std::int64_t vocab = weight.rows(), dim = weight.columns();
   const bool is_frozen = !wants_weight && (weight.blocks || weight.int16_matmuls || weight.tensor.scalar_type() != at::kFloat);
   const at::ScalarType dtype = hidden.scalar_type(), wide = sum_dtype(dtype);
@@ -102,12 +124,12 @@ Sums run(const at::Tensor& hidden, const Weight& weight, const at::Tensor& label
     sums.grad_token_rows = at::zeros(replaced->values.sizes(), options);
   }
   const at::Tensor valid = labels.ne(ignore_index).nonzero().squeeze(1);
-  const std::int64_t count = valid.size(0), step = block_tokens(vocab, is_frozen);
+  const std::int64_t count = valid.size(0), step = block_tokens(slice.total / slice.ranks, is_frozen);
   if (count == 0) {
     sums.grad_weight = wants_weight ? at::zeros({vocab, dim}, options) : at::Tensor();
     return sums;
   }
-  check_labels(labels.index_select(0, valid), vocab);
+  check_labels(labels.index_select(0, valid), slice.total);
   const std::int64_t num_blocks = (count + step - 1) / step;
   // Of a head that is trained, or fp32, the factors are packed once for all blocks; of a frozen one there is no copy.
   std::optional<PreparedFactor> to_logits, to_hidden;
@@ -124,7 +146,8 @@ Sums run(const at::Tensor& hidden, const Weight& weight, const at::Tensor& label
     if (replaced != nullptr) {
       logits.index_copy_(1, replaced->ids, rows.to(at::kFloat).mm(replaced->values.detach().t()));
     }
-    const BlockLoss block = softmax_loss(logits, labels.index_select(0, index), dtype, wants_hidden || wants_weight);
+    const BlockLoss block =
+        sliced_softmax_loss(logits, labels.index_select(0, index), dtype, wants_hidden || wants_weight, slice);
     sums.loss += block.losses.sum();
     sums.token_losses.index_copy_(0, index, block.losses);
     if (token_weights.defined()) {
@@ -164,6 +187,15 @@ void check_head_shapes(const char* name, const at::Tensor& hidden, const Weight&
 
 at::Tensor linear_cross_entropy(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels,
                                 std::int64_t ignore_index) {
+  return linear_cross_entropy(hidden, head, labels, VocabularySlice{.total = head.rows()}, ignore_index);
+}
+
+at::Tensor token_logprobs(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels, std::int64_t ignore_index) {
+  return token_logprobs(hidden, head, labels, VocabularySlice{.total = head.rows()}, ignore_index);
+}
+
+at::Tensor linear_cross_entropy(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels,
+                                const VocabularySlice& slice, std::int64_t ignore_index) {
   const at::Tensor& weight = head.tensor;
   check_head_shapes("linear_cross_entropy", hidden, head, labels);
   const at::Tensor token_rows = head.token_rows ? head.token_rows->values : at::Tensor();
@@ -171,7 +203,7 @@ at::Tensor linear_cross_entropy(const at::Tensor& hidden, const Weight& head, co
   Sums sums;
   {
     const WorkScope scope(Work::kLoss, [&] { return logits_amount(hidden, weight.size(0)); });
-    sums = run(hidden.detach(), head.detached(), labels, ignore_index, wants_hidden, wants_weight);
+    sums = run(hidden.detach(), head.detached(), labels, ignore_index, wants_hidden, wants_weight, slice);
   }
   const auto hidden_dtype = hidden.scalar_type();
   // In place, and moved out: this is called once, and autograd copies gradients that others still hold.
@@ -186,7 +218,8 @@ at::Tensor linear_cross_entropy(const at::Tensor& hidden, const Weight& head, co
   return with_gradient("linear_cross_entropy", {hidden, weight, token_rows}, {sums.loss}, std::move(backward))[0];
 }
 
-at::Tensor token_logprobs(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels, std::int64_t ignore_index) {
+at::Tensor token_logprobs(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels, const VocabularySlice& slice,
+                          std::int64_t ignore_index) {
   check_head_shapes("token_logprobs", hidden, head, labels);
   const at::Tensor token_rows = head.token_rows ? head.token_rows->values : at::Tensor();
   const bool wants_hidden = needs_gradient({hidden, token_rows}), wants_weight = needs_gradient({head.tensor});
@@ -194,7 +227,8 @@ at::Tensor token_logprobs(const at::Tensor& hidden, const Weight& head, const at
   const Weight weight = head.detached();
   const auto run_blocks = [=](bool has_gradients, const at::Tensor& token_weights) {
     const WorkScope scope(Work::kLoss, [&] { return logits_amount(saved, weight.rows()); });
-    return run(saved, weight, labels, ignore_index, has_gradients && wants_hidden, has_gradients && wants_weight, token_weights);
+    return run(saved, weight, labels, ignore_index, has_gradients && wants_hidden, has_gradients && wants_weight, slice,
+               token_weights);
   };
   auto backward = [run_blocks, dtype = hidden.scalar_type()](at::TensorList grad) {
     const Sums sums = run_blocks(/*has_gradients=*/true, -grad[0]);

@@ -7,6 +7,7 @@
 #include <ATen/core/Tensor.h>
 
 #include <cstdint>
+#include <functional>
 
 namespace rhea::ops {
 
@@ -20,6 +21,19 @@ at::Tensor linear_cross_entropy(const at::Tensor& hidden, const Weight& head, co
 // Returns the log-probability of each label, [tokens] fp32, and 0 for ignored labels. Backward recomputes the logits block by
 // block, so each token may get its own gradient, as DPO and GRPO need. That costs one more matmul than linear_cross_entropy.
 at::Tensor token_logprobs(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels,
+                          std::int64_t ignore_index = -100);
+
+// Loss parallelism: the head has only some rows of the vocabulary, and other ranks have the rest.
+struct VocabularySlice {
+  std::int64_t first = 0, total = 0;
+  int ranks = 1;
+  std::function<at::Tensor(const at::Tensor&)> all_gather = {};  // [...] -> [ranks, ...]
+};
+
+// The same results as above, on every rank, for two numbers of traffic per token. The gradient of `hidden` is a partial sum.
+at::Tensor linear_cross_entropy(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels,
+                                const VocabularySlice& slice, std::int64_t ignore_index = -100);
+at::Tensor token_logprobs(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels, const VocabularySlice& slice,
                           std::int64_t ignore_index = -100);
 
 }  // namespace rhea::ops

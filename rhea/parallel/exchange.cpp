@@ -1,7 +1,7 @@
 #include "rhea/parallel/exchange.h"
 
-#include "rhea/core/text.h"
 #include "rhea/ops/gradient.h"
+#include "rhea/parallel/frozen_weights.h"
 
 #include <ATen/ops/empty.h>
 #include <ATen/ops/zeros.h>
@@ -9,24 +9,10 @@
 #include <c10/core/StorageImpl.h>
 
 #include <algorithm>
-#include <optional>
-#include <string_view>
 #include <utility>
 
 namespace rhea {
 namespace {
-
-// Which layer a parameter belongs to, by the number in its name: "layers.3.attention.wq.weight".
-std::optional<std::size_t> layer_of(std::string_view name) {
-  while (!name.empty()) {
-    const std::string_view part = name.substr(0, name.find('.'));
-    if (const auto layer = parse_number<std::size_t>(part)) {
-      return layer;
-    }
-    name.remove_prefix(std::min(name.size(), part.size() + 1));
-  }
-  return std::nullopt;
-}
 
 // The size of its storage stays, so that views of a closed matrix can be made. Reading one throws.
 void free_memory(const at::Tensor& whole) {
@@ -44,8 +30,14 @@ void allocate_memory(const at::Tensor& whole) {
 
 // What the model computes with. The gradient is fp32 whatever the dtype.
 at::Tensor closed_leaf(const Parameter& parameter, at::ScalarType dtype) {
-  at::Tensor whole = at::empty(parameter.shape, parameter.shard.options().dtype(dtype).requires_grad(false));
+  std::vector<std::int64_t> shape = parameter.shard.sizes().vec();
+  shape.front() = parameter.local_shape().front();
+  const auto options = parameter.shard.options().requires_grad(false);
+  at::Tensor whole = at::empty(shape, parameter.is_trained() ? options.dtype(dtype) : options);
   free_memory(whole);
+  if (!parameter.is_trained()) {
+    return whole;
+  }
   whole.set_requires_grad(true);
   if (dtype != at::kFloat) {
     whole.set_grad_dtype(at::kFloat);
@@ -64,36 +56,44 @@ at::Tensor gradient_or_zeros(const at::Tensor& leaf) {
 }
 
 Exchange::Exchange(Model& model, ProcessGroup& shards, ProcessGroup& replicas, const ParallelOptions& options)
-    : model_(model), shards_(shards), replicas_(replicas), options_(options) {}
+    : model_(model),
+      shards_(shards),
+      replicas_(replicas),
+      options_(options),
+      has_shards_(std::ranges::any_of(model.parameters(), [](const Parameter& parameter) { return parameter.shard.defined(); })) {
+}
 
 bool Exchange::sums(const Parameter& parameter) const {
   constexpr std::int64_t kWorthAMessage = 1 << 16;  // elements; smaller ones are better sent together
   if (parameter.name.ends_with(kTokenRowsSuffix)) {
     return false;  // they belong to no unit: their gradient is complete only at the end of backward
   }
-  return is_sharded() ? parameter.shard.defined() : parameter.numel() >= kWorthAMessage;
+  return has_shards_ ? parameter.shard.defined() : parameter.numel() >= kWorthAMessage;
 }
 
-// Parameters come in the order of their use: before the layers, in them, after them.
 void Exchange::build_units() {
   if (!units_.empty()) {
     return;
   }
-  const auto layers = static_cast<std::size_t>(model_.shape().layers);
-  units_.resize(layers + 2);
-  bool is_before_layers = true;
+  units_.resize(static_cast<std::size_t>(model_.shape().layers) + 2);
   for (Parameter& parameter : model_.parameters()) {
-    const std::optional<std::size_t> layer = layer_of(parameter.name);
-    is_before_layers = is_before_layers && !layer;
-    if (!parameter.is_trained() || !sums(parameter)) {
+    const std::size_t unit =
+        parameter.placement.is_copy ? units_.size() - 1 : static_cast<std::size_t>(model_.unit_of(parameter));
+    const bool is_head = &parameter == &model_.output_weight();
+    head_unit_ = is_head ? unit : head_unit_;
+    if (!(parameter.is_trained() && sums(parameter)) && !is_frozen_shard(parameter)) {
       continue;
     }
-    if (is_sharded()) {
+    if (is_sharded() && parameter.placement.is_present) {
       // The gradient of a tied table passes through a tensor of the table's dtype.
-      const bool is_tied = model_.shape().tied && &parameter == &model_.output_weight();
+      const bool is_tied = is_head && (unit == 0 || parameter.placement.is_copy);
       parameter.tensor = closed_leaf(parameter, is_tied ? at::kFloat : model_.compute_dtype());
+    } else if (has_shards_) {
+      parameter.tensor = parameter.shard;
     }
-    units_[layer ? std::min(*layer, layers - 1) + 1 : is_before_layers ? 0 : layers + 1].parameters.push_back(&parameter);
+    if (parameter.placement.is_present) {
+      units_[unit].parameters.push_back(&parameter);
+    }
   }
 }
 
@@ -121,7 +121,8 @@ void Exchange::open(std::size_t unit, std::size_t next) {
 }
 
 void Exchange::close(std::size_t unit) {
-  if (!is_sharded() || stays_open_ || units_[unit].state == Unit::State::kClosed) {
+  const bool is_read = unit == head_unit_ && head_readers_ > 0;
+  if (!is_sharded() || stays_open_ || is_read || units_[unit].state == Unit::State::kClosed) {
     return;
   }
   units_[unit].arriving.wait();
@@ -135,20 +136,26 @@ at::Tensor Exchange::run(std::int64_t part, const Model::Body& body, const at::T
   build_units();
   const auto unit = static_cast<std::size_t>(part);
   const std::size_t head = units_.size() - 1, last_layer = head - 1;
+  if (is_held_) {
+    open(unit, unit + 1);
+    return body(x);
+  }
   units_[unit].passes += ops::needs_gradient({x}) ? 1 : 0;
   const at::Tensor input = ops::when_backward(x, [this, unit] { end_pass(unit); });
   open(unit, unit + 1);
   const at::Tensor y = body(input);
-  const bool is_tied = model_.shape().tied;
   if (unit == head) {  // what reads it, the loss, comes after it and has its backward pass first
-    return ops::when_backward(y, [this, head, last_layer, is_tied] {
-      close(is_tied ? 0 : head);
+    head_readers_ += y.requires_grad() ? 1 : 0;
+    return ops::when_backward(y, [this, head, last_layer] {
+      --head_readers_;
+      if (head_unit_ != head) {
+        close(head_unit_);
+      }
       start_gather(last_layer);
     });
   }
   const bool is_used_soon = unit == last_layer && y.requires_grad() && options_.reshard_after_forward == Reshard::kDefault;
-  const bool is_head_too = unit == 0 && is_tied;
-  if (!is_head_too && !is_used_soon && options_.reshard_after_forward != Reshard::kNever) {
+  if (unit != head_unit_ && !is_used_soon && options_.reshard_after_forward != Reshard::kNever) {
     close(unit);
   }
   // An embedding's backward pass does not read its table.
@@ -158,7 +165,7 @@ at::Tensor Exchange::run(std::int64_t part, const Model::Body& body, const at::T
 void Exchange::begin(bool is_last) {
   build_units();
   is_last_ = is_last;
-  stays_open_ = false;
+  let_go();
   for (std::size_t unit = 0; unit < units_.size(); ++unit) {
     close(unit);  // what a validation has left open is older than the last update
     units_[unit].passes = 0;
@@ -166,8 +173,18 @@ void Exchange::begin(bool is_last) {
   }
 }
 
+void Exchange::hold() {
+  is_held_ = stays_open_ = true;
+}
+
+void Exchange::let_go() {
+  is_held_ = stays_open_ = false;
+  head_readers_ = 0;
+}
+
 // Backward does not come to units whose input wants no gradient, and not to the embedding.
 void Exchange::finish() {
+  let_go();
   for (std::size_t unit = units_.size(); unit-- > 0;) {
     if (!units_[unit].is_reduced) {
       reduce(unit);
@@ -180,7 +197,7 @@ void Exchange::finish() {
 
 void Exchange::abandon() {
   reductions_.clear();
-  stays_open_ = false;
+  let_go();
   for (std::size_t unit = 0; unit < units_.size(); ++unit) {
     units_[unit].arriving = {};
     close(unit);
@@ -189,7 +206,7 @@ void Exchange::abandon() {
 
 void Exchange::gather_all() {
   build_units();
-  stays_open_ = false;  // the shards may have changed since an earlier call
+  let_go();  // the shards may have changed since an earlier call
   for (std::size_t unit = 0; unit < units_.size(); ++unit) {
     close(unit);
   }
@@ -212,7 +229,8 @@ void Exchange::reduce(std::size_t unit) {
   advance_all();
   units_[unit].is_reduced = true;
   const bool waits_for_last = !is_sharded() || options_.accumulate_unsharded;
-  if (!units_[unit].parameters.empty() && (is_last_ || !waits_for_last)) {
+  const bool has_gradients = std::ranges::any_of(units_[unit].parameters, &Parameter::is_trained);
+  if (has_gradients && (is_last_ || !waits_for_last)) {
     reductions_.push_back({.unit = &units_[unit]});
     advance(reductions_.back());
   }
@@ -227,10 +245,11 @@ bool Exchange::advance(Reduction& reduction) {
   using Stage = Reduction::Stage;
   const c10::NoGradGuard no_grad;
   reduction.messages.wait();
-  const std::vector<Parameter*>& parameters = reduction.unit->parameters;
+  std::vector<Parameter*> parameters = reduction.unit->parameters;
+  std::erase_if(parameters, [](const Parameter* parameter) { return !parameter->is_trained(); });
   if (reduction.stage == Stage::kBegin && is_sharded()) {
     for (const Parameter* parameter : parameters) {
-      reduction.tensors.push_back(gradient_or_zeros(parameter->tensor));
+      reduction.tensors.push_back(gradient_or_zeros(parameter->tensor).contiguous());
       parameter->tensor.mutable_grad().reset();
     }
     reduction.messages = shards_.reduce_scatter(reduction.tensors);

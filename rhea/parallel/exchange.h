@@ -26,8 +26,10 @@ class Exchange {
   at::Tensor run(std::int64_t part, const Model::Body& body, const at::Tensor& x);  // as Model::Around
   void begin(bool is_last);                                                         // a microbatch
   void finish();                                                                    // after its backward pass
-  void abandon();                                                                   // messages that will not come
+  void hold();     // after begin(): no unit is resharded or reduced before finish()
+  void abandon();  // messages that will not come
   void gather_all();
+  void build_units();  // gives each parameter the tensor to compute with; only the first call does anything
 
   // Whether it sums this parameter's gradients, or leaves that to others.
   bool sums(const Parameter& parameter) const;
@@ -49,7 +51,7 @@ class Exchange {
   };
 
   bool is_sharded() const { return shards_.size() > 1; }
-  void build_units();
+  void let_go();
   void start_gather(std::size_t unit);
   void open(std::size_t unit, std::size_t next);
   void close(std::size_t unit);
@@ -64,7 +66,11 @@ class Exchange {
   std::vector<Unit> units_;  // a part each; empty until the first microbatch
   std::list<Reduction> reductions_;
   bool is_last_ = true;      // of a step's microbatches
-  bool stays_open_ = false;  // after gather_all()
+  bool stays_open_ = false;  // after gather_all() or hold()
+  bool is_held_ = false;
+  bool has_shards_;                // of any kind of parallelism
+  std::size_t head_unit_ = 0;      // that has the output matrix
+  std::int64_t head_readers_ = 0;  // forward passes whose loss may still read it in backward
 };
 
 }  // namespace rhea

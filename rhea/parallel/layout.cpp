@@ -1,10 +1,15 @@
 #include "rhea/parallel/layout.h"
 
+#include "rhea/core/error.h"
 #include "rhea/core/row_range.h"
 #include "rhea/distributed/mesh.h"
 #include "rhea/distributed/world.h"
 #include "rhea/models/model.h"
+#include "rhea/parallel/context_parallel.h"
 #include "rhea/parallel/exchange.h"
+#include "rhea/parallel/full_weights.h"
+#include "rhea/parallel/pipeline.h"
+#include "rhea/parallel/tensor_parallel.h"
 
 #include <ATen/ops/empty.h>
 
@@ -13,46 +18,120 @@
 namespace rhea {
 namespace {
 
+ProcessGroup* if_several(ProcessGroup* group) {
+  return group != nullptr && group->size() > 1 ? group : nullptr;
+}
+
+int size_of(const ProcessGroup* group) {
+  return group != nullptr ? group->size() : 1;
+}
+
 void keep_rows(Parameter& parameter, const ProcessGroup& shards) {
-  const RowRange rows = rows_of_part(parameter.shape.front(), shards.rank(), shards.size());
-  std::vector<std::int64_t> shape = parameter.shape;
+  std::vector<std::int64_t> shape = parameter.local_shape();
+  const RowRange rows = rows_of_part(shape.front(), shards.rank(), shards.size());
   shape.front() = rows.count;
   parameter.shard = at::empty(shape, at::TensorOptions(at::kFloat).device(at::kMeta));
   parameter.first_row = rows.first;
 }
 
+void apply_data_parallel(Model& model, Layout& layout, const ParallelGroups& groups, const ParallelOptions& options) {
+  layout.shards = if_several(&groups.shards);
+  layout.is_first_copy = !layout.is_sharded() || groups.replicas.rank() == 0;
+  for (Parameter& parameter : model.parameters()) {
+    // What tensor parallelism does not split has partial gradients on its ranks, and is treated like a vector.
+    if (layout.is_sharded() && is_split(parameter) && parameter.placement.size == size_of(layout.tensor)) {
+      keep_rows(parameter, groups.shards);
+    } else {
+      parameter.placement = {};
+    }
+  }
+  layout.exchange = std::make_shared<Exchange>(model, groups.shards, groups.replicas, options);
+  Model::Hooks hooks;
+  hooks.before_forward = [exchange = layout.exchange](at::Tensor& /*tokens*/, Model::Context& /*context*/) {
+    exchange->build_units();
+  };
+  hooks.part = [exchange = layout.exchange](std::int64_t part, const at::Tensor& x, const Model::Context& /*context*/,
+                                            const Model::Body& next) { return exchange->run(part, next, x); };
+  model.hooks().push_back(std::move(hooks));
+}
+
 }  // namespace
+
+int Layout::model_parallel_size() const {
+  return loss_copies() * (pipeline ? pipeline->group().size() : 1);
+}
+
+bool Layout::reports_loss() const {
+  return (tensor == nullptr || tensor->rank() == 0) && (context == nullptr || context->rank() == 0) &&
+         (!pipeline || pipeline->group().rank() == 0);
+}
+
+void check_parallelism(const Model& model, const ModelParallelDegrees& degrees, const PipelineOptions& options) {
+  const auto require = [&model](Parallelism kind, const char* name, int degree) {
+    if (const std::string reason = degree > 1 ? model.why_unsupported(kind) : ""; !reason.empty()) {
+      fail_usage("parallelism.{}_parallel_degree = {} cannot be used with this model: {}", name, degree, reason);
+    }
+  };
+  require(Parallelism::kTensor, "tensor", degrees.tensor);
+  require(Parallelism::kPipeline, "pipeline", degrees.pipeline);
+  require(Parallelism::kContext, "context", degrees.context);
+  if (degrees.tensor > 1) {
+    check_tensor_parallel(model, degrees.tensor);
+  }
+  if (degrees.pipeline > 1) {
+    split_into_stages(model.shape().layers, degrees.pipeline, options);
+  }
+}
+
+ParallelGroups parallel_groups(ProcessGroup& ranks, const Mesh& mesh) {
+  const bool uses_fsdp = mesh.size(kDataParallelShard) > 1;
+  return {.ranks = ranks,
+          .shards = uses_fsdp ? mesh.flattened_group({kDataParallelShard, kContextParallel}) : mesh.group(kDataParallelShard),
+          .replicas =
+              uses_fsdp ? mesh.group(kDataParallelReplicate) : mesh.flattened_group({kDataParallelReplicate, kContextParallel}),
+          .tensor = &mesh.group(kTensorParallel),
+          .context = &mesh.group(kContextParallel),
+          .pipeline = &mesh.group(kPipelineParallel)};
+}
 
 Layout parallelize(Model& model, const World& world, const Mesh& mesh, const ParallelOptions& options) {
   if (world.size() == 1) {
     return {world.group()};
   }
-  return parallelize(model, {world.group(), mesh.group(kDataParallelShard), mesh.group(kDataParallelReplicate)}, options);
+  return parallelize(model, parallel_groups(world.group(), mesh), options);
 }
 
+// Each technique's hooks run inside those of the one before.
 Layout parallelize(Model& model, const ParallelGroups& groups, const ParallelOptions& options) {
+  check_parallelism(model, {size_of(groups.tensor), size_of(groups.pipeline), size_of(groups.context)}, options.pipeline);
   Layout layout(groups.ranks);
-  if (groups.shards.size() > 1) {
-    layout.shards = &groups.shards;
-    layout.is_first_copy = groups.replicas.rank() == 0;
-    for (Parameter& parameter : model.parameters()) {
-      if (is_split(parameter)) {
-        keep_rows(parameter, groups.shards);
-      }
-    }
+  layout.tensor = if_several(groups.tensor);
+  layout.context = if_several(groups.context);
+  if (size_of(groups.pipeline) > 1) {
+    layout.pipeline = apply_pipeline_parallel(model, *groups.pipeline, options.pipeline, size_of(groups.tensor));
   }
-  layout.exchange = std::make_shared<Exchange>(model, groups.shards, groups.replicas, options);
-  model.set_around([exchange = layout.exchange](std::int64_t part, const Model::Body& body, const at::Tensor& x) {
-    return exchange->run(part, body, x);
-  });
+  if (layout.context != nullptr) {
+    apply_context_parallel(model, *layout.context);
+  }
+  if (layout.tensor != nullptr) {
+    apply_tensor_parallel(model, *layout.tensor);
+  }
+  apply_data_parallel(model, layout, groups, options);
+  layout.full_weights = std::make_shared<FullWeights>(model);
   return layout;
 }
 
 void begin_microbatch(const Layout& layout, bool is_last) {
   layout.ranks->require_all();  // a step may have many microbatches, and the ranks send each other nothing before the last
+  release_weights(layout);
   if (layout.exchange) {
     layout.exchange->begin(is_last);
   }
+}
+
+void begin_pipelined_step(const Layout& layout) {
+  begin_microbatch(layout, /*is_last=*/true);
+  layout.exchange->hold();
 }
 
 void end_microbatch(const Layout& layout, Model& model, bool is_last) {
@@ -61,6 +140,9 @@ void end_microbatch(const Layout& layout, Model& model, bool is_last) {
   }
   if (!is_last || layout.ranks->size() == 1) {
     return;
+  }
+  if (layout.pipeline) {
+    layout.pipeline->sum_tied_gradients();
   }
   std::vector<at::Tensor> others;
   for (const Parameter& parameter : model.parameters()) {
@@ -82,8 +164,16 @@ bool is_split(const Parameter& parameter) {
 }
 
 void gather_weights(const Layout& layout) {
-  if (layout.exchange) {
+  if (layout.model_parallel_size() > 1 || (layout.full_weights && layout.full_weights->has_frozen_shards())) {
+    layout.full_weights->gather(layout);
+  } else if (layout.exchange) {
     layout.exchange->gather_all();
+  }
+}
+
+void release_weights(const Layout& layout) {
+  if (layout.full_weights) {
+    layout.full_weights->release();
   }
 }
 

@@ -3,12 +3,14 @@
 #include "rhea/core/error.h"
 #include "rhea/core/row_range.h"
 #include "rhea/models/model.h"
+#include "rhea/parallel/collectives.h"
 
 #include <ATen/ops/empty.h>
 #include <c10/util/accumulate.h>
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <span>
 #include <utility>
 
@@ -116,9 +118,57 @@ class FullMatrixRule final : public UpdateRule {
   ProcessGroup* shards_;
 };
 
-// Returns the full shapes of the group's sharded parameters that its rule cannot update shard by shard.
-ShapeMap shapes_to_gather(const ParameterGroup& group, const Model& model) {
-  ShapeMap shapes;
+// Applies another rule to matrices that tensor parallelism has split: every rank updates the full matrix and keeps its slice.
+class SlicedMatrixRule final : public UpdateRule {
+ public:
+  using Parameters = std::map<std::string, const Parameter*, std::less<>>;
+  SlicedMatrixRule(std::shared_ptr<const UpdateRule> rule, Parameters sliced, ProcessGroup& ranks)
+      : rule_(std::move(rule)), sliced_(std::move(sliced)), ranks_(&ranks) {}
+
+  std::vector<std::string> state_names() const override { return rule_->state_names(); }
+  bool is_shardable(std::string_view name) const override { return rule_->is_shardable(name); }
+  bool is_per_parameter(std::string_view /*name*/) const override { return true; }
+
+  void apply(const GroupUpdate& update) const override {
+    std::vector<std::size_t> local;
+    for (std::size_t i = 0; i < update.names.size(); ++i) {
+      if (const auto found = sliced_.find(update.names[i]); found != sliced_.end()) {
+        apply_to_full(select_parameters(update, {&i, 1}), *found->second);
+      } else {
+        local.push_back(i);
+      }
+    }
+    if (!local.empty()) {
+      rule_->apply(select_parameters(update, local));
+    }
+  }
+
+ private:
+  void apply_to_full(const GroupUpdate& own, const Parameter& parameter) const {
+    const std::int64_t dim = parameter.placement.dim;
+    const RowRange slice = parameter.placement.range(parameter.shape[dim]);
+    const auto gather = [&](const std::vector<at::Tensor>& one) {
+      return std::vector{all_gather_rows(one[0].transpose(0, dim), parameter.shape[dim], *ranks_).transpose(0, dim).contiguous()};
+    };
+    GroupUpdate full = own;
+    full.parameters = gather(own.parameters);
+    full.gradients = gather(own.gradients);
+    std::ranges::transform(own.state, full.state.begin(), gather);
+    rule_->apply(full);
+    own.parameters[0].copy_(full.parameters[0].narrow(dim, slice.first, slice.count));
+    for (std::size_t kind = 0; kind < own.state.size(); ++kind) {
+      own.state[kind][0].copy_(full.state[kind][0].narrow(dim, slice.first, slice.count));
+    }
+  }
+
+  std::shared_ptr<const UpdateRule> rule_;
+  Parameters sliced_;
+  ProcessGroup* ranks_;
+};
+
+// Returns the group's sharded parameters that its rule cannot update shard by shard.
+SlicedMatrixRule::Parameters parameters_to_gather(const ParameterGroup& group, const Model& model) {
+  SlicedMatrixRule::Parameters found;
   for (const Parameter& parameter : model.parameters()) {
     const bool is_in_group = std::ranges::count(group.parameters, parameter.name, &NamedTensor::name) > 0;
     if (!is_in_group || !parameter.is_sharded() || group.rule->is_shardable(parameter.name)) {
@@ -126,27 +176,42 @@ ShapeMap shapes_to_gather(const ParameterGroup& group, const Model& model) {
     }
     if (!group.rule->is_per_parameter(parameter.name)) {
       fail_usage(
-          "the update of {} depends on other parameters, so FSDP would change its result. Use DDP: "
-          "parallelism.data_parallel_shard_degree=1",
+          "the update of {} depends on other parameters, so FSDP, tensor or pipeline parallelism would change its result. Use "
+          "DDP: parallelism.data_parallel_shard_degree=1",
           parameter.name);
     }
-    shapes[parameter.name] = parameter.shape;
+    found[parameter.name] = &parameter;
   }
-  return shapes;
+  return found;
+}
+
+bool is_wrapped(const UpdateRule* rule) {
+  return dynamic_cast<const FullMatrixRule*>(rule) != nullptr || dynamic_cast<const SlicedMatrixRule*>(rule) != nullptr;
 }
 
 }  // namespace
 
 void shard_optimizer(Optimizer& optimizer, const Model& model, const Layout& layout) {
-  if (layout.shards == nullptr) {
+  if (!layout.is_sharded()) {
     return;
   }
-  optimizer.wrap_rules([&](const ParameterGroup& group) -> std::shared_ptr<const UpdateRule> {
-    ShapeMap shapes = shapes_to_gather(group, model);
-    if (shapes.empty() || dynamic_cast<const FullMatrixRule*>(group.rule.get()) != nullptr) {
-      return group.rule;
+  optimizer.wrap_rules([&](const ParameterGroup& group) {
+    std::shared_ptr<const UpdateRule> rule = group.rule;
+    const SlicedMatrixRule::Parameters gathered = parameters_to_gather(group, model);
+    if (gathered.empty() || is_wrapped(rule.get())) {
+      return rule;
     }
-    return std::make_shared<FullMatrixRule>(group.rule, std::move(shapes), *layout.shards);
+    if (layout.tensor != nullptr) {
+      rule = std::make_shared<SlicedMatrixRule>(rule, gathered, *layout.tensor);
+    }
+    if (layout.shards != nullptr) {
+      ShapeMap shapes;
+      for (const auto& [name, parameter] : gathered) {
+        shapes[name] = parameter->local_shape();
+      }
+      rule = std::make_shared<FullMatrixRule>(rule, std::move(shapes), *layout.shards);
+    }
+    return rule;
   });
 }
 

@@ -1,6 +1,9 @@
 #include "rhea/parallel/traffic.h"
 
 #include "rhea/models/model.h"
+#include "rhea/parallel/rank_share.h"
+
+#include <algorithm>
 
 namespace rhea {
 namespace {
@@ -12,37 +15,72 @@ double sent_part(int ranks) {
   return (ranks - 1.0) / ranks;
 }
 
-// Bytes of all matrices that come together for one microbatch: all for the forward pass, then those of the layers again.
-double gathered(const Model& model, double matrices, Reshard reshard) {
+double value_bytes(const Model& model) {
+  return static_cast<double>(c10::elementSize(model.compute_dtype()));
+}
+
+// Bytes of the matrices that are all-gathered in a step: for each forward pass, then those of the layers again for backward.
+double gathered(const Model& model, const RankShare& share, const TrafficOptions& options) {
   const ModelShape& shape = model.shape();
-  const auto table = static_cast<double>(shape.vocab_size * shape.dim);
-  const auto value_bytes = static_cast<double>(c10::elementSize(model.compute_dtype()));
-  const double layers = matrices - (shape.tied ? 1 : 2) * table;
+  const Reshard reshard = options.degrees.pipeline > 1 ? Reshard::kNever : options.parallel.reshard_after_forward;
+  const double table = static_cast<double>(shape.vocab_size * shape.dim) / options.degrees.tensor;
+  const auto matrices = static_cast<double>(share.matrices);
+  const double layers = matrices - static_cast<double>(share.tables) * table;
   const double again = reshard == Reshard::kNever ? 0
                        : reshard == Reshard::kDefault
                            ? layers * static_cast<double>(shape.layers - 1) / static_cast<double>(shape.layers)
                            : layers;
-  const double widened = shape.tied ? table * (kGradientBytes - value_bytes) : 0;  // a tied table is gathered in float32
-  return (matrices + again) * value_bytes + widened;
+  // A tied table is gathered in float32.
+  const double widened = shape.tied && share.tables > 0 ? table * (kGradientBytes - value_bytes(model)) : 0;
+  const double times = options.degrees.pipeline > 1 ? 1 : static_cast<double>(options.microbatches);
+  return times * ((matrices + again) * value_bytes(model) + widened);
+}
+
+double gradient_bytes(const Model& model, const RankShare& share, const TrafficOptions& options) {
+  const ModelParallelDegrees& degrees = options.degrees;
+  const int ranks = options.replicas * options.shards * degrees.tensor * degrees.pipeline;
+  const auto matrices = static_cast<double>(share.matrices);
+  const bool reduces_once = options.parallel.accumulate_unsharded || degrees.pipeline > 1;
+  double elements = 2 * sent_part(ranks) * static_cast<double>(share.replicated);
+  elements += sent_part(options.shards) * (reduces_once ? 1 : static_cast<double>(options.microbatches)) * matrices;
+  elements += 2 * sent_part(options.replicas) * matrices / options.shards;
+  if (model.shape().tied && degrees.pipeline > 1 && share.tables > 0) {
+    elements += static_cast<double>(model.output_weight().numel()) / degrees.tensor / options.shards;
+  }
+  return elements * kGradientBytes;
+}
+
+// Values for each of a rank's tokens.
+double activation_values(const ModelShape& shape, const RankShare& share, const TrafficOptions& options) {
+  const ModelParallelDegrees& degrees = options.degrees;
+  const auto dim = static_cast<double>(shape.dim), layers = static_cast<double>(share.layers);
+  const double recomputed = options.recompute_every > 0 ? 1 / static_cast<double>(options.recompute_every) : 0;
+  const int ends = (share.has_embedding ? 1 : 0) + (share.has_head ? 1 : 0);
+  // A layer's two blocks: an all-gather and a reduce-scatter each way, and the input once more in backward.
+  const double tensor = sent_part(degrees.tensor) * dim * (layers * (10 + 4 * recomputed) + 2 * ends);
+  const double keys_values = 2 * static_cast<double>(shape.kv_heads * shape.head_dim) / degrees.tensor;
+  const double context = (degrees.context - 1) * (layers * (2 + recomputed) * keys_values + (share.has_head ? 2 * dim : 0));
+  const auto stages = static_cast<double>(share.stages.size()) / degrees.pipeline;
+  return tensor + context + (2 * stages - ends) * dim / degrees.tensor;
 }
 
 }  // namespace
 
 std::int64_t bytes_sent_in_step(const Model& model, const TrafficOptions& options) {
-  double matrices = 0, others = 0;  // shared by the shards, or whole on every rank
-  for (const Parameter& parameter : model.parameters()) {
-    const bool is_shared = options.shards > 1 && is_split(parameter);
-    (is_shared ? matrices : others) += parameter.is_trained() ? static_cast<double>(parameter.numel()) : 0;
+  const ModelParallelDegrees& degrees = options.degrees;
+  const auto trained = rank_shares(model, {}, {}, [](const Parameter& parameter) { return parameter.is_trained(); }).front();
+  const double adapter = 2 * sent_part(options.replicas * options.shards * degrees.tensor * degrees.pipeline) *
+                         static_cast<double>(trained.matrices + trained.replicated) * kGradientBytes;
+  const bool has_adapter = trained.matrices + trained.replicated < model.num_parameters();
+  const double tokens = static_cast<double>(options.microbatches * options.tokens) / degrees.context;
+  double most = 0;
+  for (const RankShare& share : rank_shares(model, degrees, options.parallel.pipeline)) {
+    const double weights =
+        !has_adapter || options.shards_frozen ? sent_part(options.shards) * gathered(model, share, options) : 0;
+    const double activations = tokens * activation_values(model.shape(), share, options) * value_bytes(model);
+    most = std::max(most, weights + activations + (has_adapter ? adapter : gradient_bytes(model, share, options)));
   }
-  const auto microbatches = static_cast<double>(options.microbatches);
-  const double reductions = options.parallel.accumulate_unsharded ? 1 : microbatches;
-  double bytes = 2 * sent_part(options.replicas * options.shards) * others * kGradientBytes;
-  if (options.shards > 1) {
-    bytes += sent_part(options.shards) * microbatches * gathered(model, matrices, options.parallel.reshard_after_forward);
-    bytes += sent_part(options.shards) * reductions * matrices * kGradientBytes;
-    bytes += 2 * sent_part(options.replicas) * matrices / options.shards * kGradientBytes;
-  }
-  return static_cast<std::int64_t>(bytes);
+  return static_cast<std::int64_t>(most);
 }
 
 }  // namespace rhea

@@ -101,12 +101,12 @@ void train_weights(Model& model) {
     at::Tensor values = parameter.weight().unpacked(at::kFloat);
     const bool is_sharded = parameter.shard.defined();
     if (is_sharded) {
-      values = values.narrow(0, parameter.first_row, parameter.shard.size(0));
+      values = parameter.shard_of(values);
       parameter.tensor = at::empty(parameter.shape, at::TensorOptions(at::kFloat).device(at::kMeta)).set_requires_grad(true);
     }
     at::Tensor& kept = is_sharded ? parameter.shard : parameter.tensor;
     // A copy in any case: the mapped file cannot be written to.
-    kept = values.to(at::kFloat, /*non_blocking=*/false, /*copy=*/true);
+    kept = values.to(at::kFloat, /*non_blocking=*/false, /*copy=*/true, at::MemoryFormat::Contiguous);
     kept.set_requires_grad(true);
     parameter.blocks.reset();
   }

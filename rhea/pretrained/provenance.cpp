@@ -94,8 +94,8 @@ std::string frozen_fingerprint(const Model& model) {
   bool has_frozen = false;
   for (const Parameter& parameter : model.parameters()) {
     if (!parameter.is_trained()) {
-      const at::Tensor start =
-          parameter.tensor.flatten().narrow(0, 0, std::min<std::int64_t>(parameter.tensor.numel(), kBytes / 4));
+      const at::Tensor& full = parameter.host.tensor.defined() ? parameter.host.tensor : parameter.tensor;
+      const at::Tensor start = full.flatten().narrow(0, 0, std::min<std::int64_t>(full.numel(), kBytes / 4));
       const at::Tensor bytes = start.to(at::kCPU).contiguous();
       hash.update(parameter.name.data(), parameter.name.size());
       hash.update(bytes.const_data_ptr(), bytes.nbytes());

@@ -32,11 +32,14 @@ WorldOptions world_options(const TrainConfig& config);
 // The ranks as copies of the model x shards of each.
 struct DataParallelDegrees {
   int replicate = 1, shard = 1;
+  int size() const { return replicate * shard; }  // the parts of the global batch
 };
 // With the -1 of the configuration worked out for this many ranks. Throws UsageError if they cannot be shared out so.
-DataParallelDegrees data_parallel_degrees(const ParallelismConfig& config, int ranks);
+DataParallelDegrees data_parallel_degrees(const ParallelismConfig& config, int all_ranks);
+ModelParallelDegrees model_parallel_degrees(const ParallelismConfig& config);
 Mesh build_mesh(const World& world, const ParallelismConfig& config);
 ParallelOptions parallel_options(const TrainConfig& config);
+bool shards_frozen_weights(const TrainConfig& config, at::Device device);  // resolves parallelism.frozen_weights
 
 // Shapes only, checked against the tokenizer (no token id beyond the vocabulary). vocab_size <= 0: nothing to check.
 std::unique_ptr<Model> build_model(const PretrainConfig& config, std::int64_t tokenizer_vocab_size);

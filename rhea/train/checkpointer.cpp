@@ -33,7 +33,7 @@ using Clock = std::chrono::steady_clock;
 // The last update may have spoilt them: no loss has been computed with them yet.
 void require_finite(const Model& model, std::int64_t step) {
   for (const Parameter& parameter : model.parameters()) {
-    if (parameter.kept().numel() == 0) {
+    if (!parameter.is_trained() || parameter.kept().numel() == 0) {
       continue;
     }
     const auto [least, most] = at::aminmax(parameter.kept().detach());
@@ -118,7 +118,7 @@ void Checkpointer::add_file(const std::string& name, std::string contents) {
 }
 
 std::shared_ptr<ProcessGroup> Checkpointer::writers(const std::string& name) const {
-  if (layout_.shards != nullptr) {
+  if (layout_.is_sharded()) {
     return world_.ranks().background_group(name);
   }
   return world_.rank() == 0 ? single_rank_group() : nullptr;
@@ -148,8 +148,8 @@ void Checkpointer::require_room(const TrainingState& state) const {
   constexpr double kGib = 1 << 30;
   std::error_code error;
   const fs::path folder = path_of(0).parent_path();
-  const int writers = layout_.shards != nullptr ? layout_.shards->size() : 1;
-  const auto needed = static_cast<double>(bytes_of(gather(state))) * writers;
+  const double own = layout_.is_first_copy ? static_cast<double>(bytes_of(gather(state))) : 0;
+  const double needed = layout_.is_sharded() ? all_reduce(world_.group(), own, ReduceOp::kSum) : own;
   const auto free = static_cast<double>(fs::space(config_.job.dump_folder, error).available);
   if (world_.rank() == 0 && !error && free < needed && list_steps(folder).size() < 2) {
     fail_usage(
@@ -197,7 +197,7 @@ void Checkpointer::attempt(const std::function<void()>& saving) {
     saving();
   } catch (const Error& error) {
     log_warning("{} Training continues; Rhea will try to save again {}.", error.what(),
-                layout_.shards == nullptr ? "in a minute" : "at the next checkpoint");
+                !layout_.is_sharded() ? "in a minute" : "at the next checkpoint");
     failed_at_ = Clock::now();
     saved_step_ = -1;
   }
@@ -210,7 +210,7 @@ void Checkpointer::save_if_due(const TrainingState& state) {
   const bool is_due = state.progress.step % config_.checkpoint.interval == 0;
   // Rank 0 tries again alone, and the others do not wait for it: it must not take long then. Ranks that save together do not find
   // out in the same step that a save has failed.
-  const bool tries_again = layout_.shards == nullptr && failed_at_ && is_async() && Clock::now() - *failed_at_ > retry_pause_;
+  const bool tries_again = !layout_.is_sharded() && failed_at_ && is_async() && Clock::now() - *failed_at_ > retry_pause_;
   if (is_due || tries_again) {
     require_finite(state.model, state.progress.step);
   }

@@ -5,11 +5,12 @@
 #include "rhea/distributed/process_group.h"
 #include "rhea/models/model.h"
 #include "rhea/optim/clip.h"
+#include "rhea/parallel/pipeline.h"
 #include "rhea/train/memory/device_memory.h"
 #include "rhea/train/mixed_precision.h"
+#include "rhea/train/objectives/step_counts.h"
 
 #include <ATen/TensorOperators.h>
-#include <ATen/ops/zeros.h>
 
 #include <algorithm>
 #include <limits>
@@ -31,6 +32,59 @@ void clear_gradients(Model& model) {
   }
 }
 
+// One step's forward and backward passes.
+struct Accumulation {
+  Model& model;
+  const Layout& layout;
+  MixedPrecision& precision;
+  const Objective& objective;
+  StepLosses& losses;
+
+  // FSDP's collectives need a rank even if its own microbatch has nothing to learn from.
+  bool computes(const Microbatch& microbatch) const { return layout.shards != nullptr || objective.normalizer(microbatch) > 0; }
+
+  // Adds the sums to the step's, and returns this microbatch's share of the step's loss.
+  at::Tensor record(const ObjectiveSums& sums) const {
+    add_metrics(losses.metrics, sums);
+    losses.loss_sum += sums.loss.detach();
+    return precision.scale(sums.loss / static_cast<double>(losses.global_valid_labels * layout.loss_copies()));
+  }
+
+  void forward_backward(const Microbatch& microbatch) const {
+    const std::int64_t allocated = allocated_device_memory(model.device());
+    const ObjectiveSums sums = objective.evaluate(model, microbatch);
+    if (!layout.is_sharded() && microbatch.left_out == 0) {  // else matrices come and go, or it is a short one
+      losses.activation_bytes =
+          std::max(losses.activation_bytes, allocated_device_memory(model.device()) - allocated - head_gradient_bytes(model));
+    }
+    record(sums).backward();
+  }
+
+  void run(const std::vector<const Microbatch*>& microbatches) const {
+    for (const Microbatch* microbatch : microbatches) {
+      const bool is_last = microbatch == microbatches.back();
+      begin_microbatch(layout, is_last);
+      if (computes(*microbatch)) {
+        forward_backward(*microbatch);
+      }
+      end_microbatch(layout, model, is_last);
+    }
+  }
+
+  void run_pipelined(std::vector<const Microbatch*> microbatches) const {
+    if (microbatches.empty()) {
+      return;
+    }
+    std::erase_if(microbatches, [this](const Microbatch* microbatch) { return !computes(*microbatch); });
+    begin_pipelined_step(layout);
+    layout.pipeline->run(static_cast<int>(microbatches.size()), [&](int i, bool is_last_stage) {
+      const ObjectiveSums sums = objective.evaluate(model, *microbatches[i]);
+      return is_last_stage ? record(sums) : at::Tensor();
+    });
+    end_microbatch(layout, model, /*is_last=*/true);
+  }
+};
+
 }  // namespace
 
 at::Tensor cross_entropy(Model& model, const Microbatch& microbatch) {
@@ -51,38 +105,14 @@ StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatc
   clear_gradients(model);
   const auto counter = std::make_shared<FlopCounter>();
   const FlopCounting counting(counter);
-  const at::Device device = model.device();
-  const std::vector<std::int64_t> labels = count_items(objective, microbatches, *layout.ranks);
-  StepLosses losses;
-  losses.metrics = zero_metrics(objective);
-  losses.global_valid_labels = std::accumulate(labels.begin(), labels.end(), std::int64_t{0});
-  losses.loss_sum = at::zeros({}, at::TensorOptions(at::kFloat).device(device));
-  std::int64_t labels_left = losses.global_valid_labels;
-  for (std::size_t i = 0; i < microbatches.size(); ++i) {
-    const Microbatch& microbatch = microbatches[i];
-    losses.tokens += microbatch.num_tokens();
-    losses.computed_tokens += microbatch.num_computed();
-    const std::int64_t items = objective.normalizer(microbatch);
-    losses.valid_labels += items;
-    if (labels[i] == 0) {
-      continue;  // contributes zero on every rank, and none waits for the others
-    }
-    labels_left -= labels[i];
-    begin_microbatch(layout, /*is_last=*/labels_left == 0);
-    if (items > 0 || layout.shards != nullptr) {  // else nobody needs this rank to compute
-      const std::int64_t allocated = allocated_device_memory(device);
-      const ObjectiveSums sums = objective.evaluate(model, microbatch);
-      add_metrics(losses.metrics, sums);
-      if (layout.shards == nullptr && microbatch.left_out == 0) {  // else matrices come and go, or it is a short one
-        losses.activation_bytes =
-            std::max(losses.activation_bytes, allocated_device_memory(device) - allocated - head_gradient_bytes(model));
-      }
-      losses.loss_sum += sums.loss.detach();
-      precision.scale(sums.loss / static_cast<double>(losses.global_valid_labels)).backward();
-    }
-    end_microbatch(layout, model, /*is_last=*/labels_left == 0);
-  }
+  const std::vector<std::int64_t> items = count_items(objective, microbatches, *layout.ranks);
+  StepLosses losses = count_step(objective, microbatches, model.device());
+  losses.global_valid_labels = std::accumulate(items.begin(), items.end(), std::int64_t{0}) / layout.model_parallel_size();
+  const Accumulation accumulation{model, layout, precision, objective, losses};
+  const std::vector<const Microbatch*> needed = with_items(microbatches, items);
+  layout.pipeline ? accumulation.run_pipelined(needed) : accumulation.run(needed);
   precision.unscale(gradients_of(trained_parameters(model)), *layout.ranks);
+  report_once(losses, layout);
   losses.flops = counter->flops;
   return losses;
 }
@@ -121,21 +151,25 @@ std::vector<NamedTensor> trained_parameters(const Model& model) {
 at::Tensor gradient_norm(const Model& model, const Layout& layout, double norm_type) {
   std::vector<at::Tensor> sharded, whole;
   for (const Parameter& parameter : model.parameters()) {
-    if (const at::Tensor& gradient = parameter.kept().grad(); gradient.defined()) {
+    if (const at::Tensor& gradient = parameter.kept().grad(); gradient.defined() && !parameter.placement.is_copy) {
       (parameter.is_sharded() ? sharded : whole).push_back(gradient);
     }
   }
   const at::Tensor of_whole = part_of_norm(whole, norm_type);
-  if (layout.shards == nullptr) {
+  if (!layout.is_sharded()) {
     return norm_from_parts(of_whole, norm_type);
   }
-  at::Tensor total = part_of_norm(sharded, norm_type);
+  at::Tensor total = part_of_norm(sharded, norm_type).to(model.device());
   const bool is_sum = norm_type == 2.0;
   if (!is_sum) {  // not every maximum over ranks keeps a NaN
     constexpr double kInfinity = std::numeric_limits<double>::infinity();
     total.nan_to_num_(kInfinity, kInfinity);
   }
-  layout.shards->all_reduce(total, is_sum ? ReduceOp::kSum : ReduceOp::kMax);
+  for (ProcessGroup* group : {layout.shards, layout.tensor, layout.pipeline ? &layout.pipeline->group() : nullptr}) {
+    if (group != nullptr) {
+      group->all_reduce(total, is_sum ? ReduceOp::kSum : ReduceOp::kMax);
+    }
+  }
   return norm_from_parts(is_sum ? total + of_whole : total.maximum(of_whole), norm_type);
 }
 

@@ -101,7 +101,7 @@ void RunLog::log_head(const Model& model) const {
   log_info("model {}: {} parameters, {} FLOPs per token at length {} (torchtitan's formula), {} with causal attention",
            config_.model_name(), with_thousands(model.num_parameters()), with_thousands(model.flops_per_token(seq_len)), seq_len,
            with_thousands(model.causal_flops_per_token(seq_len)));
-  log_info("batch: {}", describe_batch(config_.training, world_.size()));
+  log_info("batch: {}", describe_batch(config_.training, data_parallel_degrees(config_.parallelism, world_.size()).size()));
   log_info("planned memory per rank: {}", to_line(plan_));
   if (const double peak = peak_flops_.value(); peak > 0) {
     log_info("device: {}, {} in matmuls", world_.device_name(), describe_flops_per_second(peak));

@@ -22,7 +22,7 @@ namespace {
 
 // Ranks that share a model may do so because none has room for the whole.
 bool fits_whole(const Model& model, const Layout& layout) {
-  if (layout.shards == nullptr) {
+  if (!layout.is_sharded()) {
     return true;
   }
   const int ranks = layout.ranks->size();

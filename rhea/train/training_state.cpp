@@ -110,7 +110,12 @@ Snapshot gather(const TrainingState& state, const std::string& request, bool mod
       snapshot.model.emplace(parameter.name, parameter.kept().detach());
     }
     if (parameter.is_sharded()) {
-      snapshot.sharded[parameter.name] = {.first = parameter.first_row, .all = parameter.shape.front()};
+      const std::vector<std::int64_t> offset = parameter.shard_offset();
+      snapshot.sharded[parameter.name] = {.first = offset[0],
+                                          .all = parameter.shape[0],
+                                          .first_column = offset[1],
+                                          .all_columns = parameter.shape[1],
+                                          .is_copy = parameter.placement.is_copy};
     }
   }
   if (!model_only) {

@@ -5,7 +5,9 @@
 #include "rhea/distributed/process_group.h"
 #include "rhea/models/model.h"
 #include "rhea/parallel/layout.h"
+#include "rhea/parallel/pipeline.h"
 #include "rhea/train/microbatch.h"
+#include "rhea/train/objectives/step_counts.h"
 #include "rhea/train/step.h"
 
 #include <c10/core/GradMode.h>
@@ -13,6 +15,34 @@
 #include <chrono>
 
 namespace rhea {
+namespace {
+
+StepLosses evaluate_step(Model& model, std::span<const Microbatch> microbatches, const Layout& layout,
+                         const Objective& objective) {
+  StepLosses losses = count_step(objective, microbatches, model.device());
+  losses.loss_sum = losses.loss_sum.to(at::kDouble);
+  // Ranks run a sharded model together, also those whose own microbatch has no items.
+  const std::vector<const Microbatch*> needed = with_items(microbatches, count_items(objective, microbatches, *layout.ranks));
+  const auto forward = [&](int i, bool has_loss) {
+    const ObjectiveSums sums = objective.evaluate(model, *needed[i]);
+    if (has_loss) {
+      losses.loss_sum += sums.loss;
+      add_metrics(losses.metrics, sums);
+    }
+    return sums.loss;
+  };
+  const auto count = static_cast<int>(needed.size());
+  if (layout.pipeline) {
+    layout.pipeline->run(count, forward);
+  }
+  for (int i = 0; i < count && !layout.pipeline; ++i) {
+    forward(i, /*has_loss=*/true);
+  }
+  report_once(losses, layout);
+  return losses;
+}
+
+}  // namespace
 
 std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::int64_t max_steps, const Layout& layout,
                                          at::Device device) {
@@ -27,6 +57,7 @@ std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::
   double loss_sum = 0.0;
   std::int64_t targets = 0, tokens = 0;
   NamedMetrics metrics = zero_metrics(objective);
+  release_weights(layout);
   loader.rewind();
   for (std::int64_t step = 0; max_steps < 0 || step < max_steps; ++step) {
     if (stop_requested_anywhere(ranks)) {
@@ -36,16 +67,12 @@ std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::
     if (!batches) {
       break;
     }
-    const std::vector<Microbatch> microbatches = to_microbatches(*batches, device);
-    const std::vector<std::int64_t> labels = count_items(objective, microbatches, ranks);
-    for (std::size_t i = 0; i < microbatches.size(); ++i) {
-      tokens += microbatches[i].num_computed();
-      targets += objective.normalizer(microbatches[i]);
-      if (labels[i] > 0) {  // on any rank: they run a sharded model together
-        const ObjectiveSums sums = objective.evaluate(model, microbatches[i]);
-        loss_sum += sums.loss.item<double>();
-        add_metrics(metrics, sums);
-      }
+    const StepLosses losses = evaluate_step(model, to_microbatches(*batches, device), layout, objective);
+    loss_sum += losses.loss_sum.item<double>();
+    targets += losses.valid_labels;
+    tokens += losses.computed_tokens;
+    for (std::size_t i = 0; i < metrics.size(); ++i) {
+      metrics[i].second += losses.metrics[i].second;
     }
   }
   ValidationResult result;

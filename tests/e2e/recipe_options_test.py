@@ -101,6 +101,9 @@ dataset.train_on=last
 optimizer.loraplus_lr_ratio=4
 parallelism.data_parallel_replicate_degree=3
 parallelism.data_parallel_shard_degree=3
+parallelism.tensor_parallel_degree=3
+parallelism.pipeline_parallel_degree=3
+parallelism.context_parallel_degree=3
 checkpoint.load_step=3
 {VALIDATE} validation.split=nothing
 training.local_batch_size=1000000 training.check_memory=true
@@ -122,6 +125,7 @@ CHANGES_STDOUT = ["metrics.final_plot=true", "metrics.final_sample_tokens=5"]
 TRACE = "profiling.enable_profiling=true profiling.profile_freq=5"
 OWN_SECTIONS = {"model", "adapter", "result", "eval", "fault_tolerance"}  # that not all recipes have
 FSDP = "--nproc=2 parallelism.data_parallel_shard_degree=2 training.global_batch_size=8"
+PIPELINE = "--nproc=2 parallelism.pipeline_parallel_degree=2"
 
 
 def key_of(option):
@@ -207,6 +211,19 @@ def check_fsdp(recipe):
             recipe.expect(option, lambda result, _: "has no effect" in result.stderr)
         else:
             recipe.expect(f"{FSDP} {TRACE} {option}", traced_operators)
+
+
+def check_pipeline(recipe):
+    """Each setting reaches the split into stages, where it is impossible for two layers. Without a pipeline it is warned of."""
+    for option in "layers_per_stage=1", "first_stage_less_layers=9", "last_stage_less_layers=9":
+        recipe.tested.add(f"parallelism.pipeline_parallel_{key_of(option)}")
+        result, _ = recipe.run(*PIPELINE.split(), f"parallelism.pipeline_parallel_{option}")
+        require(result.returncode == 2 and (" stages" in result.stderr or "torchft" in result.stderr), result.stderr)
+    recipe.expect("parallelism.pipeline_parallel_schedule=GPipe", lambda result, _: "have no effect" in result.stderr)
+    if recipe.name == "finetune":
+        recipe.expect(f"{FSDP} {TRACE} adapter.kind=lora parallelism.frozen_weights=shard", traced_operators)
+    else:
+        recipe.expect("parallelism.frozen_weights=shard", lambda result, _: "has no effect" in result.stderr)
 
 
 @contextlib.contextmanager
@@ -320,6 +337,7 @@ def main():
         recipe.expect(line)
     check_bookkeeping(recipe)
     check_fsdp(recipe)
+    check_pipeline(recipe)
     check_colors(recipe)
     check_prefetch(recipe)
     check_train_timeout(recipe)

@@ -17,6 +17,11 @@
 namespace rhea {
 namespace {
 
+// build_mesh() rejects degrees that do not fit the ranks.
+std::int64_t data_parallel_ranks(const TrainConfig& config, int ranks) {
+  return std::max<std::int64_t>(1, ranks / config.parallelism.model_parallel_size());
+}
+
 namespace fs = std::filesystem;
 
 // Also handles "." and a trailing slash.
@@ -81,7 +86,8 @@ void DilocoConfig::declare(KeyTable& keys) {
 
 std::size_t microbatches_of_local_step(const DilocoConfig& config, int ranks) {
   const std::int64_t of_round = config.training.global_batch_size / config.training.local_batch_size;
-  const std::int64_t steps = config.fault_tolerance.sync_steps * config.fault_tolerance.group_size * ranks;
+  const std::int64_t steps =
+      config.fault_tolerance.sync_steps * config.fault_tolerance.group_size * data_parallel_ranks(config, ranks);
   return static_cast<std::size_t>(std::max<std::int64_t>(of_round / steps, 1));
 }
 
@@ -168,7 +174,8 @@ void adapt_to_group(FaultTolerantConfig& config, int ranks) {
     config.checkpoint.folder = "../" + config.checkpoint.folder;  // else an earlier version gave each group its own
   }
   if (config.training.global_batch_size < 0) {
-    config.training.global_batch_size = config.training.local_batch_size * config.fault_tolerance.group_size * ranks;
+    config.training.global_batch_size =
+        config.training.local_batch_size * config.fault_tolerance.group_size * data_parallel_ranks(config, ranks);
   }
   config.training.global_batch_size *= config.fault_tolerance.sync_steps;
 }
@@ -189,6 +196,7 @@ FaultTolerantConfig for_this_torchft_group(const FaultTolerantConfig& config, in
       {config.training.max_seconds > 0, "training.max_seconds"},
       {config.training.max_flops > 0, "training.max_flops"},
       {config.training.target_loss > 0, "training.target_loss"},
+      {config.parallelism.model_parallel_size() > 1, "tensor, pipeline or context parallelism"},
       {config.dataset.epochs > 0, "dataset.epochs"},
       {config.validation.enable, "validation.enable"}};
   for (const auto& [is_set, key] : refused) {

@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/ft/replicas/run_while_living.h"
+#include "rhea/parallel/layout.h"
 
 #include <chrono>
 #include <utility>
@@ -28,6 +29,7 @@ std::unique_ptr<MetRanks> connect(const MeetingPlace& place) {
     said.resize(said.size() - shape.size());
   }
   Mesh mesh(ranks, place.dims);
+  parallel_groups(ranks.group(), mesh);  // connects them now, while a lost peer is noticed
   return std::make_unique<MetRanks>(std::move(ranks), std::move(mesh), std::move(addresses));
 }
 

@@ -23,6 +23,8 @@ class ReplicaMesh::Link final : public ProcessGroup {
   Pending all_to_all(const std::vector<at::Tensor>& outputs, const std::vector<at::Tensor>& inputs) override {
     return group_->all_to_all(outputs, inputs);
   }
+  Pending send(const at::Tensor& tensor, int to, int tag) override { return group_->send(tensor, to, tag); }
+  Pending recv(const at::Tensor& tensor, int from, int tag) override { return group_->recv(tensor, from, tag); }
   void barrier() override { group_->barrier(); }
   void require_all() const override { group_->require_all(); }
 
@@ -30,28 +32,37 @@ class ReplicaMesh::Link final : public ProcessGroup {
   ProcessGroup* group_;
 };
 
-ReplicaMesh::ReplicaMesh(const World& world, const Mesh& own)
-    : world_(world),
-      own_(own),
-      all_(std::make_unique<Link>(world.group())),
-      shards_(std::make_unique<Link>(own.group(kDataParallelShard))),
-      replicas_(std::make_unique<Link>(own.group(kDataParallelReplicate))) {}
+ReplicaMesh::ReplicaMesh(const World& world, const Mesh& own) : world_(world), own_(own) {
+  for (std::unique_ptr<Link>* link : {&all_, &shards_, &replicas_, &tensor_, &context_, &pipeline_}) {
+    *link = std::make_unique<Link>(world.group());
+  }
+  switch_to(world.group(), own);
+}
 
 ReplicaMesh::~ReplicaMesh() = default;
 
 ParallelGroups ReplicaMesh::groups() {
-  return {*all_, *shards_, *replicas_};
+  return {*all_, *shards_, *replicas_, tensor_.get(), context_.get(), pipeline_.get()};
 }
 
 std::vector<MeshDim> ReplicaMesh::dims(int replicas) const {
-  return {{std::string(kDataParallelReplicate), replicas * own_.size(kDataParallelReplicate)},
-          {std::string(kDataParallelShard), own_.size(kDataParallelShard)}};
+  std::vector<MeshDim> dims = {{std::string(kDataParallelReplicate), replicas * own_.size(kDataParallelReplicate)}};
+  for (const std::string_view name : {kPipelineParallel, kDataParallelShard, kContextParallel, kTensorParallel}) {
+    if (name == kDataParallelShard || own_.size(name) > 1) {
+      dims.push_back({std::string(name), own_.size(name)});
+    }
+  }
+  return dims;
 }
 
 void ReplicaMesh::switch_to(ProcessGroup& all, const Mesh& mesh) {
+  const ParallelGroups groups = parallel_groups(all, mesh);
   all_->switch_to(all);
-  shards_->switch_to(mesh.group(kDataParallelShard));
-  replicas_->switch_to(mesh.group(kDataParallelReplicate));
+  shards_->switch_to(groups.shards);
+  replicas_->switch_to(groups.replicas);
+  tensor_->switch_to(*groups.tensor);
+  context_->switch_to(*groups.context);
+  pipeline_->switch_to(*groups.pipeline);
 }
 
 void ReplicaMesh::meet(std::unique_ptr<MetRanks> met) {

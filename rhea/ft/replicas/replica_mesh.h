@@ -24,6 +24,7 @@ class ReplicaMesh {
   ReplicaMesh& operator=(const ReplicaMesh&) = delete;
 
   ParallelGroups groups();
+  BatchDimInfo own_batch_dim() const { return batch_dim_info(own_); }
   // For Mesh: those of this group, in `replicas` groups.
   std::vector<MeshDim> dims(int replicas) const;
 
@@ -41,7 +42,7 @@ class ReplicaMesh {
   const World& world_;
   const Mesh& own_;
   std::unique_ptr<MetRanks> met_;
-  std::unique_ptr<Link> all_, shards_, replicas_;
+  std::unique_ptr<Link> all_, shards_, replicas_, tensor_, context_, pipeline_;
 };
 
 }  // namespace rhea

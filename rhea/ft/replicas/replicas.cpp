@@ -337,9 +337,10 @@ void Replicas::wait_for_all() {
 
 // The same number of microbatches for each rank, some of them empty.
 std::vector<Microbatch> Replicas::share(std::span<const Batch> batches) const {
-  const std::int64_t ranks = workers_ * world_.size();
+  const BatchDimInfo in_group = mesh_.own_batch_dim();
+  const std::int64_t ranks = workers_ * in_group.size;
   std::vector<Microbatch> own;
-  for (std::int64_t i = number_ * world_.size() + world_.rank(); i < std::ssize(batches); i += ranks) {
+  for (std::int64_t i = number_ * in_group.size + in_group.rank; i < std::ssize(batches); i += ranks) {
     own.push_back(to_microbatch(batches[static_cast<std::size_t>(i)], state_.model.device()));
   }
   Microbatch empty;

@@ -80,7 +80,7 @@ void forward(const at::Tensor& query, const at::Tensor& key, const at::Tensor& v
 // a task of its own, with sums of its own for key and value, which are added up in the same order.
 template <class T>
 void backward(const at::Tensor& grad_output, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-              const AttentionResult& result, const at::Tensor& document_starts, const TreeMask& tree,
+              const AttentionResult& result, const at::Tensor& document_starts, const TreeMask& tree, std::int64_t first_query,
               const std::array<at::Tensor, 3>& grads) {
   const std::int64_t seq = query.size(1), heads = query.size(2), head_dim = query.size(3), kv_heads = key.size(2),
                      group = heads / kv_heads, pairs = query.size(0) * kv_heads;
@@ -114,7 +114,8 @@ void backward(const at::Tensor& grad_output, const at::Tensor& query, const at::
                                 .key_value_sums = task_sums,
                                 .log_sum_exp = log_sum_exp + (batch * heads + head) * seq,
                                 .document_starts = starts_of(document_starts, batch),
-                                .tree = tree},
+                                .tree = tree,
+                                .first_query = first_query},
                                scratch);
     if (tasks_a_pair == 1) {
       write_key_values(pair, task_sums);
@@ -149,12 +150,13 @@ AttentionResult attention_forward(const at::Tensor& query, const at::Tensor& key
 
 std::array<at::Tensor, 3> attention_backward(const at::Tensor& grad_output, const at::Tensor& query, const at::Tensor& key,
                                              const at::Tensor& value, const AttentionResult& result,
-                                             const at::Tensor& document_starts, const TreeMask& tree) {
+                                             const at::Tensor& document_starts, const TreeMask& tree, std::int64_t first_query) {
   const std::array<at::Tensor, 3> grads{at::empty(query.sizes(), query.options()), at::empty(key.sizes(), key.options()),
                                         at::empty(value.sizes(), value.options())};
   if (query.numel() > 0) {
-    with_element_type(query.scalar_type(),
-                      [&]<class T>(T) { backward<T>(grad_output, query, key, value, result, document_starts, tree, grads); });
+    with_element_type(query.scalar_type(), [&]<class T>(T) {
+      backward<T>(grad_output, query, key, value, result, document_starts, tree, first_query, grads);
+    });
   }
   return grads;
 }

@@ -22,9 +22,10 @@ struct AttentionResult {
 AttentionResult attention_forward(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                                   const at::Tensor& document_starts, const TreeMask& tree = {});
 
-// Gradients of query, key and value, contiguous.
+// Gradients of query, key and value, contiguous. Queries before `first_query` must have probabilities of zero.
 std::array<at::Tensor, 3> attention_backward(const at::Tensor& grad_output, const at::Tensor& query, const at::Tensor& key,
                                              const at::Tensor& value, const AttentionResult& result,
-                                             const at::Tensor& document_starts, const TreeMask& tree = {});
+                                             const at::Tensor& document_starts, const TreeMask& tree = {},
+                                             std::int64_t first_query = 0);
 
 }  // namespace rhea::ops::cpu

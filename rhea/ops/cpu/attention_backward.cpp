@@ -94,7 +94,7 @@ class Backward {
     std::fill_n(grad_queries_, rows_ * panels_ * kPanel, 0.0F);
     for (std::int64_t key = 0; key < p.seq; key += kKeyBlock) {
       prepare_keys(key);
-      for (std::int64_t query = key; query < p.seq; query += kBlock) {
+      for (std::int64_t query = std::max(key, p.first_query / kBlock * kBlock); query < p.seq; query += kBlock) {
         // Documents only ever start later: the first block of queries beyond this one's ends the column.
         if (first_key(p.document_starts, query, p.seq) >= key + kKeyBlock) {
           break;

@@ -55,6 +55,7 @@ struct AttentionBackward {
   const float* log_sum_exp = nullptr;
   const std::int32_t* document_starts = nullptr;
   TreeMask tree = {};
+  std::int64_t first_query = 0;  // blocks of queries before it are skipped
 };
 
 // Floats that a call needs as working space, aligned to 64 bytes.

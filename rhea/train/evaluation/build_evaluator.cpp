@@ -5,24 +5,32 @@
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
+#include "rhea/parallel/frozen_weights.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/train/evaluation/evaluator.h"
 #include "rhea/train/memory/memory_check.h"
 #include "rhea/train/run/bookkeeping.h"
 
+#include <algorithm>
+
 namespace rhea {
 namespace {
 
-// A full fine-tune under FSDP was planned without the unsharded model and its base, which each rank holds for the comparison.
+// A sharded run was planned without the unsharded model and its base, which each rank holds for the comparison.
 bool fits_unsharded(const FinetuneConfig& config, const RunContext& run) {
-  if (run.layout.shards == nullptr || config.adapter.kind != "none" || !config.training.check_memory) {
+  const Model& model = run.state.model;
+  const bool is_full = config.adapter.kind == "none";
+  const bool has_shards = is_full ? run.layout.is_sharded() : std::ranges::any_of(model.parameters(), is_frozen_shard);
+  if (!has_shards || !config.training.check_memory) {
     return true;
   }
-  const Model& model = run.state.model;
   const auto parameters = static_cast<double>(model.num_parameters());
-  const double state_to_come = 12 * parameters / run.layout.shards->size();  // gradients and optimizer moments, at most
-  const double two_copies = 2 * parameters * static_cast<double>(at::elementSize(model.compute_dtype()));
-  return state_to_come + two_copies <= free_bytes_per_rank(run.world);
+  double state_to_come = 0;  // gradients and optimizer moments, at most
+  for (const Parameter& parameter : model.parameters()) {
+    state_to_come += parameter.is_trained() ? 3.0 * static_cast<double>(parameter.kept().nbytes()) : 0;
+  }
+  const double copies = (is_full ? 2 : 1) * parameters * static_cast<double>(at::elementSize(model.compute_dtype()));
+  return state_to_come + copies <= free_bytes_per_rank(run.world);
 }
 
 }  // namespace

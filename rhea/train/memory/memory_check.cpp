@@ -76,7 +76,8 @@ Found<Config> with_smaller_batches(Config config, const RunPlace& place, const P
     return std::nullopt;
   }
   raise(config.training.local_batch_size, rows, fits);
-  config.training.local_batch_size = rows_that_divide(config.training, place.ranks, config.training.local_batch_size);
+  const int batch_parts = data_parallel_degrees(config.parallelism, place.ranks).size();
+  config.training.local_batch_size = rows_that_divide(config.training, batch_parts, config.training.local_batch_size);
   raise(config.validation.local_batch_size, validation_rows, fits);
   return config;
 }
@@ -123,8 +124,9 @@ Config shared_by(Config config, int ranks) {
 // The model shared by as few ranks as it takes: the fewer, the less they send.
 template <class Config>
 Found<Config> with_more_shards(const Config& config, const RunPlace& place, const Planned<Config>& planned) {
-  for (int shards = data_parallel_degrees(config.parallelism, place.ranks).shard + 1; shards <= place.ranks; ++shards) {
-    if (place.ranks % shards == 0 && planned(shared_by(config, shards)) <= kUsableShare * place.free.bytes) {
+  const DataParallelDegrees degrees = data_parallel_degrees(config.parallelism, place.ranks);
+  for (int shards = degrees.shard + 1; shards <= degrees.size(); ++shards) {
+    if (degrees.size() % shards == 0 && planned(shared_by(config, shards)) <= kUsableShare * place.free.bytes) {
       return shared_by(config, shards);
     }
   }
@@ -139,7 +141,7 @@ Found<Config> with_same_model(const Config& config, const RunPlace& place, const
   if (auto found = with_savings(config, place, planned)) {
     return found;
   }
-  const Config shared = shared_by(config, place.ranks);
+  const Config shared = shared_by(config, data_parallel_degrees(config.parallelism, place.ranks).size());
   if (planned(shared) >= planned(config)) {  // an adapter is not shared
     return with_shorter_rows(config, place, planned);
   }
@@ -148,7 +150,7 @@ Found<Config> with_same_model(const Config& config, const RunPlace& place, const
 }
 
 Found<PretrainConfig> with_smaller_model(const PretrainConfig& config, const RunPlace& place) {
-  if (config.model.custom) {
+  if (config.model.custom || config.parallelism.model_parallel_size() > 1) {  // another size may not split so
     return std::nullopt;
   }
   const auto wanted = build_shapes(config);
@@ -265,7 +267,7 @@ void check_memory(const PretrainConfig& config, const World& world) {
 MemoryPlan plan_finetuning(const FinetuneConfig& config, Model& model, int ranks, at::Device device) {
   MemoryPlanOptions options = memory_plan_options(config, model, ranks, device);
   options.frozen_parameters = options.frozen_bytes = 0;
-  options.ends_whole = true;
+  options.ends_whole = device.is_cpu();  // the result is gathered into host memory
   if (config.adapter.kind != "none") {
     options.shards = 1;  // adapters are small, and frozen weights the mapped file
     options.frozen_parameters = model.num_parameters() - adapter_parameters(config.adapter, model);

@@ -3,6 +3,7 @@
 #include "rhea/config/train_config.h"
 #include "rhea/models/model.h"
 #include "rhea/optim/parameter_role.h"
+#include "rhea/parallel/rank_share.h"
 #include "rhea/train/build.h"
 
 #include <fmt/format.h>
@@ -37,6 +38,19 @@ std::int64_t kept_by_layer(const ModelShape& shape) {
   return attention + feed_forward;
 }
 
+// The same on one rank, for each of its tokens. Context parallelism keeps all keys and values, and the attention's output twice.
+std::int64_t kept_on_rank(const ModelShape& shape, const ModelParallelDegrees& degrees) {
+  const std::int64_t gathered = (2 * (degrees.context - 1) * shape.kv_heads + shape.heads) * shape.head_dim;
+  return (kept_by_layer(shape) + (degrees.context > 1 ? gathered : 0)) / degrees.tensor;
+}
+
+// What the matmuls of one tensor-parallel rank see.
+ModelShape sliced(ModelShape shape, int tensor_degree) {
+  shape.hidden_dim /= tensor_degree;
+  shape.vocab_size /= tensor_degree;
+  return shape;
+}
+
 // Bytes for each token, measured: matrix products in other precisions than float32 widen their factors.
 std::int64_t widened_factors(const ModelShape& shape, std::int64_t value_bytes) {
   return value_bytes < kFloatBytes ? 2 * (shape.hidden_dim + shape.dim) * kFloatBytes : 0;
@@ -68,10 +82,9 @@ struct Wholes {
   std::int64_t layer_gradient, table_gradient, all_gradients;  // float32
 };
 
-Wholes whole_matrices(const Model& model, const MemoryPlanOptions& options, std::int64_t value_bytes) {
-  const ModelShape& shape = model.shape();
-  const std::int64_t table = shape.vocab_size * shape.dim, tables = shape.tied ? 1 : 2;
-  const std::int64_t all = model.num_parameters() - options.frozen_parameters, layer = (all - tables * table) / shape.layers;
+Wholes whole_matrices(const ModelShape& shape, const RankShare& share, std::int64_t value_bytes) {
+  const std::int64_t table = share.tables > 0 ? shape.vocab_size * shape.dim : 0, all = share.matrices + share.replicated;
+  const std::int64_t layer = (all - share.tables * table) / std::max<std::int64_t>(share.layers, 1);
   return {.layer = layer * value_bytes,
           .head = table * (shape.tied ? kFloatBytes : value_bytes),
           .all = all * value_bytes,
@@ -135,34 +148,75 @@ MuonBytes muon_bytes(const Model& model, const MemoryPlanOptions& options) {
   return bytes;
 }
 
-}  // namespace
+// Values that a stage keeps for each token of a microbatch until its backward pass.
+std::int64_t kept_by_stage(const ModelShape& shape, const PipelineStage& stage, const MemoryPlanOptions& options) {
+  const std::int64_t between = shape.dim / options.degrees.tensor;
+  std::int64_t kept = 2 * between;
+  for (std::int64_t layer = 0; layer < shape.layers; ++layer) {
+    const bool is_recomputed = options.recompute_every > 0 && layer % options.recompute_every == 0;
+    kept += !stage.has(layer + 1) ? 0 : is_recomputed ? between : kept_on_rank(shape, options.degrees);
+  }
+  return kept;
+}
 
-MemoryPlan plan_memory(const Model& model, const MemoryPlanOptions& options) {
-  const ModelShape& shape = model.shape();
-  const std::int64_t trained = (model.num_parameters() - options.frozen_parameters) * kFloatBytes / options.shards;
-  const std::int64_t tokens = num_tokens(options.local_batch_size, options.seq_len);
-  const std::int64_t validation_tokens = num_tokens(options.validation_rows, options.seq_len);
+// A pipeline has several microbatches between forward and backward. Each has its own gradient of the head by then; one of those
+// counts among the gradients.
+std::int64_t activations_on_rank(const ModelShape& shape, const RankShare& share, const MemoryPlanOptions& options,
+                                 std::int64_t bytes_per_value, std::int64_t head) {
+  if (share.stages.size() == 1) {
+    return kept_by_stage(shape, share.stages.front(), options) * bytes_per_value;
+  }
+  std::vector<double> sizes;
+  for (const PipelineStage& stage : share.stages) {
+    sizes.push_back(static_cast<double>(kept_by_stage(shape, stage, options) * bytes_per_value));
+  }
+  sizes.back() += static_cast<double>(head);
+  const Schedule schedule = build_schedule(options.pipeline.schedule, options.degrees.pipeline, static_cast<int>(sizes.size()),
+                                           static_cast<int>(options.microbatches));
+  return static_cast<std::int64_t>(peak_in_flight(schedule[share.pipeline_rank], sizes)) - (share.has_head ? head : 0);
+}
+
+// With sharding: a rank's shards, and the two units that are all-gathered at a time, or all of its stages.
+std::int64_t frozen_on_rank(const Model& model, const RankShare& share, const MemoryPlanOptions& options) {
+  if (options.frozen_shards == 0) {
+    return options.frozen_bytes;
+  }
+  const Wholes whole = whole_matrices(sliced(model.shape(), options.degrees.tensor), share, /*value_bytes=*/1);
+  const bool stays = options.keeps_whole_weights || share.stages.size() > 1;
+  const std::int64_t gathered = stays ? whole.all : whole.table_gradient / kFloatBytes + 2 * whole.layer;
+  const std::int64_t elements = whole.all / options.frozen_shards + (options.frozen_shards > 1 ? gathered : 0);
+  return static_cast<std::int64_t>(static_cast<double>(options.frozen_bytes) * static_cast<double>(elements) /
+                                   static_cast<double>(model.num_parameters()));
+}
+
+MemoryPlan plan_rank(const Model& model, const RankShare& share, const MemoryPlanOptions& options) {
+  const ModelParallelDegrees& degrees = options.degrees;
+  const ModelShape shape = sliced(model.shape(), degrees.tensor);
+  const bool has_adapter = options.frozen_parameters > 0;
+  const std::int64_t trained = kFloatBytes * (has_adapter ? model.num_parameters() - options.frozen_parameters
+                                                          : share.matrices / options.shards + share.replicated);
+  const std::int64_t tokens = num_tokens(options.local_batch_size, options.seq_len) / degrees.context;
+  const std::int64_t validation_tokens = num_tokens(options.validation_rows, options.seq_len) / degrees.context;
   const auto value_bytes = static_cast<std::int64_t>(c10::elementSize(options.compute_dtype));
 
   MemoryPlan plan;
   plan.program = kProgram;
   const MuonBytes muon = options.uses_muon ? muon_bytes(model, options) : MuonBytes();
-  plan.optimizer = trained * options.optimizer_slots - muon.matrices / options.shards;
-  const std::int64_t weights = trained + options.frozen_bytes, saved = trained + plan.optimizer;
+  const std::int64_t muon_here = has_adapter ? muon.matrices : muon.matrices / shape.layers * share.layers / degrees.tensor;
+  plan.optimizer = trained * options.optimizer_slots - muon_here / options.shards;
+  const std::int64_t weights = trained + frozen_on_rank(model, share, options), saved = trained + plan.optimizer;
   plan.checkpoint = options.saves_copies ? saved : 0;
 
-  const std::int64_t recomputed =
-      options.recompute_every > 0 ? (shape.layers + options.recompute_every - 1) / options.recompute_every : 0;
-  const std::int64_t kept = (shape.layers - recomputed) * kept_by_layer(shape) + recomputed * shape.dim + 2 * shape.dim;
-  plan.activations = tokens * kept * value_bytes;
-  const std::int64_t in_layer = (recomputed > 0 ? kept_by_layer(shape) * value_bytes : 0) + passing_by_layer(shape, value_bytes);
-  plan.buffers = std::max(tokens * in_layer, loss_buffers(shape, tokens, value_bytes));
+  const std::int64_t head = has_adapter || share.tables == 0 ? 0 : shape.vocab_size * shape.dim * kFloatBytes;
+  const std::int64_t kept = kept_on_rank(model.shape(), degrees) * value_bytes;
+  plan.activations = activations_on_rank(model.shape(), share, options, tokens * value_bytes, head);
+  const std::int64_t in_layer = (options.recompute_every > 0 ? kept : 0) + passing_by_layer(shape, value_bytes);
+  plan.buffers = std::max(tokens * in_layer, share.has_head ? loss_buffers(shape, tokens, value_bytes) : 0);
 
   const std::int64_t passes = plan.activations + plan.buffers;
-  const std::int64_t head = options.frozen_parameters == 0 ? shape.vocab_size * shape.dim * kFloatBytes : 0;
   const std::vector<Moment> moments =
       options.shards == 1 ? plain_backward(options, head, trained, passes)
-                          : shared_backward(whole_matrices(model, options, value_bytes), options, shape.tied, trained, passes);
+                          : shared_backward(whole_matrices(shape, share, value_bytes), options, shape.tied, trained, passes);
   plan.buffers = std::max(plan.buffers, muon.buffers);
   std::int64_t training = trained + muon.buffers, borrowed = 0;  // the optimizer's step has all gradients
   for (const Moment& moment : moments) {
@@ -173,7 +227,7 @@ MemoryPlan plan_memory(const Model& model, const MemoryPlanOptions& options) {
   plan.weights = weights + borrowed;
 
   // Validation finds the gradients of the step before, and keeps the values of one layer at a time.
-  const std::int64_t layer = kept_by_layer(shape) * value_bytes + widened_factors(shape, value_bytes);
+  const std::int64_t layer = kept + widened_factors(shape, value_bytes);
   const std::int64_t validation =
       trained + borrowed + std::max(validation_tokens * layer, loss_buffers(shape, validation_tokens, value_bytes));
   // Resuming reads a checkpoint before there are gradients.
@@ -183,27 +237,44 @@ MemoryPlan plan_memory(const Model& model, const MemoryPlanOptions& options) {
   return plan;
 }
 
+}  // namespace
+
+MemoryPlan plan_memory(const Model& model, const MemoryPlanOptions& options) {
+  MemoryPlan largest;
+  for (const RankShare& share : rank_shares(model, options.degrees, options.pipeline)) {
+    const MemoryPlan plan = plan_rank(model, share, options);
+    largest = plan.peak > largest.peak ? plan : largest;
+  }
+  return largest;
+}
+
 MemoryPlanOptions memory_plan_options(const TrainConfig& config, const Model& model, int ranks, at::Device device) {
   const bool is_adam = config.optimizer.name != "SGD";
   std::int64_t frozen = 0, frozen_bytes = 0;
   for (const Parameter& parameter : model.parameters()) {
     if (!parameter.is_trained()) {
       frozen += parameter.numel();
-      frozen_bytes += static_cast<std::int64_t>(parameter.tensor.nbytes());
+      frozen_bytes +=
+          static_cast<std::int64_t>((parameter.host.tensor.defined() ? parameter.host : parameter.weight()).tensor.nbytes());
     }
   }
   const bool has_trained = frozen < model.num_parameters();  // else these are shapes, or not made trainable yet
   const bool has_adapter = has_trained && frozen > 0;        // which every rank has whole
   const DataParallelDegrees degrees = data_parallel_degrees(config.parallelism, ranks);
+  const ModelParallelDegrees model_degrees = model_parallel_degrees(config.parallelism);
+  check_parallelism(model, model_degrees, parallel_options(config).pipeline);
+  const int shards = degrees.shard > 1 ? degrees.shard * model_degrees.context : 1;
+  const std::int64_t microbatches = config.training.global_batch_size / (config.training.local_batch_size * degrees.size());
+  const bool has_pipeline = model_degrees.pipeline > 1;
   return {.frozen_parameters = has_trained ? frozen : 0,
           .frozen_bytes = has_trained ? frozen_bytes : 0,
           .local_batch_size = config.training.local_batch_size,
           .seq_len = config.training.seq_len,
-          .accumulates = config.training.global_batch_size > config.training.local_batch_size * ranks,
-          .replicas = has_adapter ? ranks : degrees.replicate,
-          .shards = has_adapter ? 1 : degrees.shard,
-          .keeps_whole_weights = config.parallelism.fsdp_reshard_after_forward == "never",
-          .keeps_whole_gradients = config.training.accumulate_unsharded,
+          .accumulates = config.training.global_batch_size > config.training.local_batch_size * degrees.size() || has_pipeline,
+          .replicas = has_adapter ? ranks : degrees.size() * model_degrees.context / shards,
+          .shards = has_adapter ? 1 : shards,
+          .keeps_whole_weights = config.parallelism.fsdp_reshard_after_forward == "never" || has_pipeline,
+          .keeps_whole_gradients = config.training.accumulate_unsharded || has_pipeline,
           .compute_dtype = model.compute_dtype(),
           .recompute_every = recompute_every(config.activation_checkpoint),
           .optimizer_slots = (is_adam                         ? 2
@@ -213,7 +284,11 @@ MemoryPlanOptions memory_plan_options(const TrainConfig& config, const Model& mo
           .validation_rows = config.validation.enable ? config.validation.local_batch_size : 0,
           .saves = device.is_cpu() && config.checkpoint.enable,
           .saves_copies = device.is_cpu() && config.checkpoint.enable && config.checkpoint.async_mode == "async",
-          .uses_muon = config.optimizer.name == "Muon"};
+          .uses_muon = config.optimizer.name == "Muon",
+          .degrees = model_degrees,
+          .pipeline = parallel_options(config).pipeline,
+          .microbatches = std::max<std::int64_t>(microbatches, 1),
+          .frozen_shards = shards_frozen_weights(config, device) ? shards : 0};
 }
 
 std::string to_line(const MemoryPlan& plan) {

@@ -2,6 +2,8 @@
 // allocated, and set beside the measured peak afterwards.
 #pragma once
 
+#include "rhea/parallel/layout.h"
+
 #include <c10/core/Device.h>
 #include <c10/core/ScalarType.h>
 
@@ -42,8 +44,13 @@ struct MemoryPlanOptions {
   bool saves = false;                // checkpoints, which are also resumed from
   bool saves_copies = false;         // in the same memory, so that training goes on meanwhile
   bool uses_muon = false;            // which keeps one slot less for its matrices, and needs buffers for the largest
+  ModelParallelDegrees degrees = {};
+  PipelineOptions pipeline = {};
+  std::int64_t microbatches = 1;  // of a step; matters with a pipeline
+  int frozen_shards = 0;          // FSDP ranks that share the frozen weights of a slice; 0: every rank has all frozen weights
 };
 
+// With a pipeline, of the rank that needs the most.
 MemoryPlan plan_memory(const Model& model, const MemoryPlanOptions& options);
 
 // What the configuration means for it on one of so many ranks.

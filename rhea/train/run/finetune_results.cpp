@@ -1,31 +1,43 @@
 #include "rhea/train/run/finetune_results.h"
 
 #include "rhea/config/finetune_config.h"
+#include "rhea/core/files.h"
 #include "rhea/distributed/world.h"
+#include "rhea/parallel/frozen_weights.h"
+#include "rhea/parallel/full_weights.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/train/answers.h"
 #include "rhea/train/evaluation/evaluator.h"
 #include "rhea/train/finetuned_model.h"
 #include "rhea/train/run/bookkeeping.h"
 
+#include <ATen/ops/from_file.h>
+
+#include <algorithm>
 #include <cstdio>
 
 namespace rhea {
 namespace {
 
-// All-gathers one parameter at a time, in fp32, into a CPU model on rank 0. gather_weights() would round to the compute dtype.
+// Returns a copy whose memory is a file, so that the kernel can page it out.
+at::Tensor spill(const at::Tensor& tensor, const std::filesystem::path& path) {
+  const at::Tensor values = tensor.cpu().contiguous();
+  write_file(path, {static_cast<const char*>(values.const_data_ptr()), values.nbytes()});
+  const at::Tensor mapped = at::from_file(path.string(), /*shared=*/false, values.numel(), values.options());
+  std::filesystem::remove(path);
+  return mapped.view(values.sizes());
+}
+
+// All-gathers one parameter at a time, in fp32, into a file-backed model on rank 0, whose memory it need not fit into.
+// gather_weights() would round to the compute dtype.
 std::unique_ptr<Model> gather_master_weights(const RunContext& run, const Pretrained& base) {
+  const Model& model = run.state.model;
+  const std::filesystem::path scratch = std::filesystem::path(run.config.job.dump_folder) / "gathered.tmp";
   auto full = build_model(base, run.config.training.seq_len);
   for (std::size_t i = 0; i < full->parameters().size(); ++i) {
-    const Parameter& parameter = run.state.model.parameters()[i];
-    at::Tensor values = parameter.kept().detach();
-    if (parameter.is_sharded()) {
-      values = values.new_empty(parameter.shape);
-      values.narrow(0, parameter.first_row, parameter.shard.size(0)).copy_(parameter.shard.detach());
-      run.layout.shards->all_gather({values}).wait();
-    }
+    const at::Tensor values = gather_parameter(model, model.parameters()[i], run.layout);
     if (run.world.rank() == 0) {
-      full->parameters()[i].tensor = values.cpu();
+      full->parameters()[i].tensor = values.dim() > 1 ? spill(values, scratch) : values.cpu();
     }
   }
   return full;
@@ -42,8 +54,10 @@ void write_results(RunContext& run, const FinetuneConfig& config, const Pretrain
     return;
   }
   std::unique_ptr<Model> gathered;
-  if (run.layout.shards != nullptr && config.adapter.kind == "none") {
+  if (run.layout.is_sharded() && config.adapter.kind == "none") {
     gathered = gather_master_weights(run, base);
+  } else if (!run.evaluator && std::ranges::any_of(run.state.model.parameters(), is_frozen_shard)) {
+    run.layout.full_weights->gather(run.layout, at::kCPU);  // the base may not fit on one device
   } else {
     gather_weights(run.layout);  // rank 0 then generates without collectives
   }

@@ -1,6 +1,9 @@
 #include "rhea/train/run/prepare_model.h"
 
 #include "rhea/config/finetune_config.h"
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/parallel/frozen_weights.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/train/build.h"
@@ -8,18 +11,35 @@
 #include "rhea/train/memory/memory_check.h"
 #include "rhea/train/run/chat_tokens.h"
 
+#include <algorithm>
+
 namespace rhea {
 namespace {
 
 // Applies all that precedes the weights. `ranks` are the arguments that tell parallelize() the process groups.
 template <class... Ranks>
 PreparedModel configure_model(Model& model, const TrainConfig& config, at::Device device, const Ranks&... ranks) {
+  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
+  if (config.parallelism.frozen_weights != "auto" && (finetune == nullptr || finetune->adapter.kind == "none")) {
+    log_warning("parallelism.frozen_weights has no effect: this run trains all weights");
+  }
   model.set_recompute_every(recompute_every(config.activation_checkpoint));
   return {.precision = MixedPrecision(config.training.mixed_precision_param, model, device),
           .layout = parallelize(model, ranks..., parallel_options(config))};
 }
 
 }  // namespace
+
+void check_adapter_layout(const Model& model, const FinetuneConfig& config) {
+  const ParallelismConfig& parallelism = config.parallelism;
+  if (config.adapter.kind != "none" && config.adapter.dropout > 0 && parallelism.model_parallel_size() > 1) {
+    fail_usage("adapter.dropout cannot be used with tensor, pipeline or context parallelism: set it to 0");
+  }
+  const auto has_dora = [](const Linear& linear) { return linear.addition && linear.addition->magnitude; };
+  if (parallelism.tensor_parallel_degree > 1 && std::ranges::any_of(model.linears(), has_dora)) {
+    fail_usage("DoRA cannot be used with parallelism.tensor_parallel_degree > 1: it needs the norms of full weight rows");
+  }
+}
 
 PreparedModel prepare_model(Model& model, const TrainConfig& config, const World& world, const Mesh& mesh) {
   PreparedModel prepared = configure_model(model, config, world.device(), world, mesh);
@@ -36,16 +56,23 @@ PreparedModel prepare_model(Model& model, const TrainConfig& config, const World
 PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const World& world, const Mesh& mesh,
                             const Pretrained& base, const Provenance& plan) {
   PreparedModel prepared = configure_model(model, config, world.device(), world, mesh);
-  load_weights(model, base, world.device());
+  // Ranks that keep only shards take them from the mapped file, so the full model is never on a device.
+  const bool is_full = config.adapter.kind == "none";
+  const bool keeps_shards = prepared.layout.is_sharded() && (is_full || shards_frozen_weights(config, world.device()));
+  load_weights(model, base, keeps_shards ? at::kCPU : world.device());
   load_adapter(model, base);  // an existing adapter is trained further
   check_memory(config, model, world);
   const auto seed = static_cast<std::uint64_t>(config.debug.seed);
-  if (config.adapter.kind == "none") {
+  if (is_full) {
     train_tokens(model, base, plan.trained_tokens);  // for their initialization; the next call merges them
     make_trainable(model, config.adapter, seed);
   } else {
     make_trainable(model, config.adapter, seed);  // freezes all existing parameters
     train_tokens(model, base, plan.trained_tokens);
+  }
+  check_adapter_layout(model, config);
+  if (keeps_shards) {
+    move_shards(model, world.device());
   }
   return prepared;
 }

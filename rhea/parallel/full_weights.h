@@ -1,0 +1,34 @@
+// The full model on every rank for a while, to generate with it or to export it.
+#pragma once
+
+#include "rhea/models/model.h"
+#include "rhea/parallel/layout.h"
+
+#include <utility>
+#include <vector>
+
+namespace rhea {
+
+// Returns all of a trained parameter, in fp32. All ranks call it.
+at::Tensor gather_parameter(const Model& model, const Parameter& parameter, const Layout& layout);
+
+// Between gather() and release() the model runs as in one process, without its hooks.
+class FullWeights {
+ public:
+  explicit FullWeights(Model& model) : model_(model) {}
+  void gather(const Layout& layout) { gather(layout, model_.device()); }
+  void gather(const Layout& layout, at::Device device);
+  void release();
+  bool has_frozen_shards() const;
+
+ private:
+  void suspend_hooks();
+
+  Model& model_;
+  bool is_gathered_ = false;
+  std::vector<std::pair<Parameter*, at::Tensor>> local_tensors_;
+  std::vector<Model::Hooks> hooks_;
+  std::vector<int> slices_;  // of the linear layers
+};
+
+}  // namespace rhea

@@ -1,0 +1,21 @@
+// The bookkeeping of a step that training and validation share.
+#pragma once
+
+#include "rhea/train/gradients.h"
+
+#include <span>
+#include <vector>
+
+namespace rhea {
+
+// Returns this rank's tokens and items, with a loss and metrics of zero.
+StepLosses count_step(const Objective& objective, std::span<const Microbatch> microbatches, at::Device device);
+
+// Returns the microbatches that have items on any rank, by count_items(). All ranks skip the others.
+std::vector<const Microbatch*> with_items(std::span<const Microbatch> microbatches, std::span<const std::int64_t> items);
+
+// Of ranks that worked on the same microbatches, leaves the sums and counts with one and zeros with the others, so that they can
+// be added over all ranks. computed_tokens is shared evenly, for throughput per rank.
+void report_once(StepLosses& losses, const Layout& layout);
+
+}  // namespace rhea
