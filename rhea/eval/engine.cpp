@@ -33,7 +33,7 @@ std::int64_t cache_capacity(const Model& model, const EngineOptions& options) {
 std::int64_t cache_bytes_per_token(const Model& model) {
   const ModelShape& shape = model.shape();
   const auto element = static_cast<std::int64_t>(at::elementSize(model.compute_dtype()));
-  return (2 * shape.layers * shape.kv_heads * shape.head_dim + shape.dim) * element;
+  return (2 * shape.kv_width.value_or(0) + shape.dim) * element;
 }
 
 class Engine::Scheduler {
@@ -129,19 +129,23 @@ class Engine::Scheduler {
     while (!sequence.is_computed()) {
       const std::size_t position = sequence.slots.size();
       const std::int32_t token = sequence.tokens[position];
-      if (prefixes_.reuse(sequence.slots, token)) {
+      // A recurrent state cannot be rebuilt from cached slots, so each path begins with a key that no other has.
+      const std::int32_t key = position == 0 && model_.shape().is_recurrent ? unshared_key() : token;
+      if (prefixes_.reuse(sequence.slots, key)) {
         sequence.completion.cached_tokens += !sequence.was_preempted && position < sequence.request.prompt.size() ? 1 : 0;
         continue;
       }
       if (std::ssize(pass.tokens) == options_.step_tokens || !free_a_slot(index)) {
         return;
       }
-      prefixes_.insert(sequence.slots, token);
+      prefixes_.insert(sequence.slots, key);
       pass.tokens.push_back(token);
       pass.positions.push_back(static_cast<std::int32_t>(position));
       pass.sequence_ids.push_back(index);
     }
   }
+
+  std::int32_t unshared_key() { return -1 - static_cast<std::int32_t>(unshared_paths_++ % (1 << 30)); }
 
   // Preempts requests that are newer than `index`, which this step has not scheduled yet.
   bool free_a_slot(std::int32_t index) {
@@ -269,7 +273,7 @@ class Engine::Scheduler {
         sequence.request.on_finish(std::move(sequence.completion));
       }
     }
-    prefixes_.limit_idle(options_.idle_tokens);
+    prefixes_.limit_idle(model_.shape().is_recurrent ? 0 : options_.idle_tokens);
   }
 
   Model& model_;
@@ -281,7 +285,7 @@ class Engine::Scheduler {
   std::deque<Sequence> waiting_;
   std::vector<Sequence> running_;  // oldest first
   RequestId last_id_ = 0;
-  std::int64_t computed_tokens_ = 0, preemptions_ = 0;
+  std::int64_t computed_tokens_ = 0, preemptions_ = 0, unshared_paths_ = 0;
 };
 
 Engine::Engine(Model& model, const EngineOptions& options) : scheduler_(std::make_unique<Scheduler>(model, options)) {}

@@ -27,11 +27,13 @@ void check(std::span<const std::int32_t> prompt, std::int64_t positions) {
   }
 }
 
-// Goes back to where the prompt begins to differ; its last token is read again in any case, for what follows it.
-void keep_common_prefix(TokenCache& cache, std::span<const std::int32_t> prompt) {
+// Goes back to where the prompt begins to differ; its last token is read again in any case, for what follows it. A recurrent
+// model can go back only to the start.
+void keep_common_prefix(TokenCache& cache, std::span<const std::int32_t> prompt, bool is_recurrent) {
   const auto limit = std::min(cache.tokens.size(), prompt.size() - 1);
   const auto differs = std::mismatch(prompt.begin(), prompt.begin() + static_cast<std::ptrdiff_t>(limit), cache.tokens.begin());
-  cache.tokens.resize(static_cast<std::size_t>(differs.first - prompt.begin()));
+  const auto common = static_cast<std::size_t>(differs.first - prompt.begin());
+  cache.tokens.resize(is_recurrent && common < cache.tokens.size() ? 0 : common);
   cache.values.length = static_cast<std::int64_t>(cache.tokens.size());
 }
 
@@ -54,7 +56,7 @@ std::vector<std::int32_t> generate(Model& model, std::span<const std::int32_t> p
   check(prompt, positions);
   TokenCache own_cache;
   TokenCache& seen = cache != nullptr ? *cache : own_cache;
-  keep_common_prefix(seen, prompt);
+  keep_common_prefix(seen, prompt, model.shape().is_recurrent);
 
   std::vector<std::int32_t> generated;
   std::span<const std::int32_t> next = prompt.subspan(seen.tokens.size());

@@ -88,6 +88,23 @@ const Sizes<DecoderArgs>& llama_sizes() {
   return sizes;
 }
 
+// Qwen3-MoE's layer: QK-norm, and the chosen experts' probabilities rescaled.
+DecoderArgs mixture_of_experts(DecoderArgs args, std::int64_t hidden_dim, std::int64_t experts, std::int64_t top_k) {
+  args.hidden_dim = hidden_dim;
+  args.qk_norm = QkNorm::kEachHead;
+  args.kinds[0].rope->scaling = {};
+  args.moe = {.experts = experts, .top_k = top_k, .normalize = true, .balance_coefficient = 0.01};
+  return args;
+}
+
+const Sizes<DecoderArgs>& moe_sizes() {
+  static const Sizes<DecoderArgs> sizes = {
+      {"debugmodel", mixture_of_experts(debug(6), 256, 8, 2)},
+      {"debugmodel_tiny", mixture_of_experts(debug_tiny(), 32, 8, 2)},
+  };
+  return sizes;
+}
+
 const Sizes<Gpt2Args>& gpt2_sizes() {
   static const Sizes<Gpt2Args> sizes = {
       {"debugmodel", {.dim = 128, .layers = 4, .heads = 4, .vocab_size = 2048}},
@@ -123,10 +140,10 @@ Args args_of(const Sizes<Args>& sizes, const ModelOptions& options) {
   return args;
 }
 
-DecoderArgs llama_args(const ModelOptions& options) {
-  DecoderArgs args = args_of(llama_sizes(), options);
+DecoderArgs decoder_args_of(const Sizes<DecoderArgs>& sizes, const ModelOptions& options) {
+  DecoderArgs args = args_of(sizes, options);
   args.depth_init = options.depth_init;
-  args.qk_norm = options.qk_norm ? QkNorm::kEachHead : QkNorm::kNone;
+  args.qk_norm = options.qk_norm ? QkNorm::kEachHead : args.qk_norm;
   args.tied = options.tied.value_or(args.tied);
   return args;
 }
@@ -152,7 +169,10 @@ std::unique_ptr<Model> build_model(const ModelArgs& args) {
 
 ModelArgs model_args(const ModelOptions& options) {
   if (options.family == "llama3") {
-    return llama_args(options);
+    return decoder_args_of(llama_sizes(), options);
+  }
+  if (options.family == "qwen3_moe") {
+    return decoder_args_of(moe_sizes(), options);
   }
   if (options.family == "gpt2") {
     return gpt2_args(options);
@@ -164,11 +184,11 @@ ModelArgs model_args(const ModelOptions& options) {
 }
 
 std::vector<std::string> model_families() {
-  return {"llama3", "gpt2"};
+  return {"llama3", "gpt2", "qwen3_moe"};
 }
 
 std::vector<std::string> model_sizes(const std::string& family) {
-  return family == "gpt2" ? names_of(gpt2_sizes()) : names_of(llama_sizes());
+  return family == "gpt2" ? names_of(gpt2_sizes()) : names_of(family == "qwen3_moe" ? moe_sizes() : llama_sizes());
 }
 
 }  // namespace rhea

@@ -1,11 +1,10 @@
 #include "rhea/models/decoder.h"
 
-#include "rhea/core/error.h"
-#include "rhea/ops/activation.h"
-#include "rhea/ops/norm.h"
+#include "rhea/models/blocks/block.h"
+#include "rhea/models/blocks/handover.h"
+#include "rhea/models/blocks/per_layer_embedding.h"
 
 #include <ATen/TensorOperators.h>
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <bit>
@@ -14,36 +13,49 @@
 namespace rhea {
 namespace {
 
-// torchtitan cuts these at the absolute +-2, a hundred standard deviations: a plain normal in all but name.
-constexpr double kLinearStd = 0.02;
-
-ModelShape shape_of(const DecoderArgs& args) {
-  return {.dim = args.dim,
-          .layers = args.layers,
-          .heads = args.heads,
-          .kv_heads = args.kv_heads,
-          .head_dim = args.head_dim,
-          .hidden_dim = args.hidden_dim,
-          .vocab_size = args.vocab_size,
-          .max_seq_len = args.max_seq_len,
-          .tied = args.tied,
-          .gated = true,
-          .qk_norm = args.qk_norm != QkNorm::kNone};
-}
-
-void check(const DecoderArgs& args) {
-  if (args.head_dim < 2 || args.head_dim % 2 != 0) {
-    fail_usage("RoPE requires an even head_dim, got {}", args.head_dim);
-  }
-  if (args.heads % args.kv_heads != 0) {
-    fail_usage("the number of heads ({}) must be a multiple of the number of key-value heads ({})", args.heads, args.kv_heads);
+DecoderBlock build_mixer(const LayerBuilder& builder) {
+  switch (builder.kind().mixer) {
+    case Mixer::kShortConv: return build_short_conv(builder);
+    case Mixer::kDeltaNet: return build_delta_net(builder);
+    default: return build_attention(builder);
   }
 }
+
+DecoderBlock build_feed_forward(const LayerBuilder& builder) {
+  return builder.args().moe.experts > 0 ? build_moe(builder) : build_mlp(builder);
+}
+
+// A block with the norms around it.
+struct ResidualBranch {
+  ResidualBranch(const LayerBuilder& builder, const std::string& name, DecoderBlock (*build)(const LayerBuilder&))
+      : norm_before(builder.norm(name + "_norm", builder.args().dim, builder.args().norm_before)),
+        block(build(builder)),
+        norm_after(builder.norm(name + "_norm_after", builder.args().dim, builder.args().norm_after)) {}
+
+  RmsNorm norm_before;
+  DecoderBlock block;
+  RmsNorm norm_after;
+};
 
 }  // namespace
 
-Decoder::Decoder(const DecoderArgs& args) : Model(shape_of(args)), args_(args), rope_(args.kinds.size()) {
-  check(args);
+struct Decoder::Layer {
+  explicit Layer(const LayerBuilder& builder)
+      : mixer(builder, "attention", build_mixer), feed_forward(builder, "ffn", build_feed_forward) {
+    if (builder.args().per_layer_dim > 0) {
+      per_layer.emplace(builder);
+    }
+    if (builder.args().layer_scale) {
+      scale = &builder.parameter("output_scale.weight", {1}, Initializer::ones());
+    }
+  }
+
+  ResidualBranch mixer, feed_forward;
+  std::optional<PerLayerEmbedding> per_layer;
+  const Parameter* scale = nullptr;
+};
+
+Decoder::Decoder(const DecoderArgs& args) : Model(decoder_shape(args)), args_(args), rope_(args.kinds.size()) {
   // The head's std is dim^-1/2, cut at three of them. A tied table is initialized as a head: N(0, 1) would make logits of std
   // sqrt(dim).
   const auto head_init = Initializer::truncated_normal(1.0 / std::sqrt(static_cast<double>(args.dim)), 3.0);
@@ -52,11 +64,12 @@ Decoder::Decoder(const DecoderArgs& args) : Model(shape_of(args)), args_(args), 
       &add_parameter("tok_embeddings.weight", {args.vocab_size, args.dim}, args.tied ? head_init : Initializer::normal(1.0));
   for (std::int64_t i = 0; i < args.layers; ++i) {
     begin_unit(i + 1);
-    layers_.push_back(build_layer(i));
+    layers_.push_back(std::make_shared<const Layer>(LayerBuilder(*this, i)));
   }
   begin_unit(args.layers + 1);
   norm_ = &add_parameter("norm.weight", {args.dim}, Initializer::ones());
   output_ = args.tied ? tok_embeddings_ : &add_parameter("output.weight", {args.vocab_size, args.dim}, head_init);
+  output_->logit_softcap = args.logit_softcap;
   begin_unit(std::nullopt);
 }
 
@@ -64,44 +77,22 @@ std::string Decoder::why_unsupported(Parallelism kind) const {
   if (typeid(*this) != typeid(Decoder)) {
     return Model::why_unsupported(kind);
   }
-  return kind == Parallelism::kTensor && args_.qk_norm == QkNorm::kWhole ? "it normalizes queries and keys over all heads" : "";
-}
-
-Decoder::Layer Decoder::build_layer(std::int64_t index) {
-  const std::int64_t dim = args_.dim, hidden = args_.hidden_dim;
-  const std::int64_t q_dim = args_.heads * args_.head_dim, kv_dim = args_.kv_heads * args_.head_dim;
-  const auto depth = static_cast<double>(args_.depth_init ? index + 1 : args_.layers);
-  const auto inner = Initializer::normal(kLinearStd);
-  const auto residual = Initializer::normal(kLinearStd / std::sqrt(2.0 * depth));
-  const std::string prefix = fmt::format("layers.{}.", index);
-  const auto norm = [&](bool exists, const char* name, std::int64_t size) {
-    return exists ? &add_parameter(prefix + name + ".weight", {size}, Initializer::ones()) : nullptr;
-  };
-  const auto linear = [&](const char* name, TensorSplit split, std::int64_t out, std::int64_t in, Initializer init,
-                          bool has_bias) {
-    Linear& added = add_linear(prefix + name, out, in, init, has_bias);
-    added.split = split;
-    return &added;
-  };
-  const bool has_qk_norm = args_.qk_norm != QkNorm::kNone, is_whole = args_.qk_norm == QkNorm::kWhole;
-
-  Layer layer{};
-  layer.rope = args_.kind_of_layer.empty() ? 0 : args_.kind_of_layer.at(static_cast<std::size_t>(index));
-  layer.kind = &args_.kinds.at(layer.rope);
-  layer.attention_norm = norm(args_.norm_before, "attention_norm", dim);
-  layer.wq = linear("attention.wq", TensorSplit::kColumnwise, q_dim, dim, inner, args_.qkv_bias);
-  layer.wk = linear("attention.wk", TensorSplit::kColumnwise, kv_dim, dim, inner, args_.qkv_bias);
-  layer.wv = linear("attention.wv", TensorSplit::kColumnwise, kv_dim, dim, inner, args_.qkv_bias);
-  layer.wo = linear("attention.wo", TensorSplit::kRowwise, dim, q_dim, residual, args_.attention_out_bias);
-  layer.q_norm = norm(has_qk_norm, "attention.q_norm", is_whole ? q_dim : args_.head_dim);
-  layer.k_norm = norm(has_qk_norm, "attention.k_norm", is_whole ? kv_dim : args_.head_dim);
-  layer.attention_norm_after = norm(args_.norm_after, "attention_norm_after", dim);
-  layer.ffn_norm = norm(args_.norm_before, "ffn_norm", dim);
-  layer.w1 = linear("feed_forward.w1", TensorSplit::kColumnwise, hidden, dim, inner, args_.feed_forward_bias);
-  layer.w2 = linear("feed_forward.w2", TensorSplit::kRowwise, dim, hidden, residual, args_.feed_forward_bias);
-  layer.w3 = linear("feed_forward.w3", TensorSplit::kColumnwise, hidden, dim, residual, args_.feed_forward_bias);
-  layer.ffn_norm_after = norm(args_.norm_after, "ffn_norm_after", dim);
-  return layer;
+  if (shape().is_recurrent && kind != Parallelism::kPipeline) {
+    return "it has recurrent layers";
+  }
+  if (args_.moe.experts > 0) {
+    return "it is a mixture of experts";
+  }
+  if (args_.per_layer_dim > 0 || std::ranges::any_of(args_.kinds, &LayerKind::shares_kv)) {
+    return "its layers share embeddings or keys and values";
+  }
+  if (kind != Parallelism::kTensor) {
+    return "";
+  }
+  if (args_.logit_softcap > 0 || std::ranges::any_of(args_.kinds, [](const LayerKind& layer) { return layer.kv_heads > 0; })) {
+    return "it caps its logits or has different heads in different layers";
+  }
+  return args_.qk_norm == QkNorm::kWhole ? "it normalizes queries and keys over all heads" : "";
 }
 
 // Grown as texts need them: published models allow 131,072 positions and more.
@@ -109,12 +100,13 @@ void Decoder::extend_rope_tables(std::int64_t positions) {
   constexpr std::int64_t kFirst = 8192;
   for (std::size_t i = 0; i < rope_.size(); ++i) {
     RopeTables& tables = rope_[i];
-    if (!args_.kinds[i].rope || (tables.cos.defined() && tables.cos.size(0) >= positions && tables.cos.device() == device())) {
+    const LayerKind& kind = args_.kinds[i];
+    if (!kind.rope || (tables.cos.defined() && tables.cos.size(0) >= positions && tables.cos.device() == device())) {
       continue;
     }
     const auto capacity = static_cast<std::int64_t>(std::bit_ceil(static_cast<std::uint64_t>(std::max(positions, kFirst))));
     const auto [cos, sin] =
-        ops::rope_tables(args_.head_dim, std::min(capacity, args_.max_seq_len), *args_.kinds[i].rope, args_.max_seq_len);
+        ops::rope_tables(args_.head_dim_of(kind), std::min(capacity, args_.max_seq_len), *kind.rope, args_.max_seq_len);
     tables = {cos.to(device()), sin.to(device())};
   }
 }
@@ -133,52 +125,27 @@ ops::TiedEmbedding Decoder::embed(const at::Tensor& tokens, const Context& /*con
   return embedding;
 }
 
-// x itself where there is no norm.
-ops::Recomputable Decoder::norm(const Parameter* weight, const at::Tensor& x) const {
-  if (weight == nullptr) {
-    return x;
-  }
-  const at::Tensor& w = weight->tensor;
-  return ops::rms_norm(x, args_.norm_offset == 0 ? w : w + args_.norm_offset, args_.norm_eps);
-}
-
 at::Tensor Decoder::run_layer(std::int64_t index, const at::Tensor& x, const Context& context) {
-  const Layer& layer = layers_[index];
-  const Block mixer = [&](const ops::Recomputable& input) { return attention(index, input, context); };
-  const Block mlp = [&](const ops::Recomputable& input) { return feed_forward(layer, input); };
-  const at::Tensor attended = norm(layer.attention_norm_after, run_block(norm(layer.attention_norm, x), context, mixer));
-  const at::Tensor h = needed_tokens(index, x + attended, context);
-  return h + norm(layer.ffn_norm_after, run_block(norm(layer.ffn_norm, h), context, mlp)).tensor;
-}
-
-at::Tensor Decoder::attention(std::int64_t index, const ops::Recomputable& x, const Context& context) const {
-  const Layer& layer = layers_[index];
-  const auto in_heads = [this](const at::Tensor& all) { return all.unflatten(-1, {-1, args_.head_dim}); };
-  // Queries or keys [batch, seq, heads, head_dim].
-  const auto project = [&](const Linear& linear, const Parameter* weight) {
-    const at::Tensor all = linear(x);
-    const at::Tensor normed = args_.qk_norm == QkNorm::kWhole ? in_heads(norm(weight, all)) : norm(weight, in_heads(all)).tensor;
-    if (!layer.kind->rope) {
-      return normed;
-    }
-    const RopeTables& tables = rope_[layer.rope];
-    if (context.positions.defined()) {
-      return ops::rotary_embedding_at(normed, tables.cos, tables.sin, context.positions, args_.rope_layout);
-    }
-    return ops::rotary_embedding(normed, tables.cos, tables.sin, context.document_starts, context.first_position(),
-                                 args_.rope_layout);
+  const auto add_branch = [&](const at::Tensor& input, const ResidualBranch& branch) {
+    const Block block = [&](const ops::Recomputable& normed) { return branch.block(normed, context); };
+    return input.add(branch.norm_after(run_block(branch.norm_before(input), context, block)).tensor, args_.residual_scale);
   };
-  at::Tensor query = project(*layer.wq, layer.q_norm);
-  const at::Tensor key = project(*layer.wk, layer.k_norm), value = in_heads((*layer.wv)(x));
-  if (args_.attention_scale != 0) {
-    query = query * (args_.attention_scale * std::sqrt(static_cast<double>(args_.head_dim)));
+  const Layer& layer = *layers_[index];
+  at::Tensor h = needed_tokens(index, add_branch(x, layer.mixer), context);
+  h = add_branch(h, layer.feed_forward);
+  if (layer.per_layer) {
+    h = h + (*layer.per_layer)(h, needed_tokens(index, layer.per_layer->embed(x, context), context));
   }
-  return (*layer.wo)(attend(index, query, key, value, context, layer.kind->window));
+  if (layer.scale != nullptr) {
+    h = h * layer.scale->tensor.to(h.scalar_type());
+  }
+  return context.handover->publish(h);
 }
 
-at::Tensor Decoder::feed_forward(const Layer& layer, const ops::Recomputable& x) const {
-  const at::Tensor gate = (*layer.w1)(x), up = (*layer.w3)(x);
-  return (*layer.w2)(args_.gate == Gate::kSilu ? ops::swiglu(gate, up) : ops::Recomputable(ops::gelu_tanh(gate).tensor * up));
+// The head is linear, so dividing its input divides the logits.
+at::Tensor Decoder::final_norm(const at::Tensor& x) const {
+  const at::Tensor normed = RmsNorm{.weight = norm_, .offset = args_.norm_offset, .eps = args_.norm_eps}(x);
+  return args_.logits_divisor == 1 ? normed : normed / args_.logits_divisor;
 }
 
 }  // namespace rhea

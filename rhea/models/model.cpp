@@ -1,13 +1,16 @@
 #include "rhea/models/model.h"
 
 #include "rhea/core/error.h"
+#include "rhea/models/blocks/handover.h"
 #include "rhea/ops/attention.h"
 #include "rhea/ops/linear.h"
 
+#include <ATen/TensorOperators.h>
 #include <ATen/ops/empty.h>
 #include <c10/core/GradMode.h>
 
 #include <algorithm>
+#include <cmath>
 
 namespace rhea {
 namespace {
@@ -35,6 +38,8 @@ Model::Model(ModelShape shape) : shape_(shape) {
   if (shape_.head_dim == 0) {
     shape_.head_dim = shape_.dim / shape_.heads;
   }
+  shape_.attention_width = shape_.attention_width.value_or(shape_.layers * shape_.heads * shape_.head_dim);
+  shape_.kv_width = shape_.kv_width.value_or(shape_.layers * shape_.kv_heads * shape_.head_dim);
 }
 
 Model::Outputs Model::run(at::Tensor tokens, Context context) {
@@ -49,6 +54,8 @@ Model::Outputs Model::run(at::Tensor tokens, Context context) {
   }
   context.batch = tokens.size(0);
   context.seq = tokens.size(1);
+  context.tokens = tokens;
+  context.handover = std::make_shared<Handover>();
   begin_forward(context);
   ops::Weight head;
   const auto embedding = [&](const at::Tensor& ids) {
@@ -79,7 +86,14 @@ at::Tensor Model::hidden_states_cached(const at::Tensor& tokens, KeyValueCache& 
   const c10::NoGradGuard no_grad;
   cache.keys.resize(shape_.layers);
   cache.values.resize(shape_.layers);
-  const at::Tensor hidden = run(tokens, {.document_starts = {}, .cache = &cache}).hidden_states;
+  Context context{.document_starts = {}, .cache = &cache};
+  cache.states.resize(shape_.is_recurrent ? tokens.size(0) : 0);
+  for (RecurrentState& state : cache.states) {
+    state.advance(cache.length, tokens.size(1));
+    context.recurrent.push_back(
+        {.first = std::ssize(context.recurrent) * tokens.size(1), .tokens = tokens.size(1), .state = &state});
+  }
+  const at::Tensor hidden = run(tokens, context).hidden_states;
   cache.length += tokens.size(1);
   return hidden;
 }
@@ -100,7 +114,9 @@ at::Tensor Model::attend(std::int64_t layer, const at::Tensor& query, const at::
 at::Tensor Model::logits(const at::Tensor& hidden_states) const {
   const at::Tensor hidden = hidden_states.to(at::kFloat), all = ops::linear(hidden, full_head(output_weight().weight()));
   const auto& replaced = output_weight().token_rows;
-  return replaced ? all.index_copy(-1, replaced->ids, hidden.matmul(replaced->values.t())) : all;
+  const at::Tensor uncapped = replaced ? all.index_copy(-1, replaced->ids, hidden.matmul(replaced->values.t())) : all;
+  const double cap = output_weight().logit_softcap;
+  return cap == 0 ? uncapped : (uncapped / cap).tanh() * cap;
 }
 
 at::Tensor Model::loss_sum(const ModelInputs& inputs, const at::Tensor& labels) {
@@ -123,18 +139,19 @@ std::int64_t Model::product_flops_per_token() const {
   std::int64_t flops = 0;
   for (const Parameter& parameter : parameters_) {
     if (&parameter != lookup_table()) {
-      flops += (parameter.is_trained() ? 6 : 4) * parameter.numel();
+      flops +=
+          (parameter.is_trained() ? 6 : 4) * std::llround(static_cast<double>(parameter.numel()) * parameter.active_fraction);
     }
   }
   return flops;
 }
 
 std::int64_t Model::flops_per_token(std::int64_t seq_len) const {
-  return product_flops_per_token() + 12 * shape_.layers * shape_.heads * shape_.head_dim * seq_len;
+  return product_flops_per_token() + 12 * shape_.attention_width.value_or(0) * seq_len;
 }
 
 std::int64_t Model::causal_flops_per_token(std::int64_t seq_len) const {
-  return product_flops_per_token() + 6 * shape_.layers * shape_.heads * shape_.head_dim * seq_len;
+  return product_flops_per_token() + 6 * shape_.attention_width.value_or(0) * seq_len;
 }
 
 void Model::materialize(at::Device device, std::uint64_t seed) {

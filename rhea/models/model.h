@@ -9,6 +9,7 @@
 #include "rhea/models/linear.h"
 #include "rhea/models/paged_kv_cache.h"
 #include "rhea/models/parameter.h"
+#include "rhea/models/recurrent_state.h"
 #include "rhea/ops/embedding.h"
 
 #include <ATen/core/Tensor.h>
@@ -16,6 +17,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -36,9 +38,11 @@ struct ModelInputs {
 };
 
 // Keys and values of the tokens so far, one pair per layer, for generation. To go back to an earlier token, set a smaller length.
+// A recurrent model (ModelShape::is_recurrent) can go back only to 0.
 struct KeyValueCache {
   std::vector<at::Tensor> keys, values;  // each [batch, space for more than length, kv_heads, head_dim]
   std::int64_t length = 0;
+  std::vector<RecurrentState> states = {};  // one for each sequence of the batch
 };
 
 struct ModelShape {
@@ -53,7 +57,22 @@ struct ModelShape {
   bool tied = false;     // the head is the embedding table
   bool gated = false;    // the feed-forward part multiplies two projections (SwiGLU)
   bool qk_norm = false;  // queries and keys are normalised
+  // Some layers carry a state from token to token. Prefixes are then neither shared in training nor cached between requests.
+  bool is_recurrent = false;
+  bool has_auxiliary_loss = false;  // that loss_sum() adds to the gradients: see AuxiliaryLoss
+  // For models whose layers differ. Model fills in the first two from the sizes above where they are unset.
+  std::optional<std::int64_t> attention_width = {};  // heads * head_dim, summed over the attention layers
+  std::optional<std::int64_t> kv_width = {};         // kv_heads * head_dim, summed over the layers with a KV cache
+  std::optional<std::int64_t> kept_by_layer = {};    // values per token that an average layer keeps for backward
 };
+
+// What layers need to add the gradient of a loss of their own, such as load balancing, to that of loss_sum().
+struct AuxiliaryLoss {
+  at::Tensor labeled;        // [batch, seq] bool
+  at::Tensor gradient = {};  // of loss_sum(), a scalar; set when backward begins
+};
+
+class Handover;
 
 enum class Parallelism { kTensor, kPipeline, kContext };
 
@@ -79,8 +98,8 @@ class Model {
   // with positions and sequence_ids. No gradients.
   at::Tensor hidden_states_cached(const ModelInputs& inputs, PagedKvCache& cache, PagedKvCache::Sequences sequences);
 
-  // Returns whether the model follows Context::positions and mixes tokens only in attend(). Ragged batches and prefix sharing
-  // need both.
+  // Returns whether the model follows Context::positions and mixes tokens only in attend() or along Context::recurrent. Ragged
+  // batches and prefix sharing need both.
   virtual bool supports_positions() const { return false; }
 
   // The head [vocab, dim]; the embedding table where tied.
@@ -146,9 +165,18 @@ class Model {
     std::function<at::Tensor(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                              std::int64_t window)>
         attention = {};
-    at::Tensor output_tokens = {};    // [n] int64, ascending: the only hidden states that are needed; undefined: all
-    std::int64_t batch = 0, seq = 0;  // the shape of the pass's tokens
+    at::Tensor output_tokens = {};                 // [n] int64, ascending: the only hidden states that are needed; undefined: all
+    std::int64_t batch = 0, seq = 0;               // the shape of the pass's tokens
+    at::Tensor tokens = {};                        // [batch, seq]
+    std::vector<RecurrentSegment> recurrent = {};  // of a recurrent model with a cache
+    std::shared_ptr<AuxiliaryLoss> auxiliary_loss = {};  // null: none is wanted
+    std::shared_ptr<Handover> handover = {};             // blocks/handover.h
   };
+
+  // Causal attention of a layer's queries, keys and values [batch, seq, heads, head_dim], after those in the cache. A token sees
+  // the last `window` tokens, itself included; 0: all. Returns [batch, seq, heads * head_dim].
+  static at::Tensor attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
+                           const Context& context, std::int64_t window = 0);
 
   // Hooks change how the model runs without changing the model (rhea/parallel). Each is optional, and calls `next` to go on.
   using Block = std::function<at::Tensor(const ops::Recomputable& x)>;
@@ -196,14 +224,9 @@ class Model {
   virtual at::Tensor final_norm(const at::Tensor& x) const = 0;
   virtual const Parameter* lookup_table() const = 0;  // the parameter that is only looked up, in no product; null: none
 
-  // Causal attention of a layer's queries, keys and values [batch, seq, heads, head_dim], after those in the cache. A token sees
-  // the last `window` tokens, itself included; 0: all. Returns [batch, seq, heads * head_dim].
-  static at::Tensor attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                           const Context& context, std::int64_t window = 0);
-
  private:
   // wanted [batch, seq] bool: the hidden states of other tokens are unspecified. Undefined: all.
-  Outputs forward_where(const ModelInputs& inputs, const at::Tensor& wanted);
+  Outputs forward_where(const ModelInputs& inputs, const at::Tensor& wanted, std::shared_ptr<AuxiliaryLoss> auxiliary_loss = {});
   Context context_of(const ModelInputs& inputs) const;
   bool can_share_prefixes(const ModelInputs& inputs) const;
   Outputs run(at::Tensor tokens, Context context);

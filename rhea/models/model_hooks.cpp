@@ -3,6 +3,8 @@
 #include "rhea/models/model.h"
 #include "rhea/ops/cross_entropy.h"
 
+#include <c10/core/GradMode.h>
+
 #include <algorithm>
 #include <string_view>
 
@@ -24,6 +26,13 @@ std::optional<std::int64_t> layer_in_name(std::string_view name) {
 at::Tensor plain_head(const Model::HeadInputs& inputs) {
   return inputs.is_per_token ? ops::token_logprobs(inputs.hidden, inputs.head, inputs.labels)
                              : ops::linear_cross_entropy(inputs.hidden, inputs.head, inputs.labels);
+}
+
+at::Tensor recording_gradient(const at::Tensor& loss, const std::shared_ptr<AuxiliaryLoss>& auxiliary_loss) {
+  return ops::with_gradient("auxiliary_loss", {loss}, {loss.detach()}, [auxiliary_loss](at::TensorList grad) {
+    auxiliary_loss->gradient = grad[0];
+    return grad.vec();
+  })[0];
 }
 
 }  // namespace
@@ -49,17 +58,23 @@ at::Tensor Model::run_block(const ops::Recomputable& x, const Context& context, 
 }
 
 at::Tensor Model::run_head(const ModelInputs& inputs, const at::Tensor& labels, bool is_per_token) {
-  const auto [hidden, head] = forward_where(inputs, labels.ne(-100));
+  const at::Tensor labeled = labels.ne(-100);
+  std::shared_ptr<AuxiliaryLoss> auxiliary_loss;
+  if (shape_.has_auxiliary_loss && !is_per_token && c10::GradMode::is_enabled()) {
+    auxiliary_loss = std::make_shared<AuxiliaryLoss>(AuxiliaryLoss{.labeled = labeled.reshape(inputs.tokens.sizes())});
+  }
+  const auto [hidden, head] = forward_where(inputs, labeled, auxiliary_loss);
   Head next = plain_head;
   for (auto hook = hooks_.rbegin(); hook != hooks_.rend(); ++hook) {
     if (hook->head) {
       next = [hook, inner = std::move(next)](const HeadInputs& input) { return hook->head(input, inner); };
     }
   }
-  return next({.hidden = hidden.defined() ? hidden.reshape({-1, shape_.dim}) : hidden,
-               .head = head,
-               .labels = labels.reshape({-1}),
-               .is_per_token = is_per_token});
+  const at::Tensor result = next({.hidden = hidden.defined() ? hidden.reshape({-1, shape_.dim}) : hidden,
+                                  .head = head,
+                                  .labels = labels.reshape({-1}),
+                                  .is_per_token = is_per_token});
+  return auxiliary_loss ? recording_gradient(result, auxiliary_loss) : result;
 }
 
 ops::Weight Model::full_head(ops::Weight head) const {

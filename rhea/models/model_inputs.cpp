@@ -58,13 +58,15 @@ bool Model::can_share_prefixes(const ModelInputs& inputs) const {
   const auto has_dropout = [](const Linear& linear) { return linear.addition && linear.addition->dropout.probability > 0; };
   // Elsewhere the tree needs a dense mask over all tokens of the batch.
   const bool has_kernel = inputs.tokens.is_cpu() && (compute_dtype_ == at::kFloat || compute_dtype_ == at::kBFloat16);
-  return inputs.share_prefixes && has_kernel && supports_positions() && !inputs.positions.defined() &&
+  return inputs.share_prefixes && has_kernel && supports_positions() && !shape_.is_recurrent && !inputs.positions.defined() &&
          std::ranges::none_of(linears_, has_dropout) && std::ranges::all_of(hooks_, &Hooks::allows_prefix_sharing);
 }
 
-Model::Outputs Model::forward_where(const ModelInputs& inputs, const at::Tensor& wanted) {
-  const Context plain = context_of(inputs);
-  if (!can_share_prefixes(inputs)) {
+Model::Outputs Model::forward_where(const ModelInputs& inputs, const at::Tensor& wanted,
+                                    std::shared_ptr<AuxiliaryLoss> auxiliary_loss) {
+  Context plain = context_of(inputs);
+  plain.auxiliary_loss = std::move(auxiliary_loss);
+  if (plain.auxiliary_loss || !can_share_prefixes(inputs)) {
     return run(inputs.tokens, plain);
   }
   check_per_token("document_starts", plain.document_starts, inputs.tokens);
@@ -102,6 +104,9 @@ at::Tensor Model::hidden_states_cached(const ModelInputs& inputs, PagedKvCache& 
   const c10::NoGradGuard no_grad;
   Context context = context_of(inputs);
   cache.begin_pass(sequences, inputs.sequence_ids, inputs.positions);
+  if (shape_.is_recurrent) {
+    context.recurrent = cache.advance_states(sequences);
+  }
   context.attention = [&cache](std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                                std::int64_t window) { return cache.attend(layer, query, key, value, window); };
   return run(inputs.tokens, context).hidden_states;

@@ -37,6 +37,19 @@ void PagedKvCache::begin_pass(Sequences sequences, const at::Tensor& sequence_id
   }
 }
 
+std::vector<RecurrentSegment> PagedKvCache::advance_states(Sequences sequences) {
+  std::erase_if(states_, [&](const auto& entry) {
+    return std::ranges::none_of(sequences, [&](const auto& slots) { return !slots.empty() && slots.front() == entry.first; });
+  });
+  std::vector<RecurrentSegment> recurrent;
+  for (const ops::PagedSegment& segment : segments_) {
+    RecurrentState& state = states_[segment.slots.front()];
+    state.advance(std::ssize(segment.slots) - segment.queries, segment.queries);
+    recurrent.push_back({.first = segment.first_query, .tokens = segment.queries, .state = &state});
+  }
+  return recurrent;
+}
+
 void PagedKvCache::store(at::Tensor& pool, const at::Tensor& rows) const {
   if (!pool.defined() || pool.size(0) < num_slots_) {
     std::vector<std::int64_t> sizes = rows.sizes().vec();

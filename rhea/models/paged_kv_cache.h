@@ -1,11 +1,13 @@
 // A KV cache that many sequences share, one slot per token. Sequences have their own lengths, and may have slots in common.
 #pragma once
 
+#include "rhea/models/recurrent_state.h"
 #include "rhea/ops/paged_attention.h"
 
 #include <ATen/core/Tensor.h>
 
 #include <cstdint>
+#include <map>
 #include <span>
 #include <vector>
 
@@ -24,6 +26,10 @@ class PagedKvCache {
   at::Tensor attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                     std::int64_t window);
 
+  // Returns the recurrent states that the pass continues, and drops those of sequences that are no longer among `sequences`. A
+  // state belongs to the slot of its sequence's first token, so these sequences may not share slots.
+  std::vector<RecurrentSegment> advance_states(Sequences sequences);
+
   // Writes rows [tokens, ...] to the slots of this pass in `pool`, which grows as needed.
   void store(at::Tensor& pool, const at::Tensor& rows) const;
 
@@ -32,6 +38,7 @@ class PagedKvCache {
   std::vector<ops::PagedSegment> segments_;
   std::vector<std::int64_t> written_;  // the slot of each token of the pass
   std::int64_t num_slots_ = 0;         // 1 + the largest slot so far
+  std::map<std::int32_t, RecurrentState> states_;
 };
 
 }  // namespace rhea

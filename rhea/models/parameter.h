@@ -58,7 +58,9 @@ struct Parameter {
   bool int16_matmuls = false;                             // applies while it is frozen; set by MixedPrecision
   std::optional<std::int64_t> unit = {};                  // the part of the model that uses it: see Model::unit_of()
   Placement placement = {};                               // applies where `shard` is defined; first_row counts within its slice
-  ops::Weight host = {};  // of a frozen matrix that is sharded: all of it in host memory, usually mapped from its file
+  ops::Weight host = {};       // of a frozen matrix that is sharded: all of it in host memory, usually mapped from its file
+  double logit_softcap = 0;    // of a head: see ops::Weight
+  double active_fraction = 1;  // that multiplies each token: less than 1 for experts, 0 for a lookup table
 
   bool is_trained() const { return tensor.requires_grad(); }
   bool is_sharded() const { return is_trained() && shard.defined(); }
@@ -69,7 +71,9 @@ struct Parameter {
   std::vector<std::int64_t> shard_offset() const;  // where `shard` begins in the full matrix
   // Returns the view of a full matrix that `shard` holds.
   at::Tensor shard_of(const at::Tensor& full) const;
-  ops::Weight weight() const { return {tensor, blocks, token_rows, int16_matmuls && !is_trained()}; }
+  // Returns the values in the parameter's shape: the tensor itself, or its blocks dequantized to `dtype`.
+  at::Tensor unpacked(at::ScalarType dtype) const { return blocks ? weight().unpacked(dtype).view(shape) : tensor; }
+  ops::Weight weight() const { return {tensor, blocks, token_rows, int16_matmuls && !is_trained(), logit_softcap}; }
 };
 
 // Allocates what is kept of the parameter on the device with its first values, as one that is trained. On the meta device it has

@@ -4,6 +4,7 @@
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/rowwise_kernels.h"
 #include "rhea/ops/gradient.h"
+#include "rhea/ops/softcap.h"
 #include "rhea/ops/weight_gemm.h"
 
 #include <ATen/Parallel.h>
@@ -146,10 +147,14 @@ Sums run(const at::Tensor& hidden, const Weight& weight, const at::Tensor& label
     if (replaced != nullptr) {
       logits.index_copy_(1, replaced->ids, rows.to(at::kFloat).mm(replaced->values.detach().t()));
     }
+    const at::Tensor cap_slope = softcap_in_place(logits, weight.logit_softcap);
     const BlockLoss block =
         sliced_softmax_loss(logits, labels.index_select(0, index), dtype, wants_hidden || wants_weight, slice);
     sums.loss += block.losses.sum();
     sums.token_losses.index_copy_(0, index, block.losses);
+    if (cap_slope.defined()) {
+      block.grad_logits.mul_(cap_slope);
+    }
     if (token_weights.defined()) {
       block.grad_logits.mul_(token_weights.index_select(0, index).unsqueeze(1));
     }

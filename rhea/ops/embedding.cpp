@@ -130,7 +130,7 @@ TiedEmbedding tied_embedding(const at::Tensor& tokens, const Weight& weight, at:
                                             : tied_backward(grad[0], grad[1], ids)};
   });
   return {weight.token_rows ? apply_token_rows(outputs[0], tokens, *weight.token_rows) : outputs[0],
-          {outputs[1], weight.blocks, weight.token_rows, weight.int16_matmuls}};
+          {outputs[1], weight.blocks, weight.token_rows, weight.int16_matmuls, weight.logit_softcap}};
 }
 
 at::Tensor embedding(const at::Tensor& tokens, const Weight& weight, at::ScalarType dtype) {

@@ -25,14 +25,16 @@ struct Weight {
   std::optional<GgmlType> blocks;               // what the bytes are; none: `tensor` is the matrix itself
   std::shared_ptr<const TokenRows> token_rows;  // applied by embedding() and linear_cross_entropy(); null: none
   bool int16_matmuls = false;                   // large fp32 matmuls with it round both operands to int16 (cpu/int16_gemm.h)
+  double logit_softcap = 0;                     // of a head, applied by the losses (softcap.h); 0: none
 
   Weight() = default;
   // NOLINTNEXTLINE(google-explicit-constructor): models pass tensors
-  Weight(at::Tensor matrix, std::optional<GgmlType> type = {}, std::shared_ptr<const TokenRows> replaced = {}, bool int16 = false)
-      : tensor(std::move(matrix)), blocks(type), token_rows(std::move(replaced)), int16_matmuls(int16) {}
+  Weight(at::Tensor matrix, std::optional<GgmlType> type = {}, std::shared_ptr<const TokenRows> replaced = {}, bool int16 = false,
+         double softcap = 0)
+      : tensor(std::move(matrix)), blocks(type), token_rows(std::move(replaced)), int16_matmuls(int16), logit_softcap(softcap) {}
 
   // The same weight without autograd history.
-  Weight detached() const { return {tensor.detach(), blocks, token_rows, int16_matmuls}; }
+  Weight detached() const { return {tensor.detach(), blocks, token_rows, int16_matmuls, logit_softcap}; }
 
   std::int64_t rows() const { return tensor.size(0); }
   std::int64_t columns() const;

@@ -35,7 +35,7 @@ std::int64_t kept_by_layer(const ModelShape& shape) {
   const std::int64_t q_dim = shape.heads * shape.head_dim, kv_dim = shape.kv_heads * shape.head_dim;
   const std::int64_t attention = shape.dim + 2 * (q_dim + kv_dim) + (shape.qk_norm ? q_dim + kv_dim : 0);
   const std::int64_t feed_forward = shape.dim + num_inner(shape) * shape.hidden_dim;
-  return attention + feed_forward;
+  return shape.kept_by_layer.value_or(attention + feed_forward);
 }
 
 // The same on one rank, for each of its tokens. Context parallelism keeps all keys and values, and the attention's output twice.

@@ -1,0 +1,72 @@
+#include "rhea/models/blocks/block.h"
+
+#include "rhea/ops/norm.h"
+
+#include <ATen/TensorOperators.h>
+#include <fmt/format.h>
+
+#include <cmath>
+#include <utility>
+
+namespace rhea {
+namespace {
+
+// torchtitan cuts these at the absolute +-2, a hundred standard deviations: a plain normal in all but name.
+constexpr double kLinearStd = 0.02;
+
+}  // namespace
+
+ops::Recomputable RmsNorm::operator()(const at::Tensor& x) const {
+  if (weight == nullptr) {
+    return x;
+  }
+  return ops::rms_norm(x, offset == 0 ? weight->tensor : weight->tensor + offset, eps);
+}
+
+LayerBuilder::LayerBuilder(Decoder& decoder, std::int64_t layer)
+    : decoder_(&decoder), layer_(layer), prefix_(fmt::format("layers.{}.", layer)) {}
+
+LayerBuilder LayerBuilder::unprefixed() const {
+  LayerBuilder builder = *this;
+  builder.prefix_.clear();
+  return builder;
+}
+
+Initializer LayerBuilder::inner_init() {
+  return Initializer::normal(kLinearStd);
+}
+
+Initializer LayerBuilder::residual_init() const {
+  const auto depth = static_cast<double>(args().depth_init ? layer_ + 1 : args().layers);
+  return Initializer::normal(kLinearStd / std::sqrt(2.0 * depth));
+}
+
+Parameter& LayerBuilder::parameter(const std::string& name, std::vector<std::int64_t> shape, Initializer init) const {
+  return decoder_->add_parameter(prefix_ + name, std::move(shape), init);
+}
+
+const Linear& LayerBuilder::linear(const std::string& name, TensorSplit split, std::int64_t out, std::int64_t in, Initializer init,
+                                   bool has_bias) const {
+  Linear& added = decoder_->add_linear(prefix_ + name, out, in, init, has_bias);
+  added.split = split;
+  return added;
+}
+
+RmsNorm LayerBuilder::norm(const std::string& name, std::int64_t size, bool exists) const {
+  return {.weight = exists ? &parameter(name + ".weight", {size}, Initializer::ones()) : nullptr,
+          .offset = args().norm_offset,
+          .eps = args().norm_eps};
+}
+
+ops::Segments segments_of(const Model::Context& context, std::int64_t key) {
+  if (context.recurrent.empty()) {
+    return ops::document_segments(context.batch, context.seq, context.document_starts);
+  }
+  ops::Segments segments;
+  for (const RecurrentSegment& segment : context.recurrent) {
+    segments.push_back({.first = segment.first, .tokens = segment.tokens, .state = &segment.state->tensors[key]});
+  }
+  return segments;
+}
+
+}  // namespace rhea

@@ -1,0 +1,61 @@
+// The blocks that a Decoder's layers are made of. Each maps x [batch, seq, dim] to the same shape.
+#pragma once
+
+#include "rhea/models/decoder.h"
+#include "rhea/ops/recurrent/segments.h"
+
+#include <string>
+
+namespace rhea {
+
+// RMSNorm, or the identity where a family has none.
+struct RmsNorm {
+  const Parameter* weight = nullptr;
+  double offset = 0, eps = 0;
+
+  ops::Recomputable operator()(const at::Tensor& x) const;
+};
+
+// Adds the parameters of one layer to a Decoder.
+class LayerBuilder {
+ public:
+  LayerBuilder(Decoder& decoder, std::int64_t layer);
+
+  // Returns a builder whose names have no layer prefix.
+  [[nodiscard]] LayerBuilder unprefixed() const;
+
+  [[nodiscard]] const DecoderArgs& args() const { return decoder_->args(); }
+  [[nodiscard]] std::int64_t layer() const { return layer_; }
+  [[nodiscard]] const LayerKind& kind() const { return args().kind(layer_); }
+  [[nodiscard]] const RopeTables& rope_tables() const { return decoder_->rope_[args().kind_index(layer_)]; }
+
+  [[nodiscard]] static Initializer inner_init();
+  [[nodiscard]] Initializer residual_init() const;  // smaller in deeper layers
+
+  [[nodiscard]] Parameter& parameter(const std::string& name, std::vector<std::int64_t> shape, Initializer init) const;
+  [[nodiscard]] const Linear& linear(const std::string& name, TensorSplit split, std::int64_t out, std::int64_t in, Initializer init,
+                                     bool has_bias = false) const;
+  [[nodiscard]] RmsNorm norm(const std::string& name, std::int64_t size, bool exists = true) const;
+  [[nodiscard]] Experts& experts() const { return decoder_->experts_.emplace_back(); }
+
+ private:
+  Decoder* decoder_;
+  std::int64_t layer_;
+  std::string prefix_;
+};
+
+using DecoderBlock = std::function<at::Tensor(const ops::Recomputable& x, const Model::Context& context)>;
+
+// Token mixers.
+DecoderBlock build_attention(const LayerBuilder& builder);
+DecoderBlock build_short_conv(const LayerBuilder& builder);
+DecoderBlock build_delta_net(const LayerBuilder& builder);
+
+// Feed-forward blocks.
+DecoderBlock build_mlp(const LayerBuilder& builder);
+DecoderBlock build_moe(const LayerBuilder& builder);
+
+// Returns the segments of a pass, with each sequence's state under `key` during inference.
+ops::Segments segments_of(const Model::Context& context, std::int64_t key);
+
+}  // namespace rhea

@@ -1,0 +1,33 @@
+// Tensors that one layer computes and later layers read, beside the hidden states.
+//
+// Activation checkpointing and FSDP see only a layer's input and output. Later layers therefore read leaves, which collect their
+// gradients, and the producing layer's output passes these on when backward reaches it.
+#pragma once
+
+#include <ATen/core/Tensor.h>
+
+#include <cstdint>
+#include <map>
+#include <utility>
+#include <vector>
+
+namespace rhea {
+
+class Handover {
+ public:
+  enum class Kind { kKeysAndValues, kLayerInputs };
+  using Key = std::pair<Kind, std::int64_t>;  // with the producing layer
+
+  // Offers tensors during a layer. When the layer is recomputed, later layers keep what they read the first time.
+  void offer(Key key, std::vector<at::Tensor> tensors) { offered_[key] = std::move(tensors); }
+
+  // Ends a layer. Returns its output, connected to what it has offered.
+  at::Tensor publish(const at::Tensor& output);
+
+  [[nodiscard]] const std::vector<at::Tensor>& read(Key key) const;
+
+ private:
+  std::map<Key, std::vector<at::Tensor>> offered_, leaves_;
+};
+
+}  // namespace rhea

@@ -1,0 +1,117 @@
+#include "rhea/models/decoder_args.h"
+
+#include "rhea/core/error.h"
+#include "rhea/models/model.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+void check_attention(const DecoderArgs& args, const LayerKind& kind) {
+  if (const std::int64_t head_dim = args.head_dim_of(kind); head_dim < 2 || head_dim % 2 != 0) {
+    fail_usage("RoPE requires an even head_dim, got {}", head_dim);
+  }
+  if (const std::int64_t kv_heads = args.kv_heads_of(kind); args.heads % kv_heads != 0) {
+    fail_usage("the number of heads ({}) must be a multiple of the number of key-value heads ({})", args.heads, kv_heads);
+  }
+}
+
+void check_delta_net(const ops::DeltaHeads& heads) {
+  if (std::min({heads.key_heads, heads.value_heads, heads.key_dim, heads.value_dim}) < 1 ||
+      heads.value_heads % heads.key_heads != 0) {
+    fail_usage("a gated delta net needs positive sizes, and value heads ({}) that are a multiple of its key heads ({})",
+               heads.value_heads, heads.key_heads);
+  }
+}
+
+void check_args(const DecoderArgs& args) {
+  for (const LayerKind& kind : args.kinds) {
+    if (kind.mixer == Mixer::kAttention) {
+      check_attention(args, kind);
+    } else if (args.conv_taps < 1) {
+      fail_usage("a convolution needs at least one tap, got {}", args.conv_taps);
+    }
+  }
+  if (args.has_mixer(Mixer::kDeltaNet)) {
+    check_delta_net(args.delta_net);
+  }
+  if (args.moe.experts > 0 && (args.moe.top_k < 1 || args.moe.top_k > args.moe.experts)) {
+    fail_usage("each token must use from 1 to {} experts, got {}", args.moe.experts, args.moe.top_k);
+  }
+  if (args.query_temperature.beta != 0 && args.query_temperature.period < 1) {
+    fail_usage("the query temperature needs a positive period, got {}", args.query_temperature.period);
+  }
+}
+
+// The values that backward needs of each token, apart from the block's input.
+std::int64_t kept_by_mixer(const DecoderArgs& args, const LayerKind& kind) {
+  if (kind.mixer == Mixer::kShortConv) {
+    return 6 * args.dim;
+  }
+  if (kind.mixer == Mixer::kDeltaNet) {
+    return args.delta_net.qkv_width() + 3 * args.delta_net.value_width();
+  }
+  const std::int64_t q_dim = args.heads * args.head_dim_of(kind);
+  const std::int64_t kv_dim = kind.shares_kv ? 0 : args.kv_heads_of(kind) * args.head_dim_of(kind);
+  return 2 * (q_dim + kv_dim) + (args.qk_norm != QkNorm::kNone ? q_dim + kv_dim : 0) + (args.value_norm ? kv_dim : 0) +
+         (args.attention_gate ? 3 * q_dim : 0);
+}
+
+std::int64_t kept_by_layer(const DecoderArgs& args, const LayerKind& kind) {
+  const std::int64_t hidden = args.hidden_dim_of(kind);
+  const std::int64_t feed_forward = args.moe.experts > 0 ? args.moe.top_k * (2 * hidden + args.dim) + args.moe.experts
+                                                         : (args.gate == Gate::kSilu ? 2 : 4) * hidden;
+  const std::int64_t inputs = (2 + (args.norm_before && args.norm_after ? 2 : 0) + (args.layer_scale ? 1 : 0)) * args.dim;
+  const std::int64_t per_layer = args.per_layer_dim > 0 ? 2 * args.dim + 5 * args.per_layer_dim : 0;
+  return inputs + kept_by_mixer(args, kind) + feed_forward + per_layer;
+}
+
+}  // namespace
+
+bool DecoderArgs::has_mixer(Mixer mixer) const {
+  return std::ranges::find(kinds, mixer, &LayerKind::mixer) != kinds.end();
+}
+
+std::int64_t DecoderArgs::kv_source(std::int64_t layer) const {
+  const LayerKind& own = kind(layer);
+  for (std::int64_t source = layer; source >= 0; --source) {
+    const LayerKind& other = kind(source);
+    if (other.mixer == own.mixer && !other.shares_kv && other.window == own.window && head_dim_of(other) == head_dim_of(own)) {
+      return source;
+    }
+  }
+  fail_usage("layer {} shares keys and values, but no earlier layer of its kind has any", layer);
+}
+
+ModelShape decoder_shape(const DecoderArgs& args) {
+  check_args(args);
+  std::int64_t hidden_dim = 0, kept = 0, attention_width = 0, kv_width = 0;
+  for (std::int64_t layer = 0; layer < args.layers; ++layer) {
+    const LayerKind& kind = args.kind(layer);
+    hidden_dim = std::max(hidden_dim, args.hidden_dim_of(kind) * std::max<std::int64_t>(args.moe.top_k, 1));
+    kept += kept_by_layer(args, kind);
+    if (kind.mixer == Mixer::kAttention) {
+      attention_width += args.heads * args.head_dim_of(kind);
+      kv_width += kind.shares_kv ? 0 : args.kv_heads_of(kind) * args.head_dim_of(kind);
+    }
+  }
+  return {.dim = args.dim,
+          .layers = args.layers,
+          .heads = args.heads,
+          .kv_heads = args.kv_heads,
+          .head_dim = args.head_dim,
+          .hidden_dim = hidden_dim,
+          .vocab_size = args.vocab_size,
+          .max_seq_len = args.max_seq_len,
+          .tied = args.tied,
+          .gated = true,
+          .qk_norm = args.qk_norm != QkNorm::kNone,
+          .is_recurrent = args.has_mixer(Mixer::kShortConv) || args.has_mixer(Mixer::kDeltaNet),
+          .has_auxiliary_loss = args.moe.balance_coefficient > 0,
+          .attention_width = attention_width,
+          .kv_width = kv_width,
+          .kept_by_layer = kept / std::max<std::int64_t>(args.layers, 1)};
+}
+
+}  // namespace rhea

@@ -1,0 +1,105 @@
+// The data that describes a Decoder. A model family is one way to fill it in.
+#pragma once
+
+#include "rhea/ops/recurrent/delta_heads.h"
+#include "rhea/ops/rotary_embedding.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+namespace rhea {
+
+enum class QkNorm { kNone, kEachHead, kWhole };  // RMSNorm of queries and keys before the rotation
+enum class Gate { kSilu, kGeluTanh };
+enum class Mixer { kAttention, kShortConv, kDeltaNet };  // the block through which tokens see earlier ones
+
+// What layers of one model may differ in.
+struct LayerKind {
+  std::int64_t window = 0;                                    // tokens that a token sees, itself included; 0: all before it
+  std::optional<ops::RopeOptions> rope = ops::RopeOptions{};  // none: the layer does not know positions
+  Mixer mixer = Mixer::kAttention;
+  std::int64_t head_dim = 0, kv_heads = 0, hidden_dim = 0;  // 0: as in DecoderArgs
+  bool shares_kv = false;         // reads the keys and values of the last layer with this window that has its own
+  bool values_from_keys = false;  // has no value projection
+  bool operator==(const LayerKind&) const = default;
+};
+
+// Multiplies queries by 1 + beta ln(1 + floor(position / period)).
+struct QueryTemperature {
+  double beta = 0;
+  std::int64_t period = 0;
+  bool operator==(const QueryTemperature&) const = default;
+};
+
+// A mixture of experts in place of each MLP. Every expert has DecoderArgs::hidden_dim.
+struct MoeArgs {
+  std::int64_t experts = 0;  // 0: the model is dense
+  std::int64_t top_k = 0;
+  bool normalize = false;          // the probabilities of the chosen experts are rescaled to sum to 1
+  double balance_coefficient = 0;  // of the load-balancing loss
+  bool operator==(const MoeArgs&) const = default;
+};
+
+struct DecoderArgs {
+  std::int64_t dim = 4096;
+  std::int64_t layers = 32;
+  std::int64_t heads = 32;
+  std::int64_t kv_heads = 32;
+  std::int64_t head_dim = 128;
+  std::int64_t hidden_dim = 11008;  // of the feed-forward part
+  std::int64_t vocab_size = 128256;
+  std::int64_t max_seq_len = 2048;
+  bool tied = false;  // the head is the embedding table
+
+  double norm_eps = 1e-5;
+  double norm_offset = 0;   // added to the weight of each norm
+  bool norm_before = true;  // of attention and feed-forward part
+  bool norm_after = false;  // of what they return
+  QkNorm qk_norm = QkNorm::kNone;
+  bool qkv_bias = false;
+  bool attention_out_bias = false;
+  bool feed_forward_bias = false;
+  Gate gate = Gate::kSilu;
+  double embedding_scale = 1;
+  double attention_scale = 0;  // of the scores; 0: head_dim^-1/2
+  ops::RopeLayout rope_layout = ops::RopeLayout::kNeighbours;
+  std::vector<LayerKind> kinds = {LayerKind{}};
+  std::vector<std::size_t> kind_of_layer = {};  // index into kinds; empty: all layers are of the first
+
+  bool depth_init = true;  // residual projections' std by the layer's own depth; else by the whole depth
+
+  double residual_scale = 1;  // of each block's output
+  double logits_divisor = 1;
+  double logit_softcap = 0;  // logits become cap tanh(logits / cap); 0: no cap
+  QueryTemperature query_temperature = {};
+  bool attention_gate = false;     // wq also projects a sigmoid gate for the output; each head has its query, then its gate
+  bool value_norm = false;         // RMSNorm of each head's values, without a weight
+  bool layer_scale = false;        // each layer's output is multiplied by a parameter
+  std::int64_t per_layer_dim = 0;  // of the embedding that each layer has of its own; 0: none
+  std::int64_t conv_taps = 0;      // of the convolutions in kShortConv and kDeltaNet
+  ops::DeltaHeads delta_net = {};
+  MoeArgs moe = {};
+  bool operator==(const DecoderArgs&) const = default;
+
+  [[nodiscard]] std::size_t kind_index(std::int64_t layer) const {
+    return kind_of_layer.empty() ? 0 : kind_of_layer.at(static_cast<std::size_t>(layer));
+  }
+  [[nodiscard]] const LayerKind& kind(std::int64_t layer) const { return kinds.at(kind_index(layer)); }
+  [[nodiscard]] std::int64_t head_dim_of(const LayerKind& kind) const { return kind.head_dim > 0 ? kind.head_dim : head_dim; }
+  [[nodiscard]] std::int64_t kv_heads_of(const LayerKind& kind) const { return kind.kv_heads > 0 ? kind.kv_heads : kv_heads; }
+  [[nodiscard]] std::int64_t hidden_dim_of(const LayerKind& kind) const {
+    return kind.hidden_dim > 0 ? kind.hidden_dim : hidden_dim;
+  }
+  [[nodiscard]] bool has_mixer(Mixer mixer) const;
+  // Returns the layer whose keys and values this one reads. Throws UsageError if there is none.
+  [[nodiscard]] std::int64_t kv_source(std::int64_t layer) const;
+};
+
+struct ModelShape;
+
+// Throws UsageError for sizes that do not fit together.
+ModelShape decoder_shape(const DecoderArgs& args);
+
+}  // namespace rhea

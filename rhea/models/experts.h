@@ -1,0 +1,26 @@
+// The experts of one mixture-of-experts layer: gated MLPs whose weights are stacked.
+#pragma once
+
+#include "rhea/models/parameter.h"
+#include "rhea/ops/gradient.h"
+
+#include <cstdint>
+#include <functional>
+#include <span>
+
+namespace rhea {
+
+struct Experts {
+  Parameter *w1 = nullptr, *w3 = nullptr;  // [experts, hidden_dim, dim]
+  Parameter* w2 = nullptr;                 // [experts, dim, hidden_dim]
+
+  // tokens [rows, dim] are sorted by expert, and counts has the rows of each. Returns [rows, dim] in the same order. The
+  // parameters' tensors may hold only some of the experts, as many as there are counts. An expert without rows gets a zero
+  // gradient.
+  [[nodiscard]] at::Tensor compute(const ops::Recomputable& tokens, std::span<const std::int64_t> counts) const;
+
+  // If set, the layer calls this in place of compute(), with the counts of all experts. For expert parallelism.
+  std::function<at::Tensor(const ops::Recomputable& tokens, std::span<const std::int64_t> counts)> dispatch = {};
+};
+
+}  // namespace rhea

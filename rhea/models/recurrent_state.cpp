@@ -1,0 +1,17 @@
+#include "rhea/models/recurrent_state.h"
+
+#include "rhea/core/error.h"
+
+namespace rhea {
+
+void RecurrentState::advance(std::int64_t position, std::int64_t tokens) {
+  if (position == 0) {
+    tensors.clear();
+  } else if (position != length) {
+    fail("a model with recurrent layers has seen {} tokens and cannot continue at token {}: start again from token 0", length,
+         position);
+  }
+  length = position + tokens;
+}
+
+}  // namespace rhea
