@@ -9,7 +9,7 @@ import time
 
 import torch
 from peft import LoraConfig, get_peft_model
-from transformers import LlamaConfig, LlamaForCausalLM
+from transformers import AutoConfig, AutoModelForCausalLM, LlamaConfig
 
 
 def main():
@@ -19,12 +19,15 @@ def main():
     parser.add_argument("tokens", type=int)
     parser.add_argument("steps", type=int)
     parser.add_argument("--compile", action="store_true")
+    parser.add_argument("--config", help="a config.json that replaces the llama")
     args = parser.parse_args()
     torch.manual_seed(0)
     config = LlamaConfig(hidden_size=768, num_hidden_layers=12, num_attention_heads=12, intermediate_size=2048, vocab_size=32000,
                          max_position_embeddings=args.tokens, attn_implementation="sdpa")
-    base = LlamaForCausalLM(config).to(getattr(torch, args.dtype))
-    model = get_peft_model(base, LoraConfig(r=8, lora_alpha=16, target_modules="all-linear", task_type="CAUSAL_LM"))
+    config = AutoConfig.from_pretrained(args.config) if args.config else config
+    base = AutoModelForCausalLM.from_config(config, dtype=getattr(torch, args.dtype))
+    targets = ["q_proj", "k_proj", "v_proj", "o_proj"] if "moe" in config.model_type else "all-linear"  # as in Rhea
+    model = get_peft_model(base, LoraConfig(r=8, lora_alpha=16, target_modules=targets, task_type="CAUSAL_LM"))
     forward = torch.compile(model) if args.compile else model
     trained = [parameter for parameter in model.parameters() if parameter.requires_grad]
     optimizer = torch.optim.AdamW(trained, lr=1e-4, fused=True)

@@ -1,11 +1,13 @@
 // Steps of LoRA fine-tuning on the 134M llama with random weights and tokens: the other side of benchmarks/peft_llama.py.
 //
-//   lora_benchmark DTYPE WEIGHTS ROWS TOKENS STEPS   (float32, bfloat16 or int16; float32, bfloat16, Q4_0, Q8_0, Q4_K, ...)
+//   lora_benchmark DTYPE WEIGHTS ROWS TOKENS STEPS [CONFIG_JSON]   (float32, bfloat16 or int16; float32, bfloat16, Q4_0, Q8_0,
+//   Q4_K, ...)
 //
-// Prints one line of JSON: the seconds of each step.
+// CONFIG_JSON replaces the llama. Prints one line of JSON: the seconds of each step.
 #include "rhea/models/build_model.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/optim/optimizer.h"
+#include "rhea/pretrained/config_json.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/randint.h>
@@ -46,8 +48,9 @@ void quantise(Parameter& parameter, GgmlType type) {
 
 void freeze(Model& model, const std::string& weights) {
   for (Parameter& parameter : model.parameters()) {
+    materialize(parameter, at::kCPU, 0);
     parameter.tensor = parameter.tensor.detach();
-    if (parameter.shape.size() != 2) {
+    if (parameter.shape.size() < 2) {
       continue;
     }
     if (weights == "bfloat16") {
@@ -78,15 +81,15 @@ std::vector<NamedTensor> add_low_rank(Model& model) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  if (argc != 6) {
-    fmt::print(stderr, "lora_benchmark DTYPE WEIGHTS ROWS TOKENS STEPS\n");
+  if (argc != 6 && argc != 7) {
+    fmt::print(stderr, "lora_benchmark DTYPE WEIGHTS ROWS TOKENS STEPS [CONFIG_JSON]\n");
     return 2;
   }
   const std::string dtype = argv[1], weights = argv[2];
   const std::int64_t rows = std::atoll(argv[3]), length = std::atoll(argv[4]);
   ops::cpu::prepare_cpu();
-  const auto model = build_model({.family = "llama3", .flavor = "134M", .max_seq_len = length});
-  model->materialize(at::kCPU, 0);
+  const auto model = argc == 7 ? build_model(read_config(JsonFile(argv[6]).top()))
+                               : build_model({.family = "llama3", .flavor = "134M", .max_seq_len = length});
   model->set_compute_dtype(dtype == "bfloat16" ? at::kBFloat16 : at::kFloat);
   freeze(*model, weights);
   for (Parameter& parameter : model->parameters()) {

@@ -6,7 +6,7 @@ namespace rhea {
 
 void ModelConfig::declare(KeyTable& keys) {
   keys.section("model", "The architecture");
-  keys.add("name", &name, "the model family: llama3, gpt2, or one that your own program defines");
+  keys.add("name", &name, "the model family: llama3, gpt2, qwen3_moe, or one that your own program defines");
   keys.add("flavor", &flavor,
            "the model size. llama3: debugmodel, debugmodel_2l, debugmodel_gqa, debugmodel_tiny, 134M, 1B, 3B, 7B, 8B, 13B, 40B, "
            "70B, 405B; gpt2: debugmodel, debugmodel_tiny, 124M, 350M, 774M, 1.5B");

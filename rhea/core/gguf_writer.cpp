@@ -79,6 +79,12 @@ void GgufWriter::add(std::string_view key, std::span<const float> numbers) {
   append_all(keys_, GgufValueType::kF32, numbers);
 }
 
+void GgufWriter::add(std::string_view key, const std::vector<bool>& flags) {
+  begin(key, GgufValueType::kArray);
+  const std::vector<std::uint8_t> bytes(flags.begin(), flags.end());
+  append_all<std::uint8_t>(keys_, GgufValueType::kBool, bytes);
+}
+
 void GgufWriter::add(std::string_view key, const GgufValue& value) {
   begin(key, value.type_);
   if (value.is_array()) {

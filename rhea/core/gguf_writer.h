@@ -31,6 +31,7 @@ class GgufWriter {
   void add(std::string_view key, std::span<const std::string_view> texts);
   void add(std::string_view key, std::span<const std::int32_t> numbers);
   void add(std::string_view key, std::span<const float> numbers);
+  void add(std::string_view key, const std::vector<bool>& flags);
   void add(std::string_view key, const GgufValue& value);  // of another file
 
   // `shape` as in PyTorch. Rows must be whole blocks of the type.

@@ -25,6 +25,8 @@ DecoderBlock build_feed_forward(const LayerBuilder& builder) {
   return builder.args().moe.experts > 0 ? build_moe(builder) : build_mlp(builder);
 }
 
+}  // namespace
+
 // A block with the norms around it.
 struct ResidualBranch {
   ResidualBranch(const LayerBuilder& builder, const std::string& name, DecoderBlock (*build)(const LayerBuilder&))
@@ -36,8 +38,6 @@ struct ResidualBranch {
   DecoderBlock block;
   RmsNorm norm_after;
 };
-
-}  // namespace
 
 struct Decoder::Layer {
   explicit Layer(const LayerBuilder& builder)

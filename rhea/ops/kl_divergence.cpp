@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/work_meter.h"
 #include "rhea/ops/gradient.h"
+#include "rhea/ops/softcap.h"
 #include "rhea/ops/weight_gemm.h"
 
 #include <ATen/TensorOperators.h>
@@ -89,10 +90,12 @@ void run_kl_blocks(const LazyLogits& student, const LazyLogits& teacher, const a
   for (std::int64_t begin = 0; begin < valid.size(0); begin += kKlBlockTokens) {
     const at::Tensor index = valid.narrow(0, begin, std::min(kKlBlockTokens, valid.size(0) - begin));
     const at::Tensor rows = student.hidden.index_select(0, index), logits = block_logits(rows, head);
-    compare_block(logits, block_logits(teacher.hidden.index_select(0, index), teacher.head), index, options, wants_gradient,
-                  sums);
+    const at::Tensor teacher_logits = block_logits(teacher.hidden.index_select(0, index), teacher.head);
+    const at::Tensor cap_slope = softcap_in_place(logits, head.logit_softcap);
+    softcap_in_place(teacher_logits, teacher.head.logit_softcap);
+    compare_block(logits, teacher_logits, index, options, wants_gradient, sums);
     if (wants_gradient) {
-      backward_block(logits, rows, index, head, sums);
+      backward_block(cap_slope.defined() ? logits.mul_(cap_slope) : logits, rows, index, head, sums);
     }
   }
 }

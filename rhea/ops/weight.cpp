@@ -12,15 +12,18 @@ namespace rhea::ops {
 
 std::int64_t Weight::columns() const {
   if (!blocks) {
-    return tensor.size(1);
+    return tensor.size(-1);
   }
   const GgmlBlock block = ggml_block(*blocks);
-  return tensor.size(1) / block.bytes * block.elements;
+  return tensor.size(-1) / block.bytes * block.elements;
 }
 
 at::Tensor Weight::unpacked(at::ScalarType dtype) const {
   if (!blocks) {
     return tensor;
+  }
+  if (tensor.dim() == 3) {  // stacked matrices
+    return Weight(tensor.flatten(0, 1), blocks).unpacked(dtype).unflatten(0, {tensor.size(0), tensor.size(1)});
   }
   const at::ScalarType written = dtype == at::kBFloat16 ? at::kBFloat16 : at::kFloat;
   const at::Tensor numbers = at::empty({rows(), columns()}, tensor.options().dtype(written));

@@ -84,6 +84,21 @@ AdapterModule join(const Module& module) {
   return joined;
 }
 
+// Applies ModulePart::order, or its inverse.
+AdapterModule permuted(AdapterModule module, const ModulePart& place, bool inverse) {
+  if (!place.order.defined()) {
+    return module;
+  }
+  const at::Tensor index = inverse ? place.order.argsort() : place.order;
+  if (place.order_dim == 1) {
+    module.down = module.down.index_select(1, index);
+    return module;
+  }
+  module.up = module.up.index_select(0, index);
+  module.magnitude = module.magnitude.defined() ? module.magnitude.index_select(0, index) : module.magnitude;
+  return module;
+}
+
 // What is wrong with it; empty: nothing.
 std::string complaint(const AdapterModule& found, const Module* module) {
   if (module == nullptr) {
@@ -114,7 +129,7 @@ std::vector<AdapterModule> adapter_modules(const Model& model, const ModuleNames
   std::vector<AdapterModule> joined;
   for (const Module& module : modules_of(linears, names)) {
     if (std::ranges::any_of(module.parts, [](const Part& part) { return part.linear->addition != nullptr; })) {
-      joined.push_back(join(module));
+      joined.push_back(permuted(join(module), module.parts[0].place, /*inverse=*/false));
     }
   }
   return joined;
@@ -142,9 +157,10 @@ void attach_adapter(Model& model, const std::vector<AdapterModule>& modules, con
   const c10::NoGradGuard no_grad;
   freeze(model);
   for (std::size_t i = 0; i < modules.size(); ++i) {
+    const AdapterModule module = permuted(modules[i], places[i]->parts[0].place, /*inverse=*/true);
     std::int64_t row = 0;
     for (const Part& part : places[i]->parts) {
-      attach_part(model, part, modules[i], modules[i].up.narrow(0, row, part.rows()), places[i]->parts.size() == 1);
+      attach_part(model, part, module, module.up.narrow(0, row, part.rows()), places[i]->parts.size() == 1);
       row += part.rows();
     }
   }

@@ -20,6 +20,9 @@ struct ModulePart {
   std::string module;         // "model.layers.0.self_attn.q_proj". Layers of the same module are its parts, in the model's order
   std::int64_t head_dim = 0;  // of queries and keys whose heads lie in another order there; 0: in the same
   ops::RopeLayout layout = ops::RopeLayout::kHalves;  // that order; here it is the other one
+  at::Tensor order =
+      {};  // of a module with one part: its weight there is weight.index_select(order_dim, order); undefined: the same
+  std::int64_t order_dim = 0;
 };
 using ModuleNames = std::function<ModulePart(const std::string& layer)>;
 

@@ -20,10 +20,16 @@ constexpr std::string_view kDown = ".lora_A", kUp = ".lora_B";
 
 // Hugging Face module names, and the layers that they stand for.
 constexpr std::pair<std::string_view, std::string_view> kTargetAliases[] = {
-    {"self_attn.q_proj", "attention.wq"},   {"self_attn.k_proj", "attention.wk"},    {"self_attn.v_proj", "attention.wv"},
-    {"self_attn.o_proj", "attention.wo"},   {"self_attn.qkv_proj", "attention.wq"},  {"self_attn.qkv_proj", "attention.wk"},
-    {"self_attn.qkv_proj", "attention.wv"}, {"mlp.gate_proj", "feed_forward.w1"},    {"mlp.down_proj", "feed_forward.w2"},
-    {"mlp.up_proj", "feed_forward.w3"},     {"mlp.gate_up_proj", "feed_forward.w1"}, {"mlp.gate_up_proj", "feed_forward.w3"}};
+    {"self_attn.q_proj", "attention.wq"},           {"self_attn.k_proj", "attention.wk"},
+    {"self_attn.v_proj", "attention.wv"},           {"self_attn.o_proj", "attention.wo"},
+    {"self_attn.qkv_proj", "attention.wq"},         {"self_attn.qkv_proj", "attention.wk"},
+    {"self_attn.qkv_proj", "attention.wv"},         {"mlp.gate_proj", "feed_forward.w1"},
+    {"mlp.down_proj", "feed_forward.w2"},           {"mlp.up_proj", "feed_forward.w3"},
+    {"mlp.gate_up_proj", "feed_forward.w1"},        {"mlp.gate_up_proj", "feed_forward.w3"},
+    {"self_attn.out_proj", "attention.wo"},         {"conv.in_proj", "short_conv.in_proj"},
+    {"conv.out_proj", "short_conv.out_proj"},       {"shared_mlp.input_linear", "feed_forward.w1"},
+    {"shared_mlp.input_linear", "feed_forward.w3"}, {"shared_mlp.output_linear", "feed_forward.w2"},
+    {"per_layer_input_gate", "per_layer.gate"},     {"per_layer_projection", "per_layer.projection"}};
 
 bool is_target(const Linear& linear, const std::string& target) {
   const auto is_named = [&target](const std::string& name) { return name == target || name.ends_with("." + target); };
@@ -74,7 +80,10 @@ void freeze(Model& model) {
 }
 
 bool gets_lora(const Linear& linear, const std::vector<std::string>& targets) {
-  return targets.empty() || std::ranges::any_of(targets, [&](const std::string& target) { return is_target(linear, target); });
+  if (targets.empty()) {
+    return linear.name != "per_layer_model_projection";  // of Gemma 4, where llama.cpp would ignore the adapter
+  }
+  return std::ranges::any_of(targets, [&](const std::string& target) { return is_target(linear, target); });
 }
 
 void attach_lora(Model& model, Linear& linear, std::int64_t rank, double scale, std::optional<std::uint64_t> seed) {

@@ -2,6 +2,7 @@
 
 #include "rhea/hub/hub_name.h"
 #include "rhea/peft/adapter_folder.h"
+#include "rhea/pretrained/families/value_head_order.h"
 #include "rhea/pretrained/hf_folder.h"
 #include "rhea/pretrained/tensor_names.h"
 
@@ -37,11 +38,15 @@ ModuleNames transformers_names(const Model& model, const Pretrained& source) {
   const auto* decoder = std::get_if<DecoderArgs>(&source.args);
   const bool changes_heads = decoder != nullptr && decoder->rope_layout != ops::RopeLayout::kHalves;
   std::map<std::string, ModulePart> places;
-  for (const TensorRule& rule : tensor_rules(model, has_fused_projections(source))) {
+  for (const TensorRule& rule : tensor_rules(model, fusion_of(source))) {
     if (rule.ours.ends_with(kWeight) && rule.theirs.ends_with(kWeight)) {
+      const IndexOrder order =
+          decoder != nullptr ? value_head_order(rule.ours, decoder->delta_net, /*to_tiled=*/false) : IndexOrder();
       places[rule.ours.substr(0, rule.ours.size() - kWeight.size())] = {
           .module = rule.theirs.substr(0, rule.theirs.size() - kWeight.size()),
-          .head_dim = rule.has_rope_order && changes_heads ? decoder->head_dim : 0};
+          .head_dim = rule.has_rope_order && changes_heads ? decoder->head_dim : 0,
+          .order = order.index,
+          .order_dim = order.dim};
     }
   }
   return [places = std::move(places)](const std::string& layer) { return places.at(layer); };

@@ -1,6 +1,7 @@
 #include "rhea/pretrained/config_json.h"
 
 #include "rhea/pretrained/decoder_config.h"
+#include "rhea/pretrained/families/families.h"
 
 #include <fmt/ranges.h>
 
@@ -126,7 +127,7 @@ struct Family {
   std::string_view activation = "\"silu\"";
 };
 
-constexpr std::array<Family, 10> kFamilies = {{
+constexpr std::array<Family, 19> kFamilies = {{
     {"llama", read_llama, {32000, 4096, 11008, 32, 32, 0, 0, 2048}},
     {"mistral", read_mistral, {32000, 4096, 14336, 32, 32, 8, 0, 131072}},
     {"ministral", read_mistral, {32000, 4096, 14336, 32, 32, 8, 0, 131072}},
@@ -137,23 +138,33 @@ constexpr std::array<Family, 10> kFamilies = {{
     {"olmo3", read_olmo3, {50304, 4096, 11008, 32, 32, 0, 0, 2048, 1e-5, 500000}},
     {"phi3", read_phi3, {32064, 3072, 8192, 32, 32, 0, 0, 4096, 1e-5, 10000, false, 4096}},
     {"smollm3", read_smollm3, {128256, 2048, 11008, 36, 16, 4, 0, 32768, 1e-6, 2e6, true}},
+    {"granite", read_granite, {32000, 4096, 11008, 32, 32, 0, 0, 2048}},
+    {"granitemoehybrid", read_granite_hybrid, {32000, 4096, 11008, 32, 32, 0, 0, 2048}},
+    {"ministral3", read_ministral3, {131072, 4096, 14336, 34, 32, 8, 128, 262144, 1e-5}},
+    {"lfm2", read_lfm2, {65536, 2560, 12288, 32, 32, 8, 0, 128000, 1e-5, 1e6, true}},
+    {"qwen3_5_text", read_qwen3_5, {248320, 4096, 12288, 32, 16, 4, 256, 32768, 1e-6, 10000, false, 0, 0.25}},
+    {"gemma4_text", read_gemma4, {262144, 2304, 9216, 30, 8, 4, 256, 131072, 1e-6, 1e6, true}, "\"gelu_pytorch_tanh\""},
+    {"mixtral", read_mixtral, {32000, 4096, 14336, 32, 32, 8, 0, 131072, 1e-5, 1e6}},
+    {"qwen3_moe", read_qwen3_moe, {151936, 2048, 6144, 24, 32, 4, 0, 32768}},
+    {"olmoe", read_olmoe, {50304, 2048, 2048, 16, 16, 0, 0, 4096, 1e-5}},
 }};
 
 // What Rhea lacks for the models that people ask for most.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 12> kMissing = {{
-    {"moe", "mixtures of experts"},
-    {"mixtral", "mixtures of experts"},
-    {"gpt_oss", "mixtures of experts and attention sinks"},
-    {"llama4", "mixtures of experts"},
-    {"deepseek", "mixtures of experts and latent attention"},
-    {"qwen3_5", "gated delta nets"},
-    {"qwen3_next", "gated delta nets"},
-    {"gemma2", "soft caps on scores and logits"},
-    {"gemma3n", "embeddings and gates of their own in each layer"},
-    {"gemma4", "embeddings of their own in each layer and shared keys and values"},
-    {"lfm2", "short convolutions"},
+constexpr std::array<std::pair<std::string_view, std::string_view>, 10> kMissing = {{
+    {"qwen3_5_moe", "a shared expert"},
+    {"qwen2_moe", "a shared expert"},
+    {"qwen3_next", "a shared expert"},
+    {"lfm2_moe", "a sigmoid router"},
+    {"gpt_oss", "attention sinks"},
+    {"llama4", "a shared expert and chunked attention"},
+    {"deepseek", "shared experts and latent attention"},
+    {"gemma2", "a soft cap on attention scores"},
+    {"gemma3n", "several residual streams"},
     {"mamba", "state space layers"},
 }};
+
+// Models that also see images, of which Rhea reads text_config.
+constexpr std::array<std::string_view, 4> kMultimodal = {"gemma3", "gemma4", "mistral3", "qwen3_5"};
 
 [[noreturn]] void refuse_family(const JsonView& config, std::string_view type) {
   for (const auto& [part, missing] : kMissing) {
@@ -161,7 +172,8 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 12> kMissing
       config.refuse("models of type \"{}\" are not supported: they need {}", type, missing);
     }
   }
-  std::vector<std::string> names = {"gpt2", "gemma3"};
+  std::vector<std::string> names = {"gpt2"};
+  names.insert(names.end(), kMultimodal.begin(), kMultimodal.end());
   for (const Family& family : kFamilies) {
     names.emplace_back(family.model_type);
   }
@@ -218,7 +230,7 @@ DecoderArgs read_decoder(const JsonView& config, const Family& family) {
   decoder.keys.refuse_others(is_harmless);
   const bool rotates_parts =
       std::ranges::any_of(decoder.args.kinds, [](const auto& kind) { return kind.rope && kind.rope->rotated; });
-  if (rotates_parts && family.model_type != "phi3") {
+  if (rotates_parts && family.model_type != "phi3" && family.model_type != "qwen3_5_text") {
     config.refuse("partial_rotary_factor: models of type \"{}\" rotate whole heads", family.model_type);
   }
   return decoder.args;
@@ -227,13 +239,14 @@ DecoderArgs read_decoder(const JsonView& config, const Family& family) {
 // The text part of a model that sees images as well.
 ModelArgs read_text_part(const JsonView& config) {
   ConfigKeys keys(config);
-  keys.expect("tie_word_embeddings", "true");
-  for (const char* name :
-       {"text_config", "vision_config", "mm_tokens_per_image", "boi_token_index", "eoi_token_index", "image_token_index"}) {
-    keys.find(name);
+  keys.ignore({"vision_", "image_", "video_", "audio_", "mm_", "boi_", "eoi_", "boa_", "eoa_", "projector_", "multimodal_",
+               "spatial_merge_size", "language_model_only"});
+  ModelArgs args = read_config(keys.required("text_config"));
+  if (auto* decoder = std::get_if<DecoderArgs>(&args)) {
+    decoder->tied = keys.boolean("tie_word_embeddings", decoder->tied || config["model_type"].string() == "mistral3");
   }
   keys.refuse_others(is_harmless);
-  return read_config(config["text_config"]);
+  return args;
 }
 
 }  // namespace
@@ -241,14 +254,15 @@ ModelArgs read_text_part(const JsonView& config) {
 ModelArgs read_config(const JsonView& config) {
   const std::string_view type = config["model_type"].string();
   const auto* family = std::ranges::find(kFamilies, type, &Family::model_type);
-  if (family == kFamilies.end() && type != "gpt2" && type != "gemma3") {
+  const bool is_multimodal = std::ranges::find(kMultimodal, type) != kMultimodal.end();
+  if (family == kFamilies.end() && type != "gpt2" && !is_multimodal) {
     refuse_family(config, type);
   }
   refuse_quantised(config);
   if (type == "gpt2") {
     return read_gpt2(config);
   }
-  if (type == "gemma3") {
+  if (is_multimodal) {
     return read_text_part(config);
   }
   return read_decoder(config, *family);

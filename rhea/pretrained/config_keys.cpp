@@ -1,5 +1,6 @@
 #include "rhea/pretrained/config_keys.h"
 
+#include <algorithm>
 #include <cmath>
 #include <vector>
 
@@ -20,6 +21,19 @@ bool ConfigKeys::is_null(std::string_view name) {
   known_.emplace(name);
   const auto found = object_.find(name);
   return found && found->is_null();
+}
+
+JsonView ConfigKeys::required(std::string_view name) {
+  known_.emplace(name);
+  return object_[name];
+}
+
+void ConfigKeys::ignore(const std::vector<std::string_view>& prefixes) {
+  for (const std::string_view name : object_.names()) {
+    if (std::ranges::any_of(prefixes, [name](std::string_view prefix) { return name.starts_with(prefix); })) {
+      known_.emplace(name);
+    }
+  }
 }
 
 std::int64_t ConfigKeys::count(std::string_view name, std::int64_t otherwise, std::int64_t least) {

@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace rhea {
 
@@ -18,6 +19,7 @@ class ConfigKeys {
 
   std::optional<JsonView> find(std::string_view name);  // none where it is missing or null
   bool is_null(std::string_view name);                  // there, and null
+  JsonView required(std::string_view name);             // throws Error if it is missing
 
   // `otherwise` where the key is missing or null.
   std::int64_t count(std::string_view name, std::int64_t otherwise, std::int64_t least = 1);
@@ -27,6 +29,9 @@ class ConfigKeys {
 
   // Refuses every value but this one, given as JSON: models with another one compute something that Rhea does not.
   void expect(std::string_view name, std::string_view json);
+
+  // Accepts all keys that start with one of these.
+  void ignore(const std::vector<std::string_view>& prefixes);
 
   // Keys whose value is null say nothing.
   void refuse_others(bool (*is_harmless)(std::string_view) = [](std::string_view) { return false; }) const;

@@ -19,10 +19,11 @@ DecoderConfig::DecoderConfig(const JsonView& config, const DecoderDefaults& defa
 
 RopeDefaults DecoderConfig::rope_defaults(double theta) {
   return {.theta = theta,
-          .rotated_part = keys.positive("partial_rotary_factor", 1),
+          .rotated_part = keys.positive("partial_rotary_factor", defaults_.rotated_part),
           .head_dim = args.head_dim,
           .max_positions = args.max_seq_len,
-          .original_max_positions = keys.count("original_max_position_embeddings", defaults_.original_positions)};
+          .original_max_positions = keys.count("original_max_position_embeddings", defaults_.original_positions),
+          .other_keys = other_rope_keys};
 }
 
 ops::RopeOptions DecoderConfig::rope() {
@@ -41,22 +42,22 @@ ops::RopeOptions DecoderConfig::rope(bool has_window, double theta) {
   return read_rope(has_window ? near : far, rope_defaults(theta));
 }
 
-std::vector<bool> DecoderConfig::layer_types() {
-  std::vector<bool> windowed;
+std::vector<bool> DecoderConfig::layer_types(std::string_view other) {
+  std::vector<bool> has_type;
   const auto types = keys.find("layer_types");
   if (!types) {
-    return windowed;
+    return has_type;
   }
   for (const JsonView& type : types->items()) {
-    if (type.string() != "sliding_attention" && type.string() != "full_attention") {
-      type.refuse("\"{}\" is not supported, only sliding_attention and full_attention", type.string());
+    if (type.string() != other && type.string() != "full_attention") {
+      type.refuse("\"{}\" is not supported, only {} and full_attention", type.string(), other);
     }
-    windowed.push_back(type.string() == "sliding_attention");
+    has_type.push_back(type.string() == other);
   }
-  if (std::ssize(windowed) != args.layers) {
-    types->refuse("expected one for each of the {} layers, found {}", args.layers, windowed.size());
+  if (std::ssize(has_type) != args.layers) {
+    types->refuse("expected one for each of the {} layers, found {}", args.layers, has_type.size());
   }
-  return windowed;
+  return has_type;
 }
 
 }  // namespace rhea

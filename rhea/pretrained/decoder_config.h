@@ -23,6 +23,7 @@ struct DecoderDefaults {
   double theta = 10000;
   bool tied = false;
   std::int64_t original_positions = 0;  // 0: those of "rope_parameters"
+  double rotated_part = 1;
 };
 
 // Gives each layer its kind: kind_of(index). Kinds are in the order of the layers, each once.
@@ -47,7 +48,8 @@ class DecoderConfig {
   DecoderConfig(const JsonView& config, const DecoderDefaults& defaults);
 
   ConfigKeys keys;
-  DecoderArgs args;  // with all sizes
+  DecoderArgs args;                               // with all sizes
+  std::vector<std::string_view> other_rope_keys;  // in "rope_parameters", which the family reads itself or does not need
 
   void read_attention_bias() { args.qkv_bias = args.attention_out_bias = keys.boolean("attention_bias", false); }
 
@@ -64,15 +66,20 @@ class DecoderConfig {
   // Which layers have a window: "layer_types" says it, or else the family's rule.
   template <class Rule>
   std::vector<bool> windowed_layers(const Rule& rule) {
-    std::vector<bool> windowed = layer_types();
-    for (std::int64_t i = std::ssize(windowed); i < args.layers; ++i) {
-      windowed.push_back(rule(i));
+    return layers_of_type("sliding_attention", rule);
+  }
+  // The same for a family whose layers are "full_attention" or of this type.
+  template <class Rule>
+  std::vector<bool> layers_of_type(std::string_view type, const Rule& rule) {
+    std::vector<bool> has_type = layer_types(type);
+    for (std::int64_t i = std::ssize(has_type); i < args.layers; ++i) {
+      has_type.push_back(rule(i));
     }
-    return windowed;
+    return has_type;
   }
 
  private:
-  std::vector<bool> layer_types();  // where there is a window; empty: the key is missing
+  std::vector<bool> layer_types(std::string_view other);  // which are of that type; empty: the key is missing
   RopeDefaults rope_defaults(double theta);
 
   const DecoderDefaults& defaults_;

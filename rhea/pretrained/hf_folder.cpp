@@ -8,6 +8,7 @@
 #include "rhea/pretrained/tensor_names.h"
 
 #include <ATen/ops/equal.h>
+#include <ATen/ops/stack.h>
 
 #include <map>
 #include <set>
@@ -69,11 +70,29 @@ class TensorFiles {
   std::map<std::string, std::pair<const SafetensorsFile*, std::string>> places_;
 };
 
+Fusion fusion_in(const TensorFiles& files) {
+  if (files.has("model.layers.0.self_attn.qkv_proj.weight")) {
+    return Fusion::kPhi3;
+  }
+  return files.has("model.layers.0.shared_mlp.input_linear.weight") ? Fusion::kGranite4 : Fusion::kNone;
+}
+
+// Returns the tensors that a parameter is read from. A corrupt number of experts yields at most one more than the files have.
+std::vector<std::string> names_for(const TensorRule& rule, const TensorFiles& files) {
+  if (!rule.is_stacked) {
+    return {rule.theirs};
+  }
+  std::vector<std::string> names = {rule.name_of_expert(0)};
+  while (std::ssize(names) < rule.shape.front() && files.has(names.back())) {
+    names.push_back(rule.name_of_expert(std::ssize(names)));
+  }
+  return names;
+}
+
 class HfWeights : public WeightSource {
  public:
   HfWeights(TensorFiles files, const Model& model) : files_(std::move(files)) {
-    const bool fused = files_.has("model.layers.0.self_attn.qkv_proj.weight");
-    for (TensorRule& rule : tensor_rules(model, fused)) {
+    for (TensorRule& rule : tensor_rules(model, fusion_in(files_))) {
       std::string name = rule.ours;
       rules_.emplace(std::move(name), std::move(rule));
     }
@@ -83,8 +102,9 @@ class HfWeights : public WeightSource {
     std::vector<std::string> names;
     std::set<std::string> known;
     for (const auto& [name, rule] : rules_) {
-      known.insert(rule.theirs);
-      if (files_.has(rule.theirs)) {
+      const std::vector<std::string> theirs = names_for(rule, files_);
+      known.insert(theirs.begin(), theirs.end());
+      if (files_.has(theirs.back())) {
         names.push_back(name);
       }
     }
@@ -98,12 +118,23 @@ class HfWeights : public WeightSource {
 
   ops::Weight load(const std::string& name) const override {
     const TensorRule& rule = rules_.at(name);
-    return part_of(files_.view(rule.theirs), rule);
+    if (!rule.is_stacked) {
+      return part_of(files_.view(rule.theirs), rule);
+    }
+    std::vector<at::Tensor> experts;
+    for (const std::string& theirs : names_for(rule, files_)) {
+      experts.push_back(files_.view(theirs));
+      if (experts.back().sizes() != experts.front().sizes()) {
+        fail("{} has the shape {}, but the first expert has {}", theirs, c10::str(experts.back().sizes()),
+             c10::str(experts.front().sizes()));
+      }
+    }
+    return at::stack(experts);
   }
 
   std::string name_in_file(const std::string& name) const override {
     const auto found = rules_.find(name);
-    return found == rules_.end() ? name : found->second.theirs;
+    return found == rules_.end() ? name : names_for(found->second, files_).back();
   }
 
  private:
@@ -126,6 +157,28 @@ void settle_head(ModelArgs& args, TensorFiles& files) {
   }
 }
 
+// Published files have key and value weights also for the layers that read another layer's.
+void drop_unused_projections(const ModelArgs& args, TensorFiles& files) {
+  const auto* decoder = std::get_if<DecoderArgs>(&args);
+  for (std::int64_t i = 0; decoder != nullptr && i < decoder->layers; ++i) {
+    if (decoder->kind(i).shares_kv) {
+      for (const char* name : {"k_proj", "v_proj", "k_norm"}) {
+        files.forget(fmt::format("model.layers.{}.self_attn.{}.weight", i, name));
+      }
+    }
+  }
+}
+
+std::string model_type_of(const Pretrained& source) {
+  if (!source.config.empty()) {
+    return std::string(JsonFile(source.config).top()["model_type"].string());
+  }
+  const std::string name = "config.json";
+  std::string text = write_config(source.args, "float32", {});
+  JsonParser parser;
+  return std::string(parser.parse(name, text)["model_type"].string());
+}
+
 }  // namespace
 
 Pretrained open_hf_folder(const fs::path& folder) {
@@ -137,20 +190,18 @@ Pretrained open_hf_folder(const fs::path& folder) {
   }
   TensorFiles files(folder);
   settle_head(source.args, files);
+  drop_unused_projections(source.args, files);
   source.weights = std::make_shared<HfWeights>(std::move(files), *build_model(source.args));
   read_end_tokens(folder, source);
   return source;
 }
 
-bool has_fused_projections(const Pretrained& source) {
-  constexpr std::string_view kFused = "phi3";
-  if (!source.config.empty()) {
-    return JsonFile(source.config).top()["model_type"].string() == kFused;
+Fusion fusion_of(const Pretrained& source) {
+  const std::string type = model_type_of(source);
+  if (type == "phi3") {
+    return Fusion::kPhi3;
   }
-  const std::string name = "config.json";
-  std::string text = write_config(source.args, "float32", {});
-  JsonParser parser;
-  return parser.parse(name, text)["model_type"].string() == kFused;
+  return type == "granitemoehybrid" ? Fusion::kGranite4 : Fusion::kNone;
 }
 
 }  // namespace rhea

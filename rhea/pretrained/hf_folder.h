@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/pretrained/pretrained.h"
+#include "rhea/pretrained/tensor_names.h"
 
 #include <filesystem>
 
@@ -13,7 +14,7 @@ Pretrained open_hf_folder(const std::filesystem::path& folder);
 // Writes the model's tokenizer, chat template and generation_config.json into a folder.
 void write_tokenizer(const std::filesystem::path& folder, const Pretrained& source);
 
-// Whether a Hugging Face folder of this model has q, k and v in one matrix, and w1 and w3 in another.
-bool has_fused_projections(const Pretrained& source);
+// Returns which matrices a Hugging Face folder of this model holds as one.
+Fusion fusion_of(const Pretrained& source);
 
 }  // namespace rhea

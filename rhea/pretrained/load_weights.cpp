@@ -30,7 +30,11 @@ struct Differences {
 };
 
 std::vector<std::int64_t> shape_of(const ops::Weight& weight) {
-  return weight.blocks ? std::vector{weight.rows(), weight.columns()} : weight.tensor.sizes().vec();
+  std::vector<std::int64_t> shape = weight.tensor.sizes().vec();
+  if (weight.blocks) {
+    shape.back() = weight.columns();
+  }
+  return shape;
 }
 
 // The longest text that leaves the positions of short texts as they are.

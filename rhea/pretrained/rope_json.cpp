@@ -33,7 +33,10 @@ void read_yarn(ConfigKeys& keys, const Lengths& lengths, ops::RopeOptions& rope)
                                   .beta_fast = keys.positive("beta_fast", 32),
                                   .beta_slow = keys.positive("beta_slow", 1),
                                   .original_max_position = lengths.original};
-  rope.magnitude = keys.positive("attention_factor", factor <= 1 ? 1 : 0.1 * std::log(factor) + 1);
+  const auto magnitude = [factor](double mscale) { return factor <= 1 ? 1 : 0.1 * mscale * std::log(factor) + 1; };
+  const double mscale = keys.positive("mscale", 0), mscale_all_dim = keys.positive("mscale_all_dim", 0);
+  const bool has_both = mscale > 0 && mscale_all_dim > 0;
+  rope.magnitude = keys.positive("attention_factor", has_both ? magnitude(mscale) / magnitude(mscale_all_dim) : magnitude(1));
 }
 
 double longrope_magnitude(const Lengths& lengths) {
@@ -95,6 +98,7 @@ ops::RopeOptions read_rope(const std::optional<JsonView>& parameters, const Rope
     const std::int64_t original = defaults.original_max_positions > 0 ? defaults.original_max_positions : own_original;
     const double factor = static_cast<double>(defaults.max_positions) / static_cast<double>(original);
     read_scaling(keys, *parameters, {original, factor}, rotated() / 2, rope);
+    keys.ignore(defaults.other_keys);
     keys.refuse_others();
   }
   rope.rotated = part == 1 ? 0 : rotated();
@@ -127,6 +131,15 @@ nlohmann::ordered_json write_rope_scaling(const ops::RopeOptions& rope) {
     }
   };
   return std::visit(written, rope.scaling);
+}
+
+nlohmann::ordered_json write_rope_parameters(const ops::RopeOptions& rope) {
+  nlohmann::ordered_json parameters = write_rope_scaling(rope);
+  if (parameters.is_null()) {
+    parameters = {{"rope_type", "default"}};
+  }
+  parameters["rope_theta"] = rope.theta;
+  return parameters;
 }
 
 }  // namespace rhea

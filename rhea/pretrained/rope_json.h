@@ -8,6 +8,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
+#include <vector>
 
 namespace rhea {
 
@@ -17,7 +19,8 @@ struct RopeDefaults {
   double rotated_part = 1;  // of a head
   std::int64_t head_dim = 0;
   std::int64_t max_positions = 0;
-  std::int64_t original_max_positions = 0;  // 0: those of the parameters, else max_positions
+  std::int64_t original_max_positions = 0;        // 0: those of the parameters, else max_positions
+  std::vector<std::string_view> other_keys = {};  // that are accepted and not read
 };
 
 // `parameters`: the object under "rope_parameters" (transformers 5) or "rope_scaling" (4). Throws Error for a type of scaling
@@ -26,5 +29,8 @@ ops::RopeOptions read_rope(const std::optional<JsonView>& parameters, const Rope
 
 // The object, or null for positions without scaling. Theta and the rotated part are written beside it.
 nlohmann::ordered_json write_rope_scaling(const ops::RopeOptions& rope);
+
+// Returns "rope_parameters" of transformers 5: the scaling with theta.
+nlohmann::ordered_json write_rope_parameters(const ops::RopeOptions& rope);
 
 }  // namespace rhea

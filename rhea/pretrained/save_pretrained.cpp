@@ -5,11 +5,13 @@
 #include "rhea/core/gguf.h"
 #include "rhea/pretrained/config_json.h"
 #include "rhea/pretrained/end_tokens.h"
+#include "rhea/pretrained/families/value_head_order.h"
 #include "rhea/pretrained/hf_folder.h"
 #include "rhea/pretrained/tensor_names.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
 #include "rhea/tokenizers/tokenizer.h"
 
+#include <ATen/TensorOperators.h>
 #include <ATen/ops/cat.h>
 #include <nlohmann/json.hpp>
 
@@ -69,15 +71,26 @@ struct Target {
   std::string name;
   std::vector<std::pair<const Parameter*, TensorRule>> parts = {};
   std::uint64_t bytes = 0;
+  std::optional<std::int64_t> expert = {};  // it is this slice of a stacked parameter
 };
 
-std::vector<Target> targets_of(const Model& model, bool fused, std::int64_t element_bytes) {
+std::vector<Target> targets_of(const Model& model, Fusion fusion, std::int64_t element_bytes) {
   std::vector<Target> targets;
-  const std::vector<TensorRule> rules = tensor_rules(model, fused);
+  const std::vector<TensorRule> rules = tensor_rules(model, fusion);
   for (std::size_t i = 0; i < rules.size(); ++i) {
     const Parameter& parameter = model.parameters()[i];
     if (rules[i].theirs.empty()) {
       fail("{} has no place in a Hugging Face folder; merge the adapter into the model first", parameter.name);
+    }
+    if (rules[i].is_stacked) {
+      const std::int64_t experts = parameter.shape.front();
+      for (std::int64_t expert = 0; expert < experts; ++expert) {
+        targets.push_back({.name = rules[i].name_of_expert(expert),
+                           .parts = {{&parameter, rules[i]}},
+                           .bytes = static_cast<std::uint64_t>(parameter.numel() / experts * element_bytes),
+                           .expert = expert});
+      }
+      continue;
     }
     auto target = std::ranges::find(targets, rules[i].theirs, &Target::name);
     if (target == targets.end()) {
@@ -101,10 +114,17 @@ at::Tensor published(const Parameter& parameter, const TensorRule& rule, const P
     const auto& rope = decoder->kinds.front().rope;
     values = change_rope_layout(values, decoder->head_dim, rope ? rope->rotated : 0, ops::RopeLayout::kHalves);
   }
+  if (decoder != nullptr) {
+    values = value_head_order(parameter.name, decoder->delta_net, /*to_tiled=*/false).apply(values);
+  }
   return rule.transposed ? values.t() : values;
 }
 
 at::Tensor published(const Target& target, const Pretrained& source, at::ScalarType dtype) {
+  if (target.expert) {
+    const Parameter& stacked = *target.parts.front().first;
+    return ops::Weight(stacked.tensor.detach()[*target.expert], stacked.blocks).unpacked(dtype).to(dtype);
+  }
   std::vector<at::Tensor> parts;
   for (const auto& [parameter, rule] : target.parts) {
     parts.push_back(published(*parameter, rule, source, dtype));
@@ -201,8 +221,7 @@ void write_tokenizer(const fs::path& folder, const Pretrained& source) {
 void save_pretrained(const fs::path& folder, const Model& model, const Pretrained& source, at::ScalarType dtype) {
   refuse_other_files(folder);
   const std::string config = config_text(source, dtype_name(dtype));
-  const std::vector<Target> targets =
-      targets_of(model, has_fused_projections(source), static_cast<std::int64_t>(c10::elementSize(dtype)));
+  const std::vector<Target> targets = targets_of(model, fusion_of(source), static_cast<std::int64_t>(c10::elementSize(dtype)));
   write_folder(folder, [&](const fs::path& unfinished) {
     write_file(unfinished / "config.json", config);
     write_tokenizer(unfinished, source);

@@ -21,10 +21,16 @@ struct TensorRule {
   std::int64_t their_rows = 0;      // of all of them
   bool transposed = false;
   bool has_rope_order = false;  // rows are the numbers of heads that are rotated
+  bool is_stacked = false;      // theirs is one tensor for each expert, and its name has a * for the number
+
+  std::string name_of_expert(std::int64_t expert) const;
 };
 
-// One for each parameter, in the model's order. `fused`: q, k and v are one matrix, and so are w1 and w3.
-std::vector<TensorRule> tensor_rules(const Model& model, bool fused);
+// Which of Rhea's matrices a folder holds as one. kPhi3: q, k and v, and also w1 and w3. kGranite4: w1 and w3.
+enum class Fusion { kNone, kPhi3, kGranite4 };
+
+// One for each parameter, in the model's order.
+std::vector<TensorRule> tensor_rules(const Model& model, Fusion fusion);
 
 // Our part of their tensor, without a copy where it is not transposed. A tensor of another shape than expected comes back whole.
 at::Tensor part_of(const at::Tensor& theirs, const TensorRule& rule);

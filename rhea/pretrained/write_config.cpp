@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/pretrained/config_json.h"
 #include "rhea/pretrained/decoder_config.h"
+#include "rhea/pretrained/families/families.h"
 
 #include <nlohmann/json.hpp>
 
@@ -14,23 +15,23 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-struct Family {
+struct ModelClass {
   const char *model_type, *architecture;
 };
 
-std::int64_t largest_window(const DecoderArgs& args) {
+std::int64_t window_size(const DecoderArgs& args) {
   return std::ranges::max(args.kinds, {}, &LayerKind::window).window;
 }
 
 // The published family that computes what these arguments say, if any does.
-Family family_of(const DecoderArgs& args) {
-  const bool has_window = largest_window(args) > 0;
+ModelClass family_of(const DecoderArgs& args) {
+  const bool has_window = window_size(args) > 0;
   const auto& rope = args.kinds.front().rope;
   if (published_norm_offset(args) != 0) {
     return {"gemma3_text", "Gemma3ForCausalLM"};
   }
   if (args.norm_after) {
-    return has_window ? Family{"olmo3", "Olmo3ForCausalLM"} : Family{"olmo2", "Olmo2ForCausalLM"};
+    return has_window ? ModelClass{"olmo3", "Olmo3ForCausalLM"} : ModelClass{"olmo2", "Olmo2ForCausalLM"};
   }
   if (args.qk_norm != QkNorm::kNone) {
     return {"qwen3", "Qwen3ForCausalLM"};
@@ -47,24 +48,20 @@ Family family_of(const DecoderArgs& args) {
   if (has_window && std::ranges::any_of(args.kinds, [](const LayerKind& kind) { return kind.window == 0; })) {
     return {"ministral", "MinistralForCausalLM"};
   }
-  return has_window ? Family{"mistral", "MistralForCausalLM"} : Family{"llama", "LlamaForCausalLM"};
-}
-
-const LayerKind& kind_of(const DecoderArgs& args, std::int64_t layer) {
-  return args.kinds[args.kind_of_layer.empty() ? 0 : args.kind_of_layer[static_cast<std::size_t>(layer)]];
+  return has_window ? ModelClass{"mistral", "MistralForCausalLM"} : ModelClass{"llama", "LlamaForCausalLM"};
 }
 
 template <class Value>
 Json for_each_layer(const DecoderArgs& args, const Value& value) {
   Json list = Json::array();
   for (std::int64_t i = 0; i < args.layers; ++i) {
-    list.push_back(value(kind_of(args, i)));
+    list.push_back(value(args.kind(i)));
   }
   return list;
 }
 
 void write_windows(const DecoderArgs& args, Json& config) {
-  const std::int64_t window = largest_window(args);
+  const std::int64_t window = window_size(args);
   config["sliding_window"] = window > 0 ? Json(window) : Json();
   const std::string type = config["model_type"];
   if (type == "mistral" || type == "phi3") {
@@ -80,18 +77,13 @@ void write_windows(const DecoderArgs& args, Json& config) {
 // Layers with a window have other positions than those without one.
 void write_two_ropes(const DecoderArgs& args, Json& config) {
   for (const LayerKind& kind : args.kinds) {
-    Json parameters = write_rope_scaling(*kind.rope);
     if (kind.window == 0) {
       config["rope_theta"] = kind.rope->theta;
-      config["rope_scaling"] = parameters;
+      config["rope_scaling"] = write_rope_scaling(*kind.rope);
     } else if (config["model_type"] == "gemma3_text") {
       config["rope_local_base_freq"] = kind.rope->theta;
     }
-    if (parameters.is_null()) {
-      parameters = {{"rope_type", "default"}};
-    }
-    parameters["rope_theta"] = kind.rope->theta;
-    config["rope_parameters"][kind.window > 0 ? "sliding_attention" : "full_attention"] = parameters;
+    config["rope_parameters"][kind.window > 0 ? "sliding_attention" : "full_attention"] = write_rope_parameters(*kind.rope);
   }
 }
 
@@ -136,8 +128,21 @@ void write_what_differs(const DecoderArgs& args, Json& config) {
   }
 }
 
+void write_family(const DecoderArgs& args, Json& config) {
+  switch (decoder_family(args)) {
+    case DecoderFamily::kOther: write_what_differs(args, config); return;
+    case DecoderFamily::kMinistral3: write_ministral3(args, config); return;
+    case DecoderFamily::kQwen35: write_qwen3_5(args, config); return;
+    case DecoderFamily::kGemma4: write_gemma4(args, config); return;
+    case DecoderFamily::kGranite: write_granite(args, config); break;
+    case DecoderFamily::kLfm2: write_lfm2(args, config); break;
+    default: write_moe(args, config);
+  }
+  write_rope(args, config);
+}
+
 Json config_of(const DecoderArgs& args) {
-  const Family family = family_of(args);
+  const ModelClass family = family_of(args);
   Json config = {{"architectures", Json::array({family.architecture})},
                  {"model_type", family.model_type},
                  {"vocab_size", args.vocab_size},
@@ -150,9 +155,9 @@ Json config_of(const DecoderArgs& args) {
                  {"max_position_embeddings", args.max_seq_len},
                  {"rms_norm_eps", args.norm_eps},
                  {"tie_word_embeddings", args.tied}};
-  config[published_norm_offset(args) != 0 ? "hidden_activation" : "hidden_act"] =
+  config[args.norm_before && args.norm_after ? "hidden_activation" : "hidden_act"] =
       args.gate == Gate::kSilu ? "silu" : "gelu_pytorch_tanh";
-  write_what_differs(args, config);
+  write_family(args, config);
   return config;
 }
 
@@ -172,10 +177,12 @@ Json config_of(const Gpt2Args& args) {
 ModelArgs as_published(ModelArgs args) {
   if (auto* decoder = std::get_if<DecoderArgs>(&args)) {
     const DecoderArgs written = *decoder;
-    set_layer_kinds(*decoder, [&](std::size_t i) { return kind_of(written, static_cast<std::int64_t>(i)); });
+    set_layer_kinds(*decoder, [&](std::size_t i) { return written.kind(static_cast<std::int64_t>(i)); });
     decoder->rope_layout = ops::RopeLayout::kHalves;
     decoder->norm_offset = published_norm_offset(written);
     decoder->depth_init = DecoderArgs{}.depth_init;
+    decoder->delta_net.tiled = false;
+    decoder->moe.balance_coefficient = 0;
   }
   return args;
 }
@@ -183,7 +190,7 @@ ModelArgs as_published(ModelArgs args) {
 }  // namespace
 
 double published_norm_offset(const DecoderArgs& args) {
-  return args.norm_before && args.norm_after ? 1 : args.norm_offset;
+  return args.norm_before && args.norm_after && !args.value_norm ? 1 : args.norm_offset;
 }
 
 std::string write_config(const ModelArgs& args, std::string_view dtype, const std::vector<std::int32_t>& end_tokens) {

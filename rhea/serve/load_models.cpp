@@ -98,6 +98,9 @@ void start_engine(const ServeConfig& config, std::int64_t cache_bytes, ServedMod
   if (cache_tokens < 2) {
     fail_usage("serve.cache_mib = {} is too small: a token of {} takes {} bytes", config.cache_mib, served.name, token_bytes);
   }
+  if (shape.is_recurrent) {
+    log_info("{}: prefix caching is off: the model has recurrent layers", served.name);
+  }
   served.vocab_size = std::min(served.tokenizer->vocab_size(), shape.vocab_size);
   served.engine = std::make_unique<Engine>(*served.model, EngineOptions{.max_requests = config.max_batch,
                                                                         .cache_tokens = cache_tokens,

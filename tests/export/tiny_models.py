@@ -19,6 +19,7 @@ CONTRACTIONS = r"(?i:'s|'t|'re|'ve|'m|'ll|'d)"
 SPACES = r"|\s*[\r\n]+|\s+(?!\S)|\s+"
 LLAMA3 = CONTRACTIONS + r"|[^\r\n\p{L}\p{N}]?\p{L}+|\p{N}{1,3}| ?[^\s\p{L}\p{N}]+[\r\n]*" + SPACES
 QWEN = LLAMA3.replace("{1,3}", "")
+QWEN3_5 = QWEN.replace(r"?\p{L}+", r"?[\p{L}\p{M}]+").replace(r"[^\s\p{L}", r"[^\s\p{L}\p{M}")
 UPPER, LOWER = r"[^\r\n\p{L}\p{N}]?[\p{Lu}\p{Lt}\p{Lm}\p{Lo}\p{M}]", r"[\p{Ll}\p{Lm}\p{Lo}\p{M}]"
 O200K = f"{UPPER}*{LOWER}+{CONTRACTIONS}?|{UPPER}+{LOWER}*{CONTRACTIONS}?|" + r"\p{N}{1,3}| ?[^\s\p{L}\p{N}]+[\r\n/]*" + SPACES
 
@@ -124,6 +125,7 @@ class Family:
     config: dict = dataclasses.field(default_factory=dict)
     layers: int = 1
     trains_system: bool = True  # False: the template drops the system message from finished chats
+    weights: str | None = None  # the model of parity/family_models.py; None: write_weights() makes one
 
 
 IM, END = "<|im_start|> <|im_end|>", "<|endoftext|>"
@@ -217,6 +219,50 @@ FAMILIES = {
 }
 
 
+def like(name, architecture, weights, **changes):
+    """Returns a family with the tokenizer and template of another."""
+    return dataclasses.replace(FAMILIES[name], architecture=architecture, weights=weights, **changes)
+
+
+GRANITE = dict(
+    template=turns("<|start_of_role|>ROLE<|end_of_role|>", "<|end_of_text|>\n"),
+    eos="<|end_of_text|>",
+    special="<|start_of_role|> <|end_of_role|>",
+)
+MINISTRAL = (
+    "{{ bos_token }}{% for m in messages %}{% if m.role == 'system' %}[SYSTEM_PROMPT]{{ m.content }}[/SYSTEM_PROMPT]"
+    "{% elif m.role == 'user' %}[INST]{{ m.content }}[/INST]{% else %}{{ m.content }}{{ eos_token }}{% endif %}{% endfor %}"
+)
+TEKKEN = O200K.replace(CONTRACTIONS + "?", "").replace("{1,3}", "")
+GEMMA4 = dict(template=trl("gemma4"), special="<|turn> <turn|> <|channel> <channel|>")
+FAMILIES |= {
+    "granite": like("olmo2", "granite", "granite", **GRANITE),
+    "granite4": like("olmo2", "granite", "granite4", **GRANITE),
+    "ministral3": like(
+        "mistral",
+        "mistral3",
+        "ministral3",
+        tokenizer=byte_level(isolated(TEKKEN), ignore_merges=True),
+        template=MINISTRAL,
+        special="[INST] [/INST] [SYSTEM_PROMPT] [/SYSTEM_PROMPT]",
+        trains_system=True,
+    ),
+    "lfm2": like("llama3", "lfm2", "lfm2", template=trl("lfm2"), eos="<|im_end|>", special=IM, bos="<|startoftext|>"),
+    "qwen3_5": like(
+        "qwen3",
+        "qwen35",
+        "qwen3_5",
+        tokenizer=byte_level(isolated(QWEN3_5), normalizer=normalizers.NFC()),
+        template=trl("qwen3_5_nothink"),
+    ),
+    "gemma4": like("gemma3", "gemma4", "gemma4", **GEMMA4),
+    "gemma4_large": like("gemma3", "gemma4", "gemma4_large", **GEMMA4),
+    "mixtral": like("mistral", "llama", "mixtral"),
+    "qwen3_moe": like("qwen3", "qwen3moe", "qwen3_moe"),
+    "olmoe": like("olmo2", "olmoe", "olmoe"),
+}
+
+
 def gpt2_shapes(vocab_size):
     layers = {
         "ln_f": (DIM,),
@@ -254,6 +300,11 @@ def decoder_shapes(family, vocab_size):
 
 
 def write_weights(family, folder, vocab_size):
+    if family.weights:
+        from family_models import make_model  # transformers takes seconds to import
+
+        make_model(family.weights, vocab_size=vocab_size).save_pretrained(folder)
+        return
     if family.model_type == "gpt2":
         shapes, config = gpt2_shapes(vocab_size), dict(n_embd=DIM, n_layer=1, n_head=HEADS)
     else:

@@ -45,8 +45,8 @@ Parameter& LayerBuilder::parameter(const std::string& name, std::vector<std::int
   return decoder_->add_parameter(prefix_ + name, std::move(shape), init);
 }
 
-const Linear& LayerBuilder::linear(const std::string& name, TensorSplit split, std::int64_t out, std::int64_t in, Initializer init,
-                                   bool has_bias) const {
+const Linear& LayerBuilder::linear(const std::string& name, TensorSplit split, std::int64_t out, std::int64_t in,
+                                   Initializer init, bool has_bias) const {
   Linear& added = decoder_->add_linear(prefix_ + name, out, in, init, has_bias);
   added.split = split;
   return added;

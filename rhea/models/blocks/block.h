@@ -33,8 +33,8 @@ class LayerBuilder {
   [[nodiscard]] Initializer residual_init() const;  // smaller in deeper layers
 
   [[nodiscard]] Parameter& parameter(const std::string& name, std::vector<std::int64_t> shape, Initializer init) const;
-  [[nodiscard]] const Linear& linear(const std::string& name, TensorSplit split, std::int64_t out, std::int64_t in, Initializer init,
-                                     bool has_bias = false) const;
+  [[nodiscard]] const Linear& linear(const std::string& name, TensorSplit split, std::int64_t out, std::int64_t in,
+                                     Initializer init, bool has_bias = false) const;
   [[nodiscard]] RmsNorm norm(const std::string& name, std::int64_t size, bool exists = true) const;
   [[nodiscard]] Experts& experts() const { return decoder_->experts_.emplace_back(); }
 

@@ -10,7 +10,8 @@ DecoderBlock build_mlp(const LayerBuilder& builder) {
   const DecoderArgs& args = builder.args();
   const std::int64_t dim = args.dim, hidden = args.hidden_dim_of(builder.kind());
   const bool has_bias = args.feed_forward_bias;
-  const Linear& w1 = builder.linear("feed_forward.w1", TensorSplit::kColumnwise, hidden, dim, LayerBuilder::inner_init(), has_bias);
+  const Linear& w1 =
+      builder.linear("feed_forward.w1", TensorSplit::kColumnwise, hidden, dim, LayerBuilder::inner_init(), has_bias);
   const Linear& w2 = builder.linear("feed_forward.w2", TensorSplit::kRowwise, dim, hidden, builder.residual_init(), has_bias);
   const Linear& w3 = builder.linear("feed_forward.w3", TensorSplit::kColumnwise, hidden, dim, builder.residual_init(), has_bias);
   return [&w1, &w2, &w3, activation = args.gate](const ops::Recomputable& x, const Model::Context& /*context*/) {

@@ -20,7 +20,7 @@ PerLayerEmbedding::PerLayerEmbedding(const LayerBuilder& builder) : layer_(build
     table.active_fraction = 0;
     table_ = &table;
     model_projection_ =
-        &common.linear("per_layer_projection", TensorSplit::kNone, args.layers * width, dim, LayerBuilder::inner_init());
+        &common.linear("per_layer_model_projection", TensorSplit::kNone, args.layers * width, dim, LayerBuilder::inner_init());
     projection_norm_ = common.norm("per_layer_norm", width);
   }
   gate_ = &builder.linear("per_layer.gate", TensorSplit::kNone, width, dim, LayerBuilder::inner_init());

@@ -1,7 +1,9 @@
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/gguf_writer.h"
+#include "rhea/core/log.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/families/value_head_order.h"
 #include "rhea/pretrained/gguf/gguf_gpt2.h"
 #include "rhea/pretrained/gguf/gguf_metadata.h"
 #include "rhea/pretrained/gguf/gguf_names.h"
@@ -33,8 +35,12 @@ ModuleNames gguf_names(const std::string& architecture, const DecoderArgs& args)
   return [=](const std::string& layer) {
     const std::string name = name_in_gguf(layer + ".weight");
     const bool is_rotated = layer.ends_with("attention.wq") || layer.ends_with("attention.wk");
-    return ModulePart{
-        .module = architecture == "phi3" ? whole_in_phi3(name) : name, .head_dim = is_rotated ? head_dim : 0, .layout = layout};
+    const IndexOrder order = value_head_order(layer, args.delta_net, /*to_tiled=*/true);
+    return ModulePart{.module = architecture == "phi3" ? whole_in_phi3(name) : name,
+                      .head_dim = is_rotated ? head_dim : 0,
+                      .layout = layout,
+                      .order = order.index,
+                      .order_dim = order.dim};
   };
 }
 
@@ -62,6 +68,9 @@ void save_gguf_adapter(const std::filesystem::path& path, const Model& model, co
   writer.add("adapter.lora.alpha", alpha);
   std::vector<at::Tensor> matrices;
   for (const AdapterModule& module : modules) {
+    if (module.name.starts_with("per_layer_model_proj.")) {
+      log_warning("{}: llama.cpp ignores the adapter of {}. Export the merged model instead", path.string(), module.name);
+    }
     const double factor = module.scale * static_cast<double>(module.down.size(0)) / alpha;
     matrices.push_back(module.down);
     matrices.push_back(factor == 1 ? module.up : module.up * factor);

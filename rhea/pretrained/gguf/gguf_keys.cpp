@@ -41,6 +41,16 @@ std::int64_t GgufKeys::count(std::string_view name, std::optional<std::int64_t> 
   return number;
 }
 
+std::vector<std::int64_t> GgufKeys::per_layer(std::string_view name, std::int64_t layers) {
+  const GgufValue& value = required(name);
+  std::vector<std::int64_t> numbers = value.is_array() ? value.integers() : std::vector(layers, value.integer(1, kMost));
+  if (std::ssize(numbers) != layers || std::ranges::min(numbers) < 0 || std::ranges::max(numbers) > kMost ||
+      std::ranges::max(numbers) == 0) {
+    value.refuse("expected a number from 0 to {} for each of the {} layers, not all of them 0", kMost, layers);
+  }
+  return numbers;
+}
+
 double GgufKeys::positive(std::string_view name, std::optional<double> otherwise) {
   const GgufValue* value = otherwise ? find(name) : &required(name);
   if (value == nullptr) {

@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace rhea {
 
@@ -25,6 +26,11 @@ class GgufKeys {
   // Of a key that may be missing, unless there is no `otherwise`. Some files repeat a number for each layer; it must be the same.
   std::int64_t count(std::string_view name, std::optional<std::int64_t> otherwise = {}, std::int64_t least = 1);
   double positive(std::string_view name, std::optional<double> otherwise = {});
+
+  // Returns one number for each layer, from a list or from one number for all. 0 marks a layer to which it does not apply.
+  std::vector<std::int64_t> per_layer(std::string_view name, std::int64_t layers);
+
+  [[nodiscard]] bool was_read(std::string_view name) const { return known_.contains(full_name(name)); }
 
   // Refuses every value but this one: models with another one compute something that Rhea does not.
   void expect(std::string_view name, double value);

@@ -1,6 +1,7 @@
 #include "rhea/pretrained/gguf/gguf_metadata.h"
 
 #include "rhea/pretrained/decoder_config.h"
+#include "rhea/pretrained/gguf/gguf_families.h"
 #include "rhea/pretrained/hf_folder.h"
 
 #include <algorithm>
@@ -60,6 +61,20 @@ void add_rope_scaling(GgufWriter& writer, const std::string& prefix, const ops::
   }
 }
 
+// Adds one number, or a list where the layers differ.
+template <class SizeOf>
+void add_per_layer(GgufWriter& writer, const std::string& key, const DecoderArgs& args, const SizeOf& size_of) {
+  std::vector<std::int32_t> sizes(args.layers);
+  for (std::int64_t i = 0; i < args.layers; ++i) {
+    sizes[i] = static_cast<std::int32_t>(size_of(args.kind(i)));
+  }
+  if (std::ranges::count(sizes, sizes.front()) == args.layers) {
+    writer.add(key, static_cast<std::uint32_t>(sizes.front()));
+  } else {
+    writer.add(key, sizes);
+  }
+}
+
 // With numbers as a file keeps them, and each rule in the one form in which it is read.
 DecoderArgs as_stored(DecoderArgs args) {
   const auto round = [](double& x) { x = static_cast<float>(x); };
@@ -67,7 +82,10 @@ DecoderArgs as_stored(DecoderArgs args) {
   args.attention_scale = args.attention_scale == 0 ? plain_scale : args.attention_scale;
   round(args.attention_scale);
   round(args.norm_eps);
-  round(args.embedding_scale);
+  for (double* number :
+       {&args.embedding_scale, &args.residual_scale, &args.logits_divisor, &args.logit_softcap, &args.query_temperature.beta}) {
+    round(*number);
+  }
   for (LayerKind& kind : args.kinds) {
     kind.window = kind.window >= args.max_seq_len ? 0 : kind.window;  // it masks nothing
     if (kind.rope) {
@@ -94,12 +112,17 @@ DecoderArgs as_stored(DecoderArgs args) {
                   [&](std::size_t i) { return rounded.kinds[rounded.kind_of_layer.empty() ? 0 : rounded.kind_of_layer[i]]; });
   args.rope_layout = ops::RopeLayout::kHalves;
   args.depth_init = true;
+  args.delta_net.tiled = false;
+  args.moe.balance_coefficient = 0;
   return args;
 }
 
 }  // namespace
 
 std::string_view architecture_of(const DecoderArgs& args) {
+  if (const std::string_view architecture = family_architecture(args); !architecture.empty()) {
+    return architecture;
+  }
   const auto& rope = main_kind(args).rope;
   const auto* factors = rope ? std::get_if<ops::FactorScaling>(&rope->scaling) : nullptr;
   if (args.norm_offset != 0) {
@@ -128,12 +151,14 @@ std::string_view exported_architecture(const Pretrained& source, const DecoderAr
   const bool is_fused =
       source.config.empty()
           ? source.weights && source.weights->name_in_file("layers.0.attention.wq.weight").find("qkv") != std::string::npos
-          : has_fused_projections(source);
+          : fusion_of(source) == Fusion::kPhi3;
   return is_fused ? "phi3" : architecture;
 }
 
 ops::RopeLayout rope_layout_of(std::string_view architecture) {
-  return architecture == "llama" || architecture == "smollm3" ? ops::RopeLayout::kNeighbours : ops::RopeLayout::kHalves;
+  const bool pairs_neighbours =
+      architecture == "llama" || architecture == "smollm3" || architecture == "granite" || architecture == "mistral3";
+  return pairs_neighbours ? ops::RopeLayout::kNeighbours : ops::RopeLayout::kHalves;
 }
 
 std::map<std::string, std::vector<float>> rope_factors(const DecoderArgs& args) {
@@ -168,24 +193,27 @@ void add_architecture(GgufWriter& writer, const DecoderArgs& args, std::string_v
   count("context_length", args.max_seq_len);
   count("embedding_length", args.dim);
   count("block_count", args.layers);
-  count("feed_forward_length", args.hidden_dim);
+  add_per_layer(writer, prefix + "feed_forward_length", args, [&](const LayerKind& kind) { return args.hidden_dim_of(kind); });
   count("attention.head_count", args.heads);
-  count("attention.head_count_kv", args.kv_heads);
-  count("attention.key_length", args.head_dim);
-  count("attention.value_length", args.head_dim);
+  add_per_layer(writer, prefix + "attention.head_count_kv", args,
+                [&](const LayerKind& kind) { return kind.mixer == Mixer::kShortConv ? 0 : args.kv_heads_of(kind); });
+  const std::int64_t head_dim = args.head_dim_of(main_kind(args));
+  count("attention.key_length", head_dim);
+  count("attention.value_length", head_dim);
   writer.add(prefix + "attention.layer_norm_rms_epsilon", args.norm_eps);
   if (const std::int64_t window = largest_window(args); window > 0) {
     count("attention.sliding_window", window);
   }
-  if (architecture == "gemma3") {
+  if (architecture == "gemma3" || architecture == "gemma4") {
     const auto windowed = std::ranges::find_if(args.kinds, [](const LayerKind& kind) { return kind.rope && kind.window > 0; });
     writer.add(prefix + "rope.freq_base_swa", (windowed == args.kinds.end() ? main_kind(args) : *windowed).rope->theta);
   }
   if (const auto& rope = main_kind(args).rope) {
-    count("rope.dimension_count", rope->rotated > 0 ? rope->rotated : args.head_dim);
+    count("rope.dimension_count", rope->rotated > 0 ? rope->rotated : head_dim);
     writer.add(prefix + "rope.freq_base", rope->theta);
     add_rope_scaling(writer, prefix, *rope);
   }
+  add_family_settings(writer, args, architecture);
 }
 
 bool is_same_model(DecoderArgs written, DecoderArgs read) {

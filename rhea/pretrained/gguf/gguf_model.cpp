@@ -2,6 +2,7 @@
 
 #include "rhea/core/gguf.h"
 #include "rhea/pretrained/decoder_config.h"
+#include "rhea/pretrained/gguf/gguf_families.h"
 #include "rhea/pretrained/gguf/gguf_gpt2.h"
 #include "rhea/pretrained/gguf/gguf_keys.h"
 #include "rhea/pretrained/gguf/gguf_rope.h"
@@ -30,6 +31,16 @@ bool has_tensor(const GgufFile& file, std::string_view name) {
   return file.tensors().contains(name);
 }
 
+// Returns the size in the first layer that has one. Only some architectures may have different ones in other layers.
+std::int64_t first_size(GgufKeys& keys, std::string_view name, std::int64_t layers, std::optional<std::int64_t> otherwise) {
+  const std::string_view architecture = keys.architecture();
+  if (architecture != "lfm2" && architecture != "qwen35" && architecture != "gemma4") {
+    return keys.count(name, otherwise);
+  }
+  const std::vector<std::int64_t> sizes = keys.per_layer(name, layers);
+  return *std::ranges::find_if(sizes, [](std::int64_t size) { return size > 0; });
+}
+
 // What all decoders have.
 DecoderArgs read_decoder(GgufKeys& keys) {
   const GgufFile& file = keys.file();
@@ -40,9 +51,9 @@ DecoderArgs read_decoder(GgufKeys& keys) {
   args.layers = sizes.layers;
   args.heads = sizes.heads;
   args.max_seq_len = sizes.max_seq_len;
-  args.kv_heads = keys.count("attention.head_count_kv", args.heads);
+  args.kv_heads = first_size(keys, "attention.head_count_kv", args.layers, args.heads);
   args.head_dim = keys.count("attention.key_length", std::max<std::int64_t>(args.dim / args.heads, 1));
-  args.hidden_dim = keys.count("feed_forward_length");
+  args.hidden_dim = first_size(keys, "feed_forward_length", args.layers, std::nullopt);
   args.norm_eps = keys.positive("attention.layer_norm_rms_epsilon", is_ollama_gemma3(file) ? std::optional(1e-6) : std::nullopt);
   keys.expect("attention.value_length", static_cast<double>(args.head_dim));
   args.tied = !has_tensor(file, "output.weight");
@@ -54,19 +65,24 @@ DecoderArgs read_decoder(GgufKeys& keys) {
 
 // llama.cpp's defaults for settings of other families, with which they do nothing.
 void expect_nothing_else(GgufKeys& keys) {
+  const auto expect_unless_read = [&keys](const char* name, double value) {
+    if (!keys.was_read(name)) {
+      keys.expect(name, value);
+    }
+  };
   for (const char* name :
        {"expert_count", "expert_used_count", "attn_logit_softcapping", "attention.max_alibi_bias", "attention.clamp_kqv"}) {
-    keys.expect(name, 0);
+    expect_unless_read(name, 0);
   }
   // Ollama's Gemma 3 1B names Gemma 2's soft cap, which the model does not have and Ollama does not apply.
   constexpr std::int64_t kLayersOf1b = 26;
   if (is_ollama_gemma3(keys.file()) && keys.count("block_count") == kLayersOf1b) {
     keys.ignore("final_logit_softcapping");
   } else {
-    keys.expect("final_logit_softcapping", 0);
+    expect_unless_read("final_logit_softcapping", 0);
   }
   for (const char* name : {"logit_scale", "residual_scale", "embedding_scale"}) {
-    keys.expect(name, 1);
+    expect_unless_read(name, 1);
   }
   keys.refuse_others();
 }
@@ -105,6 +121,9 @@ void read_llama(GgufKeys& keys, DecoderArgs& args) {
   args.rope_layout = ops::RopeLayout::kNeighbours;
   args.attention_scale = keys.find("attention.scale") == nullptr ? 0 : keys.positive("attention.scale");
   args.kinds[0].window = keys.count("attention.sliding_window", 0, 0);
+  if (has_tensor(keys.file(), "blk.0.ffn_gate_inp.weight")) {  // Mixtral
+    read_gguf_experts(keys, args, /*normalize=*/true);
+  }
 }
 
 void read_smollm3(GgufKeys& /*keys*/, DecoderArgs& args) {
@@ -175,9 +194,21 @@ void read_gemma3(GgufKeys& keys, DecoderArgs& args) {
   });
 }
 
-constexpr std::pair<std::string_view, void (*)(GgufKeys&, DecoderArgs&)> kArchitectures[] = {
-    {"llama", read_llama}, {"qwen2", read_qwen2},        {"qwen3", read_qwen3}, {"gemma3", read_gemma3},
-    {"olmo2", read_olmo2}, {"olmo3", read_ollama_olmo3}, {"phi3", read_phi3},   {"smollm3", read_smollm3}};
+constexpr std::pair<std::string_view, void (*)(GgufKeys&, DecoderArgs&)> kArchitectures[] = {{"llama", read_llama},
+                                                                                             {"qwen2", read_qwen2},
+                                                                                             {"qwen3", read_qwen3},
+                                                                                             {"gemma3", read_gemma3},
+                                                                                             {"olmo2", read_olmo2},
+                                                                                             {"olmo3", read_ollama_olmo3},
+                                                                                             {"phi3", read_phi3},
+                                                                                             {"smollm3", read_smollm3},
+                                                                                             {"granite", read_gguf_granite},
+                                                                                             {"mistral3", read_gguf_mistral3},
+                                                                                             {"lfm2", read_gguf_lfm2},
+                                                                                             {"qwen35", read_gguf_qwen35},
+                                                                                             {"gemma4", read_gguf_gemma4},
+                                                                                             {"qwen3moe", read_gguf_qwen3moe},
+                                                                                             {"olmoe", read_gguf_olmoe}};
 
 ModelArgs read_args(const GgufFile& file) {
   GgufKeys keys(file);

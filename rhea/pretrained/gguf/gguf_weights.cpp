@@ -1,11 +1,13 @@
 #include "rhea/pretrained/gguf/gguf_weights.h"
 
+#include "rhea/core/text.h"
 #include "rhea/pretrained/gguf/gguf_names.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/empty.h>
 #include <ATen/ops/from_blob.h>
 
+#include <algorithm>
 #include <bit>
 #include <cstring>
 #include <map>
@@ -30,19 +32,33 @@ std::vector<std::pair<std::string, std::int64_t>> shares(const std::string& name
   const auto renamed = [&](std::string_view part, std::string_view other) {
     return std::string(name).replace(name.find(part), part.size(), other);
   };
-  if (name.find(".attn_qkv.") != std::string::npos && rows == q + 2 * kv) {
+  if (name.find(".attn_qkv.") != std::string::npos && !args.has_mixer(Mixer::kDeltaNet) && rows == q + 2 * kv) {
     return {{renamed("attn_qkv", "attn_q"), q}, {renamed("attn_qkv", "attn_k"), kv}, {renamed("attn_qkv", "attn_v"), kv}};
   }
-  if (name.find(".ffn_up.") != std::string::npos && rows == 2 * hidden) {
+  const bool has_one_width = std::ranges::all_of(args.kinds, [](const LayerKind& kind) { return kind.hidden_dim == 0; });
+  if (name.find(".ffn_up.") != std::string::npos && has_one_width && rows == 2 * hidden) {
     return {{renamed("ffn_up", "ffn_gate"), hidden}, {name, hidden}};
   }
   return {{name, rows}};
 }
 
+// Multi-token prediction has blocks after the layers. Layers that read another's keys and values may still have projections.
+bool is_unused(std::string_view name, const DecoderArgs& args) {
+  if (!name.starts_with("blk.")) {
+    return name.starts_with("mtp.") || name.starts_with("a.");
+  }
+  const auto layer = parse_number<std::int64_t>(name.substr(4, name.find('.', 4) - 4)).value_or(-1);
+  if (layer < 0 || layer >= args.layers) {
+    return layer >= 0 && args.has_mixer(Mixer::kDeltaNet);
+  }
+  return args.kind(layer).shares_kv &&
+         (name.find(".attn_k") != std::string_view::npos || name.find(".attn_v") != std::string_view::npos);
+}
+
 class GgufWeights : public WeightSource {
  public:
   GgufWeights(std::shared_ptr<const GgufFile> file, const DecoderArgs& args)
-      : file_(std::move(file)), norm_offset_(args.norm_offset) {
+      : file_(std::move(file)), norm_offset_(args.norm_offset), architecture_((*file_)["general.architecture"].string()) {
     for (const auto& [name, tensor] : file_->tensors()) {
       if (name.starts_with("rope_")) {
         continue;  // what the rotation is divided by: DecoderArgs know it
@@ -50,9 +66,12 @@ class GgufWeights : public WeightSource {
       if (name.starts_with("v.") || name.starts_with("mm.")) {
         continue;  // the image encoder, which Ollama keeps in the same file
       }
+      if (is_unused(name, args)) {
+        continue;
+      }
       std::int64_t row = 0;
       for (const auto& [part, rows] : shares(name, tensor.shape[0], args)) {
-        parts_.emplace(name_from_gguf(part, /*is_gpt2=*/false).value_or(part), Part{name, &tensor, row, rows});
+        parts_.emplace(name_from_gguf(part, /*is_gpt2=*/false, architecture_).value_or(part), Part{name, &tensor, row, rows});
         row += rows;
       }
     }
@@ -83,7 +102,12 @@ class GgufWeights : public WeightSource {
     std::vector<std::int64_t> shape = tensor->shape;
     shape[0] = rows;
     if (has_blocks) {
-      shape = {rows, row_bytes};
+      shape = shape.size() == 3 ? std::vector{rows, shape[1], row_bytes / shape[1]} : std::vector{rows, row_bytes};
+    } else if (name.ends_with(".conv.weight") && shape.size() == 2) {
+      shape = {rows, 1, shape[1]};
+    }
+    if (name.ends_with(".log_rate.weight")) {  // the file has -exp() of it
+      return view(data, shape, dtype).neg().log();
     }
     if (norm_offset_ != 0 && name.find("norm") != std::string::npos) {
       return view(data, shape, dtype) - norm_offset_;
@@ -93,7 +117,7 @@ class GgufWeights : public WeightSource {
 
   std::string name_in_file(const std::string& name) const override {
     const auto found = parts_.find(name);
-    return found == parts_.end() ? name_in_gguf(name) : found->second.name;
+    return found == parts_.end() ? name_in_gguf(name, architecture_) : found->second.name;
   }
 
  private:
@@ -114,7 +138,8 @@ class GgufWeights : public WeightSource {
   }
 
   std::shared_ptr<const GgufFile> file_;
-  double norm_offset_ = 0;             // llama.cpp's files have it in the weights
+  double norm_offset_ = 0;  // llama.cpp's files have it in the weights
+  std::string_view architecture_;
   std::map<std::string, Part> parts_;  // by the names of Rhea's parameters
 };
 

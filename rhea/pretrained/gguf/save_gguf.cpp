@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/ops/quantize.h"
+#include "rhea/pretrained/families/value_head_order.h"
 #include "rhea/pretrained/gguf/export_prompt.h"
 #include "rhea/pretrained/gguf/gguf_metadata.h"
 #include "rhea/pretrained/gguf/gguf_model.h"
@@ -29,7 +30,7 @@ namespace {
 namespace fs = std::filesystem;
 
 // A tensor of the file, and what makes it.
-struct Target {
+struct GgufTarget {
   std::string name;
   std::vector<std::int64_t> shape;
   GgmlType type;
@@ -47,16 +48,17 @@ std::uint32_t file_type(GgmlType type) {
   }
 }
 
-// Vectors stay exact, and learned positions. Of 4 bits the embedding table and the head suffer most, and rows that are not whole
-// blocks cannot be quantised.
+// Vectors stay exact, and learned positions, convolutions and routers. Of 4 bits the embedding table and the head suffer most,
+// and rows that are not whole blocks cannot be quantised.
 GgmlType type_of(const Parameter& parameter, GgmlType type) {
-  if (parameter.shape.size() == 1 || parameter.name == "wpe.weight") {
+  if (parameter.shape.size() == 1 || parameter.name == "wpe.weight" || parameter.name.ends_with(".conv.weight") ||
+      parameter.name.ends_with(".router.weight")) {
     return GgmlType::kF32;
   }
   const bool is_table =
-      parameter.name == "tok_embeddings.weight" || parameter.name == "output.weight" || parameter.name == "wte.weight";
+      parameter.name.ends_with("_embeddings.weight") || parameter.name == "output.weight" || parameter.name == "wte.weight";
   const GgmlType wanted = is_table && type == GgmlType::kQ4_0 ? GgmlType::kQ8_0 : type;
-  return parameter.shape[1] % ggml_block(wanted).elements == 0 ? wanted : GgmlType::kF16;
+  return parameter.shape.back() % ggml_block(wanted).elements == 0 ? wanted : GgmlType::kF16;
 }
 
 bool is_rotated(std::string_view name) {
@@ -66,13 +68,19 @@ bool is_rotated(std::string_view name) {
 
 at::Tensor values_of(const Parameter& parameter) {
   const c10::NoGradGuard no_grad;
-  return parameter.weight().unpacked(at::kFloat).to(at::kCPU, at::kFloat);
+  return parameter.unpacked(at::kFloat).to(at::kCPU, at::kFloat);
 }
 
 // As llama.cpp wants them: heads in its order, and norms with what is added to them.
 at::Tensor values_of(const Parameter& parameter, const DecoderArgs& args, ops::RopeLayout layout) {
   const c10::NoGradGuard no_grad;
-  const at::Tensor values = values_of(parameter);
+  at::Tensor values = value_head_order(parameter.name, args.delta_net, /*to_tiled=*/true).apply(values_of(parameter));
+  if (parameter.name.ends_with(".log_rate.weight")) {
+    return -values.exp();
+  }
+  if (values.dim() == 3) {
+    return values.flatten(0, 1);
+  }
   if (args.norm_offset != 0 && parameter.name.find("norm") != std::string::npos) {
     return values + args.norm_offset;
   }
@@ -83,11 +91,11 @@ at::Tensor values_of(const Parameter& parameter, const DecoderArgs& args, ops::R
 }
 
 // Puts what phi3 has in one matrix below each other.
-std::vector<Target> fused(std::vector<Target> targets) {
-  std::vector<Target> result;
-  for (Target& target : targets) {
+std::vector<GgufTarget> fused(std::vector<GgufTarget> targets) {
+  std::vector<GgufTarget> result;
+  for (GgufTarget& target : targets) {
     target.name = whole_in_phi3(std::move(target.name));
-    const auto before = std::ranges::find(result, target.name, &Target::name);
+    const auto before = std::ranges::find(result, target.name, &GgufTarget::name);
     if (before == result.end()) {
       result.push_back(std::move(target));
       continue;
@@ -98,11 +106,13 @@ std::vector<Target> fused(std::vector<Target> targets) {
   return result;
 }
 
-std::vector<Target> targets_of(const Model& model, const DecoderArgs& args, std::string_view architecture, GgmlType type) {
+std::vector<GgufTarget> targets_of(const Model& model, const DecoderArgs& args, std::string_view architecture, GgmlType type) {
   const ops::RopeLayout layout = rope_layout_of(architecture);
-  std::vector<Target> targets;
+  std::vector<GgufTarget> targets;
   for (const Parameter& parameter : model.parameters()) {
-    targets.push_back({name_in_gguf(parameter.name), parameter.shape, type_of(parameter, type),
+    const bool is_conv = parameter.name.ends_with(".conv.weight");
+    targets.push_back({name_in_gguf(parameter.name, architecture),
+                       is_conv ? std::vector{parameter.shape[0], parameter.shape[2]} : parameter.shape, type_of(parameter, type),
                        [&parameter, &args, layout] { return values_of(parameter, args, layout); }});
   }
   if (architecture == "phi3") {
@@ -114,8 +124,8 @@ std::vector<Target> targets_of(const Model& model, const DecoderArgs& args, std:
   return targets;
 }
 
-std::vector<Target> targets_of(const Model& model, const Gpt2Args& /*args*/, GgmlType type) {
-  std::vector<Target> targets;
+std::vector<GgufTarget> targets_of(const Model& model, const Gpt2Args& /*args*/, GgmlType type) {
+  std::vector<GgufTarget> targets;
   for (const Parameter& parameter : model.parameters()) {
     targets.push_back(
         {name_in_gguf(parameter.name), parameter.shape, type_of(parameter, type), [&parameter] { return values_of(parameter); }});
@@ -123,7 +133,7 @@ std::vector<Target> targets_of(const Model& model, const Gpt2Args& /*args*/, Ggm
   return targets;
 }
 
-std::string bytes_of(const Target& target) {
+std::string bytes_of(const GgufTarget& target) {
   const at::Tensor bytes = ops::quantize(target.values(), target.type);
   return {reinterpret_cast<const char*>(bytes.const_data_ptr()), bytes.nbytes()};
 }
@@ -143,8 +153,10 @@ void add_metadata(GgufWriter& writer, const Pretrained& source, const ExportProm
   writer.add("general.quantization_version", 2U);
   add_sampling(writer, sampling_defaults(source));
   const std::int64_t vocab_size = std::visit([](const auto& each) { return each.vocab_size; }, args);
+  const auto* decoder = std::get_if<DecoderArgs>(&args);
+  const bool is_gemma4 = decoder != nullptr && architecture_of(*decoder) == "gemma4";
   add_tokenizer(writer, source.tokenizer, vocab_size, prompt.stop_tokens, prompt.adds_bos,
-                fs::path(source.name).filename().string(), prompt.starts_with_special_token);
+                fs::path(source.name).filename().string(), prompt.starts_with_special_token, is_gemma4);
   if (prompt.chat && !is_gguf(find_tokenizer_file(source.tokenizer))) {
     writer.add("tokenizer.chat_template", with_training_defaults(*prompt.chat, source).source());
   }
@@ -181,8 +193,8 @@ ModelArgs exported_args(const Model& model, const Pretrained& source) {
 }
 
 // Adds the architecture's metadata and returns its tensors. `model` and `args` must outlive them.
-std::vector<Target> add_model(GgufWriter& writer, const Model& model, const ModelArgs& args, const Pretrained& source,
-                              GgmlType type) {
+std::vector<GgufTarget> add_model(GgufWriter& writer, const Model& model, const ModelArgs& args, const Pretrained& source,
+                                  GgmlType type) {
   if (const auto* gpt2 = std::get_if<Gpt2Args>(&args)) {
     add_architecture(writer, *gpt2);
     return targets_of(model, *gpt2, type);
@@ -193,9 +205,9 @@ std::vector<Target> add_model(GgufWriter& writer, const Model& model, const Mode
   return targets_of(model, decoder, architecture, type);
 }
 
-void write_and_read_back(const fs::path& path, GgufWriter& writer, const std::vector<Target>& targets, const ModelArgs& args,
+void write_and_read_back(const fs::path& path, GgufWriter& writer, const std::vector<GgufTarget>& targets, const ModelArgs& args,
                          const std::string& name) {
-  for (const Target& target : targets) {
+  for (const GgufTarget& target : targets) {
     writer.add_tensor(target.name, target.shape, target.type);
   }
   writer.write(path, [&](std::size_t i) { return bytes_of(targets[i]); });
@@ -205,8 +217,8 @@ void write_and_read_back(const fs::path& path, GgufWriter& writer, const std::ve
 }
 
 // Keeps only what open_gguf() reads: tensor names, the vocabulary size and the RoPE factors.
-void drop_weights(std::vector<Target>& targets) {
-  for (Target& target : targets) {
+void drop_weights(std::vector<GgufTarget>& targets) {
+  for (GgufTarget& target : targets) {
     if (!target.name.starts_with("rope_")) {
       const std::int64_t rows = target.name == "token_embd.weight" ? target.shape[0] : 1;
       target.shape = {rows, 1};
@@ -224,7 +236,7 @@ void save_gguf(const fs::path& path, const Model& model, const Pretrained& sourc
   }
   const ModelArgs args = exported_args(model, source);
   GgufWriter writer;
-  const std::vector<Target> targets = add_model(writer, model, args, source, type);
+  const std::vector<GgufTarget> targets = add_model(writer, model, args, source, type);
   add_metadata(writer, source, export_prompt(source), args, type);
   write_whole_file(path,
                    [&](const fs::path& unfinished) { write_and_read_back(unfinished, writer, targets, args, source.name); });
@@ -237,7 +249,7 @@ void check_gguf_export(const Pretrained& source, const ExportPrompt& prompt) {
   const auto model = build_model(source);
   const ModelArgs args = exported_args(*model, source);
   GgufWriter writer;
-  std::vector<Target> targets = add_model(writer, *model, args, source, GgmlType::kF32);
+  std::vector<GgufTarget> targets = add_model(writer, *model, args, source, GgmlType::kF32);
   add_metadata(writer, source, prompt, args, GgmlType::kF32);
   drop_weights(targets);
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(fdopen(memfd_create("gguf", MFD_CLOEXEC), "r"), std::fclose);

@@ -43,7 +43,9 @@ void copy_tokenizer(const GgufFile& from, GgufWriter& to, std::int64_t vocab_siz
       to.add(key, value);
     }
   }
-  to.add("tokenizer.ggml.pre", pre_tokenizer_name(from));
+  if (from["tokenizer.ggml.model"].string() != "gemma4") {
+    to.add("tokenizer.ggml.pre", pre_tokenizer_name(from));
+  }
   if (const std::string_view source = default_chat_template(from); !source.empty()) {
     to.add("tokenizer.chat_template", source);
   }
@@ -190,14 +192,18 @@ std::string name_for_llama_cpp(const JsonView& top, std::string_view name) {
   return is_phi3 ? fmt::format("phi-3 {}", name) : "model";
 }
 
-void add_byte_level(const JsonView& top, GgufWriter& writer) {
-  writer.add("tokenizer.ggml.model", "gpt2");
-  writer.add("tokenizer.ggml.pre", splitter_name(top));
+void add_merges(const JsonView& top, GgufWriter& writer) {
   std::vector<std::string> merges;
   for (const auto& [left, right] : read_merges(top["model"]["merges"])) {
     merges.push_back(fmt::format("{} {}", left, right));
   }
   writer.add("tokenizer.ggml.merges", std::vector<std::string_view>(merges.begin(), merges.end()));
+}
+
+void add_byte_level(const JsonView& top, GgufWriter& writer) {
+  writer.add("tokenizer.ggml.model", "gpt2");
+  writer.add("tokenizer.ggml.pre", splitter_name(top));
+  add_merges(top, writer);
   if (top.has("normalizer")) {
     const bool composes = top["normalizer"]["type"].string() == "NFC";
     if (!composes && top["normalizer"].to_json() != R"({"type":"Sequence","normalizers":[]})") {
@@ -208,7 +214,8 @@ void add_byte_level(const JsonView& top, GgufWriter& writer) {
 }
 
 // llama.cpp merges what has the best score, so tokens get worse ones in the order in which they are merged.
-void add_sentencepiece(const JsonView& top, const WrittenVocabulary& vocabulary, bool adds_space, GgufWriter& writer) {
+void add_sentencepiece(const JsonView& top, const WrittenVocabulary& vocabulary, bool adds_space, bool is_gemma4,
+                       GgufWriter& writer) {
   std::unordered_map<std::string, float> scores;
   for (const auto& [left, right] : read_merges(top["model"]["merges"])) {
     scores.try_emplace(std::string(left) += right, -static_cast<float>(scores.size()));
@@ -218,8 +225,12 @@ void add_sentencepiece(const JsonView& top, const WrittenVocabulary& vocabulary,
     const auto found = scores.find(token);
     by_id.push_back(found == scores.end() ? -static_cast<float>(scores.size()) : found->second);
   }
-  writer.add("tokenizer.ggml.model", "llama");
-  writer.add("tokenizer.ggml.pre", "default");
+  writer.add("tokenizer.ggml.model", is_gemma4 ? "gemma4" : "llama");
+  if (is_gemma4) {
+    add_merges(top, writer);
+  } else {
+    writer.add("tokenizer.ggml.pre", "default");
+  }
   writer.add("tokenizer.ggml.scores", by_id);
   writer.add("tokenizer.ggml.add_space_prefix", adds_space);
 }
@@ -252,7 +263,7 @@ void add_special_tokens(const Tokenizer& tokenizer, std::span<const std::int32_t
 }  // namespace
 
 void add_tokenizer(GgufWriter& writer, const fs::path& path, std::int64_t vocab_size, std::span<const std::int32_t> end_tokens,
-                   bool adds_bos, std::string_view model_name, bool starts_with_special_token) {
+                   bool adds_bos, std::string_view model_name, bool starts_with_special_token, bool is_gemma4) {
   const fs::path file = find_tokenizer_file(path);
   if (is_gguf(file)) {
     const GgufFile gguf(file);
@@ -275,7 +286,7 @@ void add_tokenizer(GgufWriter& writer, const fs::path& path, std::int64_t vocab_
   const auto tokenizer = load_tokenizer(file);
   const bool is_sentencepiece = top["model"].boolean("byte_fallback", false);
   const WrittenVocabulary vocabulary = read_vocabulary(top, *tokenizer, vocab_size, is_sentencepiece);
-  is_sentencepiece ? add_sentencepiece(top, vocabulary, adds_space_prefix(top, starts_with_special_token), writer)
+  is_sentencepiece ? add_sentencepiece(top, vocabulary, adds_space_prefix(top, starts_with_special_token), is_gemma4, writer)
                    : add_byte_level(top, writer);
   writer.add("tokenizer.ggml.tokens", std::vector<std::string_view>(vocabulary.tokens.begin(), vocabulary.tokens.end()));
   writer.add("tokenizer.ggml.token_type", vocabulary.types);

@@ -106,6 +106,11 @@ void append_sentencepiece(const GgufFile& file, const GgufVocabulary& vocabulary
   json += R"("vocab":{)";
   append_vocabulary(vocabulary, json);
   json += R"(},"merges":[)";
+  if (file["tokenizer.ggml.model"].string() == "gemma4") {  // its scores are all equal
+    append_list(file["tokenizer.ggml.merges"].strings(), json, [&](std::string_view merge) { append_json_string(merge, json); });
+    json += "]}";
+    return;
+  }
   append_list(merges_by_score(file, vocabulary), json, [&](const ScoredMerge& merge) {
     json += '[';
     append_json_string(merge.left, json);

@@ -75,9 +75,9 @@ std::optional<std::int32_t> read_id(const GgufFile& file, std::string_view key, 
 GgufVocabulary read_gguf_vocabulary(const GgufFile& file) {
   const GgufValue& model = file["tokenizer.ggml.model"];
   GgufVocabulary result;
-  result.is_sentencepiece = model.string() == "llama";
+  result.is_sentencepiece = model.string() == "llama" || model.string() == "gemma4";
   if (!result.is_sentencepiece && model.string() != "gpt2") {
-    model.refuse("tokenizers of the kind {:?} are not supported; supported are gpt2 and llama", model.string());
+    model.refuse("tokenizers of the kind {:?} are not supported; supported are gpt2, llama and gemma4", model.string());
   }
   result.tokens = read_tokens(file["tokenizer.ggml.tokens"]);
   result.types = read_types(file, result.tokens);

@@ -23,6 +23,10 @@ PreparedModel configure_model(Model& model, const TrainConfig& config, at::Devic
   if (config.parallelism.frozen_weights != "auto" && (finetune == nullptr || finetune->adapter.kind == "none")) {
     log_warning("parallelism.frozen_weights has no effect: this run trains all weights");
   }
+  if (config.training.share_prefixes && (model.shape().is_recurrent || model.shape().has_auxiliary_loss)) {
+    log_info("prefix sharing is off: the model has {}",
+             model.shape().is_recurrent ? "recurrent layers" : "a load-balancing loss");
+  }
   model.set_recompute_every(recompute_every(config.activation_checkpoint));
   return {.precision = MixedPrecision(config.training.mixed_precision_param, model, device),
           .layout = parallelize(model, ranks..., parallel_options(config))};

@@ -25,10 +25,13 @@ struct Wrong {
 TEST(Config, RefusesByNameWhatItDoesNotUnderstand) {
   const Wrong wrongs[] = {
       {R"({"vocab_size": 5})", "config.json: top level: \"model_type\" is missing"},
-      {R"({"model_type": "qwen3_moe"})", "models of type \"qwen3_moe\" are not supported: they need mixtures of experts"},
-      {R"({"model_type": "qwen3_5_text"})", "they need gated delta nets"},
-      {R"({"model_type": "ministral3"})", "models of type \"ministral3\" are not supported; the supported types are gpt2"},
-      {R"({"model_type": "gpt_oss", "quantization_config": {}})", "they need mixtures of experts"},
+      {R"({"model_type": "qwen2_moe"})", "models of type \"qwen2_moe\" are not supported: they need a shared expert"},
+      {R"({"model_type": "granitemoehybrid", "layer_types": ["mamba"]})", "Granite's Mamba layers are not supported"},
+      {R"({"model_type": "gemma4_text", "enable_moe_block": true})", "Gemma 4's mixture of experts is not supported"},
+      {R"({"model_type": "qwen3_moe", "mlp_only_layers": [0]})", "mlp_only_layers: [0] is not supported"},
+      {R"({"model_type": "lfm2", "conv_bias": true})", "conv_bias: true is not supported"},
+      {R"({"model_type": "falcon"})", "models of type \"falcon\" are not supported; the supported types are gpt2"},
+      {R"({"model_type": "gpt_oss", "quantization_config": {}})", "they need attention sinks"},
       {R"({"model_type": "llama", "clip_qkv": 8})", "Rhea does not know the setting clip_qkv"},
       {R"({"model_type": "llama", "hidden_act": "relu"})", "hidden_act: \"relu\" is not supported, only \"silu\""},
       {R"({"model_type": "gemma3_text", "final_logit_softcapping": 30.0})", "final_logit_softcapping"},
@@ -108,6 +111,13 @@ TEST(Config, WritesWhatItReads) {
           R"({"model_type": "olmo3", "num_key_value_heads": 8})",
           R"({"model_type": "phi3", "partial_rotary_factor": 0.75, "sliding_window": 2047})",
           R"({"model_type": "smollm3"})",
+          R"({"model_type": "granite", "logits_scaling": 8})",
+          R"({"model_type": "lfm2", "full_attn_idxs": [2, 5]})",
+          R"({"model_type": "qwen3_5_text"})",
+          R"({"model_type": "gemma4_text", "num_kv_shared_layers": 12, "use_double_wide_mlp": true})",
+          R"({"model_type": "mixtral"})",
+          R"({"model_type": "qwen3_moe"})",
+          R"({"model_type": "olmoe"})",
           R"({"model_type": "gpt2", "n_layer": 3})",
       }) {
     const ModelArgs args = read(text);

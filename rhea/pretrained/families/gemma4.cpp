@@ -1,0 +1,157 @@
+// Dense Gemma 4: per-layer embeddings, shared keys and values, and larger heads in the layers without a window.
+#include "rhea/core/text.h"
+#include "rhea/pretrained/families/families.h"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <cmath>
+
+namespace rhea {
+namespace {
+
+// Proportional RoPE leaves the slower pairs of a head unrotated. As in GGUF files, their frequencies are divided by this.
+constexpr double kUnrotated = 1e30F;
+
+ops::RopeOptions read_proportional_rope(const JsonView& parameters, std::int64_t head_dim) {
+  ConfigKeys keys(parameters);
+  const std::string type = keys.string("rope_type", "default");
+  if (type != "default" && type != "proportional") {
+    parameters.refuse("positions of type \"{}\" are not supported for Gemma 4, only default and proportional", type);
+  }
+  ops::RopeOptions rope{.theta = keys.positive("rope_theta")};
+  if (type == "proportional") {
+    const double fraction = std::min(keys.positive("partial_rotary_factor", 1), 1.0);
+    std::vector<double> factors(static_cast<std::size_t>(fraction * static_cast<double>(head_dim) / 2), 1);
+    factors.resize(head_dim / 2, kUnrotated);
+    rope.scaling = ops::FactorScaling{.short_factors = factors, .long_factors = factors, .original_max_position = 0};
+  }
+  keys.refuse_others();
+  return rope;
+}
+
+nlohmann::ordered_json write_proportional_rope(const ops::RopeOptions& rope) {
+  const auto* scaling = std::get_if<ops::FactorScaling>(&rope.scaling);
+  if (scaling == nullptr) {
+    return write_rope_parameters(rope);
+  }
+  const auto rotated = static_cast<double>(std::ranges::count(scaling->long_factors, 1.0));
+  return {{"rope_type", "proportional"},
+          {"partial_rotary_factor", rotated / static_cast<double>(scaling->long_factors.size())},
+          {"rope_theta", rope.theta}};
+}
+
+// Returns the heads of each layer. Published files give those of all full layers; transformers 5 writes them layer by layer.
+std::vector<LayerKind> read_gemma4_heads(DecoderConfig& config, const std::vector<bool>& windowed, bool values_from_keys) {
+  const DecoderArgs& args = config.args;
+  const std::int64_t head_dim = config.keys.count("global_head_dim", 512);
+  const std::int64_t kv_heads = config.keys.count("num_global_key_value_heads", args.kv_heads);
+  const auto listed = config.keys.find("per_layer_config");
+  std::vector<LayerKind> kinds(args.layers);
+  if (!listed) {
+    for (std::size_t i = 0; i < kinds.size(); ++i) {
+      kinds[i].head_dim = windowed[i] ? 0 : head_dim;
+      kinds[i].kv_heads = windowed[i] || !values_from_keys ? 0 : kv_heads;
+    }
+    return kinds;
+  }
+  for (const auto& [name, overrides] : listed->fields()) {
+    const auto layer = parse_number<std::size_t>(name);
+    if (!layer || *layer >= kinds.size()) {
+      overrides.refuse("expected the number of one of the {} layers", args.layers);
+    }
+    ConfigKeys keys(overrides);
+    kinds[*layer].head_dim = keys.count("head_dim", 0);
+    kinds[*layer].kv_heads = keys.count("num_key_value_heads", 0);
+    keys.refuse_others();
+  }
+  return kinds;
+}
+
+ops::RopeOptions read_gemma4_rope(ConfigKeys& keys, bool has_window, std::int64_t head_dim) {
+  if (const auto parameters = keys.find("rope_parameters")) {
+    return read_proportional_rope((*parameters)[has_window ? "sliding_attention" : "full_attention"], head_dim);
+  }
+  const std::string name = "config.json";
+  std::string defaults = has_window ? R"({"rope_theta": 1e4})"
+                                    : R"({"rope_type": "proportional", "partial_rotary_factor": 0.25, "rope_theta": 1e6})";
+  JsonParser parser;
+  return read_proportional_rope(parser.parse(name, defaults), head_dim);
+}
+
+void read_gemma4_layers(DecoderConfig& config) {
+  DecoderArgs& args = config.args;
+  ConfigKeys& keys = config.keys;
+  std::vector<bool> windowed = config.windowed_layers([](std::int64_t i) { return (i + 1) % 6 != 0; });
+  windowed.back() = false;  // transformers enforces it
+  const std::int64_t window = keys.count("sliding_window", 512), shared = keys.count("num_kv_shared_layers", 0, 0);
+  const bool values_from_keys = keys.boolean("attention_k_eq_v", false), is_wide = keys.boolean("use_double_wide_mlp", false);
+  const std::vector<LayerKind> heads = read_gemma4_heads(config, windowed, values_from_keys);
+  set_layer_kinds(args, [&](std::size_t i) {
+    LayerKind kind = heads[i];
+    kind.head_dim = kind.head_dim == args.head_dim ? 0 : kind.head_dim;
+    kind.kv_heads = kind.kv_heads == args.kv_heads ? 0 : kind.kv_heads;
+    kind.window = windowed[i] ? window : 0;
+    kind.rope = read_gemma4_rope(keys, windowed[i], args.head_dim_of(kind));
+    kind.shares_kv = static_cast<std::int64_t>(i) >= args.layers - shared;
+    kind.values_from_keys = values_from_keys && !windowed[i] && !kind.shares_kv;
+    kind.hidden_dim = is_wide && kind.shares_kv ? 2 * args.hidden_dim : 0;
+    return kind;
+  });
+}
+
+}  // namespace
+
+void set_gemma4_constants(DecoderArgs& args) {
+  args.norm_after = true;
+  args.qk_norm = QkNorm::kEachHead;
+  args.gate = Gate::kGeluTanh;
+  args.embedding_scale = std::sqrt(static_cast<double>(args.dim));
+  args.attention_scale = 1;
+  args.value_norm = true;
+  args.layer_scale = true;
+}
+
+void read_gemma4(DecoderConfig& config) {
+  DecoderArgs& args = config.args;
+  ConfigKeys& keys = config.keys;
+  set_gemma4_constants(args);
+  config.read_attention_bias();
+  if (keys.boolean("enable_moe_block", false)) {
+    keys.required("enable_moe_block").refuse("Gemma 4's mixture of experts is not supported, only its dense models");
+  }
+  keys.expect("use_bidirectional_attention", "\"vision\"");  // applies to image tokens
+  args.logit_softcap = keys.positive("final_logit_softcapping", 0);
+  args.per_layer_dim = keys.count("hidden_size_per_layer_input", 256, 0);
+  if (keys.count("vocab_size_per_layer_input", 262144, 0) != args.vocab_size && args.per_layer_dim > 0) {
+    keys.required("vocab_size_per_layer_input").refuse("expected vocab_size, {}", args.vocab_size);
+  }
+  read_gemma4_layers(config);
+}
+
+void write_gemma4(const DecoderArgs& args, nlohmann::ordered_json& config) {
+  write_model_type("gemma4_text", "Gemma4", config);
+  config["attention_bias"] = args.qkv_bias;
+  config["layer_types"] = write_layer_types(args, "sliding_attention");
+  config["final_logit_softcapping"] = args.logit_softcap > 0 ? nlohmann::ordered_json(args.logit_softcap) : nullptr;
+  config["hidden_size_per_layer_input"] = args.per_layer_dim;
+  config["vocab_size_per_layer_input"] = args.vocab_size;
+  config["attention_k_eq_v"] = std::ranges::any_of(args.kinds, &LayerKind::values_from_keys);
+  config["use_double_wide_mlp"] = std::ranges::any_of(args.kinds, [](const LayerKind& kind) { return kind.hidden_dim > 0; });
+  std::int64_t shared = 0;
+  for (std::int64_t i = 0; i < args.layers; ++i) {
+    const LayerKind& kind = args.kind(i);
+    shared += kind.shares_kv ? 1 : 0;
+    config["rope_parameters"][kind.window > 0 ? "sliding_attention" : "full_attention"] =
+        write_proportional_rope(kind.rope.value_or(ops::RopeOptions()));
+    if (kind.window > 0) {
+      config["sliding_window"] = kind.window;
+    } else {
+      config["global_head_dim"] = args.head_dim_of(kind);
+      config["num_global_key_value_heads"] = args.kv_heads_of(kind);
+    }
+  }
+  config["num_kv_shared_layers"] = shared;
+}
+
+}  // namespace rhea

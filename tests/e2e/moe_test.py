@@ -1,0 +1,36 @@
+#!/usr/bin/env python3
+"""Pre-trains a mixture of experts from the shipped config."""
+
+import math
+import sys
+
+from program import ROOT, losses, require, rhea, run_tests, tiny
+
+CONFIG = ROOT / "configs/qwen3_moe/debugmodel.toml"
+STEPS = 12
+
+
+def pretrain(folder, name, *flags, **overrides):
+    options = dict(
+        model__name="qwen3_moe",
+        job__dump_folder=f"{folder}/{name}",
+        training__steps=STEPS,
+        training__global_batch_size=4,
+        training__mixed_precision_param="float32",
+        optimizer__lr=1e-2,
+    )
+    rhea("run", "pretrain", "--config", CONFIG, *flags, *tiny(folder, **(options | overrides)), env={"OMP_NUM_THREADS": "1"})
+    return losses(f"{folder}/{name}")
+
+
+def training_does_not_depend_on_the_batch_split(folder):
+    whole = pretrain(folder, "whole", training__local_batch_size=4)
+    require(whole[STEPS][0] < whole[1][0] - 1, f"the loss did not fall: {whole}")
+    split = pretrain(folder, "split", "--nproc", 2, training__local_batch_size=1)
+    for step in range(1, 5):  # later, rounding may send a token to another expert
+        for found, expected in zip(split[step], whole[step], strict=True):
+            require(math.isclose(found, expected, rel_tol=1e-4), f"step {step}: {split[step]}, expected {whole[step]}")
+
+
+if __name__ == "__main__":
+    run_tests([training_does_not_depend_on_the_batch_split], sys.argv[1:])

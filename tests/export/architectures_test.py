@@ -1,0 +1,130 @@
+#!/usr/bin/env python3
+"""Takes random models with recurrent layers, experts and other additions through export, LoRA, FSDP, evaluation and serving.
+
+    architectures_test.py [FAMILY...]
+
+transformers, PEFT and llama.cpp are the oracles. The weights are random, so every tensor and setting changes the logits.
+CI runs one family of each kind; the long test runs all.
+"""
+
+import pathlib
+import sys
+
+import torch
+from common import ONE_THREAD, chat, export, finetune, post, require, require_equal, rhea, scratch
+from family_models import AutoModelForCausalLM
+from llama_cpp import start
+from peft import PeftModel
+from program import LONG, losses
+from server import TEXT, serve
+from tiny_models import FAMILIES, write_model
+
+torch.set_num_threads(1)
+CHATS = [chat("Write code.", "def f():\n    return 1"), chat("And now?", "Done.", "Be brief.", "0123")] * 4
+TOKENS = [7 + i * 37 % 250 for i in range(45)]
+# fp32 sums in another order. llama.cpp also reads GELU from a table in fp16.
+TOLERANCE, GELU_TOLERANCE = 2e-4, 2e-2
+
+
+def load(folder, adapter=None):
+    model = AutoModelForCausalLM.from_pretrained(folder, dtype=torch.float32)
+    return PeftModel.from_pretrained(model, adapter) if adapter else model
+
+
+def logprobs(model):
+    with torch.no_grad():
+        return model(input_ids=torch.tensor([TOKENS]), use_cache=False).logits[0].log_softmax(-1)
+
+
+def require_close(found, expected, what, tolerance=TOLERANCE):
+    error = (torch.as_tensor(found) - expected).abs().max().item()
+    require(error <= tolerance, f"{what}: log-probabilities are {error:.1e} apart")
+
+
+def check_llama_cpp(family, model, expected, what, adapter=None):
+    server = start(model, threads=1, context=512, adapter=adapter)
+    reply = post(server.listening_address + "/completion", prompt=TOKENS, temperature=0, n_predict=1, n_probs=20)
+    top = reply["completion_probabilities"][0]["top_logprobs"]
+    tolerance = GELU_TOLERANCE if family.architecture == "gemma4" else TOLERANCE
+    require_close([each["logprob"] for each in top], expected[-1, [each["id"] for each in top]], what, tolerance)
+
+
+def served_logprobs(model):
+    with serve(model, env=ONE_THREAD) as server:
+        reply = server.call(TEXT, dict(prompt=TOKENS, max_tokens=0, echo=True, logprobs=0))
+    return reply["choices"][0]["logprobs"]["token_logprobs"][1:]
+
+
+def of_tokens(expected):
+    return expected[range(len(TOKENS) - 1), TOKENS[1:]]
+
+
+def check_gguf(family, folder):
+    expected = logprobs(load(folder / "base"))
+    export(folder / "base", folder / "base.gguf")
+    check_llama_cpp(family, folder / "base.gguf", expected, "llama.cpp")
+    require_close(served_logprobs(folder / "base.gguf"), of_tokens(expected), "rhea serve of the GGUF file")
+    export(folder / "base.gguf", folder / "back")
+    require_close(logprobs(load(folder / "back")), expected, "the GGUF file as a Hugging Face folder")
+
+
+def check_lora(family, folder):
+    """The adapter must mean the same in PEFT and llama.cpp, whichever order the base model's heads have."""
+    for base in ("base", "base.gguf"):
+        run = folder / f"lora-{base.replace('.', '-')}"
+        finetune(folder / base, CHATS, run, steps=3)
+        expected = logprobs(load(folder / "base", run / "adapter"))
+        require((expected - logprobs(load(folder / "base"))).abs().max() > 0.1, "the adapter changes nothing")
+        require_close(served_logprobs(run / "adapter"), of_tokens(expected), f"rhea serve of the adapter on {base}")
+        check_llama_cpp(family, folder / "base.gguf", expected, f"the adapter on {base} in llama.cpp", run / "adapter.gguf")
+
+
+def check_quantized(folder):
+    """Rhea's quantized kernels against transformers on the dequantized weights."""
+    rhea("export", folder / "base", folder / "q8.gguf", "--type", "Q8_0", env=ONE_THREAD)
+    export(folder / "q8.gguf", folder / "q8")
+    require_close(served_logprobs(folder / "q8.gguf"), of_tokens(logprobs(load(folder / "q8"))), "Q8_0", 5e-3)  # int16 activations
+    for base in ("q8.gguf", "q8"):
+        finetune(folder / base, CHATS, folder / f"on-{base.replace('.', '-')}", steps=2)
+    require_same_steps(folder / "on-q8-gguf", folder / "on-q8", "LoRA on Q8_0", steps=[1], columns=1)
+
+
+def require_same_steps(run, other, what, steps, columns=2):
+    """Compares losses and gradient norms."""
+    for step in steps:
+        found, expected = (torch.tensor(losses(each)[step][:columns]) for each in (run, other))
+        require(torch.allclose(found, expected, rtol=2e-4), f"{what}: step {step} has {found}, expected {expected}")
+
+
+def check_fsdp(folder):
+    options = ["adapter.kind=none", "optimizer.lr=1e-3", "training.seq_len=128", "training.global_batch_size=2"]
+    finetune(folder / "base", CHATS, folder / "full", *options, "training.local_batch_size=2", steps=3)
+    finetune(folder / "base", CHATS, folder / "fsdp", *options, "activation_checkpoint.mode=full", "--nproc", 2, steps=3)
+    require_same_steps(folder / "fsdp", folder / "full", "FSDP", steps=[1, 2, 3])
+    require_close(logprobs(load(folder / "fsdp/model")), logprobs(load(folder / "full/model")), "FSDP's model", 5e-2)
+
+
+def check_family(family, folder):
+    write_model(family, folder / "base")
+    check_gguf(family, folder)
+    check_lora(family, folder)
+    check_quantized(folder)
+    check_fsdp(folder)
+
+
+def main():
+    everything = [name for name, family in FAMILIES.items() if family.weights]
+    failed = []
+    with scratch() as root:
+        for name in sys.argv[1:] or (everything if LONG else ["qwen3_5", "gemma4", "mixtral"]):
+            try:
+                check_family(FAMILIES[name], pathlib.Path(root) / name)
+                print(f"{name}: passed", flush=True)
+            except SystemExit as failure:
+                print(f"{name}: {failure}", flush=True)
+                failed.append(name)
+    require_equal(failed, [], "failed")
+
+
+if __name__ == "__main__":
+    main()
