@@ -2,8 +2,8 @@
 //
 //   rhea run finetune model.path=HuggingFaceTB/SmolLM2-135M-Instruct dataset.path=chats.jsonl
 //
-// adapter.kind=lora trains a LoRA adapter (QLoRA if the base is a quantized GGUF file); none trains all weights. The loop is that
-// of pretrain.cpp.
+// adapter.kind=lora trains a LoRA adapter (QLoRA with model.quantize or a quantized GGUF base), dora a DoRA adapter, and none all
+// weights. The loop is that of pretrain.cpp.
 
 #include <rhea/recipe.h>
 

@@ -145,6 +145,9 @@ void check_training(const TrainConfig& config, bool has_tokenizer) {
 }
 
 void refuse_pairs(const DatasetConfig& config) {
+  if (config.format == "prompt") {
+    fail_usage("dataset.format=prompt is for rhea grpo. To train on the responses, use dataset.format=chat");
+  }
   if (config.format.starts_with("preference")) {
     fail_usage(
         "dataset.format={}: this recipe cannot train on pairs of answers. To train on the chosen answers only, use "

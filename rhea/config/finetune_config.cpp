@@ -25,14 +25,18 @@ void BaseModelConfig::declare(KeyTable& keys) {
       "path", &path,
       "required: a name on the Hugging Face hub, a Hugging Face folder, a GGUF file, or the folder of a run or of an adapter", {},
       Saved::kPathOrName);
+  keys.add("quantize", &quantize,
+           "QLoRA: quantize the frozen linear layers on load; q8_0 halves their memory, and q4_0 takes 28 % at some cost in "
+           "quality",
+           one_of({"none", "q8_0", "q4_0"}));
 }
 
 void LoraConfig::declare(KeyTable& keys) {
   keys.section("adapter", "What is trained: a LoRA adapter, or all weights");
   keys.add("kind", &kind,
-           "lora: a LoRA adapter on frozen weights, with little memory; none: full fine-tuning, with eight times the memory and "
-           "a lower default optimizer.lr (2e-5 in finetune)",
-           one_of({"lora", "none"}));
+           "lora: a LoRA adapter on frozen weights, with little memory; dora: LoRA that also trains the norm of each weight "
+           "row; none: full fine-tuning, with eight times the memory and a lower default optimizer.lr (2e-5 in finetune)",
+           one_of({"lora", "dora", "none"}));
   keys.add("rank", &rank, "LoRA rank (r); a larger rank learns more from large datasets, and costs memory", between(1, 4096));
   keys.add("alpha", &alpha, "LoRA alpha: the adapter's output is multiplied by alpha / rank", greater_than(0));
   keys.add("dropout", &dropout, "dropout probability on LoRA inputs; reduces overfitting",
@@ -157,6 +161,9 @@ void check_plan(const FinetuneConfig& config) {
   const LoraConfig& adapter = config.adapter;
   if (adapter.kind == "none" && (adapter.dropout > 0 || !adapter.targets.empty() || adapter.rank_stabilized)) {
     fail_usage("adapter.kind=none trains all weights: leave out adapter.dropout, targets and rank_stabilized");
+  }
+  if (adapter.kind == "none" && config.model.quantize != "none") {
+    fail_usage("model.quantize applies to frozen weights, and adapter.kind=none has none: leave it out");
   }
   if (adapter.kind == "none" && config.optimizer.loraplus_lr_ratio != 1) {
     fail_usage("optimizer.loraplus_lr_ratio = {} needs adapter.kind=lora: leave it out", config.optimizer.loraplus_lr_ratio);

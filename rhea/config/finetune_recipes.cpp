@@ -3,6 +3,7 @@
 #include "rhea/config/recipe_name.h"
 #include "rhea/config/recipes/distill_config.h"
 #include "rhea/config/recipes/dpo_config.h"
+#include "rhea/config/recipes/grpo_config.h"
 
 #include <algorithm>
 #include <array>
@@ -21,6 +22,7 @@ constexpr std::array kFinetuneRecipes = {
     FinetuneRecipe{"dpo", "train a model on preference pairs (DPO, IPO, SimPO or ORPO)", make_config<DpoConfig>, 2e-6},
     FinetuneRecipe{"distill", "train a model to imitate a teacher model (knowledge distillation)", make_config<DistillConfig>,
                    5e-5},
+    FinetuneRecipe{"grpo", "train a model on rewards for its own completions (GRPO)", make_config<GrpoConfig>, 1e-6},
 };
 
 }  // namespace

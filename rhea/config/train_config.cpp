@@ -41,12 +41,13 @@ void DatasetConfig::declare(KeyTable& keys) {
   keys.add("subset", &subset,
            "the subset (config name) of a Hugging Face dataset, or the sheet of an .xlsx file; empty: the default or only one");
   keys.add("split", &split, "which split of a Hugging Face dataset to train on; empty: train, if the dataset has splits");
-  keys.add("format", &format,
-           "auto: detect chat or text from the first record; text: plain text; chat: OpenAI messages, ShareGPT, Alpaca, "
-           "prompt/completion or question/answer, rendered with the chat template; instruct: prompt_template and a response, "
-           "without the chat template; preference: chosen and rejected conversations, for rhea dpo; preference_text: the same as "
-           "plain text, without the chat template",
-           one_of({"text", "instruct", "chat", "preference", "preference_text", "auto"}));
+  keys.add(
+      "format", &format,
+      "auto: detect chat or text from the first record; text: plain text; chat: OpenAI messages, ShareGPT, Alpaca, "
+      "prompt/completion or question/answer, rendered with the chat template; instruct: prompt_template and a response, "
+      "without the chat template; preference: chosen and rejected conversations, for rhea dpo; preference_text: the same as "
+      "plain text, without the chat template; prompt: as chat, but the response is an optional reference answer, for rhea grpo",
+      one_of({"text", "instruct", "chat", "preference", "preference_text", "prompt", "auto"}));
   keys.add("text_key", &text_key, "format=text: the field that holds the text");
   keys.add("document_start", &document_start,
            "a regular expression: a new document starts at each match in a text file; empty: each file is one document");
@@ -68,8 +69,8 @@ void DatasetConfig::declare(KeyTable& keys) {
            one_of({"assistant", "last", "all"}));
   keys.add("packing", &packing,
            "how documents fill sequences. concat: one after the other, split where a sequence ends; first_fit and best_fit: "
-           "whole documents and some padding (less with best_fit)",
-           one_of({"concat", "first_fit", "best_fit"}));
+           "whole documents and some padding (less with best_fit); none: one document per sequence",
+           one_of({"concat", "first_fit", "best_fit", "none"}));
   keys.add("overlong", &overlong,
            "first_fit and best_fit: what to do with documents of more than seq_len + 1 tokens. split: train on the pieces "
            "separately; truncate: keep the beginning; drop: leave them out; auto: split texts, truncate prompts and chats",

@@ -4,6 +4,7 @@
 #include "rhea/core/work_meter.h"
 #include "rhea/ops/cpu/thin_gemm.h"
 #include "rhea/ops/gradient.h"
+#include "rhea/ops/magnitude.h"
 #include "rhea/ops/weight_gemm.h"
 
 #include <ATen/TensorOperators.h>
@@ -74,6 +75,9 @@ struct Wanted {
 }  // namespace
 
 at::Tensor linear(const Recomputable& x, const Weight& weight, const at::Tensor& bias, const LowRank* addition) {
+  if (addition != nullptr && addition->magnitude != nullptr) {
+    return dora_linear(x, weight, bias, *addition);
+  }
   if (addition != nullptr && addition->dropout.probability > 0) {  // the addition sees another x
     return linear(x, weight, bias) +
            addition->scale * linear(linear(dropout(x, addition->dropout), addition->down), addition->up);

@@ -23,19 +23,36 @@ using nlohmann::ordered_json;
 
 constexpr std::string_view kConfigName = "adapter_config.json", kWeightsName = "adapter_model.safetensors";
 constexpr std::string_view kPrefix = "base_model.model.", kDownWeight = ".lora_A.weight", kUpWeight = ".lora_B.weight";
+constexpr std::string_view kMagnitudeTensor = ".lora_magnitude_vector";
 constexpr std::string_view kTokenTensor = ".token_adapter.trainable_tokens_delta";  // holds the rows, despite its name
 
 // What does not change the result, given the tensors, or is read below.
-constexpr std::array<std::string_view, 25> kKnownSettings = {
-    "alpha_pattern",       "auto_mapping",      "base_model_name_or_path",
-    "ensure_weight_tying", "eva_config",        "exclude_modules",
-    "fan_in_fan_out",      "inference_mode",    "layers_pattern",
-    "layers_to_transform", "loftq_config",      "lora_alpha",
-    "lora_dropout",        "megatron_core",     "peft_type",
-    "peft_version",        "qalora_group_size", "r",
-    "rank_pattern",        "revision",          "runtime_config",
-    "target_modules",      "task_type",         "trainable_token_indices",
-    "use_rslora"};
+constexpr std::array<std::string_view, 26> kKnownSettings = {"alpha_pattern",
+                                                             "auto_mapping",
+                                                             "base_model_name_or_path",
+                                                             "ensure_weight_tying",
+                                                             "eva_config",
+                                                             "exclude_modules",
+                                                             "fan_in_fan_out",
+                                                             "inference_mode",
+                                                             "layers_pattern",
+                                                             "layers_to_transform",
+                                                             "loftq_config",
+                                                             "lora_alpha",
+                                                             "lora_dropout",
+                                                             "megatron_core",
+                                                             "peft_type",
+                                                             "peft_version",
+                                                             "qalora_group_size",
+                                                             "r",
+                                                             "rank_pattern",
+                                                             "revision",
+                                                             "runtime_config",
+                                                             "target_modules",
+                                                             "task_type",
+                                                             "trainable_token_indices",
+                                                             "use_dora",
+                                                             "use_rslora"};
 
 // Whether a setting that Rhea does not know is switched off. Some that it knows have values which ask for more.
 bool is_harmless(std::string_view name, std::string_view value) {
@@ -83,12 +100,12 @@ double alpha_of(const JsonView& config, std::string_view module) {
   return config.has("lora_alpha") ? config["lora_alpha"].number() : 8;  // PEFT's default
 }
 
-std::vector<AdapterModule> read_modules(const fs::path& path) {
+std::vector<AdapterModule> read_modules(const fs::path& path, bool is_dora) {
   const SafetensorsFile file(path);
   std::vector<AdapterModule> modules;
   std::size_t matrices = 0;
   for (const auto& [name, entry] : file.entries()) {
-    if (name.ends_with(kTokenTensor)) {
+    if (name.ends_with(kTokenTensor) || (is_dora && name.ends_with(kMagnitudeTensor))) {
       continue;
     }
     ++matrices;
@@ -103,6 +120,9 @@ std::vector<AdapterModule> read_modules(const fs::path& path) {
     modules.push_back({.name = module,
                        .down = file.load(name).to(at::kFloat),
                        .up = file.load(fmt::format("{}{}{}", kPrefix, module, kUpWeight)).to(at::kFloat)});
+    if (is_dora) {
+      modules.back().magnitude = file.load(fmt::format("{}{}{}", kPrefix, module, kMagnitudeTensor)).to(at::kFloat);
+    }
   }
   if (modules.size() * 2 != matrices || modules.empty()) {
     fail("{}: expected a matrix A and a matrix B for each layer, found {} of A and {} of B", path.string(), modules.size(),
@@ -179,6 +199,9 @@ ordered_json to_json(const AdapterConfig& config, const std::vector<AdapterModul
                {"lora_dropout", config.dropout},
                {"bias", "none"},
                {"fan_in_fan_out", config.has_transposed_weights}});
+  if (modules.front().magnitude.defined()) {
+    json["use_dora"] = true;
+  }
   return json;
 }
 
@@ -277,7 +300,7 @@ void load_adapter(Model& model, const fs::path& folder, const ModuleNames& names
         "writes {}",
         folder.string(), kWeightsName);
   }
-  std::vector<AdapterModule> modules = read_modules(weights);
+  std::vector<AdapterModule> modules = read_modules(weights, config.boolean("use_dora", false));
   skip_vision_modules(modules, weights);
   const bool is_stabilized = config.boolean("use_rslora", false);
   constexpr std::string_view kBesideImages = "language_model.";  // "model.language_model.layers.0": the class also sees images
@@ -303,6 +326,9 @@ void save_adapter(const fs::path& folder, const Model& model, const ModuleNames&
   for (const AdapterModule& module : modules) {
     tensors.push_back({fmt::format("{}{}{}", kPrefix, module.name, kDownWeight), module.down});
     tensors.push_back({fmt::format("{}{}{}", kPrefix, module.name, kUpWeight), module.up});
+    if (module.magnitude.defined()) {
+      tensors.push_back({fmt::format("{}{}{}", kPrefix, module.name, kMagnitudeTensor), module.magnitude});
+    }
   }
   const auto all = config.has_other_layers ? std::vector<std::string>() : module_names(model, names);
   ordered_json settings = to_json(config, modules, all);

@@ -23,7 +23,7 @@ struct AdapterConfig {
 bool is_adapter_folder(const std::filesystem::path& folder);
 
 // Attaches the adapter to its base model, which has its weights already and is frozen. `names` are those of transformers. Throws
-// Error naming the setting of adapter_config.json that Rhea does not support, such as DoRA.
+// Error naming the setting of adapter_config.json that Rhea does not support, such as modules_to_save.
 void load_adapter(Model& model, const std::filesystem::path& folder, const ModuleNames& names);
 
 // Writes the folder, complete or not at all; write_more(folder) adds files to it. An earlier adapter there is replaced; any other

@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/models/model.h"
+#include "rhea/ops/magnitude.h"
 #include "rhea/peft/lora.h"
 
 #include <ATen/ops/cat.h>
@@ -60,8 +61,23 @@ ops::RopeLayout other(ops::RopeLayout layout) {
   return layout == ops::RopeLayout::kHalves ? ops::RopeLayout::kNeighbours : ops::RopeLayout::kHalves;
 }
 
+// Returns DoRA's magnitudes, or an undefined tensor. The weight's own norms leave a part without an adapter as it is.
+at::Tensor join_magnitudes(const Module& module) {
+  const auto has_magnitude = [](const Part& part) { return part.linear->addition && part.linear->addition->magnitude; };
+  if (std::ranges::none_of(module.parts, has_magnitude)) {
+    return {};
+  }
+  std::vector<at::Tensor> parts;
+  for (const Part& part : module.parts) {
+    const at::Tensor values = has_magnitude(part) ? part.linear->addition->magnitude->values().detach()
+                                                  : ops::weight_row_norms(part.linear->weight->weight());
+    parts.push_back(reorder_heads(values.cpu().unsqueeze(1), part.place.head_dim, part.place.layout));
+  }
+  return at::cat(parts).squeeze(1);
+}
+
 AdapterModule join(const Module& module) {
-  AdapterModule joined{.name = module.name, .down = {}, .up = {}};
+  AdapterModule joined{.name = module.name, .down = {}, .up = {}, .magnitude = join_magnitudes(module)};
   std::vector<at::Tensor> downs;
   for (const Part& part : module.parts) {
     if (part.linear->addition != nullptr) {
@@ -104,6 +120,9 @@ std::string complaint(const AdapterModule& found, const Module* module) {
   if (module == nullptr) {
     return fmt::format("{}: the model has no such layer", found.name);
   }
+  if (found.magnitude.defined() && (found.magnitude.dim() != 1 || found.magnitude.size(0) != module->out())) {
+    return fmt::format("{}: expected magnitudes [{}], found {}", found.name, module->out(), found.magnitude.sizes());
+  }
   const bool fits = found.down.dim() == 2 && found.up.dim() == 2 && found.down.size(0) == found.up.size(1) &&
                     found.down.size(0) > 0 && found.down.size(1) == module->in() && found.up.size(0) == module->out();
   return fits ? ""
@@ -120,6 +139,11 @@ void attach_part(Model& model, const Part& part, const AdapterModule& module, co
   attach_lora(model, *part.linear, down.size(0), module.scale, /*seed=*/std::nullopt);
   part.linear->addition->down.copy_(down);
   part.linear->addition->up.copy_(reorder_heads(up, part.place.head_dim, other(part.place.layout)));
+}
+
+void attach_magnitude_part(Model& model, const Part& part, const at::Tensor& values) {
+  const at::Tensor ordered = reorder_heads(values.unsqueeze(1), part.place.head_dim, other(part.place.layout));
+  attach_magnitude(model, *part.linear).copy_(ordered.squeeze(1));
 }
 
 }  // namespace
@@ -161,6 +185,9 @@ void attach_adapter(Model& model, const std::vector<AdapterModule>& modules, con
     std::int64_t row = 0;
     for (const Part& part : places[i]->parts) {
       attach_part(model, part, module, module.up.narrow(0, row, part.rows()), places[i]->parts.size() == 1);
+      if (module.magnitude.defined()) {
+        attach_magnitude_part(model, part, module.magnitude.narrow(0, row, part.rows()));
+      }
       row += part.rows();
     }
   }

@@ -4,6 +4,7 @@
 #include "rhea/core/error.h"
 #include "rhea/models/model.h"
 
+#include <ATen/TensorOperators.h>
 #include <ATen/ops/addmm.h>
 #include <c10/core/GradMode.h>
 
@@ -11,12 +12,13 @@
 #include <cmath>
 #include <memory>
 #include <utility>
+#include "rhea/ops/magnitude.h"
 #include "rhea/peft/trainable_tokens.h"
 
 namespace rhea {
 namespace {
 
-constexpr std::string_view kDown = ".lora_A", kUp = ".lora_B";
+constexpr std::string_view kDown = ".lora_A", kUp = ".lora_B", kMagnitude = ".lora_magnitude";
 
 // Hugging Face module names, and the layers that they stand for.
 constexpr std::pair<std::string_view, std::string_view> kTargetAliases[] = {
@@ -101,14 +103,31 @@ void attach_lora(Model& model, Linear& linear, std::int64_t rank, double scale, 
   linear.addition = std::make_shared<const ops::LowRank>(ops::LowRank{.down = down, .up = up, .scale = scale});
 }
 
+at::Tensor attach_magnitude(Model& model, Linear& linear) {
+  Parameter& parameter =
+      model.add_parameter(linear.name + std::string(kMagnitude), {linear.weight->shape[0]}, Initializer::zeros());
+  materialize(parameter, linear.addition->up.device(), /*seed=*/0);
+  auto adapter = std::make_shared<ops::LowRank>(*linear.addition);
+  adapter->magnitude = std::make_shared<const ops::Magnitude>(parameter.tensor);
+  if (!parameter.tensor.is_meta()) {
+    parameter.tensor.detach().copy_(ops::weight_row_norms(linear.weight->weight()));
+  }
+  linear.addition = std::move(adapter);
+  return parameter.tensor;
+}
+
 void add_lora(Model& model, const LoraOptions& options, std::uint64_t seed) {
   check(model, options);
   freeze(model);
   const auto rank = static_cast<double>(options.rank);
   const double scale = options.alpha / (options.rank_stabilized ? std::sqrt(rank) : rank);
   for (Linear& linear : model.linears()) {
-    if (gets_lora(linear, options.targets)) {
-      attach_lora(model, linear, options.rank, scale, seed);
+    if (!gets_lora(linear, options.targets)) {
+      continue;
+    }
+    attach_lora(model, linear, options.rank, scale, seed);
+    if (options.use_dora) {
+      attach_magnitude(model, linear);
     }
   }
 }
@@ -121,7 +140,11 @@ void merge_lora(Model& model, at::ScalarType dtype) {
     }
     const auto& [down, up, scale, dropout, magnitude] = *linear.addition;
     const at::Tensor weight = linear.weight->weight().unpacked(at::kFloat).to(at::kFloat);
-    linear.weight->tensor = at::addmm(weight, up, down, /*beta=*/1, scale).to(dtype);
+    const at::Tensor merged = at::addmm(weight, up, down, /*beta=*/1, scale);
+    if (magnitude != nullptr) {
+      merged.mul_((magnitude->values() / magnitude->row_norms(linear.weight->weight(), *linear.addition)).unsqueeze(1));
+    }
+    linear.weight->tensor = merged.to(dtype);
     linear.weight->blocks.reset();
     linear.addition.reset();
   }
@@ -129,7 +152,7 @@ void merge_lora(Model& model, at::ScalarType dtype) {
   // They were added last, and the model's own parameters stay where they are: its layers point to them.
   auto& parameters = model.parameters();
   while (parameters.back().name.ends_with(kDown) || parameters.back().name.ends_with(kUp) ||
-         parameters.back().name.ends_with(kTokenRowsSuffix)) {
+         parameters.back().name.ends_with(kMagnitude) || parameters.back().name.ends_with(kTokenRowsSuffix)) {
     parameters.pop_back();
   }
 }

@@ -34,7 +34,7 @@ void add_lora(Model& model, const LoraOptions& options, std::uint64_t seed);
 void freeze(Model& model);
 bool gets_lora(const Linear& linear, const std::vector<std::string>& targets);
 void attach_lora(Model& model, Linear& linear, std::int64_t rank, double scale, std::optional<std::uint64_t> seed);
-// Turns a layer's LoRA adapter into DoRA without changing its output. Returns the magnitudes.
+// Turns a layer's LoRA adapter into DoRA. Returns the magnitudes, initialized with the norms of the weight's rows.
 at::Tensor attach_magnitude(Model& model, Linear& linear);
 
 // Adds the products to the weights, in fp32, and rounds each weight once to `dtype`; quantised ones are unpacked. The parameters

@@ -1,5 +1,6 @@
 #include "rhea/pretrained/adapter.h"
 
+#include "rhea/core/log.h"
 #include "rhea/hub/hub_name.h"
 #include "rhea/peft/adapter_folder.h"
 #include "rhea/pretrained/families/value_head_order.h"
@@ -55,6 +56,9 @@ ModuleNames transformers_names(const Model& model, const Pretrained& source) {
 std::unique_ptr<Model> load_model(const Pretrained& source, at::ScalarType dtype, at::Device device, std::int64_t context) {
   auto model = build_model(source, context);
   model->set_compute_dtype(dtype);
+  if (!source.quantization.empty()) {
+    log_info("quantizing the base model to {}, as in fine-tuning", source.quantization);
+  }
   load_weights(*model, source, device);
   load_adapter(*model, source);
   return model;
@@ -93,7 +97,8 @@ void save_adapter(const fs::path& folder, const Model& model, const Pretrained& 
                               .pinned_base = source.pinned_base,
                               .base_fingerprint = source.weights ? weights_fingerprint(source, /*with_adapter=*/false) : "",
                               .system_prompt = source.system_prompt,
-                              .chat_date = source.chat_date};
+                              .chat_date = source.chat_date,
+                              .quantization = source.quantization};
   save_adapter(folder, model, names, config, [&](const fs::path& unfinished) {
     write_tokenizer(unfinished, source);
     write_file(unfinished / kProvenanceName, provenance_json(provenance));

@@ -141,7 +141,12 @@ void load_checkpoint_adapter(Model& model, const fs::path& checkpoint) {
   require_starting_model(checkpoint, start);
   const LoraConfig lora = read_finetune_config(checkpoint).adapter;
   if (start.adapter.empty()) {
-    add_lora(model, {.rank = lora.rank, .alpha = lora.alpha, .rank_stabilized = lora.rank_stabilized, .targets = lora.targets},
+    add_lora(model,
+             {.rank = lora.rank,
+              .alpha = lora.alpha,
+              .rank_stabilized = lora.rank_stabilized,
+              .targets = lora.targets,
+              .use_dora = lora.kind == "dora"},
              /*seed=*/0);
   } else {
     load_adapter(model, start);

@@ -1,5 +1,6 @@
 #include "rhea/core/error.h"
 #include "rhea/pretrained/pretrained.h"
+#include "rhea/pretrained/quantize_on_load.h"
 
 #include <ATen/ops/empty.h>
 #include <fmt/ranges.h>
@@ -88,7 +89,7 @@ void load_weights(Model& model, const Pretrained& source, at::Device device) {
       differences.missing.push_back(weights.name_in_file(parameter.name));
       continue;
     }
-    const ops::Weight weight = weights.load(parameter.name);
+    const ops::Weight weight = load_weight(source, model, parameter);
     if (const auto shape = shape_of(weight); shape == parameter.shape) {
       set_frozen(parameter, weight, device);
     } else {

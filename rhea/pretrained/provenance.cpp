@@ -5,6 +5,7 @@
 #include "rhea/core/hash.h"
 #include "rhea/core/json_view.h"
 #include "rhea/hub/hub.h"
+#include "rhea/pretrained/quantize_on_load.h"
 
 #include <nlohmann/json.hpp>
 
@@ -41,6 +42,7 @@ std::string provenance_json(const Provenance& provenance) {
   add("stop_tokens", provenance.stop_tokens);
   add("trained_tokens", provenance.trained_tokens);
   add("data_fingerprint", provenance.data_fingerprint);
+  add("quantization", provenance.quantization);
   return json.dump(2) + "\n";
 }
 
@@ -57,12 +59,14 @@ std::optional<Provenance> read_provenance(const fs::path& folder) {
                     .chat_date = text("chat_date"),
                     .stop_tokens = read_token_list(file.top(), "stop_tokens"),
                     .trained_tokens = read_token_list(file.top(), "trained_tokens"),
-                    .data_fingerprint = text("data_fingerprint")};
+                    .data_fingerprint = text("data_fingerprint"),
+                    .quantization = text("quantization")};
 }
 
 void apply_provenance(const Provenance& provenance, Pretrained& source) {
   source.system_prompt = provenance.system_prompt;
   source.chat_date = provenance.chat_date;
+  source.quantization = provenance.quantization;
   if (!provenance.stop_tokens.empty()) {
     source.end_tokens = provenance.stop_tokens;
   }
@@ -77,6 +81,9 @@ std::string weights_fingerprint(const Pretrained& source, bool with_adapter) {
     if (std::ranges::binary_search(names, parameter.name)) {  // load_weights() reports missing tensors
       const at::Tensor bytes = source.weights->load(parameter.name).tensor.contiguous();
       hash.update(bytes.const_data_ptr(), bytes.nbytes());
+      if (!source.quantization.empty() && is_quantizable(*shapes, parameter)) {
+        release_pages(bytes);
+      }
     }
   }
   for (const char* name : {"adapter_model.safetensors", kIndexName}) {  // an index holds the checksums of its tensors

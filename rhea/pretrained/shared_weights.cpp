@@ -36,7 +36,9 @@ Pretrained renamed(Pretrained source, const std::string& name) {
 
 std::optional<Pretrained> open_base_model(const Pretrained& source) {
   if (!source.adapter.empty()) {
-    return renamed(open_pretrained(source.pinned_base), source.base);
+    Pretrained base = renamed(open_pretrained(source.pinned_base), source.base);
+    base.quantization = source.quantization;
+    return base;
   }
   const fs::path run = source.name;
   if (!fs::exists(run / kConfigName) || !configures_finetuning(run / kConfigName)) {
@@ -54,7 +56,8 @@ std::optional<Pretrained> open_base_model(const Pretrained& source) {
 
 bool has_same_base_weights(const Pretrained& a, const Pretrained& b) {
   std::error_code not_paths;
-  return a.pinned_base == b.pinned_base || fs::equivalent(a.pinned_base, b.pinned_base, not_paths);
+  return a.quantization == b.quantization &&
+         (a.pinned_base == b.pinned_base || fs::equivalent(a.pinned_base, b.pinned_base, not_paths));
 }
 
 std::unique_ptr<Model> load_model_sharing(const Pretrained& source, const Model& loaded) {

@@ -66,6 +66,7 @@ DatasetConfig with_format(DatasetConfig dataset, const DetectedFormat& format) {
 Packing packing(const DatasetConfig& dataset) {
   return dataset.packing == "first_fit"  ? Packing::kFirstFit
          : dataset.packing == "best_fit" ? Packing::kBestFit
+         : dataset.packing == "none"     ? Packing::kNone
                                          : Packing::kConcat;
 }
 
@@ -133,7 +134,7 @@ std::int64_t epochs(const TrainConfig& config, const Corpora& corpora, const Dat
 
 // A chat template puts BOS and EOS where they belong.
 FramingOptions framing(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
-  if (dataset.format == "chat" || dataset.format == "preference") {
+  if (dataset.format == "chat" || dataset.format == "preference" || dataset.format == "prompt") {
     return {.add_bos = false, .add_eos = false};
   }
   return {.add_bos = dataset.add_bos == "auto" ? tokenizer.adds_bos() : dataset.add_bos == "true", .add_eos = dataset.add_eos};
@@ -209,7 +210,8 @@ void log_training_data(const DatasetConfig& config, const Dataset& dataset, cons
   options.bos_id = dataset.framing.add_bos ? tokenizer.bos_id() : std::nullopt;
   options.eos_id = dataset.framing.add_eos ? tokenizer.eos_id() : std::nullopt;
   if (config.format != "text") {
-    log_info("a training example; text between \u2039 and \u203A is masked from the loss:\n{}",
+    log_info("a training example; text between \u2039 and \u203A is {}:\n{}",
+             config.format == "prompt" ? "the prompt, and the rest its reference answer" : "masked from the loss",
              show_example({dataset.corpora.front(), options}, tokenizer, options.seq_len));
   }
   if (options.overlong == Overlong::kSplit || options.pairs) {
@@ -419,7 +421,7 @@ bool has_preference_pairs(const DatasetConfig& config) {
 }
 
 std::optional<std::string> common_system_prompt(const DatasetConfig& config) {
-  if (resolve_format(config).format != "chat") {
+  if (const std::string format = resolve_format(config).format; format != "chat" && format != "prompt") {
     return std::nullopt;
   }
   return find_common_system_prompt(find_sources(source_options(config, config.path)), config.column_map);

@@ -53,13 +53,21 @@ void make_trainable(Model& model, const LoraConfig& config, std::uint64_t seed) 
     }
     train_weights(model);
   } else if (has_adapter) {
+    const auto is_plain = [](const Linear& linear) { return linear.addition && !linear.addition->magnitude; };
+    if (config.kind == "dora" && std::ranges::any_of(model.linears(), is_plain)) {
+      fail_usage("adapter.kind=dora: the model has a LoRA adapter already. Merge it first with rhea export");
+    }
     log_info("the model has an adapter already, which is trained further: of [adapter], only dropout has an effect");
     if (config.rank != LoraConfig().rank || config.alpha != LoraConfig().alpha || !config.targets.empty()) {
       log_warning("the existing adapter keeps its rank, alpha and targets. To apply yours, merge it first with rhea export");
     }
   } else {
     add_lora(model,
-             {.rank = config.rank, .alpha = config.alpha, .rank_stabilized = config.rank_stabilized, .targets = config.targets},
+             {.rank = config.rank,
+              .alpha = config.alpha,
+              .rank_stabilized = config.rank_stabilized,
+              .targets = config.targets,
+              .use_dora = config.kind == "dora"},
              seed);
   }
 }
@@ -72,6 +80,10 @@ void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained
   if (has_adapter) {
     save_adapter(folder / "adapter", model, tuned, config.adapter.dropout);
     log_info("the adapter is in {}, for PEFT", (folder / "adapter").string());
+    if (!base.quantization.empty()) {
+      log_info("it was trained on the base quantized to {}, which Rhea restores. PEFT applies it to the unquantized base",
+               base.quantization);
+    }
     write_gguf_adapter(folder / "adapter.gguf", model, base);
   }
   const bool has_model = std::filesystem::exists(folder / "model");

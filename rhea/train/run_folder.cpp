@@ -89,9 +89,10 @@ void require_same_pretrained(const TrainConfig& config_before, const PretrainCon
 // The base itself is compared when the checkpoint is loaded: it may have moved.
 void require_same_adapter(const TrainConfig& config_before, const FinetuneConfig& now, const std::string& folder,
                           std::string_view advice) {
-  const LoraConfig &a = dynamic_cast<const FinetuneConfig&>(config_before).adapter, &b = now.adapter;
+  const auto& before = dynamic_cast<const FinetuneConfig&>(config_before);
+  const LoraConfig &a = before.adapter, &b = now.adapter;
   if (a.kind != b.kind || a.rank != b.rank || a.targets != b.targets || a.alpha != b.alpha ||
-      a.rank_stabilized != b.rank_stabilized || a.train_tokens != b.train_tokens) {
+      a.rank_stabilized != b.rank_stabilized || a.train_tokens != b.train_tokens || before.model.quantize != now.model.quantize) {
     fail_usage("{} holds a run that trains something else ({}): {}", folder, changes_of_model(config_before, now, "adapter"),
                advice);
   }
@@ -494,7 +495,7 @@ void RunFolder::set_aside_run() const {
   for (const std::string& name :
        {std::string("config.toml"), std::string("metrics.jsonl"), std::string("tokenizer"), std::string("adapter"),
         std::string("adapter.gguf"), std::string("model"), std::string(kResultName), std::string("eval"), std::string("best"),
-        config_.metrics.save_tb_folder, config_.profiling.save_traces_folder}) {
+        std::string("completions"), config_.metrics.save_tb_folder, config_.profiling.save_traces_folder}) {
     if (name.empty() || !fs::exists(folder_ / name)) {
       continue;
     }

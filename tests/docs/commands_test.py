@@ -50,6 +50,8 @@ elif [ "$1" = finetune ] || {{ [ "$1" = run ] && {{ [ "$2" = finetune ] || grep 
   set -- "$@" training.steps=1 training.seq_len=128 result.answers=1 result.answer_tokens=4 dataset.cache_folder="{cache}"
 elif [ "$1" = dpo ] || [ "$1" = distill ]; then
   set -- "$@" training.steps=1 training.seq_len=256 result.answers=0 dataset.cache_folder="{cache}"
+elif [ "$1" = grpo ]; then
+  set -- "$@" training.steps=1 training.global_batch_size=1 validation.enable=false dataset.cache_folder="{cache}"
 elif [ "$1 $2" = "data inspect" ]; then
   set -- "$@" dataset.cache_folder="{cache}"
 elif {{ [ "$1" = generate ] || [ "$1 $2" = "run generate" ]; }} && [[ " $* " != *" --help "* ]]; then
@@ -109,7 +111,8 @@ def make_clone(folder, cache):
         (folder / name).symlink_to(ROOT / name)
     for name, body in STAND_INS.items():
         write_program(folder / name, "#!/usr/bin/env bash\n" + body.format(root=ROOT) + "\n")
-    shutil.copy(ROOT / "tools/dictionary_chats.sh", folder / "tools")
+    for name in ("dictionary_chats.sh", "larger_number.sh"):
+        shutil.copy(ROOT / "tools" / name, folder / "tools")
     write_program(folder / "build/bin/rhea", RHEA.format(scratch=folder, cache=cache, rhea=BIN / "rhea"))
     write_texts(folder)
 

@@ -391,7 +391,7 @@ def models(folder, run):
         ("an adapter without a base", FAILED, r"does not say what its base is", adapter(base_model_name_or_path=None)),
         ("an adapter whose base is gone", USAGE, r"/nowhere: no such file", adapter(base_model_name_or_path="/nowhere")),
         ("an adapter of another base", FAILED, r"belongs to another model: it was fine-tuned from", adapter(base_model_name_or_path=f"{folder}/other-model")),
-        ("an adapter of a kind that Rhea does not know", FAILED, r"use_dora: Rhea does not support true", adapter(use_dora=True)),
+        ("an adapter of a kind that Rhea does not know", FAILED, r"use_qalora: Rhea does not support true", adapter(use_qalora=True)),
     ]:
         yield Case(name, status, message, ["generate", model, "one", "generate.max_new_tokens=2"])
     yield Case("a chat with a model that cannot chat", USAGE, r"chat\.template=alpaca fits", ["chat", good])

@@ -13,6 +13,9 @@ std::string describe_packing(const DataLoaderOptions& options) {
   if (options.packing == Packing::kConcat) {
     return "";
   }
+  if (options.packing == Packing::kNone) {
+    return fmt::format(", one per row of {}, over-long ones {}", options.seq_len, fate_of_overlong(options.overlong));
+  }
   return fmt::format(", packed {} by {} fit into rows of {} in windows of {}, over-long ones {}",
                      options.pairs ? "in pairs" : "whole", options.packing == Packing::kFirstFit ? "first" : "best",
                      options.seq_len, options.packing_window, fate_of_overlong(options.overlong));

@@ -17,8 +17,8 @@ using Corpora = std::vector<std::shared_ptr<const TokenCorpus>>;
 // Which documents: a document is held out when a hash of its number says so, independent of seed and ranks.
 enum class Split { kAll, kTraining, kHeldOut };
 
-// How documents become rows: one after the other and cut where a row ends, or whole, by first fit or best fit.
-enum class Packing { kConcat, kFirstFit, kBestFit };
+// How documents become rows: one after the other and cut where a row ends, or whole, by first fit, best fit or one per row.
+enum class Packing { kConcat, kFirstFit, kBestFit, kNone };
 
 // What a packing of whole documents does with one of more than seq_len + 1 tokens: cut it into pieces that share one token,
 // so that every target is served once; keep the first seq_len + 1 tokens; leave it out.

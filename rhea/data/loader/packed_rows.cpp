@@ -105,8 +105,10 @@ class PackedRows : public RowSource {
   // How many documents are over-long and what becomes of them, and the share of padding in the next window.
   std::string summary() const override {
     const std::int64_t rows = std::ssize(window_.rows), positions = rows * seq_len_;
-    std::string text = fmt::format("{:.2f} % of the first {} sequences is padding",
-                                   percent(positions - window_.targets, positions), with_thousands(rows));
+    std::string text = options_.packing == Packing::kNone && !options_.pairs
+                           ? "one document per sequence"
+                           : fmt::format("{:.2f} % of the first {} sequences is padding",
+                                         percent(positions - window_.targets, positions), with_thousands(rows));
     if (options_.pairs) {
       return fmt::format("{}; {:.1f} pairs per sequence; {}", pair_counts_.summary(seq_len_),
                          static_cast<double>(window_.pieces.size()) / static_cast<double>(rows), text);
@@ -251,8 +253,11 @@ class PackedRows : public RowSource {
     for (const Piece& piece : window_.pieces) {
       lengths.push_back(piece.targets);
     }
+    if (options_.packing == Packing::kNone) {
+      std::ranges::fill(lengths, seq_len_);  // each piece then takes a row
+    }
     PackedItems rows =
-        options_.packing == Packing::kFirstFit ? pack_first_fit(lengths, seq_len_) : pack_best_fit(lengths, seq_len_);
+        options_.packing == Packing::kBestFit ? pack_best_fit(lengths, seq_len_) : pack_first_fit(lengths, seq_len_);
     const std::uint64_t key = stream_key(key_, fmt::format("{} {}", window_.epoch, window_.first));
     const Permutation order = options_.shuffle ? Permutation(key, std::ssize(rows)) : Permutation();
     for (std::int64_t i = 0; i < std::ssize(rows); ++i) {

@@ -12,8 +12,9 @@ namespace {
 class ChatFormat : public SampleFormat {
  public:
   ChatFormat(const FormatOptions& options, ChatRenderer renderer)
-      : SampleFormat(fmt::format("chat, columns {}, {}", fmt::join(options.column_map, " "), renderer.describe())),
-        reader_(options.column_map),
+      : SampleFormat(fmt::format("{}, columns {}, {}", options.name == "prompt" ? "prompt" : "chat",
+                                 fmt::join(options.column_map, " "), renderer.describe())),
+        reader_(options.column_map, /*reads_prompts=*/options.name == "prompt"),
         renderer_(std::move(renderer)) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
@@ -23,6 +24,11 @@ class ChatFormat : public SampleFormat {
       return;
     }
     samples.push_back(renderer_.render(std::move(chat.messages), chat.tools, row.file()));
+    if (reader_.reads_prompts()) {  // nothing is trained on a reference answer
+      std::erase_if(samples.back().warnings, [](const std::string& warning) {
+        return warning.starts_with("a response is empty") || warning.starts_with("the response ");
+      });
+    }
     samples.back().unused_fields = std::move(chat.unused_fields);
     samples.back().warnings.merge(chat.warnings);
   }

@@ -80,13 +80,13 @@ std::string cell_defect(std::string_view what, std::string_view text) {
   return is_spreadsheet_error(text) ? fmt::format("the {} is the spreadsheet error {}", what, trimmed(text)) : "";
 }
 
-ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema) {
+ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, bool reads_prompts) {
   std::string prompt = field_text(record, schema.prompt);
   const std::string input = field_text(record, schema.input), response = field_text(record, schema.response);
   if (!trimmed(input).empty()) {
     prompt += (prompt.empty() ? "" : "\n\n") + input;
   }
-  for (const std::string& defect : {cell_defect("response", response), cell_defect("prompt", prompt)}) {
+  for (const std::string& defect : {reads_prompts ? "" : cell_defect("response", response), cell_defect("prompt", prompt)}) {
     if (!defect.empty()) {
       return {.defect = defect};
     }
@@ -101,7 +101,11 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema) {
   for (jinja::Value& message : std::span(chat.messages).subspan(history)) {
     message = with_field(message, "weight", 0);  // responses inside a prompt are context
   }
-  append_turn(record[schema.response], "assistant", response, chat.messages);
+  if (reads_prompts && !has_key_text(response, "role")) {
+    chat.messages.push_back(make_message("assistant", response));
+  } else {
+    append_turn(record[schema.response], "assistant", response, chat.messages);
+  }
   return chat;
 }
 
@@ -112,7 +116,8 @@ bool ChatSchema::uses(std::string_view field) const {
   return std::ranges::find(fields, field) != fields.end();
 }
 
-ChatRecordReader::ChatRecordReader(const std::vector<std::string>& column_map) : columns_(column_map, kMappableChatFields) {}
+ChatRecordReader::ChatRecordReader(const std::vector<std::string>& column_map, bool reads_prompts)
+    : columns_(column_map, kMappableChatFields), reads_prompts_(reads_prompts) {}
 
 std::string_view ChatRecordReader::mapped_field(const JsonView& record, std::span<const std::string_view> names) const {
   for (const auto& [name, column] : columns_.entries()) {
@@ -149,7 +154,7 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
   }
   claim_field(record, schema, schema.prompt, kPromptNames);
   claim_field(record, schema, schema.response, kResponseNames);
-  if (schema.prompt.empty() || schema.response.empty()) {
+  if (schema.prompt.empty() || (schema.response.empty() && !reads_prompts_)) {
     return std::nullopt;
   }
   claim(schema.input, {"input", "context"});
@@ -172,10 +177,13 @@ ChatSchema ChatRecordReader::require_schema(const JsonView& record) const {
 ChatRecord ChatRecordReader::read(const JsonView& record) const {
   const ChatSchema schema = require_schema(record);
   JsonParser parser;
-  ChatRecord chat = schema.messages.empty() ? read_exchange(record, schema)
+  ChatRecord chat = schema.messages.empty() ? read_exchange(record, schema, reads_prompts_)
                                             : ChatRecord{.messages = read_messages(parsed_cell(record[schema.messages], parser))};
   if (!chat.defect.empty()) {
     return chat;
+  }
+  if (reads_prompts_ && !chat.messages.empty() && !is_assistant(chat.messages.back())) {
+    chat.messages.push_back(make_message("assistant", ""));
   }
   if (const std::string_view system = schema.system.empty() ? "" : record.string(schema.system, ""); !system.empty()) {
     chat.messages.insert(chat.messages.begin(), make_message("system", system));

@@ -27,7 +27,10 @@ struct ChatRecord {
 class ChatRecordReader {
  public:
   // Throws UsageError for a malformed dataset.column_map.
-  explicit ChatRecordReader(const std::vector<std::string>& column_map);
+  // With reads_prompts, the last response is a reference answer: any JSON value, or missing, and then read as empty.
+  explicit ChatRecordReader(const std::vector<std::string>& column_map, bool reads_prompts = false);
+
+  bool reads_prompts() const { return reads_prompts_; }
 
   // Returns nothing if the record has neither messages nor a prompt and a response.
   std::optional<ChatSchema> find_schema(const JsonView& record) const;
@@ -40,6 +43,7 @@ class ChatRecordReader {
   std::string_view mapped_field(const JsonView& record, std::span<const std::string_view> names) const;
 
   ColumnMap columns_;
+  bool reads_prompts_;
 };
 
 // Returns "question/answer (prompt: "Question", response: "Answer")" or the like.

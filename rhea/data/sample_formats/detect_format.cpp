@@ -84,7 +84,7 @@ bool has_preference_fields(std::span<const SourceFile> files, const std::vector<
 
 std::optional<std::string> find_common_system_prompt(std::span<const SourceFile> files,
                                                      const std::vector<std::string>& column_map) {
-  const ChatRecordReader reader(column_map);
+  const ChatRecordReader reader(column_map, /*reads_prompts=*/true);
   std::optional<std::string> common;
   visit_records(files, [&](const JsonView& record) {
     const ChatRecord chat = reader.read(record);

@@ -17,13 +17,13 @@ std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& opt
     return build_preference_text_format(options);
   }
   ChatRenderer renderer({options.train_on, options.chat_template, options.chat_date}, tokenizer, tokenizer_path);
-  if (options.name == "chat") {
+  if (options.name == "chat" || options.name == "prompt") {
     return build_chat_format(options, std::move(renderer));
   }
   if (options.name == "preference") {
     return build_preference_format(options, std::move(renderer));
   }
-  fail_usage("dataset.format = \"{}\": expected text, instruct, chat or preference", options.name);
+  fail_usage("dataset.format = \"{}\": expected text, instruct, chat, prompt or preference", options.name);
 }
 
 }  // namespace rhea

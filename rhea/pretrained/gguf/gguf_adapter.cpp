@@ -59,6 +59,9 @@ void save_gguf_adapter(const std::filesystem::path& path, const Model& model, co
   if (modules.empty()) {
     fail("the model has no adapter that could be saved to {}", path.string());
   }
+  if (modules.front().magnitude.defined()) {
+    fail("a GGUF adapter cannot hold DoRA's magnitudes. `rhea export` merges the adapter into a GGUF model");
+  }
   // The file has one alpha for all, and llama.cpp scales each matrix by alpha / rank.
   const double alpha = modules.front().scale * static_cast<double>(modules.front().down.size(0));
   GgufWriter writer;

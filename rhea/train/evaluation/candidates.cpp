@@ -81,7 +81,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   const Dataset dataset = build_dataset(data, tokenizer);
   std::vector<std::int32_t> end_tokens = source.end_tokens;
   TaskConfig matching = config.task;
-  if (format == "chat") {
+  if (format == "chat" || format == "prompt") {
     const ChatTemplate chat = find_chat_template(config.dataset.chat_template, tokenizer.file(), "dataset.chat_template");
     add_answer_end(find_answer_end(chat, tokenizer, special_token_variables(tokenizer, tokenizer.file())), end_tokens, matching);
     warn_of_other_prompts(config.dataset, source);

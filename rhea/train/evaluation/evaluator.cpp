@@ -199,6 +199,10 @@ std::string Evaluator::compare_with(Model& base) {
          advice(latest_step_);
 }
 
+bool Evaluator::trains_on_loss() const {
+  return teacher_ == nullptr && task_.kind != TaskKind::kPreference && run_->config.dataset.format != "prompt";
+}
+
 std::string Evaluator::advice(std::int64_t result_step) const {
   constexpr double kStillFalling = 0.95, kRising = 1.05;
   const std::int64_t last_step = run_->state.progress.step, epochs = run_->state.loader.options().epochs;

@@ -35,7 +35,7 @@ class Evaluator {
   void keep_if_best(const EvalEntry& entry);
   std::optional<EvalEntry> resume_best();
   // Tells whether the metric `loss` is what the run minimizes.
-  [[nodiscard]] bool trains_on_loss() const { return teacher_ == nullptr && task_.kind != TaskKind::kPreference; }
+  [[nodiscard]] bool trains_on_loss() const;
   [[nodiscard]] std::string advice(std::int64_t result_step) const;
 
   EvaluatorConfig config_;

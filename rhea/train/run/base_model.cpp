@@ -10,6 +10,7 @@
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/gguf/export_check.h"
+#include "rhea/pretrained/quantize_on_load.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/answers.h"
 #include "rhea/train/build.h"
@@ -77,7 +78,8 @@ void require_same_data(const FinetuneConfig& config, const Provenance& recorded,
 void log_learning_rate(const FinetuneConfig& config) {
   constexpr double kHighForAllWeights = 1e-4;
   const bool is_full = config.adapter.kind == "none";
-  log_info("{} fine-tuning with optimizer.lr = {}", is_full ? "full" : "LoRA", config.optimizer.lr);
+  const char* adapter = config.adapter.kind == "dora" ? "DoRA" : "LoRA";
+  log_info("{} fine-tuning with optimizer.lr = {}", is_full ? "full" : adapter, config.optimizer.lr);
   if (is_full && config.optimizer.name != "SGD" && config.optimizer.lr >= kHighForAllWeights) {
     log_warning("this learning rate suits LoRA, but full fine-tuning may forget what the model knew: 5e-6 to 5e-5 is usual");
   }
@@ -90,6 +92,9 @@ Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder
   Pretrained base =
       checkpoints.empty() ? open_new_base(config.model.path) : open_starting_model(checkpoints.front(), config.model.path);
   require_input_survives(config, "the base of model.path", base.pinned_base);
+  if (config.model.quantize != "none") {
+    request_quantization(base, config.model.quantize);
+  }
   return base;
 }
 
@@ -105,6 +110,7 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
   }
   Provenance provenance = identify_base(config.model.path, base);
   provenance.data_fingerprint = fmt::format("{:016x}", hash_of_tokens(dataset.corpora));
+  provenance.quantization = config.adapter.kind == "none" ? "" : base.quantization;
   if (folder.start().checkpoints.empty()) {
     provenance.trained_tokens = choose_trained_tokens(config.adapter, base, dataset, tokenizer);
   } else {

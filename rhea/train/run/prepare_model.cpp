@@ -3,6 +3,7 @@
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/distributed/world.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/provenance.h"
@@ -60,6 +61,9 @@ PreparedModel prepare_model(Model& model, const TrainConfig& config, const World
 PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const World& world, const Mesh& mesh,
                             const Pretrained& base, const Provenance& plan) {
   PreparedModel prepared = configure_model(model, config, world.device(), world, mesh);
+  if (config.model.quantize != "none" && !world.device().is_cpu()) {
+    fail_usage("model.quantize={}: only CPUs compute with quantized weights. Leave it out", config.model.quantize);
+  }
   // Ranks that keep only shards take them from the mapped file, so the full model is never on a device.
   const bool is_full = config.adapter.kind == "none";
   const bool keeps_shards = prepared.layout.is_sharded() && (is_full || shards_frozen_weights(config, world.device()));

@@ -33,10 +33,10 @@ double lora_learning_rate(std::int64_t hidden_size) {
 void apply_tuned_defaults(FinetuneConfig& config, KeyTable& keys) {
   const auto is_open = [&keys](const char* section, const char* name) { return !keys.require_key(section, name, "").is_given; };
   std::optional<FinetuneConfig> source = resumed_config(config.job.dump_folder);
-  if (!source && config.adapter.kind == "lora" && config.optimizer.name == "AdamW") {
+  if (!source && config.adapter.kind != "none" && config.optimizer.name == "AdamW") {
     source = with_lora_defaults(config, is_open("optimizer", "lr"));
   }
-  if (source && source->adapter.kind == "lora" && config.adapter.kind == "lora") {
+  if (source && source->adapter.kind != "none" && config.adapter.kind != "none") {
     const auto adopt = [&](const char* section, const char* name, auto& field, auto value) {
       field = is_open(section, name) ? value : field;
     };

@@ -121,7 +121,7 @@ TEST_F(AdapterFolder, NamesTheSettingThatIsNotSupported) {
   save({.rank = 4}, plain_names);
   const json good = config();
   const std::vector<std::pair<json, std::string>> wrong = {
-      {{{"use_dora", true}}, "use_dora"},
+      {{{"use_dora", true}}, "lora_magnitude_vector"},
       {{{"modules_to_save", {"lm_head"}}}, "modules_to_save"},
       {{{"bias", "all"}}, "bias"},
       {{{"init_lora_weights", "pissa"}}, "init_lora_weights"},

@@ -5,6 +5,7 @@
 #include "rhea/data/loader/batch.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/models/build_model.h"
+#include "rhea/ops/magnitude.h"
 #include "rhea/peft/dropout.h"
 #include "rhea/train/gradients.h"
 #include "rhea/train/mixed_precision.h"
@@ -225,6 +226,19 @@ TEST(Lora, RefusesWhatCannotBe) {
   expect_refusal({.alpha = -1}, "adapter.alpha");
   expect_refusal({.targets = {"wq", "w4"}}, "no layer is named \"w4\"");
   expect_refusal({.targets = {"output"}}, "the head");
+}
+
+// PEFT's formula, with k = magnitude / norm and x' after dropout: W x + (k - 1) W x' + k s B A x'.
+TEST(Dora, DropoutLeavesTheBaseLayerWhole) {
+  const auto model = adapted_model({.rank = 4, .alpha = 8, .use_dora = true});
+  const Linear& layer = model->linears().front();
+  ops::LowRank adapter = *layer.addition;
+  adapter.dropout = {.probability = 0.5, .row_keys = {1, 2, 3}};
+  const at::Tensor weight = layer.weight->tensor, x = at::randn_like(weight.narrow(0, 0, 3));
+  const at::Tensor kept = ops::dropout(x, adapter.dropout), delta = adapter.scale * adapter.up.mm(adapter.down);
+  const at::Tensor k = adapter.magnitude->values() / (weight + delta).norm(2, 1);
+  const at::Tensor wanted = x.mm(weight.t()) + (k - 1) * kept.mm(weight.t()) + k * kept.mm(delta.t());
+  EXPECT_TRUE(ops::linear(x, weight, {}, &adapter).allclose(wanted, 1e-4, 1e-5));  // fp32 sums in another order
 }
 
 }  // namespace

@@ -1,0 +1,103 @@
+#include "rhea/config/recipes/grpo_config.h"
+
+#include "rhea/core/error.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+void check_rewards(const GrpoSection& grpo) {
+  if (grpo.rewards.empty()) {
+    fail_usage("grpo.rewards is empty: name at least one reward");
+  }
+  if (!grpo.reward_weights.empty() && grpo.reward_weights.size() != grpo.rewards.size()) {
+    fail_usage("grpo.reward_weights has {} numbers, but grpo.rewards has {} names: give each reward one weight",
+               grpo.reward_weights.size(), grpo.rewards.size());
+  }
+  const auto require_both = [&grpo](const char* reward, const char* key, const std::string& value) {
+    if ((std::ranges::count(grpo.rewards, reward) > 0) == value.empty()) {
+      fail_usage("grpo.rewards={} and grpo.{} need each other: set both or neither", reward, key);
+    }
+  };
+  require_both("regex", "regex", grpo.regex);
+  require_both("program", "reward_command", grpo.reward_command);
+}
+
+}  // namespace
+
+void GrpoSection::declare(KeyTable& keys) {
+  keys.section("grpo", "Rewards, sampling and the GRPO loss");
+  keys.add("rewards", &rewards,
+           "rewards to add up. exact_match: the response is the reference; number: their last numbers are equal; regex: the "
+           "completion has a match; json: the response is a JSON object or array; program: the answer of reward_command",
+           one_of({"exact_match", "number", "regex", "json", "program"}));
+  keys.add("reward_weights", &reward_weights, "one weight per reward; empty: all are 1", between(-1e9, 1e9));
+  keys.add("regex", &regex, "the pattern of the regex reward, in PCRE2's syntax");
+  keys.add("reward_command", &reward_command,
+           "shell command of the program reward: reads one JSON object per completion, and prints one number for each");
+  keys.add("reward_timeout_seconds", &reward_timeout_seconds,
+           "longest wait for the next line of reward_command, after which the run saves and stops", between(0.001, 1e6));
+  keys.add("group_size", &group_size, "completions per prompt; larger groups find rare successes, and take longer",
+           between(2, 65536));
+  keys.add("max_new_tokens", &max_new_tokens, "longest completion; a truncated one is scored as it is", at_least(1));
+  keys.add("temperature", &temperature, "sampling temperature; higher explores more", greater_than(0));
+  keys.add("beta", &beta, "weight of the KL penalty; higher stays closer to the starting model; 0: no reference model",
+           at_least(0));
+  keys.add("loss", &loss,
+           "how token losses are averaged. dapo: over all completion tokens of the step; grpo: within each completion first; "
+           "dr_grpo: as if every completion had max_new_tokens",
+           one_of({"dapo", "grpo", "dr_grpo"}));
+  keys.add("scale_rewards", &scale_rewards, "divide advantages by the standard deviation of their group");
+  keys.add("rollout_batch_size", &rollout_batch_size, "completions that a rank decodes at once; more is faster",
+           between(1, 65536));
+  keys.add("save_completions_freq", &save_completions_freq,
+           "write the completions and rewards of every n-th step to completions/; 0: never", at_least(0));
+}
+
+GrpoConfig::GrpoConfig() {
+  job.recipe = "grpo";
+  dataset.format = "prompt";
+  dataset.packing = "none";
+  dataset.overlong = "drop";
+  dataset.epochs = 0;
+  training.global_batch_size = 8;
+  training.steps = 200;
+  optimizer.lr = 1e-4;
+  comm.train_timeout_seconds = 1800;  // ranks wait for the longest rollouts and the slowest rewards
+  checkpoint.interval = 20;
+  validation.share = 0.05;
+  validation.freq = 50;
+  validation.local_batch_size = 64;
+  metrics.log_freq = 5;
+  metrics.final_plot = false;  // the loss shows no progress
+}
+
+void GrpoConfig::declare(KeyTable& keys) {
+  FinetuneConfig::declare(keys);
+  grpo.declare(keys);
+}
+
+void GrpoConfig::check_recipe() const {
+  const auto reject = [](bool is_set, std::string_view key, std::string_view reason) {
+    if (is_set) {
+      fail_usage("{} does not work with grpo, which {}: leave it out", key, reason);
+    }
+  };
+  reject(dataset.format != "prompt", "dataset.format=" + dataset.format, "reads prompts with optional reference answers");
+  reject(dataset.packing != "none", "dataset.packing=" + dataset.packing, "takes one prompt per sequence");
+  reject(dataset.overlong != "drop", "dataset.overlong=" + dataset.overlong, "needs whole prompts");
+  reject(dataset.train_on == "all", "dataset.train_on=all", "trains on its own completions");
+  reject(dataset.epochs < 0, "dataset.epochs=-1", "does not choose the number of epochs");
+  reject(adapter.dropout > 0, "adapter.dropout", "must train the same policy that it samples from");
+  reject(training.target_loss != 0, "training.target_loss", "has a loss that shows no progress");
+  reject(parallelism.model_parallel_size() > 1 || parallelism.expert_parallel_degree > 1,
+         "a tensor, pipeline, context or expert parallel degree above 1", "supports data parallelism only");
+  if (grpo.max_new_tokens >= training.seq_len) {
+    fail_usage("grpo.max_new_tokens = {} leaves no room for a prompt in training.seq_len = {}", grpo.max_new_tokens,
+               training.seq_len);
+  }
+  check_rewards(grpo);
+}
+
+}  // namespace rhea

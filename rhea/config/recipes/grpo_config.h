@@ -1,0 +1,39 @@
+// The configuration of the grpo recipe.
+#pragma once
+
+#include "rhea/config/finetune_config.h"
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace rhea {
+
+struct GrpoSection {
+  std::vector<std::string> rewards = {"exact_match"};
+  std::vector<double> reward_weights;
+  std::string regex;
+  std::string reward_command;
+  double reward_timeout_seconds = 60;
+  std::int64_t group_size = 8;
+  std::int64_t max_new_tokens = 256;
+  double temperature = 1;
+  double beta = 0;
+  std::string loss = "dapo";
+  bool scale_rewards = true;
+  std::int64_t rollout_batch_size = 64;
+  std::int64_t save_completions_freq = 0;
+  void declare(KeyTable& keys);
+};
+
+struct GrpoConfig : FinetuneConfig {
+  GrpoSection grpo;
+
+  GrpoConfig();
+  void declare(KeyTable& keys) override;
+  std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<GrpoConfig>(); }
+  void check_recipe() const override;
+};
+
+}  // namespace rhea

@@ -1,0 +1,63 @@
+#include "rhea/pretrained/quantize_on_load.h"
+
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/ops/quantize.h"
+
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <bit>
+
+namespace rhea {
+
+std::optional<GgmlType> quantization_type(const std::string& name) {
+  if (name.empty() || name == "none") {
+    return std::nullopt;
+  }
+  if (name != "q4_0" && name != "q8_0") {
+    fail("unknown quantization {:?}: expected q4_0 or q8_0", name);
+  }
+  return name == "q4_0" ? GgmlType::kQ4_0 : GgmlType::kQ8_0;
+}
+
+bool is_quantizable(const Model& model, const Parameter& parameter) {
+  return std::ranges::find(model.linears(), &parameter, &Linear::weight) != model.linears().end() &&
+         parameter.shape.back() % ggml_block(GgmlType::kQ4_0).elements == 0;
+}
+
+ops::Weight load_weight(const Pretrained& source, const Model& model, const Parameter& parameter) {
+  ops::Weight stored = source.weights->load(parameter.name);
+  const auto type = quantization_type(source.quantization);
+  if (!type || stored.blocks || !is_quantizable(model, parameter) || stored.tensor.dim() != 2) {
+    return stored;
+  }
+  ops::Weight quantized(ops::quantize(stored.tensor, *type), type);
+  release_pages(stored.tensor);
+  return quantized;
+}
+
+void request_quantization(Pretrained& source, const std::string& name) {
+  const auto shapes = build_model(source);
+  const auto count = std::ranges::count_if(shapes->linears(), [&](const Linear& linear) {
+    return is_quantizable(*shapes, *linear.weight) && !source.weights->load(linear.weight->name).blocks;
+  });
+  if (count == 0) {
+    fail_usage("model.quantize={}: the layers of {} are quantized already, or their widths are no multiples of 32. Leave it out",
+               name, source.name);
+  }
+  log_info("QLoRA: {} of {} linear layers are quantized to {} on load", count, shapes->linears().size(), name);
+  source.quantization = name;
+}
+
+void release_pages(const at::Tensor& tensor) {
+  if (tensor.storage().resizable() || !tensor.is_contiguous()) {
+    return;  // ordinary memory, which is freed with the tensor
+  }
+  const auto page = static_cast<std::uintptr_t>(sysconf(_SC_PAGESIZE));
+  const auto begin = std::bit_cast<std::uintptr_t>(tensor.const_data_ptr());
+  madvise(std::bit_cast<void*>(begin / page * page), tensor.nbytes() + (begin % page), MADV_PAGEOUT);  // only a hint
+}
+
+}  // namespace rhea

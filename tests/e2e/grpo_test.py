@@ -1,0 +1,150 @@
+"""rhea grpo as people use it: on several ranks, killed, with their own reward program, and with wrong input."""
+
+import json
+import random
+import shlex
+import signal
+import subprocess
+import sys
+import time
+
+import numpy as np
+
+from grpo_setup import completions, curve, grpo, prepare, prompts, settings, write_records
+from program import BIN, LONG, logged_step, require, rhea, run_tests, tensors, wait_until_step
+from tiny_base import require_error
+
+# Rewards long completions. While the file `fault` exists, it holds a statement to run after 40 requests.
+PROGRAM = """
+import json, os, pathlib, sys, time
+fault = pathlib.Path(sys.argv[1])
+for number, line in enumerate(sys.stdin.buffer):
+    if number == 40 and fault.exists():
+        exec(fault.read_text())
+    reward = len(json.loads(line)["completion"])
+    print(json.dumps({"reward": reward} if number % 2 else reward), flush=True)
+"""
+
+
+def with_program(root):
+    (root / "reward.py").write_text(PROGRAM)
+    return ["grpo.rewards=program", f"grpo.reward_command={shlex.join([sys.executable, f'{root}/reward.py', f'{root}/fault'])}"]
+
+
+def it_learns_without_references(folder):
+    root = prepare(folder)
+    write_records(root / "prompts.jsonl", [{"prompt": [{"role": "user", "content": x["prompt"]}]} for x in prompts()])
+    said = grpo(root, "grpo.regex=^[0-9]", "grpo.group_size=16", "grpo.max_new_tokens=2", "training.steps=40", "optimizer.lr=1e-2",
+                "validation.enable=true", "validation.share=0.2", "result.answers=1").stderr
+    rewards = curve(root / "run", "train_reward")
+    require(rewards[0] < 0.3 and rewards[-1] > 0.8 and curve(root / "run", "validation_mean_reward")[-1] > 0.8, f"rewards: {rewards}")
+    require("response is empty" not in said and not (root / "run/eval").exists(), said)
+    require(rhea("chat", root / "run", "chat.temperature=0", "chat.max_new_tokens=1", input="Say 3.\n").stdout[0].isdigit(), "chat")
+
+
+def the_commands_of_finetune_work(folder):
+    root = prepare(folder)
+    output = grpo(root, "validation.enable=true", "validation.share=0.2", "adapter.kind=dora", "model.quantize=q8_0").stdout
+    require("tuned" in output and (root / "run/eval/results.json").exists(), output)
+    require(all(x["prompt"] == f"Say {x['reference']}." for x in completions(root / "run", 1)), "references belong to other prompts")
+    require("memory" in rhea("validate", *settings(root, run="new")).stdout, "no memory plan")
+    require("format prompt" in rhea("data", "inspect", *settings(root, run="new")).stdout, "inspect reads other data")
+    rhea("report", root / "run")
+    require("training: reward" in (root / "run/report.html").read_text(), "the report has no reward curve")
+    rhea("export", root / "run", root / "model")
+
+
+def the_split_does_not_matter(folder):
+    root = prepare(folder)
+    fsdp = "--nproc=2 parallelism.data_parallel_shard_degree=2"
+    splits = {"lora": ["training.local_batch_size=1 training.share_prefixes=false", "--nproc=2",
+                       f"{fsdp} parallelism.frozen_weights=shard"],
+              "none": ["training.local_batch_size=2 grpo.rollout_batch_size=3 activation_checkpoint.mode=full", fsdp]}
+    for kind, others in splits.items():
+        options = [f"adapter.kind={kind}", "optimizer.name=SGD", "optimizer.lr=0.05", "validation.enable=true", "eval.enable=false",
+                   f"grpo.beta={0.1 if kind == 'lora' else 0}", "dataset.epochs=1", "training.steps=20"]  # the last step is short
+        grpo(root, *options, "training.local_batch_size=4", run=kind)
+        for number, split in enumerate(others):
+            grpo(root, *options, *split.split(), run=f"{kind}{number}")
+            for name in ("loss", "grad_norm", "train_reward", "train_length", "tokens", "validation_mean_reward"):
+                found, wanted = curve(root / f"{kind}{number}", name), curve(root / kind, name)
+                require(wanted and np.allclose(found, wanted, rtol=1e-4, atol=1e-6), f"{kind}, {split}, {name}: {found}, {wanted}")
+
+
+def killed_runs_end_with_the_same_weights(folder):
+    root, kills = prepare(folder), 10 if LONG else 2
+    options = [*with_program(root), f"training.steps={40 + 15 * kills}", "checkpoint.interval=2", "grpo.beta=0.05"]
+    grpo(root, *options)
+    for _ in range(kills):
+        with subprocess.Popen([BIN / "rhea", "grpo", *settings(root, *options, run="killed")], stderr=subprocess.DEVNULL,
+                              stdout=subprocess.DEVNULL) as process:
+            wait_until_step(process, root / "killed", logged_step(root / "killed") + 3)
+            time.sleep(random.uniform(0, 0.01))
+            process.kill()
+        require(process.returncode == -signal.SIGKILL or not LONG, f"the run exited with {process.returncode} before its kill")
+    grpo(root, *options, run="killed")
+    require(tensors(root / "run/adapter") == tensors(root / "killed/adapter") != {}, f"other weights after {kills} kills")
+
+
+def a_failing_program_saves_and_stops(folder):
+    root = prepare(folder)
+    options = [*with_program(root), "training.steps=12"]
+    grpo(root, *options)
+    require(all(x["reward"] == len(x["completion"]) for x in completions(root / "run", 2)), "rewards belong to other completions")
+    faults = {"sys.exit(7)": "exited with status 7. Step 2 is saved", "print('debug')": 'printed "debug"', "print('NaN')": "finite",
+              "time.sleep(1000)": "grpo.reward_timeout_seconds"}
+    for fault, words in faults.items():
+        (root / "fault").write_text(fault)
+        timeout = f"grpo.reward_timeout_seconds={1 if 'sleep' in fault else 60}"
+        require_error(grpo(root, *options, timeout, run="failed", check=False), words)
+    (root / "fault").unlink()
+    rhea("resume", root / "failed", "grpo.reward_timeout_seconds=60")
+    require(tensors(root / "run/adapter") == tensors(root / "failed/adapter"), "the failures changed the weights")
+    (root / "fault").write_text("os.environ['RANK'] == '1' and sys.exit(7)")
+    require_error(grpo(root, *options, "--nproc=2", run="ranks", check=False), "exited with status 7. Step 5 is saved")
+    require((root / "ranks/checkpoint/step-5").exists(), "rank 0 did not save")
+    require_error(grpo(root, "grpo.rewards=program", "grpo.reward_command=./missing", run="new", check=False), "status 127")
+
+
+def large_requests_do_not_block(folder):
+    """A step's requests and answers both exceed a pipe's 64 KiB."""
+    root = prepare(folder)
+    command = """grpo.reward_command=while read -r line; do printf '{"reward": 1, "note": "%0200d"}\\n' 0; done"""
+    said = grpo(root, "grpo.rewards=program,regex", command, "grpo.regex=.*", "grpo.reward_weights=2,0.5", "grpo.group_size=256",
+                "grpo.max_new_tokens=1", "training.steps=3").stderr
+    require(curve(root / "run", "train_reward") == [2.5] * 3 and "nothing to learn from" in said, said)
+
+
+def wrong_input_is_rejected(folder):
+    root = prepare(folder)
+    write_records(root / "unnamed.jsonl", [{"prompt": "Say 1.", "truth": "1"}])
+    write_records(root / "words.jsonl", [*prompts(2), {"prompt": "Say one.", "answer": "one"}])
+    for overrides, words in (
+        (f"grpo.rewards=exact_match dataset.path={root}/unnamed.jsonl", "dataset.column_map=answer=COLUMN"),
+        (f"grpo.rewards=number dataset.path={root}/words.jsonl", 'example 3 has the answer "one"'),
+        ("grpo.rewards=program", "grpo.reward_command"),
+        ("grpo.rewards=json grpo.regex=a", "grpo.regex"),
+        ("grpo.regex=(", "parenthesis"),
+        ("grpo.reward_weights=1,2", "one weight"),
+        ("grpo.group_size=1", "grpo.group_size"),
+        ("grpo.max_new_tokens=64", "no room for a prompt"),
+        ("adapter.dropout=0.1", "adapter.dropout"),
+        ("dataset.packing=best_fit", "one prompt per sequence"),
+        ("parallelism.tensor_parallel_degree=2", "data parallelism"),
+    ):
+        require_error(grpo(root, *overrides.split(), check=False), words)
+    grpo(root, "grpo.rewards=exact_match", f"dataset.path={root}/unnamed.jsonl", "dataset.column_map=answer=truth")
+    require(json.dumps(completions(root / "run", 1)).count('"reference": "1"') == 16, "the column map was ignored")
+
+
+if __name__ == "__main__":
+    TESTS = [
+        it_learns_without_references,
+        the_commands_of_finetune_work,
+        the_split_does_not_matter,
+        killed_runs_end_with_the_same_weights,
+        a_failing_program_saves_and_stops,
+        large_requests_do_not_block,
+        wrong_input_is_rejected,
+    ]
+    run_tests(TESTS, sys.argv[1:])
