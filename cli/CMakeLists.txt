@@ -19,6 +19,7 @@ endif()
 foreach(name validate doctor inspect export)
   rhea_program(${name} torch/${name}.cpp)
 endforeach()
+target_sources(rhea-doctor PRIVATE torch/gpu_report.cpp)
 
 # The only program with gRPC in it.
 add_executable(rhea-lighthouse lighthouse/main.cpp)

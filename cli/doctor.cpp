@@ -49,11 +49,14 @@ std::string rendezvous() {
 }
 
 constexpr std::string_view kUsage =
-    "usage: rhea doctor\n\n"
+    "usage: rhea doctor [--gpu]\n\n"
     "Shows this machine's CPU, memory, disk, GPUs and matmul throughput, and whether a launcher such as\n"
-    "torchrun has set the variables that processes need to find each other.\n";
+    "torchrun has set the variables that processes need to find each other.\n\n"
+    "  --gpu   compare the GPU's results with the CPU's instead of measuring, and print a report to send in.\n"
+    "          Started by torchrun or srun, it also checks the collectives. Exits with 1 if a check fails.\n";
 
 int doctor(Arguments& arguments) {
+  const bool checks_gpu = take_flag(arguments, "--gpu");
   require_count(arguments, 0, kUsage);
   const double disk = static_cast<double>(std::filesystem::space(".").available) / (1 << 30);
   print(
@@ -68,7 +71,7 @@ int doctor(Arguments& arguments) {
                   cpu_line("model name"), std::thread::hardware_concurrency(), vector_instructions(), total_memory_gib(), disk,
                   rendezvous()));
   std::fflush(stdout);
-  exec_program(sibling_program("doctor"), {});
+  exec_program(sibling_program("doctor"), checks_gpu ? Arguments{"--gpu"} : Arguments{});
 }
 
 }  // namespace

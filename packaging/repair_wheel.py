@@ -15,7 +15,8 @@ import tempfile
 from pathlib import Path
 
 # The torch and pyarrow wheels provide these. A second OpenMP runtime would start a second thread pool.
-PROVIDED = ["libtorch.so", "libtorch_cpu.so", "libc10.so", "libgomp*", "libarrow.so.*", "libparquet.so.*"]
+PROVIDED = ["libtorch.so", "libtorch_cpu.so", "libtorch_cuda.so", "libc10.so", "libc10_cuda.so", "libgomp*",
+            "libarrow.so.*", "libparquet.so.*"]
 COMMON_LICENSES = Path("/usr/share/common-licenses")
 INDEX_HEADER = """\
 Third-party libraries in this wheel, as built by Debian. Their licenses are in this folder.

@@ -1,17 +1,18 @@
 // rhea-doctor: what libtorch can do here. `rhea doctor` starts it.
-#include <rhea/distributed/world.h>
+#include "cli/torch/gpu_report.h"
+
 #include <rhea/ops/cpu/prepare_cpu.h>
+#include <rhea/ops/device/capabilities.h>
 #include <rhea/ops/peak_speed.h>
 #include <rhea/train/program.h>
 
-#include <ATen/Context.h>
 #include <ATen/Parallel.h>
 #include <ATen/Version.h>
-#include <ATen/detail/CUDAHooksInterface.h>
 #include <ATen/native/DispatchStub.h>
 #include <torch/headeronly/version.h>
 
 #include <cstdio>
+#include <string_view>
 
 using namespace rhea;
 
@@ -23,8 +24,9 @@ void report() {
   std::printf("  built with     %s\n", TORCH_VERSION);
   std::printf("  CPU kernels    %s\n", at::get_cpu_capability().c_str());
   std::printf("  threads        %d (OMP_NUM_THREADS sets it)\n", at::get_num_threads());
-  const auto gpus = at::globalContext().hasCUDA() ? static_cast<int>(at::detail::getCUDAHooks().deviceCount()) : 0;
+  const int gpus = ops::gpu_count();
   std::printf("  GPUs           %d\n", gpus);
+  std::printf("  between GPUs   %s\n", cli::describe_gpu_collectives().c_str());
   const at::Device device = gpus > 0 ? at::Device(at::kCUDA, 0) : at::Device(at::kCPU);
   std::printf("measured in matmuls on %s\n", device.str().c_str());
   for (const auto& [name, dtype] : {std::pair("float32", at::kFloat), std::pair("bfloat16", at::kBFloat16)}) {
@@ -34,6 +36,6 @@ void report() {
 
 }  // namespace
 
-int main() {
-  run_program(report);
+int main(int argc, char** argv) {
+  run_program(argc > 1 && std::string_view(argv[1]) == "--gpu" ? cli::report_gpu : report);
 }

@@ -222,6 +222,10 @@ void CommConfig::declare(KeyTable& keys) {
   keys.add("init_timeout_seconds", &init_timeout_seconds, "how long to wait for all ranks at the start", between(1, 86400));
   keys.add("train_timeout_seconds", &train_timeout_seconds, "how long to wait for a rank during training before the job fails",
            between(1, 86400));
+  keys.add("collectives", &collectives,
+           "native: NCCL's on GPUs, Gloo's on CPUs; ordered: Gloo messages summed in a fixed order, bitwise identical across "
+           "layouts but slow on GPUs; auto: native on GPUs with NCCL, else ordered",
+           one_of({"auto", "native", "ordered"}));
 }
 
 void CheckpointConfig::declare(KeyTable& keys) {

@@ -33,7 +33,7 @@ constexpr int kCollectiveTags = 1 << 24;  // those of send() and recv() follow
 
 class GlooGroup : public ProcessGroup {
  public:
-  GlooGroup(c10::intrusive_ptr<c10d::ProcessGroupGloo> backend, std::string name, const GlooOptions& options)
+  GlooGroup(c10::intrusive_ptr<c10d::Backend> backend, std::string name, const GlooOptions& options)
       : backend_(std::move(backend)),
         name_(std::move(name)),
         timeout_(options.waits_for_ever ? kForever : options.timeout),
@@ -52,6 +52,9 @@ class GlooGroup : public ProcessGroup {
   int size() const override { return backend_->getSize(); }
 
   void all_reduce(at::Tensor& tensor, ReduceOp op) override {
+    if (!tensor.is_cpu()) {
+      return on_host_copy(tensor, [&](at::Tensor& copy) { all_reduce(copy, op); });
+    }
     std::vector<at::Tensor> tensors = {tensor};
     c10d::AllreduceOptions options;
     options.reduceOp = op == ReduceOp::kSum   ? c10d::ReduceOp::SUM
@@ -61,6 +64,9 @@ class GlooGroup : public ProcessGroup {
   }
 
   void broadcast(at::Tensor& tensor, int root) override {
+    if (!tensor.is_cpu()) {
+      return on_host_copy(tensor, [&](at::Tensor& copy) { broadcast(copy, root); });
+    }
     std::vector<at::Tensor> tensors = {tensor};
     c10d::BroadcastOptions options;
     options.rootRank = root;
@@ -193,6 +199,13 @@ class GlooGroup : public ProcessGroup {
     });
   }
 
+  template <class Collective>
+  static void on_host_copy(const at::Tensor& tensor, const Collective& collective) {
+    at::Tensor copy = tensor.detach().cpu();
+    collective(copy);
+    tensor.detach().copy_(copy);
+  }
+
   // The same on all ranks, which call the collectives in one order.
   int next_tag() {
     last_tag_ = (last_tag_ + 1) % kCollectiveTags;
@@ -323,7 +336,7 @@ class GlooGroup : public ProcessGroup {
     throw Error(fmt::format("the {} of \"{}\" ({} ranks) failed: {}", what, name_, size(), reason_of(error)), kExitPeerLost);
   }
 
-  c10::intrusive_ptr<c10d::ProcessGroupGloo> backend_;
+  c10::intrusive_ptr<c10d::Backend> backend_;
   std::string name_;
   std::chrono::seconds timeout_;
   bool is_background_;
@@ -370,8 +383,8 @@ std::shared_ptr<c10d::Store> connect_store(const std::string& address, int port,
   return make_store(address, port, prefix, /*serves=*/false, timeout);
 }
 
-std::shared_ptr<ProcessGroup> make_gloo_group(const std::shared_ptr<c10d::Store>& store, const std::string& name, int rank,
-                                              int size, const GlooOptions& options) {
+c10::intrusive_ptr<c10d::Backend> make_gloo_backend(const std::shared_ptr<c10d::Store>& store, const std::string& name, int rank,
+                                                    int size, const GlooOptions& options) {
   const auto shared = c10::intrusive_ptr<c10d::Store>::reclaim_copy(store.get());
   auto backend_options = c10d::ProcessGroupGloo::Options::create(options.timeout);
   for (const std::string& address : options.addresses) {
@@ -379,8 +392,12 @@ std::shared_ptr<ProcessGroup> make_gloo_group(const std::shared_ptr<c10d::Store>
   }
   backend_options->threads = 2 * static_cast<int>(options.addresses.size());
   auto prefixed = c10::make_intrusive<c10d::PrefixStore>(name, shared);
-  auto backend = c10::make_intrusive<c10d::ProcessGroupGloo>(prefixed, rank, size, backend_options);
-  return std::make_shared<GlooGroup>(std::move(backend), name, options);
+  return c10::make_intrusive<c10d::ProcessGroupGloo>(prefixed, rank, size, backend_options);
+}
+
+std::shared_ptr<ProcessGroup> make_gloo_group(const std::shared_ptr<c10d::Store>& store, const std::string& name, int rank,
+                                              int size, const GlooOptions& options) {
+  return std::make_shared<GlooGroup>(make_gloo_backend(store, name, rank, size, options), name, options);
 }
 
 }  // namespace rhea

@@ -10,8 +10,9 @@
 #include <vector>
 
 namespace c10d {
+class Backend;
 class Store;
-}
+}  // namespace c10d
 
 namespace rhea {
 
@@ -28,6 +29,10 @@ struct GlooOptions {
   std::shared_ptr<PeerWatch> watch = nullptr;  // of the world that the group belongs to
   bool waits_for_ever = false;                 // for messages; the timeout is then that of connecting
 };
+
+// The backend alone, for a native group (native_group.h).
+c10::intrusive_ptr<c10d::Backend> make_gloo_backend(const std::shared_ptr<c10d::Store>& store, const std::string& name, int rank,
+                                                    int size, const GlooOptions& options);
 
 // A group of `size` ranks in which this one is number `rank`. All members call it with the same name.
 std::shared_ptr<ProcessGroup> make_gloo_group(const std::shared_ptr<c10d::Store>& store, const std::string& name, int rank,

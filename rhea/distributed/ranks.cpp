@@ -1,6 +1,9 @@
 #include "rhea/distributed/ranks.h"
 
 #include "rhea/core/stop_signal.h"
+#include "rhea/distributed/nccl.h"
+
+#include <torch/csrc/distributed/c10d/Backend.hpp>
 
 #include <algorithm>
 #include <utility>
@@ -9,12 +12,25 @@ namespace rhea {
 
 Ranks::Ranks() : all_(single_rank_group()) {}
 
-Ranks::Ranks(std::shared_ptr<c10d::Store> store, int rank, int size, GlooOptions gloo, std::chrono::seconds to_meet)
-    : store_(std::move(store)), gloo_(std::move(gloo)) {
+Ranks::Ranks(std::shared_ptr<c10d::Store> store, int rank, int size, GlooOptions gloo, std::chrono::seconds to_meet,
+             std::optional<at::Device> native)
+    : store_(std::move(store)), gloo_(std::move(gloo)), native_(native) {
   hold_stop_signals();  // a signal would interrupt the ranks' greetings, which take milliseconds
   gloo_.watch = std::make_shared<PeerWatch>(*store_, rank, size, gloo_.addresses.front(), to_meet);
   release_stop_signals();
-  all_ = make_gloo_group(store_, "world", rank, size, gloo_);
+  all_ = make_group("world", rank, size);
+}
+
+std::shared_ptr<ProcessGroup> Ranks::make_group(const std::string& name, int rank, int size) const {
+  auto group = make_gloo_group(store_, name, rank, size, gloo_);
+  if (!native_) {
+    return group;
+  }
+  const BackendFactory gloo_backends = [store = store_, gloo = gloo_](const std::string& backend, int member, int members) {
+    return make_gloo_backend(store, "native/" + backend, member, members, gloo);
+  };
+  return make_native_group(std::move(group), name, *native_,
+                           native_->is_cpu() ? gloo_backends : nccl_backends(store_, gloo_.timeout), gloo_.watch);
 }
 
 std::shared_ptr<ProcessGroup> Ranks::subgroup(const std::string& name, const std::vector<int>& members) const {
@@ -25,7 +41,7 @@ std::shared_ptr<ProcessGroup> Ranks::subgroup(const std::string& name, const std
     return all_;
   }
   const auto place = static_cast<int>(std::ranges::find(members, rank()) - members.begin());
-  return make_gloo_group(store_, name, place, static_cast<int>(members.size()), gloo_);
+  return make_group(name, place, static_cast<int>(members.size()));
 }
 
 std::shared_ptr<ProcessGroup> Ranks::background_group(const std::string& name) const {

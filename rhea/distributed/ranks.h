@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,8 +16,9 @@ class Ranks {
  public:
   Ranks();  // this one alone
   // All of them together, each with its number. `gloo.watch` is made here. Throws Error when the others do not come within
-  // `to_meet`.
-  Ranks(std::shared_ptr<c10d::Store> store, int rank, int size, GlooOptions gloo, std::chrono::seconds to_meet);
+  // `to_meet`. With `native`, tensors on that device use native collectives (native_group.h): NCCL's on a GPU, else Gloo's.
+  Ranks(std::shared_ptr<c10d::Store> store, int rank, int size, GlooOptions gloo, std::chrono::seconds to_meet,
+        std::optional<at::Device> native = std::nullopt);
 
   int rank() const { return all_->rank(); }
   int size() const { return all_->size(); }
@@ -31,9 +33,12 @@ class Ranks {
   std::shared_ptr<ProcessGroup> background_group(const std::string& name) const;
 
  private:
+  std::shared_ptr<ProcessGroup> make_group(const std::string& name, int rank, int size) const;
+
   std::shared_ptr<c10d::Store> store_;
   GlooOptions gloo_;
   std::shared_ptr<ProcessGroup> all_;
+  std::optional<at::Device> native_;
 };
 
 }  // namespace rhea

@@ -12,6 +12,15 @@ void meet(c10d::Store& store, const std::string& name, int size, std::chrono::se
   store.wait({name + "/all_arrived"}, timeout);
 }
 
+std::string first_report(c10d::Store& store, const std::string& name, const std::string& text, int size,
+                         std::chrono::seconds timeout) {
+  if (!text.empty() && store.add(name + "/reports", 1) == 1) {
+    store.set(name + "/report", text);
+  }
+  meet(store, name, size, timeout);
+  return store.add(name + "/reports", 0) > 0 ? store.get_to_str(name + "/report") : "";
+}
+
 int count_ranks_on_same_cores(c10d::Store& store, const std::string& host, const std::set<int>& cpus, int size,
                               std::chrono::seconds timeout) {
   const std::string key = fmt::format("cores/{}/{}", host, fmt::join(cpus, ","));

@@ -5,19 +5,16 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/text.h"
 #include "rhea/distributed/addresses.h"
+#include "rhea/distributed/choose_device.h"
 #include "rhea/distributed/gloo.h"
+#include "rhea/distributed/nccl.h"
 #include "rhea/distributed/rendezvous.h"
 #include "rhea/distributed/slurm.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
 
-#include <ATen/Context.h>
-#include <ATen/detail/CUDAHooksInterface.h>
-
 #include <unistd.h>
 
 #include <cstdlib>
-#include <filesystem>
-#include <fstream>
 #include <initializer_list>
 #include <optional>
 #include <string_view>
@@ -71,36 +68,6 @@ int required_integer(const char* name, int size) {
   return *value;
 }
 
-at::Device choose_device(const std::string& wanted, int local_rank) {
-  const int count = at::globalContext().hasCUDA() ? static_cast<int>(at::detail::getCUDAHooks().deviceCount()) : 0;
-  const bool has_cuda = count > 0;
-  if (wanted == "cpu" || (wanted == "auto" && !has_cuda)) {
-    return at::kCPU;
-  }
-  if (!has_cuda) {
-    fail_usage("job.device = \"cuda\": libtorch finds no GPU here (see rhea doctor); use \"cpu\" or \"auto\"");
-  }
-  if (local_rank >= count && !slurm_binds_gpus_to_task()) {
-    fail_usage("local rank {} has no GPU: only {} are visible; start at most {} ranks on this machine", local_rank, count, count);
-  }
-  return {at::kCUDA, static_cast<at::DeviceIndex>(local_rank % count)};
-}
-
-// The name of the first GPU: machines have GPUs of one kind.
-std::string name_of_gpu() {
-  std::error_code error;
-  for (const auto& gpu : std::filesystem::directory_iterator("/proc/driver/nvidia/gpus", error)) {
-    std::ifstream information(gpu.path() / "information");
-    for (std::string line; std::getline(information, line);) {
-      if (line.starts_with("Model:")) {
-        const auto start = line.find_first_not_of(" \t", std::string_view("Model:").size());
-        return start == std::string::npos ? "cuda" : line.substr(start);
-      }
-    }
-  }
-  return "cuda";
-}
-
 std::string host_name() {
   char name[256] = "";
   gethostname(name, sizeof name - 1);
@@ -113,6 +80,38 @@ void prepare_device(at::Device device, int ranks_on_same_cores) {
   } else {
     ops::cpu::share_cores(ranks_on_same_cores);
   }
+}
+
+// The ranks of a job compute on one kind of device.
+at::Device agree_on_device(c10d::Store& store, const World& world, const std::string& own_problem, const WorldOptions& options) {
+  const auto report = [&](const char* name, bool applies, const std::string& text) {
+    return first_report(store, name, applies ? fmt::format("rank {}{}", world.rank(), text) : "", world.size(),
+                        options.init_timeout);
+  };
+  std::string problem = report("gpu_failed", !own_problem.empty(), ": " + own_problem);
+  const std::string without_gpu = report("no_gpu", world.device().is_cpu(), " has no GPU");
+  if (world.device().is_cpu()) {
+    return world.device();
+  }
+  problem = problem.empty() ? without_gpu : problem;
+  return problem.empty() ? world.device() : fall_back_to_cpu(options.device, problem);
+}
+
+// Returns the device whose tensors use native collectives, if any do.
+std::optional<at::Device> choose_collectives(c10d::Store& store, const World& world, const WorldOptions& options) {
+  if (world.device().is_cpu() || options.collectives == "ordered") {
+    return options.collectives == "native" ? std::optional(world.device()) : std::nullopt;
+  }
+  const std::string no_nccl = first_report(store, "nccl", why_no_nccl(), world.size(), options.init_timeout);
+  if (no_nccl.empty()) {
+    log_info("NCCL carries GPU tensors, and Gloo control messages");
+    return world.device();
+  }
+  if (options.collectives == "native") {
+    fail_usage("comm.collectives = \"native\" needs NCCL on GPUs, but {}", no_nccl);
+  }
+  log_warning("GPU tensors go through Gloo and host memory, which is slow: {}", no_nccl);
+  return std::nullopt;
 }
 
 }  // namespace
@@ -132,17 +131,22 @@ World::World(const WorldOptions& options) : device_(at::kCPU) {
   }
   set_log_rank(rank_);
   survive_broken_connections();
-  device_ = choose_device(options.device, local_rank_);
-  device_name_ = device_.is_cpu() ? "cpu" : name_of_gpu();
+  const DeviceCandidate candidate = try_device(options.device, local_rank_);
+  device_ = candidate.device;
   if (size_ > 1) {
-    meet_others(options);
+    meet_others(options, candidate.problem);
   } else {
+    device_ = candidate.problem.empty() ? device_ : fall_back_to_cpu(options.device, candidate.problem);
     prepare_device(device_, /*ranks_on_same_cores=*/1);
     ranks_ = std::make_unique<Ranks>();
+    if (options.collectives != "auto") {
+      log_warning("comm.collectives={} has no effect with one rank", options.collectives);
+    }
   }
+  device_name_ = device_.is_cpu() ? "cpu" : name_of_gpu();
 }
 
-void World::meet_others(const WorldOptions& options) {
+void World::meet_others(const WorldOptions& options, const std::string& device_problem) {
   const char* address = std::getenv("MASTER_ADDR");
   if (address == nullptr) {
     fail_missing_variable("MASTER_ADDR", size_, "the host name of rank 0");
@@ -152,6 +156,8 @@ void World::meet_others(const WorldOptions& options) {
     fail_usage("environment: MASTER_PORT={}: expected a port from 1 to 65535", port);
   }
   const auto store = open_store(address, port, rank_, size_, options.init_timeout);
+  device_ = agree_on_device(*store, *this, device_problem, options);
+  const std::optional<at::Device> native = choose_collectives(*store, *this, options);
   // Before Gloo starts its threads, which inherit the settings.
   prepare_device(device_, count_ranks_on_same_cores(*store, host_name(), ops::cpu::usable_cpus(), size_, options.init_timeout));
   GlooOptions gloo{.timeout = options.train_timeout};
@@ -160,7 +166,7 @@ void World::meet_others(const WorldOptions& options) {
              own.name.empty() ? "" : " (" + own.name + ")");
     gloo.addresses.push_back(own.address);
   }
-  ranks_ = std::make_unique<Ranks>(store, rank_, size_, std::move(gloo), options.init_timeout);
+  ranks_ = std::make_unique<Ranks>(store, rank_, size_, std::move(gloo), options.init_timeout, native);
 }
 
 World::~World() = default;

@@ -14,9 +14,10 @@
 namespace rhea {
 
 struct WorldOptions {
-  std::string device = "auto";  // auto: a GPU where libtorch sees one, else the CPU
+  std::string device = "auto";  // auto: a GPU if every rank has one that passes the self-check, else the CPU
   std::chrono::seconds init_timeout{300};
   std::chrono::seconds train_timeout{100};
+  std::string collectives = "auto";  // as comm.collectives
 };
 
 class World {
@@ -46,7 +47,7 @@ class World {
   std::shared_ptr<ProcessGroup> subgroup(const std::string& name, const std::vector<int>& members) const;
 
  private:
-  void meet_others(const WorldOptions& options);
+  void meet_others(const WorldOptions& options, const std::string& device_problem);
 
   int rank_ = 0, size_ = 1, local_rank_ = 0;
   at::Device device_;

@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/ops/activation.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/norm.h"
 
 #include <ATen/TensorOperators.h>
@@ -68,14 +69,14 @@ Gpt2::Norm Gpt2::add_norm(const std::string& name) {
 
 ops::TiedEmbedding Gpt2::embed(const at::Tensor& tokens, const Context& context) {
   const std::int64_t first = context.first_position();
-  at::Tensor positions = at::arange(first, first + tokens.size(1), tokens.options()).expand_as(tokens);
+  at::Tensor positions = at::arange(first, first + tokens.size(1), at::kLong).expand(tokens.sizes());
   if (context.positions.defined()) {
-    positions = context.positions.to(at::kLong);
+    positions = ops::on_host(context.positions).to(at::kLong);
   } else if (context.document_starts.defined()) {
-    positions = positions - context.document_starts;
+    positions = positions - ops::on_host(context.document_starts);
   }
   const auto [rows, head] = ops::tied_embedding(tokens, wte_->weight(), compute_dtype());
-  return {rows + ops::embedding(positions, wpe_->weight(), compute_dtype()), head};
+  return {rows + ops::embedding(ops::to_device(positions, tokens.device()), wpe_->weight(), compute_dtype()), head};
 }
 
 ops::Recomputable Gpt2::norm(const Norm& norm, const at::Tensor& x) const {

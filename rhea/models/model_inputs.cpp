@@ -2,6 +2,7 @@
 #include "rhea/core/error.h"
 #include "rhea/models/model.h"
 #include "rhea/models/prefix_tree.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/tree_attention.h"
 
 #include <ATen/TensorOperators.h>
@@ -41,16 +42,17 @@ Model::Context Model::context_of(const ModelInputs& inputs) const {
   if (inputs.sequence_ids.defined() && inputs.document_starts.defined()) {
     fail("ModelInputs: give sequence_ids or document_starts, not both");
   }
-  Context context{.document_starts =
-                      inputs.sequence_ids.defined() ? starts_of_sequences(inputs.sequence_ids) : inputs.document_starts};
+  // Every layer reads the starts and the positions on the host.
+  Context context{.document_starts = ops::with_host_copy(inputs.sequence_ids.defined() ? starts_of_sequences(inputs.sequence_ids)
+                                                                                       : inputs.document_starts)};
   if (!inputs.positions.defined()) {
     return context;
   }
   if (!supports_positions()) {
     fail("this model does not take explicit positions, which batched inference needs: see Model::supports_positions()");
   }
-  context.positions = inputs.positions;
-  context.num_positions = inputs.positions.max().item<std::int64_t>() + 1;
+  context.positions = ops::with_host_copy(inputs.positions);
+  context.num_positions = ops::on_host(context.positions).max().item<std::int64_t>() + 1;
   return context;
 }
 

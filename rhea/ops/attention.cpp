@@ -4,6 +4,9 @@
 #include "rhea/ops/cpu/attention.h"
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/token_attention.h"
+#include "rhea/ops/device/chunked_attention.h"
+#include "rhea/ops/device/flash_attention.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/gradient.h"
 
 #include <ATen/Parallel.h>
@@ -157,9 +160,27 @@ at::Tensor token_attention(const at::Tensor& query, const at::Tensor& key, const
 }
 
 // Where each token's view begins [batch, seq]: a window is a document that moves with the token.
-at::Tensor starts_of_window(const at::Tensor& query, const at::Tensor& document_starts, std::int64_t window) {
-  const at::Tensor first = (at::arange(query.size(1), query.options().dtype(at::kInt)) - (window - 1)).clamp_min(0);
+at::Tensor starts_of_window(const at::Tensor& query, const at::Tensor& document_starts, std::int64_t window, at::Device device) {
+  const at::Tensor first = (at::arange(query.size(1), at::TensorOptions(at::kInt).device(device)) - (window - 1)).clamp_min(0);
   return document_starts.defined() ? document_starts.maximum(first) : first.expand({query.size(0), -1}).contiguous();
+}
+
+// Counts the FLOPs of a backward pass that opens no WorkScope.
+at::Tensor with_backward_flops(const at::Tensor& output, const at::Tensor& query, const at::Tensor& document_starts) {
+  const double flops = FlopCounting::current() ? attention_amount(query, document_starts, 4).flops : 0;
+  return when_backward(output, [flops] { count_flops(flops); });
+}
+
+at::Tensor gpu_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
+                         const at::Tensor& document_starts, std::int64_t window) {
+  const at::Tensor starts = with_host_copy(document_starts), host_starts = starts.defined() ? on_host(starts) : starts;
+  if (starts.defined()) {
+    check_document_starts(host_starts, query);
+  }
+  const at::Tensor first_keys = starts_of_window(query, host_starts, window > 0 ? window : query.size(1), at::kCPU);
+  const WorkScope scope(Work::kAttention, [&] { return attention_amount(query, first_keys, 2); });
+  const at::Tensor flash = flash_attention(query, key, value, starts, window);
+  return with_backward_flops(flash.defined() ? flash : chunked_attention(query, key, value, first_keys), query, first_keys);
 }
 
 }  // namespace
@@ -171,8 +192,11 @@ at::Tensor causal_attention(const at::Tensor& query, const at::Tensor& key, cons
     fail("causal_attention: expected as many keys as queries, got {} queries and {} keys; with a cache, use cached_attention",
          query.size(1), key.size(1));
   }
+  if (query.is_cuda()) {
+    return gpu_attention(query, key, value, document_starts, window);
+  }
   if (window > 0 && window < query.size(1)) {
-    return causal_attention(query, key, value, starts_of_window(query, document_starts, window));
+    return causal_attention(query, key, value, starts_of_window(query, document_starts, window, query.device()));
   }
   if (cpu::has_kernels_for(query)) {
     return blocked_attention(query, key, value, document_starts);
@@ -180,9 +204,7 @@ at::Tensor causal_attention(const at::Tensor& query, const at::Tensor& key, cons
   const WorkScope scope(Work::kAttention, [&] { return attention_amount(query, document_starts, 2); });
   const at::Tensor output = document_starts.defined() ? aten_attention(query, key, value, document_mask(document_starts), false)
                                                       : aten_attention(query, key, value, std::nullopt, true);
-  // ATen's backward pass opens no WorkScope.
-  const double backward_flops = FlopCounting::current() ? attention_amount(query, document_starts, 4).flops : 0;
-  return when_backward(output, [backward_flops] { count_flops(backward_flops); });
+  return with_backward_flops(output, query, document_starts);
 }
 
 at::Tensor cached_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value, std::int64_t window) {

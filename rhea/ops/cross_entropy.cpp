@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/rowwise_kernels.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/gradient.h"
 #include "rhea/ops/softcap.h"
 #include "rhea/ops/weight_gemm.h"
@@ -124,13 +125,14 @@ Sums run(const at::Tensor& hidden, const Weight& weight, const at::Tensor& label
   if (replaced != nullptr && wants_hidden) {
     sums.grad_token_rows = at::zeros(replaced->values.sizes(), options);
   }
-  const at::Tensor valid = labels.ne(ignore_index).nonzero().squeeze(1);
+  const at::Tensor host_labels = on_host(labels), host_valid = host_labels.ne(ignore_index).nonzero().squeeze(1);
+  const at::Tensor valid = to_device(host_valid, labels.device());
   const std::int64_t count = valid.size(0), step = block_tokens(slice.total / slice.ranks, is_frozen);
   if (count == 0) {
     sums.grad_weight = wants_weight ? at::zeros({vocab, dim}, options) : at::Tensor();
     return sums;
   }
-  check_labels(labels.index_select(0, valid), slice.total);
+  check_labels(host_labels.index_select(0, host_valid), slice.total);
   const std::int64_t num_blocks = (count + step - 1) / step;
   // Of a head that is trained, or fp32, the factors are packed once for all blocks; of a frozen one there is no copy.
   std::optional<PreparedFactor> to_logits, to_hidden;

@@ -3,11 +3,11 @@
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/dropout_kernel.h"
 #include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/device/dropout_mask.h"
 
 #include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/empty_like.h>
-#include <ATen/ops/ones.h>
 
 namespace rhea::ops {
 namespace {
@@ -15,7 +15,7 @@ namespace {
 at::Tensor apply(const at::Tensor& x, const Dropout& options) {
   const WorkScope scope(Work::kActivation, [&] { return bytes_of(x, 2); });
   if (!cpu::has_kernels_for(x)) {
-    return x * apply(at::ones(x.sizes(), at::kFloat), options).to(x.options());
+    return (x * (1 / (1 - options.probability))).masked_fill_(dropout_mask(x, options), 0);
   }
   const at::Tensor from = x.contiguous(), to = at::empty_like(from);
   const std::int64_t row_size = x.numel() / x.size(0);

@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/gradient.h"
 
 #include <ATen/Parallel.h>
@@ -19,7 +20,7 @@ void check_tokens(const at::Tensor& tokens, std::int64_t vocab) {
   if (tokens.numel() == 0) {
     return;
   }
-  const auto [low, high] = at::aminmax(tokens);
+  const auto [low, high] = at::aminmax(on_host(tokens));
   for (const std::int64_t token : {low.item<std::int64_t>(), high.item<std::int64_t>()}) {
     if (token < 0 || token >= vocab) {
       fail("embedding: token {} is not in the vocabulary of size {}; was the text encoded with this model's tokenizer?", token,
@@ -70,9 +71,10 @@ void sum_rows(const at::Tensor& grad, const at::Tensor& ids, const at::Tensor& t
 
 // Distinct tokens first, so that no two rows are added to the same one: the order of the sums is fixed.
 void add_rows_by_aten(const at::Tensor& rows, const at::Tensor& ids, const at::Tensor& table) {
-  const auto [distinct, place, counts] = at::_unique2(ids, /*sorted=*/true, /*return_inverse=*/true);
+  const auto [distinct, place, counts] = at::_unique2(on_host(ids), /*sorted=*/true, /*return_inverse=*/true);
   const std::int64_t padding = -1;
-  table.index_add_(0, distinct, at::embedding_dense_backward(rows, place, distinct.size(0), padding, false));
+  const at::Tensor sums = at::embedding_dense_backward(rows, to_device(place, ids.device()), distinct.size(0), padding, false);
+  table.index_add_(0, to_device(distinct, ids.device()), sums);
 }
 
 // Adds to the table, fp32 and contiguous.
@@ -106,8 +108,9 @@ at::Tensor tied_backward(const at::Tensor& grad, const at::Tensor& grad_head, co
 
 // Takes the embeddings of the replaced tokens from their trainable rows.
 at::Tensor apply_token_rows(const at::Tensor& rows, const at::Tensor& tokens, const TokenRows& replaced) {
-  const auto [is_replaced, slot] = tokens.unsqueeze(-1).eq(replaced.ids).max(-1);
-  return embedding(slot, replaced.values, rows.scalar_type()).where(is_replaced.unsqueeze(-1), rows);
+  const auto [is_replaced, slot] = on_host(tokens).unsqueeze(-1).eq(on_host(replaced.ids)).max(-1);
+  const at::Tensor trained = embedding(to_device(slot, rows.device()), replaced.values, rows.scalar_type());
+  return trained.where(to_device(is_replaced, rows.device()).unsqueeze(-1), rows);
 }
 
 }  // namespace

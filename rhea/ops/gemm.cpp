@@ -1,6 +1,7 @@
 #include "rhea/ops/gemm.h"
 
 #include "rhea/core/work_meter.h"
+#include "rhea/ops/device/capabilities.h"
 
 #include <ATen/ops/empty.h>
 #include <ATen/ops/mm.h>
@@ -128,7 +129,9 @@ void write_product(const at::Tensor& result, const at::Tensor& a, const at::Tens
 // Elsewhere. ATen has products with a wider result on CUDA only.
 at::Tensor product_by_aten(const at::Tensor& a, const at::Tensor& b, at::ScalarType dtype) {
   if (a.is_cuda() && dtype == at::kFloat && a.scalar_type() != at::kFloat) {
-    return at::mm(a, b.to(a.scalar_type()), at::kFloat);
+    const at::Tensor rounded = b.to(a.scalar_type());
+    return has_fp32_output_matmul(a.device(), a.scalar_type()) ? at::mm(a, rounded, at::kFloat)
+                                                               : at::mm(a.to(at::kFloat), rounded.to(at::kFloat));
   }
   return at::mm(a, b.to(a.scalar_type())).to(dtype);
 }

@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/work_meter.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/gradient.h"
 #include "rhea/ops/softcap.h"
 #include "rhea/ops/weight_gemm.h"
@@ -86,7 +87,7 @@ void run_kl_blocks(const LazyLogits& student, const LazyLogits& teacher, const a
   const WorkScope scope(Work::kLoss);
   const Weight head = student.head.detached();
   const bool wants_gradient = sums.grad_hidden.defined() || sums.grad_weight.defined();
-  const at::Tensor valid = mask.nonzero().squeeze(1);
+  const at::Tensor valid = to_device(on_host(mask).nonzero().squeeze(1), mask.device());
   for (std::int64_t begin = 0; begin < valid.size(0); begin += kKlBlockTokens) {
     const at::Tensor index = valid.narrow(0, begin, std::min(kKlBlockTokens, valid.size(0) - begin));
     const at::Tensor rows = student.hidden.index_select(0, index), logits = block_logits(rows, head);

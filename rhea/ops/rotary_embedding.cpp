@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/rowwise_kernels.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/gemm.h"
 #include "rhea/ops/gradient.h"
 #include "rhea/ops/reference.h"
@@ -127,8 +128,9 @@ void check_positions(const at::Tensor& x, const at::Tensor& positions, std::int6
     fail("rotary_embedding: expected positions [{}, {}] int32, got {} {}", x.size(0), x.size(1), positions.sizes(),
          c10::toString(positions.scalar_type()));
   }
-  for (std::int64_t i = 0; positions.is_cpu() && i < positions.numel(); ++i) {
-    if (const std::int32_t position = positions.const_data_ptr<std::int32_t>()[i]; position < 0 || position >= limit) {
+  const at::Tensor host = on_host(positions);
+  for (std::int64_t i = 0; i < host.numel(); ++i) {
+    if (const std::int32_t position = host.const_data_ptr<std::int32_t>()[i]; position < 0 || position >= limit) {
       fail("rotary_embedding: position {} is out of range: the tables have {} positions", position, limit);
     }
   }
@@ -157,10 +159,8 @@ void check_inputs(const at::Tensor& x, const Rotation& rotation) {
     fail("rotary_embedding: expected document_starts [{}, {}] int32, got {} {}", x.size(0), x.size(1), starts.sizes(),
          c10::toString(starts.scalar_type()));
   }
-  if (!starts.is_cpu()) {
-    return;
-  }
-  const std::int32_t* values = starts.const_data_ptr<std::int32_t>();
+  const at::Tensor host = on_host(starts);
+  const std::int32_t* values = host.const_data_ptr<std::int32_t>();
   for (std::int64_t i = 0; i < starts.numel(); ++i) {
     const std::int64_t position = rotation.first_position + i % x.size(1);
     if (values[i] < 0 || values[i] > position) {

@@ -1,6 +1,7 @@
 #include "rhea/ops/weight.h"
 
 #include "rhea/core/error.h"
+#include "rhea/ops/device/dequantize.h"
 
 #include <ATen/Parallel.h>
 #include <ATen/ops/empty.h>
@@ -25,6 +26,11 @@ at::Tensor Weight::unpacked(at::ScalarType dtype) const {
   if (tensor.dim() == 3) {  // stacked matrices
     return Weight(tensor.flatten(0, 1), blocks).unpacked(dtype).unflatten(0, {tensor.size(0), tensor.size(1)});
   }
+  if (!tensor.is_cpu()) {
+    at::Tensor values = at::empty({rows(), columns()}, tensor.options().dtype(dtype));
+    dequantize_into(values, tensor, *blocks);
+    return values;
+  }
   const at::ScalarType written = dtype == at::kBFloat16 ? at::kBFloat16 : at::kFloat;
   const at::Tensor numbers = at::empty({rows(), columns()}, tensor.options().dtype(written));
   unpack(0, 0, numbers);
@@ -37,8 +43,7 @@ at::Tensor Weight::unpacked_rows(const at::Tensor& ids, at::ScalarType dtype) co
 
 void Weight::unpack(std::int64_t row, std::int64_t column, const at::Tensor& to) const {
   if (!tensor.is_cpu()) {
-    fail("quantized weights are dequantized on the CPU only, and these are on {}: load the model dequantized",
-         tensor.device().str());
+    fail("Weight::unpack() runs on the CPU only, and this weight is on {}: use unpacked()", tensor.device().str());
   }
   constexpr std::int64_t kGrain = 1 << 14;  // numbers that a thread should at least have
   const std::int64_t count = to.size(1);

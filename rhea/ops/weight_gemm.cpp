@@ -3,6 +3,7 @@
 #include "rhea/ops/cpu/int16_gemm.h"
 
 #include <ATen/ops/empty.h>
+#include <ATen/ops/zeros.h>
 
 #include <algorithm>
 
@@ -40,6 +41,30 @@ at::Tensor multiply_panels(const at::Tensor& a, const Weight& weight, bool trans
   return result;
 }
 
+// On a GPU a quantized matrix is dequantized for each use: whole, or in panels of rows if it is as large as a head.
+at::Tensor multiply_dequantized(const at::Tensor& a, const Weight& weight, bool transposed, at::ScalarType dtype,
+                                const LowRankTerm* term) {
+  constexpr std::int64_t kMaxValues = std::int64_t{1} << 26;
+  const std::int64_t step = std::max(kPanelMultiple, kMaxValues / weight.columns() / kPanelMultiple * kPanelMultiple);
+  if (weight.rows() <= step) {
+    const at::Tensor values = weight.unpacked(a.scalar_type());
+    return multiply(a, transposed ? values.t() : values, dtype, term);
+  }
+  const std::int64_t columns = transposed ? weight.rows() : weight.columns();
+  const at::Tensor sums = term != nullptr ? multiply(term->left, term->right, sum_dtype(dtype))
+                                          : at::zeros({a.size(0), columns}, a.options().dtype(sum_dtype(dtype)));
+  for (std::int64_t first = 0; first < weight.rows(); first += step) {
+    const std::int64_t count = std::min(step, weight.rows() - first);
+    const at::Tensor panel = Weight(weight.tensor.narrow(0, first, count), weight.blocks).unpacked(a.scalar_type());
+    if (transposed) {
+      sums.narrow(1, first, count).add_(multiply(a, panel.t(), sums.scalar_type()));
+    } else {
+      multiply_add(sums, a.narrow(1, first, count), panel);
+    }
+  }
+  return sums.to(dtype);
+}
+
 at::Tensor multiply_weight(const at::Tensor& a, const Weight& weight, bool transposed, at::ScalarType dtype,
                            const LowRankTerm* term) {
   if (weight.int16_matmuls && a.scalar_type() == at::kFloat && weight.has_kernels() && cpu::has_int16_gemm()) {
@@ -47,6 +72,9 @@ at::Tensor multiply_weight(const at::Tensor& a, const Weight& weight, bool trans
   }
   if (is_read_whole(a, weight)) {
     return multiply(a, transposed ? weight.tensor.t() : weight.tensor, dtype, term);
+  }
+  if (!a.is_cpu()) {
+    return multiply_dequantized(a, weight, transposed, dtype, term);
   }
   // Panels are unpacked into fp32 and bf16.
   if (a.scalar_type() != at::kHalf) {

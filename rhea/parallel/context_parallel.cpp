@@ -2,6 +2,7 @@
 
 #include "rhea/models/model.h"
 #include "rhea/ops/chunk_attention.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/parallel/collectives.h"
 
 #include <ATen/TensorOperators.h>
@@ -52,11 +53,11 @@ class Chunks {
   ProcessGroup* group_;
 };
 
-// Returns document_starts [batch, padded_seq]. Each padding token is a document of its own.
+// Returns document_starts [batch, padded_seq], on the host. Each padding token is a document of its own.
 at::Tensor padded_starts(const at::Tensor& tokens, const at::Tensor& document_starts, const Chunks& chunks) {
-  at::Tensor starts = at::arange(chunks.padded_seq(), tokens.options().dtype(at::kInt)).repeat({tokens.size(0), 1});
+  at::Tensor starts = at::arange(chunks.padded_seq(), at::kInt).repeat({tokens.size(0), 1});
   const at::Tensor real = starts.narrow(1, 0, chunks.seq());
-  document_starts.defined() ? real.copy_(document_starts) : real.zero_();
+  document_starts.defined() ? real.copy_(ops::on_host(document_starts)) : real.zero_();
   return starts;
 }
 
@@ -79,12 +80,13 @@ void split_inputs(const Chunks& chunks, at::Tensor& tokens, Model::Context& cont
     context.positions = at::arange(chunks.padded_seq(), starts.options()) - starts;
     context.num_positions = chunks.seq();
   }
-  context.positions = chunks.split(context.positions);
+  const at::Device device = tokens.device();
+  context.positions = ops::to_device(chunks.split(ops::on_host(context.positions)), device);
   context.document_starts.reset();
-  context.attention = [chunks, starts](std::int64_t /*layer*/, const at::Tensor& query, const at::Tensor& key,
-                                       const at::Tensor& value,
-                                       std::int64_t window) { return attend_to_all(chunks, starts, query, key, value, window); };
-  tokens = chunks.split(tokens);
+  context.attention = [chunks, all_starts = ops::to_device(starts, device)](
+                          std::int64_t /*layer*/, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
+                          std::int64_t window) { return attend_to_all(chunks, all_starts, query, key, value, window); };
+  tokens = ops::to_device(chunks.split(ops::on_host(tokens)), device);
 }
 
 // Each rank computes the loss of some tokens, and all return the full result.

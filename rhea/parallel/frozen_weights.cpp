@@ -1,6 +1,7 @@
 #include "rhea/parallel/frozen_weights.h"
 
 #include "rhea/models/model.h"
+#include "rhea/ops/device/host_copy.h"
 
 #include <memory>
 
@@ -45,8 +46,8 @@ void move_replicated(Model& model, at::Device device) {
     parameter.tensor.mutable_grad().reset();
     parameter.tensor.set_data(parameter.tensor.detach().to(device));
     if (const auto rows = parameter.token_rows) {
-      parameter.token_rows =
-          std::make_shared<const ops::TokenRows>(ops::TokenRows{.ids = rows->ids.to(device), .values = rows->values});
+      parameter.token_rows = std::make_shared<const ops::TokenRows>(
+          ops::TokenRows{.ids = ops::to_device(rows->ids.cpu(), device), .values = rows->values});
     }
   }
 }

@@ -1,6 +1,7 @@
 #include "rhea/parallel/pipeline.h"
 
 #include "rhea/core/error.h"
+#include "rhea/distributed/native_group.h"
 #include "rhea/parallel/exchange.h"
 #include "rhea/parallel/tensor_parallel.h"
 
@@ -40,7 +41,26 @@ int PipelineRunner::rank_of(std::int64_t part) const {
   return static_cast<int>(stage - stages_.begin()) % group_.size();
 }
 
+// A native group's first message on a channel blocks both ranks, which the schedule does not allow for.
+void PipelineRunner::connect() {
+  std::set<Channel> channels;
+  for (int stage = 0; stage < last_stage(); ++stage) {
+    const int rank = stage % group_.size(), next = (stage + 1) % group_.size();
+    channels.insert({.from = rank, .to = next, .tag = kActivationTag});
+    channels.insert({.from = next, .to = rank, .tag = kGradientTag});
+  }
+  if (&model_.output_weight() == &model_.input_embedding()) {
+    channels.insert({.from = 0, .to = group_.size() - 1, .tag = kTiedTag});
+    channels.insert({.from = group_.size() - 1, .to = 0, .tag = kTiedTag});
+  }
+  connect_channels(group_, model_.device(), channels);
+  is_connected_ = true;
+}
+
 void PipelineRunner::run(int microbatches, const Forward& forward) {
+  if (!is_connected_) {
+    connect();
+  }
   const bool trains = at::GradMode::is_enabled();
   Schedule schedule = build_schedule(schedule_, group_.size(), last_stage() + 1, microbatches);
   schedule = trains ? schedule : without_backward(schedule);

@@ -49,6 +49,7 @@ class PipelineRunner {
   };
 
   int last_stage() const { return static_cast<int>(stages_.size()) - 1; }
+  void connect();
   void run_backward();
   void send(const at::Tensor& tensor);
   at::Tensor receive(at::IntArrayRef shape);
@@ -59,6 +60,7 @@ class PipelineRunner {
   std::string schedule_;
   std::vector<PipelineStage> stages_;
   int tensor_degree_;
+  bool is_connected_ = false;
   Step* step_ = nullptr;  // during run()
 };
 

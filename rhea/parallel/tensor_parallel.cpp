@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/models/model.h"
 #include "rhea/ops/cross_entropy.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/parallel/collectives.h"
 
 #include <ATen/TensorOperators.h>
@@ -54,12 +55,13 @@ RowRange own_vocabulary(const Model& model, const ProcessGroup& group) {
 at::Tensor embed_own_tokens(const Model& model, const at::Tensor& tokens, const Model::Body& embed, ProcessGroup& group) {
   const std::int64_t vocab = model.shape().vocab_size;
   const RowRange own = own_vocabulary(model, group);
-  const at::Tensor is_own = tokens.ge(own.first).logical_and(tokens.lt(own.first + own.count));
-  const at::Tensor is_foreign = is_own.logical_not().logical_and(tokens.ge(0)).logical_and(tokens.lt(vocab));
+  const at::Tensor ids = ops::on_host(tokens), is_own = ids.ge(own.first).logical_and(ids.lt(own.first + own.count));
+  const at::Tensor is_foreign = is_own.logical_not().logical_and(ids.ge(0)).logical_and(ids.lt(vocab));
   const bool has_all_rows = model.input_embedding().tensor.size(0) == vocab;
   // An id outside the vocabulary stays outside the table, so that the lookup reports it.
-  const at::Tensor rows = embed(has_all_rows ? tokens : (tokens - own.first).masked_fill(is_foreign, 0));
-  return scatter_sequence(rows.masked_fill(is_foreign.unsqueeze(-1), 0), group);
+  const at::Tensor rows =
+      embed(has_all_rows ? tokens : ops::to_device((ids - own.first).masked_fill(is_foreign, 0), tokens.device()));
+  return scatter_sequence(rows.masked_fill(ops::to_device(is_foreign, rows.device()).unsqueeze(-1), 0), group);
 }
 
 // A frozen head that every rank has in full is sliced here.
@@ -69,9 +71,11 @@ ops::Weight own_head(ops::Weight head, std::int64_t vocab, RowRange own) {
   }
   head.tensor = head.tensor.narrow(0, own.first, own.count);
   if (const auto replaced = std::exchange(head.token_rows, nullptr)) {
-    const at::Tensor ids = replaced->ids - own.first, slots = ids.ge(0).logical_and(ids.lt(own.count)).nonzero().squeeze(1);
+    const at::Tensor ids = ops::on_host(replaced->ids) - own.first,
+                     slots = ids.ge(0).logical_and(ids.lt(own.count)).nonzero().squeeze(1);
     head.token_rows = std::make_shared<const ops::TokenRows>(
-        ops::TokenRows{.ids = ids.index_select(0, slots), .values = replaced->values.index_select(0, slots)});
+        ops::TokenRows{.ids = ops::to_device(ids.index_select(0, slots), head.tensor.device()),
+                       .values = replaced->values.index_select(0, ops::to_device(slots, head.tensor.device()))});
   }
   return head;
 }

@@ -8,6 +8,7 @@
 #include <c10/core/GradMode.h>
 
 #include <algorithm>
+#include "rhea/ops/device/host_copy.h"
 
 namespace rhea {
 namespace {
@@ -63,7 +64,7 @@ void add_token_rows(Model& model, Parameter& matrix, std::span<const std::int32_
   if (ids.empty()) {
     return;
   }
-  const at::Tensor index = id_tensor(ids).to(matrix.tensor.device());
+  const at::Tensor index = ops::to_device(id_tensor(ids), matrix.tensor.device());
   Parameter& rows =
       model.add_parameter(matrix.name + std::string(kTokenRowsSuffix), {std::ssize(ids), matrix.shape[1]}, Initializer::zeros());
   rows.tensor = matrix.weight().unpacked_rows(index, at::kFloat).contiguous().set_requires_grad(true);

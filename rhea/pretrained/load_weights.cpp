@@ -52,10 +52,6 @@ std::int64_t usual_length(const DecoderArgs& args) {
 
 // Matrices as they are, vectors in fp32: they are small, and sums with them are made in fp32.
 void set_frozen(Parameter& parameter, const ops::Weight& weight, at::Device device) {
-  if (weight.blocks && !device.is_cpu()) {  // only CPUs have products with quantised weights
-    parameter.tensor = weight.unpacked(at::kBFloat16).to(device);
-    return;
-  }
   const bool stays = weight.blocks || (parameter.shape.size() > 1 && weight.tensor.scalar_type() != at::kDouble);
   parameter.tensor = weight.tensor.to(device, stays ? weight.tensor.scalar_type() : at::kFloat);
   parameter.blocks = weight.blocks;

@@ -283,7 +283,8 @@ void warn_of_unused_muon_keys(const OptimizerConfig& config) {
 WorldOptions world_options(const TrainConfig& config) {
   return {.device = config.job.device,
           .init_timeout = std::chrono::seconds(config.comm.init_timeout_seconds),
-          .train_timeout = std::chrono::seconds(config.comm.train_timeout_seconds)};
+          .train_timeout = std::chrono::seconds(config.comm.train_timeout_seconds),
+          .collectives = config.comm.collectives};
 }
 
 DataParallelDegrees data_parallel_degrees(const ParallelismConfig& config, int all_ranks) {

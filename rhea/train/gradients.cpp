@@ -4,6 +4,7 @@
 #include "rhea/core/flops/flop_counter.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/models/model.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/optim/clip.h"
 #include "rhea/parallel/pipeline.h"
 #include "rhea/train/memory/device_memory.h"
@@ -13,6 +14,7 @@
 #include <ATen/TensorOperators.h>
 
 #include <algorithm>
+#include <iterator>
 #include <limits>
 #include <numeric>
 
@@ -39,13 +41,15 @@ struct Accumulation {
   MixedPrecision& precision;
   const Objective& objective;
   StepLosses& losses;
+  std::vector<ObjectiveSums>& metrics;  // of each microbatch; read after the last, so that a GPU's queue stays full
 
   // FSDP's collectives need a rank even if its own microbatch has nothing to learn from.
   bool computes(const Microbatch& microbatch) const { return layout.shards != nullptr || objective.normalizer(microbatch) > 0; }
 
   // Adds the sums to the step's, and returns this microbatch's share of the step's loss.
   at::Tensor record(const ObjectiveSums& sums) const {
-    add_metrics(losses.metrics, sums);
+    std::ranges::transform(sums.metrics, std::back_inserter(metrics.emplace_back().metrics),
+                           [](const at::Tensor& metric) { return ops::with_host_copy(metric.detach()); });
     losses.loss_sum += sums.loss.detach();
     return precision.scale(sums.loss / static_cast<double>(losses.global_valid_labels * layout.loss_copies()));
   }
@@ -108,10 +112,14 @@ StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatc
   const std::vector<std::int64_t> items = count_items(objective, microbatches, *layout.ranks);
   StepLosses losses = count_step(objective, microbatches, model.device());
   losses.global_valid_labels = std::accumulate(items.begin(), items.end(), std::int64_t{0}) / layout.model_parallel_size();
-  const Accumulation accumulation{model, layout, precision, objective, losses};
+  std::vector<ObjectiveSums> metrics;
+  const Accumulation accumulation{model, layout, precision, objective, losses, metrics};
   const std::vector<const Microbatch*> needed = with_items(microbatches, items);
   layout.pipeline ? accumulation.run_pipelined(needed) : accumulation.run(needed);
   precision.unscale(gradients_of(trained_parameters(model)), *layout.ranks);
+  for (const ObjectiveSums& sums : metrics) {
+    add_metrics(losses.metrics, sums);
+  }
   report_once(losses, layout);
   losses.flops = counter->flops;
   return losses;

@@ -3,6 +3,7 @@
 #include "rhea/core/hash.h"
 #include "rhea/core/work_meter.h"
 #include "rhea/data/loader/batch.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/train/objectives/objective.h"
 
 #include <ATen/ops/from_blob.h>
@@ -33,9 +34,8 @@ at::Tensor to_tensor(const std::vector<T>& values, const Batch& batch, std::int6
                      at::Device device) {
   // from_blob takes a mutable pointer although nothing writes through it here; the copy owns its memory.
   auto* data = const_cast<T*>(values.data());  // NOLINT(cppcoreguidelines-pro-type-const-cast)
-  return at::from_blob(data, {batch.rows, batch.seq_len}, at::TensorOptions(dtype))
-      .narrow(1, 0, columns)
-      .to(device, dtype, /*non_blocking=*/false, /*copy=*/true);
+  const at::Tensor used = at::from_blob(data, {batch.rows, batch.seq_len}, at::TensorOptions(dtype)).narrow(1, 0, columns);
+  return device.is_cpu() ? used.clone() : ops::to_device(used, device);
 }
 
 std::vector<std::uint64_t> hash_rows(const Batch& batch) {

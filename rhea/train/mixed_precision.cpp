@@ -5,6 +5,8 @@
 #include "rhea/models/model.h"
 #include "rhea/ops/cpu/instruction_sets.h"
 #include "rhea/ops/cpu/int16_gemm.h"
+#include "rhea/ops/device/capabilities.h"
+#include "rhea/ops/device/host_copy.h"
 
 #include <algorithm>
 
@@ -30,7 +32,10 @@ std::string_view resolve_precision(std::string_view name, at::Device device) {
   if (name != "auto") {
     return name;
   }
-  if (device.is_cuda() || ops::cpu::multiplies_bfloat16()) {
+  if (device.is_cuda()) {  // `rhea validate` also plans for GPUs that are not here
+    return ops::gpu_count() == 0 || ops::has_fp32_output_matmul(device, at::kBFloat16) ? "bfloat16" : "float32";
+  }
+  if (ops::cpu::multiplies_bfloat16()) {
     return "bfloat16";
   }
   return ops::cpu::int16_gemm_is_faster() ? "int16" : "float32";
@@ -58,11 +63,12 @@ void MixedPrecision::unscale(const std::vector<at::Tensor>& gradients, ProcessGr
   if (scaler_) {
     overflow_ = scaler_->unscale_(gradients);
     ranks.all_reduce(overflow_, ReduceOp::kMax);
+    overflow_ = ops::with_host_copy(overflow_);  // arrives with the loss
   }
 }
 
 bool MixedPrecision::found_overflow() const {
-  return overflow_.defined() && overflow_.item<float>() != 0.0F;
+  return overflow_.defined() && ops::on_host(overflow_).item<float>() != 0.0F;
 }
 
 void MixedPrecision::update() {

@@ -13,6 +13,9 @@
 namespace rhea {
 namespace {
 
+constexpr const char* kOutOfMemory =
+    "out of memory: lower training.local_batch_size or training.seq_len, or set activation_checkpoint.mode=full";
+
 int run(const std::function<void()>& body) {
   try {
     body();
@@ -23,11 +26,13 @@ int run(const std::function<void()>& body) {
   } catch (const Error& error) {
     log_error("{}", error.what());
     return error.status();
+  } catch (const c10::OutOfMemoryError& error) {
+    log_error("{}\n{}", error.what_without_backtrace(), kOutOfMemory);
   } catch (const c10::Error& error) {
     // The backtrace is for us, not for the user: RHEA_BACKTRACE=1 shows it.
     log_error("{}", std::getenv("RHEA_BACKTRACE") != nullptr ? error.what() : error.what_without_backtrace());
   } catch (const std::bad_alloc&) {
-    log_error("out of memory: lower training.local_batch_size or training.seq_len, or set activation_checkpoint.mode=full");
+    log_error("{}", kOutOfMemory);
   } catch (const std::exception& error) {
     log_error("{}", error.what());
   }

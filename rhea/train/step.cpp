@@ -5,6 +5,7 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/models/model.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/optim/optimizer.h"
 #include "rhea/optim/outlier_guard.h"
 #include "rhea/train/gradients.h"
@@ -52,11 +53,12 @@ std::string_view name_of(Update update) {
 StepTotals agree_on_step(const StepLosses& losses, const at::Tensor& gradient_norm, double seconds, const Layout& layout) {
   constexpr double kNone = -std::numeric_limits<double>::infinity();
   ProcessGroup& ranks = *layout.ranks;
+  const at::Tensor norm = ops::with_host_copy(gradient_norm);  // arrives with the loss: the step's one synchronization
   const auto loss_sum = losses.loss_sum.item<double>();
   const bool diverged = !std::isfinite(loss_sum);
   const double mean = losses.valid_labels > 0 && !diverged ? loss_sum / static_cast<double>(losses.valid_labels) : kNone;
   at::Tensor sums = at::tensor({loss_sum, static_cast<double>(losses.tokens)}, at::kDouble);
-  at::Tensor largest = at::tensor({mean, gradient_norm.item<double>(), seconds, stop_requested() ? 1.0 : 0.0,
+  at::Tensor largest = at::tensor({mean, ops::on_host(norm).item<double>(), seconds, stop_requested() ? 1.0 : 0.0,
                                    diverged ? static_cast<double>(ranks.rank()) : -1.0},
                                   at::kDouble);
   ranks.all_reduce(sums, ReduceOp::kSum);

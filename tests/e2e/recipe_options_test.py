@@ -207,7 +207,7 @@ def check_bookkeeping(recipe):
 
 
 def check_fsdp(recipe):
-    for option in "training.accumulate_unsharded=true", "parallelism.fsdp_reshard_after_forward=never":
+    for option in "training.accumulate_unsharded=true", "parallelism.fsdp_reshard_after_forward=never", "comm.collectives=native":
         if recipe.name == "pretrain_torchft":  # its groups have one rank
             recipe.expect(option, lambda result, _: "has no effect" in result.stderr)
         else:

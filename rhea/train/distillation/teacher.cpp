@@ -5,6 +5,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/batch.h"
 #include "rhea/eval/scores/teacher_kl.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/tokenizers/tokenizer.h"
 #include "rhea/train/mixed_precision.h"
@@ -68,7 +69,8 @@ Objective distillation_objective(const DistillationConfig& config, Model& teache
   const ops::KlOptions options{.is_reverse = config.loss == "reverse_kl", .temperature = config.temperature};
   Objective objective{.metric_names = {"kl", "reverse_kl"}};
   objective.evaluate = [&teacher, options](Model& student, const Microbatch& batch) {
-    const ops::KlDivergence kl = kl_divergence(student, teacher, batch.inputs, batch.labels.ne(kIgnoredLabel), options);
+    const at::Tensor is_target = ops::to_device(ops::on_host(batch.labels).ne(kIgnoredLabel), batch.labels.device());
+    const ops::KlDivergence kl = kl_divergence(student, teacher, batch.inputs, is_target, options);
     return ObjectiveSums{.loss = kl.loss, .metrics = {kl.forward.sum(), kl.reverse.sum()}};
   };
   return objective;

@@ -202,11 +202,21 @@ std::string overrides(const TrainConfig& from, const TrainConfig& to) {
              place.free.limit.empty() ? "" : fmt::format(" ({})", place.free.limit), fitting);
 }
 
-// The least that a rank found. None allocates before all have looked.
-RunPlace place_of(const World& world) {
+// Weights that are on a GPU already. The plan counts them, so they must not reduce the free memory too.
+std::int64_t bytes_on_gpu(const Model& model) {
+  std::int64_t bytes = 0;
+  for (const Parameter& parameter : model.parameters()) {
+    const at::Tensor& kept = parameter.shard.defined() ? parameter.shard : parameter.tensor;
+    bytes += kept.is_cuda() ? static_cast<std::int64_t>(kept.nbytes()) : 0;
+  }
+  return bytes;
+}
+
+// The least that a rank found. None allocates before all have looked. `loaded`: bytes of the plan that are already allocated.
+RunPlace place_of(const World& world, std::int64_t loaded = 0) {
   world.wait_for_all();  // a download may have taken some ranks long
   RunPlace place = run_place_here(world.size(), std::min(ranks_on_this_machine(1), world.size()), world.device());
-  place.free.bytes = all_reduce(world.group(), place.free.bytes, ReduceOp::kMin);
+  place.free.bytes = all_reduce(world.group(), place.free.bytes + static_cast<double>(loaded), ReduceOp::kMin);
   return place;
 }
 
@@ -312,7 +322,7 @@ MemoryPlan plan_finetuning(const FinetuneConfig& config, Model& model, int ranks
 }
 
 void check_memory(const FinetuneConfig& config, Model& model, const World& world) {
-  check_memory(config, model, place_of(world));
+  check_memory(config, model, place_of(world, bytes_on_gpu(model)));
 }
 
 void check_memory(const FinetuneConfig& config, Model& model, const RunPlace& place) {

@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/distributed/process_group.h"
+#include "rhea/ops/device/host_copy.h"
 
 #include <ATen/ops/tensor.h>
 
@@ -22,7 +23,7 @@ void add_metrics(NamedMetrics& totals, const ObjectiveSums& sums) {
     fail("the objective returned {} metrics, but has {} metric_names", sums.metrics.size(), totals.size());
   }
   for (std::size_t i = 0; i < totals.size(); ++i) {
-    totals[i].second += sums.metrics[i].item<double>();
+    totals[i].second += ops::on_host(sums.metrics[i]).item<double>();
   }
 }
 

@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
 #include "rhea/data/loader/batch.h"
+#include "rhea/ops/device/host_copy.h"
 
 #include <ATen/ops/stack.h>
 
@@ -12,8 +13,9 @@ std::vector<PackedSequence> find_sequences(const Microbatch& batch) {
   if (!batch.inputs.document_starts.defined()) {
     fail("preference pairs need a loader that packs whole documents");
   }
-  const at::Tensor host_tokens = batch.inputs.tokens.cpu().contiguous(), host_labels = batch.labels.cpu().contiguous();
-  const at::Tensor host_starts = batch.inputs.document_starts.cpu().contiguous();
+  const at::Tensor host_tokens = ops::on_host(batch.inputs.tokens).contiguous();
+  const at::Tensor host_labels = ops::on_host(batch.labels).contiguous();
+  const at::Tensor host_starts = ops::on_host(batch.inputs.document_starts).contiguous();
   const std::int64_t size = host_labels.numel(), columns = host_labels.size(1);
   const std::span tokens(host_tokens.const_data_ptr<std::int64_t>(), size),
       labels(host_labels.const_data_ptr<std::int64_t>(), size);

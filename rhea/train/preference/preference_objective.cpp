@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/process_group.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/train/preference/pair_batch.h"
 
 #include <ATen/TensorOperators.h>
@@ -59,7 +60,7 @@ PairScores pair_scores(const at::Tensor& token_logprobs, Sequences sequences, co
     baselines.push_back(reference != nullptr ? reference->at(sequence.key) : 0.0);
   }
   const auto as_pairs = [&](const std::vector<double>& values) {
-    return at::tensor(values, at::kDouble).to(token_logprobs.device()).view({-1, 2});
+    return ops::to_device(at::tensor(values, at::kDouble), token_logprobs.device()).view({-1, 2});
   };
   return {.logprobs = sum_by_sequence(token_logprobs, sequences).view({-1, 2}) - as_pairs(baselines),
           .lengths = as_pairs(lengths)};
@@ -67,12 +68,12 @@ PairScores pair_scores(const at::Tensor& token_logprobs, Sequences sequences, co
 
 // Makes the prompts of the chosen sequences targets too.
 at::Tensor with_chosen_prompts(const Microbatch& batch, Sequences sequences) {
-  const at::Tensor labels = batch.labels.flatten().clone(), tokens = batch.inputs.tokens.flatten();
+  const at::Tensor labels = ops::on_host(batch.labels).flatten().clone(), tokens = ops::on_host(batch.inputs.tokens).flatten();
   for (std::size_t i = 0; i < sequences.size(); i += 2) {
     const std::int64_t begin = sequences[i].begin, count = sequences[i].length - 1;
     labels.narrow(0, begin, count).copy_(tokens.narrow(0, begin + 1, count));
   }
-  return labels.view(batch.labels.sizes());
+  return ops::to_device(labels.view(batch.labels.sizes()), batch.labels.device());
 }
 
 struct ChosenTokens {

@@ -4,6 +4,7 @@
 #include "compare.h"
 #include "rhea/ops/cpu/thin_gemm.h"
 #include "rhea/ops/cross_entropy.h"
+#include "rhea/ops/device/dequantize.h"
 #include "rhea/ops/gemm.h"
 #include "rhea/ops/linear.h"
 #include "rhea/ops/reference.h"
@@ -52,6 +53,13 @@ Weight random_weight(GgmlType type, std::int64_t rows, std::int64_t columns) {
 }
 
 class FrozenWeight : public testing::TestWithParam<GgmlType> {};
+
+TEST_P(FrozenWeight, AtenOpsDequantizeToTheSameBits) {
+  const Weight weight = random_weight(GetParam(), 7, 512);
+  const at::Tensor values = at::zeros({7, 512});
+  dequantize_into(values, weight.tensor.view(at::kByte), GetParam());
+  EXPECT_TRUE(values.equal(weight.unpacked(at::kFloat).to(at::kFloat)));
+}
 
 TEST_P(FrozenWeight, ThinProductsMatchThoseOfTheUnpackedMatrix) {
   for (const std::int64_t rows : {1, 3, 8, 13}) {

@@ -1,0 +1,86 @@
+#include "rhea/distributed/choose_device.h"
+
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/distributed/slurm.h"
+#include "rhea/distributed/torch_error.h"
+#include "rhea/ops/device/capabilities.h"
+#include "rhea/ops/device/self_check.h"
+
+#include <ATen/Context.h>
+#include <c10/core/impl/VirtualGuardImpl.h>
+
+#include <filesystem>
+#include <fstream>
+#include <future>
+#include <string_view>
+
+namespace rhea {
+namespace {
+
+// Pinned memory, NCCL and cuBLAS use the thread's current device. Left at 0, every rank would open a context on the first GPU.
+void make_current(at::Device gpu) {
+  c10::impl::VirtualGuardImpl(at::kCUDA).setDevice(gpu);
+}
+
+std::string problem_of(at::Device gpu) {
+  try {
+    make_current(gpu);
+    at::globalContext().lazyInitDevice(at::kCUDA);
+    at::globalContext().setAllowBF16ReductionCuBLAS(false);  // sums are fp32, as on the CPU
+    at::globalContext().setAllowFP16ReductionCuBLAS(false);
+    // On a thread of its own, whose OpenMP workers end with it: this thread's must start after prepare_cpu().
+    return std::async(std::launch::async,
+                      [gpu] {
+                        make_current(gpu);
+                        return ops::self_check(gpu);
+                      })
+        .get();
+  } catch (const std::exception& error) {
+    const std::string reason = reason_of(error);
+    return reason.substr(0, reason.find('\n'));
+  }
+}
+
+}  // namespace
+
+DeviceCandidate try_device(const std::string& wanted, int local_rank) {
+  const int count = wanted == "cpu" ? 0 : ops::gpu_count();
+  if (count == 0 && wanted != "cuda") {
+    return {};
+  }
+  if (count == 0) {
+    fail_usage("job.device = \"cuda\": libtorch finds no GPU here (see rhea doctor); use \"cpu\" or \"auto\"");
+  }
+  if (local_rank >= count && !slurm_binds_gpus_to_task()) {
+    fail_usage("local rank {} has no GPU: only {} are visible; start at most {} ranks on this machine", local_rank, count, count);
+  }
+  const at::Device gpu(at::kCUDA, static_cast<at::DeviceIndex>(local_rank % count));
+  const std::string problem = problem_of(gpu);
+  return {.device = gpu, .problem = problem.empty() ? "" : fmt::format("{} failed the self-check: {}", gpu.str(), problem)};
+}
+
+at::Device fall_back_to_cpu(const std::string& wanted, const std::string& problem) {
+  if (wanted != "auto") {
+    fail("{}. Use the device \"cpu\" or \"auto\"; `rhea doctor --gpu` prints a full report", problem);
+  }
+  log_warning("{}. Using the CPU instead; `rhea doctor --gpu` prints a full report", problem);
+  return at::kCPU;
+}
+
+// Machines have GPUs of one kind.
+std::string name_of_gpu() {
+  std::error_code error;
+  for (const auto& gpu : std::filesystem::directory_iterator("/proc/driver/nvidia/gpus", error)) {
+    std::ifstream information(gpu.path() / "information");
+    for (std::string line; std::getline(information, line);) {
+      if (line.starts_with("Model:")) {
+        const auto start = line.find_first_not_of(" \t", std::string_view("Model:").size());
+        return start == std::string::npos ? "cuda" : line.substr(start);
+      }
+    }
+  }
+  return "cuda";
+}
+
+}  // namespace rhea

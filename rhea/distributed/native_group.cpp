@@ -1,0 +1,278 @@
+#include "rhea/distributed/native_group.h"
+
+#include "rhea/core/error.h"
+#include "rhea/core/row_range.h"
+#include "rhea/core/work_meter.h"
+#include "rhea/distributed/communicator.h"
+#include "rhea/distributed/torch_error.h"
+
+#include <ATen/ops/cat.h>
+#include <ATen/ops/constant_pad_nd.h>
+#include <ATen/ops/empty.h>
+#include <ATen/ops/ones.h>
+#include <ATen/ops/zeros.h>
+#include <torch/csrc/distributed/c10d/Backend.hpp>
+
+#include <map>
+#include <numeric>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace rhea {
+namespace {
+
+using BackendWork = c10::intrusive_ptr<c10d::Work>;
+
+// The memory of a contiguous tensor, as a vector that autograd knows nothing of.
+at::Tensor flat_data(const at::Tensor& tensor) {
+  TORCH_INTERNAL_ASSERT(tensor.is_contiguous());
+  return at::Tensor(tensor.variable_data()).as_strided({tensor.numel()}, {1});
+}
+
+// Bytes pass through every backend, whatever dtypes it knows.
+at::Tensor raw_bytes(const at::Tensor& tensor) {
+  return flat_data(tensor).view(at::kByte);
+}
+
+// Native collectives need shards of one size. Where the rows divide evenly, they work in place; else on a padded copy.
+struct PaddedShards {
+  at::Tensor data, padded;  // flat
+  at::Tensor shard;         // this rank's part of `padded`
+  RowRange own;             // its elements in `data`
+
+  PaddedShards(at::Tensor flat, std::int64_t rows, const ProcessGroup& group) : data(std::move(flat)) {
+    const std::int64_t row = data.numel() / rows, each = rows_of_part(rows, 0, group.size()).count * row;
+    const RowRange own_rows = rows_of_part(rows, group.rank(), group.size());
+    own = {.first = own_rows.first * row, .count = own_rows.count * row};
+    const std::int64_t padding = (each * group.size()) - data.numel();
+    padded = padding == 0 ? data : at::constant_pad_nd(data, {0, padding});
+    shard = padded.narrow(0, group.rank() * each, each);
+  }
+
+  void copy_back(RowRange range) const {
+    if (!padded.is_same(data)) {
+      data.narrow(0, range.first, range.count).copy_(padded.narrow(0, range.first, range.count));
+    }
+  }
+};
+
+std::vector<std::int64_t> byte_counts(const std::vector<at::Tensor>& tensors) {
+  std::vector<std::int64_t> counts;
+  counts.reserve(tensors.size());
+  for (const at::Tensor& tensor : tensors) {
+    counts.push_back(static_cast<std::int64_t>(tensor.nbytes()));
+  }
+  return counts;
+}
+
+c10d::ReduceOp to_c10d(ReduceOp op) {
+  if (op == ReduceOp::kSum) {
+    return c10d::ReduceOp::SUM;
+  }
+  return op == ReduceOp::kMax ? c10d::ReduceOp::MAX : c10d::ReduceOp::MIN;
+}
+
+Pending all_pending(std::vector<Pending> parts) {
+  return Pending([all = std::move(parts)]() mutable {
+    for (Pending& part : all) {
+      part.wait();
+    }
+  });
+}
+
+class NativeGroup : public ProcessGroup {
+ public:
+  NativeGroup(std::shared_ptr<ProcessGroup> control, std::string name, at::Device device, BackendFactory make_backend,
+              std::shared_ptr<PeerWatch> watch)
+      : control_(std::move(control)),
+        name_(std::move(name)),
+        device_(device),
+        make_backend_(std::move(make_backend)),
+        watch_(std::move(watch)),
+        backend_(make_backend_(name_, control_->rank(), control_->size()), watch_) {}
+
+  int rank() const override { return control_->rank(); }
+  int size() const override { return control_->size(); }
+  void barrier() override { control_->barrier(); }
+  void require_all() const override { control_->require_all(); }
+
+  void all_reduce(at::Tensor& tensor, ReduceOp op) override {
+    if (is_control(tensor)) {
+      return control_->all_reduce(tensor, op);
+    }
+    c10d::AllreduceOptions options;
+    options.reduceOp = to_c10d(op);
+    run_on_copy("all-reduce", tensor, [&](const at::Tensor& copy) {
+      std::vector<at::Tensor> data = {flat_data(copy)};
+      return backend_->allreduce(data, options);
+    });
+  }
+
+  void broadcast(at::Tensor& tensor, int root) override {
+    if (is_control(tensor)) {
+      return control_->broadcast(tensor, root);
+    }
+    c10d::BroadcastOptions options;
+    options.rootRank = root;
+    run_on_copy("broadcast", tensor, [&](const at::Tensor& copy) {
+      std::vector<at::Tensor> data = {raw_bytes(copy)};
+      return backend_->broadcast(data, options);
+    });
+  }
+
+  Pending all_gather(std::vector<at::Tensor> tensors) override {
+    if (tensors.empty() || is_control(tensors.front())) {
+      return control_->all_gather(std::move(tensors));
+    }
+    std::erase_if(tensors, [](const at::Tensor& tensor) { return tensor.numel() == 0; });
+    std::vector<Pending> parts;
+    for (const at::Tensor& tensor : tensors) {
+      PaddedShards shards(raw_bytes(tensor), tensor.size(0), *this);
+      parts.push_back(start(
+          "all-gather", tensor.nbytes(), [&] { return backend_->_allgather_base(shards.padded, shards.shard); },
+          [shards] { shards.copy_back({.first = 0, .count = shards.data.numel()}); }));
+    }
+    return all_pending(std::move(parts));
+  }
+
+  Pending reduce_scatter(std::vector<at::Tensor> tensors) override {
+    if (tensors.empty() || is_control(tensors.front())) {
+      return control_->reduce_scatter(std::move(tensors));
+    }
+    std::erase_if(tensors, [](const at::Tensor& tensor) { return tensor.numel() == 0; });
+    std::vector<Pending> parts;
+    for (const at::Tensor& tensor : tensors) {
+      PaddedShards shards(flat_data(tensor), tensor.size(0), *this);
+      parts.push_back(start(
+          "reduce-scatter", tensor.nbytes(), [&] { return backend_->_reduce_scatter_base(shards.shard, shards.padded); },
+          [shards] { shards.copy_back(shards.own); }));
+    }
+    return all_pending(std::move(parts));
+  }
+
+  Pending all_to_all(const std::vector<at::Tensor>& outputs, const std::vector<at::Tensor>& inputs) override {
+    if (is_control(outputs.front())) {
+      return control_->all_to_all(outputs, inputs);
+    }
+    std::vector<at::Tensor> pieces;
+    std::ranges::transform(inputs, std::back_inserter(pieces), raw_bytes);
+    std::vector<std::int64_t> sent_sizes = byte_counts(inputs), sizes = byte_counts(outputs);
+    at::Tensor sent = at::cat(pieces), received = at::empty({std::reduce(sizes.begin(), sizes.end())}, sent.options());
+    const auto copy_out = [outputs, parts = received.split_with_sizes(sizes)] {
+      for (std::size_t i = 0; i < outputs.size(); ++i) {
+        raw_bytes(outputs[i]).copy_(parts[i]);
+      }
+    };
+    return start(
+        "all-to-all", received.nbytes(), [&] { return backend_->alltoall_base(received, sent, sizes, sent_sizes); }, copy_out);
+  }
+
+  Pending send(const at::Tensor& tensor, int to, int tag) override {
+    if (is_control(tensor) || tensor.numel() == 0) {
+      return control_->send(tensor, to, tag);
+    }
+    std::vector<at::Tensor> data = {raw_bytes(tensor)};
+    return start("send", 0, [&] { return channel({.from = rank(), .to = to, .tag = tag})->send(data, kReceiver, 0); });
+  }
+
+  Pending recv(const at::Tensor& tensor, int from, int tag) override {
+    if (is_control(tensor) || tensor.numel() == 0) {
+      return control_->recv(tensor, from, tag);
+    }
+    std::vector<at::Tensor> data = {raw_bytes(tensor)};
+    return start("receive", tensor.nbytes(),
+                 [&] { return channel({.from = from, .to = rank(), .tag = tag})->recv(data, kSender, 0); });
+  }
+
+ private:
+  static constexpr int kSender = 0, kReceiver = 1;  // their ranks in a channel
+
+  bool is_control(const at::Tensor& tensor) const { return tensor.device().type() != device_.type(); }
+
+  const Communicator& channel(Channel key) {
+    if (!channels_.contains(key)) {
+      const std::string name = fmt::format("{}/{}-{}-{}", name_, key.from, key.to, key.tag);
+      channels_.try_emplace(key, make_backend_(name, key.from == rank() ? kSender : kReceiver, 2), watch_);
+    }
+    return channels_.at(key);
+  }
+
+  // A contiguous tensor is its own copy.
+  void run_on_copy(std::string_view what, const at::Tensor& tensor, const std::function<BackendWork(const at::Tensor&)>& launch) {
+    const at::Tensor copy = tensor.detach().contiguous();
+    start(what, tensor.nbytes(), [&] { return launch(copy); }).wait();
+    if (!tensor.is_contiguous()) {
+      tensor.detach().copy_(copy);
+    }
+  }
+
+  Pending start(
+      std::string_view what, std::size_t bytes, const std::function<BackendWork()>& launch,
+      std::function<void()> after = [] {}) const {
+    BackendWork work;
+    name_failures(what, [&] { work = launch(); });
+    return Pending([this, what, bytes, work, finish = std::move(after)] {
+      const WorkScope scope(Work::kCommunication, [&] { return WorkAmount{.bytes = static_cast<double>(bytes)}; });
+      name_failures(what, [&] { work->wait(); });
+      finish();
+    });
+  }
+
+  // A backend reports a broken connection or a timeout. The watch knows which rank caused it, a moment later.
+  void name_failures(std::string_view what, const std::function<void()>& communicate) const {
+    const PeerWatch::Waiting waiting(*watch_);
+    try {
+      communicate();
+    } catch (const c10::OutOfMemoryError&) {
+      throw;
+    } catch (const std::exception& error) {
+      if (watch_->lost(std::chrono::seconds(1)) || watch_->find_hanging()) {
+        control_->require_all();
+      }
+      watch_->break_off();
+      throw Error(
+          fmt::format("the native {} of \"{}\" ({} ranks) failed: {}. comm.collectives=ordered uses Gloo messages instead", what,
+                      name_, size(), reason_of(error)),
+          kExitPeerLost);
+    }
+  }
+
+  std::shared_ptr<ProcessGroup> control_;
+  std::string name_;
+  at::Device device_;
+  BackendFactory make_backend_;
+  std::shared_ptr<PeerWatch> watch_;
+  Communicator backend_;
+  std::map<Channel, Communicator> channels_;
+};
+
+}  // namespace
+
+std::shared_ptr<ProcessGroup> make_native_group(std::shared_ptr<ProcessGroup> control, const std::string& name, at::Device device,
+                                                BackendFactory make_backend, std::shared_ptr<PeerWatch> watch) {
+  auto group = std::make_shared<NativeGroup>(std::move(control), name, device, std::move(make_backend), std::move(watch));
+  // NCCL connects, and allocates its buffers, in the first collective: before the memory check, not during a step.
+  at::Tensor count = at::ones({1}, at::TensorOptions(at::kInt).device(device));
+  group->all_reduce(count, ReduceOp::kSum);
+  if (const int found = count.item<int>(); found != group->size()) {
+    group->require_all();
+    fail("a native all-reduce counted {} of the {} ranks of \"{}\". comm.collectives=ordered uses Gloo messages instead", found,
+         group->size(), name);
+  }
+  return group;
+}
+
+void connect_channels(ProcessGroup& group, at::Device device, const std::set<Channel>& channels) {
+  const at::Tensor message = at::zeros({1}, at::TensorOptions(device));
+  for (const Channel& channel : channels) {
+    if (channel.from == group.rank()) {
+      group.send(message, channel.to, channel.tag).wait();
+    } else if (channel.to == group.rank()) {
+      group.recv(message, channel.from, channel.tag).wait();
+    }
+    message.cpu();  // waits for NCCL's kernel: the next communicator must not be made while one is running
+  }
+}
+
+}  // namespace rhea

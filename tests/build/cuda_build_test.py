@@ -1,0 +1,68 @@
+#!/usr/bin/env python3
+"""Builds Rhea against a CUDA build of torch, with NCCL, and runs the fast tests with it on the CPU. Needs no GPU or CUDA toolkit.
+
+RHEA_CUDA_PYTHON names a Python that has such a torch. Without it, the test installs one (6 GB) into build-cuda/venv.
+"""
+import os
+import pathlib
+import re
+import subprocess
+import sys
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+BUILD = ROOT / "build-cuda"
+os.environ.update(RHEA_BIN=str(BUILD / "bin"), CUDA_VISIBLE_DEVICES="")
+os.environ.pop("RHEA_LONG", None)
+sys.path.insert(0, str(ROOT / "tests/e2e"))
+from program import losses, require, rhea, scratch, tiny, write_texts  # noqa: E402
+
+
+def run(*command):
+    subprocess.run(command, cwd=ROOT, check=True)
+
+
+def output(*command):
+    return subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+def cuda_python():
+    if "RHEA_CUDA_PYTHON" in os.environ:
+        return os.environ["RHEA_CUDA_PYTHON"]
+    python = BUILD / "venv/bin/python"
+    run(sys.executable, "-m", "venv", BUILD / "venv")
+    run(python, "-m", "pip", "install", "--quiet", "--no-compile", "-r", "tools/requirements-cuda.txt")
+    return python
+
+
+def build():
+    log = output("cmake", "--preset", "release", "-B", BUILD, f"-DRHEA_PYTHON={cuda_python()}", "-DRHEA_QUICK_BUILD=ON")
+    require("NCCL: that of libtorch" in log, f"the NCCL module is not part of the build:\n{log}")
+    modules = re.findall(r"#\d+: unit\.(\w+)", output("ctest", "--test-dir", BUILD, "-N", "-L", "fast"))
+    run("ninja", "-C", BUILD, "programs", "test_distributed", *(f"test_{module}" for module in modules))
+
+
+def check_nccl_module():
+    require("ProcessGroupNCCL" in output("nm", "-DC", "--undefined-only", BUILD / "lib/librhea_nccl.so"), "NCCL is not used")
+    require("libtorch_cuda" not in output("readelf", "-d", BUILD / "lib/librhea.so"), "librhea.so must run with a CPU torch too")
+    report = rhea("doctor").stdout  # loads the module, and resolves all its symbols
+    require(re.search(r"between GPUs +NCCL\n", report), report)
+
+
+def check_two_ranks_train():
+    with scratch() as folder:
+        write_texts(folder)
+        rhea("pretrain", "--nproc=2", *tiny(folder, comm__collectives="native", parallelism__data_parallel_shard_degree=2))
+        found = losses(f"{folder}/run")
+    require(found[20][0] < found[1][0], f"the loss did not fall: {found}")
+
+
+def main():
+    build()
+    check_nccl_module()
+    run("ctest", "--test-dir", BUILD, "--output-on-failure", "--no-tests=error", "-L", "fast")
+    run(BUILD / "bin/test_distributed", "--gtest_brief=1", "--gtest_filter=NativeGroup.*")
+    check_two_ranks_train()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,212 @@
+#!/usr/bin/env python3
+"""Runs the programs on a mock CUDA device (tests/mock_cuda), which computes with ATen's CPU ops, and compares them with the tuned
+CPU kernels. Counts host synchronizations. Nothing here shows that a real GPU works.
+
+  gpu_test.py LIBMOCK_CUDA [TEST...]
+"""
+import dataclasses
+import itertools
+import os
+import pathlib
+import re
+import shutil
+import socket
+import subprocess
+import sys
+import unittest.mock
+
+import tiny_base
+from program import BIN, LONG, losses, require, rhea, run_tests, tiny
+
+MOCK = pathlib.Path(sys.argv[1]).resolve()
+RUN_NUMBERS = itertools.count()
+# Relative. fp32 differs in the order of its sums; the others are rounded at other places, by 2^-9 or 2^-12 each time.
+TOLERANCE = {"float32": 2e-5, "bfloat16": 2e-2, "float16": 3e-3}
+FSDP = "parallelism.data_parallel_shard_degree=-1"
+
+
+@dataclasses.dataclass
+class Rank:
+    status: int
+    output: str
+    events: list
+    run: pathlib.Path
+
+    def synchronizations(self):
+        """Returns those between consecutive updates."""
+        steps = "\n".join(self.events).split("adamw")[1:-1]
+        return [re.findall(r"sync (.*)", step) for step in steps if step.strip()]
+
+
+def installed(folder, program, has_nccl):
+    """Programs look for modules in their own folder."""
+    target = pathlib.Path(folder, "with_nccl" if has_nccl else "without_nccl")
+    if not target.exists():
+        target.mkdir()
+        if has_nccl:
+            (target / "librhea_nccl.so").symlink_to(MOCK)
+    return shutil.copy(BIN / f"rhea-{program}", target)
+
+
+def launch(folder, program, *arguments, ranks=1, has_nccl=True, check=True, env=lambda rank: {}, **mock):
+    """Returns how each rank ended. Keywords such as capability=75 configure the mock."""
+    run = pathlib.Path(folder, f"run{next(RUN_NUMBERS)}")
+    command = [installed(folder, program, has_nccl), *arguments]
+    if program in ("pretrain", "finetune"):
+        command.append(f"job.dump_folder={run}")
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
+    processes = []
+    for rank in range(ranks):
+        variables = {"LD_PRELOAD": MOCK, "OMP_NUM_THREADS": 1, "RANK": rank, "LOCAL_RANK": rank, "WORLD_SIZE": ranks,
+                     "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": port, "MOCK_CUDA_GPUS": ranks, "MOCK_CUDA_LOG": f"{run}.{rank}.events",
+                     **{f"MOCK_CUDA_{name.upper()}": value for name, value in mock.items()}, **env(rank)}
+        pathlib.Path(variables["MOCK_CUDA_LOG"]).touch()
+        with open(f"{run}.{rank}.log", "w") as log:
+            environment = {**os.environ, **{name: str(value) for name, value in variables.items()}}
+            processes.append(subprocess.Popen(command, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log))
+    try:
+        statuses = [process.wait(timeout=600) for process in processes]
+    finally:
+        for process in processes:
+            process.kill()
+    ended = [Rank(status, pathlib.Path(f"{run}.{rank}.log").read_text(), pathlib.Path(f"{run}.{rank}.events").read_text().splitlines(), run)
+             for rank, status in enumerate(statuses)]
+    require(not check or not any(statuses), f"{command} ended with {statuses}:\n" + "\n".join(rank.output for rank in ended))
+    return ended
+
+
+def pretraining(folder, *overrides):
+    return ["pretrain", *tiny(folder, training__steps=5, training__global_batch_size=6, checkpoint__interval=100), *overrides]
+
+
+def finetuning(folder, *overrides):
+    return ["finetune", *tiny_base.settings(folder, "checkpoint.interval=100", "validation.enable=false", *overrides)]
+
+
+def require_close(found, expected, tolerance):
+    found, expected = losses(found.run), losses(expected.run)
+    require(found.keys() == expected.keys() and len(found) > 3, f"steps {list(found)} instead of {list(expected)}")
+    worst = max(abs(a / b - 1) for step in found for a, b in zip(found[step][:2], expected[step][:2], strict=True))
+    require(worst <= tolerance, f"loss or gradient norm differs by {worst:.1e}:\n{found}\n{expected}")
+
+
+def require_one_synchronization(rank):
+    steps = rank.synchronizations()
+    require(len(steps) >= 3 and all(len(step) == 1 for step in steps), f"expected one synchronization per step, got {steps}")
+
+
+def compare_with_cpu(folder, arguments, precision="float32", **mock):
+    arguments = [*arguments, f"training.mixed_precision_param={precision}"]
+    (gpu,), (cpu,) = launch(folder, *arguments, "job.device=cuda", **mock), launch(folder, *arguments, "job.device=cpu")
+    require_close(gpu, cpu, TOLERANCE[precision])
+    require_one_synchronization(gpu)
+    require(not cpu.events, f"job.device=cpu touched the GPU: {cpu.events[:5]}")
+    return gpu
+
+
+def flash_calls_in_training(rank):
+    return rank.events[rank.events.index("adamw") :].count("flash")
+
+
+def pretraining_matches_the_cpu(folder):
+    require(flash_calls_in_training(compare_with_cpu(folder, pretraining(folder))) == 0, "FlashAttention has no fp32")
+    gpu = compare_with_cpu(folder, pretraining(folder, "activation_checkpoint.mode=full"), "bfloat16")
+    require(flash_calls_in_training(gpu) > 0, "bf16 must use FlashAttention")
+    compare_with_cpu(folder, pretraining(folder, "model.name=gpt2", "model.document_mask=false"), "float16")
+
+
+def qlora_keeps_weights_quantized(folder):
+    tiny_base.prepare(folder)
+    rhea("export", f"{folder}/base", f"{folder}/base.gguf", "--type", "Q4_0")
+    arguments = finetuning(folder, f"model.path={folder}/base.gguf", "adapter.dropout=0.2")
+    gpu = compare_with_cpu(folder, arguments)
+    loaded = next(int(event.split()[1]) for event in gpu.events if event.startswith("allocated"))  # at the memory check
+    in_bf16 = 2 * tiny_base.DIM * (tiny_base.VOCAB + 14 * tiny_base.DIM)
+    require(0 < loaded < 0.6 * in_bf16, f"{loaded} bytes of weights on the GPU; in bf16 they have {in_bf16}")
+
+
+def memory_check_counts_frozen_weights_once(folder):
+    with unittest.mock.patch.object(tiny_base, "VOCAB", 1 << 18):  # 0.03 GiB of weights
+        tiny_base.prepare(folder)
+    (gpu,) = launch(folder, *finetuning(folder, "training.local_batch_size=4096"), memory=1 << 28, check=False)
+    require(gpu.status == 2 and "0.25 GiB are free (on cuda:0)" in gpu.output, gpu.output)
+
+
+def old_gpus_fall_back_to_fp32(folder):
+    arguments = pretraining(folder, "training.mixed_precision_param=auto")
+    (old,), (cpu,) = launch(folder, *arguments, capability=75), launch(folder, *pretraining(folder, "job.device=cpu"))
+    require_close(old, cpu, TOLERANCE["float32"])
+    require("adamw" in old.events and "flash" not in old.events, "expected the GPU without FlashAttention")
+
+
+def a_failed_self_check_stops_or_falls_back(folder):
+    (stopped,) = launch(folder, *pretraining(folder, "job.device=cuda"), wrong="aten::embedding_dense_backward", check=False)
+    require(stopped.status == 1 and "the gradient of embedding differs from the CPU's" in stopped.output, stopped.output)
+    ranks = launch(folder, *pretraining(folder, "training.global_batch_size=4"), ranks=2,
+                   env=lambda rank: {"MOCK_CUDA_MISSING": "aten::mm"} if rank == 1 else {})
+    for rank in ranks:
+        require("adamw" not in rank.events, "a rank trained on its GPU")
+    require(re.search("rank 1: cuda:1 failed the self-check: .*no kernel image.*Using the CPU", ranks[0].output), ranks[0].output)
+
+
+def fsdp_runs_on_native_collectives(folder):
+    """Three ranks divide no matrix evenly."""
+    (alone,) = launch(folder, *pretraining(folder, "job.device=cpu"))
+    ranks = launch(folder, *pretraining(folder, FSDP), ranks=3)
+    require_close(ranks[0], alone, TOLERANCE["float32"])
+    require("NCCL carries GPU tensors" in ranks[0].output, ranks[0].output)
+    for number, rank in enumerate(ranks):
+        require_one_synchronization(rank)
+        contexts = [event for event in rank.events if event.startswith("context")]
+        require(contexts == [f"context {number}"] and "nccl" in rank.events, f"rank {number} opened {contexts}")
+
+
+def model_parallelism_runs_on_native_collectives(folder):
+    arguments = pretraining(folder, "model.tie_embeddings=true")
+    (alone,) = launch(folder, *arguments, "job.device=cpu")
+    for kind in "tensor", "pipeline", "context":
+        ranks = launch(folder, *arguments, f"parallelism.{kind}_parallel_degree=2", ranks=2)
+        require_close(ranks[0], alone, TOLERANCE["float32"])
+        for rank in ranks:
+            require_one_synchronization(rank)
+
+
+def without_nccl_gloo_carries_tensors(folder):
+    """As under srun --gpus-per-task=1, where each rank sees only its own GPU."""
+    arguments = pretraining(folder, FSDP, "training.global_batch_size=4")
+    options = {"ranks": 2, "has_nccl": False, "gpus": 1, "env": lambda rank: {"SLURM_GPUS_PER_TASK": 1, "SLURM_LOCALID": rank}}
+    ranks = launch(folder, *arguments, **options)
+    require_close(ranks[0], launch(folder, *arguments, "job.device=cpu")[0], TOLERANCE["float32"])
+    require("go through Gloo and host memory" in ranks[0].output and "adamw" in ranks[1].events, ranks[0].output)
+    refused = launch(folder, *arguments, "comm.collectives=native", check=False, **options)
+    require(all(rank.status == 2 for rank in refused) and "needs NCCL" in refused[0].output, refused[0].output)
+
+
+def doctor_reports(folder):
+    result = rhea("doctor", "--gpu", check=False, env={"CUDA_VISIBLE_DEVICES": ""})
+    require(result.returncode == 1 and "finds no GPU" in result.stderr, result.stderr)
+    report = launch(folder, "doctor", "--gpu", ranks=2)[0].output
+    require("all checks passed" in report and re.search("ok +send and receive", report) and "FAILED" not in report, report)
+    if LONG:
+        (broken,) = launch(folder, "doctor", "--gpu", wrong="aten::bitwise_right_shift", check=False)
+        failed = set(re.findall(r"FAILED \w+, (\w+)", broken.output))
+        require(broken.status == 1 and failed == {"dropout", "Q4_0"}, broken.output)
+
+
+def inference_matches_the_cpu(folder):
+    tiny_base.prepare(folder)
+    arguments = ["generate", f"generate.model={folder}/base", "generate.prompt=Is it fine?", "generate.temperature=0",
+                 "generate.max_new_tokens=8", "generate.dtype=float32"]
+    (gpu,), (cpu,) = launch(folder, *arguments), launch(folder, *arguments, "generate.device=cpu")
+    texts = [rank.output[rank.output.index("Is it fine?") :].splitlines()[0] for rank in (gpu, cpu)]
+    require(gpu.events and texts[0] == texts[1], f"{gpu.output}\n{cpu.output}")
+
+
+TESTS = [pretraining_matches_the_cpu, qlora_keeps_weights_quantized, memory_check_counts_frozen_weights_once,
+         old_gpus_fall_back_to_fp32, a_failed_self_check_stops_or_falls_back, fsdp_runs_on_native_collectives,
+         model_parallelism_runs_on_native_collectives,
+         without_nccl_gloo_carries_tensors, doctor_reports, inference_matches_the_cpu]
+
+if __name__ == "__main__":
+    run_tests(TESTS, sys.argv[2:])
