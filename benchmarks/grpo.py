@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""GRPO on configs/grpo/larger_number.toml: the first steps with Rhea and with TRL, or with --learn Rhea's whole run and its test score.
+"""GRPO on configs/grpo/larger_number.toml: the first steps beside TRL, or with --learn a whole run and its test score.
 
 Both sides train the same LoRA adapter on the same prompts and rewards, and sample their own completions. Times are those of the
 training loops, without imports and loading.

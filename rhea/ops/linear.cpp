@@ -3,8 +3,8 @@
 #include "rhea/core/error.h"
 #include "rhea/core/work_meter.h"
 #include "rhea/ops/cpu/thin_gemm.h"
+#include "rhea/ops/dora/magnitude.h"
 #include "rhea/ops/gradient.h"
-#include "rhea/ops/magnitude.h"
 #include "rhea/ops/weight_gemm.h"
 
 #include <ATen/TensorOperators.h>

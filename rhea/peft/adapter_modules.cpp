@@ -2,7 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/models/model.h"
-#include "rhea/ops/magnitude.h"
+#include "rhea/ops/dora/magnitude.h"
 #include "rhea/peft/lora.h"
 
 #include <ATen/ops/cat.h>

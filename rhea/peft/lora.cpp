@@ -12,7 +12,7 @@
 #include <cmath>
 #include <memory>
 #include <utility>
-#include "rhea/ops/magnitude.h"
+#include "rhea/ops/dora/magnitude.h"
 #include "rhea/peft/trainable_tokens.h"
 
 namespace rhea {

@@ -14,7 +14,7 @@ def write_records(path, records):
 
 
 def prompts(count=40):
-    return [{"prompt": f"Say {7**(i % 5) + i}.", "answer": str(7**(i % 5) + i)} for i in range(count)]
+    return [{"prompt": f"Say {7 ** (i % 5) + i}.", "answer": str(7 ** (i % 5) + i)} for i in range(count)]
 
 
 def prepare(folder):
@@ -26,11 +26,27 @@ def prepare(folder):
 
 def settings(root, *overrides, run="run"):
     rewards = [] if any(str(x).startswith("grpo.rewards") for x in overrides) else ["grpo.rewards=regex", "grpo.regex=[a-z]"]
-    return [f"model.path={root}/base", f"dataset.path={root}/prompts.jsonl", f"dataset.cache_folder={root}/cache",
-            f"job.dump_folder={root}/{run}", "training.steps=4", "training.seq_len=64", "training.global_batch_size=4",
-            "training.mixed_precision_param=float32", "optimizer.lr=3e-3", "lr_scheduler.warmup_steps=1", "metrics.log_freq=1",
-            "adapter.train_tokens=none", "validation.enable=false", "result.answers=0", "grpo.group_size=4",
-            "grpo.max_new_tokens=8", "grpo.save_completions_freq=1", *rewards, *overrides]
+    return [
+        f"model.path={root}/base",
+        f"dataset.path={root}/prompts.jsonl",
+        f"dataset.cache_folder={root}/cache",
+        f"job.dump_folder={root}/{run}",
+        "training.steps=4",
+        "training.seq_len=64",
+        "training.global_batch_size=4",
+        "training.mixed_precision_param=float32",
+        "optimizer.lr=3e-3",
+        "lr_scheduler.warmup_steps=1",
+        "metrics.log_freq=1",
+        "adapter.train_tokens=none",
+        "validation.enable=false",
+        "result.answers=0",
+        "grpo.group_size=4",
+        "grpo.max_new_tokens=8",
+        "grpo.save_completions_freq=1",
+        *rewards,
+        *overrides,
+    ]
 
 
 def grpo(root, *overrides, run="run", **options):

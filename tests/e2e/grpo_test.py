@@ -34,19 +34,34 @@ def with_program(root):
 def it_learns_without_references(folder):
     root = prepare(folder)
     write_records(root / "prompts.jsonl", [{"prompt": [{"role": "user", "content": x["prompt"]}]} for x in prompts()])
-    said = grpo(root, "grpo.regex=^[0-9]", "grpo.group_size=16", "grpo.max_new_tokens=2", "training.steps=40", "optimizer.lr=1e-2",
-                "validation.enable=true", "validation.share=0.2", "result.answers=1").stderr
+    said = grpo(
+        root,
+        "grpo.regex=^[0-9]",
+        "grpo.group_size=16",
+        "grpo.max_new_tokens=2",
+        "training.steps=40",
+        "optimizer.lr=1e-2",
+        "validation.enable=true",
+        "validation.share=0.2",
+        "result.answers=1",
+    ).stderr
     rewards = curve(root / "run", "train_reward")
-    require(rewards[0] < 0.3 and rewards[-1] > 0.8 and curve(root / "run", "validation_mean_reward")[-1] > 0.8, f"rewards: {rewards}")
+    require(
+        rewards[0] < 0.3 and rewards[-1] > 0.8 and curve(root / "run", "validation_mean_reward")[-1] > 0.8, f"rewards: {rewards}"
+    )
     require("response is empty" not in said and not (root / "run/eval").exists(), said)
-    require(rhea("chat", root / "run", "chat.temperature=0", "chat.max_new_tokens=1", input="Say 3.\n").stdout[0].isdigit(), "chat")
+    require(
+        rhea("chat", root / "run", "chat.temperature=0", "chat.max_new_tokens=1", input="Say 3.\n").stdout[0].isdigit(), "chat"
+    )
 
 
 def the_commands_of_finetune_work(folder):
     root = prepare(folder)
     output = grpo(root, "validation.enable=true", "validation.share=0.2", "adapter.kind=dora", "model.quantize=q8_0").stdout
     require("tuned" in output and (root / "run/eval/results.json").exists(), output)
-    require(all(x["prompt"] == f"Say {x['reference']}." for x in completions(root / "run", 1)), "references belong to other prompts")
+    require(
+        all(x["prompt"] == f"Say {x['reference']}." for x in completions(root / "run", 1)), "references belong to other prompts"
+    )
     require("memory" in rhea("validate", *settings(root, run="new")).stdout, "no memory plan")
     require("format prompt" in rhea("data", "inspect", *settings(root, run="new")).stdout, "inspect reads other data")
     rhea("report", root / "run")
@@ -57,18 +72,33 @@ def the_commands_of_finetune_work(folder):
 def the_split_does_not_matter(folder):
     root = prepare(folder)
     fsdp = "--nproc=2 parallelism.data_parallel_shard_degree=2"
-    splits = {"lora": ["training.local_batch_size=1 training.share_prefixes=false", "--nproc=2",
-                       f"{fsdp} parallelism.frozen_weights=shard"],
-              "none": ["training.local_batch_size=2 grpo.rollout_batch_size=3 activation_checkpoint.mode=full", fsdp]}
+    splits = {
+        "lora": [
+            "training.local_batch_size=1 training.share_prefixes=false",
+            "--nproc=2",
+            f"{fsdp} parallelism.frozen_weights=shard",
+        ],
+        "none": ["training.local_batch_size=2 grpo.rollout_batch_size=3 activation_checkpoint.mode=full", fsdp],
+    }
     for kind, others in splits.items():
-        options = [f"adapter.kind={kind}", "optimizer.name=SGD", "optimizer.lr=0.05", "validation.enable=true", "eval.enable=false",
-                   f"grpo.beta={0.1 if kind == 'lora' else 0}", "dataset.epochs=1", "training.steps=20"]  # the last step is short
+        options = [
+            f"adapter.kind={kind}",
+            "optimizer.name=SGD",
+            "optimizer.lr=0.05",
+            "validation.enable=true",
+            "eval.enable=false",
+            f"grpo.beta={0.1 if kind == 'lora' else 0}",
+            "dataset.epochs=1",
+            "training.steps=20",
+        ]  # the last step is short
         grpo(root, *options, "training.local_batch_size=4", run=kind)
         for number, split in enumerate(others):
             grpo(root, *options, *split.split(), run=f"{kind}{number}")
             for name in ("loss", "grad_norm", "train_reward", "train_length", "tokens", "validation_mean_reward"):
                 found, wanted = curve(root / f"{kind}{number}", name), curve(root / kind, name)
-                require(wanted and np.allclose(found, wanted, rtol=1e-4, atol=1e-6), f"{kind}, {split}, {name}: {found}, {wanted}")
+                require(
+                    wanted and np.allclose(found, wanted, rtol=1e-4, atol=1e-6), f"{kind}, {split}, {name}: {found}, {wanted}"
+                )
 
 
 def killed_runs_end_with_the_same_weights(folder):
@@ -76,8 +106,9 @@ def killed_runs_end_with_the_same_weights(folder):
     options = [*with_program(root), f"training.steps={40 + 15 * kills}", "checkpoint.interval=2", "grpo.beta=0.05"]
     grpo(root, *options)
     for _ in range(kills):
-        with subprocess.Popen([BIN / "rhea", "grpo", *settings(root, *options, run="killed")], stderr=subprocess.DEVNULL,
-                              stdout=subprocess.DEVNULL) as process:
+        with subprocess.Popen(
+            [BIN / "rhea", "grpo", *settings(root, *options, run="killed")], stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL
+        ) as process:
             wait_until_step(process, root / "killed", logged_step(root / "killed") + 3)
             time.sleep(random.uniform(0, 0.01))
             process.kill()
@@ -91,8 +122,12 @@ def a_failing_program_saves_and_stops(folder):
     options = [*with_program(root), "training.steps=12"]
     grpo(root, *options)
     require(all(x["reward"] == len(x["completion"]) for x in completions(root / "run", 2)), "rewards belong to other completions")
-    faults = {"sys.exit(7)": "exited with status 7. Step 2 is saved", "print('debug')": 'printed "debug"', "print('NaN')": "finite",
-              "time.sleep(1000)": "grpo.reward_timeout_seconds"}
+    faults = {
+        "sys.exit(7)": "exited with status 7. Step 2 is saved",
+        "print('debug')": 'printed "debug"',
+        "print('NaN')": "finite",
+        "time.sleep(1000)": "grpo.reward_timeout_seconds",
+    }
     for fault, words in faults.items():
         (root / "fault").write_text(fault)
         timeout = f"grpo.reward_timeout_seconds={1 if 'sleep' in fault else 60}"
@@ -110,8 +145,16 @@ def large_requests_do_not_block(folder):
     """A step's requests and answers both exceed a pipe's 64 KiB."""
     root = prepare(folder)
     command = """grpo.reward_command=while read -r line; do printf '{"reward": 1, "note": "%0200d"}\\n' 0; done"""
-    said = grpo(root, "grpo.rewards=program,regex", command, "grpo.regex=.*", "grpo.reward_weights=2,0.5", "grpo.group_size=256",
-                "grpo.max_new_tokens=1", "training.steps=3").stderr
+    said = grpo(
+        root,
+        "grpo.rewards=program,regex",
+        command,
+        "grpo.regex=.*",
+        "grpo.reward_weights=2,0.5",
+        "grpo.group_size=256",
+        "grpo.max_new_tokens=1",
+        "training.steps=3",
+    ).stderr
     require(curve(root / "run", "train_reward") == [2.5] * 3 and "nothing to learn from" in said, said)
 
 

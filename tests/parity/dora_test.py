@@ -18,15 +18,34 @@ from program import losses, require, rhea, run_tests, tensors
 from tiny_base import VOCAB, exported, finetune, prepare, require_error, same_weights, settings, write_chats, write_tokenizer
 
 TEXT = "<|im_start|>user\nIs 0 fine?<|im_end|>\n<|im_start|>assistant\nYes.<|im_end|>\n"
-SGD = ["optimizer.name=SGD", "optimizer.lr=0.1", "training.max_norm=0", "lr_scheduler.min_lr_factor=1", "training.seq_len=40",
-       "validation.enable=false", "dataset.train_on=all", "adapter.train_tokens=none"]
+SGD = [
+    "optimizer.name=SGD",
+    "optimizer.lr=0.1",
+    "training.max_norm=0",
+    "lr_scheduler.min_lr_factor=1",
+    "training.seq_len=40",
+    "validation.enable=false",
+    "dataset.train_on=all",
+    "adapter.train_tokens=none",
+]
 
 
 def save_family(folder, family):
-    sizes = {"vocab_size": VOCAB, "hidden_size": 32, "num_hidden_layers": 2, "num_attention_heads": 2, "bos_token_id": 0,
-             "eos_token_id": 0, "pad_token_id": None, "max_position_embeddings": 256}
-    more = {"resid_pdrop": 0, "embd_pdrop": 0, "attn_pdrop": 0} if family == "gpt2" else {"intermediate_size": 64,
-                                                                                          "num_key_value_heads": 1}
+    sizes = {
+        "vocab_size": VOCAB,
+        "hidden_size": 32,
+        "num_hidden_layers": 2,
+        "num_attention_heads": 2,
+        "bos_token_id": 0,
+        "eos_token_id": 0,
+        "pad_token_id": None,
+        "max_position_embeddings": 256,
+    }
+    more = (
+        {"resid_pdrop": 0, "embd_pdrop": 0, "attn_pdrop": 0}
+        if family == "gpt2"
+        else {"intermediate_size": 64, "num_key_value_heads": 1}
+    )
     torch.manual_seed(0)
     model = transformers.AutoModelForCausalLM.from_config(transformers.AutoConfig.for_model(family, **sizes, **more))
     for name, parameter in model.named_parameters():
@@ -112,17 +131,34 @@ def a_dora_run_resumes_and_splits(folder):
     require(tensors(root / "run/adapter") == tensors(root / "resumed/adapter"), "the resumed run has other weights")
     fsdp = ["--nproc=2", "parallelism.data_parallel_shard_degree=2", "parallelism.frozen_weights=shard"]
     rhea("finetune", *settings(root, *options, *fsdp, f"job.dump_folder={root}/ranks"))
-    require_error(finetune(root, "adapter.kind=dora", "--nproc=2", "parallelism.tensor_parallel_degree=2",
-                           f"job.dump_folder={root}/tensor", check=False), "DoRA cannot be used")
+    require_error(
+        finetune(
+            root,
+            "adapter.kind=dora",
+            "--nproc=2",
+            "parallelism.tensor_parallel_degree=2",
+            f"job.dump_folder={root}/tensor",
+            check=False,
+        ),
+        "DoRA cannot be used",
+    )
     require(np.allclose(list(losses(root / "run").values()), list(losses(root / "ranks").values()), rtol=1e-4), "two ranks")
     finetune(root, f"job.dump_folder={root}/lora")
-    require_error(finetune(root, "adapter.kind=dora", f"model.path={root}/lora", f"job.dump_folder={root}/new", check=False),
-                  "has a LoRA adapter already")
+    require_error(
+        finetune(root, "adapter.kind=dora", f"model.path={root}/lora", f"job.dump_folder={root}/new", check=False),
+        "has a LoRA adapter already",
+    )
 
 
 def scores(root, run):
-    rhea("eval", root / run, f"dataset.path={root}/chats.jsonl", f"dataset.cache_folder={root}/cache", "eval.kind=generation",
-         f"eval.output={root}/{run}/scores")
+    rhea(
+        "eval",
+        root / run,
+        f"dataset.path={root}/chats.jsonl",
+        f"dataset.cache_folder={root}/cache",
+        "eval.kind=generation",
+        f"eval.output={root}/{run}/scores",
+    )
     return [model["metrics"]["loss"]["value"] for model in json.loads((root / run / "scores/results.json").read_text())["models"]]
 
 

@@ -33,10 +33,25 @@ def train_trl(root, model, **options):
         texts = [tokenizer.decode([token for token in ids if token not in END_TOKENS]) for ids in completion_ids]
         return [float(bool(re.search("[a-z]", text))) for text in texts]
 
-    arguments = GRPOConfig(output_dir=root / "trl", use_cpu=True, bf16=False, max_steps=STEPS, per_device_train_batch_size=16,
-                           num_generations=4, max_completion_length=8, shuffle_dataset=False, learning_rate=RATE, optim="sgd",
-                           lr_scheduler_type="constant", logging_steps=1, save_strategy="no", report_to=[], disable_tqdm=True,
-                           gradient_checkpointing=False, **options)
+    arguments = GRPOConfig(
+        output_dir=root / "trl",
+        use_cpu=True,
+        bf16=False,
+        max_steps=STEPS,
+        per_device_train_batch_size=16,
+        num_generations=4,
+        max_completion_length=8,
+        shuffle_dataset=False,
+        learning_rate=RATE,
+        optim="sgd",
+        lr_scheduler_type="constant",
+        logging_steps=1,
+        save_strategy="no",
+        report_to=[],
+        disable_tqdm=True,
+        gradient_checkpointing=False,
+        **options,
+    )
     data = Dataset.from_list([{"prompt": [{"role": "user", "content": record["prompt"]}]} for record in prompts()])
     trainer = Replay(model, has_letter, arguments, data, processing_class=tokenizer)
     trainer.run = root / "run"
@@ -46,15 +61,29 @@ def train_trl(root, model, **options):
 
 
 def compare(root, model, overrides, **options):
-    grpo(root, f"training.steps={STEPS}", "dataset.shuffle=false", "optimizer.name=SGD", f"optimizer.lr={RATE}",
-         "lr_scheduler.min_lr_factor=1", *overrides)
+    grpo(
+        root,
+        f"training.steps={STEPS}",
+        "dataset.shuffle=false",
+        "optimizer.name=SGD",
+        f"optimizer.lr={RATE}",
+        "lr_scheduler.min_lr_factor=1",
+        *overrides,
+    )
     history = train_trl(root, model, **options)
-    names = {"loss": "loss", "grad_norm": "grad_norm", "train_reward": "reward", "train_no_signal": "frac_reward_zero_std",
-             "train_length": "completions/mean_length"} | ({"train_kl": "kl"} if "beta" in options and "loss_type" not in options else {})
+    names = {
+        "loss": "loss",
+        "grad_norm": "grad_norm",
+        "train_reward": "reward",
+        "train_no_signal": "frac_reward_zero_std",
+        "train_length": "completions/mean_length",
+    } | ({"train_kl": "kl"} if "beta" in options and "loss_type" not in options else {})
     for ours, theirs in names.items():
         found, wanted = curve(root / "run", ours), [line[theirs] for line in history]
         require(np.allclose(found, wanted, rtol=1e-4, atol=1e-6), f"{ours}: {found}, but TRL has {wanted}")
-    require(max(curve(root / "run", "train_no_signal")) > 0 and min(curve(root / "run", "grad_norm")) > 0, "a case is not covered")
+    require(
+        max(curve(root / "run", "train_no_signal")) > 0 and min(curve(root / "run", "grad_norm")) > 0, "a case is not covered"
+    )
     theirs = (model.merge_and_unload() if isinstance(model, PeftModel) else model).state_dict()
     for name, weight in exported(root, root / "run").items():
         require(np.allclose(weight, theirs[name].numpy(), atol=1e-5), f"{name} differs after {STEPS} steps")
@@ -72,7 +101,9 @@ def all_weights_with_the_defaults(folder):
 def an_existing_adapter_is_the_reference(folder):
     root = prepare(folder)
     torch.manual_seed(0)
-    get_peft_model(load_base(root), LoraConfig(target_modules="all-linear", init_lora_weights=False)).save_pretrained(root / "start")
+    get_peft_model(load_base(root), LoraConfig(target_modules="all-linear", init_lora_weights=False)).save_pretrained(
+        root / "start"
+    )
     model = PeftModel.from_pretrained(load_base(root), root / "start", is_trainable=True)
     compare(root, model, [f"model.path={root}/start", "grpo.beta=0.5", "grpo.temperature=0.8"], beta=0.5, temperature=0.8)
 
@@ -81,8 +112,13 @@ def the_other_averages(folder):
     root = prepare(f"{folder}/grpo")
     compare(root, load_base(root), ["adapter.kind=none", "grpo.loss=grpo", "grpo.beta=0.1"], loss_type="grpo", beta=0.1)
     root = prepare(f"{folder}/dr_grpo")
-    compare(root, load_base(root), ["adapter.kind=none", "grpo.loss=dr_grpo", "grpo.scale_rewards=false"], loss_type="dr_grpo",
-            scale_rewards="none")
+    compare(
+        root,
+        load_base(root),
+        ["adapter.kind=none", "grpo.loss=dr_grpo", "grpo.scale_rewards=false"],
+        loss_type="dr_grpo",
+        scale_rewards="none",
+    )
 
 
 if __name__ == "__main__":

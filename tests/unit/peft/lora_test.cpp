@@ -5,7 +5,7 @@
 #include "rhea/data/loader/batch.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/models/build_model.h"
-#include "rhea/ops/magnitude.h"
+#include "rhea/ops/dora/magnitude.h"
 #include "rhea/peft/dropout.h"
 #include "rhea/train/gradients.h"
 #include "rhea/train/mixed_precision.h"

@@ -1,4 +1,4 @@
-#include "rhea/ops/magnitude.h"
+#include "rhea/ops/dora/magnitude.h"
 
 #include "rhea/ops/weight_gemm.h"
 
