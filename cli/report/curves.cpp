@@ -4,6 +4,7 @@
 #include "rhea/core/printable.h"
 
 #include <algorithm>
+#include <map>
 
 namespace rhea::cli::report {
 namespace {
@@ -39,12 +40,27 @@ std::vector<Chart> score_charts(std::span<const Run> runs) {
   return charts;
 }
 
+std::vector<Chart> objective_charts(std::span<const Run> runs) {
+  std::map<std::string, Chart> by_name;
+  for (std::size_t i = 0; i < runs.size(); ++i) {
+    for (const auto& [name, points] : runs[i].curves.named) {
+      Chart& chart =
+          by_name.try_emplace(name, Chart{printable("training: " + name), std::vector<Line>(runs.size())}).first->second;
+      chart.lines[i].points = points;
+    }
+  }
+  std::vector<Chart> charts;
+  std::ranges::transform(by_name, std::back_inserter(charts), [](const auto& entry) { return entry.second; });
+  return charts;
+}
+
 std::vector<Chart> all_charts(std::span<const Run> runs) {
   constexpr int kLossCharts = 2;  // run_charts() returns them first
   std::vector<RunHistory> histories;
   std::ranges::transform(runs, std::back_inserter(histories), &Run::curves);
   std::vector<Chart> charts = run_charts(histories);
-  const std::vector<Chart> scores = score_charts(runs);
+  std::vector<Chart> scores = objective_charts(runs);
+  std::ranges::copy(score_charts(runs), std::back_inserter(scores));
   charts.insert(charts.begin() + kLossCharts, scores.begin(), scores.end());
   std::erase_if(charts, [](const Chart& chart) {
     return std::ranges::all_of(chart.lines, [](const Line& line) { return line.points.empty(); });

@@ -40,6 +40,12 @@ void add_line(RunHistory& run, JsonParser& parser, std::string line) {
       (run.*curve.points).push_back({step, metrics[curve.key].number()});
     }
   }
+  constexpr std::string_view kNamed = "train_";
+  for (const auto& [key, value] : metrics.fields()) {
+    if (key.starts_with(kNamed) && metrics.has(key)) {
+      run.named[std::string(key.substr(kNamed.size()))].push_back({step, value.number()});
+    }
+  }
 }
 
 std::string name_of(const std::filesystem::path& file) {
@@ -103,8 +109,10 @@ RunHistory read_run_history(const std::filesystem::path& run) {
 
 std::vector<Chart> run_charts(std::span<const RunHistory> runs) {
   std::vector<Chart> charts;
+  const bool is_cross_entropy = std::ranges::all_of(runs, [](const RunHistory& run) { return run.named.empty(); });
   for (const Curve& curve : kCurves) {
-    Chart& chart = charts.emplace_back(Chart{curve.title, {}});
+    const std::string title = curve.title;
+    Chart& chart = charts.emplace_back(Chart{is_cross_entropy ? title : title.substr(0, title.find(" (nats")), {}});
     std::map<std::string, int> seen;  // runs of the same name are told apart by a number
     for (const RunHistory& run : runs) {
       const int times = ++seen[run.name];

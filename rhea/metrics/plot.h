@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <filesystem>
+#include <map>
 #include <span>
 #include <string>
 #include <vector>
@@ -26,6 +27,7 @@ struct RunHistory {
   std::string name;  // the folder's or file's, for legends
   std::vector<Point> loss, validation_loss, lr, tokens_per_second;
   std::size_t broken_lines = 0;
+  std::map<std::string, std::vector<Point>> named = {};  // the metrics of the recipe's Objective in training
 };
 
 // `run` is a run's folder or its metrics.jsonl. Skips broken lines with a warning that names file and line, but a torn last line,

@@ -422,6 +422,9 @@ bool has_preference_pairs(const DatasetConfig& config) {
 }
 
 std::optional<std::string> common_system_prompt(const DatasetConfig& config) {
+  if (config.format == "preference") {
+    return find_common_system_prompt_of_pairs(find_sources(source_options(config, config.path)), config.column_map);
+  }
   if (const std::string format = resolve_format(config).format; format != "chat" && format != "prompt") {
     return std::nullopt;
   }

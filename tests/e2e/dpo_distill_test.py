@@ -142,10 +142,21 @@ def runs_learn_and_open_in_other_commands(folder):
         require(results["primary"] == metric and (after == 1 if recipe == "dpo" else after < 0.8 * before), f"{results}")
         require(f"validation_mean_{metric}" in metrics(run)[-1], "validation uses another objective")
         rhea("report", run, "--output", run / "report.html")
-        require(metric in (run / "report.html").read_text(), "the report lacks the metric")
+        page = (run / "report.html").read_text()
+        require(f"training: {metric}" in page and "nats per token" not in page, "the report lacks the recipe's curves")
         require(len(exported(folder, run)) == 20, "the export is incomplete")
         rhea("chat", run, "chat.max_new_tokens=2", input="Hello\n")
         require("valid" in rhea("validate", run / "config.toml").stdout, "the run's config is not valid")
+
+
+def a_common_system_prompt_is_kept(folder):
+    set_up(folder)
+    prompt = [{"role": "system", "content": "Be kind."}, {"role": "user", "content": "Hi"}]
+    good, bad = ([{"role": "assistant", "content": text}] for text in ("Hello!", "No."))
+    pairs = [{"prompt": prompt, "chosen": good, "rejected": bad}, {"chosen": prompt + good, "rejected": prompt + bad}]
+    pathlib.Path(f"{folder}/pairs.jsonl").write_text("".join(json.dumps(pair) + "\n" for pair in pairs))
+    train("dpo", folder, "run", "training.steps=1", "validation.enable=false")
+    require("Be kind." in pathlib.Path(f"{folder}/run/adapter/rhea.json").read_text(), "chat would not use the system prompt")
 
 
 def any_model_can_teach(folder):
@@ -239,6 +250,7 @@ if __name__ == "__main__":
             the_reference_is_the_starting_model,
             unusable_pairs_are_counted,
             runs_learn_and_open_in_other_commands,
+            a_common_system_prompt_is_kept,
             any_model_can_teach,
             the_memory_plan_includes_the_teacher,
             wrong_use_is_rejected,

@@ -1,5 +1,6 @@
 #include "rhea/data/sample_formats/detect_format.h"
 
+#include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/data/files/input_buffer.h"
 #include "rhea/data/files/text_encoding.h"
@@ -53,6 +54,25 @@ void reject_records_named_as_text(const SourceFile& file) {
   }
 }
 
+std::string system_text(const jinja::Value& message) {
+  return string_field(message, "role") == "system" ? content_text(message) : "";
+}
+
+// `system_of` returns a record's system message, which may be empty, or nothing to skip the record.
+std::optional<std::string> common_system_message(std::span<const SourceFile> files,
+                                                 const std::function<std::optional<std::string>(const JsonView&)>& system_of) {
+  std::optional<std::string> common;
+  visit_records(files, [&](const JsonView& record) {
+    const std::optional<std::string> own = system_of(record);
+    if (!own) {
+      return true;
+    }
+    common = !own->empty() && common.value_or(*own) == *own ? own : std::nullopt;
+    return common.has_value();
+  });
+  return common;
+}
+
 }  // namespace
 
 DetectedFormat detect_format(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
@@ -85,17 +105,27 @@ bool has_preference_fields(std::span<const SourceFile> files, const std::vector<
 std::optional<std::string> find_common_system_prompt(std::span<const SourceFile> files,
                                                      const std::vector<std::string>& column_map) {
   const ChatRecordReader reader(column_map, /*reads_prompts=*/true);
-  std::optional<std::string> common;
-  visit_records(files, [&](const JsonView& record) {
+  return common_system_message(files, [&](const JsonView& record) {
     const ChatRecord chat = reader.read(record);
-    if (chat.messages.empty()) {
-      return true;
-    }
-    const std::string own = string_field(chat.messages[0], "role") == "system" ? content_text(chat.messages[0]) : "";
-    common = !own.empty() && common.value_or(own) == own ? std::optional(own) : std::nullopt;
-    return common.has_value();
+    return chat.messages.empty() ? std::nullopt : std::optional(system_text(chat.messages[0]));
   });
-  return common;
+}
+
+std::optional<std::string> find_common_system_prompt_of_pairs(std::span<const SourceFile> files,
+                                                              const std::vector<std::string>& column_map) {
+  const ColumnMap columns(column_map);
+  return common_system_message(files, [&](const JsonView& record) {
+    for (const char* name : {"chosen", "prompt", "messages", "conversations"}) {
+      const auto turns = columns.find(record, name);
+      if (!turns || !turns->is_array()) {
+        continue;
+      }
+      if (const jinja::Value first = read_messages(*turns).front(); !is_assistant(first)) {
+        return system_text(first);
+      }
+    }
+    return std::string();
+  });
 }
 
 }  // namespace rhea

@@ -22,4 +22,8 @@ bool has_preference_fields(std::span<const SourceFile> files, const std::vector<
 std::optional<std::string> find_common_system_prompt(std::span<const SourceFile> files,
                                                      const std::vector<std::string>& column_map);
 
+// Returns the same for preference pairs.
+std::optional<std::string> find_common_system_prompt_of_pairs(std::span<const SourceFile> files,
+                                                              const std::vector<std::string>& column_map);
+
 }  // namespace rhea
