@@ -140,6 +140,9 @@ def runs_learn_and_open_in_other_commands(folder):
         results = json.loads((run / "eval/results.json").read_text())
         before, after = (model["metrics"][metric]["value"] for model in results["models"])
         require(results["primary"] == metric and (after == 1 if recipe == "dpo" else after < 0.8 * before), f"{results}")
+        history = [json.loads(line) for line in (run / "eval/history.jsonl").read_text().splitlines()]
+        best = (max if recipe == "dpo" else min)(history, key=lambda entry: entry["metrics"][metric]["value"])
+        require(results["step"] == best["step"], f"the result is from step {results['step']}: {history}")
         require(f"validation_mean_{metric}" in metrics(run)[-1], "validation uses another objective")
         rhea("report", run, "--output", run / "report.html")
         page = (run / "report.html").read_text()

@@ -49,15 +49,6 @@ ResultJson output_json(const Outcome& outcome, TaskKind kind) {
   return json;
 }
 
-// DPO's implicit reward is a response's log-prob minus that of the reference model. Ties, as of that model itself, count half.
-void add_reward_accuracy(std::span<Outcome> outcomes, std::span<const Outcome> reference) {
-  const auto margin = [](const Outcome& outcome) { return outcome.choice_logprobs.at(0) - outcome.choice_logprobs.at(1); };
-  for (std::size_t i = 0; i < outcomes.size(); ++i) {
-    const double reward_margin = margin(outcomes[i]) - margin(reference[i]);
-    outcomes[i].scores["reward_accuracy"] = reward_margin == 0 ? 0.5 : static_cast<double>(reward_margin > 0);
-  }
-}
-
 }  // namespace
 
 nlohmann::ordered_json metrics_json(std::span<const Metric> metrics) {

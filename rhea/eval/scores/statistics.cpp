@@ -54,6 +54,14 @@ double Metric::standard_error() const {
   return standard_error_of(deviations);
 }
 
+void add_reward_accuracy(std::span<Outcome> outcomes, std::span<const Outcome> reference) {
+  const auto margin = [](const Outcome& outcome) { return outcome.choice_logprobs.at(0) - outcome.choice_logprobs.at(1); };
+  for (std::size_t i = 0; i < outcomes.size(); ++i) {
+    const double reward_margin = margin(outcomes[i]) - margin(reference[i]);
+    outcomes[i].scores["reward_accuracy"] = reward_margin == 0 ? 0.5 : static_cast<double>(reward_margin > 0);
+  }
+}
+
 std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outcomes) {
   const PerOutcome nats = [](const Outcome& outcome) { return -outcome.logprob; }, one = [](const Outcome&) { return 1.0; };
   const auto nats_per = [&](const char* name, std::int64_t Outcome::* unit, double scale = 1) {

@@ -20,6 +20,10 @@ struct Metric {
   [[nodiscard]] double standard_error() const;  // NaN for one example
 };
 
+// Adds the score reward_accuracy to preference pairs. DPO's implicit reward is a response's log-prob minus that of the reference
+// model. Ties, as of that model itself, count half.
+void add_reward_accuracy(std::span<Outcome> outcomes, std::span<const Outcome> reference);
+
 // Returns the task's metrics, the primary one first.
 std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outcomes);
 

@@ -31,7 +31,10 @@ std::string hash_of_examples(const Task& task, std::int64_t context) {
 
 bool has_metric(const std::string& name, TaskKind kind) {
   if (kind == TaskKind::kPreference) {
-    return name == "accuracy";
+    return name == "reward_accuracy" || name == "accuracy";
+  }
+  if (name == "reward_accuracy") {
+    return false;
   }
   return name == "loss" || kind == (name == "accuracy" ? TaskKind::kLabels : TaskKind::kGeneration);
 }
@@ -41,7 +44,7 @@ std::string selection_metric(const std::string& asked, TaskKind kind, bool has_t
     return "kl";
   }
   if (asked == "auto") {
-    return has_metric("accuracy", kind) ? "accuracy" : "loss";
+    return kind == TaskKind::kPreference ? "reward_accuracy" : has_metric("accuracy", kind) ? "accuracy" : "loss";
   }
   if (asked == "kl") {
     fail_usage("eval.metric = kl needs a teacher, which only rhea distill has");
@@ -118,12 +121,22 @@ std::optional<std::vector<Outcome>> Evaluator::outcomes_of(Model& model, const s
                    .teacher = teacher_});
 }
 
+void Evaluator::score_reference(Model& base) {
+  const double start = monotonic_seconds();
+  reference_ = outcomes_of(base, "the base model");
+  run_->state.progress.stopped = run_->state.progress.stopped || !reference_;
+  run_->log.exclude(monotonic_seconds() - start);
+}
+
 std::optional<EvalEntry> Evaluator::evaluate_step(bool generates) {
   const std::int64_t step = run_->state.progress.step;
   const double start = monotonic_seconds();
   auto outcomes = outcomes_of(run_->state.model, fmt::format("step {}", step), generates);
   if (!outcomes) {
     return std::nullopt;
+  }
+  if (reference_) {
+    add_reward_accuracy(*outcomes, *reference_);
   }
   const std::vector<Metric> metrics = compute_metrics(task_.kind, *outcomes);
   std::string line = fmt::format("eval step: {:2}", step);
@@ -180,7 +193,7 @@ bool Evaluator::select_result() {
 }
 
 std::string Evaluator::compare_with(Model& base) {
-  const auto before = outcomes_of(base, "the base model");
+  const auto before = reference_ ? reference_ : outcomes_of(base, "the base model");
   if (!latest_ || !before) {
     return fmt::format("\nThe model is saved, but its evaluation was interrupted. To score it: rhea eval {} dataset.path=FILE\n",
                        folder_.string());

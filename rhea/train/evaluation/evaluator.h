@@ -19,6 +19,9 @@ class Evaluator {
   // `run` and `teacher` must outlive the evaluator. Throws UsageError if the task lacks config.metric.
   Evaluator(EvaluatorConfig config, Task task, RunContext& run, Model* teacher = nullptr);
 
+  // Scores preference pairs with the starting model, so that later evaluations have a reward accuracy.
+  void score_reference(Model& base);
+
   // Evaluates if the step is due, keeps the best weights, and sets Progress::stopped_early when patience has run out.
   void evaluate_if_due();
 
@@ -45,8 +48,9 @@ class Evaluator {
   std::filesystem::path folder_;  // of the run
   std::string examples_, metric_;
   EvalHistory history_;
-  std::optional<EvalEntry> best_;               // of the weights in best/
-  std::optional<std::vector<Outcome>> latest_;  // of the step latest_step_
+  std::optional<EvalEntry> best_;                  // of the weights in best/
+  std::optional<std::vector<Outcome>> latest_;     // of the step latest_step_
+  std::optional<std::vector<Outcome>> reference_;  // from score_reference()
   std::int64_t latest_step_ = -1;
 };
 
