@@ -13,7 +13,15 @@ import time
 from program import BIN, LONG, logged_step, losses, metrics, require, rhea, run_tests, tensors, wait_until_step
 from tiny_base import exported, make_base, prepare, require_error, settings
 
-FSDP = ["--nproc=2", "parallelism.data_parallel_shard_degree=2"]
+SPLITS = {
+    "whole": "training.local_batch_size=4",
+    "microbatches": "training.local_batch_size=1",
+    "ddp": "--nproc=2 training.local_batch_size=2",
+    "fsdp": "--nproc=2 parallelism.data_parallel_shard_degree=2",
+    "tensor": "--nproc=2 parallelism.tensor_parallel_degree=2",
+    "context": "--nproc=2 parallelism.context_parallel_degree=2",
+    "pipeline": "--nproc=2 parallelism.pipeline_parallel_degree=2",
+}
 
 
 def write_pairs(folder, extra=()):
@@ -45,34 +53,40 @@ def train(recipe, folder, run, *overrides, **options):
 
 def logged_values(run):
     names = ("loss", "grad_norm", "train_reward_margin", "train_kl", "validation_loss")
-    return [line[name] for line in metrics(run) for name in names if name in line]
+    scores = json.loads(pathlib.Path(run, "eval/results.json").read_text())["models"][-1]["metrics"]
+    logged = [line[name] for line in metrics(run) for name in names if name in line]
+    return [*logged, scores.get("kl", scores.get("chosen_loss"))["value"]]
 
 
 def results_do_not_depend_on_the_split(folder):
     """The last step of the epoch has rows of padding, so that some ranks have no item."""
     set_up(folder)
-    common = [
-        "training.global_batch_size=4",
-        "dataset.epochs=1",
-        "training.steps=99",
-        "optimizer.name=SGD",
-        "validation.share=0.2",
+    common = "training.global_batch_size=4 dataset.epochs=1 training.steps=99 optimizer.name=SGD validation.share=0.2".split()
+    cases = [  # the recipe, its settings, and the splits that CI tries
+        ("dpo", "adapter.dropout=0.1", ["microbatches", "ddp"]),
+        ("dpo", "dpo.loss=ipo parallelism.frozen_weights=shard", ["pipeline"]),
+        ("dpo", "dpo.loss=orpo adapter.kind=none", ["microbatches", "fsdp"]),
+        ("distill", "adapter.kind=none", ["fsdp"]),
+        ("distill", "distill.loss=reverse_kl", ["tensor"]),
     ]
-    for recipe, *own in (
-        ("dpo", "adapter.dropout=0.1"),
-        ("dpo", "dpo.loss=orpo", "adapter.kind=none"),
-        ("distill", "adapter.kind=none"),
-    ):
-        splits = {"whole": ["training.local_batch_size=4"], "fsdp": FSDP}
-        if LONG or "adapter.kind=none" not in own:
-            splits |= {"microbatches": [], "ddp": ["--nproc=2", "training.local_batch_size=2"]}
+    for number, (recipe, own, in_ci) in enumerate(cases):
+        unsupported = ["tensor", "context", "pipeline"] if "dropout" in own else ["pipeline"] if recipe == "distill" else []
         values = {}
-        for name, split in splits.items():
-            run = f"{recipe}{len(own)}-{name}"
-            train(recipe, folder, run, *common, *own, *split, f"dataset.cache_folder={folder}/{run}-cache")
+        for name in [name for name in SPLITS if name not in unsupported] if LONG else ["whole", *in_ci]:
+            run = f"{number}-{name}"
+            train(
+                recipe,
+                folder,
+                run,
+                *common,
+                "eval.freq=2",
+                *own.split(),
+                *SPLITS[name].split(),
+                f"dataset.cache_folder={folder}/{run}-cache",
+            )
             values[name] = logged_values(f"{folder}/{run}")
             errors = [abs(a - b) / max(1, abs(a)) for a, b in zip(values["whole"], values[name], strict=True)]
-            require(len(errors) >= 7 and max(errors) < 2e-5, f"{run}: {values}")  # fp32 sums in another order
+            require(len(errors) >= 7 and max(errors) < 2e-5, f"{recipe} {own}: {values}")  # fp32 sums in another order
 
 
 def the_reference_is_the_starting_model(folder):
@@ -202,6 +216,7 @@ def wrong_use_is_rejected(folder):
         ("dpo", "job.recipe=finetune", "but this is the dpo recipe"),
         ("distill", "distill.teacher=", "distill.teacher is not set"),
         ("distill", f"distill.teacher={folder}/foreign", 'token 6 is "<|other|>" for the teacher and "<|unused_3|>"'),
+        ("distill", "parallelism.pipeline_parallel_degree=2", "does not support"),
         ("distill", "dataset.format=preference", "use rhea dpo"),
         ("distill", f"job.dump_folder={folder}/used", "holds a run of the dpo recipe"),
     ]:

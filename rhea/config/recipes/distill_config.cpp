@@ -29,9 +29,8 @@ void DistillConfig::declare(KeyTable& keys) {
 
 void DistillConfig::check_recipe() const {
   refuse_pairs(dataset);
-  if (parallelism.model_parallel_size() > 1) {
-    fail_usage(
-        "rhea distill does not support tensor, pipeline or context parallelism: use parallelism.data_parallel_shard_degree");
+  if (parallelism.pipeline_parallel_degree > 1) {
+    fail_usage("rhea distill does not support parallelism.pipeline_parallel_degree > 1: use FSDP or tensor parallelism");
   }
   if (distill.teacher.empty()) {
     fail_usage("distill.teacher is not set: name the model to imitate (distill.teacher=HuggingFaceTB/SmolLM2-360M-Instruct)");

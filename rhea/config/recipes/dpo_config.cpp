@@ -46,9 +46,6 @@ void DpoConfig::check_recipe() const {
   if (dataset.packing == "concat" || dataset.overlong == "split") {
     fail_usage("dataset.packing=concat and dataset.overlong=split would cut pairs apart: leave them out");
   }
-  if (parallelism.model_parallel_size() > 1) {
-    fail_usage("rhea dpo does not support tensor, pipeline or context parallelism: use parallelism.data_parallel_shard_degree");
-  }
   if (dpo.loss != "simpo" && dpo.simpo_gamma != PreferenceLossConfig().simpo_gamma) {
     fail_usage("dpo.simpo_gamma has no effect with dpo.loss={}: leave it out", dpo.loss);
   }

@@ -7,10 +7,10 @@
 #include "rhea/distributed/world.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/pretrained/pretrained.h"
-#include "rhea/train/answers.h"
 #include "rhea/train/evaluation/evaluator.h"
 #include "rhea/train/memory/memory_check.h"
 #include "rhea/train/run/bookkeeping.h"
+#include "rhea/train/run/starting_model.h"
 
 #include <algorithm>
 
@@ -57,7 +57,7 @@ std::shared_ptr<Evaluator> build_evaluator(const FinetuneConfig& config, const P
   }
   auto evaluator = std::make_shared<Evaluator>(config.eval, std::move(task), run, teacher);
   if (options.pairs && config.eval.freq > 0) {
-    evaluator->score_reference(*load_untuned(base, run.state.model));
+    evaluator->score_reference(*load_starting_model(base, run));
   }
   evaluator->evaluate_if_due();  // the run may have been killed between a checkpoint and its evaluation
   return evaluator;

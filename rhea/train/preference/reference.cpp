@@ -8,13 +8,12 @@
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
-#include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/provenance.h"
-#include "rhea/train/answers.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/preference/pair_batch.h"
 #include "rhea/train/run/bookkeeping.h"
 #include "rhea/train/run/chat_tokens.h"
+#include "rhea/train/run/starting_model.h"
 
 #include <ATen/ops/arange.h>
 #include <ATen/ops/zeros.h>
@@ -96,10 +95,7 @@ SequenceKeys needed_sequences(const RunContext& run) {
 }
 
 std::unique_ptr<Model> load_reference(const Pretrained& base, const Provenance& plan, const RunContext& run) {
-  const Model& policy = run.state.model;
-  const bool is_whole = run.layout.shards == nullptr && run.layout.ranks->size() == run.world.size();
-  auto model = is_whole ? load_untuned(base, policy)
-                        : load_model(base, policy.compute_dtype(), run.world.device(), policy.shape().max_seq_len);
+  auto model = load_starting_model(base, run);
   const MixedPrecision precision(run.config.training.mixed_precision_param, *model, run.world.device());
   train_tokens(*model, base, plan.trained_tokens);  // for their initialization
   return model;
