@@ -166,6 +166,16 @@ def runs_learn_and_open_in_other_commands(folder):
         require("valid" in rhea("validate", run / "config.toml").stdout, "the run's config is not valid")
 
 
+def two_pairs_prove_nothing(folder):
+    """The same change in both has no variance, which a t-test would call significant."""
+    set_up(folder)
+    pairs = pathlib.Path(f"{folder}/pairs.jsonl")
+    pairs.write_text("".join(pairs.read_text().splitlines(keepends=True)[:2]))
+    train("dpo", folder, "run", f"validation.path={pairs}")
+    change = json.loads(pathlib.Path(f"{folder}/run/eval/results.json").read_text())["comparisons"][0]
+    require(change["difference"] == 0.5 and change["within_noise"], f"{change}")
+
+
 def a_common_system_prompt_is_kept(folder):
     set_up(folder)
     prompt = [{"role": "system", "content": "Be kind."}, {"role": "user", "content": "Hi"}]
@@ -268,6 +278,7 @@ if __name__ == "__main__":
             the_reference_is_the_starting_model,
             unusable_pairs_are_counted,
             runs_learn_and_open_in_other_commands,
+            two_pairs_prove_nothing,
             a_common_system_prompt_is_kept,
             any_model_can_teach,
             the_memory_plan_includes_the_teacher,

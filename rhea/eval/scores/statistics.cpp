@@ -73,7 +73,7 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
     if (outcomes.front().scores.contains(name)) {
       metrics.push_back(ratio_metric(name, outcomes, [&name](const Outcome& outcome) { return outcome.scores.at(name); }, one));
       metrics.back().is_fraction = true;
-      metrics.back().is_binary = name != "token_f1" && name != "reward_accuracy";
+      metrics.back().is_binary = name != "token_f1";
     }
   }
   if (kind == TaskKind::kText) {
@@ -96,8 +96,11 @@ Difference paired_difference(const Metric& baseline, const Metric& model) {
   std::ranges::transform(model.deviations, baseline.deviations, deviations.begin(), std::minus<>());
   Difference difference{.value = model.value - baseline.value, .standard_error = standard_error_of(deviations)};
   if (model.is_binary) {
-    const auto wins = std::ranges::count_if(deviations, [&](double deviation) { return deviation + difference.value > 0.5; });
-    const auto losses = std::ranges::count_if(deviations, [&](double deviation) { return deviation + difference.value < -0.5; });
+    constexpr double kChanged = 0.25;  // a tie scores 0.5
+    const auto wins =
+        std::ranges::count_if(deviations, [&](double deviation) { return deviation + difference.value > kChanged; });
+    const auto losses =
+        std::ranges::count_if(deviations, [&](double deviation) { return deviation + difference.value < -kChanged; });
     difference.is_within_noise = sign_test(wins, losses) >= 0.05;
   } else if (deviations.size() > 1) {
     const double rounding = 1e-5 * std::abs(baseline.value);  // equal models may differ by their summation order

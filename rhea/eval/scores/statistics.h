@@ -13,7 +13,7 @@ struct Metric {
   std::string name;
   double value = 0;
   bool is_fraction = false;  // from 0 to 1, and higher is better; for the others, lower is better
-  bool is_binary = false;    // each example scores 0 or 1
+  bool is_binary = false;    // each example scores 0 or 1, or 0.5 for a tie
   // How far each example moves the value: its score minus the mean, or for a ratio of sums the same to first order.
   std::vector<double> deviations = {};
 
