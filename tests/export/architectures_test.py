@@ -98,6 +98,7 @@ def require_same_steps(run, other, what, steps, columns=2):
 
 def check_fsdp(folder):
     options = ["adapter.kind=none", "optimizer.lr=1e-3", "training.seq_len=128", "training.global_batch_size=2"]
+    options.append("metrics.log_freq=1")
     finetune(folder / "base", CHATS, folder / "full", *options, "training.local_batch_size=2", steps=3)
     finetune(folder / "base", CHATS, folder / "fsdp", *options, "activation_checkpoint.mode=full", "--nproc", 2, steps=3)
     require_same_steps(folder / "fsdp", folder / "full", "FSDP", steps=[1, 2, 3])

@@ -40,15 +40,18 @@ def check_rhea(family, model):
 
 def check_prompt(found, expected, family, what):
     """Both programs leave out a BOS that their tokenizer adds. The token checks cover it."""
+    if family.architecture == "gemma4" and what == "Ollama":  # its built-in renderer writes BOS itself
+        found = found.removeprefix(family.bos)
     require_equal(found, expected.removeprefix(family.bos) if family.adds_bos else expected, f"{what}: prompt")
 
 
 def check_llama_cpp(family, tokenizer, model):
     server = start(model, threads=1, context=512)
     url = server.listening_address
+    variables = {"enable_thinking": False} if family.thinks else {}
     for messages in CHATS:
         expected = render(family, messages[:-1])
-        prompt = post(url + "/apply-template", messages=messages[:-1])["prompt"]
+        prompt = post(url + "/apply-template", messages=messages[:-1], chat_template_kwargs=variables)["prompt"]
         check_prompt(prompt, expected, family, "llama.cpp")
         tokens = post(url + "/tokenize", content=prompt, add_special=True)["tokens"]
         require_equal(tokens, tokenizer.encode(expected, add_special_tokens=False).ids, "llama.cpp: tokens")
@@ -67,14 +70,15 @@ def check_adapter(family, tokenizer, base, adapter):
 
 def check_ollama(family, tokenizer, modelfile, ollama):
     ollama.create("tuned", modelfile)
+    options = dict(num_thread=1, think=False if family.thinks else None)
     for messages in CHATS:
         expected = render(family, messages[:-1])
-        check_prompt(ollama.prompt("tuned", messages[:-1], num_thread=1), expected, family, "Ollama")
-        text, tokens = ollama.answer("tuned", messages[:-1], num_thread=1, num_predict=MAX_TOKENS)
+        check_prompt(ollama.prompt("tuned", messages[:-1], **options), expected, family, "Ollama")
+        text, tokens = ollama.answer("tuned", messages[:-1], num_predict=MAX_TOKENS, **options)
         require_equal(tokens, len(tokenizer.encode(expected, add_special_tokens=False).ids), "Ollama: prompt tokens")
         check_response(text, messages, family, "Ollama")
     padded = chat(*(f" {text} \n" for text in TURNS[:3]), system=f" {SYSTEM}\n")  # some templates trim messages
-    check_prompt(ollama.prompt("tuned", padded, num_thread=1), render(family, padded), family, "Ollama")
+    check_prompt(ollama.prompt("tuned", padded, **options), render(family, padded), family, "Ollama")
 
 
 def check_family(family, folder, ollama):

@@ -48,13 +48,20 @@ class Ollama:
     def show(self, name):
         return post(self.url + "/api/show", model=name)
 
-    def prompt(self, name, messages, **options):
+    def prompt(self, name, messages, think=None, **options):
         reply = post(
-            self.url + "/api/chat", model=name, messages=messages, stream=False, options=options, _debug_render_only=True
+            self.url + "/api/chat",
+            model=name,
+            messages=messages,
+            stream=False,
+            think=think,
+            options=options,
+            _debug_render_only=True,
         )
         return reply["_debug_info"]["rendered_template"]
 
-    def answer(self, name, messages, **options):
+    def answer(self, name, messages, think=None, **options):
         """Returns the greedy response and the number of prompt tokens."""
-        reply = post(self.url + "/api/chat", model=name, messages=messages, stream=False, options={"temperature": 0, **options})
+        options = {"temperature": 0, **options}
+        reply = post(self.url + "/api/chat", model=name, messages=messages, stream=False, think=think, options=options)
         return reply["message"]["content"], reply["prompt_eval_count"]

@@ -126,6 +126,7 @@ class Family:
     layers: int = 1
     trains_system: bool = True  # False: the template drops the system message from finished chats
     weights: str | None = None  # the model of parity/family_models.py; None: write_weights() makes one
+    thinks: bool = False  # llama.cpp, and for Gemma 4 Ollama, switch thinking on unless the request says otherwise
 
 
 IM, END = "<|im_start|> <|im_end|>", "<|endoftext|>"
@@ -221,7 +222,7 @@ FAMILIES = {
 
 def like(name, architecture, weights, **changes):
     """Returns a family with the tokenizer and template of another."""
-    return dataclasses.replace(FAMILIES[name], architecture=architecture, weights=weights, **changes)
+    return dataclasses.replace(FAMILIES[name], architecture=architecture, weights=weights, **(dict(config={}) | changes))
 
 
 GRANITE = dict(
@@ -234,7 +235,7 @@ MINISTRAL = (
     "{% elif m.role == 'user' %}[INST]{{ m.content }}[/INST]{% else %}{{ m.content }}{{ eos_token }}{% endif %}{% endfor %}"
 )
 TEKKEN = O200K.replace(CONTRACTIONS + "?", "").replace("{1,3}", "")
-GEMMA4 = dict(template=trl("gemma4"), special="<|turn> <turn|> <|channel> <channel|>")
+GEMMA4 = dict(template=trl("gemma4"), special="<|turn> <turn|> <|channel> <channel|>", thinks=True, config=dict(sliding_window=32))
 FAMILIES |= {
     "granite": like("olmo2", "granite", "granite", **GRANITE),
     "granite4": like("olmo2", "granite", "granite4", **GRANITE),
@@ -254,6 +255,7 @@ FAMILIES |= {
         "qwen3_5",
         tokenizer=byte_level(isolated(QWEN3_5), normalizer=normalizers.NFC()),
         template=trl("qwen3_5_nothink"),
+        thinks=True,
     ),
     "gemma4": like("gemma3", "gemma4", "gemma4", **GEMMA4),
     "gemma4_large": like("gemma3", "gemma4", "gemma4_large", **GEMMA4),
@@ -303,7 +305,7 @@ def write_weights(family, folder, vocab_size):
     if family.weights:
         from family_models import make_model  # transformers takes seconds to import
 
-        make_model(family.weights, vocab_size=vocab_size).save_pretrained(folder)
+        make_model(family.weights, vocab_size=vocab_size, **family.config).save_pretrained(folder)
         return
     if family.model_type == "gpt2":
         shapes, config = gpt2_shapes(vocab_size), dict(n_embd=DIM, n_layer=1, n_head=HEADS)

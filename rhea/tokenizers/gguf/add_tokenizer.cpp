@@ -32,8 +32,11 @@ void copy_tokenizer(const GgufFile& from, GgufWriter& to, std::int64_t vocab_siz
   if (static_cast<std::int64_t>(tokens.size()) < vocab_size) {
     tokens.refuse("{} tokens for a model with {}", tokens.size(), vocab_size);
   }
+  const bool is_gemma4 = from["tokenizer.ggml.model"].string() == "gemma4";
   for (const auto& [key, value] : from.metadata()) {
-    if (key == "tokenizer.ggml.tokens") {
+    if (key == "tokenizer.ggml.add_bos_token" && is_gemma4) {
+      to.add(key, false);  // see add_tokenizer()
+    } else if (key == "tokenizer.ggml.tokens") {
       to.add(key, first_values<std::string_view>(value.strings(), vocab_size));
     } else if (key == "tokenizer.ggml.scores") {
       to.add(key, first_values<float>(value.numbers(), vocab_size));
@@ -43,7 +46,7 @@ void copy_tokenizer(const GgufFile& from, GgufWriter& to, std::int64_t vocab_siz
       to.add(key, value);
     }
   }
-  if (from["tokenizer.ggml.model"].string() != "gemma4") {
+  if (!is_gemma4) {
     to.add("tokenizer.ggml.pre", pre_tokenizer_name(from));
   }
   if (const std::string_view source = default_chat_template(from); !source.empty()) {
@@ -290,7 +293,8 @@ void add_tokenizer(GgufWriter& writer, const fs::path& path, std::int64_t vocab_
                    : add_byte_level(top, writer);
   writer.add("tokenizer.ggml.tokens", std::vector<std::string_view>(vocabulary.tokens.begin(), vocabulary.tokens.end()));
   writer.add("tokenizer.ggml.token_type", vocabulary.types);
-  add_special_tokens(*tokenizer, end_tokens, adds_bos, writer);
+  // For Gemma 4, llama.cpp adds BOS whatever the file says, and Ollama's built-in prompt has one already.
+  add_special_tokens(*tokenizer, end_tokens, adds_bos && !is_gemma4, writer);
 }
 
 }  // namespace rhea

@@ -96,6 +96,7 @@ GgufVocabulary read_gguf_vocabulary(const GgufFile& file) {
   const Splitter* splitter = find_splitter(pre_tokenizer_name(file));
   result.adds_bos =
       read_flag(file, "tokenizer.ggml.add_bos_token", result.is_sentencepiece || (splitter != nullptr && splitter->adds_bos));
+  result.adds_bos = result.adds_bos || model.string() == "gemma4";  // as in llama.cpp
   result.adds_eos = read_flag(file, "tokenizer.ggml.add_eos_token", false);
   return result;
 }
