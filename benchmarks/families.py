@@ -44,10 +44,10 @@ CONFIGS: dict[str, dict[str, object]] = {
 }
 
 
-def run(command: list[str | Path], tokens: int) -> tuple[float, float]:
+def run(command: list[str | Path], tokens: int, clock: str) -> tuple[float, float]:
     """Returns tokens per second and the peak GiB. The first step warms up."""
     result = measure(command)
-    seconds = json.loads(result.output.splitlines()[-1])["seconds"][1:]
+    seconds = json.loads(result.output.splitlines()[-1])[clock][1:]
     return tokens / statistics.median(seconds), result.peak_gib
 
 
@@ -55,19 +55,21 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("models", nargs="*", default=list(CONFIGS), help=", ".join(CONFIGS))
     parser.add_argument("--dtype", choices=["bfloat16", "float32"], default="bfloat16")
-    parser.add_argument("--rows", type=int, default=2)
+    parser.add_argument("--rows", type=int, default=1)
     parser.add_argument("--tokens", type=int, default=512, help="of each row")
     parser.add_argument("--steps", type=int, default=2, help="timed steps, after one that warms up")
+    parser.add_argument("--cpu-time", action="store_true", help="for a busy machine, with OMP_NUM_THREADS=1")
     args = parser.parse_args()
+    tokens, clock = args.rows * args.tokens, "cpu_seconds" if args.cpu_time else "seconds"
     sizes = [str(args.rows), str(args.tokens), str(args.steps + 1)]
     print("| model | Rhea tok/s | PEFT tok/s | speedup | Rhea GiB | PEFT GiB |\n|---|---|---|---|---|---|")
     for name in args.models:
         with tempfile.TemporaryDirectory() as folder:
             config = Path(folder) / "config.json"
             config.write_text(json.dumps(CONFIGS[name]))
-            ours, our_peak = run([ROOT / "build/bin/lora_benchmark", args.dtype, args.dtype, *sizes, config], args.rows * args.tokens)
+            ours, our_peak = run([ROOT / "build/bin/lora_benchmark", args.dtype, args.dtype, *sizes, config], tokens, clock)
             peft: list[str | Path] = [ROOT / ".venv/bin/python", ROOT / "benchmarks/peft_llama.py", args.dtype, *sizes]
-            theirs, their_peak = run([*peft, "--config", config], args.rows * args.tokens)
+            theirs, their_peak = run([*peft, "--config", config], tokens, clock)
         print(f"| {name} | {ours:,.0f} | {theirs:,.0f} | {ours / theirs:.1f} | {our_peak:.2f} | {their_peak:.2f} |", flush=True)
 
 

@@ -3,7 +3,7 @@
 //   lora_benchmark DTYPE WEIGHTS ROWS TOKENS STEPS [CONFIG_JSON]   (float32, bfloat16 or int16; float32, bfloat16, Q4_0, Q8_0,
 //   Q4_K, ...)
 //
-// CONFIG_JSON replaces the llama. Prints one line of JSON: the seconds of each step.
+// CONFIG_JSON replaces the llama. Prints one line of JSON: the wall and CPU seconds of each step.
 #include "rhea/models/build_model.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/optim/optimizer.h"
@@ -20,6 +20,7 @@
 #include <chrono>
 #include <cstdlib>
 #include <cstring>
+#include <ctime>
 
 using namespace rhea;
 
@@ -97,16 +98,18 @@ int main(int argc, char** argv) {
   }
   const auto optimizer = build_optimizer({}, add_low_rank(*model));
   const at::Tensor tokens = at::randint(0, model->shape().vocab_size, {rows, length}, at::kLong);
-  std::vector<double> seconds;
+  std::vector<double> seconds, cpu_seconds;
   for (int step = 0; step < std::atoi(argv[5]); ++step) {
     const auto start = std::chrono::steady_clock::now();
+    const std::clock_t cpu_start = std::clock();
     const at::Tensor loss = model->loss_sum({tokens, {}}, tokens) / tokens.numel();
     loss.backward();
     optimizer->step(1e-4);
     optimizer->zero_grad();
     seconds.push_back(std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count());
+    cpu_seconds.push_back(static_cast<double>(std::clock() - cpu_start) / CLOCKS_PER_SEC);
   }
-  fmt::print("{{\"seconds\": {}}}\n", seconds);
+  fmt::print("{{\"seconds\": {}, \"cpu_seconds\": {}}}\n", seconds, cpu_seconds);
   std::fflush(stdout);
   std::_Exit(0);
 }

@@ -83,7 +83,9 @@ def check_quantized(folder):
     """Rhea's quantized kernels against transformers on the dequantized weights."""
     rhea("export", folder / "base", folder / "q8.gguf", "--type", "Q8_0", env=ONE_THREAD)
     export(folder / "q8.gguf", folder / "q8")
-    require_close(served_logprobs(folder / "q8.gguf"), of_tokens(logprobs(load(folder / "q8"))), "Q8_0", 5e-3)  # int16 activations
+    require_close(
+        served_logprobs(folder / "q8.gguf"), of_tokens(logprobs(load(folder / "q8"))), "Q8_0", 5e-3
+    )  # int16 activations
     for base in ("q8.gguf", "q8"):
         finetune(folder / base, CHATS, folder / f"on-{base.replace('.', '-')}", steps=2)
     require_same_steps(folder / "on-q8-gguf", folder / "on-q8", "LoRA on Q8_0", steps=[1], columns=1)

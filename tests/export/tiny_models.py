@@ -235,7 +235,9 @@ MINISTRAL = (
     "{% elif m.role == 'user' %}[INST]{{ m.content }}[/INST]{% else %}{{ m.content }}{{ eos_token }}{% endif %}{% endfor %}"
 )
 TEKKEN = O200K.replace(CONTRACTIONS + "?", "").replace("{1,3}", "")
-GEMMA4 = dict(template=trl("gemma4"), special="<|turn> <turn|> <|channel> <channel|>", thinks=True, config=dict(sliding_window=32))
+GEMMA4 = dict(
+    template=trl("gemma4"), special="<|turn> <turn|> <|channel> <channel|>", thinks=True, config=dict(sliding_window=32)
+)
 FAMILIES |= {
     "granite": like("olmo2", "granite", "granite", **GRANITE),
     "granite4": like("olmo2", "granite", "granite4", **GRANITE),
