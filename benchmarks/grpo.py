@@ -1,15 +1,17 @@
 #!/usr/bin/env python3
 """GRPO on configs/grpo/larger_number.toml: the first steps beside TRL, or with --learn a whole run and its test score.
 
-Both sides train the same LoRA adapter on the same prompts and rewards, and sample their own completions. Times are those of the
-training loops, without imports and loading.
+Both sides train the same LoRA adapter on the same prompts and rewards, and sample their own completions. Times are CPU seconds on
+one thread: of Rhea's whole command, and of TRL's training loop without imports and loading.
 """
 
 import argparse
 import json
+import os
 import re
 import sys
 import tempfile
+import time
 import tomllib
 from pathlib import Path
 from typing import Any
@@ -53,18 +55,22 @@ def train_trl(folder: Path, steps: int, dtype: str) -> None:
     )
     adapter = LoraConfig(r=16, lora_alpha=32, target_modules="all-linear")
     trainer = GRPOTrainer(config["model"]["path"], reward, arguments, data, peft_config=adapter)
-    print(f"\nseconds {trainer.train().metrics['train_runtime']}")
+    start = time.process_time()
+    trainer.train()
+    print(f"\nseconds {time.process_time() - start}")
 
 
 def train_rhea(folder: Path, name: str, *settings: str) -> tuple[float, float]:
-    """Returns the seconds of training and the peak memory."""
+    """Returns the CPU seconds and the peak memory."""
     places = [f"dataset.path={folder}/train.jsonl", f"dataset.cache_folder={folder}/cache", f"job.dump_folder={folder}/{name}"]
+    before = os.times()
     run = measure([RHEA, "grpo", "--config", CONFIG, *places, *settings])
-    return json.loads((folder / name / "metrics.jsonl").read_text().splitlines()[-1])["time"], run.peak_gib
+    after = os.times()
+    return after.children_user + after.children_system - before.children_user - before.children_system, run.peak_gib
 
 
 def compare(folder: Path, steps: int, dtypes: list[str]) -> None:
-    print("| dtype | side | seconds per step | peak GiB |\n|---|---|---|---|")
+    print("| dtype | side | CPU seconds per step | peak GiB |\n|---|---|---|---|")
     for dtype in dtypes:
         settings = [f"training.steps={steps}", f"training.mixed_precision_param={dtype}", "validation.enable=false"]
         seconds, peak = train_rhea(folder, dtype, *settings)
@@ -76,7 +82,7 @@ def compare(folder: Path, steps: int, dtypes: list[str]) -> None:
 
 def learn(folder: Path) -> None:
     seconds, peak = train_rhea(folder, "run")
-    print(f"trained in {seconds:.0f} s and {peak:.2f} GiB")
+    print(f"trained in {seconds:.0f} CPU seconds and {peak:.2f} GiB")
     data = [f"dataset.path={folder}/test.jsonl", f"dataset.cache_folder={folder}/cache"]
     print(measure([RHEA, "eval", folder / "run", *data, "eval.kind=generation", f"eval.output={folder}/scores"]).output)
 
@@ -88,6 +94,7 @@ def main() -> None:
     parser.add_argument("--learn", action="store_true")
     parser.add_argument("--trl", type=Path, help=argparse.SUPPRESS)
     args = parser.parse_args()
+    os.environ["OMP_NUM_THREADS"] = "1"
     if args.trl:
         return train_trl(args.trl, args.steps, args.dtypes[0])
     with tempfile.TemporaryDirectory() as name:

@@ -51,7 +51,7 @@ void grpo(GrpoConfig config) {
   run.checkpointer.add_file(kProvenanceName, provenance_json(plan));
   run.evaluator = has_references ? build_evaluator(config, base, run) : nullptr;
   const RolloutOptions sampling = rollout_options(config.grpo, base, run);
-  // VALIDATION run.validation_objective = held_out_reward(run, sampling, reward);
+  run.objective = held_out_reward(run, sampling, reward);  // for validation
   RolloutLog rollout_log(config.grpo, run);
 
   while (should_continue_training(progress, budget)) {

@@ -64,8 +64,8 @@ def the_commands_of_finetune_work(folder):
     )
     require("memory" in rhea("validate", *settings(root, run="new")).stdout, "no memory plan")
     require("format prompt" in rhea("data", "inspect", *settings(root, run="new")).stdout, "inspect reads other data")
-    rhea("report", root / "run")
-    require("training: reward" in (root / "run/report.html").read_text(), "the report has no reward curve")
+    rhea("report", root / "run", "--output", root / "report.html")
+    require("training: reward" in (root / "report.html").read_text(), "the report has no reward curve")
     rhea("export", root / "run", root / "model")
 
 
