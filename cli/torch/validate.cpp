@@ -61,7 +61,7 @@ void print_ranks(Config config, const Model& model, const RunPlace& place, const
   const std::int64_t copies = plan.parallelism.data_parallel_replicate_degree, each = place.ranks / copies;
   fmt::print("ranks       {}: {} cop{} of the model, each on {}\n", place.ranks, copies, copies == 1 ? "y" : "ies",
              each == 1 ? "one rank" : fmt::format("{} ranks", each));
-  fmt::print("traffic     each rank sends and receives {:.3g} GiB in a step\n", static_cast<double>(plan.traffic) / (1 << 30));
+  fmt::print("traffic     each rank sends and receives {:.4g} GiB in a step\n", static_cast<double>(plan.traffic) / (1 << 30));
   if (config.parallelism.pipeline_parallel_degree > 1) {
     fmt::print("bubble      pipeline stages idle for {:.0f}% of a step\n", 100 * plan.bubble);
   }
@@ -167,7 +167,10 @@ void validate(FinetuneConfig& config, const Plan& plan) {
   }
   check_adapter_layout(*trainable, config);
   print_ranks(config, *trainable, plan.place(device), [&](const TrainConfig& candidate) {
-    return plan_finetuning(dynamic_cast<const FinetuneConfig&>(candidate), *model, ranks, device).peak;
+    const auto& finetune = dynamic_cast<const FinetuneConfig&>(candidate);
+    finetune.check_recipe();
+    check_adapter_layout(*trainable, finetune);
+    return plan_finetuning(finetune, *model, ranks, device).peak;
   });
   check_memory(config, *model, plan.place(device));
   fmt::print("valid\n");

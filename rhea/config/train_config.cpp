@@ -181,8 +181,7 @@ void LrSchedulerConfig::declare(KeyTable& keys) {
 }
 
 void ParallelismConfig::declare(KeyTable& keys) {
-  keys.section("parallelism",
-               "Data, tensor, pipeline and context parallelism. The product of the degrees is the number of ranks");
+  keys.section("parallelism", "Data, tensor, pipeline, context and expert parallelism");
   keys.add("data_parallel_replicate_degree", &data_parallel_replicate_degree,
            "DDP: replicas of the model, each training on its part of the batch; -1: as many as there are ranks for",
            at_least(-1));
@@ -211,9 +210,13 @@ void ParallelismConfig::declare(KeyTable& keys) {
   keys.add("context_parallel_degree", &context_parallel_degree,
            "ranks that split each sequence, and all-gather keys and values; with FSDP they shard the weights too",
            between(1, kMostRanks));
+  keys.add("expert_parallel_degree", &expert_parallel_degree,
+           "FSDP ranks that split the experts of a mixture of experts, and send tokens to them instead of all-gathering them; "
+           "it divides data_parallel_shard_degree, or sets it if that is 1",
+           between(1, kMostRanks));
   keys.add("frozen_weights", &frozen_weights,
-           "the base model under an adapter: shard it like trained weights, or replicate it on every rank; auto: shard on GPUs, "
-           "because CPU ranks share one memory-mapped file",
+           "the base model under an adapter: shard it like trained weights, or replicate it on every rank; auto: shard on GPUs "
+           "and with expert parallelism; CPU ranks share one memory-mapped file",
            one_of({"auto", "shard", "replicate"}));
 }
 

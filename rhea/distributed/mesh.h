@@ -61,5 +61,7 @@ BatchDimInfo batch_dim_info(const Mesh& mesh);
 inline constexpr std::string_view kDataParallelReplicate = "dp_replicate", kDataParallelShard = "dp_shard";
 // Ranks along these work on the same microbatches.
 inline constexpr std::string_view kPipelineParallel = "pp", kContextParallel = "cp", kTensorParallel = "tp";
+// Ranks along this one shard the weights as those of kDataParallelShard do, but have different experts.
+inline constexpr std::string_view kExpertParallel = "ep";
 
 }  // namespace rhea

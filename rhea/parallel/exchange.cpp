@@ -1,6 +1,7 @@
 #include "rhea/parallel/exchange.h"
 
 #include "rhea/ops/gradient.h"
+#include "rhea/parallel/expert_parallel.h"
 #include "rhea/parallel/frozen_weights.h"
 
 #include <ATen/ops/empty.h>
@@ -55,10 +56,12 @@ at::Tensor gradient_or_zeros(const at::Tensor& leaf) {
   return gradient;
 }
 
-Exchange::Exchange(Model& model, ProcessGroup& shards, ProcessGroup& replicas, const ParallelOptions& options)
+Exchange::Exchange(Model& model, ProcessGroup& shards, ProcessGroup& replicas, const ParallelOptions& options,
+                   ProcessGroup* expert_shards)
     : model_(model),
       shards_(shards),
       replicas_(replicas),
+      expert_shards_(expert_shards),
       options_(options),
       has_shards_(std::ranges::any_of(model.parameters(), [](const Parameter& parameter) { return parameter.shard.defined(); })) {
 }
@@ -97,6 +100,20 @@ void Exchange::build_units() {
   }
 }
 
+Pending Exchange::over_shards(Collective collective, const std::vector<Parameter*>& parameters,
+                              const std::vector<at::Tensor>& tensors) {
+  std::vector<at::Tensor> dense, experts;
+  for (std::size_t i = 0; i < parameters.size(); ++i) {
+    (expert_shards_ != nullptr && is_expert_stack(*parameters[i]) ? experts : dense).push_back(tensors[i]);
+  }
+  Pending first = (shards_.*collective)(std::move(dense));
+  Pending second = experts.empty() ? Pending() : (expert_shards_->*collective)(std::move(experts));
+  return Pending([first, second]() mutable {
+    first.wait();
+    second.wait();
+  });
+}
+
 void Exchange::start_gather(std::size_t unit) {
   if (!is_sharded() || unit >= units_.size() || units_[unit].state != Unit::State::kClosed) {
     return;
@@ -109,7 +126,7 @@ void Exchange::start_gather(std::size_t unit) {
     whole.narrow(0, parameter->first_row, parameter->shard.size(0)).copy_(parameter->shard);
     wholes.push_back(whole);
   }
-  units_[unit].arriving = shards_.all_gather(std::move(wholes));
+  units_[unit].arriving = over_shards(&ProcessGroup::all_gather, units_[unit].parameters, wholes);
   units_[unit].state = Unit::State::kArriving;
 }
 
@@ -252,7 +269,7 @@ bool Exchange::advance(Reduction& reduction) {
       reduction.tensors.push_back(gradient_or_zeros(parameter->tensor).contiguous());
       parameter->tensor.mutable_grad().reset();
     }
-    reduction.messages = shards_.reduce_scatter(reduction.tensors);
+    reduction.messages = over_shards(&ProcessGroup::reduce_scatter, parameters, reduction.tensors);
     reduction.stage = Stage::kOverShards;
     return true;
   }

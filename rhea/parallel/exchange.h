@@ -20,8 +20,10 @@ at::Tensor gradient_or_zeros(const at::Tensor& leaf);
 
 class Exchange {
  public:
-  // The model, the groups and this object live together. `replicas` have the same rows as this rank.
-  Exchange(Model& model, ProcessGroup& shards, ProcessGroup& replicas, const ParallelOptions& options);
+  // The model, the groups and this object live together. `replicas` have the same rows as this rank. With expert
+  // parallelism, `expert_shards` take the place of `shards` for the experts.
+  Exchange(Model& model, ProcessGroup& shards, ProcessGroup& replicas, const ParallelOptions& options,
+           ProcessGroup* expert_shards = nullptr);
 
   at::Tensor run(std::int64_t part, const Model::Body& body, const at::Tensor& x);  // as Model::Around
   void begin(bool is_last);                                                         // a microbatch
@@ -52,6 +54,9 @@ class Exchange {
 
   bool is_sharded() const { return shards_.size() > 1; }
   void let_go();
+  using Collective = Pending (ProcessGroup::*)(std::vector<at::Tensor>);
+  // Starts it for each parameter's tensor, over the ranks that shard that parameter.
+  Pending over_shards(Collective collective, const std::vector<Parameter*>& parameters, const std::vector<at::Tensor>& tensors);
   void start_gather(std::size_t unit);
   void open(std::size_t unit, std::size_t next);
   void close(std::size_t unit);
@@ -62,6 +67,7 @@ class Exchange {
 
   Model& model_;
   ProcessGroup &shards_, &replicas_;
+  ProcessGroup* expert_shards_;
   ParallelOptions options_;
   std::vector<Unit> units_;  // a part each; empty until the first microbatch
   std::list<Reduction> reductions_;

@@ -10,6 +10,9 @@ namespace {
 
 at::Tensor frozen_shard(const Parameter& parameter) {
   const Placement& placement = parameter.placement;
+  if (parameter.shape.size() > static_cast<std::size_t>(parameter.tensor.dim())) {  // quantized experts, one below the other
+    return parameter.shard_of(parameter.tensor.unflatten(0, {parameter.shape[0], -1}));
+  }
   if (placement.dim == 0) {
     return parameter.shard_of(parameter.tensor);
   }

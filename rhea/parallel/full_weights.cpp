@@ -2,6 +2,7 @@
 
 #include "rhea/parallel/collectives.h"
 #include "rhea/parallel/exchange.h"
+#include "rhea/parallel/expert_parallel.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/parallel/pipeline.h"
 
@@ -15,12 +16,14 @@ at::Tensor gather_parameter(const Model& model, const Parameter& parameter, cons
     return values;
   }
   const Placement& placement = parameter.placement;
+  const bool is_expert = layout.experts != nullptr && is_expert_stack(parameter);
   if (placement.is_present && layout.shards != nullptr) {
-    values = all_gather_rows(values, parameter.local_shape().front(), *layout.shards);
+    values = all_gather_rows(values, parameter.local_shape().front(), *(is_expert ? layout.expert_shards : layout.shards));
   }
   if (placement.is_present && placement.size > 1) {
     const std::int64_t dim = placement.dim;
-    values = all_gather_rows(values.transpose(0, dim), parameter.shape[dim], *layout.tensor).transpose(0, dim).contiguous();
+    ProcessGroup& slices = *(is_expert ? layout.experts : layout.tensor);
+    values = all_gather_rows(values.transpose(0, dim), parameter.shape[dim], slices).transpose(0, dim).contiguous();
   }
   if (layout.pipeline) {
     const int owner = layout.pipeline->rank_of(model.unit_of(parameter));

@@ -7,6 +7,7 @@
 #include "rhea/models/model.h"
 #include "rhea/parallel/context_parallel.h"
 #include "rhea/parallel/exchange.h"
+#include "rhea/parallel/expert_parallel.h"
 #include "rhea/parallel/full_weights.h"
 #include "rhea/parallel/pipeline.h"
 #include "rhea/parallel/tensor_parallel.h"
@@ -39,13 +40,15 @@ void apply_data_parallel(Model& model, Layout& layout, const ParallelGroups& gro
   layout.is_first_copy = !layout.is_sharded() || groups.replicas.rank() == 0;
   for (Parameter& parameter : model.parameters()) {
     // What tensor parallelism does not split has partial gradients on its ranks, and is treated like a vector.
-    if (layout.is_sharded() && is_split(parameter) && parameter.placement.size == size_of(layout.tensor)) {
+    if (layout.experts != nullptr && is_expert_stack(parameter)) {
+      keep_rows(parameter, *layout.expert_shards);
+    } else if (layout.is_sharded() && is_split(parameter) && parameter.placement.size == size_of(layout.tensor)) {
       keep_rows(parameter, groups.shards);
     } else {
       parameter.placement = {};
     }
   }
-  layout.exchange = std::make_shared<Exchange>(model, groups.shards, groups.replicas, options);
+  layout.exchange = std::make_shared<Exchange>(model, groups.shards, groups.replicas, options, layout.expert_shards);
   Model::Hooks hooks;
   hooks.before_forward = [exchange = layout.exchange](at::Tensor& /*tokens*/, Model::Context& /*context*/) {
     exchange->build_units();
@@ -78,20 +81,26 @@ void check_parallelism(const Model& model, const ModelParallelDegrees& degrees, 
   if (degrees.tensor > 1) {
     check_tensor_parallel(model, degrees.tensor);
   }
+  if (degrees.expert > 1) {
+    check_expert_parallel(model, degrees.expert);
+  }
   if (degrees.pipeline > 1) {
     split_into_stages(model.shape().layers, degrees.pipeline, options);
   }
 }
 
 ParallelGroups parallel_groups(ProcessGroup& ranks, const Mesh& mesh) {
-  const bool uses_fsdp = mesh.size(kDataParallelShard) > 1;
+  const bool uses_fsdp = mesh.size(kExpertParallel) * mesh.size(kDataParallelShard) > 1;
   return {.ranks = ranks,
-          .shards = uses_fsdp ? mesh.flattened_group({kDataParallelShard, kContextParallel}) : mesh.group(kDataParallelShard),
+          .shards = uses_fsdp ? mesh.flattened_group({kExpertParallel, kDataParallelShard, kContextParallel})
+                              : mesh.group(kDataParallelShard),
           .replicas =
               uses_fsdp ? mesh.group(kDataParallelReplicate) : mesh.flattened_group({kDataParallelReplicate, kContextParallel}),
           .tensor = &mesh.group(kTensorParallel),
           .context = &mesh.group(kContextParallel),
-          .pipeline = &mesh.group(kPipelineParallel)};
+          .pipeline = &mesh.group(kPipelineParallel),
+          .experts = &mesh.group(kExpertParallel),
+          .expert_shards = &mesh.group(kDataParallelShard)};
 }
 
 Layout parallelize(Model& model, const World& world, const Mesh& mesh, const ParallelOptions& options) {
@@ -103,7 +112,8 @@ Layout parallelize(Model& model, const World& world, const Mesh& mesh, const Par
 
 // Each technique's hooks run inside those of the one before.
 Layout parallelize(Model& model, const ParallelGroups& groups, const ParallelOptions& options) {
-  check_parallelism(model, {size_of(groups.tensor), size_of(groups.pipeline), size_of(groups.context)}, options.pipeline);
+  check_parallelism(model, {size_of(groups.tensor), size_of(groups.pipeline), size_of(groups.context), size_of(groups.experts)},
+                    options.pipeline);
   Layout layout(groups.ranks);
   layout.tensor = if_several(groups.tensor);
   layout.context = if_several(groups.context);
@@ -115,6 +125,11 @@ Layout parallelize(Model& model, const ParallelGroups& groups, const ParallelOpt
   }
   if (layout.tensor != nullptr) {
     apply_tensor_parallel(model, *layout.tensor);
+  }
+  if (size_of(groups.experts) > 1) {
+    layout.experts = groups.experts;
+    layout.expert_shards = groups.expert_shards;
+    apply_expert_parallel(model, *layout.experts);
   }
   apply_data_parallel(model, layout, groups, options);
   layout.full_weights = std::make_shared<FullWeights>(model);
@@ -164,7 +179,8 @@ bool is_split(const Parameter& parameter) {
 }
 
 void gather_weights(const Layout& layout) {
-  if (layout.model_parallel_size() > 1 || (layout.full_weights && layout.full_weights->has_frozen_shards())) {
+  if (layout.model_parallel_size() > 1 || layout.experts != nullptr ||
+      (layout.full_weights && layout.full_weights->has_frozen_shards())) {
     layout.full_weights->gather(layout);
   } else if (layout.exchange) {
     layout.exchange->gather_all();

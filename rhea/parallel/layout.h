@@ -37,6 +37,8 @@ struct Layout {
   ProcessGroup* context = nullptr;                // null: no context parallelism
   std::shared_ptr<PipelineRunner> pipeline = {};  // null: one stage
   std::shared_ptr<FullWeights> full_weights = {};
+  ProcessGroup* experts = nullptr;        // have different experts; null: no expert parallelism
+  ProcessGroup* expert_shards = nullptr;  // those of `shards` that have the same experts
 
   // Ranks keep different parts of the weights.
   bool is_sharded() const { return shards != nullptr || tensor != nullptr || pipeline != nullptr; }
@@ -67,12 +69,13 @@ struct ParallelOptions {
 
 struct ModelParallelDegrees {
   int tensor = 1, pipeline = 1, context = 1;
+  int expert = 1;  // these ranks are data-parallel too
 };
 // Throws UsageError if the model cannot be split so. parallelize() calls it.
 void check_parallelism(const Model& model, const ModelParallelDegrees& degrees, const PipelineOptions& options);
 
-// Applies pipeline, context, tensor and data parallelism, as the dimensions of the mesh say. The model is on the meta device, or
-// its weights are frozen and about to be made trainable.
+// Applies pipeline, context, tensor, expert and data parallelism, as the dimensions of the mesh say. The model is on the meta
+// device, or its weights are frozen and about to be made trainable.
 Layout parallelize(Model& model, const World& world, const Mesh& mesh, const ParallelOptions& options);
 
 // The same over groups that the caller has made, and that live as long as the model: all ranks, those that have parts of one
@@ -80,6 +83,7 @@ Layout parallelize(Model& model, const World& world, const Mesh& mesh, const Par
 struct ParallelGroups {
   ProcessGroup &ranks, &shards, &replicas;
   ProcessGroup *tensor = nullptr, *context = nullptr, *pipeline = nullptr;
+  ProcessGroup *experts = nullptr, *expert_shards = nullptr;  // as in Layout
 };
 // With FSDP, context-parallel ranks shard the weights too; without it they are replicas.
 ParallelGroups parallel_groups(ProcessGroup& ranks, const Mesh& mesh);

@@ -1,6 +1,7 @@
 #include "rhea/parallel/rank_share.h"
 
 #include "rhea/models/model.h"
+#include "rhea/parallel/expert_parallel.h"
 #include "rhea/parallel/tensor_parallel.h"
 
 #include <algorithm>
@@ -45,6 +46,7 @@ std::vector<RankShare> rank_shares(const Model& model, const ModelParallelDegree
       continue;
     }
     RankShare* owner = owners[model.unit_of(parameter)];
+    owner->foreign_experts += is_expert_stack(parameter) ? parameter.numel() / degrees.expert * (degrees.expert - 1) : 0;
     owner->matrices += parameter.numel() / degrees.tensor;
     if (&parameter == &model.output_weight() && owner != &shares.back()) {
       shares.back().matrices += parameter.numel() / degrees.tensor;

@@ -13,9 +13,10 @@ struct RankShare {
   int pipeline_rank = 0;
   std::int64_t layers = 0;
   bool has_embedding = false, has_head = false;
-  std::int64_t tables = 0;      // embedding and head matrices: one if they are tied
-  std::int64_t matrices = 0;    // elements of its slices, before FSDP shards them
-  std::int64_t replicated = 0;  // elements that every rank has
+  std::int64_t tables = 0;           // embedding and head matrices: one if they are tied
+  std::int64_t matrices = 0;         // elements of its slices, before FSDP shards them
+  std::int64_t foreign_experts = 0;  // of `matrices`: those that expert parallelism leaves with other ranks
+  std::int64_t replicated = 0;       // elements that every rank has
 };
 
 // Returns the share of each pipeline rank, counting the parameters that `counts` selects.

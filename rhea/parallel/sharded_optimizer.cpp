@@ -4,6 +4,7 @@
 #include "rhea/core/row_range.h"
 #include "rhea/models/model.h"
 #include "rhea/parallel/collectives.h"
+#include "rhea/parallel/expert_parallel.h"
 
 #include <ATen/ops/empty.h>
 #include <c10/util/accumulate.h>
@@ -179,6 +180,9 @@ SlicedMatrixRule::Parameters parameters_to_gather(const ParameterGroup& group, c
           "the update of {} depends on other parameters, so FSDP, tensor or pipeline parallelism would change its result. Use "
           "DDP: parallelism.data_parallel_shard_degree=1",
           parameter.name);
+    }
+    if (is_expert_stack(parameter) && parameter.placement.size > 1) {
+      fail_usage("the update of {} needs all experts at once, so it cannot be used with expert parallelism", parameter.name);
     }
     found[parameter.name] = &parameter;
   }

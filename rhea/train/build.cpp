@@ -98,6 +98,7 @@ DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& datas
 }
 
 // Labels and other short answers gain accuracy in epochs that would overfit free text. docs/performance.md has the measurements.
+// Saved runs store the 0 and resume by this rule, so another rule needs another value.
 std::int64_t small_dataset_epochs(const DatasetConfig& dataset, const Corpora& corpora) {
   if (dataset.small_dataset_epochs > 0) {
     return dataset.small_dataset_epochs;
@@ -297,11 +298,16 @@ DataParallelDegrees data_parallel_degrees(const ParallelismConfig& config, int a
   }
   const std::int64_t ranks = all_ranks / config.model_parallel_size();
   std::int64_t replicate = config.data_parallel_replicate_degree, shard = config.data_parallel_shard_degree;
+  shard = shard == 1 ? config.expert_parallel_degree : shard;
   if (shard < 0) {
     replicate = std::max<std::int64_t>(replicate, 1);
     shard = ranks / replicate;
   } else if (replicate < 0) {
     replicate = ranks / shard;
+  }
+  if (config.expert_parallel_degree > 1 && (shard % config.expert_parallel_degree != 0 || ranks < shard)) {
+    fail_usage("parallelism.expert_parallel_degree = {} must divide the number of ranks that FSDP shards over, {}",
+               config.expert_parallel_degree, std::min(shard, ranks));
   }
   if (replicate * shard != ranks) {
     fail_usage(
@@ -319,7 +325,8 @@ Mesh build_mesh(const World& world, const ParallelismConfig& config) {
   // The ranks that exchange the most are neighbors, and so on one machine.
   return Mesh(world.ranks(), {{std::string(kDataParallelReplicate), degrees.replicate},
                               {std::string(kPipelineParallel), model.pipeline},
-                              {std::string(kDataParallelShard), degrees.shard},
+                              {std::string(kExpertParallel), model.expert},
+                              {std::string(kDataParallelShard), degrees.shard / model.expert},
                               {std::string(kContextParallel), model.context},
                               {std::string(kTensorParallel), model.tensor}});
 }
@@ -327,11 +334,17 @@ Mesh build_mesh(const World& world, const ParallelismConfig& config) {
 ModelParallelDegrees model_parallel_degrees(const ParallelismConfig& config) {
   return {.tensor = static_cast<int>(config.tensor_parallel_degree),
           .pipeline = static_cast<int>(config.pipeline_parallel_degree),
-          .context = static_cast<int>(config.context_parallel_degree)};
+          .context = static_cast<int>(config.context_parallel_degree),
+          .expert = static_cast<int>(config.expert_parallel_degree)};
 }
 
 bool shards_frozen_weights(const TrainConfig& config, at::Device device) {
-  return config.parallelism.frozen_weights == "auto" ? !device.is_cpu() : config.parallelism.frozen_weights == "shard";
+  const std::string& mode = config.parallelism.frozen_weights;
+  const bool splits_experts = config.parallelism.expert_parallel_degree > 1;
+  if (splits_experts && mode == "replicate") {
+    fail_usage("parallelism.expert_parallel_degree splits the experts, so parallelism.frozen_weights cannot be replicate");
+  }
+  return mode == "auto" ? !device.is_cpu() || splits_experts : mode == "shard";
 }
 
 ParallelOptions parallel_options(const TrainConfig& config) {

@@ -12,6 +12,7 @@
 #include "rhea/metrics/plot.h"
 #include "rhea/models/model.h"
 #include "rhea/ops/peak_speed.h"
+#include "rhea/parallel/frozen_weights.h"
 #include "rhea/tokenizers/tokenizer.h"
 #include "rhea/train/build.h"
 #include "rhea/train/memory/device_memory.h"
@@ -68,6 +69,16 @@ LoggerOptions logger_options(const TrainConfig& config, const World& world, std:
   return options;
 }
 
+void warn_of_idle_frozen_weights(const std::string& mode, const Model& model) {
+  if (mode != "auto" && std::ranges::all_of(model.parameters(), &Parameter::is_trained)) {
+    log_warning("parallelism.frozen_weights has no effect: this run trains all weights");
+  } else if (mode == "shard" && std::ranges::none_of(model.parameters(), is_frozen_shard)) {
+    log_warning(
+        "parallelism.frozen_weights=shard has no effect: it needs FSDP, tensor or pipeline parallelism, and a recipe that calls "
+        "prepare_model()");
+  }
+}
+
 }  // namespace
 
 RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model, const Tokenizer& tokenizer,
@@ -88,6 +99,7 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
       write_file_atomically(folder / "tokenizer" / name, contents);
     }
     log_head(model);
+    warn_of_idle_frozen_weights(config.parallelism.frozen_weights, model);
   }
   logger_ = std::make_unique<Logger>(logger_options(config, world, resumed_step));
   meter_ = ThroughputMeter(monotonic_seconds());

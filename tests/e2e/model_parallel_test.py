@@ -16,7 +16,7 @@ from replica_job import Job
 from sharded_test import require_close
 
 KEYS = {"dp": "data_parallel_replicate", "fsdp": "data_parallel_shard", "tp": "tensor_parallel", "pp": "pipeline_parallel",
-        "cp": "context_parallel"}  # fmt: skip
+        "cp": "context_parallel", "ep": "expert_parallel"}  # fmt: skip
 ONE_THREAD = {"OMP_NUM_THREADS": "1"}
 SAVED, STEPS = 3, 6
 
@@ -50,6 +50,20 @@ def any_layout_resumes_in_any_other(folder):
                 run = shutil.copytree(begun, f"{begun} {second}")
                 pretrain(folder, run, second, model)
                 require_close(losses(run), losses(f"{folder}/{family}"), f"{first}, then {second}")
+
+
+def experts_resume_and_finetune(folder):
+    model = "model.name=qwen3_moe"
+    pretrain(folder, f"{folder}/alone", "", model)
+    for steps, layout in (2, "ep2"), (4, ""), (STEPS, "dp2 ep2"):
+        pretrain(folder, f"{folder}/split", layout, model, f"training.steps={steps}")
+    require_close(losses(f"{folder}/split"), losses(f"{folder}/alone"), "expert parallelism")
+    rhea("export", f"{folder}/alone", f"{folder}/base")
+    rhea("export", f"{folder}/alone", f"{folder}/base.gguf", "--type", "Q8_0")
+    text = [f"dataset.path={folder}/texts.jsonl", "training.seq_len=32", "eval.enable=false", "validation.steps=1"]
+    finetunes_agree(folder, ["ep2"], *text, f"model.path={folder}/base.gguf")
+    finetunes_agree(folder, ["ep2"], *text, "adapter.kind=none")
+    tiny_base.require_error(rhea("validate", *tiny(folder), *options_of("ep2"), check=False), "it has no experts")
 
 
 def resuming_is_bitwise(folder):
@@ -164,4 +178,4 @@ def replica_groups_compose(folder):
 if __name__ == "__main__":
     tests = [any_layout_resumes_in_any_other, resuming_is_bitwise, muon_validation_and_samples_work, lora_agrees]
     tests += [full_finetuning_agrees, frozen_weights_can_be_sharded, impossible_layouts_are_rejected, validate_ranks_layouts]
-    run_tests([*tests, a_killed_rank_ends_the_job, replica_groups_compose], sys.argv[1:])
+    run_tests([*tests, experts_resume_and_finetune, a_killed_rank_ends_the_job, replica_groups_compose], sys.argv[1:])

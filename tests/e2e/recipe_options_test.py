@@ -105,6 +105,7 @@ parallelism.data_parallel_shard_degree=3
 parallelism.tensor_parallel_degree=3
 parallelism.pipeline_parallel_degree=3
 parallelism.context_parallel_degree=3
+parallelism.expert_parallel_degree=3
 checkpoint.load_step=3
 {VALIDATE} validation.split=nothing
 training.local_batch_size=1000000 training.check_memory=true

@@ -33,7 +33,7 @@ class ReplicaMesh::Link final : public ProcessGroup {
 };
 
 ReplicaMesh::ReplicaMesh(const World& world, const Mesh& own) : world_(world), own_(own) {
-  for (std::unique_ptr<Link>* link : {&all_, &shards_, &replicas_, &tensor_, &context_, &pipeline_}) {
+  for (std::unique_ptr<Link>* link : {&all_, &shards_, &replicas_, &tensor_, &context_, &pipeline_, &experts_, &expert_shards_}) {
     *link = std::make_unique<Link>(world.group());
   }
   switch_to(world.group(), own);
@@ -42,12 +42,13 @@ ReplicaMesh::ReplicaMesh(const World& world, const Mesh& own) : world_(world), o
 ReplicaMesh::~ReplicaMesh() = default;
 
 ParallelGroups ReplicaMesh::groups() {
-  return {*all_, *shards_, *replicas_, tensor_.get(), context_.get(), pipeline_.get()};
+  return {*all_, *shards_, *replicas_, tensor_.get(), context_.get(), pipeline_.get(), experts_.get(), expert_shards_.get()};
 }
 
 std::vector<MeshDim> ReplicaMesh::dims(int replicas) const {
   std::vector<MeshDim> dims = {{std::string(kDataParallelReplicate), replicas * own_.size(kDataParallelReplicate)}};
-  for (const std::string_view name : {kPipelineParallel, kDataParallelShard, kContextParallel, kTensorParallel}) {
+  for (const std::string_view name :
+       {kPipelineParallel, kExpertParallel, kDataParallelShard, kContextParallel, kTensorParallel}) {
     if (name == kDataParallelShard || own_.size(name) > 1) {
       dims.push_back({std::string(name), own_.size(name)});
     }
@@ -63,6 +64,8 @@ void ReplicaMesh::switch_to(ProcessGroup& all, const Mesh& mesh) {
   tensor_->switch_to(*groups.tensor);
   context_->switch_to(*groups.context);
   pipeline_->switch_to(*groups.pipeline);
+  experts_->switch_to(*groups.experts);
+  expert_shards_->switch_to(*groups.expert_shards);
 }
 
 void ReplicaMesh::meet(std::unique_ptr<MetRanks> met) {

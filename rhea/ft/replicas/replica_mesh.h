@@ -42,7 +42,7 @@ class ReplicaMesh {
   const World& world_;
   const Mesh& own_;
   std::unique_ptr<MetRanks> met_;
-  std::unique_ptr<Link> all_, shards_, replicas_, tensor_, context_, pipeline_;
+  std::unique_ptr<Link> all_, shards_, replicas_, tensor_, context_, pipeline_, experts_, expert_shards_;
 };
 
 }  // namespace rhea

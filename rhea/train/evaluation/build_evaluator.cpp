@@ -31,6 +31,7 @@ bool fits_unsharded(const FinetuneConfig& config, const RunContext& run) {
     state_to_come += parameter.is_trained() ? 3.0 * static_cast<double>(parameter.kept().nbytes()) : 0;
   }
   const double copies = (is_full ? 2 : 1) * parameters * static_cast<double>(at::elementSize(model.compute_dtype()));
+  state_to_come = all_reduce(run.world.group(), state_to_come, ReduceOp::kMax);  // all ranks must decide alike
   return state_to_come + copies <= free_bytes_per_rank(run.world);
 }
 

@@ -96,7 +96,9 @@ std::vector<LayoutPlan> rank_layouts(TrainConfig& config, const Model& model, in
       try {
         of_split.push_back(plan_layout(config, model, ranks, device, memory));
       } catch (const UsageError&) {
-        break;  // the model or the batch cannot be split so
+        if (config.parallelism.expert_parallel_degree == 1) {
+          break;  // the model or the batch cannot be split so, whatever the number of shards
+        }
       }
     }
     if (!of_split.empty()) {
@@ -113,7 +115,7 @@ std::string layouts_table(const std::vector<LayoutPlan>& plans, double free_byte
   std::string text = "layouts     replicate  shard  tensor  pipeline  context  memory GiB  traffic GiB  bubble\n";
   for (std::size_t i = 0; i < std::min(plans.size(), kMost); ++i) {
     const auto& [degrees, memory, traffic, bubble, slowdown] = plans[i];
-    text += fmt::format("{:21} {:6} {:7} {:9} {:8} {:11.2f} {:12.3g} {:6.0f}%{}\n", degrees.data_parallel_replicate_degree,
+    text += fmt::format("{:21} {:6} {:7} {:9} {:8} {:11.2f} {:12.2f} {:6.0f}%{}\n", degrees.data_parallel_replicate_degree,
                         degrees.data_parallel_shard_degree, degrees.tensor_parallel_degree, degrees.pipeline_parallel_degree,
                         degrees.context_parallel_degree, static_cast<double>(memory) / kGib, static_cast<double>(traffic) / kGib,
                         100 * bubble, static_cast<double>(memory) > free_bytes ? "  does not fit" : "");

@@ -302,6 +302,10 @@ void check_memory(const PretrainConfig& config, const World& world) {
 }
 
 MemoryPlan plan_finetuning(const FinetuneConfig& config, Model& model, int ranks, at::Device device) {
+  // Every fine-tuning recipe and every candidate layout comes by here.
+  if (config.adapter.dropout > 0 && config.parallelism.model_parallel_size() > 1) {
+    fail_usage("adapter.dropout cannot be used with tensor, pipeline or context parallelism: set it to 0");
+  }
   MemoryPlanOptions options = memory_plan_options(config, model, ranks, device);
   options.frozen_parameters = options.frozen_bytes = 0;
   options.ends_whole = device.is_cpu();  // the result is gathered into host memory
@@ -329,7 +333,7 @@ void check_memory(const FinetuneConfig& config, Model& model, const RunPlace& pl
   const Planned<FinetuneConfig> planned = [&](const FinetuneConfig& candidate) {
     return static_cast<double>(plan_finetuning(candidate, model, place.ranks, place.device).peak);
   };
-  if (!config.training.check_memory || planned(config) <= place.free.bytes) {
+  if (planned(config) <= place.free.bytes || !config.training.check_memory) {
     return;
   }
   auto found = with_same_model(config, place, planned);

@@ -2,7 +2,6 @@
 
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
 #include "rhea/distributed/world.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/pretrained/adapter.h"
@@ -20,14 +19,6 @@ namespace {
 // Applies all that precedes the weights. `ranks` are the arguments that tell parallelize() the process groups.
 template <class... Ranks>
 PreparedModel configure_model(Model& model, const TrainConfig& config, at::Device device, const Ranks&... ranks) {
-  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
-  if (config.parallelism.frozen_weights != "auto" && (finetune == nullptr || finetune->adapter.kind == "none")) {
-    log_warning("parallelism.frozen_weights has no effect: this run trains all weights");
-  }
-  if (config.training.share_prefixes && (model.shape().is_recurrent || model.shape().has_auxiliary_loss)) {
-    log_info("prefix sharing is off: the model has {}",
-             model.shape().is_recurrent ? "recurrent layers" : "a load-balancing loss");
-  }
   model.set_recompute_every(recompute_every(config.activation_checkpoint));
   return {.precision = MixedPrecision(config.training.mixed_precision_param, model, device),
           .layout = parallelize(model, ranks..., parallel_options(config))};
@@ -37,12 +28,15 @@ PreparedModel configure_model(Model& model, const TrainConfig& config, at::Devic
 
 void check_adapter_layout(const Model& model, const FinetuneConfig& config) {
   const ParallelismConfig& parallelism = config.parallelism;
-  if (config.adapter.kind != "none" && config.adapter.dropout > 0 && parallelism.model_parallel_size() > 1) {
-    fail_usage("adapter.dropout cannot be used with tensor, pipeline or context parallelism: set it to 0");
-  }
   const auto has_dora = [](const Linear& linear) { return linear.addition && linear.addition->magnitude; };
   if (parallelism.tensor_parallel_degree > 1 && std::ranges::any_of(model.linears(), has_dora)) {
     fail_usage("DoRA cannot be used with parallelism.tensor_parallel_degree > 1: it needs the norms of full weight rows");
+  }
+  for (const Linear& linear : model.linears()) {
+    if (linear.split == TensorSplit::kRowwise && linear.weight->blocks) {  // throws if a slice cuts a block
+      narrow_columns(linear.weight->weight(), rows_of_part(linear.weight->shape[1], 0, parallelism.tensor_parallel_degree),
+                     linear.weight->name);
+    }
   }
 }
 

@@ -18,7 +18,9 @@ FinetuneConfig with_lora_defaults(FinetuneConfig config, bool needs_rate) {
     const double alpha = adapter.alpha * (adapter.rank_stabilized ? std::sqrt(static_cast<double>(adapter.rank)) : 1);
     const double stronger = std::max(1.0, std::sqrt(alpha / usual.alpha * config.optimizer.loraplus_lr_ratio));
     const std::int64_t hidden_size = std::visit([](const auto& args) { return args.dim; }, read_model_args(config.model.path));
-    config.optimizer.lr = std::round(lora_learning_rate(hidden_size) / stronger * 1e5) / 1e5;
+    const double rate = lora_learning_rate(hidden_size) / stronger,
+                 scale = std::max(1e5, std::pow(10, 1 - std::floor(std::log10(rate))));
+    config.optimizer.lr = std::round(rate * scale) / scale;  // keeps at least two digits
   }
   return config;
 }

@@ -1,4 +1,4 @@
-// The layout table of tensor, pipeline and context parallelism: each row trains as one process does.
+// The layout table of tensor, pipeline, context and expert parallelism: each row trains as one process does.
 #include "rhea/core/random.h"
 #include "rhea/data/loader/batch.h"
 #include "rhea/distributed/mesh.h"
@@ -32,8 +32,8 @@ constexpr double kMaxNorm = 0.1;
 
 struct Row {
   std::string name;
-  int replicate = 1, shard = 1, tensor = 1, pipeline = 1, context = 1;
-  std::string model = "llama";  // llama | qwen (tied, biases, QK-norm, a sliding window) | gpt2
+  int replicate = 1, shard = 1, tensor = 1, pipeline = 1, context = 1, expert = 1;
+  std::string model = "llama";  // llama | qwen (tied, biases, QK-norm, a sliding window) | gpt2 | moe | idle_experts
   std::string schedule = "1F1B";
   std::string loss = "cross_entropy";  // or two_passes (of token_logprobs), or z_loss (on full logits)
   std::int64_t rows = 1;               // of a microbatch
@@ -43,7 +43,7 @@ struct Row {
   std::string precision = "float32";
   std::int64_t steps = 20;
 
-  int ranks() const { return replicate * shard * tensor * pipeline * context; }
+  int ranks() const { return replicate * shard * tensor * pipeline * context * expert; }
 };
 
 std::unique_ptr<Model> model_of(const Row& row) {
@@ -59,7 +59,16 @@ std::unique_ptr<Model> model_of(const Row& row) {
     args.qk_norm = QkNorm::kEachHead;
     args.kinds = {{.window = 11}};
   }
-  return build_model(args);
+  if (row.model == "moe" || row.model == "idle_experts") {
+    args.moe = {.experts = 8, .top_k = 2, .normalize = true, .balance_coefficient = 0.1};
+  }
+  auto model = build_model(args);
+  for (Parameter& parameter : model->parameters()) {
+    if (row.model == "idle_experts" && parameter.name.ends_with("router.weight")) {
+      parameter.initializer = Initializer::zeros();  // at first every token goes to experts 0 and 1
+    }
+  }
+  return model;
 }
 
 // Packed documents of random lengths. The first two rows of a step have no targets, the others more and more.
@@ -145,6 +154,7 @@ Training train_on(const Row& row, Model& model, const Layout& layout, BatchDimIn
 Training train_on_ranks(const Row& row, const World& world) {
   const Mesh mesh(world.ranks(), {{std::string(kDataParallelReplicate), row.replicate},
                                   {std::string(kPipelineParallel), row.pipeline},
+                                  {std::string(kExpertParallel), row.expert},
                                   {std::string(kDataParallelShard), row.shard},
                                   {std::string(kContextParallel), row.context},
                                   {std::string(kTensorParallel), row.tensor}});
@@ -214,6 +224,11 @@ std::vector<Row> layout_table() {
       {.name = "fsdp2_cp2", .shard = 2, .context = 2, .rows = 3},
       {.name = "ddp2_pp2", .replicate = 2, .pipeline = 2, .model = "qwen", .rows = 2},
       {.name = "ddp2_cp2_z_loss", .replicate = 2, .context = 2, .loss = "z_loss", .rows = 3},
+      {.name = "moe_fsdp2", .shard = 2, .model = "moe", .rows = 2},
+      {.name = "moe_ep2", .expert = 2, .model = "moe", .rows = 3},
+      {.name = "moe_ep2_idle_experts", .expert = 2, .model = "idle_experts", .rows = 3, .steps = 1},
+      {.name = "moe_ep2_fsdp2_checkpointed", .shard = 2, .expert = 2, .model = "moe", .rows = 3, .recompute_every = 1},
+      {.name = "moe_ddp2_ep2_unsharded", .replicate = 2, .expert = 2, .model = "moe", .accumulate_unsharded = true, .steps = 5},
       {.name = "fsdp2_tp2_pp2", .shard = 2, .tensor = 2, .pipeline = 2, .model = "qwen", .rows = 3},
       {.name = "hsdp2x2_tp2", .replicate = 2, .shard = 2, .tensor = 2, .rows = 3},
       {.name = "tp2_pp2_cp2", .tensor = 2, .pipeline = 2, .context = 2, .schedule = interleaved, .rows = 6},
