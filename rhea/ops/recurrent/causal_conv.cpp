@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/gemm.h"
 #include "rhea/ops/recurrent/vector_kernels.h"
 
@@ -119,7 +120,7 @@ class Convolution {
 // For GPUs and other dtypes. Autograd derives the gradients.
 at::Tensor causal_conv_aten(const at::Tensor& x, const at::Tensor& weight, const Segments& segments, ConvActivation activation) {
   const at::Tensor rows = x.flatten(0, 1).to(sum_dtype(x.scalar_type())), taps = weight.squeeze(1).flip(1).to(rows.dtype());
-  const at::Tensor offsets = at::tensor(offsets_in_segments(segments), at::kLong).to(x.device()).unsqueeze(1);
+  const at::Tensor offsets = to_device(at::tensor(offsets_in_segments(segments), at::kLong), x.device()).unsqueeze(1);
   at::Tensor y = rows * taps.select(1, 0);
   for (std::int64_t lag = 1; lag < taps.size(1); ++lag) {
     y = y + at::where(offsets >= lag, rows.roll(lag, 0), 0) * taps.select(1, lag);

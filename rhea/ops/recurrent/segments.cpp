@@ -1,6 +1,7 @@
 #include "rhea/ops/recurrent/segments.h"
 
 #include "rhea/core/error.h"
+#include "rhea/ops/device/host_copy.h"
 
 namespace rhea::ops {
 
@@ -15,7 +16,7 @@ Segments document_segments(std::int64_t batch, std::int64_t seq, const at::Tenso
   if (document_starts.scalar_type() != at::kInt || document_starts.sizes() != at::IntArrayRef{batch, seq}) {
     fail("expected document_starts [{}, {}] int32, got {}", batch, seq, c10::str(document_starts.sizes()));
   }
-  const at::Tensor on_cpu = document_starts.cpu();
+  const at::Tensor on_cpu = on_host(document_starts);
   const auto starts = on_cpu.accessor<std::int32_t, 2>();
   for (std::int64_t row = 0; row < batch; ++row) {
     for (std::int64_t t = 0; t < seq; ++t) {

@@ -2,6 +2,7 @@
 
 #include "rhea/data/loader/batch.h"
 #include "rhea/ops/cross_entropy.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/train/answers.h"
@@ -81,9 +82,10 @@ Microbatch pack_rollouts(const RolloutPart& part, const GrpoConfig& config, at::
     std::fill_n(starts[row].mutable_data_ptr<std::int32_t>(), positions_of(*part[row]), 0);
     microbatch.valid_labels += items_of(*part[row], config.grpo);
   }
-  microbatch.inputs = {
-      .tokens = tokens.to(device), .document_starts = starts.to(device), .share_prefixes = config.training.share_prefixes};
-  microbatch.labels = labels.to(device);
+  microbatch.inputs = {.tokens = ops::to_device(tokens, device),
+                       .document_starts = ops::to_device(starts, device),
+                       .share_prefixes = config.training.share_prefixes};
+  microbatch.labels = ops::to_device(labels, device);
   return microbatch;
 }
 
@@ -101,7 +103,7 @@ ObjectiveSums policy_loss(Model& model, Model* reference, const Microbatch& batc
   at::Tensor advantages = at::zeros({batch.labels.size(0), 1});
   std::ranges::transform(part, advantages.mutable_data_ptr<float>(),
                          [](const Rollout* rollout) { return static_cast<float>(rollout->advantage); });
-  advantages = advantages.to(model.device());
+  advantages = ops::to_device(advantages, model.device());
   at::Tensor weights = batch.labels.ne(kIgnoredLabel).to(at::kFloat);
   if (config.loss == "grpo") {
     weights /= weights.sum(1, /*keepdim=*/true).clamp_min(1);

@@ -55,9 +55,6 @@ PreparedModel prepare_model(Model& model, const TrainConfig& config, const World
 PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const World& world, const Mesh& mesh,
                             const Pretrained& base, const Provenance& plan) {
   PreparedModel prepared = configure_model(model, config, world.device(), world, mesh);
-  if (config.model.quantize != "none" && !world.device().is_cpu()) {
-    fail_usage("model.quantize={}: only CPUs compute with quantized weights. Leave it out", config.model.quantize);
-  }
   // Ranks that keep only shards take them from the mapped file, so the full model is never on a device.
   const bool is_full = config.adapter.kind == "none";
   const bool keeps_shards = prepared.layout.is_sharded() && (is_full || shards_frozen_weights(config, world.device()));
