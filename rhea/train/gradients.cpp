@@ -12,6 +12,7 @@
 #include "rhea/train/objectives/step_counts.h"
 
 #include <ATen/TensorOperators.h>
+#include <ATen/ops/zeros.h>
 
 #include <algorithm>
 #include <iterator>
@@ -167,7 +168,8 @@ at::Tensor gradient_norm(const Model& model, const Layout& layout, double norm_t
   if (!layout.is_sharded()) {
     return norm_from_parts(of_whole, norm_type);
   }
-  at::Tensor total = part_of_norm(sharded, norm_type).to(model.device());
+  at::Tensor total =
+      sharded.empty() ? at::zeros({}, of_whole.options().device(model.device())) : part_of_norm(sharded, norm_type);
   const bool is_sum = norm_type == 2.0;
   if (!is_sum) {  // not every maximum over ranks keeps a NaN
     constexpr double kInfinity = std::numeric_limits<double>::infinity();

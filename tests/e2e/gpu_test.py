@@ -15,8 +15,10 @@ import subprocess
 import sys
 import unittest.mock
 
+import dpo_distill_test
+import grpo_setup
 import tiny_base
-from program import BIN, LONG, losses, require, rhea, run_tests, tiny
+from program import BIN, LONG, ROOT, losses, require, rhea, run_tests, tiny
 
 MOCK = pathlib.Path(sys.argv[1]).resolve()
 RUN_NUMBERS = itertools.count()
@@ -52,7 +54,7 @@ def launch(folder, program, *arguments, ranks=1, has_nccl=True, check=True, env=
     """Returns how each rank ended. Keywords such as capability=75 configure the mock."""
     run = pathlib.Path(folder, f"run{next(RUN_NUMBERS)}")
     command = [installed(folder, program, has_nccl), *arguments]
-    if program in ("pretrain", "finetune"):
+    if program not in ("doctor", "generate"):
         command.append(f"job.dump_folder={run}")
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
@@ -124,6 +126,44 @@ def qlora_keeps_weights_quantized(folder):
     loaded = next(int(event.split()[1]) for event in gpu.events if event.startswith("allocated"))  # at the memory check
     in_bf16 = 2 * tiny_base.DIM * (tiny_base.VOCAB + 14 * tiny_base.DIM)
     require(0 < loaded < 0.6 * in_bf16, f"{loaded} bytes of weights on the GPU; in bf16 they have {in_bf16}")
+
+
+def frozen_weights_are_sharded(folder):
+    tiny_base.prepare(folder)
+    arguments = finetuning(folder, "model.quantize=q8_0", "adapter.kind=dora", "training.local_batch_size=1", "training.global_batch_size=2")
+    ranks, (alone,) = launch(folder, *arguments, FSDP, ranks=2), launch(folder, *arguments, "job.device=cpu")
+    require_close(ranks[0], alone, TOLERANCE["float32"])
+    require_one_synchronization(ranks[0])
+
+
+def other_objectives_match_the_cpu(folder):
+    """Their metrics are read once more."""
+    dpo_distill_test.set_up(folder)
+    for recipe in "dpo", "distill":
+        arguments = dpo_distill_test.arguments(recipe, folder, "unused", "checkpoint.interval=100", "validation.enable=false")
+        (gpu,), (cpu,) = launch(folder, *arguments), launch(folder, *arguments, "job.device=cpu")
+        require_close(gpu, cpu, 10 * TOLERANCE["float32"])  # their losses are small differences of large sums
+        require(max(map(len, gpu.synchronizations())) <= 2, f"{recipe}: {gpu.synchronizations()}")
+    arguments = ["grpo", *grpo_setup.settings(grpo_setup.prepare(folder))]
+    (gpu,), (cpu,) = launch(folder, *arguments), launch(folder, *arguments, "job.device=cpu")
+    for name in "train_reward", "grad_norm":
+        found, expected = grpo_setup.curve(gpu.run, name), grpo_setup.curve(cpu.run, name)
+        require(found and all(abs(a - b) < 1e-3 for a, b in zip(found, expected, strict=True)), f"{name}: {found}, not {expected}")
+
+
+def model_families_match_the_cpu(folder):
+    sys.path.insert(0, str(ROOT / "tests/parity"))
+    import family_models  # noqa: PLC0415 (it takes seconds)
+
+    tiny_base.prepare(folder)
+    for name in family_models.MODELS:
+        base = pathlib.Path(folder, name)
+        family_models.make_model(name, vocab_size=tiny_base.VOCAB).save_pretrained(base)
+        tiny_base.write_tokenizer(base)
+        arguments = finetuning(folder, f"model.path={base}", "training.seq_len=64", "optimizer.name=SGD")
+        (gpu,), (cpu,) = launch(folder, *arguments), launch(folder, *arguments, "job.device=cpu")
+        print(name, flush=True)
+        require_close(gpu, cpu, 10 * TOLERANCE["float32"])  # recurrent layers accumulate rounding
 
 
 def memory_check_counts_frozen_weights_once(folder):
@@ -206,7 +246,8 @@ def inference_matches_the_cpu(folder):
 TESTS = [pretraining_matches_the_cpu, qlora_keeps_weights_quantized, memory_check_counts_frozen_weights_once,
          old_gpus_fall_back_to_fp32, a_failed_self_check_stops_or_falls_back, fsdp_runs_on_native_collectives,
          model_parallelism_runs_on_native_collectives,
-         without_nccl_gloo_carries_tensors, doctor_reports, inference_matches_the_cpu]
+         without_nccl_gloo_carries_tensors, doctor_reports, inference_matches_the_cpu,
+         frozen_weights_are_sharded, other_objectives_match_the_cpu, *([model_families_match_the_cpu] if LONG else [])]
 
 if __name__ == "__main__":
     run_tests(TESTS, sys.argv[2:])
