@@ -5,6 +5,8 @@
 #include <chrono>
 #include <cstdint>
 
+#ifdef USE_C10D_NCCL  // as in c10d's header: tools also parse this file against a CPU build
+
 // Returns an owning pointer, for intrusive_ptr::reclaim(). The communicator is made in its first operation.
 extern "C" __attribute__((visibility("default"))) c10d::Backend* rhea_make_nccl_backend(c10d::Store* store, const char* name,
                                                                                         int rank, int size,
@@ -16,3 +18,5 @@ extern "C" __attribute__((visibility("default"))) c10d::Backend* rhea_make_nccl_
       c10::make_intrusive<c10d::PrefixStore>(std::string("nccl/") + name, c10::intrusive_ptr<c10d::Store>::reclaim_copy(store));
   return c10::make_intrusive<c10d::ProcessGroupNCCL>(std::move(prefixed), rank, size, std::move(options)).release();
 }
+
+#endif

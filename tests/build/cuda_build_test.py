@@ -3,6 +3,7 @@
 
 RHEA_CUDA_PYTHON names a Python that has such a torch. Without it, the test installs one (6 GB) into build-cuda/venv.
 """
+
 import os
 import pathlib
 import re

@@ -4,6 +4,7 @@ CPU kernels. Counts host synchronizations. Nothing here shows that a real GPU wo
 
   gpu_test.py LIBMOCK_CUDA [TEST...]
 """
+
 import dataclasses
 import itertools
 import os
@@ -60,9 +61,19 @@ def launch(folder, program, *arguments, ranks=1, has_nccl=True, check=True, env=
         port = free.getsockname()[1]
     processes = []
     for rank in range(ranks):
-        variables = {"LD_PRELOAD": MOCK, "OMP_NUM_THREADS": 1, "RANK": rank, "LOCAL_RANK": rank, "WORLD_SIZE": ranks,
-                     "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": port, "MOCK_CUDA_GPUS": ranks, "MOCK_CUDA_LOG": f"{run}.{rank}.events",
-                     **{f"MOCK_CUDA_{name.upper()}": value for name, value in mock.items()}, **env(rank)}
+        variables = {
+            "LD_PRELOAD": MOCK,
+            "OMP_NUM_THREADS": 1,
+            "RANK": rank,
+            "LOCAL_RANK": rank,
+            "WORLD_SIZE": ranks,
+            "MASTER_ADDR": "127.0.0.1",
+            "MASTER_PORT": port,
+            "MOCK_CUDA_GPUS": ranks,
+            "MOCK_CUDA_LOG": f"{run}.{rank}.events",
+            **{f"MOCK_CUDA_{name.upper()}": value for name, value in mock.items()},
+            **env(rank),
+        }
         pathlib.Path(variables["MOCK_CUDA_LOG"]).touch()
         with open(f"{run}.{rank}.log", "w") as log:
             environment = {**os.environ, **{name: str(value) for name, value in variables.items()}}
@@ -72,8 +83,15 @@ def launch(folder, program, *arguments, ranks=1, has_nccl=True, check=True, env=
     finally:
         for process in processes:
             process.kill()
-    ended = [Rank(status, pathlib.Path(f"{run}.{rank}.log").read_text(), pathlib.Path(f"{run}.{rank}.events").read_text().splitlines(), run)
-             for rank, status in enumerate(statuses)]
+    ended = [
+        Rank(
+            status,
+            pathlib.Path(f"{run}.{rank}.log").read_text(),
+            pathlib.Path(f"{run}.{rank}.events").read_text().splitlines(),
+            run,
+        )
+        for rank, status in enumerate(statuses)
+    ]
     require(not check or not any(statuses), f"{command} ended with {statuses}:\n" + "\n".join(rank.output for rank in ended))
     return ended
 
@@ -130,7 +148,9 @@ def qlora_keeps_weights_quantized(folder):
 
 def frozen_weights_are_sharded(folder):
     tiny_base.prepare(folder)
-    arguments = finetuning(folder, "model.quantize=q8_0", "adapter.kind=dora", "training.local_batch_size=1", "training.global_batch_size=2")
+    arguments = finetuning(
+        folder, "model.quantize=q8_0", "adapter.kind=dora", "training.local_batch_size=1", "training.global_batch_size=2"
+    )
     ranks, (alone,) = launch(folder, *arguments, FSDP, ranks=2), launch(folder, *arguments, "job.device=cpu")
     require_close(ranks[0], alone, TOLERANCE["float32"])
     require_one_synchronization(ranks[0])
@@ -148,7 +168,9 @@ def other_objectives_match_the_cpu(folder):
     (gpu,), (cpu,) = launch(folder, *arguments), launch(folder, *arguments, "job.device=cpu")
     for name in "train_reward", "grad_norm":
         found, expected = grpo_setup.curve(gpu.run, name), grpo_setup.curve(cpu.run, name)
-        require(found and all(abs(a - b) < 1e-3 for a, b in zip(found, expected, strict=True)), f"{name}: {found}, not {expected}")
+        require(
+            found and all(abs(a - b) < 1e-3 for a, b in zip(found, expected, strict=True)), f"{name}: {found}, not {expected}"
+        )
 
 
 def model_families_match_the_cpu(folder):
@@ -183,8 +205,12 @@ def old_gpus_fall_back_to_fp32(folder):
 def a_failed_self_check_stops_or_falls_back(folder):
     (stopped,) = launch(folder, *pretraining(folder, "job.device=cuda"), wrong="aten::embedding_dense_backward", check=False)
     require(stopped.status == 1 and "the gradient of embedding differs from the CPU's" in stopped.output, stopped.output)
-    ranks = launch(folder, *pretraining(folder, "training.global_batch_size=4"), ranks=2,
-                   env=lambda rank: {"MOCK_CUDA_MISSING": "aten::mm"} if rank == 1 else {})
+    ranks = launch(
+        folder,
+        *pretraining(folder, "training.global_batch_size=4"),
+        ranks=2,
+        env=lambda rank: {"MOCK_CUDA_MISSING": "aten::mm"} if rank == 1 else {},
+    )
     for rank in ranks:
         require("adamw" not in rank.events, "a rank trained on its GPU")
     require(re.search("rank 1: cuda:1 failed the self-check: .*no kernel image.*Using the CPU", ranks[0].output), ranks[0].output)
@@ -236,18 +262,34 @@ def doctor_reports(folder):
 
 def inference_matches_the_cpu(folder):
     tiny_base.prepare(folder)
-    arguments = ["generate", f"generate.model={folder}/base", "generate.prompt=Is it fine?", "generate.temperature=0",
-                 "generate.max_new_tokens=8", "generate.dtype=float32"]
+    arguments = [
+        "generate",
+        f"generate.model={folder}/base",
+        "generate.prompt=Is it fine?",
+        "generate.temperature=0",
+        "generate.max_new_tokens=8",
+        "generate.dtype=float32",
+    ]
     (gpu,), (cpu,) = launch(folder, *arguments), launch(folder, *arguments, "generate.device=cpu")
     texts = [rank.output[rank.output.index("Is it fine?") :].splitlines()[0] for rank in (gpu, cpu)]
     require(gpu.events and texts[0] == texts[1], f"{gpu.output}\n{cpu.output}")
 
 
-TESTS = [pretraining_matches_the_cpu, qlora_keeps_weights_quantized, memory_check_counts_frozen_weights_once,
-         old_gpus_fall_back_to_fp32, a_failed_self_check_stops_or_falls_back, fsdp_runs_on_native_collectives,
-         model_parallelism_runs_on_native_collectives,
-         without_nccl_gloo_carries_tensors, doctor_reports, inference_matches_the_cpu,
-         frozen_weights_are_sharded, other_objectives_match_the_cpu, *([model_families_match_the_cpu] if LONG else [])]
+TESTS = [
+    pretraining_matches_the_cpu,
+    qlora_keeps_weights_quantized,
+    memory_check_counts_frozen_weights_once,
+    old_gpus_fall_back_to_fp32,
+    a_failed_self_check_stops_or_falls_back,
+    fsdp_runs_on_native_collectives,
+    model_parallelism_runs_on_native_collectives,
+    without_nccl_gloo_carries_tensors,
+    doctor_reports,
+    inference_matches_the_cpu,
+    frozen_weights_are_sharded,
+    other_objectives_match_the_cpu,
+    *([model_families_match_the_cpu] if LONG else []),
+]
 
 if __name__ == "__main__":
     run_tests(TESTS, sys.argv[2:])
