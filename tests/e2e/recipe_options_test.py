@@ -208,11 +208,18 @@ def check_bookkeeping(recipe):
 
 
 def check_fsdp(recipe):
-    for option in "training.accumulate_unsharded=true", "parallelism.fsdp_reshard_after_forward=never", "comm.collectives=native":
+    for option in "training.accumulate_unsharded=true", "parallelism.fsdp_reshard_after_forward=never":
         if recipe.name == "pretrain_torchft":  # its groups have one rank
             recipe.expect(option, lambda result, _: "has no effect" in result.stderr)
         else:
             recipe.expect(f"{FSDP} {TRACE} {option}", traced_operators)
+
+
+def check_collectives(recipe):
+    if recipe.name.startswith("pretrain_"):  # replicas always use ordered collectives
+        recipe.expect("comm.collectives=native", lambda result, _: "comm.collectives" in result.stderr)
+    else:
+        recipe.expect(f"{FSDP} {TRACE} comm.collectives=native", traced_operators)
 
 
 def check_pipeline(recipe):
@@ -339,6 +346,7 @@ def main():
         recipe.expect(line)
     check_bookkeeping(recipe)
     check_fsdp(recipe)
+    check_collectives(recipe)
     check_pipeline(recipe)
     check_colors(recipe)
     check_prefetch(recipe)

@@ -1,6 +1,8 @@
 #include "rhea/ft/replicas/replica_steps.h"
 
+#include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
+#include "rhea/distributed/world.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
 #include "rhea/models/model.h"
 #include "rhea/optim/optimizer.h"
@@ -25,6 +27,10 @@ void require_update_without_collectives(const TrainingState& state) {
 std::unique_ptr<Replicas> build_replicas(const FaultTolerantConfig& config, RunContext& run, ReplicaMesh& mesh,
                                          LrSchedule& schedule, std::function<StepTotals(std::span<const Microbatch>)> compute,
                                          std::function<Update(const StepTotals&)> update) {
+  const bool is_on_gpus = run.world.device().is_cuda() && run.world.size() > 1;
+  if (config.comm.collectives == "native" || (config.comm.collectives == "auto" && is_on_gpus)) {
+    log_warning("comm.collectives has no effect: this recipe sends all tensors through Gloo, because its ranks come and go");
+  }
   require_update_without_collectives(run.state);
   StepFunctions functions;
   functions.goes_on = [&run] { return should_continue_training(run.state.progress, run.budget); };
