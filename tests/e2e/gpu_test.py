@@ -184,7 +184,6 @@ def model_families_match_the_cpu(folder):
         tiny_base.write_tokenizer(base)
         arguments = finetuning(folder, f"model.path={base}", "training.seq_len=64", "optimizer.name=SGD")
         (gpu,), (cpu,) = launch(folder, *arguments), launch(folder, *arguments, "job.device=cpu")
-        print(name, flush=True)
         require_close(gpu, cpu, 10 * TOLERANCE["float32"])  # recurrent layers accumulate rounding
 
 
