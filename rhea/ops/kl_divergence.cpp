@@ -39,7 +39,8 @@ void compare_logits(const at::Tensor& student, const at::Tensor& teacher, const 
   const bool is_scaled = options.temperature != 1;
   const at::Tensor log_p = (is_scaled ? student / options.temperature : student).log_softmax(1);
   const at::Tensor log_q = (is_scaled ? teacher / options.temperature : teacher).log_softmax(1);
-  const at::Tensor log_ratio = log_p - log_q, p = log_p.exp_(), q = log_q.exp_();
+  const at::Tensor log_ratio = log_p - log_q;
+  const at::Tensor &p = log_p.exp_(), &q = log_q.exp_();
   forward.copy_(-(q * log_ratio).sum(1));
   reverse.copy_((p * log_ratio).sum(1));
   if (wants_gradient) {
