@@ -4,7 +4,7 @@
     architectures_test.py [FAMILY...]
 
 transformers, PEFT and llama.cpp are the oracles. The weights are random, so every tensor and setting changes the logits.
-CI runs one family of each kind; the long test runs all.
+CI runs two families; the long test runs all.
 """
 
 import pathlib
@@ -22,6 +22,10 @@ from tiny_models import FAMILIES, write_model
 torch.set_num_threads(1)
 CHATS = [chat("Write code.", "def f():\n    return 1"), chat("And now?", "Done.", "Be brief.", "0123")] * 4
 TOKENS = [7 + i * 37 % 250 for i in range(45)]
+FULL = ["adapter.kind=none", "optimizer.lr=1e-3", "training.seq_len=128", "training.global_batch_size=2", "metrics.log_freq=1"]
+UNSUPPORTED = dict(lfm2="tensor context", qwen3_5="tensor context", gemma4_large="tensor") | dict.fromkeys(
+    ["gemma4", "mixtral", "qwen3_moe", "olmoe"], "tensor pipeline context"
+)
 # fp32 sums in another order. llama.cpp also reads GELU from a table in fp16.
 TOLERANCE, GELU_TOLERANCE = 2e-4, 2e-2
 
@@ -89,6 +93,10 @@ def check_quantized(folder):
     for base in ("q8.gguf", "q8"):
         finetune(folder / base, CHATS, folder / f"on-{base.replace('.', '-')}", steps=2)
     require_same_steps(folder / "on-q8-gguf", folder / "on-q8", "LoRA on Q8_0", steps=[1], columns=1)
+    options = ["--nproc", 2, "parallelism.frozen_weights=shard", "training.global_batch_size=2"]
+    finetune(folder / "q8.gguf", CHATS, folder / "sharded", *options, steps=1)
+    finetune(folder / "q8.gguf", CHATS, folder / "alone", options[-1], steps=1)
+    require_same_steps(folder / "sharded", folder / "alone", "LoRA on sharded Q8_0 weights", steps=[1])
 
 
 def require_same_steps(run, other, what, steps, columns=2):
@@ -98,11 +106,21 @@ def require_same_steps(run, other, what, steps, columns=2):
         require(torch.allclose(found, expected, rtol=2e-4), f"{what}: step {step} has {found}, expected {expected}")
 
 
+def check_model_parallelism(family, folder):
+    """Each kind either trains as one rank does, or is rejected."""
+    for kind in ("tensor", "pipeline", "context"):
+        options = [*FULL, "--nproc", 2, f"parallelism.{kind}_parallel_degree=2"]
+        try:
+            finetune(folder / "base", CHATS, folder / kind, *options, steps=3)
+        except SystemExit as failure:
+            require(kind in UNSUPPORTED.get(family.weights, "") and "ended with 2" in str(failure), str(failure))
+            continue
+        require_same_steps(folder / kind, folder / "full", f"{kind} parallelism", steps=[1, 2, 3])
+
+
 def check_fsdp(folder):
-    options = ["adapter.kind=none", "optimizer.lr=1e-3", "training.seq_len=128", "training.global_batch_size=2"]
-    options.append("metrics.log_freq=1")
-    finetune(folder / "base", CHATS, folder / "full", *options, "training.local_batch_size=2", steps=3)
-    finetune(folder / "base", CHATS, folder / "fsdp", *options, "activation_checkpoint.mode=full", "--nproc", 2, steps=3)
+    finetune(folder / "base", CHATS, folder / "full", *FULL, "training.local_batch_size=2", steps=3)
+    finetune(folder / "base", CHATS, folder / "fsdp", *FULL, "activation_checkpoint.mode=full", "--nproc", 2, steps=3)
     require_same_steps(folder / "fsdp", folder / "full", "FSDP", steps=[1, 2, 3])
     require_close(logprobs(load(folder / "fsdp/model")), logprobs(load(folder / "full/model")), "FSDP's model", 5e-2)
 
@@ -113,13 +131,15 @@ def check_family(family, folder):
     check_lora(family, folder)
     check_quantized(folder)
     check_fsdp(folder)
+    if LONG:
+        check_model_parallelism(family, folder)
 
 
 def main():
     everything = [name for name, family in FAMILIES.items() if family.weights]
     failed = []
     with scratch() as root:
-        for name in sys.argv[1:] or (everything if LONG else ["qwen3_5", "gemma4", "mixtral"]):
+        for name in sys.argv[1:] or (everything if LONG else ["qwen3_5", "mixtral"]):
             try:
                 check_family(FAMILIES[name], pathlib.Path(root) / name)
                 print(f"{name}: passed", flush=True)

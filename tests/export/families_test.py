@@ -14,12 +14,14 @@ from common import ONE_THREAD, chat, export, finetune, post, require, require_eq
 from gguf import GGUFReader
 from llama_cpp import start
 from ollama_server import Ollama
+from program import LONG
 from tiny_models import FAMILIES, render, write_model
 
 SYSTEM = "Be brief."
 TURNS = ["Write code.", "def f():\n    return 1", "And now?", "Done."]
 CHATS = [chat(*TURNS[:count], system=system) for system in (None, SYSTEM) for count in (2, 4)]
 MAX_TOKENS = 40
+ONLY_IN_LONG_TEST = ("granite", "granite4", "ministral3", "gemma4_large", "mixtral", "olmoe")
 
 
 def trained_chats(family):
@@ -97,7 +99,7 @@ def check_family(family, folder, ollama):
 def main():
     failed = []
     with scratch() as root, Ollama(pathlib.Path(root)) as ollama:
-        for name in sys.argv[1:] or FAMILIES:
+        for name in sys.argv[1:] or [name for name in FAMILIES if LONG or name not in ONLY_IN_LONG_TEST]:
             try:
                 check_family(FAMILIES[name], pathlib.Path(root) / name, ollama)
                 print(f"{name}: passed", flush=True)
