@@ -55,7 +55,7 @@ at::Tensor grouped_linear(const Recomputable& x, const Weight& weights, std::spa
   }
   std::function<at::Tensor()> saved_x;
   if (needs_gradient({weights.tensor})) {
-    saved_x = x.recompute ? x.recompute : [rows] { return rows; };
+    saved_x = x.recompute ? x.recompute : [kept = x.tensor.detach()] { return kept; };
   }
   auto backward = [=, wants_x = needs_gradient({x.tensor}), in = rows.size(1),
                    weight_shape = weights.tensor.sizes().vec()](at::TensorList grad_outputs) {

@@ -47,7 +47,8 @@ def require_close(found, expected, what, tolerance=TOLERANCE):
 
 def check_llama_cpp(family, model, expected, what, adapter=None):
     server = start(model, threads=1, context=512, adapter=adapter)
-    reply = post(server.listening_address + "/completion", prompt=TOKENS, temperature=0, n_predict=1, n_probs=20)
+    # The server reports no probabilities for a token that is part of a character.
+    reply = post(server.listening_address + "/completion", prompt=TOKENS, grammar='root ::= "a"', n_predict=1, n_probs=20)
     top = reply["completion_probabilities"][0]["top_logprobs"]
     tolerance = GELU_TOLERANCE if family.architecture == "gemma4" else TOLERANCE
     require_close([each["logprob"] for each in top], expected[-1, [each["id"] for each in top]], what, tolerance)
@@ -74,10 +75,10 @@ def check_gguf(family, folder):
 
 def check_lora(family, folder):
     """The adapter must mean the same in PEFT and llama.cpp, whichever order the base model's heads have."""
-    for base in ("base", "base.gguf"):
+    for base, in_transformers in (("base", "base"), ("base.gguf", "back")):
         run = folder / f"lora-{base.replace('.', '-')}"
         finetune(folder / base, CHATS, run, steps=3)
-        expected = logprobs(load(folder / "base", run / "adapter"))
+        expected = logprobs(load(folder / in_transformers, run / "adapter"))
         require((expected - logprobs(load(folder / "base"))).abs().max() > 0.1, "the adapter changes nothing")
         require_close(served_logprobs(run / "adapter"), of_tokens(expected), f"rhea serve of the adapter on {base}")
         check_llama_cpp(family, folder / "base.gguf", expected, f"the adapter on {base} in llama.cpp", run / "adapter.gguf")
