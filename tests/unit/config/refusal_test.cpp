@@ -29,7 +29,8 @@ TEST(Refusal, OnTheCommandLine) {
       {{"training.stpes=5"}, "[training] has no key \"stpes\"; did you mean \"steps\"?"},
       {{"trainin.steps=5"}, "there is no section \"trainin\"; did you mean \"training\"?"},
       {{"training.lr=5"}, "[training] has no key \"lr\"; did you mean \"optimizer.lr\"?"},
-      {{"comm.elephant=5"}, "[comm] has no key \"elephant\"; there are: init_timeout_seconds, train_timeout_seconds"},
+      {{"comm.elephant=5"},
+       "[comm] has no key \"elephant\"; there are: init_timeout_seconds, train_timeout_seconds, collectives"},
       {{"steps=5"}, "\"steps=5\" is not a setting; did you mean \"training.steps=5\" or \"validation.steps=5\"?"},
       {{"--lr", "5"}, "\"--lr\" is not a setting; did you mean \"optimizer.lr=5\"?"},
       {{"--lr"}, "\"--lr\" is not a setting; did you mean \"optimizer.lr\"?"},
@@ -301,7 +302,7 @@ TEST(Check, NamesKeysAndNumbers) {
        "dataset.train_on works only with dataset.format=instruct, chat or preference, but the format is text"},
       {{"dataset.format=preference", "tokenizer.path=t"},
        "dataset.format=preference: this recipe cannot train on pairs of answers. To train on the chosen answers only, use "
-       "dataset.format=chat dataset.column_map=messages=chosen"},
+       "dataset.format=chat dataset.column_map=messages=chosen; to train on the pairs, use rhea dpo (job.recipe=dpo)"},
       {{"checkpoint.enable=false", "checkpoint.load_step=5"}, "checkpoint.load_step = 5 needs checkpoint.enable=true"},
       {{"checkpoint.enable=false", "checkpoint.initial_load_path=old"},
        "checkpoint.initial_load_path = \"old\" needs checkpoint.enable=true"},

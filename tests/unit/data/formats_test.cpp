@@ -301,7 +301,7 @@ TEST_F(FormatsTest, WrongOptionsAreRefused) {
   EXPECT_THAT_SAYS(refusal({.name = "chat", .chat_template = "missing.jinja"}), "\"missing.jinja\": no such file");
   EXPECT_THAT_SAYS(refusal({.name = "instruct", .prompt_template = "missing.jinja"}), "missing.jinja");
   EXPECT_THAT_SAYS(refusal({.name = "instruct", .prompt_template = "{{ broken"}), "dataset.prompt_template:1: ");
-  EXPECT_THAT_SAYS(refusal({.name = "poems"}), "expected text, instruct, chat or preference");
+  EXPECT_THAT_SAYS(refusal({.name = "poems"}), "expected text, instruct, chat, prompt or preference");
   const std::string text = folder_.write("a.txt", "text");
   SourceOptions sources;
   sources.paths = {text};
