@@ -81,7 +81,7 @@ def compare(folder: Path, steps: int, dtypes: list[str]) -> None:
 
 
 def learn(folder: Path) -> None:
-    seconds, peak = train_rhea(folder, "run")
+    seconds, peak = train_rhea(folder, "run", "validation.enable=false")
     print(f"trained in {seconds:.0f} CPU seconds and {peak:.2f} GiB")
     data = [f"dataset.path={folder}/test.jsonl", f"dataset.cache_folder={folder}/cache"]
     print(measure([RHEA, "eval", folder / "run", *data, "eval.kind=generation", f"eval.output={folder}/scores"]).output)
