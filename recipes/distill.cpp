@@ -48,6 +48,7 @@ void distill(DistillConfig config) {
   const TrainingState state{*model, *optimizer, progress, *loader, precision, guard.get(), fingerprint(*model)};
   RunContext run(folder, {config, world, layout, *tokenizer, state, budget, validation.get()});
   run.checkpointer.add_file(kProvenanceName, provenance_json(plan));
+  pin_teacher(teacher_source, folder, run.checkpointer);
   run.objective = distillation_objective(config.distill, *teacher);
   run.evaluator = build_evaluator(config, base, run, teacher.get());  // held-out scores, best checkpoint, early stopping
 

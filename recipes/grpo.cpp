@@ -39,7 +39,7 @@ void grpo(GrpoConfig config) {
   require_embeddings(dataset, *tokenizer, *model);
   config.extra_weight_bytes = reference_model_bytes(config, *model);  // for the memory plan
   auto [precision, layout] = prepare_model(*model, config, world, mesh, base, plan);
-  const auto reference = load_reference_model(config.grpo, base, *model);  // null without a KL penalty
+  const auto reference = load_reference_model(config.grpo, base, plan, *model);  // null without a KL penalty
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
   LrSchedule schedule = build_lr_schedule(config.lr_scheduler, config.training.steps);
   const auto guard = build_outlier_guard(config.optimizer);

@@ -37,6 +37,7 @@ std::vector<RankShare> rank_shares(const Model& model, const ModelParallelDegree
   shares.back().tables += model.shape().tied && shares.size() == 1 ? 0 : 1;
   const auto sliced = tensor_parallel_dims(model);
   std::int64_t replicated = 0;
+  std::vector<std::int64_t> units(owners.size());
   for (const Parameter& parameter : model.parameters()) {
     if (counts != nullptr && !counts(parameter)) {
       continue;
@@ -47,6 +48,7 @@ std::vector<RankShare> rank_shares(const Model& model, const ModelParallelDegree
     }
     RankShare* owner = owners[model.unit_of(parameter)];
     owner->foreign_experts += is_expert_stack(parameter) ? parameter.numel() / degrees.expert * (degrees.expert - 1) : 0;
+    units[model.unit_of(parameter)] += parameter.numel() / degrees.tensor / (is_expert_stack(parameter) ? degrees.expert : 1);
     owner->matrices += parameter.numel() / degrees.tensor;
     if (&parameter == &model.output_weight() && owner != &shares.back()) {
       shares.back().matrices += parameter.numel() / degrees.tensor;
@@ -54,6 +56,7 @@ std::vector<RankShare> rank_shares(const Model& model, const ModelParallelDegree
   }
   for (RankShare& share : shares) {
     share.replicated = replicated;
+    share.largest_layer = *std::max_element(units.begin() + 1, units.end() - 1);
   }
   return shares;
 }

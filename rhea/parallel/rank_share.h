@@ -15,6 +15,7 @@ struct RankShare {
   bool has_embedding = false, has_head = false;
   std::int64_t tables = 0;           // embedding and head matrices: one if they are tied
   std::int64_t matrices = 0;         // elements of its slices, before FSDP shards them
+  std::int64_t largest_layer = 0;    // elements of the largest layer that it computes with, of all ranks
   std::int64_t foreign_experts = 0;  // of `matrices`: those that expert parallelism leaves with other ranks
   std::int64_t replicated = 0;       // elements that every rank has
 };

@@ -93,6 +93,7 @@ void attach_lora(Model& model, Linear& linear, std::int64_t rank, double scale, 
   const std::int64_t out = linear.weight->shape[0], in = linear.weight->shape[1];
   const auto add = [&](std::string_view suffix, std::vector<std::int64_t> shape, Initializer initializer) {
     Parameter& parameter = model.add_parameter(linear.name + std::string(suffix), std::move(shape), initializer);
+    parameter.unit = linear.weight->unit;  // DDP reduces its gradient after that part's backward pass
     materialize(parameter, device, seed.value_or(0));
     return parameter.tensor;
   };
@@ -106,6 +107,7 @@ void attach_lora(Model& model, Linear& linear, std::int64_t rank, double scale, 
 at::Tensor attach_magnitude(Model& model, Linear& linear) {
   Parameter& parameter =
       model.add_parameter(linear.name + std::string(kMagnitude), {linear.weight->shape[0]}, Initializer::zeros());
+  parameter.unit = linear.weight->unit;
   materialize(parameter, linear.addition->up.device(), /*seed=*/0);
   auto adapter = std::make_shared<ops::LowRank>(*linear.addition);
   adapter->magnitude = std::make_shared<const ops::Magnitude>(parameter.tensor);

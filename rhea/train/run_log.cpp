@@ -100,6 +100,10 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
     }
     log_head(model);
     warn_of_idle_frozen_weights(config.parallelism.frozen_weights, model);
+    if (config.training.share_prefixes && (model.shape().is_recurrent || model.shape().has_auxiliary_loss)) {
+      log_info("prefix sharing is off: the model has {}",
+               model.shape().is_recurrent ? "recurrent layers" : "a load-balancing loss");
+    }
   }
   logger_ = std::make_unique<Logger>(logger_options(config, world, resumed_step));
   meter_ = ThroughputMeter(monotonic_seconds());

@@ -224,6 +224,7 @@ def wrong_use_is_rejected(folder):
         ("dpo", "dataset.packing=concat", "would cut pairs apart"),
         ("dpo", "dpo.simpo_gamma=1", "has no effect with dpo.loss=sigmoid"),
         ("dpo", "job.recipe=finetune", "but this is the dpo recipe"),
+        ("dpo", f"checkpoint.initial_load_path={folder}/used", "would not change DPO's reference model"),
         ("distill", "distill.teacher=", "distill.teacher is not set"),
         ("distill", f"distill.teacher={folder}/foreign", 'token 6 is "<|other|>" for the teacher and "<|unused_3|>"'),
         ("distill", "parallelism.pipeline_parallel_degree=2", "does not support"),
@@ -231,6 +232,9 @@ def wrong_use_is_rejected(folder):
         ("distill", f"job.dump_folder={folder}/used", "holds a run of the dpo recipe"),
     ]:
         require_error(train(recipe, folder, "run", override, check=False), message)
+    train("distill", folder, "taught", "training.steps=2", "validation.enable=false")
+    make_base(f"{folder}/teacher", seed=2)
+    require_error(train("distill", folder, "taught", "validation.enable=false", check=False), "other weights than when this run")
     scoring = ["eval", f"{folder}/base", f"dataset.cache_folder={folder}/cache", f"eval.output={folder}/eval"]
     require_error(
         rhea(*scoring, f"dataset.path={folder}/chats.jsonl", f"eval.teacher={folder}/foreign", check=False), "another tokenizer"

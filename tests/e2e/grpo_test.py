@@ -169,6 +169,8 @@ def wrong_input_is_rejected(folder):
         ("grpo.rewards=json grpo.regex=a", "grpo.regex"),
         ("grpo.regex=(", "parenthesis"),
         ("grpo.reward_weights=1,2", "one weight"),
+        ("eval.freq=1 eval.keep_best=true", "not by reward"),
+        (f"grpo.beta=0.1 checkpoint.initial_load_path={root}/run", "reference model"),
         ("grpo.group_size=1", "grpo.group_size"),
         ("grpo.max_new_tokens=64", "no room for a prompt"),
         ("adapter.dropout=0.1", "adapter.dropout"),

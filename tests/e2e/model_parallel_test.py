@@ -54,7 +54,8 @@ def any_layout_resumes_in_any_other(folder):
 
 def experts_resume_and_finetune(folder):
     model = "model.name=qwen3_moe"
-    pretrain(folder, f"{folder}/alone", "", model)
+    said = pretrain(folder, f"{folder}/alone", "", model).stderr
+    require("prefix sharing is off" in said, said)
     for steps, layout in (2, "ep2"), (4, ""), (STEPS, "dp2 ep2"):
         pretrain(folder, f"{folder}/split", layout, model, f"training.steps={steps}")
     require_close(losses(f"{folder}/split"), losses(f"{folder}/alone"), "expert parallelism")

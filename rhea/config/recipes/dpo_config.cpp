@@ -46,6 +46,11 @@ void DpoConfig::check_recipe() const {
   if (dataset.packing == "concat" || dataset.overlong == "split") {
     fail_usage("dataset.packing=concat and dataset.overlong=split would cut pairs apart: leave them out");
   }
+  const bool has_reference = dpo.loss != "simpo" && dpo.loss != "orpo";
+  if (has_reference && !checkpoint.initial_load_path.empty() && checkpoint.initial_load_model_only) {
+    fail_usage("checkpoint.initial_load_path would not change DPO's reference model. Use model.path={} instead",
+               checkpoint.initial_load_path);
+  }
   if (dpo.loss != "simpo" && dpo.simpo_gamma != PreferenceLossConfig().simpo_gamma) {
     fail_usage("dpo.simpo_gamma has no effect with dpo.loss={}: leave it out", dpo.loss);
   }

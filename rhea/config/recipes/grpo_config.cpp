@@ -93,6 +93,15 @@ void GrpoConfig::check_recipe() const {
   reject(training.target_loss != 0, "training.target_loss", "has a loss that shows no progress");
   reject(parallelism.model_parallel_size() > 1 || parallelism.expert_parallel_degree > 1,
          "a tensor, pipeline, context or expert parallel degree above 1", "supports data parallelism only");
+  if (grpo.beta > 0 && !checkpoint.initial_load_path.empty() && checkpoint.initial_load_model_only) {
+    fail_usage("checkpoint.initial_load_path would not change the KL penalty's reference model. Use model.path={} instead",
+               checkpoint.initial_load_path);
+  }
+  if ((eval.keep_best || eval.patience > 0) && eval.metric == "auto") {
+    fail_usage(
+        "eval.keep_best and eval.patience compare with the reference answers, not by reward. Say how: eval.metric=exact_match, "
+        "accuracy or token_f1");
+  }
   if (grpo.max_new_tokens >= training.seq_len) {
     fail_usage("grpo.max_new_tokens = {} leaves no room for a prompt in training.seq_len = {}", grpo.max_new_tokens,
                training.seq_len);

@@ -33,6 +33,9 @@ void read_qwen3_moe(DecoderConfig& config) {
   config.read_attention_bias();
   config.keys.expect("decoder_sparse_step", "1");
   config.keys.expect("mlp_only_layers", "[]");
+  config.keys.expect("qkv_bias", "false");
+  config.keys.expect("use_qk_norm", "true");
+  config.keys.expect("shared_expert_intermediate_size", "0");
   config.args.qk_norm = QkNorm::kEachHead;
   config.args.hidden_dim = config.keys.count("moe_intermediate_size", 768);
   config.args.moe = read_experts(config.keys, {.experts = 128, .top_k = 8, .balance_coefficient = 0.001});

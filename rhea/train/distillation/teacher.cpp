@@ -1,15 +1,19 @@
 #include "rhea/train/distillation/teacher.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/batch.h"
 #include "rhea/eval/scores/teacher_kl.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/provenance.h"
 #include "rhea/tokenizers/tokenizer.h"
+#include "rhea/train/checkpointer.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/run/protect_inputs.h"
+#include "rhea/train/run_folder.h"
 
 #include <algorithm>
 
@@ -54,6 +58,21 @@ std::unique_ptr<Model> load_teacher(const DistillConfig& config, const Pretraine
   const MixedPrecision precision(config.training.mixed_precision_param, *teacher, device);
   log_info("teacher {}: {} parameters", source.name, with_thousands(teacher->num_parameters()));
   return teacher;
+}
+
+void pin_teacher(const Pretrained& teacher, const RunFolder& folder, Checkpointer& checkpointer) {
+  constexpr const char* kName = "teacher_fingerprint.txt";
+  constexpr std::uint64_t kMostBytes = 1024;
+  const std::string fingerprint = weights_fingerprint(teacher, /*with_adapter=*/true);
+  if (folder.start().resumes) {
+    const std::filesystem::path saved = folder.start().checkpoints.front() / kName;
+    if (std::filesystem::exists(saved) && read_file(saved, kMostBytes) != fingerprint) {
+      fail_usage(
+          "distill.teacher = {} has other weights than when this run began. Restore them, or choose another job.dump_folder",
+          teacher.name);
+    }
+  }
+  checkpointer.add_file(kName, fingerprint);
 }
 
 std::int64_t teacher_bytes(const Model& teacher) {

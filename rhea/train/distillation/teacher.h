@@ -10,6 +10,8 @@
 
 namespace rhea {
 
+class Checkpointer;
+class RunFolder;
 // Throws UsageError unless each token id means the same to the teacher as to `tokenizer`, that of the model `student`.
 void require_same_vocabulary(const std::string& teacher, const Tokenizer& teacher_tokenizer, const std::string& student,
                              const Tokenizer& tokenizer);
@@ -19,6 +21,9 @@ Pretrained open_teacher(const DistillConfig& config, const Tokenizer& tokenizer)
 
 // Loads it in the run's precision.
 std::unique_ptr<Model> load_teacher(const DistillConfig& config, const Pretrained& source, at::Device device);
+
+// Records the teacher's fingerprint in the run's checkpoints. Throws UsageError if the run resumes with another teacher.
+void pin_teacher(const Pretrained& teacher, const RunFolder& folder, Checkpointer& checkpointer);
 
 // Returns the memory of its weights and of a block of its logits, for FinetuneConfig::extra_weight_bytes. Weights that are not
 // loaded count as 16-bit.

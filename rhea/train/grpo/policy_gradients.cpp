@@ -5,7 +5,9 @@
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/provenance.h"
 #include "rhea/train/answers.h"
+#include "rhea/train/run/chat_tokens.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>
@@ -126,7 +128,8 @@ ObjectiveSums policy_loss(Model& model, Model* reference, const Microbatch& batc
 
 }  // namespace
 
-std::unique_ptr<Model> load_reference_model(const GrpoSection& config, const Pretrained& base, const Model& policy) {
+std::unique_ptr<Model> load_reference_model(const GrpoSection& config, const Pretrained& base, const Provenance& plan,
+                                            const Model& policy) {
   if (config.beta == 0) {
     return nullptr;
   }
@@ -136,6 +139,7 @@ std::unique_ptr<Model> load_reference_model(const GrpoSection& config, const Pre
   for (Parameter& parameter : reference->parameters()) {
     parameter.int16_matmuls = policy.parameters().front().int16_matmuls;  // both round alike
   }
+  train_tokens(*reference, base, plan.trained_tokens);  // for their initialization
   return reference;
 }
 

@@ -14,11 +14,13 @@
 
 namespace rhea {
 
+struct Provenance;
 struct Pretrained;
 
 // Returns the frozen starting model, with its adapter if it had one, or null if beta is 0. It is never sharded, and shares
 // the frozen weights of a policy that has them in full.
-std::unique_ptr<Model> load_reference_model(const GrpoSection& config, const Pretrained& base, const Model& policy);
+std::unique_ptr<Model> load_reference_model(const GrpoSection& config, const Pretrained& base, const Provenance& plan,
+                                            const Model& policy);
 
 // Returns the memory of its own weights, taking them to be 16-bit as most models are published.
 std::int64_t reference_model_bytes(const GrpoConfig& config, const Model& policy);

@@ -84,6 +84,11 @@ RewardProgram::~RewardProgram() {
 
 std::vector<double> RewardProgram::score(std::span<const Rollout> rollouts) {
   constexpr std::size_t kLongestLine = 1 << 20;
+  constexpr const char* kTooManyLines = "printed more than one short line per completion. Print other output to stderr";
+  // A line that is left from the last call would give every completion its neighbor's reward.
+  if (pollfd left{.fd = output_.get(), .events = POLLIN, .revents = 0}; poll(&left, 1, 0) > 0 && (left.revents & POLLIN) != 0) {
+    report(kTooManyLines);
+  }
   std::string requests, received;
   for (const Rollout& rollout : rollouts) {
     requests += "{" + rollout_json_members(rollout) + "}\n";
@@ -100,7 +105,7 @@ std::vector<double> RewardProgram::score(std::span<const Rollout> rollouts) {
     }
   }
   if (rewards.size() > rollouts.size() || !received.empty() || !unsent.empty()) {
-    report("printed more than one short line per completion. Print other output to stderr");
+    report(kTooManyLines);
   }
   return rewards;
 }

@@ -85,7 +85,7 @@ struct Wholes {
 Wholes whole_matrices(const ModelShape& shape, const RankShare& share, std::int64_t value_bytes) {
   const std::int64_t table = share.tables > 0 ? shape.vocab_size * shape.dim : 0;
   const std::int64_t all = share.matrices - share.foreign_experts + share.replicated;
-  const std::int64_t layer = (all - share.tables * table) / std::max<std::int64_t>(share.layers, 1);
+  const std::int64_t layer = share.largest_layer;
   return {.layer = layer * value_bytes,
           .head = table * (shape.tied ? kFloatBytes : value_bytes),
           .all = all * value_bytes,
