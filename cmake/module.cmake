@@ -48,6 +48,8 @@ rhea_precompiled_set(torch LINK torch::torch HEADERS ${light_headers} ${torch_he
 function(rhea_module name)
   cmake_parse_arguments(arg "TORCH;HOT" "" "LINK" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
+  file(GLOB loaded_at_run_time ${CMAKE_CURRENT_SOURCE_DIR}/module/*.cpp) # a library of its own
+  list(REMOVE_ITEM sources ${loaded_at_run_time})
   if(NOT sources)
     add_library(rhea_${name} INTERFACE)
     target_link_libraries(rhea_${name} INTERFACE rhea_options ${arg_LINK})

@@ -13,7 +13,7 @@ LAYERS = [
     ["config"],
     ["ops", "tokenizers", "hub", "metrics"],
     ["chat"],
-    ["models", "data", "optim", "distributed", "nccl"],
+    ["models", "data", "optim", "distributed"],
     ["arrow", "checkpoint", "peft", "parallel", "eval"],
     ["pretrained"],
     ["train"],

@@ -11,7 +11,7 @@
 namespace rhea {
 namespace {
 
-// Defined in rhea/nccl/nccl_backend.cpp.
+// Defined in module/nccl_backend.cpp.
 using MakeNcclBackend = c10d::Backend*(c10d::Store* store, const char* name, int rank, int size, std::int64_t timeout_seconds);
 
 MakeNcclBackend* load_nccl() {

@@ -1,4 +1,4 @@
-// NCCL backends, from librhea_nccl.so (rhea/nccl). That module is built only against a CUDA build of libtorch, and loaded only
+// NCCL backends, from librhea_nccl.so (module/). That module is built only against a CUDA build of libtorch, and loaded only
 // when several ranks have GPUs, so the rest of Rhea runs with either build.
 #pragma once
 

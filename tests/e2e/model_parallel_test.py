@@ -30,7 +30,9 @@ def options_of(layout):
 def pretrain(folder, run, layout, *overrides, **options):
     settings = tiny(folder, job__dump_folder=run, model__vocab_size=301, optimizer__lr=0.005, training__local_batch_size=1)
     settings += f"training.global_batch_size=4 lr_scheduler.total_steps={STEPS} checkpoint.enable=true".split()
-    return rhea("run", "pretrain", *settings, *options_of(layout), f"training.steps={STEPS}", *overrides, env=ONE_THREAD, **options)
+    return rhea(
+        "run", "pretrain", *settings, *options_of(layout), f"training.steps={STEPS}", *overrides, env=ONE_THREAD, **options
+    )
 
 
 def validation_losses(run):
@@ -163,7 +165,9 @@ def replica_groups_compose(folder):
     """Without failures they are plain ranks, bit for bit; and a group that loses a rank heals."""
     for kind in ("tp", "pp", "cp") if LONG else ("pp",):
         shared = {f"parallelism__{KEYS[kind]}_degree": 2, "training__global_batch_size": 8}
-        plain = tiny(folder, job__dump_folder=f"{folder}/plain-{kind}", training__steps=STEPS, checkpoint__enable="true", **shared)
+        plain = tiny(
+            folder, job__dump_folder=f"{folder}/plain-{kind}", training__steps=STEPS, checkpoint__enable="true", **shared
+        )
         rhea("run", "pretrain", "--nproc=4", *plain, env=ONE_THREAD)
         job = Job(folder, f"calm-{kind}", 2, min_replicas=2, ranks=2, steps=STEPS, **shared)
         require(job.finish() == tensors(f"{folder}/plain-{kind}/checkpoint/step-{STEPS}"), f"{kind}: other weights")
