@@ -52,8 +52,7 @@ at::Device planned_device(const TrainConfig& config, const Plan& plan) {
 }
 
 // `model` knows which of its parameters are trained.
-template <class Config>
-void print_ranks(Config config, const Model& model, const RunPlace& place, const PlannedMemory& memory) {
+void print_ranks(TrainConfig& config, const Model& model, const RunPlace& place, const PlannedMemory& memory) {
   if (place.ranks == 1) {
     return;
   }
@@ -89,7 +88,7 @@ void check_examples(const TrainConfig& config, const Tokenizer& tokenizer, const
   build_validation_loader(config, dataset, tokenizer, {.size = ranks, .rank = 0});
 }
 
-void validate(const PretrainConfig& config, const Plan& plan) {
+void validate(PretrainConfig& config, const Plan& plan) {
   const int ranks = plan.ranks;
   const DataPlan data = config.dataset.path.empty() ? DataPlan() : plan_data(config);
   const auto model = build_model(config, data.tokenizer_entries);

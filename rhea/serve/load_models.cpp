@@ -35,7 +35,7 @@ std::string add_base(std::vector<NamedSource>& sources, Pretrained base) {
   if (same != sources.end()) {
     return same->name;
   }
-  std::string name = base.name;
+  std::string name = base.quantization.empty() ? base.name : base.name + "-" + base.quantization;
   while (std::ranges::count(sources, name, &NamedSource::name) > 0) {
     name += "-base";
   }

@@ -4,6 +4,7 @@ import json
 import math
 import pathlib
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -232,6 +233,9 @@ def wrong_use_is_rejected(folder):
         ("distill", f"job.dump_folder={folder}/used", "holds a run of the dpo recipe"),
     ]:
         require_error(train(recipe, folder, "run", override, check=False), message)
+    for recipe, has_pipeline in ("dpo", True), ("distill", False):
+        plan = rhea("validate", f"job.recipe={recipe}", "--world=2", *arguments(recipe, folder, "planned")[1:]).stdout
+        require(bool(re.search(r"\n +1 +1 +1 +2 +1 ", plan)) == has_pipeline, plan)
     train("distill", folder, "taught", "training.steps=2", "validation.enable=false")
     make_base(f"{folder}/teacher", seed=2)
     require_error(train("distill", folder, "taught", "validation.enable=false", check=False), "other weights than when this run")

@@ -212,7 +212,10 @@ void write_and_read_back(const fs::path& path, GgufWriter& writer, const std::ve
   }
   writer.write(path, [&](std::size_t i) { return bytes_of(targets[i]); });
   if (!std::visit([&](const auto& each) { return holds(path, each); }, args)) {
-    fail("{}: llama.cpp has no model that computes the same, so this one cannot be written as GGUF", name);
+    fail(
+        "{}: llama.cpp has no model that computes the same, so this one cannot be written as GGUF (docs/models.md lists what "
+        "each family needs)",
+        name);
   }
 }
 

@@ -17,7 +17,11 @@ namespace {
 constexpr std::string_view kMapAdvice = "If its column has another name, add dataset.column_map=answer=COLUMN";
 
 // Returns digits that are equal for equal numbers: "1,250.50" gives "1250.5". Doubles would confuse long integers.
-std::optional<std::string> last_number(const Regex& pattern, const std::string& text) {
+std::optional<std::string> last_number(const Regex& pattern, std::string text) {
+  constexpr std::string_view kUnicodeMinus = "\u2212";
+  for (std::size_t at = text.find(kUnicodeMinus); at != std::string::npos; at = text.find(kUnicodeMinus, at)) {
+    text.replace(at, kUnicodeMinus.size(), "-");
+  }
   std::vector<std::string> numbers = pattern.capture_all(text);
   if (numbers.empty()) {
     return std::nullopt;
@@ -35,7 +39,12 @@ Reward number_reward() {
   Reward reward = reward_from([pattern](const Rollout& rollout) {
     return last_number(pattern, rollout.response) == last_number(pattern, rollout.reference) ? 1.0 : 0.0;
   });
-  reward.check_reference = [pattern](const std::string& reference) {
+  // Of 1/2, 3:45, 1.2E+03 or 1234,5 only the last digits would count.
+  const Regex compound(R"([0-9](?:[/:^]|[eE][+-]?|,(?![0-9]{3}(?![0-9])))[0-9]+[^0-9]*$)");
+  reward.check_reference = [pattern, compound](const std::string& reference) -> std::string {
+    if (compound.find(reference, 0)) {
+      return "grpo.rewards=number reads only integers and decimals, such as -1,250.5. Rewrite it, or use exact_match";
+    }
     return last_number(pattern, reference) ? "" : fmt::format("grpo.rewards=number needs a number as the answer. {}", kMapAdvice);
   };
   return reward;

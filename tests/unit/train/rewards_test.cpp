@@ -25,8 +25,9 @@ TEST(Rewards, NumberComparesTheLastNumbersByValue) {
         Pair{".5", "0.50"}, Pair{"-0", "0"}, Pair{"1,2,3", "3"}}) {
     EXPECT_EQ(builtin_reward("number", response, reference), 1) << response;
   }
-  for (const auto& [response, reference] : {Pair{"7 or 8", "7"}, Pair{"seven", "7"}, Pair{"-3", "3"}, Pair{"100", "10"},
-                                            Pair{"0.05", "0.5"}, Pair{"9007199254740993", "9007199254740992"}}) {
+  for (const auto& [response, reference] :
+       {Pair{"7 or 8", "7"}, Pair{"seven", "7"}, Pair{"-3", "3"}, Pair{"5", "\u22125"}, Pair{"100", "10"}, Pair{"0.05", "0.5"},
+        Pair{"9007199254740993", "9007199254740992"}}) {
     EXPECT_EQ(builtin_reward("number", response, reference), 0) << response;
   }
 }
