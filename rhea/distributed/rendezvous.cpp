@@ -12,13 +12,24 @@ void meet(c10d::Store& store, const std::string& name, int size, std::chrono::se
   store.wait({name + "/all_arrived"}, timeout);
 }
 
-std::string first_report(c10d::Store& store, const std::string& name, const std::string& text, int size,
+std::string first_report(c10d::Store& store, const std::string& name, const std::string& text, int rank, int size,
                          std::chrono::seconds timeout) {
   if (!text.empty() && store.add(name + "/reports", 1) == 1) {
     store.set(name + "/report", text);
   }
   meet(store, name, size, timeout);
-  return store.add(name + "/reports", 0) > 0 ? store.get_to_str(name + "/report") : "";
+  if (store.add(name + "/reports", 0) == 0) {
+    return "";
+  }
+  std::string report = store.get_to_str(name + "/report");
+  // A report may end the job, and rank 0 serves the store: it stays until all have read it.
+  if (store.add(name + "/readers", 1) == size) {
+    store.set(name + "/all_read", std::vector<std::uint8_t>{1});
+  }
+  if (rank == 0) {
+    store.wait({name + "/all_read"}, timeout);
+  }
+  return report;
 }
 
 int count_ranks_on_same_cores(c10d::Store& store, const std::string& host, const std::set<int>& cpus, int size,

@@ -16,7 +16,7 @@ namespace rhea {
 void meet(c10d::Store& store, const std::string& name, int size, std::chrono::seconds timeout);
 
 // Returns the first non-empty `text` that a rank has passed, the same on all; empty if there is none. Called by all ranks.
-std::string first_report(c10d::Store& store, const std::string& name, const std::string& text, int size,
+std::string first_report(c10d::Store& store, const std::string& name, const std::string& text, int rank, int size,
                          std::chrono::seconds timeout);
 
 // How many ranks, including this one, run on the same CPUs of the same host. 1 where srun or mpirun binds each rank to CPUs of

@@ -85,7 +85,7 @@ void prepare_device(at::Device device, int ranks_on_same_cores) {
 // The ranks of a job compute on one kind of device.
 at::Device agree_on_device(c10d::Store& store, const World& world, const std::string& own_problem, const WorldOptions& options) {
   const auto report = [&](const char* name, bool applies, const std::string& text) {
-    return first_report(store, name, applies ? fmt::format("rank {}{}", world.rank(), text) : "", world.size(),
+    return first_report(store, name, applies ? fmt::format("rank {}{}", world.rank(), text) : "", world.rank(), world.size(),
                         options.init_timeout);
   };
   std::string problem = report("gpu_failed", !own_problem.empty(), ": " + own_problem);
@@ -102,7 +102,7 @@ std::optional<at::Device> choose_collectives(c10d::Store& store, const World& wo
   if (world.device().is_cpu() || options.collectives == "ordered") {
     return options.collectives == "native" ? std::optional(world.device()) : std::nullopt;
   }
-  const std::string no_nccl = first_report(store, "nccl", why_no_nccl(), world.size(), options.init_timeout);
+  const std::string no_nccl = first_report(store, "nccl", why_no_nccl(), world.rank(), world.size(), options.init_timeout);
   if (no_nccl.empty()) {
     log_info("NCCL carries GPU tensors, and Gloo control messages");
     return world.device();
