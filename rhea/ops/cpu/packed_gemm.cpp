@@ -367,13 +367,17 @@ template <class T>
 void run_chunks(const at::Tensor& a, const at::Tensor& b, bool accumulate, const at::Tensor& c, const PackedTerm* term) {
   const std::int64_t k = a.size(1), count = blocks(k, kChunk);
   const at::Tensor partial = at::empty({count, a.size(0), b.size(1)}, c.options().dtype(at::kFloat));
+  // Threads take the chunks in turn, so that a short last chunk goes to one that has an extra chunk.
+  const std::int64_t lanes = std::min<std::int64_t>(count, at::get_num_threads());
   with_packer<T>(b, [&](const auto& pack_piece) {
-    at::parallel_for(0, count, 1, [&](std::int64_t begin, std::int64_t end) {
+    at::parallel_for(0, lanes, 1, [&](std::int64_t begin, std::int64_t end) {
       const ReleaseKernel release;
       const auto packed = std::make_unique_for_overwrite<T[]>(kDepth * b.size(1));
-      for (std::int64_t chunk = begin; chunk < end; ++chunk) {
-        const std::int64_t first = chunk * kChunk;
-        run_chunk<T>(a.narrow(1, first, std::min(kChunk, k - first)), first, pack_piece, packed.get(), partial[chunk]);
+      for (std::int64_t lane = begin; lane < end; ++lane) {
+        for (std::int64_t chunk = lane; chunk < count; chunk += lanes) {
+          const std::int64_t first = chunk * kChunk;
+          run_chunk<T>(a.narrow(1, first, std::min(kChunk, k - first)), first, pack_piece, packed.get(), partial[chunk]);
+        }
       }
     });
   });
