@@ -183,7 +183,11 @@ std::optional<Loss> PeerWatch::lost(milliseconds patience) const {
 }
 
 std::optional<Loss> PeerWatch::find_hanging() const {
-  return find(Question::kWhoHangs);
+  const std::optional<Loss> hanging = find(Question::kWhoHangs);
+  if (hanging) {
+    state_->lose(*hanging);  // a checkpoint's thread may be waiting for that rank too, without a timeout
+  }
+  return hanging;
 }
 
 void PeerWatch::find_silent() const {

@@ -7,6 +7,7 @@
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/distributed/peer_watch.h"
 #include "rhea/distributed/world.h"
 #include "rhea/models/model.h"
 #include "rhea/parallel/layout.h"
@@ -20,6 +21,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <thread>
 #include <vector>
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/optim/optimizer.h"
@@ -44,6 +46,21 @@ void require_finite(const Model& model, std::int64_t step) {
           step, parameter.name);
     }
   }
+}
+
+// Ranks that save together wait for each other without a timeout, since writing may take long. One that has stopped answering
+// must still end the wait.
+void wait_for_save(CheckpointManager& manager, const World& world, const TrainConfig& config) {
+  const PeerWatch* watch = world.ranks().watch();
+  auto deadline = Clock::now() + std::chrono::seconds(config.comm.train_timeout_seconds);
+  while (watch != nullptr && manager.is_writing()) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    if (Clock::now() > deadline) {
+      watch->find_silent();
+      deadline = Clock::now() + std::chrono::seconds(config.comm.train_timeout_seconds);
+    }
+  }
+  manager.wait();
 }
 
 }  // namespace
@@ -215,7 +232,7 @@ void Checkpointer::save_if_due(const TrainingState& state) {
     require_finite(state.model, state.progress.step);
   }
   if (is_due || !manager_->is_writing()) {
-    attempt([&] { manager_->wait(); });  // throws if the last save has failed
+    attempt([&] { wait_for_save(*manager_, world_, config_); });  // throws if the last save has failed
   }
   if (is_due || tries_again) {
     failed_at_.reset();
@@ -230,13 +247,13 @@ std::string Checkpointer::finish(const TrainingState& state, bool run_is_complet
   if (!manager_ || state.progress.step == 0) {
     return {};
   }
-  attempt([&] { manager_->wait(); });
+  attempt([&] { wait_for_save(*manager_, world_, config_); });
   const bool model_only = run_is_complete && config_.checkpoint.last_save_model_only;
   if (saved_step_ != state.progress.step || model_only) {
     require_finite(state.model, state.progress.step);
     save(state, model_only);
   }
-  manager_->wait();
+  wait_for_save(*manager_, world_, config_);
   world_.group().barrier();  // a large model takes rank 0 long
   return path_of(state.progress.step).string();
 }

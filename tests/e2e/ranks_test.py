@@ -105,6 +105,20 @@ def a_rank_is_lost_in_the_middle_of_a_message(folder):
         require(time.time() - killed < 8, f"the job took {time.time() - killed:.1f} s to end: others waited for the rest of a message")  # killed after 10 s
 
 
+def a_rank_hangs_during_a_sharded_save(folder):
+    """With a save in every step, one is nearly always in flight."""
+    for number in range(8 if LONG else 1):
+        run, victim = f"{folder}/saving-{number}", number % 2
+        settings = small(folder, training__steps=100000, training__seq_len=8, checkpoint__enable="true", checkpoint__interval=1,
+                         job__dump_folder=run, comm__train_timeout_seconds=5, parallelism__data_parallel_shard_degree=2)
+        job = subprocess.Popen([BIN / "rhea", "run", "pretrain", "--nproc", "2", *settings], stdout=subprocess.DEVNULL,
+                               stderr=subprocess.PIPE, text=True, env=dict(os.environ, OMP_NUM_THREADS="1"))
+        wait_for_a_step(run, [job])
+        send_to_rank(job, victim, signal.SIGSTOP)
+        said = end_of(job, f"rank {victim} was suspended during a save")
+        require(f"rank {victim} hangs" in said, said)
+
+
 def killed_jobs_start_again(folder):
     """As often as `--restarts` says, each time from the last checkpoint."""
     for ranks in (1, 2):
@@ -252,7 +266,7 @@ def main():
         write_texts(folder)
         rhea("run", "pretrain", *tiny(folder, training__steps=1, job__dump_folder=f"{folder}/first"))  # fills the cache
         for test in (interfaces_are_chosen, all_launchers_give_the_same_losses, two_hosts_find_each_other, output_that_nobody_reads, survivors_leave_by_themselves,
-                     a_rank_is_lost_in_the_middle_of_a_message, killed_jobs_start_again):
+                     a_rank_is_lost_in_the_middle_of_a_message, a_rank_hangs_during_a_sharded_save, killed_jobs_start_again):
             print(test.__name__, flush=True)
             test(folder)
         print(failed_ranks_end_the_job.__name__, flush=True)
