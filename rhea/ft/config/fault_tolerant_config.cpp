@@ -196,7 +196,9 @@ FaultTolerantConfig for_this_torchft_group(const FaultTolerantConfig& config, in
       {config.training.max_seconds > 0, "training.max_seconds"},
       {config.training.max_flops > 0, "training.max_flops"},
       {config.training.target_loss > 0, "training.target_loss"},
-      {config.parallelism.model_parallel_size() > 1, "tensor, pipeline or context parallelism"},
+      {config.parallelism.tensor_parallel_degree > 1, "parallelism.tensor_parallel_degree"},
+      {config.parallelism.pipeline_parallel_degree > 1, "parallelism.pipeline_parallel_degree"},
+      {config.parallelism.context_parallel_degree > 1, "parallelism.context_parallel_degree"},
       {config.dataset.epochs > 0, "dataset.epochs"},
       {config.validation.enable, "validation.enable"}};
   for (const auto& [is_set, key] : refused) {
