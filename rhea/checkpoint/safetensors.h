@@ -62,6 +62,8 @@ class SafetensorsFile {
   // The mapped file itself, which stays mapped as long as the tensor is in use, or a copy where the data are not aligned for
   // their dtype. Never write to it.
   at::Tensor view(const std::string& name) const;
+  // Returns where the tensor's bytes begin in the file.
+  std::uint64_t offset_of(const std::string& name) const { return data_start_ + find(name).begin; }
 
   // Of the whole file. Reads all of it.
   std::uint64_t xxh64() const;

@@ -1,6 +1,8 @@
 #include "rhea/pretrained/hf_folder.h"
 
+#include "rhea/checkpoint/mapped_stack.h"
 #include "rhea/checkpoint/safetensors.h"
+#include "rhea/core/descriptor.h"
 #include "rhea/core/error.h"
 #include "rhea/core/json_view.h"
 #include "rhea/pretrained/config_json.h"
@@ -8,8 +10,10 @@
 #include "rhea/pretrained/tensor_names.h"
 
 #include <ATen/ops/equal.h>
-#include <ATen/ops/stack.h>
+#include <ATen/ops/from_blob.h>
+#include <fcntl.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <utility>
@@ -48,7 +52,11 @@ class TensorFiles {
   explicit TensorFiles(const fs::path& folder) {
     for (const std::string& name : file_names(folder)) {
       files_.push_back(std::make_unique<SafetensorsFile>(folder / name));
-      for (const auto& [tensor, entry] : files_.back()->entries()) {
+      const auto& entries = files_.back()->entries();
+      if (std::ranges::any_of(entries, [](const auto& entry) { return entry.first.find(".experts.") != std::string::npos; })) {
+        descriptors_.emplace(files_.back().get(), Descriptor(open((folder / name).c_str(), O_RDONLY | O_CLOEXEC)));
+      }
+      for (const auto& [tensor, entry] : entries) {
         if (!is_needless(common_name(tensor))) {
           places_[common_name(tensor)] = {files_.back().get(), tensor};
         }
@@ -61,12 +69,18 @@ class TensorFiles {
     const auto& [file, tensor] = places_.at(name);
     return file->view(tensor);
   }
+  // `values`: the view of an expert's matrix.
+  FileSlice slice(const std::string& name, const at::Tensor& values) const {
+    const auto& [file, tensor] = places_.at(name);
+    return {.descriptor = descriptors_.at(file).get(), .offset = file->offset_of(tensor), .data = values.const_data_ptr()};
+  }
   void forget(const std::string& name) { places_.erase(name); }
   void rename(const std::string& name, const std::string& to) { places_[to] = places_.extract(name).mapped(); }
   const auto& places() const { return places_; }
 
  private:
   std::vector<std::unique_ptr<SafetensorsFile>> files_;
+  std::map<const SafetensorsFile*, Descriptor> descriptors_;  // of the files with experts
   std::map<std::string, std::pair<const SafetensorsFile*, std::string>> places_;
 };
 
@@ -118,18 +132,7 @@ class HfWeights : public WeightSource {
 
   ops::Weight load(const std::string& name) const override {
     const TensorRule& rule = rules_.at(name);
-    if (!rule.is_stacked) {
-      return part_of(files_.view(rule.theirs), rule);
-    }
-    std::vector<at::Tensor> experts;
-    for (const std::string& theirs : names_for(rule, files_)) {
-      experts.push_back(files_.view(theirs));
-      if (experts.back().sizes() != experts.front().sizes()) {
-        fail("{} has the shape {}, but the first expert has {}", theirs, c10::str(experts.back().sizes()),
-             c10::str(experts.front().sizes()));
-      }
-    }
-    return at::stack(experts);
+    return rule.is_stacked ? stacked_experts(rule) : part_of(files_.view(rule.theirs), rule);
   }
 
   std::string name_in_file(const std::string& name) const override {
@@ -138,8 +141,30 @@ class HfWeights : public WeightSource {
   }
 
  private:
+  // Models that load the same stack share its mapping.
+  at::Tensor stacked_experts(const TensorRule& rule) const {
+    std::vector<at::Tensor> experts;
+    std::vector<FileSlice> slices;
+    for (const std::string& theirs : names_for(rule, files_)) {
+      const at::Tensor expert = experts.emplace_back(files_.view(theirs)), first = experts.front();
+      if (expert.sizes() != first.sizes() || expert.scalar_type() != first.scalar_type()) {
+        fail("{} is {} {}, but the first expert is {} {}", theirs, c10::str(expert.scalar_type()), c10::str(expert.sizes()),
+             c10::str(first.scalar_type()), c10::str(first.sizes()));
+      }
+      slices.push_back(files_.slice(theirs, expert));
+    }
+    auto stack = stacks_[rule.ours].lock();
+    if (!stack) {
+      stacks_[rule.ours] = stack = map_stack(slices, experts.front().nbytes(), experts.front().itemsize());
+    }
+    std::vector<std::int64_t> shape = experts.front().sizes().vec();
+    shape.insert(shape.begin(), std::ssize(experts));
+    return at::from_blob(const_cast<std::byte*>(stack.get()), shape, [stack](void*) {}, experts.front().scalar_type());
+  }
+
   TensorFiles files_;
   std::map<std::string, TensorRule> rules_;  // by our name
+  mutable std::map<std::string, std::weak_ptr<const std::byte>> stacks_;
 };
 
 // Where a file has a head beside the table that config.json ties it to, transformers believes the file.
