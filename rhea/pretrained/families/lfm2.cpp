@@ -53,6 +53,9 @@ void read_lfm2(DecoderConfig& config) {
                "conv_use_xavier_init", "num_heads"});
   const std::vector<bool> is_conv = convolution_layers(config);
   const LayerKind attention{.rope = config.rope()}, conv{.rope = std::nullopt, .mixer = Mixer::kShortConv};
+  if (const auto theta = keys.find("theta"); theta && theta->number() != config.rope().theta) {
+    theta->refuse("differs from rope_theta, and releases of transformers disagree on which of the two applies");
+  }
   set_layer_kinds(args, [&](std::size_t i) { return is_conv[i] ? conv : attention; });
 }
 

@@ -49,6 +49,7 @@ TEST(Config, RefusesByNameWhatItDoesNotUnderstand) {
       {R"({"model_type": "llama", "rope_theta": 0})", "rope_theta: expected a number above 0"},
       {R"({"model_type": "llama", "quantization_config": {"bits": 4}})", "weights that are quantized"},
       {R"({"model_type": "gpt2", "n_inner": 100})", "n_inner: 100 is not supported, only 3072"},
+      {R"({"model_type": "lfm2", "theta": 5.0})", "differs from rope_theta"},
   };
   for (const auto& [text, message] : wrongs) {
     EXPECT_NE(refusal(text).find(message), std::string::npos) << text << "\n" << refusal(text);
@@ -58,7 +59,7 @@ TEST(Config, RefusesByNameWhatItDoesNotUnderstand) {
 TEST(Config, PassesOverWhatChangesNothing) {
   const ModelArgs plain = read(R"({"model_type": "llama"})");
   EXPECT_EQ(read(R"({"model_type": "llama", "_name_or_path": "x", "torch_dtype": "bfloat16", "attention_dropout": 0.1,
-                     "clip_qkv": null, "unsloth_fixed": true})"),
+                     "clip_qkv": null, "unsloth_fixed": true, "model_name": "x"})"),
             plain);
 }
 
