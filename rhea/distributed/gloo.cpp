@@ -38,7 +38,11 @@ class GlooGroup : public ProcessGroup {
         name_(std::move(name)),
         timeout_(options.waits_for_ever ? kForever : options.timeout),
         is_background_(options.waits_for_ever),
-        watch_(options.watch) {}
+        watch_(options.watch) {
+    if (options.collectives_wait_too) {
+      backend_->setTimeout(timeout_);
+    }
+  }
 
   // After a loss, one of Gloo's threads may wait for the rest of a message until the timeout, and the backend's destructor waits
   // for that thread. So it runs on a thread of its own.

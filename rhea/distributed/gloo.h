@@ -28,6 +28,7 @@ struct GlooOptions {
   std::chrono::seconds timeout{100};           // of one collective
   std::shared_ptr<PeerWatch> watch = nullptr;  // of the world that the group belongs to
   bool waits_for_ever = false;                 // for messages; the timeout is then that of connecting
+  bool collectives_wait_too = false;           // with waits_for_ever: all-reduce and broadcast have no timeout either
 };
 
 // The backend alone, for a native group (native_group.h).

@@ -49,7 +49,7 @@ std::shared_ptr<ProcessGroup> Ranks::background_group(const std::string& name) c
     return single_rank_group();
   }
   GlooOptions options = gloo_;
-  options.waits_for_ever = true;
+  options.waits_for_ever = options.collectives_wait_too = true;
   return make_gloo_group(store_, name, rank(), size(), options);
 }
 

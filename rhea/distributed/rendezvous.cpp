@@ -18,11 +18,8 @@ std::string first_report(c10d::Store& store, const std::string& name, const std:
     store.set(name + "/report", text);
   }
   meet(store, name, size, timeout);
-  if (store.add(name + "/reports", 0) == 0) {
-    return "";
-  }
-  std::string report = store.get_to_str(name + "/report");
-  // A report may end the job, and rank 0 serves the store: it stays until all have read it.
+  std::string report = store.add(name + "/reports", 0) == 0 ? "" : store.get_to_str(name + "/report");
+  // This report or an earlier one may end the job, and rank 0 serves the store: it stays until all have read it.
   if (store.add(name + "/readers", 1) == size) {
     store.set(name + "/all_read", std::vector<std::uint8_t>{1});
   }

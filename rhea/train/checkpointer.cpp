@@ -7,7 +7,7 @@
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
-#include "rhea/distributed/peer_watch.h"
+#include "rhea/distributed/pulse.h"
 #include "rhea/distributed/world.h"
 #include "rhea/models/model.h"
 #include "rhea/parallel/layout.h"
@@ -21,7 +21,6 @@
 
 #include <algorithm>
 #include <cmath>
-#include <thread>
 #include <vector>
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/optim/optimizer.h"
@@ -50,16 +49,13 @@ void require_finite(const Model& model, std::int64_t step) {
 
 // Ranks that save together wait for each other without a timeout, since writing may take long. One that has stopped answering
 // must still end the wait.
-void wait_for_save(CheckpointManager& manager, const World& world, const TrainConfig& config) {
+std::unique_ptr<Pulse> watch_writers(const World& world, const TrainConfig& config) {
   const PeerWatch* watch = world.ranks().watch();
-  auto deadline = Clock::now() + std::chrono::seconds(config.comm.train_timeout_seconds);
-  while (watch != nullptr && manager.is_writing()) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    if (Clock::now() > deadline) {
-      watch->find_silent();
-      deadline = Clock::now() + std::chrono::seconds(config.comm.train_timeout_seconds);
-    }
-  }
+  return watch != nullptr ? std::make_unique<Pulse>(*watch, std::chrono::seconds(config.comm.train_timeout_seconds)) : nullptr;
+}
+
+void wait_for_save(CheckpointManager& manager, const World& world, const TrainConfig& config) {
+  const auto pulse = manager.is_writing() ? watch_writers(world, config) : nullptr;
   manager.wait();
 }
 
@@ -188,6 +184,7 @@ Snapshot Checkpointer::snapshot_of(const TrainingState& state, bool model_only) 
 }
 
 void Checkpointer::save(const TrainingState& state, bool model_only) {
+  const auto pulse = watch_writers(world_, config_);
   manager_->save(state.progress.step, snapshot_of(state, model_only));
   saved_step_ = state.progress.step;
 }
@@ -198,6 +195,7 @@ void Checkpointer::save_weights(const TrainingState& state, const fs::path& fold
   }
   Snapshot snapshot = snapshot_of(state, /*model_only=*/true);
   snapshot.files.merge(files);
+  const auto pulse = watch_writers(world_, config_);
   CheckpointManager({.folder = folder, .keep_latest_k = 1, .async = false, .writers = *weight_writers_})
       .save(state.progress.step, snapshot);
   world_.group().barrier();
@@ -213,6 +211,9 @@ void Checkpointer::attempt(const std::function<void()>& saving) {
   try {
     saving();
   } catch (const Error& error) {
+    if (layout_.is_sharded()) {
+      world_.group().require_all();  // without one of the writers, training cannot continue
+    }
     log_warning("{} Training continues; Rhea will try to save again {}.", error.what(),
                 !layout_.is_sharded() ? "in a minute" : "at the next checkpoint");
     failed_at_ = Clock::now();

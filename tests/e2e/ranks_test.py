@@ -107,16 +107,17 @@ def a_rank_is_lost_in_the_middle_of_a_message(folder):
 
 def a_rank_hangs_during_a_sharded_save(folder):
     """With a save in every step, one is nearly always in flight."""
-    for number in range(8 if LONG else 1):
-        run, victim = f"{folder}/saving-{number}", number % 2
+    for number in range(12 if LONG else 2):
+        run, victim, mode = f"{folder}/saving-{number}", number // 2 % 2, ("async", "disabled")[number % 2]
         settings = small(folder, training__steps=100000, training__seq_len=8, checkpoint__enable="true", checkpoint__interval=1,
-                         job__dump_folder=run, comm__train_timeout_seconds=5, parallelism__data_parallel_shard_degree=2)
+                         job__dump_folder=run, comm__train_timeout_seconds=5, parallelism__data_parallel_shard_degree=2,
+                         checkpoint__async_mode=mode)
         job = subprocess.Popen([BIN / "rhea", "run", "pretrain", "--nproc", "2", *settings], stdout=subprocess.DEVNULL,
                                stderr=subprocess.PIPE, text=True, env=dict(os.environ, OMP_NUM_THREADS="1"))
         wait_for_a_step(run, [job])
         send_to_rank(job, victim, signal.SIGSTOP)
         said = end_of(job, f"rank {victim} was suspended during a save")
-        require(f"rank {victim} hangs" in said, said)
+        require(f"rank {victim} hangs" in said and "Training continues" not in said, said)
 
 
 def killed_jobs_start_again(folder):

@@ -5,6 +5,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/batch.h"
+#include "rhea/distributed/pulse.h"
 #include "rhea/distributed/torch_error.h"
 #include "rhea/distributed/world.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
@@ -19,7 +20,6 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <condition_variable>
 #include <cstdlib>
 #include <iterator>
 #include <mutex>
@@ -67,25 +67,6 @@ Quorum to_quorum(const std::string& text) {
 }
 
 }  // namespace
-
-// Each second, asks whether the other groups are there. One that is stopped, or whose network is cut, would else be waited for
-// until the timeout of a step that computes for long.
-class Replicas::Pulse {
- public:
-  explicit Pulse(const PeerWatch& watch)
-      : thread_([&watch](const std::stop_token& ends) {
-          std::mutex mutex;
-          std::condition_variable_any woken;
-          std::unique_lock lock(mutex);
-          while (!woken.wait_for(lock, ends, std::chrono::seconds(1), [&] { return ends.stop_requested(); }) &&
-                 !watch.lost(std::chrono::seconds(0))) {
-            watch.find_silent();
-          }
-        }) {}
-
- private:
-  std::jthread thread_;
-};
 
 ReplicaOptions replica_options(const FaultTolerantConfig& config) {
   const char* named = std::getenv("TORCHFT_LIGHTHOUSE");
@@ -261,7 +242,8 @@ void Replicas::meet(const Quorum& quorum) {
       .gloo = {.addresses = {network_->host()}, .timeout = options_.timeout, .waits_for_ever = somebody_listens}};
   mesh_.meet(meet_ranks(meeting, [&] { require_living(processes); }));
   if (const PeerWatch* watch = mesh_.met()->ranks.watch()) {
-    pulse_ = std::make_unique<Pulse>(*watch);
+    // A group that is stopped, or whose network is cut, would else be waited for until the timeout of a long step.
+    pulse_ = std::make_unique<Pulse>(*watch, std::chrono::seconds(1));
   }
 }
 

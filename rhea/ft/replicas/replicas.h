@@ -44,6 +44,7 @@
 
 namespace rhea {
 
+class Pulse;
 class CheckpointManager;
 class Network;
 class World;
@@ -93,7 +94,6 @@ class Replicas {
   bool is_leaving() const { return is_leaving_; }
 
  private:
-  class Pulse;
   // What a group asks of the others at the end of a step. They do what the largest one says.
   enum class Wish : std::int64_t { kNothing, kNextQuorum, kWaitForMe };
 
