@@ -38,6 +38,10 @@ at::Tensor all_gather_rows(const at::Tensor& own, std::int64_t rows, ProcessGrou
   return ops::with_gradient("all_gather", {own}, {gathered_rows(own, rows, group)}, backward)[0];
 }
 
+at::Tensor all_gather_along(const at::Tensor& own, std::int64_t dim, std::int64_t extent, ProcessGroup& group) {
+  return all_gather_rows(own.transpose(0, dim), extent, group).transpose(0, dim).contiguous();
+}
+
 at::Tensor reduce_scatter_rows(const at::Tensor& partial, ProcessGroup& group) {
   auto backward = [&group, rows = partial.size(0)](at::TensorList grad) {
     return std::vector{gathered_rows(grad[0], rows, group)};

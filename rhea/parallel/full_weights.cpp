@@ -21,9 +21,8 @@ at::Tensor gather_parameter(const Model& model, const Parameter& parameter, cons
     values = all_gather_rows(values, parameter.local_shape().front(), *(is_expert ? layout.expert_shards : layout.shards));
   }
   if (placement.is_present && placement.size > 1) {
-    const std::int64_t dim = placement.dim;
     ProcessGroup& slices = *(is_expert ? layout.experts : layout.tensor);
-    values = all_gather_rows(values.transpose(0, dim), parameter.shape[dim], slices).transpose(0, dim).contiguous();
+    values = all_gather_along(values, placement.dim, parameter.shape[placement.dim], slices);
   }
   if (layout.pipeline) {
     const int owner = layout.pipeline->rank_of(model.unit_of(parameter));

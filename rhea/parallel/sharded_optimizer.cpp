@@ -149,7 +149,7 @@ class SlicedMatrixRule final : public UpdateRule {
     const std::int64_t dim = parameter.placement.dim;
     const RowRange slice = parameter.placement.range(parameter.shape[dim]);
     const auto gather = [&](const std::vector<at::Tensor>& one) {
-      return std::vector{all_gather_rows(one[0].transpose(0, dim), parameter.shape[dim], *ranks_).transpose(0, dim).contiguous()};
+      return std::vector{all_gather_along(one[0], dim, parameter.shape[dim], *ranks_)};
     };
     GroupUpdate full = own;
     full.parameters = gather(own.parameters);
