@@ -39,6 +39,7 @@ std::tm parse_date(const std::string& text) {
 
 ChatRenderer::ChatRenderer(const ChatOptions& options, const Tokenizer& tokenizer, const fs::path& tokenizer_path)
     : train_on_(options.train_on),
+      keeps_generation_prompt_(options.keeps_generation_prompt),
       template_(find_chat_template(options.chat_template, tokenizer_path, "dataset.chat_template")),
       chat_date_(options.chat_date),
       checker_(tokenizer) {
@@ -66,6 +67,9 @@ Sample ChatRenderer::render(std::vector<jinja::Value> messages, const jinja::Val
       sample.targets = find_targets(input, rendered);
     }
     sample.text = std::move(rendered.text);
+    if (keeps_generation_prompt_ && sample.targets && !sample.targets->empty()) {
+      complete_generation_prompt(std::move(input), sample);
+    }
     return sample;
   } catch (const std::runtime_error& error) {  // an Error of the template, or a jinja::Problem of the values
     fail("{}: {}", place, error.what());
@@ -99,6 +103,20 @@ std::vector<TextSpan> ChatRenderer::find_targets(const ChatInput& input, const R
     fail("{}. Use {}dataset.train_on=all, or a template with {{% generation %}} marks (dataset.chat_template)", error.what(),
          train_on_ == TrainOn::kLast ? "" : "dataset.train_on=last, ");
   }
+}
+
+void ChatRenderer::complete_generation_prompt(ChatInput input, Sample& sample) const {
+  std::vector<jinja::Value> messages = jinja::iterate(input.messages);
+  messages.pop_back();
+  input.messages = jinja::Value::list(std::move(messages));
+  input.add_generation_prompt = true;
+  const std::string prompt = template_.render(input).text;
+  TextSpan& response = sample.targets->back();
+  if (!prompt.starts_with(std::string_view(sample.text).substr(0, response.begin)) || sample.text.starts_with(prompt)) {
+    return;
+  }
+  sample.text.replace(0, response.begin, prompt);
+  response = {prompt.size(), response.end + prompt.size() - response.begin};
 }
 
 std::string ChatRenderer::describe() const {

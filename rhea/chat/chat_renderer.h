@@ -15,6 +15,8 @@ struct ChatOptions {
   TrainOn train_on;
   std::string chat_template;  // the path of one, or the name of one of the tokenizer's; empty: its default
   std::string chat_date;      // what templates take for today (strftime_now): bits do not depend on the day
+  // The last response follows the whole generation prompt, also a <think> that finished turns lack. For prompts to sample from.
+  bool keeps_generation_prompt = false;
 };
 
 class ChatRenderer {
@@ -31,8 +33,10 @@ class ChatRenderer {
  private:
   RenderedChat render_or_repair(ChatInput& input, std::set<std::string>& warnings) const;
   std::vector<TextSpan> find_targets(const ChatInput& input, const RenderedChat& rendered) const;
+  void complete_generation_prompt(ChatInput input, Sample& sample) const;
 
   TrainOn train_on_;
+  bool keeps_generation_prompt_;
   ChatTemplate template_;
   ChatInput fixed_;  // all but messages and tools
   std::string chat_date_;

@@ -6,6 +6,7 @@
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/column_advice.h"
+#include "rhea/data/sample_formats/record_fields.h"
 
 #include <algorithm>
 
@@ -28,49 +29,6 @@ void claim_field(const JsonView& record, const ChatSchema& schema, std::string_v
       field = *found;
     }
   }
-}
-
-// In a CSV file, a cell holds the text of a JSON array.
-JsonView parsed_cell(const JsonView& cell, JsonParser& parser) {
-  return cell.is_string() && trimmed(cell.string()).starts_with('[') ? parser.parse(cell) : cell;
-}
-
-// Numbers, booleans and objects are written as JSON.
-std::string field_text(const JsonView& record, std::string_view field) {
-  if (field.empty() || !record.has(field)) {
-    return {};
-  }
-  const JsonView value = record[field];
-  return value.is_string() ? std::string(value.string()) : jinja::to_json(to_jinja(value), {});
-}
-
-void append_history(const JsonView& cell, std::vector<jinja::Value>& messages) {
-  JsonParser parser;
-  for (const JsonView& exchange : parsed_cell(cell, parser).items()) {
-    if (exchange.is_object()) {
-      messages.push_back(read_message(exchange));
-      continue;
-    }
-    const std::vector<JsonView> pair = exchange.items();
-    if (pair.size() != 2) {
-      exchange.refuse("expected [prompt, response]");
-    }
-    messages.push_back(make_message("user", pair[0].string()));
-    messages.push_back(make_message("assistant", pair[1].string()));
-  }
-}
-
-bool has_key_text(const std::string& text, std::string_view key) {
-  return text.find(fmt::format("\"{}\":", key)) != std::string::npos || text.find(fmt::format("'{}':", key)) != std::string::npos;
-}
-
-// A list holds messages, as in TRL's conversational prompt/completion datasets.
-void append_turn(const JsonView& field, std::string_view role, const std::string& text, std::vector<jinja::Value>& messages) {
-  JsonParser parser;
-  const bool is_list =
-      field.is_array() || (trimmed(text).starts_with("[{") && has_key_text(text, "role") && has_key_text(text, "content"));
-  const auto added = is_list ? read_messages(parsed_cell(field, parser)) : std::vector{make_message(role, text)};
-  messages.insert(messages.end(), added.begin(), added.end());
 }
 
 std::string cell_defect(std::string_view what, std::string_view text) {
@@ -101,12 +59,28 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, bool 
   for (jinja::Value& message : std::span(chat.messages).subspan(history)) {
     message = with_field(message, "weight", 0);  // responses inside a prompt are context
   }
-  if (reads_prompts && !has_key_text(response, "role")) {
-    chat.messages.push_back(make_message("assistant", response));
-  } else {
+  if (!reads_prompts) {
     append_turn(record[schema.response], "assistant", response, chat.messages);
+  } else if (is_assistant(chat.messages.back())) {
+    return {.defect = "the prompt ends with an assistant message, and prefilled responses are not supported"};
   }
   return chat;
+}
+
+// The answer column wins over a response that the messages end with.
+void append_reference(const JsonView& record, const ChatSchema& schema, std::vector<jinja::Value>& messages) {
+  const std::string reference = field_text(record, schema.response);
+  if (!messages.empty() && is_assistant(messages.back())) {
+    if (reference.empty()) {
+      return;
+    }
+    messages.pop_back();
+  }
+  if (has_key_text(reference, "role")) {
+    append_turn(record[schema.response], "assistant", reference, messages);
+  } else {
+    messages.push_back(make_message("assistant", reference));
+  }
 }
 
 }  // namespace
@@ -142,12 +116,20 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
   claim(schema.system, {columns_.column_of("system")});
   claim(schema.tools, {columns_.column_of("tools")});
   for (const std::string_view name : kMessagesNames) {
-    if (schema.messages.empty() && schema.prompt.empty() && schema.response.empty() && columns_.find(record, name)) {
+    if (schema.messages.empty() && schema.prompt.empty() && (schema.response.empty() || reads_prompts_) &&
+        columns_.find(record, name)) {
       claim(schema.messages, {name});
     }
   }
+  if (reads_prompts_) {
+    claim(schema.response, {"answer"});  // before "solution", which holds the reasoning too
+    claim_field(record, schema, schema.response, kResponseNames);
+  }
   if (!schema.messages.empty()) {
-    return ChatSchema{.messages = schema.messages, .system = schema.system, .tools = schema.tools};
+    return ChatSchema{.messages = schema.messages,
+                      .response = reads_prompts_ ? schema.response : "",
+                      .system = schema.system,
+                      .tools = schema.tools};
   }
   if (columns_.column_of("input") != "input") {
     claim(schema.input, {columns_.column_of("input")});
@@ -182,8 +164,8 @@ ChatRecord ChatRecordReader::read(const JsonView& record) const {
   if (!chat.defect.empty()) {
     return chat;
   }
-  if (reads_prompts_ && !chat.messages.empty() && !is_assistant(chat.messages.back())) {
-    chat.messages.push_back(make_message("assistant", ""));
+  if (reads_prompts_) {
+    append_reference(record, schema, chat.messages);
   }
   if (const std::string_view system = schema.system.empty() ? "" : record.string(schema.system, ""); !system.empty()) {
     chat.messages.insert(chat.messages.begin(), make_message("system", system));

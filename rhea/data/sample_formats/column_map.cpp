@@ -50,6 +50,9 @@ JsonView ColumnMap::require(const JsonView& row, std::string_view name) const {
   if (const auto found = find(row, name)) {
     return *found;
   }
+  if (match_field(row, column_of(name))) {
+    fail("{}: the field \"{}\" is null. Remove such records, or fill them in", row.file(), column_of(name));
+  }
   fail("{}: the record has no field \"{}\"; it has {}{}", row.file(), column_of(name), list_fields(row), advice(row, name));
 }
 

@@ -8,6 +8,7 @@
 #include "rhea/data/readers/record_reader.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/column_advice.h"
+#include "rhea/data/sample_formats/pair_record.h"
 
 #include <algorithm>
 #include <functional>
@@ -113,19 +114,9 @@ std::optional<std::string> find_common_system_prompt(std::span<const SourceFile>
 
 std::optional<std::string> find_common_system_prompt_of_pairs(std::span<const SourceFile> files,
                                                               const std::vector<std::string>& column_map) {
-  const ColumnMap columns(column_map);
-  return common_system_message(files, [&](const JsonView& record) {
-    for (const char* name : {"chosen", "prompt", "messages", "conversations"}) {
-      const auto turns = columns.find(record, name);
-      if (!turns || !turns->is_array()) {
-        continue;
-      }
-      if (const jinja::Value first = read_messages(*turns).front(); !is_assistant(first)) {
-        return system_text(first);
-      }
-    }
-    return std::string();
-  });
+  const ColumnMap columns = pair_columns(column_map);
+  return common_system_message(files,
+                               [&](const JsonView& record) { return system_text(read_pair(record, columns).chats[0][0]); });
 }
 
 }  // namespace rhea

@@ -1,12 +1,8 @@
-// Pairs of chats: the one that ends with a row's field "chosen" is preferred to the one that ends with "rejected".
-//
-// Both fields are texts, messages, or one message. What comes before them is the field "prompt" (a text that the user says, or
-// messages), "messages" or "conversations". A list that begins with the user or the system is the whole chat.
+// Preference pairs: the chats of pair_record.h, rendered by the chat template, or plain texts.
 //
 // As plain text, the fields are concatenated as they are. Without a prompt, it is what the two texts begin with.
 #include "rhea/chat/chat_renderer.h"
-#include "rhea/chat/messages.h"
-#include "rhea/data/sample_formats/column_map.h"
+#include "rhea/data/sample_formats/pair_record.h"
 #include "rhea/data/sample_formats/sample_format.h"
 
 #include <fmt/ranges.h>
@@ -16,54 +12,29 @@
 namespace rhea {
 namespace {
 
-using jinja::Value;
-
-const std::vector<std::string> kPreferenceFields = {"prompt", "messages", "conversations", "chosen", "rejected", "tools"};
-
-// A text is one message of `role`.
-std::vector<Value> read_turns(const JsonView& turns, std::string_view role) {
-  if (turns.is_string()) {
-    return {make_message(role, turns.string())};
-  }
-  return turns.is_object() ? std::vector{read_message(turns)} : read_messages(turns);
+std::string_view text_before_targets(const Sample& sample) {
+  return std::string_view(sample.text).substr(0, sample.targets && !sample.targets->empty() ? sample.targets->front().begin : 0);
 }
 
 class PreferenceFormat : public SampleFormat {
  public:
   PreferenceFormat(const FormatOptions& options, ChatRenderer renderer)
-      : SampleFormat(fmt::format("preference, columns {}, {}", fmt::join(options.column_map, " "), renderer.describe())),
-        columns_(options.column_map, kPreferenceFields),
+      : SampleFormat(fmt::format("preference pairs, columns {}, {}", fmt::join(options.column_map, " "), renderer.describe())),
+        columns_(pair_columns(options.column_map)),
         renderer_(std::move(renderer)) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
-    const std::vector<Value> prompt = prompt_of(row);
-    const auto tools = columns_.find(row, "tools");
-    for (const char* name : {"chosen", "rejected"}) {
-      const JsonView field = columns_.require(row, name);
-      std::vector<Value> messages = read_turns(field, "assistant");
-      if (is_assistant(messages.front())) {
-        if (prompt.empty()) {
-          field.refuse(
-              "there is no prompt before this answer. Add a field \"prompt\", or put the whole chat into \"{}\". For plain texts "
-              "that include the prompt, use dataset.format=preference_text",
-              name);
-        }
-        messages.insert(messages.begin(), prompt.begin(), prompt.end());
-      }
-      samples.push_back(renderer_.render(std::move(messages), tools ? read_tools(*tools) : Value(), row.file()));
+    PairRecord pair = read_pair(row, columns_);
+    Sample chosen = renderer_.render(std::move(pair.chats[0]), pair.tools, row.file());
+    Sample rejected = renderer_.render(std::move(pair.chats[1]), pair.tools, row.file());
+    if (text_before_targets(chosen) != text_before_targets(rejected)) {
+      chosen.warnings.emplace("the chosen and the rejected chat already differ before the response that is scored");
     }
+    chosen.unused_fields = std::move(pair.unused_fields);
+    samples.insert(samples.end(), {std::move(chosen), std::move(rejected)});
   }
 
  private:
-  std::vector<Value> prompt_of(const JsonView& row) const {
-    for (const char* name : {"prompt", "messages", "conversations"}) {
-      if (const auto prompt = columns_.find(row, name)) {
-        return read_turns(*prompt, "user");
-      }
-    }
-    return {};
-  }
-
   ColumnMap columns_;
   ChatRenderer renderer_;
 };

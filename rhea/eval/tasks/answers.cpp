@@ -34,6 +34,20 @@ std::optional<std::string> captured(const Regex& regex, const std::string& text,
   return captures.empty() ? std::nullopt : std::optional<std::string>(trimmed(takes_last ? captures.back() : captures.front()));
 }
 
+// A role has a line, or all of the piece, to itself.
+std::string_view without_role(std::string_view piece) {
+  const std::string_view line = piece.substr(0, piece.find('\n')), role = trimmed(line);
+  const bool is_role = role == "user" || role == "assistant" || role == "model" || role == "thought";
+  return is_role ? piece.substr(line.size()) : piece;
+}
+
+bool has_only_think_tags(std::string_view text) {
+  for (const std::string_view tag : {"<think>", "</think>"}) {
+    text = text.starts_with(tag) ? trimmed(text.substr(tag.size())) : text;
+  }
+  return text.empty();
+}
+
 }  // namespace
 
 // Templates set off each turn by special tokens: "<|im_start|>user\n...<|im_end|>\n<|im_start|>assistant\n". The last piece that
@@ -49,11 +63,7 @@ std::string last_user_message(const Tokenizer& tokenizer, std::span<const std::i
   }
   for (auto piece = pieces.rbegin(); piece != pieces.rend(); ++piece) {
     const std::string decoded = to_valid_text(tokenizer.decode(*piece));
-    std::string_view text = trimmed(decoded);
-    for (const std::string_view role : {"user\n", "assistant", "model", "user"}) {
-      text = text.starts_with(role) ? trimmed(text.substr(role.size())) : text;
-    }
-    if (!text.empty()) {
+    if (const std::string_view text = trimmed(without_role(decoded)); !has_only_think_tags(text)) {
       return std::string(text);
     }
   }

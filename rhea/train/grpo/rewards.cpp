@@ -39,8 +39,9 @@ Reward number_reward() {
   Reward reward = reward_from([pattern](const Rollout& rollout) {
     return last_number(pattern, rollout.response) == last_number(pattern, rollout.reference) ? 1.0 : 0.0;
   });
-  // Of 1/2, 3:45, 1.2E+03 or 1234,5 only the last digits would count.
-  const Regex compound(R"([0-9](?:[/:^]|[eE][+-]?|,(?![0-9]{3}(?![0-9])))[0-9]+[^0-9]*$)");
+  // Of 1/2, 3:45, 1.2E+03, 1234,5, \frac{1}{2}, 2^{10} or 2\pi only the last digits would count.
+  const Regex compound(R"((?:[0-9](?:[/:^]|[eE][+-]?|,(?![0-9]{3}(?![0-9])))[0-9]+)"
+                       R"(|(?:\\[dt]?frac|\\sqrt|\^\{)\S*[0-9]|[0-9] ?\\(?:pi|sqrt))[^0-9]*$)");
   reward.check_reference = [pattern, compound](const std::string& reference) -> std::string {
     if (compound.find(reference, 0)) {
       return "grpo.rewards=number reads only integers and decimals, such as -1,250.5. Rewrite it, or use exact_match";

@@ -208,6 +208,34 @@ TEST_F(FormatsTest, PreferencesAreTwoDocumentsARow) {
   }
 }
 
+TEST_F(FormatsTest, PreferencesHaveTheColumnsOfChats) {
+  EXPECT_EQ(documents_of(R"({"system":"s","question":"a","input":"i","history":[["h","k"]],"chosen":4,"rejected":"c"})",
+                         {.name = "preference", .train_on = TrainOn::kLast}),
+            (Texts{"[S]s.\n[U]h.\n[A]k.\n[U]a\n\ni.\n[A]<4.\n>", "[S]s.\n[U]h.\n[A]k.\n[U]a\n\ni.\n[A]<c.\n>"}));
+  EXPECT_EQ(documents_of(R"({"input":"a","chosen":"[{\"role\":\"assistant\",\"content\":\"b\"}]","rejected":"c"})", kPreference),
+            (Texts{"[U]a.\n[A]<b.\n>", "[U]a.\n[A]<c.\n>"}));
+}
+
+TEST_F(FormatsTest, DoubtfulPreferencesGetAWarning) {
+  ::testing::internal::CaptureStderr();
+  documents_of(R"({"prompt":"x","chosen":[{"role":"user","content":"a"},{"role":"assistant","content":"b"}],)"
+               R"("rejected":[{"role":"user","content":"z"},{"role":"assistant","content":"c"}]})",
+               kPreference);
+  const std::string warning = ::testing::internal::GetCapturedStderr();
+  EXPECT_THAT_SAYS(warning, "differ before the response");
+  EXPECT_THAT_SAYS(warning, "does not see: \"prompt\"");
+}
+
+TEST_F(FormatsTest, ThePromptsReferenceIsTheAnswerColumn) {
+  const std::string user = R"({"role":"user","content":"a"})", response = R"({"role":"assistant","content":"long"})";
+  for (const std::string& row :
+       {std::string(R"({"problem":"a","solution":"long","answer":7})"), R"({"messages":[)" + user + R"(],"answer":"7"})",
+        R"({"messages":[)" + user + "," + response + R"(],"answer":"7"})"}) {
+    EXPECT_EQ(documents_of(row, {.name = "prompt"}), Texts{"[U]a.\n[A]<7.\n>"}) << row;
+  }
+  EXPECT_SAYS(documents_of(R"({"prompt":[)" + user + "," + response + R"(],"answer":"7"})", {.name = "prompt"}), "prefilled");
+}
+
 TEST_F(FormatsTest, WrongRowsAreNamedWithTheirPlace) {
   const std::string place = (folder_ / "rows.jsonl").string() + ":2: ";
   const FormatOptions instruct{.name = "instruct"};

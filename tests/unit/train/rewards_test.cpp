@@ -32,6 +32,18 @@ TEST(Rewards, NumberComparesTheLastNumbersByValue) {
   }
 }
 
+TEST(Rewards, NumberRejectsReferencesThatItWouldMisread) {
+  GrpoSection config;
+  config.rewards = {"number"};
+  const Reward reward = build_reward(config);
+  for (const char* reference : {"1/2", R"(\frac{1}{2})", R"($-\dfrac34$)", R"(3\sqrt{2})", "2^{10}", R"(2\pi)"}) {
+    EXPECT_NE(reward.check_reference(reference), "") << reference;
+  }
+  for (const char* reference : {R"(\boxed{7})", R"(\frac{1}{2} = 0.5)", R"(90^\circ)", "1,250"}) {
+    EXPECT_EQ(reward.check_reference(reference), "") << reference;
+  }
+}
+
 TEST(Rewards, JsonNeedsAnObjectOrArrayAndNothingElse) {
   EXPECT_EQ(builtin_reward("json", R"({"a": [1, null]})"), 1);
   EXPECT_EQ(builtin_reward("json", "[]"), 1);
