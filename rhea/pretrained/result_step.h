@@ -8,6 +8,7 @@
 namespace rhea {
 
 inline constexpr const char* kResultName = "result.json";
+inline constexpr const char* kBaseAdapterName = "base_adapter";  // the copy of another run's adapter that this one started from
 
 // To be written last, when all files of the result are there.
 void write_result_step(const std::filesystem::path& run, std::int64_t step, bool has_merged_model = false);

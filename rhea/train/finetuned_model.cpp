@@ -1,5 +1,6 @@
 #include "rhea/train/finetuned_model.h"
 
+#include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
@@ -33,6 +34,18 @@ void write_gguf_adapter(const std::filesystem::path& path, const Model& model, c
   }
 }
 
+void warn_of_dependent_adapters(const FinetuneConfig& config, std::int64_t step) {
+  const std::filesystem::path folder = config.job.dump_folder;
+  const std::int64_t before = read_result_step(folder).value_or(step);
+  const std::filesystem::path checkpoint = folder / config.checkpoint.folder / step_folder_name(before);
+  if (before != step && config.adapter.kind == "none" && std::filesystem::exists(keep_marker(checkpoint))) {
+    log_warning(
+        "another run started from the model/ that is being replaced. Rhea keeps opening it with {0}, but PEFT would apply its "
+        "adapter to the new weights. To restore that base: rhea export {0} FOLDER",
+        checkpoint.string());
+  }
+}
+
 // A full fine-tune keeps fp32: bf16 would round most of its small updates away.
 at::ScalarType result_dtype(const FinetuneConfig& config, const Model& model) {
   const std::string& name = config.result.dtype;
@@ -57,7 +70,8 @@ void make_trainable(Model& model, const LoraConfig& config, std::uint64_t seed) 
     if (config.kind == "dora" && std::ranges::any_of(model.linears(), is_plain)) {
       fail_usage("adapter.kind=dora: the model has a LoRA adapter already. Merge it first with rhea export");
     }
-    log_info("the model has an adapter already, which is trained further: of [adapter], only dropout has an effect");
+    log_info("the model has a {} adapter already, which is trained further: of [adapter], only dropout has an effect",
+             std::ranges::any_of(model.linears(), is_plain) ? "LoRA" : "DoRA");
     if (config.rank != LoraConfig().rank || config.alpha != LoraConfig().alpha || !config.targets.empty()) {
       log_warning("the existing adapter keeps its rank, alpha and targets. To apply yours, merge it first with rhea export");
     }
@@ -89,6 +103,7 @@ void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained
   const bool has_model = std::filesystem::exists(folder / "model");
   const bool writes_model = !has_adapter || config.result.merged_model || (has_model && wrote_merged_model(folder));
   if (writes_model) {
+    warn_of_dependent_adapters(config, step);
     const at::ScalarType dtype = result_dtype(config, model);
     merge_lora(model, dtype);
     save_pretrained(folder / "model", model, tuned, dtype);

@@ -54,6 +54,7 @@ class RunFolder {
   ~RunFolder();  // leaves no trace of a run that never began
 
   const StartingPoint& start() const { return start_; }
+  bool is_writer() const;  // rank 0
   // Looks for it again, on all ranks together. Other processes may write into checkpoint.folder too, and delete old checkpoints.
   void look_again();
 

@@ -93,11 +93,32 @@ def a_full_finetune_keeps_the_base_checkpoint(folder):
     root = prepare(folder)
     finetune(root, "adapter.kind=none", f"job.dump_folder={root}/full")
     finetune(root, f"model.path={root}/full")
+    rhea("resume", root / "run", "training.steps=5")
+    named = json.loads((root / "run/adapter/adapter_config.json").read_text())["base_model_name_or_path"]
+    require(named.endswith("full/model"), f"PEFT cannot open {named}")
     before = exported(root, root / "run")
-    rhea("resume", root / "full", "training.steps=10")
+    require("PEFT would apply" in rhea("resume", root / "full", "training.steps=10").stderr, "no warning about the adapter")
     require(same_weights(before, exported(root, root / "run")), "the adapter moved to newer base weights")
     rhea("resume", root / "full", "result.dtype=float16")
     require(load_file(root / "full/model/model.safetensors")["model.norm.weight"].dtype == np.float16, "result.dtype is ignored")
+
+
+def runs_survive_further_training_of_their_starting_adapter(folder):
+    root = prepare(folder)
+    finetune(root)
+
+    def child(kind, name, *overrides, **options):
+        return finetune(root, f"model.path={root}/run", f"adapter.kind={kind}", f"job.dump_folder={root}/{name}", *overrides, **options)
+
+    require_error(child("dora", "failed", check=False), "LoRA adapter already")
+    require(not (root / "failed").exists(), "a run that never began left files")
+    for kind in "lora", "none":
+        child(kind, f"{kind}-whole", "lr_scheduler.total_steps=6", "training.steps=6")
+        child(kind, kind, "lr_scheduler.total_steps=6")
+    rhea("resume", root / "run", "training.steps=8")
+    for kind in "lora", "none":
+        rhea("resume", root / kind, "training.steps=6")
+        require(same_weights(exported(root, root / kind), exported(root, root / f"{kind}-whole")), f"{kind}: other weights")
 
 
 def a_hub_base_is_pinned_to_its_commit(folder):
@@ -223,6 +244,7 @@ if __name__ == "__main__":
         an_adapter_rejects_a_changed_base,
         a_pretraining_run_keeps_the_base_checkpoint,
         a_full_finetune_keeps_the_base_checkpoint,
+        runs_survive_further_training_of_their_starting_adapter,
         a_hub_base_is_pinned_to_its_commit,
         a_full_finetune_exports_its_master_weights,
         a_finished_run_keeps_its_record,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include "rhea/checkpoint/index.h"
 #include "rhea/checkpoint/step_folders.h"
+#include "rhea/checkpoint/write_folder.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -37,6 +38,24 @@ void keep_base_checkpoint(const fs::path& base, const std::string& run) {
   }
 }
 
+// Another run replaces its adapter when it trains further, so this one starts from a copy. Returns the name to pin.
+std::string keep_base_adapter(const fs::path& adapter, const fs::path& run, bool writes) {
+  if (!fs::exists(adapter / "adapter_config.json") || !fs::exists(adapter.parent_path() / kResultName)) {
+    return adapter.string();
+  }
+  const fs::path copy = fs::weakly_canonical(run) / kBaseAdapterName;
+  if (writes) {
+    write_folder(copy, [&](const fs::path& folder) {
+      for (const std::string& name : names_in(adapter)) {
+        if (fs::is_regular_file(adapter / name)) {
+          write_file(folder / name, read_file(adapter / name));
+        }
+      }
+    });
+  }
+  return copy.string();
+}
+
 // Returns what the checkpoint recorded. For one without rhea.json, fingerprints the earlier model.path if that is still there.
 Provenance recorded_provenance(const fs::path& checkpoint, const std::string& model_path) {
   if (auto provenance = read_provenance(checkpoint)) {
@@ -65,6 +84,16 @@ Pretrained open_new_base(const fs::path& name) {
   return is_finetune ? open_finetune_run(name, /*as_base=*/true) : open_pretrained(name.string());
 }
 
+// A resumed run opens the checkpoint that it pinned. Its adapter should still name the model/ that PEFT can open.
+void restore_portable_name(Pretrained& base, const fs::path& name) {
+  if (!fs::exists(fs::path(base.base) / kIndexName) || !fs::exists(name / "model")) {
+    return;
+  }
+  if (const Pretrained now = open_new_base(name); now.pinned_base == base.pinned_base) {
+    base.base = now.base;
+  }
+}
+
 void require_same_data(const FinetuneConfig& config, const Provenance& recorded, const Provenance& now) {
   const bool restarts_data = std::ranges::count(config.checkpoint.exclude_from_loading, "data") > 0;
   if (!restarts_data && !recorded.data_fingerprint.empty() && recorded.data_fingerprint != now.data_fingerprint) {
@@ -75,10 +104,10 @@ void require_same_data(const FinetuneConfig& config, const Provenance& recorded,
   }
 }
 
-void log_learning_rate(const FinetuneConfig& config) {
+void log_learning_rate(const FinetuneConfig& config, const Pretrained& base) {
   constexpr double kHighForAllWeights = 1e-4;
   const bool is_full = config.adapter.kind == "none";
-  const char* adapter = config.adapter.kind == "dora" ? "DoRA" : "LoRA";
+  const char* adapter = !base.adapter.empty() ? "adapter" : config.adapter.kind == "dora" ? "DoRA" : "LoRA";
   log_info("{} fine-tuning with optimizer.lr = {}", is_full ? "full" : adapter, config.optimizer.lr);
   if (is_full && config.optimizer.name != "SGD" && config.optimizer.lr >= kHighForAllWeights) {
     log_warning("this learning rate suits LoRA, but full fine-tuning may forget what the model knew: 5e-6 to 5e-5 is usual");
@@ -91,6 +120,7 @@ Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder
   const auto& checkpoints = folder.start().checkpoints;
   Pretrained base =
       checkpoints.empty() ? open_new_base(config.model.path) : open_starting_model(checkpoints.front(), config.model.path);
+  restore_portable_name(base, config.model.path);
   require_input_survives(config, "the base of model.path", base.pinned_base);
   if (config.model.quantize != "none") {
     request_quantization(base, config.model.quantize);
@@ -113,6 +143,9 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
   provenance.quantization = config.adapter.kind == "none" ? "" : base.quantization;
   if (folder.start().checkpoints.empty()) {
     provenance.trained_tokens = choose_trained_tokens(config.adapter, base, dataset, tokenizer);
+    if (!base.adapter.empty()) {
+      provenance.pinned_base = keep_base_adapter(provenance.pinned_base, config.job.dump_folder, folder.is_writer());
+    }
   } else {
     const fs::path& checkpoint = folder.start().checkpoints.front();
     const Provenance recorded = recorded_provenance(checkpoint, provenance.base);
@@ -123,7 +156,7 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
     provenance.trained_tokens = recorded.trained_tokens;
   }
   keep_base_checkpoint(provenance.pinned_base, config.job.dump_folder);
-  log_learning_rate(config);
+  log_learning_rate(config, base);
   warn_of_prompt_template(config.dataset);
   return provenance;
 }

@@ -12,7 +12,8 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::array kFinetuneResults = {
-    "adapter", "adapter.gguf", "model", kResultName, "eval/results.json", "eval/examples.jsonl", "eval/history.jsonl"};
+    "adapter",       "adapter.gguf", "model", kResultName, "eval/results.json", "eval/examples.jsonl", "eval/history.jsonl",
+    kBaseAdapterName};
 
 void require_free_result_paths(const fs::path& folder) {
   if (fs::exists(folder / "config.json") || fs::exists(folder / "adapter_config.json")) {
