@@ -34,7 +34,8 @@ Pipe open_pipe() {
   return {.reader = Descriptor(ends[0]), .writer = Descriptor(ends[1])};
 }
 
-int spawn_shell(std::string command, const Descriptor& input, const Descriptor& output) {
+// group 0: the shell leads a new process group.
+int spawn_shell(std::string command, const Descriptor& input, const Descriptor& output, int group) {
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);
   posix_spawn_file_actions_adddup2(&files, input.get(), STDIN_FILENO);
@@ -44,6 +45,7 @@ int spawn_shell(std::string command, const Descriptor& input, const Descriptor& 
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
   posix_spawnattr_setsigmask(&attributes, &no_signals);
+  posix_spawnattr_setpgroup(&attributes, group);
   posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK);
   std::string shell = "/bin/sh", flag = "-c";
   const std::array<char*, 4> arguments = {shell.data(), flag.data(), command.data(), nullptr};
@@ -69,7 +71,10 @@ RewardProgram::RewardProgram(std::string command, double timeout_seconds)
     : command_(std::move(command)), timeout_seconds_(timeout_seconds) {
   survive_broken_connections();
   Pipe requests = open_pipe(), answers = open_pipe();
-  process_ = spawn_shell(command_, requests.reader, answers.writer);
+  process_ = spawn_shell(command_, requests.reader, answers.writer, /*group=*/0);
+  Pipe lifeline = open_pipe();
+  watchdog_ = spawn_shell("trap '' HUP INT TERM; read -r line; kill -s KILL 0", lifeline.reader, lifeline.reader, process_);
+  lifeline_ = std::move(lifeline.writer);
   input_ = std::move(requests.writer);
   output_ = std::move(answers.reader);
   fcntl(input_.get(), F_SETFL, O_NONBLOCK);
@@ -80,6 +85,7 @@ RewardProgram::~RewardProgram() {
   std::ignore = wait_for_exit();
   kill(-process_, SIGKILL);
   waitpid(process_, nullptr, 0);
+  waitpid(watchdog_, nullptr, 0);
 }
 
 std::vector<double> RewardProgram::score(std::span<const Rollout> rollouts) {

@@ -39,6 +39,9 @@ class RewardProgram {
   double timeout_seconds_;
   int process_ = -1;
   Descriptor input_, output_;  // of the program
+  // A shell in the program's group, which kills the group when lifeline_ closes: no destructor runs after SIGKILL.
+  int watchdog_ = -1;
+  Descriptor lifeline_;
 };
 
 }  // namespace rhea
