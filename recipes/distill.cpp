@@ -50,7 +50,7 @@ void distill(DistillConfig config) {
   run.checkpointer.add_file(kProvenanceName, provenance_json(plan));
   pin_teacher(teacher_source, folder, run.checkpointer);
   run.objective = distillation_objective(config.distill, *teacher);
-  run.evaluator = build_evaluator(config, base, run, teacher.get());  // held-out scores, best checkpoint, early stopping
+  run.evaluator = build_evaluator(config, base, run, {.teacher = teacher.get()});  // held-out scores, best checkpoint
 
   while (should_continue_training(progress, budget)) {
     const auto batches = begin_step(run, schedule);

@@ -7,6 +7,7 @@
 // preference pairs. With --nproc N, each rank runs a share of the examples.
 
 #include <rhea/config/parse.h>
+#include <rhea/core/error.h>
 #include <rhea/core/log.h>
 #include <rhea/distributed/world.h>
 #include <rhea/eval/scores/results.h>
@@ -33,7 +34,7 @@ void evaluate(const EvalConfig& config) {
     auto outcomes = run_task(*model, *tokenizer, task, world.group(),
                              {.batch_size = config.eval.batch_size, .title = name, .teacher = teacher.get()});
     if (!outcomes) {
-      return;  // stopped by a signal
+      fail("the evaluation of {} was interrupted", name);
     }
     results.add(name, task, std::move(*outcomes));
   }

@@ -7,13 +7,14 @@
 
 #include <rhea/recipe.h>
 #include <rhea/train/grpo/policy_gradients.h>
+#include <rhea/train/grpo/reward_evaluator.h>
 #include <rhea/train/grpo/rollout_steps.h>
 
 using namespace rhea;
 
 namespace {
 
-void grpo(GrpoConfig config) {
+void grpo(const GrpoConfig& config) {
   install_stop_signals();
   // For your own: reward_from([](const Rollout& rollout) { return rollout.response == rollout.reference ? 1.0 : 0.0; })
   const Reward reward = build_reward(config.grpo);
@@ -30,14 +31,11 @@ void grpo(GrpoConfig config) {
   const Provenance plan = plan_finetune(config, folder, base, dataset, *tokenizer);
   const auto loader = build_dataloader(config, dataset, *tokenizer, batch_dim);
   const auto validation = build_validation_loader(config, dataset, *tokenizer, batch_dim);
-  const bool has_references = check_references(*loader, reward, *tokenizer, base);
-  if (validation) {
-    check_references(*validation, reward, *tokenizer, base);
-  }
+  check_references(*loader, reward, *tokenizer, base);
+  const bool has_references = validation && check_references(*validation, reward, *tokenizer, base);
 
   const auto model = build_model(base, config.training.seq_len);
   require_embeddings(dataset, *tokenizer, *model);
-  config.extra_weight_bytes = reference_model_bytes(config, *model);  // for the memory plan
   auto [precision, layout] = prepare_model(*model, config, world, mesh, base, plan);
   const auto reference = load_reference_model(config.grpo, base, plan, *model);  // null without a KL penalty
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
@@ -49,7 +47,7 @@ void grpo(GrpoConfig config) {
   const TrainingState state{*model, *optimizer, progress, *loader, precision, guard.get(), fingerprint(*model)};
   RunContext run(folder, {config, world, layout, *tokenizer, state, budget, validation.get()});
   run.checkpointer.add_file(kProvenanceName, provenance_json(plan));
-  run.evaluator = has_references ? build_evaluator(config, base, run) : nullptr;
+  run.evaluator = build_reward_evaluator(config, base, run, reward, has_references);
   const RolloutOptions sampling = rollout_options(config.grpo, base, run);
   run.objective = held_out_reward(run, sampling, reward);  // for validation
   RolloutLog rollout_log(config.grpo, run);

@@ -45,18 +45,15 @@ Score paired_difference(const Evaluation& baseline, const Evaluation& model) {
   return difference;
 }
 
-// Uses the tests of rhea eval: the exact sign test for scores of 0 and 1, else the paired t-test.
-bool is_within_noise(const Evaluation& baseline, const Evaluation& model, const Score& difference) {
-  std::int64_t wins = 0, losses = 0;
+bool differ_by_noise(const Evaluation& baseline, const Evaluation& model) {
+  std::vector<double> differences;
+  bool is_binary = true;
   for (std::size_t i = 0; i < model.examples.size(); ++i) {
     const double before = *baseline.examples[i].outputs.back().score, after = *model.examples[i].outputs.back().score;
-    if ((before != 0 && before != 1) || (after != 0 && after != 1)) {
-      return std::abs(*difference.value) <= t_quantile(model.examples.size() - 1) * *difference.standard_error;
-    }
-    wins += after > before ? 1 : 0;
-    losses += after < before ? 1 : 0;
+    differences.push_back(after - before);
+    is_binary = is_binary && is_binary_score(before) && is_binary_score(after);
   }
-  return sign_test(wins, losses) >= 0.05;
+  return is_within_noise(differences, is_binary, *primary_score(baseline)->value);
 }
 
 }  // namespace
@@ -76,7 +73,7 @@ std::vector<Comparison> compare_runs(std::span<const Run> runs) {
       continue;
     }
     const Score difference = paired_difference(*runs[*baseline].evaluation, evaluation);
-    const bool within_noise = is_within_noise(*runs[*baseline].evaluation, evaluation, difference);
+    const bool within_noise = differ_by_noise(*runs[*baseline].evaluation, evaluation);
     comparisons.push_back({.baseline = *baseline, .model = i, .difference = difference, .within_noise = within_noise});
   }
   return comparisons;

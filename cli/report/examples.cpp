@@ -45,7 +45,9 @@ std::vector<const Example*> worst_first(const std::vector<Example>& examples) {
     sorted.push_back(&example);
   }
   std::ranges::stable_sort(sorted, {}, [](const Example* example) {
-    return std::pair(outcome_of(*example), -example->outputs.back().loss.value_or(0));
+    const auto& last = example->outputs.back();
+    const double reward = last.text && !last.correct ? last.score.value_or(0) : 0;  // only rewarded responses are ungraded
+    return std::tuple(outcome_of(*example), reward, -last.loss.value_or(0));
   });
   return sorted;
 }

@@ -14,7 +14,6 @@
 #include <rhea/train/build.h>
 #include <rhea/train/distillation/teacher.h>
 #include <rhea/train/finetuned_model.h>
-#include <rhea/train/grpo/policy_gradients.h>
 #include <rhea/train/memory/layout_plans.h>
 #include <rhea/train/memory/memory_check.h>
 #include <rhea/train/memory/memory_plan.h>
@@ -144,9 +143,6 @@ void validate(FinetuneConfig& config, const Plan& plan) {
   Pretrained source{.name = config.model.path};
   source.args = read_model_args(config.model.path);
   const auto model = build_model(source, config.training.seq_len);
-  if (const auto* grpo = dynamic_cast<const GrpoConfig*>(&config)) {
-    config.extra_weight_bytes = reference_model_bytes(*grpo, *model);
-  }
   const at::Device device = planned_device(config, plan);
   const MixedPrecision precision(resolve_precision(config.training.mixed_precision_param, device), *model, at::kMeta);
   fmt::print("model       {}: {} parameters\n", config.model.path, with_thousands(model->num_parameters()));
@@ -168,6 +164,7 @@ void validate(FinetuneConfig& config, const Plan& plan) {
   print_ranks(config, *trainable, plan.place(device), [&](const TrainConfig& candidate) {
     const auto& finetune = dynamic_cast<const FinetuneConfig&>(candidate);
     finetune.check_recipe();
+    check_dropout_layout(finetune);
     check_adapter_layout(*trainable, finetune);
     return plan_finetuning(finetune, *model, ranks, device).peak;
   });

@@ -81,8 +81,9 @@ void EvaluatorConfig::declare(KeyTable& keys) {
   declare_keys(keys);
   keys.add("freq", &freq, "also evaluate every this many steps; 0: never", at_least(0));
   keys.add("metric", &metric,
-           "the metric for keep_best and patience; auto: accuracy for labels, reward_accuracy in dpo, kl in distill, else loss",
-           one_of({"auto", "loss", "accuracy", "exact_match", "token_f1", "reward_accuracy", "kl"}));
+           "the metric for keep_best and patience; auto: accuracy for labels, reward_accuracy in dpo, kl in distill, "
+           "reward in grpo, else loss",
+           one_of({"auto", "loss", "accuracy", "exact_match", "token_f1", "reward_accuracy", "kl", "reward"}));
   keys.add("keep_best", &keep_best, "keep the weights of the best evaluation in best/, and write the results from them");
   keys.add(
       "patience", &patience,

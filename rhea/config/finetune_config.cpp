@@ -141,12 +141,19 @@ void check(const FinetuneConfig& config) {
   check_plan(config);
 }
 
+void check_dropout_layout(const FinetuneConfig& config) {
+  if (config.adapter.dropout > 0 && config.parallelism.model_parallel_size() > 1) {
+    fail_usage("adapter.dropout cannot be used with tensor, pipeline or context parallelism: set it to 0");
+  }
+}
+
 void check_plan(const FinetuneConfig& config) {
   if (config.model.path.empty()) {
     fail_usage("model.path is not set: name the model to start from (model.path=HuggingFaceTB/SmolLM2-135M-Instruct)");
   }
   check_training(config, /*has_tokenizer=*/true);
   config.check_recipe();
+  check_dropout_layout(config);
   check(config.eval, config);
   if (config.metrics.final_sample_tokens > 0) {
     fail_usage("metrics.final_sample_tokens is for pretrain; here, result.answers shows what the model says");

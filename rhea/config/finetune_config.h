@@ -38,6 +38,13 @@ struct ResultConfig {
   void declare(KeyTable& keys);
 };
 
+// When a recipe needs a model unsharded on every rank. For the memory plan.
+struct UnshardedModels {
+  enum class Reference : std::uint8_t { kNone, kBeforeTraining, kInEveryStep };
+  Reference reference = Reference::kNone;  // the frozen starting model
+  bool generates = false;                  // with the trained model, in every step
+};
+
 struct FinetuneConfig : TrainConfig {
   BaseModelConfig model;
   LoraConfig adapter;
@@ -52,6 +59,7 @@ struct FinetuneConfig : TrainConfig {
   std::string result_name() const override { return adapter.kind == "none" || result.merged_model ? "model" : "adapter"; }
   // The part of check() that differs between the recipes of finetune_recipes.h. Throws UsageError.
   virtual void check_recipe() const { refuse_pairs(dataset); }
+  virtual UnshardedModels unsharded_models() const { return {}; }
 };
 
 // Lowers the default of optimizer.lr for adapter.kind=none, where LoRA's rate would ruin the model. parse_config() calls it.
@@ -71,5 +79,7 @@ bool configures_finetuning(const std::filesystem::path& config);
 void check(const FinetuneConfig& config);
 // The same, but dataset.path may be empty: for planning a run.
 void check_plan(const FinetuneConfig& config);
+// The part of it that rejects adapter.dropout under model parallelism.
+void check_dropout_layout(const FinetuneConfig& config);
 
 }  // namespace rhea

@@ -7,6 +7,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <numbers>
+#include <numeric>
+#include <span>
 
 namespace rhea {
 
@@ -26,6 +28,32 @@ inline double t_quantile(std::size_t degrees) {
   constexpr std::array kFirst = {12.706, 4.303, 3.182, 2.776};
   const auto n = static_cast<double>(degrees);
   return degrees <= kFirst.size() ? kFirst.at(degrees - 1) : 1.96 + 2.37 / n + 3.4 / (n * n);
+}
+
+// Wrong, right, or 0.5 for a tie.
+inline bool is_binary_score(double score) {
+  return score == 0 || score == 0.5 || score == 1;
+}
+
+// Returns whether p >= 0.05, two-sided: by the exact sign test for binary scores, else by the paired t-test. `differences` has
+// one value per example, and `baseline` is the metric's value.
+inline bool is_within_noise(std::span<const double> differences, bool is_binary, double baseline) {
+  if (is_binary) {
+    constexpr double kChanged = 0.25;
+    return sign_test(std::ranges::count_if(differences, [](double each) { return each > kChanged; }),
+                     std::ranges::count_if(differences, [](double each) { return each < -kChanged; })) >= 0.05;
+  }
+  if (differences.size() < 2) {
+    return true;
+  }
+  const auto count = static_cast<double>(differences.size());
+  const double mean = std::reduce(differences.begin(), differences.end()) / count;
+  double squares = 0;
+  for (const double each : differences) {
+    squares += (each - mean) * (each - mean);
+  }
+  const double rounding = 1e-5 * std::abs(baseline);  // equal models may differ by their summation order
+  return !(std::abs(mean) > rounding + (t_quantile(differences.size() - 1) * std::sqrt(squares / (count - 1) / count)));
 }
 
 }  // namespace rhea

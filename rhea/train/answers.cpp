@@ -19,6 +19,7 @@
 #include <cstdio>
 #include <optional>
 #include "rhea/chat/terminal_text.h"
+#include "rhea/train/mixed_precision.h"
 
 namespace rhea {
 namespace {
@@ -98,8 +99,10 @@ std::string question_of(const Tokenizer& tokenizer, std::span<const std::int32_t
 
 std::unique_ptr<Model> load_untuned(const Pretrained& base, const Model& tuned) {
   const bool has_adapter = std::ranges::any_of(tuned.linears(), [](const Linear& linear) { return linear.addition != nullptr; });
-  return has_adapter ? load_model_sharing(base, tuned)
-                     : load_model(base, tuned.compute_dtype(), tuned.device(), tuned.shape().max_seq_len);
+  auto untuned = has_adapter ? load_model_sharing(base, tuned)
+                             : load_model(base, tuned.compute_dtype(), tuned.device(), tuned.shape().max_seq_len);
+  match_int16_matmuls(*untuned, tuned);
+  return untuned;
 }
 
 void print_answers(const ResultConfig& config, Model& model, const Pretrained& base, const Tokenizer& tokenizer,

@@ -92,4 +92,11 @@ bool uses_int16_matmuls(const Model& model) {
   return std::ranges::any_of(model.parameters(), [](const Parameter& parameter) { return parameter.weight().int16_matmuls; });
 }
 
+void match_int16_matmuls(Model& frozen, const Model& trained) {
+  const bool uses_int16 = uses_int16_matmuls(trained);
+  for (Parameter& parameter : frozen.parameters()) {
+    parameter.int16_matmuls = uses_int16;
+  }
+}
+
 }  // namespace rhea

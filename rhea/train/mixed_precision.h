@@ -49,4 +49,7 @@ std::string_view resolve_precision(std::string_view name, at::Device device);
 // Returns whether a frozen weight of the model is multiplied in int16.
 bool uses_int16_matmuls(const Model& model);
 
+// Makes a frozen model round as `trained` does, so that the two can be compared.
+void match_int16_matmuls(Model& frozen, const Model& trained);
+
 }  // namespace rhea

@@ -16,6 +16,7 @@
 #include "rhea/tokenizers/tokenizer.h"
 #include "rhea/train/build.h"
 #include "rhea/train/memory/device_memory.h"
+#include "rhea/train/memory/finetune_plan.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/step.h"
 #include "rhea/train/tokenizer_files.h"
@@ -45,12 +46,10 @@ std::string describe_flops_per_second(double rate) {
 }
 
 MemoryPlan plan_run_memory(const TrainConfig& config, const Model& model, const World& world) {
-  MemoryPlan plan = plan_memory(model, memory_plan_options(config, model, world.size(), world.device()));
   if (const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config)) {
-    plan.weights += finetune->extra_weight_bytes;
-    plan.peak += finetune->extra_weight_bytes;
+    return plan_from_trainable(*finetune, model, world.size(), world.device());
   }
-  return plan;
+  return plan_memory(model, memory_plan_options(config, model, world.size(), world.device()));
 }
 
 LoggerOptions logger_options(const TrainConfig& config, const World& world, std::optional<std::int64_t> resumed_step) {

@@ -14,6 +14,7 @@ import time
 from program import BIN, LONG, logged_step, losses, metrics, require, rhea, run_tests, tensors, wait_until_step
 from tiny_base import exported, make_base, prepare, require_error, settings
 
+WITHOUT_BF16 = {"ATEN_CPU_CAPABILITY": "avx2", "MKL_ENABLE_INSTRUCTIONS": "AVX2", "ONEDNN_MAX_CPU_ISA": "AVX2"}
 SPLITS = {
     "whole": "training.local_batch_size=4",
     "microbatches": "training.local_batch_size=1",
@@ -156,7 +157,8 @@ def runs_learn_and_open_in_other_commands(folder):
         before, after = (model["metrics"][metric]["value"] for model in results["models"])
         require(results["primary"] == metric and (after == 1 if recipe == "dpo" else after < 0.8 * before), f"{results}")
         history = [json.loads(line) for line in (run / "eval/history.jsonl").read_text().splitlines()]
-        best = (max if recipe == "dpo" else min)(history, key=lambda entry: entry["metrics"][metric]["value"])
+        order = [metric, "reward_margin"] if recipe == "dpo" else [metric]
+        best = (max if recipe == "dpo" else min)(history, key=lambda entry: [entry["metrics"][x]["value"] for x in order])
         require(results["step"] == best["step"], f"the result is from step {results['step']}: {history}")
         require(f"validation_mean_{metric}" in metrics(run)[-1], "validation uses another objective")
         rhea("report", run, "--output", run / "report.html")
@@ -212,6 +214,35 @@ def the_memory_plan_includes_the_teacher(folder):
     plan = rhea("validate", *options, "--memory", "8").stdout
     require("weights 3.58" in plan, f"2 layers of 3 x 32 x 10^7 16-bit weights take 3.58 GiB:\n{plan}")
     require_error(rhea("validate", *options, "--memory", "2", check=False), "this run needs")
+
+
+def the_memory_plan_includes_unsharded_models(folder):
+    """80 layers of 3 x 32 x 10^6 16-bit weights take 14.3 GiB, of which a rank's shard is a 64th."""
+    set_up(folder)
+    config = json.loads(pathlib.Path(f"{folder}/base/config.json").read_text())
+    pathlib.Path(f"{folder}/base/config.json").write_text(json.dumps(config | {"intermediate_size": 10**6, "num_hidden_layers": 80}))
+
+    def peak(recipe, *overrides):
+        layout = ["--world=64", "--memory=999", "parallelism.data_parallel_shard_degree=64", "parallelism.frozen_weights=shard"]
+        small = ["training.seq_len=8", "training.global_batch_size=64", "validation.enable=false", "adapter.targets=q_proj"]
+        plan = rhea("validate", f"job.recipe={recipe}", f"model.path={folder}/base", *layout, *small, *overrides).stdout
+        return float(re.search(r"([\d.]+) GiB at most", plan)[1])
+
+    require(peak("dpo", "dpo.loss=simpo") < 7 and peak("dpo") > 14.3, "DPO's reference is not planned")
+    sampling = "grpo.max_new_tokens=4"
+    require(peak("grpo", sampling) > 14.3 and peak("grpo", sampling, "grpo.beta=0.1") > 28.6, "GRPO's models are not planned")
+
+
+def int16_references_round_as_the_policy_does(folder):
+    """Before the first update, the policy is its reference."""
+    set_up(folder)
+    for kind in "lora", "none":
+        train("dpo", folder, kind, f"adapter.kind={kind}", "training.mixed_precision_param=auto", "training.steps=1",
+              "adapter.train_tokens=none", "optimizer.lr=1e-30", env=WITHOUT_BF16)
+        margin = json.loads(pathlib.Path(folder, kind, "eval/results.json").read_text())["models"][1]["metrics"]["reward_margin"]
+        require(abs(margin["value"]) < 1e-5, f"{kind}: {margin}")
+    margin = metrics(f"{folder}/none")[0]["train_reward_margin"]
+    require(abs(margin) < 1e-5, f"the reference of a full fine-tune rounds to int16: {margin}")
 
 
 def wrong_use_is_rejected(folder):
@@ -290,6 +321,8 @@ if __name__ == "__main__":
             a_common_system_prompt_is_kept,
             any_model_can_teach,
             the_memory_plan_includes_the_teacher,
+            the_memory_plan_includes_unsharded_models,
+            int16_references_round_as_the_policy_does,
             wrong_use_is_rejected,
             killed_runs_end_with_the_same_weights,
         ],

@@ -43,7 +43,7 @@ def check_statistics(results, examples, metric):
         require(np.allclose([own["value"], own["stderr"]], [column.mean(), stats.sem(column)]), f"{metric}: {own}")
     paired = next(entry for entry in results["comparisons"] if entry["metric"] == metric)
     change = scores[:, 1] - scores[:, 0]
-    if metric == "token_f1":
+    if not np.isin(scores, (0, 0.5, 1)).all():
         p = stats.ttest_rel(scores[:, 1], scores[:, 0]).pvalue
     else:
         p = stats.binomtest(int((change > 0).sum()), int((change != 0).sum())).pvalue if change.any() else 1
@@ -152,6 +152,19 @@ def common_layouts_are_read(folder):
     require("too optimistic" in log and "different labels" in log and results_in(f"{folder}/out")[0]["task"] == "labels", log)
 
 
+def each_run_gets_its_own_prompts(folder):
+    prepare(folder)
+    data = f"dataset.path={write_labels(f'{folder}/labels.csv', count=12)}"
+    for name in "QF":
+        template = f"dataset.prompt_template={name}: {{{{ question }}}} "
+        finetune(folder, data, "dataset.format=instruct", template, "dataset.column_map=output=answer", f"job.dump_folder={folder}/{name}")
+    scores = [
+        {model["name"]: model["metrics"]["loss"]["value"] for model in evaluate(folder, *order, data)[0]["models"]}
+        for order in ([f"{folder}/Q", f"{folder}/F"], [f"{folder}/F", f"{folder}/Q"])
+    ]
+    require(scores[0] == scores[1], f"the scores depend on the order of the models: {scores}")
+
+
 def bad_input_is_rejected(folder):
     prepare(folder)
     base, chats = f"{folder}/base", f"dataset.path={folder}/chats.jsonl"
@@ -169,6 +182,7 @@ def bad_input_is_rejected(folder):
         ([base, quiz, "task.prompt={{ q }}", "task.answer={{ answer }}"], 'the record has "question"'),
         ([base, quiz, "task.prompt={{ question }}", "task.answer={{ answer }}", "task.few_shot=2"], "too few"),
         ([base, quiz, "task.prompt={question}", "task.answer=answer"], "uses no field"),
+        ([base, quiz, "task.prompt={{ question }}", "task.answer={{ answer }}", "eval.kind=generation", f"eval.teacher={base}"], "only generates"),
         ([base, chats, "task.extract=("], "regular expression"),
         ([base, f"dataset.path={folder}/texts.jsonl", "eval.constrain=true"], "eval.constrain"),
     ):
@@ -291,6 +305,7 @@ if __name__ == "__main__":
             a_fine_tune_is_compared_with_its_base,
             every_format_gets_its_metrics,
             common_layouts_are_read,
+            each_run_gets_its_own_prompts,
             bad_input_is_rejected,
             evaluating_leaves_the_weights_bitwise_identical,
             the_best_weights_are_kept_and_training_stops_early,

@@ -1,7 +1,9 @@
 """rhea grpo as people use it: on several ranks, killed, with their own reward program, and with wrong input."""
 
 import json
+import os
 import random
+import select
 import shlex
 import signal
 import subprocess
@@ -12,7 +14,7 @@ import numpy as np
 
 from grpo_setup import completions, curve, grpo, prepare, prompts, settings, write_records
 from program import BIN, LONG, logged_step, require, rhea, run_tests, tensors, wait_until_step
-from tiny_base import require_error
+from tiny_base import CHATML, require_error
 
 # Rewards long completions. While the file `fault` exists, it holds a statement to run after 40 requests.
 PROGRAM = """
@@ -49,7 +51,11 @@ def it_learns_without_references(folder):
     require(
         rewards[0] < 0.3 and rewards[-1] > 0.8 and curve(root / "run", "validation_mean_reward")[-1] > 0.8, f"rewards: {rewards}"
     )
-    require("response is empty" not in said and not (root / "run/eval").exists(), said)
+    require("response is empty" not in said, said)
+    results = json.loads((root / "run/eval/results.json").read_text())
+    base, tuned = (model["metrics"] for model in results["models"])
+    require(list(tuned) == ["reward"] and tuned["reward"]["value"] > base["reward"]["value"] + 0.5, results)
+    require(tuned["reward"]["higher_is_better"] and not results["comparisons"][0]["within_noise"], results)
     require(
         rhea("chat", root / "run", "chat.temperature=0", "chat.max_new_tokens=1", input="Say 3.\n").stdout[0].isdigit(), "chat"
     )
@@ -67,6 +73,47 @@ def the_commands_of_finetune_work(folder):
     rhea("report", root / "run", "--output", root / "report.html")
     require("training: reward" in (root / "report.html").read_text(), "the report has no reward curve")
     rhea("export", root / "run", root / "model")
+
+
+def the_best_weights_are_chosen_by_reward(folder):
+    """Validation computes the same reward by another path."""
+    root = prepare(folder)
+    options = ["validation.enable=true", "validation.share=0.3", "validation.freq=1", "eval.freq=1", "eval.keep_best=true"]
+    grpo(root, *with_program(root), *options, "training.steps=6", "optimizer.lr=3e-2", "--nproc=2")
+    history = [json.loads(line) for line in (root / "run/eval/history.jsonl").read_text().splitlines()][1:]
+    rewards = [entry["metrics"]["reward"]["value"] for entry in history]
+    require(len(set(rewards)) > 2 and np.allclose(rewards, curve(root / "run", "validation_mean_reward")[-6:]), rewards)
+    results = json.loads((root / "run/eval/results.json").read_text())
+    require(results["primary"] == "reward" and rewards[results["step"] - 1] == max(rewards), f"{rewards}: {results}")
+    rhea("report", root / "run", "--output", root / "report.html")
+    require("evaluation: reward" in (root / "report.html").read_text(), "the report lacks the held-out reward")
+
+
+def rollouts_start_from_the_generation_prompt(folder):
+    """As in DeepSeek-R1's template, it opens the reasoning, and a finished turn has none."""
+    root = prepare(folder)
+    (root / "think.jinja").write_text(CHATML.replace("assistant\n", "assistant\n<think>\n"))
+    questions = ["username of 7?", "model the growth", "assistant 3", "user"]
+    write_records(root / "prompts.jsonl", [{"prompt": question, "answer": "1"} for question in questions])
+    options = [f"dataset.chat_template={root}/think.jinja", "dataset.shuffle=false", "training.steps=1", "grpo.max_new_tokens=1"]
+    grpo(root, *options)
+    found = {(x["prompt"], x["reference"]) for x in completions(root / "run", 1)}
+    require(found == {(question, "1") for question in questions}, found)
+    # The tokenizer has one token per byte, and the templates' three special tokens.
+    prompts_only = sum(len(f"user\n{question}\nassistant\n<think>\n") + 3 for question in questions)
+    require(curve(root / "run", "tokens") == [4 * (prompts_only + len(questions))], curve(root / "run", "tokens"))
+
+
+def a_hung_program_ends_with_rhea(folder):
+    root = prepare(folder)
+    os.mkfifo(root / "alive")
+    command = f"grpo.reward_command=sleep 100 3>{shlex.quote(str(root))}/alive; true"
+    arguments = [BIN / "rhea", "grpo", *settings(root, "grpo.rewards=program", command)]
+    with subprocess.Popen(arguments, stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL) as process, open(root / "alive") as alive:
+        while not (root / "run/config.toml").exists() and process.poll() is None:
+            time.sleep(0.01)
+        process.kill()
+        require(select.select([alive], [], [], 30)[0], "the program outlived the run")
 
 
 def the_split_does_not_matter(folder):
@@ -130,7 +177,7 @@ def a_failing_program_saves_and_stops(folder):
     }
     for fault, words in faults.items():
         (root / "fault").write_text(fault)
-        timeout = f"grpo.reward_timeout_seconds={1 if 'sleep' in fault else 60}"
+        timeout = f"grpo.reward_timeout_seconds={5 if 'sleep' in fault else 60}"
         require_error(grpo(root, *options, timeout, run="failed", check=False), words)
     (root / "fault").unlink()
     rhea("resume", root / "failed", "grpo.reward_timeout_seconds=60")
@@ -163,6 +210,7 @@ def wrong_input_is_rejected(folder):
     write_records(root / "unnamed.jsonl", [{"prompt": "Say 1.", "truth": "1"}])
     write_records(root / "words.jsonl", [*prompts(2), {"prompt": "Say one.", "answer": "one"}])
     write_records(root / "half.jsonl", [*prompts(2), {"prompt": "Say a half.", "answer": "1/2"}])
+    select_by = "validation.enable=true eval.freq=1 eval.keep_best=true"
     for overrides, words in (
         (f"grpo.rewards=number dataset.path={root}/half.jsonl", "only integers and decimals"),
         (f"grpo.rewards=exact_match dataset.path={root}/unnamed.jsonl", "dataset.column_map=answer=COLUMN"),
@@ -171,7 +219,7 @@ def wrong_input_is_rejected(folder):
         ("grpo.rewards=json grpo.regex=a", "grpo.regex"),
         ("grpo.regex=(", "parenthesis"),
         ("grpo.reward_weights=1,2", "one weight"),
-        ("eval.freq=1 eval.keep_best=true", "not by reward"),
+        (f"{select_by} eval.metric=exact_match dataset.path={root}/unnamed.jsonl validation.path={root}/unnamed.jsonl", "have none"),
         (f"grpo.beta=0.1 checkpoint.initial_load_path={root}/run", "reference model"),
         ("grpo.group_size=1", "grpo.group_size"),
         ("grpo.max_new_tokens=64", "no room for a prompt"),
@@ -188,6 +236,9 @@ if __name__ == "__main__":
     TESTS = [
         it_learns_without_references,
         the_commands_of_finetune_work,
+        the_best_weights_are_chosen_by_reward,
+        rollouts_start_from_the_generation_prompt,
+        a_hung_program_ends_with_rhea,
         the_split_does_not_matter,
         killed_runs_end_with_the_same_weights,
         a_failing_program_saves_and_stops,

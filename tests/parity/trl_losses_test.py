@@ -236,6 +236,8 @@ def eval_scores_match(folder):
     }
     before, after = evaluate(folder, adapter)
     require(before["reward_accuracy"] == 0.5, f"the baseline ties with itself: {before}")
+    margin = (margins(tuned) - margins(load(base))).mean().item()
+    require(abs(after["reward_margin"] - margin) < TOLERANCE, f"reward_margin: {after}, expected {margin}")
     for name, wins in expected.items():
         require(abs(after[name] - wins.double().mean()) < 1e-9, f"{name}: {after}, expected {wins.double().mean()}")
 

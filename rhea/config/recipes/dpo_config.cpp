@@ -38,6 +38,11 @@ void DpoConfig::declare(KeyTable& keys) {
   dpo.declare(keys);
 }
 
+UnshardedModels DpoConfig::unsharded_models() const {
+  using enum UnshardedModels::Reference;
+  return {.reference = dpo.needs_reference() ? kBeforeTraining : kNone};
+}
+
 void DpoConfig::check_recipe() const {
   if (!dataset.format.starts_with("preference")) {
     fail_usage("dataset.format={}: rhea dpo trains on pairs. Use preference, or preference_text for no chat template",
@@ -46,8 +51,7 @@ void DpoConfig::check_recipe() const {
   if (dataset.packing == "concat" || dataset.overlong == "split") {
     fail_usage("dataset.packing=concat and dataset.overlong=split would cut pairs apart: leave them out");
   }
-  const bool has_reference = dpo.loss != "simpo" && dpo.loss != "orpo";
-  if (has_reference && !checkpoint.initial_load_path.empty() && checkpoint.initial_load_model_only) {
+  if (dpo.needs_reference() && !checkpoint.initial_load_path.empty() && checkpoint.initial_load_model_only) {
     fail_usage("checkpoint.initial_load_path would not change DPO's reference model. Use model.path={} instead",
                checkpoint.initial_load_path);
   }

@@ -25,6 +25,7 @@ struct DpoConfig : FinetuneConfig {
   void declare(KeyTable& keys) override;
   [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<DpoConfig>(); }
   void check_recipe() const override;
+  [[nodiscard]] UnshardedModels unsharded_models() const override;
 };
 
 }  // namespace rhea

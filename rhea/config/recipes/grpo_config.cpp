@@ -78,6 +78,11 @@ void GrpoConfig::declare(KeyTable& keys) {
   grpo.declare(keys);
 }
 
+UnshardedModels GrpoConfig::unsharded_models() const {
+  using enum UnshardedModels::Reference;
+  return {.reference = grpo.beta > 0 ? kInEveryStep : kNone, .generates = true};
+}
+
 void GrpoConfig::check_recipe() const {
   const auto reject = [](bool is_set, std::string_view key, std::string_view reason) {
     if (is_set) {
@@ -91,16 +96,14 @@ void GrpoConfig::check_recipe() const {
   reject(dataset.epochs < 0, "dataset.epochs=-1", "does not choose the number of epochs");
   reject(adapter.dropout > 0, "adapter.dropout", "must train the same policy that it samples from");
   reject(training.target_loss != 0, "training.target_loss", "has a loss that shows no progress");
-  reject(parallelism.model_parallel_size() > 1 || parallelism.expert_parallel_degree > 1,
-         "a tensor, pipeline, context or expert parallel degree above 1", "supports data parallelism only");
+  constexpr std::string_view kDataParallel = "supports data parallelism only";
+  reject(parallelism.tensor_parallel_degree > 1, "parallelism.tensor_parallel_degree", kDataParallel);
+  reject(parallelism.pipeline_parallel_degree > 1, "parallelism.pipeline_parallel_degree", kDataParallel);
+  reject(parallelism.context_parallel_degree > 1, "parallelism.context_parallel_degree", kDataParallel);
+  reject(parallelism.expert_parallel_degree > 1, "parallelism.expert_parallel_degree", kDataParallel);
   if (grpo.beta > 0 && !checkpoint.initial_load_path.empty() && checkpoint.initial_load_model_only) {
     fail_usage("checkpoint.initial_load_path would not change the KL penalty's reference model. Use model.path={} instead",
                checkpoint.initial_load_path);
-  }
-  if ((eval.keep_best || eval.patience > 0) && eval.metric == "auto") {
-    fail_usage(
-        "eval.keep_best and eval.patience compare with the reference answers, not by reward. Say how: eval.metric=exact_match, "
-        "accuracy or token_f1");
   }
   if (grpo.max_new_tokens >= training.seq_len) {
     fail_usage("grpo.max_new_tokens = {} leaves no room for a prompt in training.seq_len = {}", grpo.max_new_tokens,

@@ -34,6 +34,7 @@ struct GrpoConfig : FinetuneConfig {
   void declare(KeyTable& keys) override;
   std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<GrpoConfig>(); }
   void check_recipe() const override;
+  [[nodiscard]] UnshardedModels unsharded_models() const override;
 };
 
 }  // namespace rhea

@@ -63,6 +63,7 @@ void Judge::judge_response(const Completion& response, Outcome& outcome) const {
     outcome.text = response_text(*tokenizer_, ids, task_->end_tokens);
   }
   outcome.is_cut_off = response.reason == FinishReason::kLength;
+  outcome.generated = std::move(ids);
 
   const auto answers = matcher_.extract(outcome.text);
   const std::string expected = matcher_.normalized(outcome.reference);

@@ -33,6 +33,8 @@ ResultJson output_json(const Outcome& outcome, TaskKind kind) {
   ResultJson json;
   if (kind != TaskKind::kText) {
     json["text"] = outcome.text;
+  }
+  if (kind != TaskKind::kText && !outcome.scores.contains("reward")) {  // no reward says what is correct
     json["correct"] = outcome.correct;
   }
   if (!outcome.answer.empty() && outcome.answer != outcome.text) {
@@ -56,7 +58,7 @@ nlohmann::ordered_json metrics_json(std::span<const Metric> metrics) {
   for (const Metric& metric : metrics) {
     json[metric.name] = {{"value", metric.value},
                          {"stderr", metric.standard_error()},
-                         {"higher_is_better", metric.is_fraction},
+                         {"higher_is_better", metric.higher_is_better()},
                          {"is_fraction", metric.is_fraction}};
   }
   return json;

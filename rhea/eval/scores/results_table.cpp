@@ -78,7 +78,7 @@ std::string Results::comparison_lines(std::size_t model) const {
     }
     const std::string value =
         metric.is_fraction ? fmt::format("{:+.1f} points", 100 * paired->value) : fmt::format("{:+.4g}", paired->value);
-    const char* direction = (paired->value > 0) == metric.is_fraction ? "better" : "worse";
+    const char* direction = (paired->value > 0) == metric.higher_is_better() ? "better" : "worse";
     const char* verdict = paired->is_within_noise ? "within noise" : direction;
     rows.push_back({metric.name, with_error(value, paired->standard_error, metric.is_fraction),
                     std::isnan(paired->standard_error) ? "one example: no test" : verdict});

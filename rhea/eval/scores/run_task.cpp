@@ -18,7 +18,7 @@
 namespace rhea {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Outcome, index, question, reference, choices, bytes, words, text, answer, scores, correct,
-                                   logprob, tokens, choice_logprobs, is_truncated, is_cut_off)
+                                   logprob, tokens, choice_logprobs, is_truncated, is_cut_off, generated)
 
 namespace {
 

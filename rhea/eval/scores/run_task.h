@@ -22,13 +22,14 @@ struct Outcome {
   std::int64_t bytes = 0, words = 0;
   std::string text = {};                      // the response, or the likeliest choice
   std::string answer = {};                    // extracted from the response
-  std::map<std::string, double> scores = {};  // by metric, each from 0 to 1
+  std::map<std::string, double> scores = {};  // by metric
   bool correct = false;
   double logprob = 0;  // of the reference, or of the full text
   std::int64_t tokens = 0;
   std::vector<double> choice_logprobs = {};
-  bool is_truncated = false;  // the prompt lost its beginning to fit the context
-  bool is_cut_off = false;    // the response reached max_new_tokens
+  bool is_truncated = false;                 // the prompt lost its beginning to fit the context
+  bool is_cut_off = false;                   // the response reached max_new_tokens
+  std::vector<std::int32_t> generated = {};  // the response's tokens, with its reasoning and end token
 };
 
 struct RunTaskOptions {

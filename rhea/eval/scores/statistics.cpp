@@ -28,6 +28,13 @@ Metric ratio_metric(std::string name, std::span<const Outcome> outcomes, const P
   return metric;
 }
 
+Metric example_mean(const std::string& name, std::span<const Outcome> outcomes) {
+  const PerOutcome score = [&name](const Outcome& outcome) { return outcome.scores.at(name); };
+  Metric metric = ratio_metric(name, outcomes, score, [](const Outcome&) { return 1.0; });
+  metric.is_binary = std::ranges::all_of(outcomes, is_binary_score, score);
+  return metric;
+}
+
 // Of a score that is a mean over each example's tokens.
 Metric token_mean(const std::string& name, std::span<const Outcome> outcomes) {
   const PerOutcome tokens = [](const Outcome& outcome) { return static_cast<double>(outcome.tokens); };
@@ -59,6 +66,7 @@ void add_reward_accuracy(std::span<Outcome> outcomes, std::span<const Outcome> r
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     const double reward_margin = margin(outcomes[i]) - margin(reference[i]);
     outcomes[i].scores["reward_accuracy"] = reward_margin == 0 ? 0.5 : static_cast<double>(reward_margin > 0);
+    outcomes[i].scores["reward_margin"] = reward_margin;
   }
 }
 
@@ -71,9 +79,8 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
   for (const std::string name : {"reward_accuracy", "accuracy", "accuracy_norm", "acc", "acc_norm", "token_f1", "exact_match",
                                  "exact_match_last", "valid_label"}) {
     if (outcomes.front().scores.contains(name)) {
-      metrics.push_back(ratio_metric(name, outcomes, [&name](const Outcome& outcome) { return outcome.scores.at(name); }, one));
+      metrics.push_back(example_mean(name, outcomes));
       metrics.back().is_fraction = true;
-      metrics.back().is_binary = name != "token_f1";
     }
   }
   if (kind == TaskKind::kText) {
@@ -85,6 +92,12 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
   } else if (kind != TaskKind::kMultipleChoice && std::ranges::any_of(outcomes, &Outcome::tokens)) {
     metrics.push_back(nats_per(kind == TaskKind::kPreference ? "chosen_loss" : "loss", &Outcome::tokens));
   }
+  if (outcomes.front().scores.contains("reward_margin")) {
+    metrics.insert(metrics.begin() + 1, example_mean("reward_margin", outcomes));
+  }
+  if (outcomes.front().scores.contains("reward")) {
+    metrics.insert(metrics.begin(), example_mean("reward", outcomes));
+  }
   if (outcomes.front().scores.contains("kl")) {
     metrics.insert(metrics.begin(), {token_mean("kl", outcomes), token_mean("reverse_kl", outcomes)});
   }
@@ -95,18 +108,10 @@ Difference paired_difference(const Metric& baseline, const Metric& model) {
   std::vector<double> deviations(model.deviations.size());
   std::ranges::transform(model.deviations, baseline.deviations, deviations.begin(), std::minus<>());
   Difference difference{.value = model.value - baseline.value, .standard_error = standard_error_of(deviations)};
-  if (model.is_binary) {
-    constexpr double kChanged = 0.25;  // a tie scores 0.5
-    const auto wins =
-        std::ranges::count_if(deviations, [&](double deviation) { return deviation + difference.value > kChanged; });
-    const auto losses =
-        std::ranges::count_if(deviations, [&](double deviation) { return deviation + difference.value < -kChanged; });
-    difference.is_within_noise = sign_test(wins, losses) >= 0.05;
-  } else if (deviations.size() > 1) {
-    const double rounding = 1e-5 * std::abs(baseline.value);  // equal models may differ by their summation order
-    difference.is_within_noise =
-        !(std::abs(difference.value) > rounding + t_quantile(deviations.size() - 1) * difference.standard_error);
+  for (double& deviation : deviations) {
+    deviation += difference.value;
   }
+  difference.is_within_noise = is_within_noise(deviations, baseline.is_binary && model.is_binary, baseline.value);
   return difference;
 }
 

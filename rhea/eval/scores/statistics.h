@@ -12,16 +12,17 @@ namespace rhea {
 struct Metric {
   std::string name;
   double value = 0;
-  bool is_fraction = false;  // from 0 to 1, and higher is better; for the others, lower is better
+  bool is_fraction = false;  // from 0 to 1
   bool is_binary = false;    // each example scores 0 or 1, or 0.5 for a tie
   // How far each example moves the value: its score minus the mean, or for a ratio of sums the same to first order.
   std::vector<double> deviations = {};
 
+  [[nodiscard]] bool higher_is_better() const { return is_fraction || name.starts_with("reward"); }
   [[nodiscard]] double standard_error() const;  // NaN for one example
 };
 
-// Adds the score reward_accuracy to preference pairs. DPO's implicit reward is a response's log-prob minus that of the reference
-// model. Ties, as of that model itself, count half.
+// Adds the scores reward_accuracy and reward_margin to preference pairs. DPO's implicit reward is a response's log-prob minus
+// that of the reference model, here without beta. Ties, as of that model itself, count half.
 void add_reward_accuracy(std::span<Outcome> outcomes, std::span<const Outcome> reference);
 
 // Returns the task's metrics, the primary one first.

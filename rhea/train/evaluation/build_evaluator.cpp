@@ -38,7 +38,7 @@ bool fits_unsharded(const FinetuneConfig& config, const RunContext& run) {
 }  // namespace
 
 std::shared_ptr<Evaluator> build_evaluator(const FinetuneConfig& config, const Pretrained& base, RunContext& run,
-                                           Model* teacher) {
+                                           ExtraScores extra) {
   if (!config.eval.enable || run.validation == nullptr) {
     return nullptr;
   }
@@ -56,9 +56,9 @@ std::shared_ptr<Evaluator> build_evaluator(const FinetuneConfig& config, const P
   if (options.effective_split() == Split::kHeldOut) {
     task.dataset += " (held out)";
   }
-  auto evaluator = std::make_shared<Evaluator>(config.eval, std::move(task), run, teacher);
+  auto evaluator = std::make_shared<Evaluator>(config.eval, std::move(task), run, std::move(extra));
   if (options.pairs && config.eval.freq > 0) {
-    evaluator->score_reference(*load_starting_model(base, run));
+    evaluator->score_reference(*load_starting_model(base, run.state.model));
   }
   evaluator->evaluate_if_due();  // the run may have been killed between a checkpoint and its evaluation
   return evaluator;

@@ -5,19 +5,20 @@
 // Evaluating never changes the training: the weights stay bitwise identical. Under FSDP, each rank unshards the model meanwhile.
 #pragma once
 
+#include "rhea/train/evaluation/extra_scores.h"
+
 #include <memory>
 
 namespace rhea {
 
 class Evaluator;  // evaluator.h
-class Model;
 struct FinetuneConfig;
 struct Pretrained;
 struct RunContext;
 
 // Returns an evaluator on the run's validation set; null without one, with eval.enable=false, or if the unsharded model would not
-// fit in memory. A collective. With a teacher, it also measures the KL divergence from it.
+// fit in memory. A collective.
 std::shared_ptr<Evaluator> build_evaluator(const FinetuneConfig& config, const Pretrained& base, RunContext& run,
-                                           Model* teacher = nullptr);
+                                           ExtraScores extra = {});
 
 }  // namespace rhea

@@ -110,11 +110,12 @@ void detect_preference_pairs(EvalConfig& config) {
   }
 }
 
-// Reads the data as a fine-tuning run among the models did, unless the user says how or the columns differ.
+bool is_finetune_run(const fs::path& folder) {
+  return fs::exists(folder / kConfigName) && configures_finetuning(folder / kConfigName);
+}
+
+// Reads the data as a fine-tuning run did, unless the user says how or the columns differ.
 void adopt_run_settings(const fs::path& run, EvalConfig& config) {
-  if (!fs::exists(run / kConfigName) || !configures_finetuning(run / kConfigName)) {
-    return;
-  }
   const DatasetConfig trained = read_finetune_config(run).dataset, defaults = EvalConfig().dataset;
   const auto is_evaluated = [&config](const std::string& path) { return lies_within(config.dataset.path.front(), path); };
   if (std::ranges::any_of(trained.path, is_evaluated) && config.dataset.split == trained.split) {
@@ -148,6 +149,35 @@ void adopt_run_settings(const fs::path& run, EvalConfig& config) {
   }
 }
 
+bool can_read_data(EvalConfig& config) {
+  try {
+    detect_preference_pairs(config);
+    return true;
+  } catch (const Error&) {
+    return false;
+  }
+}
+
+// Each fine-tuning run gets the prompts of its own training. Other models get those of the first run that can read the data.
+std::vector<EvalConfig> config_of_each_model(EvalConfig config) {
+  config.task = with_detected_choices(config.dataset, config.task);
+  std::vector<std::optional<EvalConfig>> own;
+  for (const std::string& name : config.eval.models) {
+    EvalConfig adopted = config;
+    const bool is_run = is_finetune_run(name);
+    if (is_run) {
+      adopt_run_settings(name, adopted);
+    }
+    own.push_back(is_run && can_read_data(adopted) ? std::optional(adopted) : std::nullopt);
+  }
+  const auto first = std::ranges::find_if(own, [](const auto& each) { return each.has_value(); });
+  config = first == own.end() ? config : first->value_or(config);
+  detect_preference_pairs(config);
+  std::vector<EvalConfig> configs;
+  std::ranges::transform(own, std::back_inserter(configs), [&config](const auto& each) { return each.value_or(config); });
+  return configs;
+}
+
 }  // namespace
 
 Task build_task(const EvalConfig& config, const Pretrained& source, const Tokenizer& tokenizer) {
@@ -158,16 +188,15 @@ Task build_task(const EvalConfig& config, const Pretrained& source, const Tokeni
 }
 
 std::vector<Candidate> build_candidates(const EvalConfig& config) {
-  EvalConfig detected = config;
-  detected.task = with_detected_choices(config.dataset, config.task);
-  for (const std::string& name : config.eval.models) {
-    adopt_run_settings(name, detected);
-  }
-  detect_preference_pairs(detected);
+  const std::vector<EvalConfig> configs = config_of_each_model(config);
   std::vector<Candidate> candidates;
   for (const std::string& name : config.eval.models) {
+    EvalConfig detected = configs[candidates.size()];
     Candidate& candidate = candidates.emplace_back(Candidate{.name = name, .source = open_pretrained(name)});
     candidate.tokenizer = load_tokenizer(candidate.source.tokenizer);
+    if (detected.dataset.chat_date == DatasetConfig().chat_date && !candidate.source.chat_date.empty()) {
+      detected.dataset.chat_date = candidate.source.chat_date;
+    }
     candidate.task = build_task(detected, candidate.source, *candidate.tokenizer);
     const Task& first = candidates.front().task;
     if (candidate.task.size != first.size || candidate.task.kind != first.kind) {
@@ -178,8 +207,8 @@ std::vector<Candidate> build_candidates(const EvalConfig& config) {
   }
   if (auto base = config.eval.with_base && candidates.size() == 1 ? open_base_model(candidates.front().source) : std::nullopt) {
     const Candidate& tuned = candidates.front();  // both get its prompts, whose chat template the base may lack
-    Candidate baseline{
-        .name = base->name, .source = *base, .tokenizer = load_tokenizer(tuned.source.tokenizer), .task = tuned.task};
+    const std::string name = base->quantization.empty() ? base->name : fmt::format("{} ({})", base->name, base->quantization);
+    Candidate baseline{.name = name, .source = *base, .tokenizer = load_tokenizer(tuned.source.tokenizer), .task = tuned.task};
     candidates.insert(candidates.begin(), std::move(baseline));
   }
   return candidates;
@@ -192,6 +221,10 @@ std::unique_ptr<Model> load_eval_teacher(const EvalConfig& config, std::span<con
   }
   if (const TaskKind kind = candidates.front().task.kind; kind == TaskKind::kMultipleChoice || kind == TaskKind::kPreference) {
     fail_usage("eval.teacher needs texts or responses, but this task is of kind {}", name_of(kind));
+  }
+  if (const Task& task = candidates.front().task;
+      task.kind != TaskKind::kText && task.example(0, /*context=*/1024).scored.empty()) {
+    fail_usage("eval.teacher needs texts or responses, but this task only generates. Evaluate on chats or on task.text");
   }
   const Pretrained source = open_pretrained(config.eval.teacher);
   const auto tokenizer = load_tokenizer(source.tokenizer);

@@ -16,6 +16,9 @@ bool EvalEntry::is_better_than(const EvalEntry& other, const std::string& metric
   if (metric != "loss" && values.at(metric) != other.values.at(metric)) {
     return (values.at(metric) > other.values.at(metric)) != (metric == "kl");
   }
+  if (values.contains("reward_margin") && other.values.contains("reward_margin")) {  // preference pairs have no loss
+    return values.at("reward_margin") > other.values.at("reward_margin");
+  }
   return values.contains("loss") && other.values.contains("loss") && values.at("loss") < other.values.at("loss");
 }
 

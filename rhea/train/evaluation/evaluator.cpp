@@ -39,15 +39,18 @@ bool has_metric(const std::string& name, TaskKind kind) {
   return name == "loss" || kind == (name == "accuracy" ? TaskKind::kLabels : TaskKind::kGeneration);
 }
 
-std::string selection_metric(const std::string& asked, TaskKind kind, bool has_teacher) {
-  if (has_teacher && (asked == "auto" || asked == "kl")) {
+std::string selection_metric(const std::string& asked, TaskKind kind, const ExtraScores& extra) {
+  if (extra.teacher != nullptr && (asked == "auto" || asked == "kl")) {
     return "kl";
+  }
+  if (extra.add_rewards && (asked == "auto" || asked == "reward")) {
+    return "reward";
   }
   if (asked == "auto") {
     return kind == TaskKind::kPreference ? "reward_accuracy" : has_metric("accuracy", kind) ? "accuracy" : "loss";
   }
-  if (asked == "kl") {
-    fail_usage("eval.metric = kl needs a teacher, which only rhea distill has");
+  if (asked == "kl" || asked == "reward") {
+    fail_usage("eval.metric = {} exists only in rhea {}", asked, asked == "kl" ? "distill" : "grpo");
   }
   if (!has_metric(asked, kind)) {
     fail_usage("eval.metric = {}: the validation set is scored as {}, which has no such metric. Change eval.metric or eval.kind",
@@ -69,14 +72,14 @@ std::int64_t probe_step(std::int64_t last_step) {
 
 }  // namespace
 
-Evaluator::Evaluator(EvaluatorConfig config, Task task, RunContext& run, Model* teacher)
+Evaluator::Evaluator(EvaluatorConfig config, Task task, RunContext& run, ExtraScores extra)
     : config_(with_implied_settings(std::move(config))),
       task_(std::move(task)),
       run_(&run),
-      teacher_(teacher),
+      extra_(std::move(extra)),
       folder_(run.config.job.dump_folder),
       examples_(hash_of_examples(task_, run.config.training.seq_len)),
-      metric_(selection_metric(config_.metric, task_.kind, teacher != nullptr)),
+      metric_(selection_metric(config_.metric, task_.kind, extra_)),
       history_(folder_ / "eval" / "history.jsonl", run.state.progress.step, examples_, run.world.rank() == 0),
       best_(resume_best()) {}
 
@@ -113,12 +116,16 @@ std::optional<std::vector<Outcome>> Evaluator::outcomes_of(Model& model, const s
   if (&model == &run_->state.model) {
     gather_weights(run_->layout);
   }
-  return run_task(model, run_->tokenizer, task_, *run_->layout.ranks,
-                  {.batch_size = config_.batch_size,
-                   .cache_tokens = kCachedSequences * run_->config.training.seq_len,
-                   .generates = generates,
-                   .title = "evaluating " + title,
-                   .teacher = teacher_});
+  auto outcomes = run_task(model, run_->tokenizer, task_, *run_->layout.ranks,
+                           {.batch_size = config_.batch_size,
+                            .cache_tokens = kCachedSequences * run_->config.training.seq_len,
+                            .generates = generates,
+                            .title = "evaluating " + title,
+                            .teacher = extra_.teacher});
+  if (outcomes && extra_.add_rewards) {
+    extra_.add_rewards(task_, *outcomes);
+  }
+  return outcomes;
 }
 
 void Evaluator::score_reference(Model& base) {
@@ -213,7 +220,7 @@ std::string Evaluator::compare_with(Model& base) {
 }
 
 bool Evaluator::trains_on_loss() const {
-  return teacher_ == nullptr && task_.kind != TaskKind::kPreference && run_->config.dataset.format != "prompt";
+  return extra_.teacher == nullptr && !extra_.add_rewards && task_.kind != TaskKind::kPreference;
 }
 
 std::string Evaluator::advice(std::int64_t result_step) const {

@@ -4,6 +4,7 @@
 #include "rhea/config/eval_config.h"
 #include "rhea/eval/scores/results.h"
 #include "rhea/train/evaluation/eval_history.h"
+#include "rhea/train/evaluation/extra_scores.h"
 
 #include <filesystem>
 #include <optional>
@@ -16,8 +17,8 @@ struct RunContext;
 // All member functions are collectives.
 class Evaluator {
  public:
-  // `run` and `teacher` must outlive the evaluator. Throws UsageError if the task lacks config.metric.
-  Evaluator(EvaluatorConfig config, Task task, RunContext& run, Model* teacher = nullptr);
+  // `run` must outlive the evaluator. Throws UsageError if the task lacks config.metric.
+  Evaluator(EvaluatorConfig config, Task task, RunContext& run, ExtraScores extra = {});
 
   // Scores preference pairs with the starting model, so that later evaluations have a reward accuracy.
   void score_reference(Model& base);
@@ -44,7 +45,7 @@ class Evaluator {
   EvaluatorConfig config_;
   Task task_;
   RunContext* run_;
-  Model* teacher_;                // null: none
+  ExtraScores extra_;
   std::filesystem::path folder_;  // of the run
   std::string examples_, metric_;
   EvalHistory history_;

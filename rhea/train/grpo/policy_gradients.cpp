@@ -3,11 +3,9 @@
 #include "rhea/data/loader/batch.h"
 #include "rhea/ops/cross_entropy.h"
 #include "rhea/ops/device/host_copy.h"
-#include "rhea/parallel/frozen_weights.h"
-#include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/provenance.h"
-#include "rhea/train/answers.h"
 #include "rhea/train/run/chat_tokens.h"
+#include "rhea/train/run/starting_model.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>
@@ -133,18 +131,9 @@ std::unique_ptr<Model> load_reference_model(const GrpoSection& config, const Pre
   if (config.beta == 0) {
     return nullptr;
   }
-  auto reference = std::ranges::any_of(policy.parameters(), is_frozen_shard)
-                       ? load_model(base, policy.compute_dtype(), policy.device(), policy.shape().max_seq_len)
-                       : load_untuned(base, policy);
-  for (Parameter& parameter : reference->parameters()) {
-    parameter.int16_matmuls = policy.parameters().front().int16_matmuls;  // both round alike
-  }
+  auto reference = load_starting_model(base, policy);
   train_tokens(*reference, base, plan.trained_tokens);  // for their initialization
   return reference;
-}
-
-std::int64_t reference_model_bytes(const GrpoConfig& config, const Model& policy) {
-  return config.grpo.beta > 0 && config.adapter.kind == "none" ? 2 * policy.num_parameters() : 0;
 }
 
 StepLosses compute_policy_gradients(Model& model, Model* reference, std::span<const Rollout> rollouts, const GrpoConfig& config,

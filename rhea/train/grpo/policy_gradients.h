@@ -22,9 +22,6 @@ struct Pretrained;
 std::unique_ptr<Model> load_reference_model(const GrpoSection& config, const Pretrained& base, const Provenance& plan,
                                             const Model& policy);
 
-// Returns the memory of its own weights, taking them to be 16-bit as most models are published.
-std::int64_t reference_model_bytes(const GrpoConfig& config, const Model& policy);
-
 // Leaves the step's gradients in the model, as compute_gradients() does. A collective; ranks may have different numbers of
 // rollouts. Microbatches are filled up to local_batch_size x seq_len computed tokens, of which a group's prompt counts once.
 // Completions without a gradient are counted, but not computed. With a reference, the metric "kl" is the mean of its term.

@@ -16,12 +16,16 @@ void finish_rollout(Rollout& rollout, const Completion& completion, const Tokeni
     rollout.tokens.push_back(token.id);
   }
   rollout.is_truncated = completion.reason != FinishReason::kEndToken;
+  decode_completion(rollout, tokenizer, end_tokens);
+}
+
+}  // namespace
+
+void decode_completion(Rollout& rollout, const Tokenizer& tokenizer, std::span<const std::int32_t> end_tokens) {
   const std::span<const std::int32_t> tokens = rollout.tokens;
   rollout.completion = to_valid_text(tokenizer.decode(tokens.first(tokens.size() - (rollout.is_truncated ? 0 : 1))));
   rollout.response = response_text(tokenizer, tokens, end_tokens);
 }
-
-}  // namespace
 
 std::vector<Rollout> read_prompts(const Microbatch& sequences, std::int64_t first_group, const Tokenizer& tokenizer,
                                   std::span<const std::int32_t> end_tokens) {

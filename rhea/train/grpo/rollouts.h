@@ -34,6 +34,9 @@ struct RolloutOptions {
   EngineOptions engine = {};
 };
 
+// Sets `completion` and `response` from `tokens` and `is_truncated`.
+void decode_completion(Rollout& rollout, const Tokenizer& tokenizer, std::span<const std::int32_t> end_tokens);
+
 // Returns one Rollout without a completion for each sequence that is not padding. A sequence holds one document, whose last
 // targets are the reference. Groups are numbered from `first_group` by sequence.
 std::vector<Rollout> read_prompts(const Microbatch& sequences, std::int64_t first_group, const Tokenizer& tokenizer,

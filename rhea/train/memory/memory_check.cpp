@@ -6,10 +6,9 @@
 #include "rhea/core/error.h"
 #include "rhea/distributed/world.h"
 #include "rhea/models/build_model.h"
-#include "rhea/peft/lora.h"
-#include "rhea/pretrained/quantize_on_load.h"
 #include "rhea/train/build.h"
 #include "rhea/train/memory/device_memory.h"
+#include "rhea/train/memory/finetune_plan.h"
 #include "rhea/train/memory/memory_plan.h"
 #include "rhea/train/mixed_precision.h"
 
@@ -220,43 +219,6 @@ RunPlace place_of(const World& world, std::int64_t loaded = 0) {
   return place;
 }
 
-// Numbers that the adapter adds to the model.
-std::int64_t adapter_parameters(const LoraConfig& adapter, Model& model) {
-  std::int64_t count = 0;
-  for (const Linear& linear : model.linears()) {
-    if (gets_lora(linear, adapter.targets)) {
-      count += adapter.rank * (linear.weight->shape[0] + linear.weight->shape[1]) +
-               (adapter.kind == "dora" ? linear.weight->shape[0] : 0);
-    }
-  }
-  return count;
-}
-
-std::int64_t frozen_bytes_of(const Parameter& parameter, const Model& model, const std::string& quantization) {
-  if (!parameter.tensor.is_meta()) {
-    return static_cast<std::int64_t>(parameter.tensor.nbytes());
-  }
-  const auto type = is_quantizable(model, parameter) ? quantization_type(quantization) : std::nullopt;
-  const GgmlBlock block = ggml_block(type.value_or(GgmlType::kBF16));  // as most models are published
-  return parameter.numel() / block.elements * block.bytes;
-}
-
-// DoRA keeps the output of each adapted layer for backward, and a copy of the adapter beside its cached norms.
-void add_dora_memory(MemoryPlan& plan, const LoraConfig& adapter, Model& model, const MemoryPlanOptions& options) {
-  std::int64_t outputs = 0;
-  for (const Linear& linear : model.linears()) {
-    outputs += gets_lora(linear, adapter.targets) ? linear.weight->shape[0] : 0;
-  }
-  const std::int64_t layers = model.shape().layers, every = options.recompute_every;
-  const std::int64_t kept_layers = every > 0 ? layers - ((layers + every - 1) / every) + 1 : layers;
-  const std::int64_t activations = options.local_batch_size * options.seq_len * (outputs / layers) * kept_layers *
-                                   static_cast<std::int64_t>(c10::elementSize(options.compute_dtype));
-  const std::int64_t copy = adapter_parameters(adapter, model) * static_cast<std::int64_t>(sizeof(float));
-  plan.activations += activations;
-  plan.weights += copy;
-  plan.peak += activations + copy;
-}
-
 }  // namespace
 
 int ranks_on_this_machine(int otherwise) {
@@ -302,27 +264,7 @@ void check_memory(const PretrainConfig& config, const World& world) {
 }
 
 MemoryPlan plan_finetuning(const FinetuneConfig& config, Model& model, int ranks, at::Device device) {
-  // Every fine-tuning recipe and every candidate layout comes by here.
-  if (config.adapter.dropout > 0 && config.parallelism.model_parallel_size() > 1) {
-    fail_usage("adapter.dropout cannot be used with tensor, pipeline or context parallelism: set it to 0");
-  }
-  MemoryPlanOptions options = memory_plan_options(config, model, ranks, device);
-  options.frozen_parameters = options.frozen_bytes = 0;
-  options.ends_whole = device.is_cpu();  // the result is gathered into host memory
-  if (config.adapter.kind != "none") {
-    options.shards = 1;  // adapters are small, and frozen weights the mapped file
-    options.frozen_parameters = model.num_parameters() - adapter_parameters(config.adapter, model);
-    for (const Parameter& parameter : model.parameters()) {
-      options.frozen_bytes += frozen_bytes_of(parameter, model, config.model.quantize);
-    }
-  }
-  MemoryPlan plan = plan_memory(model, options);
-  plan.weights += config.extra_weight_bytes;
-  plan.peak += config.extra_weight_bytes;
-  if (config.adapter.kind == "dora") {
-    add_dora_memory(plan, config.adapter, model, options);
-  }
-  return plan;
+  return plan_from_base(config, config.unsharded_models(), model, ranks, device);
 }
 
 void check_memory(const FinetuneConfig& config, Model& model, const World& world) {
@@ -331,7 +273,8 @@ void check_memory(const FinetuneConfig& config, Model& model, const World& world
 
 void check_memory(const FinetuneConfig& config, Model& model, const RunPlace& place) {
   const Planned<FinetuneConfig> planned = [&](const FinetuneConfig& candidate) {
-    return static_cast<double>(plan_finetuning(candidate, model, place.ranks, place.device).peak);
+    // A candidate is a copy, and no longer of the recipe's class.
+    return static_cast<double>(plan_from_base(candidate, config.unsharded_models(), model, place.ranks, place.device).peak);
   };
   if (planned(config) <= place.free.bytes || !config.training.check_memory) {
     return;

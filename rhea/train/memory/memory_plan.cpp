@@ -149,13 +149,26 @@ MuonBytes muon_bytes(const Model& model, const MemoryPlanOptions& options) {
   return bytes;
 }
 
+// Values for each token. On a GPU, context parallelism's attention keeps a row of its mask, and keys and values for each query
+// head. A rank's two chunks see a little over half of the sequence on average.
+std::int64_t kept_for_dense_mask(const ModelShape& shape, const MemoryPlanOptions& options) {
+  if (!options.has_dense_mask) {
+    return 0;
+  }
+  const std::int64_t chunks = 2 * std::int64_t{options.degrees.context};
+  const std::int64_t repeated = (chunks + 1) * shape.heads * shape.head_dim / options.degrees.tensor;
+  return (options.seq_len * (chunks + 1) / (2 * chunks)) + repeated;
+}
+
 // Values that a stage keeps for each token of a microbatch until its backward pass.
 std::int64_t kept_by_stage(const ModelShape& shape, const PipelineStage& stage, const MemoryPlanOptions& options) {
   const std::int64_t between = shape.dim / options.degrees.tensor;
   std::int64_t kept = 2 * between;
   for (std::int64_t layer = 0; layer < shape.layers; ++layer) {
     const bool is_recomputed = options.recompute_every > 0 && layer % options.recompute_every == 0;
-    kept += !stage.has(layer + 1) ? 0 : is_recomputed ? between : kept_on_rank(shape, options.degrees);
+    kept += !stage.has(layer + 1) ? 0
+            : is_recomputed       ? between
+                                  : kept_on_rank(shape, options.degrees) + kept_for_dense_mask(shape, options);
   }
   return kept;
 }
@@ -209,7 +222,7 @@ MemoryPlan plan_rank(const Model& model, const RankShare& share, const MemoryPla
   plan.checkpoint = options.saves_copies ? saved : 0;
 
   const std::int64_t head = has_adapter || share.tables == 0 ? 0 : shape.vocab_size * shape.dim * kFloatBytes;
-  const std::int64_t kept = kept_on_rank(model.shape(), degrees) * value_bytes;
+  const std::int64_t kept = (kept_on_rank(model.shape(), degrees) + kept_for_dense_mask(shape, options)) * value_bytes;
   plan.activations = activations_on_rank(model.shape(), share, options, tokens * value_bytes, head);
   const std::int64_t in_layer = (options.recompute_every > 0 ? kept : 0) + passing_by_layer(shape, value_bytes);
   plan.buffers = std::max(tokens * in_layer, share.has_head ? loss_buffers(shape, tokens, value_bytes) : 0);
@@ -264,7 +277,7 @@ MemoryPlanOptions memory_plan_options(const TrainConfig& config, const Model& mo
   const DataParallelDegrees degrees = data_parallel_degrees(config.parallelism, ranks);
   const ModelParallelDegrees model_degrees = model_parallel_degrees(config.parallelism);
   check_parallelism(model, model_degrees, parallel_options(config).pipeline);
-  const int shards = degrees.shard > 1 ? degrees.shard * model_degrees.context : 1;
+  const int shards = degrees.fsdp_size(model_degrees.context);
   const std::int64_t microbatches = config.training.global_batch_size / (config.training.local_batch_size * degrees.size());
   const bool has_pipeline = model_degrees.pipeline > 1;
   return {.frozen_parameters = has_trained ? frozen : 0,
@@ -289,7 +302,8 @@ MemoryPlanOptions memory_plan_options(const TrainConfig& config, const Model& mo
           .degrees = model_degrees,
           .pipeline = parallel_options(config).pipeline,
           .microbatches = std::max<std::int64_t>(microbatches, 1),
-          .frozen_shards = shards_frozen_weights(config, device) ? shards : 0};
+          .frozen_shards = shards_frozen_weights(config, device) ? shards : 0,
+          .has_dense_mask = !device.is_cpu() && model_degrees.context > 1};
 }
 
 std::string to_line(const MemoryPlan& plan) {

@@ -48,6 +48,7 @@ struct MemoryPlanOptions {
   PipelineOptions pipeline = {};
   std::int64_t microbatches = 1;  // of a step; matters with a pipeline
   int frozen_shards = 0;          // FSDP ranks that share the frozen weights of a slice; 0: every rank has all frozen weights
+  bool has_dense_mask = false;    // attention under context parallelism on a GPU
 };
 
 // With a pipeline, of the rank that needs the most.

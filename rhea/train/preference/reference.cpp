@@ -9,7 +9,6 @@
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
 #include "rhea/pretrained/provenance.h"
-#include "rhea/train/mixed_precision.h"
 #include "rhea/train/preference/pair_batch.h"
 #include "rhea/train/run/bookkeeping.h"
 #include "rhea/train/run/chat_tokens.h"
@@ -92,13 +91,6 @@ SequenceKeys needed_sequences(const RunContext& run) {
     add_sequence_keys(*first_epoch(*run.validation), keys);
   }
   return keys;
-}
-
-std::unique_ptr<Model> load_reference(const Pretrained& base, const Provenance& plan, const RunContext& run) {
-  auto model = load_starting_model(base, run);
-  const MixedPrecision precision(run.config.training.mixed_precision_param, *model, run.world.device());
-  train_tokens(*model, base, plan.trained_tokens);  // for their initialization
-  return model;
 }
 
 // The probe covers what the files do not say: GGUF metadata, an adapter's scale, quantization on load, and the kernels.
@@ -232,7 +224,8 @@ LogprobTable compute_reference_logprobs(const DpoConfig& config, const Pretraine
     return {};
   }
   const double start = monotonic_seconds();
-  const auto model = load_reference(base, plan, run);
+  const auto model = load_starting_model(base, run.state.model);
+  train_tokens(*model, base, plan.trained_tokens);  // for their initialization
   const c10::NoGradGuard no_grad;
   SequenceKeys needed = needed_sequences(run);
   std::filesystem::path file = reference_cache_file(config, base, plan, *model);

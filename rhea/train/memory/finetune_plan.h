@@ -1,0 +1,16 @@
+// The memory plan of the fine-tuning recipes: that of training, plus adapters, teachers and reference models.
+#pragma once
+
+#include "rhea/config/finetune_config.h"
+#include "rhea/train/memory/memory_plan.h"
+
+namespace rhea {
+
+// For the base model before it is made trainable, with weights or only shapes.
+MemoryPlan plan_from_base(const FinetuneConfig& config, const UnshardedModels& unsharded, const Model& base, int ranks,
+                          at::Device device);
+
+// For a model that is ready to train.
+MemoryPlan plan_from_trainable(const FinetuneConfig& config, const Model& model, int ranks, at::Device device);
+
+}  // namespace rhea
