@@ -18,7 +18,7 @@ import tomllib
 
 from program import BIN, metrics, require, rhea, scratch, tensors, write_texts
 from replica_job import start_lighthouse
-from tiny_base import make_base
+from tiny_base import CHATML, make_base
 
 SGD, VALIDATE = "optimizer.name=SGD", "validation.enable=true"
 MUON = "optimizer.name=Muon"
@@ -125,7 +125,24 @@ TEXTS = {
 }
 CHANGES_STDOUT = ["metrics.final_plot=true", "metrics.final_sample_tokens=5"]
 TRACE = "profiling.enable_profiling=true profiling.profile_freq=5"
-OWN_SECTIONS = {"model", "adapter", "result", "eval", "fault_tolerance"}  # that not all recipes have
+OWN_SECTIONS = {"model", "adapter", "result", "eval", "dpo", "distill", "grpo", "fault_tolerance"}  # that not all recipes have
+CHATS = "model.path=untied training.seq_len=128 validation.local_batch_size=6"
+# The recipes that read chats get these lines in place of those that end with the same keys.
+CHANGES_CHATS = """
+training.steps=40 dataset.path=other/texts.jsonl dataset.epochs=1
+dataset.chat_template=dated.jinja dataset.chat_date=2001-01-01
+dataset.train_on=all
+dataset.overlong=split
+dataset.format=text
+"""
+# What the fine-tuning recipes need in place of plain text's settings.
+FINETUNING = {
+    "finetune": "",
+    "distill": "distill.teacher=teacher",
+    "dpo": f"dataset.format=preference dataset.packing=best_fit dataset.overlong=truncate {CHATS}",
+    "grpo": f"""dataset.format=prompt dataset.packing=none dataset.overlong=drop training.global_batch_size=-1 {CHATS}
+        grpo.rewards=program grpo.reward_command=./length.sh grpo.group_size=6 grpo.max_new_tokens=6""",
+}
 FSDP = "--nproc=2 parallelism.data_parallel_shard_degree=2 training.global_batch_size=8"
 PIPELINE = "--nproc=2 parallelism.pipeline_parallel_degree=2"
 
@@ -143,8 +160,10 @@ class Recipe:
             lr_scheduler.warmup_steps=1 validation.enable=false validation.share=0.1 metrics.log_freq=1
             metrics.final_plot=false""".split()
         finetune = ["model.path=base", "adapter.kind=none", "result.answers=0"]
-        self.options += finetune if name == "finetune" else ["model.flavor=debugmodel_tiny", "model.vocab_size=300"]
+        pretrain = ["model.flavor=debugmodel_tiny", "model.vocab_size=300"]
+        self.options += finetune + FINETUNING[name].split() if name in FINETUNING else pretrain
         self.options += ["fault_tolerance.sync_steps=1"] if name == "pretrain_diloco" else []
+        self.reads_chats = name in ("dpo", "grpo")
         self.run = functools.cache(self.start)
 
     @contextlib.contextmanager
@@ -177,7 +196,9 @@ class Recipe:
         require(observe(result, folder) != observe(*self.run(*options[:-1])), f"{self.name} ignores {options[-1]}")
 
 
-def training(_, folder):
+def training(result, folder):
+    if result.returncode != 0:  # a control run, which the last option makes valid
+        return None
     lines = metrics(next(folder.rglob("metrics.jsonl")).parent)
     weights = [tensors(path) for path in sorted(folder.rglob("checkpoint/step-*"))]
     return weights, [(line["step"], line.get("loss"), line.get("validation_loss")) for line in lines]
@@ -227,9 +248,9 @@ def check_pipeline(recipe):
     for option in "layers_per_stage=1", "first_stage_less_layers=9", "last_stage_less_layers=9":
         recipe.tested.add(f"parallelism.pipeline_parallel_{key_of(option)}")
         result, _ = recipe.run(*PIPELINE.split(), f"parallelism.pipeline_parallel_{option}")
-        require(result.returncode == 2 and (" stages" in result.stderr or "torchft" in result.stderr), result.stderr)
+        require(result.returncode == 2 and any(x in result.stderr for x in (" stages", "torchft", "distill", "grpo")), result.stderr)
     recipe.expect("parallelism.pipeline_parallel_schedule=GPipe", lambda result, _: "have no effect" in result.stderr)
-    if recipe.name == "finetune":
+    if recipe.name in FINETUNING:
         recipe.expect(f"{FSDP} {TRACE} adapter.kind=lora parallelism.frozen_weights=shard", traced_operators)
     else:
         recipe.expect("parallelism.frozen_weights=shard", lambda result, _: "has no effect" in result.stderr)
@@ -329,6 +350,33 @@ def check_all_keys_are_listed(recipe):
     require(not missing, f"add these keys to this test: {sorted(missing)}")
 
 
+def prepare_chats():
+    """GRPO reads only the prompts of the pairs. A random tied model would repeat one token."""
+    make_base("untied", tied=False)
+    pathlib.Path("length.sh").write_text('#!/bin/sh\nwhile read -r line; do echo "${#line}"; done\n')
+    os.chmod("length.sh", 0o755)
+    pathlib.Path("dated.jinja").write_text("{{ strftime_now('%Y') }}" + CHATML)
+    for path in map(pathlib.Path, ("texts.jsonl", "other/texts.jsonl", "alike.jsonl")):
+        texts = [json.loads(line)["text"] for line in path.read_text().splitlines()]
+        pairs = [{"prompt": text[:24], "chosen": text[-9:], "rejected": text[3 : 5 + len(text) // 4]} for text in texts]
+        path.write_text("".join(json.dumps(pair) + "\n" for pair in pairs))
+
+
+def check_lines(recipe):
+    replaced = set()
+    if recipe.reads_chats:
+        for line in CHANGES_CHATS.strip().splitlines():
+            recipe.expect(line, training)
+        for option in "dataset.add_bos=false", "dataset.add_eos=false":
+            recipe.expect(option, lambda result, _: "have no effect" in result.stderr)
+        replaced = set(recipe.tested)
+    for lines, observe in (CHANGES_TRAINING, training), (REJECTED, None):
+        for line in lines.strip().splitlines():
+            option = line.split()[-1]
+            if key_of(option) not in replaced and option not in FINETUNING.get(recipe.name, "").split():
+                recipe.expect(line, observe)
+
+
 def main():
     write_texts(".")
     os.mkdir("other")
@@ -336,14 +384,14 @@ def main():
     pathlib.Path("alike.jsonl").write_text("".join(f'{{"text": "the quick brown fox {i}"}}\n' for i in range(99)))
     pathlib.Path("book.txt").write_text("the quick brown fox jumps over a lazy dog " * 10)
     make_base("base")
+    make_base("teacher", seed=1)
     recipe = Recipe(sys.argv[1])
+    if recipe.reads_chats:
+        prepare_chats()
     result, folder = recipe.run("training.steps=3")
     require(result.returncode == 0, result.stderr)
     os.symlink(next(folder.rglob("checkpoint/step-3")), "start")
-    for line in CHANGES_TRAINING.strip().splitlines():
-        recipe.expect(line, training)
-    for line in REJECTED.strip().splitlines():
-        recipe.expect(line)
+    check_lines(recipe)
     check_bookkeeping(recipe)
     check_fsdp(recipe)
     check_collectives(recipe)

@@ -1,6 +1,6 @@
 rhea_script_test(e2e.base_model e2e/base_model_test.py)
 rhea_script_test(e2e.resume e2e/resume_test.py)
 rhea_script_test(e2e.trainable_tokens e2e/trainable_tokens_test.py)
-foreach(recipe pretrain finetune pretrain_fault_tolerant pretrain_diloco pretrain_torchft)
+foreach(recipe pretrain finetune dpo distill grpo pretrain_fault_tolerant pretrain_diloco pretrain_torchft)
   rhea_script_test(options.${recipe} e2e/recipe_options_test.py ${recipe})
 endforeach()
