@@ -14,9 +14,9 @@
 namespace rhea {
 namespace {
 
-// Maps privately, so that writing to a page copies it. descriptor -1: anonymous memory.
+// Maps privately, so that writing to a page copies it. Without an address, the memory is anonymous.
 std::byte* map_pages(std::byte* address, std::size_t bytes, int descriptor, std::uint64_t offset) {
-  const int flags = MAP_PRIVATE | MAP_NORESERVE | (descriptor < 0 ? MAP_ANONYMOUS : MAP_FIXED);
+  const int flags = MAP_PRIVATE | MAP_NORESERVE | (address == nullptr ? MAP_ANONYMOUS : MAP_FIXED);
   void* mapped = mmap(address, bytes, PROT_READ | PROT_WRITE, flags, descriptor, static_cast<off_t>(offset));
   if (mapped == MAP_FAILED) {
     fail("cannot map the model's experts: {}. Each needs three of the mappings that sysctl vm.max_map_count allows",

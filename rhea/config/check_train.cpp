@@ -100,9 +100,6 @@ void check_format(const DatasetConfig& dataset, bool has_tokenizer) {
   refuse_unused(!is_instruct && dataset.prompt_template != defaults.prompt_template, "prompt_template", "instruct");
   refuse_unused(!is_chat && !dataset.chat_template.empty(), "chat_template", "chat or preference");
   refuse_unused(!is_chat && dataset.chat_date != defaults.chat_date, "chat_date", "chat or preference");
-  if (is_chat && (dataset.add_bos != defaults.add_bos || dataset.add_eos != defaults.add_eos)) {
-    log_warning("dataset.add_bos and dataset.add_eos have no effect with chats: the chat template places these tokens");
-  }
   if (!is_text && !has_tokenizer) {
     fail_usage("dataset.format={} needs tokenizer.path: a tokenizer can only be trained on plain text", dataset.format);
   }

@@ -1,6 +1,7 @@
 #include "rhea/checkpoint/mapped_stack.h"
 
 #include "rhea/core/descriptor.h"
+#include "rhea/core/error.h"
 
 #include <gtest/gtest.h>
 #include <sys/mman.h>
@@ -57,6 +58,11 @@ TEST_F(MappedStackTest, ConcatenatesSlicesOfAnySizeAndOffset) {
           << bytes << " " << shift;
     }
   }
+}
+
+TEST_F(MappedStackTest, FailsWithoutTheFile) {
+  const std::vector<FileSlice> slices = {{.descriptor = -1, .offset = 0, .data = contents_.data()}};
+  EXPECT_THROW(map_stack(slices, 2 * page_, /*alignment=*/4), Error);
 }
 
 // Only pages that are the file's own show a later change of the file.
