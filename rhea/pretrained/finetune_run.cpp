@@ -87,6 +87,13 @@ FinetuneConfig read_finetune_config(const fs::path& folder) {
 
 Pretrained open_starting_model(const fs::path& checkpoint, const std::string& name) {
   const fs::path path = name;
+  // The copy of a starting adapter moves with the run.
+  const auto provenance = read_provenance(checkpoint);
+  const fs::path copy = fs::weakly_canonical(checkpoint / ".." / ".." / kBaseAdapterName);
+  if (provenance && fs::path(provenance->pinned_base).filename() == kBaseAdapterName && fs::exists(copy) &&
+      fs::weakly_canonical(path) == provenance->base) {
+    return open_pretrained(copy.string());
+  }
   if (path.is_absolute() && !fs::exists(path)) {
     fail_usage("{} needs its base model {}, which is not there. If it has moved: rhea resume RUN model.path=NEW_PATH",
                checkpoint.string(), name);
@@ -94,7 +101,7 @@ Pretrained open_starting_model(const fs::path& checkpoint, const std::string& na
   if (std::error_code ignored; fs::equivalent(path, checkpoint / ".." / "..", ignored)) {
     fail_usage("{}: its base model {} has been replaced by this run itself", checkpoint.string(), name);
   }
-  if (const auto provenance = read_provenance(checkpoint)) {
+  if (provenance) {
     return open_pretrained(base_to_open(*provenance, fs::exists(path) ? fs::canonical(path).string() : name));
   }
   // Releases without rhea.json took a full fine-tune's model/, not its master weights.

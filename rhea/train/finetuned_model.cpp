@@ -37,12 +37,20 @@ void write_gguf_adapter(const std::filesystem::path& path, const Model& model, c
 void warn_of_dependent_adapters(const FinetuneConfig& config, std::int64_t step) {
   const std::filesystem::path folder = config.job.dump_folder;
   const std::int64_t before = read_result_step(folder).value_or(step);
-  const std::filesystem::path checkpoint = folder / config.checkpoint.folder / step_folder_name(before);
-  if (before != step && config.adapter.kind == "none" && std::filesystem::exists(keep_marker(checkpoint))) {
+  if (before == step || config.adapter.kind != "none") {
+    return;
+  }
+  std::vector<std::filesystem::path> sources = {folder / config.checkpoint.folder / step_folder_name(before)};
+  for (const std::int64_t best : list_steps(folder / "best")) {
+    sources.push_back(folder / "best" / step_folder_name(best));
+  }
+  const auto checkpoint =
+      std::ranges::find_if(sources, [](const auto& path) { return std::filesystem::exists(keep_marker(path)); });
+  if (checkpoint != sources.end()) {
     log_warning(
         "another run started from the model/ that is being replaced. Rhea keeps opening it with {0}, but PEFT would apply its "
         "adapter to the new weights. To restore that base: rhea export {0} FOLDER",
-        checkpoint.string());
+        checkpoint->string());
   }
 }
 

@@ -252,7 +252,7 @@ bool RunFolder::is_writer() const {
 void RunFolder::leave_no_trace() const {
   std::error_code ignored;
   // Without the files of an earlier run, protect_inputs() has seen that there was none.
-  if (made_lock_ && !config_.result_name().empty() && !fs::exists(folder_ / "metrics.jsonl")) {
+  if (lock_ != nullptr && made_lock_ && !config_.result_name().empty() && !fs::exists(folder_ / "metrics.jsonl")) {
     fs::remove_all(folder_ / kBaseAdapterName, ignored);
   }
   if (lock_ != nullptr && made_lock_) {

@@ -108,13 +108,15 @@ def runs_survive_further_training_of_their_starting_adapter(folder):
     finetune(root)
 
     def child(kind, name, *overrides, **options):
-        return finetune(root, f"model.path={root}/run", f"adapter.kind={kind}", f"job.dump_folder={root}/{name}", *overrides, **options)
+        own = [f"model.path={root}/run", f"adapter.kind={kind}", f"job.dump_folder={root}/{name}"]
+        return finetune(root, *own, *overrides, **options)
 
     require_error(child("dora", "failed", check=False), "LoRA adapter already")
     require(not (root / "failed").exists(), "a run that never began left files")
     for kind in "lora", "none":
         child(kind, f"{kind}-whole", "lr_scheduler.total_steps=6", "training.steps=6")
-        child(kind, kind, "lr_scheduler.total_steps=6")
+        child(kind, "to_move", "lr_scheduler.total_steps=6")
+        (root / "to_move").rename(root / kind)
     rhea("resume", root / "run", "training.steps=8")
     for kind in "lora", "none":
         rhea("resume", root / kind, "training.steps=6")
