@@ -112,7 +112,10 @@ std::string describe_selection(const Evaluation& evaluation, std::size_t shown) 
   const auto available = std::ssize(evaluation.examples);
   const bool is_graded = outcome_of(evaluation.examples.front()) != Outcome::kUngraded;
   std::string sentences = fmt::format("Showing {} of {} examples, {} first.", with_thousands(static_cast<std::int64_t>(shown)),
-                                      with_thousands(available), is_graded ? "wrong ones" : "highest loss");
+                                      with_thousands(available),
+                                      is_graded                        ? "wrong ones"
+                                      : evaluation.primary == "reward" ? "lowest reward"
+                                                                       : "highest loss");
   if (shown < evaluation.examples.size()) {
     sentences += " <code>rhea report --examples N</code> shows more.";
   }

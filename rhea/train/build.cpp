@@ -133,9 +133,13 @@ std::int64_t epochs(const TrainConfig& config, const Corpora& corpora, const Dat
   return epochs;
 }
 
+bool uses_chat_template(const DatasetConfig& dataset) {
+  return dataset.format == "chat" || dataset.format == "preference" || dataset.format == "prompt";
+}
+
 // A chat template puts BOS and EOS where they belong.
 FramingOptions framing(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
-  if (dataset.format == "chat" || dataset.format == "preference" || dataset.format == "prompt") {
+  if (uses_chat_template(dataset)) {
     return {.add_bos = false, .add_eos = false};
   }
   return {.add_bos = dataset.add_bos == "auto" ? tokenizer.adds_bos() : dataset.add_bos == "true", .add_eos = dataset.add_eos};
@@ -422,6 +426,9 @@ Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer) {
     log_info("detected dataset format: {}", detected.description);
     return build_dataset(with_format(config, detected), tokenizer);
   }
+  if (uses_chat_template(config) && (config.add_bos != DatasetConfig().add_bos || !config.add_eos)) {
+    log_warning("dataset.add_bos and dataset.add_eos have no effect with chats: the chat template places these tokens");
+  }
   const auto format = build_format(config, tokenizer);
   return {.corpora = open_corpora(config, tokenizer, format), .framing = framing(config, tokenizer), .format = format};
 }
@@ -441,7 +448,8 @@ std::optional<std::string> common_system_prompt(const DatasetConfig& config) {
   if (const std::string format = resolve_format(config).format; format != "chat" && format != "prompt") {
     return std::nullopt;
   }
-  return find_common_system_prompt(find_sources(source_options(config, config.path)), config.column_map);
+  return find_common_system_prompt(find_sources(source_options(config, config.path)), config.column_map,
+                                   config.format == "prompt");
 }
 
 void require_embeddings(const Dataset& dataset, const Tokenizer& tokenizer, const Model& model) {

@@ -169,6 +169,20 @@ def runs_learn_and_open_in_other_commands(folder):
         require("valid" in rhea("validate", run / "config.toml").stdout, "the run's config is not valid")
 
 
+def scores_of(folder, *options):
+    rhea("eval", *options, f"eval.output={folder}/out", f"dataset.cache_folder={folder}/cache")
+    return json.loads(pathlib.Path(folder, "out/results.json").read_text())["models"]
+
+
+def eval_reads_pairs_as_the_dpo_run_did(folder):
+    """Also for the fine-tune that it started from, whose own format would differ."""
+    set_up(folder)
+    rhea("finetune", *settings(folder))
+    train("dpo", folder, "tuned", f"model.path={folder}/run", "dataset.format=preference_text")
+    common = [f"{folder}/run", f"{folder}/tuned", f"dataset.path={folder}/pairs.jsonl"]
+    require(scores_of(folder, *common) == scores_of(folder, *common, "dataset.format=preference_text"), "formats are mixed")
+
+
 def two_pairs_prove_nothing(folder):
     """The same change in both has no variance, which a t-test would call significant."""
     set_up(folder)
@@ -220,7 +234,8 @@ def the_memory_plan_includes_unsharded_models(folder):
     """80 layers of 3 x 32 x 10^6 16-bit weights take 14.3 GiB, of which a rank's shard is a 64th."""
     set_up(folder)
     config = json.loads(pathlib.Path(f"{folder}/base/config.json").read_text())
-    pathlib.Path(f"{folder}/base/config.json").write_text(json.dumps(config | {"intermediate_size": 10**6, "num_hidden_layers": 80}))
+    config |= {"intermediate_size": 10**6, "num_hidden_layers": 80}
+    pathlib.Path(f"{folder}/base/config.json").write_text(json.dumps(config))
 
     def peak(recipe, *overrides):
         layout = ["--world=64", "--memory=999", "parallelism.data_parallel_shard_degree=64", "parallelism.frozen_weights=shard"]
@@ -317,6 +332,7 @@ if __name__ == "__main__":
             the_reference_is_the_starting_model,
             unusable_pairs_are_counted,
             runs_learn_and_open_in_other_commands,
+            eval_reads_pairs_as_the_dpo_run_did,
             two_pairs_prove_nothing,
             a_common_system_prompt_is_kept,
             any_model_can_teach,

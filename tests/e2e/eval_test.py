@@ -156,13 +156,18 @@ def each_run_gets_its_own_prompts(folder):
     prepare(folder)
     data = f"dataset.path={write_labels(f'{folder}/labels.csv', count=12)}"
     for name in "QF":
-        template = f"dataset.prompt_template={name}: {{{{ question }}}} "
-        finetune(folder, data, "dataset.format=instruct", template, "dataset.column_map=output=answer", f"job.dump_folder={folder}/{name}")
+        template = ["dataset.format=instruct", f"dataset.prompt_template={name}: {{{{ question }}}} "]
+        finetune(folder, data, *template, "dataset.column_map=output=answer", f"job.dump_folder={folder}/{name}")
     scores = [
         {model["name"]: model["metrics"]["loss"]["value"] for model in evaluate(folder, *order, data)[0]["models"]}
         for order in ([f"{folder}/Q", f"{folder}/F"], [f"{folder}/F", f"{folder}/Q"])
     ]
     require(scores[0] == scores[1], f"the scores depend on the order of the models: {scores}")
+    finetune(folder, data, "dataset.column_map=prompt=answer,response=question", "dataset.chat_date=2001-01-01")
+    failed = evaluate(folder, f"{folder}/Q", f"{folder}/run", data, "eval.kind=generation", check=False)
+    require("different columns" in failed.stderr, failed)
+    pathlib.Path(folder, "plain.txt").write_text("No chat, so no date.")
+    require(evaluate(folder, f"{folder}/run", f"dataset.path={folder}/plain.txt")[0]["task"] == "text", "not read as text")
 
 
 def bad_input_is_rejected(folder):
@@ -172,6 +177,7 @@ def bad_input_is_rejected(folder):
         '{"question": "?", "choices": ["a", "b"], "answer": 1}\n{"question": "?", "choices": ["a", "b"], "answer": 2}\n'
     )
     quiz = f"dataset.path={folder}/quiz.jsonl"
+    generation = ["task.prompt={{ question }}", "task.answer={{ answer }}", "eval.kind=generation"]
     for arguments, message in (
         ([base], "dataset.path is not set"),
         ([chats], "eval.models"),
@@ -182,7 +188,7 @@ def bad_input_is_rejected(folder):
         ([base, quiz, "task.prompt={{ q }}", "task.answer={{ answer }}"], 'the record has "question"'),
         ([base, quiz, "task.prompt={{ question }}", "task.answer={{ answer }}", "task.few_shot=2"], "too few"),
         ([base, quiz, "task.prompt={question}", "task.answer=answer"], "uses no field"),
-        ([base, quiz, "task.prompt={{ question }}", "task.answer={{ answer }}", "eval.kind=generation", f"eval.teacher={base}"], "only generates"),
+        ([base, quiz, *generation, f"eval.teacher={base}"], "only generates"),
         ([base, chats, "task.extract=("], "regular expression"),
         ([base, f"dataset.path={folder}/texts.jsonl", "eval.constrain=true"], "eval.constrain"),
     ):

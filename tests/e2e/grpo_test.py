@@ -79,7 +79,7 @@ def the_best_weights_are_chosen_by_reward(folder):
     """Validation computes the same reward by another path."""
     root = prepare(folder)
     options = ["validation.enable=true", "validation.share=0.3", "validation.freq=1", "eval.freq=1", "eval.keep_best=true"]
-    grpo(root, *with_program(root), *options, "training.steps=6", "optimizer.lr=3e-2", "--nproc=2")
+    grpo(root, *with_program(root), *options, "training.steps=6", "optimizer.lr=3e-2", "training.seq_len=34", "--nproc=2")
     history = [json.loads(line) for line in (root / "run/eval/history.jsonl").read_text().splitlines()][1:]
     rewards = [entry["metrics"]["reward"]["value"] for entry in history]
     require(len(set(rewards)) > 2 and np.allclose(rewards, curve(root / "run", "validation_mean_reward")[-6:]), rewards)
@@ -107,13 +107,13 @@ def rollouts_start_from_the_generation_prompt(folder):
 def a_hung_program_ends_with_rhea(folder):
     root = prepare(folder)
     os.mkfifo(root / "alive")
-    command = f"grpo.reward_command=sleep 100 3>{shlex.quote(str(root))}/alive; true"
+    alive = os.open(root / "alive", os.O_RDONLY | os.O_NONBLOCK)
+    command = f"grpo.reward_command=read -r request; (echo; sleep 100) >{shlex.quote(str(root))}/alive; true"
     arguments = [BIN / "rhea", "grpo", *settings(root, "grpo.rewards=program", command)]
-    with subprocess.Popen(arguments, stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL) as process, open(root / "alive") as alive:
-        while not (root / "run/config.toml").exists() and process.poll() is None:
-            time.sleep(0.01)
+    with subprocess.Popen(arguments, stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL) as process:
+        has_started = select.select([alive], [], [], 60)[0] and os.read(alive, 1)
         process.kill()
-        require(select.select([alive], [], [], 30)[0], "the program outlived the run")
+    require(has_started and select.select([alive], [], [], 30)[0], "the program outlived the run")
 
 
 def the_split_does_not_matter(folder):
@@ -210,7 +210,7 @@ def wrong_input_is_rejected(folder):
     write_records(root / "unnamed.jsonl", [{"prompt": "Say 1.", "truth": "1"}])
     write_records(root / "words.jsonl", [*prompts(2), {"prompt": "Say one.", "answer": "one"}])
     write_records(root / "half.jsonl", [*prompts(2), {"prompt": "Say a half.", "answer": "1/2"}])
-    select_by = "validation.enable=true eval.freq=1 eval.keep_best=true"
+    select_by = f"validation.enable=true validation.path={root}/unnamed.jsonl eval.freq=1 eval.keep_best=true"
     for overrides, words in (
         (f"grpo.rewards=number dataset.path={root}/half.jsonl", "only integers and decimals"),
         (f"grpo.rewards=exact_match dataset.path={root}/unnamed.jsonl", "dataset.column_map=answer=COLUMN"),
@@ -219,7 +219,7 @@ def wrong_input_is_rejected(folder):
         ("grpo.rewards=json grpo.regex=a", "grpo.regex"),
         ("grpo.regex=(", "parenthesis"),
         ("grpo.reward_weights=1,2", "one weight"),
-        (f"{select_by} eval.metric=exact_match dataset.path={root}/unnamed.jsonl validation.path={root}/unnamed.jsonl", "have none"),
+        (f"{select_by} eval.metric=exact_match", "have none"),
         (f"grpo.beta=0.1 checkpoint.initial_load_path={root}/run", "reference model"),
         ("grpo.group_size=1", "grpo.group_size"),
         ("grpo.max_new_tokens=64", "no room for a prompt"),

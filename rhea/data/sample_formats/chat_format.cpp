@@ -12,7 +12,7 @@ namespace {
 class ChatFormat : public SampleFormat {
  public:
   ChatFormat(const FormatOptions& options, ChatRenderer renderer)
-      : SampleFormat(fmt::format("{}, columns {}, {}", options.name == "prompt" ? "prompt" : "chat",
+      : SampleFormat(fmt::format("{}, columns {}, {}", options.name == "prompt" ? "prompts and references" : "chat",
                                  fmt::join(options.column_map, " "), renderer.describe())),
         reader_(options.column_map, /*reads_prompts=*/options.name == "prompt"),
         renderer_(std::move(renderer)) {}

@@ -1,6 +1,5 @@
 #include "rhea/data/sample_formats/detect_format.h"
 
-#include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/data/files/input_buffer.h"
 #include "rhea/data/files/text_encoding.h"
@@ -104,8 +103,8 @@ bool has_preference_fields(std::span<const SourceFile> files, const std::vector<
 }
 
 std::optional<std::string> find_common_system_prompt(std::span<const SourceFile> files,
-                                                     const std::vector<std::string>& column_map) {
-  const ChatRecordReader reader(column_map, /*reads_prompts=*/true);
+                                                     const std::vector<std::string>& column_map, bool reads_prompts) {
+  const ChatRecordReader reader(column_map, reads_prompts);
   return common_system_message(files, [&](const JsonView& record) {
     const ChatRecord chat = reader.read(record);
     return chat.messages.empty() ? std::nullopt : std::optional(system_text(chat.messages[0]));

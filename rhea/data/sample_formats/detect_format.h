@@ -20,7 +20,7 @@ bool has_preference_fields(std::span<const SourceFile> files, const std::vector<
 
 // Returns the system message with which every conversation begins. Stops reading at the first conversation that differs.
 std::optional<std::string> find_common_system_prompt(std::span<const SourceFile> files,
-                                                     const std::vector<std::string>& column_map);
+                                                     const std::vector<std::string>& column_map, bool reads_prompts = false);
 
 // Returns the same for preference pairs.
 std::optional<std::string> find_common_system_prompt_of_pairs(std::span<const SourceFile> files,

@@ -133,7 +133,8 @@ class TaskRun {
                     .max_new_tokens = open->example.max_new_tokens,
                     .end_tokens = task_->end_tokens,
                     .choices = label_tokens_};
-    keep_last(request.prompt, engine_.context() - std::min(request.max_new_tokens, engine_.context() / 2), open->results);
+    const std::int64_t reserved = task_->keeps_prompts ? 1 : std::min(request.max_new_tokens, engine_.context() / 2);
+    keep_last(request.prompt, engine_.context() - reserved, open->results);
     request.on_token = [this, response = std::vector<std::int32_t>()](const ScoredToken& token) mutable {
       response.push_back(token.id);
       return !judge_.has_stopped(response);

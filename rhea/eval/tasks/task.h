@@ -42,7 +42,8 @@ struct Task {
   std::map<std::string, std::vector<std::int32_t>> labels = {};  // each with its tokens, up to and including an end token
   bool constrain = false;                                        // decoding to these labels
   std::vector<std::int32_t> end_tokens = {};
-  TaskConfig matching = {};  // only stop, extract, extract_last, ignore and ignore_case are read
+  TaskConfig matching = {};    // only stop, extract, extract_last, ignore and ignore_case are read
+  bool keeps_prompts = false;  // where both do not fit the context, the response is cut instead of the prompt
 };
 
 // Builds a task from tokenized documents, split and framed as `options` says. A chat's last response is the reference; documents

@@ -22,7 +22,6 @@
 #include <algorithm>
 #include <cstdlib>
 #include <iterator>
-#include <mutex>
 #include <string_view>
 #include <thread>
 #include <utility>

@@ -52,6 +52,7 @@ std::shared_ptr<Evaluator> build_evaluator(const FinetuneConfig& config, const P
   }
   const DataLoaderOptions& options = run.validation->options();
   Task task = corpus_task(run.validation->corpora(), options, run.tokenizer, config.eval, base.end_tokens);
+  task.keeps_prompts = extra.add_rewards != nullptr;  // as in rollouts
   check_generation_settings(task, config.eval);
   if (options.effective_split() == Split::kHeldOut) {
     task.dataset += " (held out)";

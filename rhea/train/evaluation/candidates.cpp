@@ -149,33 +149,56 @@ void adopt_run_settings(const fs::path& run, EvalConfig& config) {
   }
 }
 
-bool can_read_data(EvalConfig& config) {
+// Returns how a run would read the data; nothing for another model, or if it cannot.
+std::optional<EvalConfig> config_of_run(const fs::path& run, EvalConfig config) {
+  if (!is_finetune_run(run)) {
+    return std::nullopt;
+  }
+  adopt_run_settings(run, config);
+  bool is_chat = config.task.chat;
   try {
     detect_preference_pairs(config);
-    return true;
+    if ((config.task.prompt + config.task.text).empty()) {
+      const std::string format = resolve_format(config.dataset).format;
+      is_chat = format == "chat" || format == "prompt" || format == "preference";
+    }
   } catch (const Error&) {
-    return false;
+    return std::nullopt;
   }
+  if (is_chat && config.dataset.chat_date == DatasetConfig().chat_date) {
+    config.dataset.chat_date = read_finetune_config(run).dataset.chat_date;
+  }
+  return config;
 }
 
-// Each fine-tuning run gets the prompts of its own training. Other models get those of the first run that can read the data.
+// Each run gets the prompts of its own training, and other models those of the first run. Rewards subtract two models'
+// log-probs, so all read preference pairs alike.
 std::vector<EvalConfig> config_of_each_model(EvalConfig config) {
   config.task = with_detected_choices(config.dataset, config.task);
   std::vector<std::optional<EvalConfig>> own;
+  std::optional<EvalConfig> first, of_pairs;
   for (const std::string& name : config.eval.models) {
-    EvalConfig adopted = config;
-    const bool is_run = is_finetune_run(name);
-    if (is_run) {
-      adopt_run_settings(name, adopted);
-    }
-    own.push_back(is_run && can_read_data(adopted) ? std::optional(adopted) : std::nullopt);
+    const auto& read = own.emplace_back(config_of_run(name, config));
+    first = first ? first : read;
+    const bool has_pairs = read && read->dataset.format.starts_with("preference");
+    of_pairs = has_pairs && (!of_pairs || read_finetune_config(name).dataset.format.starts_with("preference")) ? read : of_pairs;
   }
-  const auto first = std::ranges::find_if(own, [](const auto& each) { return each.has_value(); });
-  config = first == own.end() ? config : first->value_or(config);
+  config = of_pairs.value_or(first.value_or(config));
   detect_preference_pairs(config);
   std::vector<EvalConfig> configs;
-  std::ranges::transform(own, std::back_inserter(configs), [&config](const auto& each) { return each.value_or(config); });
+  std::ranges::transform(own, std::back_inserter(configs),
+                         [&](const auto& each) { return of_pairs ? config : each.value_or(config); });
   return configs;
+}
+
+void require_same_references(const Candidate& a, const Candidate& b) {
+  constexpr std::int64_t kContext = 1024;
+  for (std::int64_t i = 0; i < a.task.size; ++i) {
+    if (a.task.example(i, kContext).reference != b.task.example(i, kContext).reference) {
+      fail_usage("{} and {} were trained on different columns of this data. Set dataset.column_map, or evaluate them separately",
+                 a.name, b.name);
+    }
+  }
 }
 
 }  // namespace
@@ -191,18 +214,18 @@ std::vector<Candidate> build_candidates(const EvalConfig& config) {
   const std::vector<EvalConfig> configs = config_of_each_model(config);
   std::vector<Candidate> candidates;
   for (const std::string& name : config.eval.models) {
-    EvalConfig detected = configs[candidates.size()];
+    const EvalConfig& detected = configs[candidates.size()];
     Candidate& candidate = candidates.emplace_back(Candidate{.name = name, .source = open_pretrained(name)});
     candidate.tokenizer = load_tokenizer(candidate.source.tokenizer);
-    if (detected.dataset.chat_date == DatasetConfig().chat_date && !candidate.source.chat_date.empty()) {
-      detected.dataset.chat_date = candidate.source.chat_date;
-    }
     candidate.task = build_task(detected, candidate.source, *candidate.tokenizer);
     const Task& first = candidates.front().task;
     if (candidate.task.size != first.size || candidate.task.kind != first.kind) {
       fail_usage(
           "with their chat templates, {} has {} usable examples of kind {}, and {} has {} of kind {}. Evaluate them separately",
           candidates.front().name, first.size, name_of(first.kind), name, candidate.task.size, name_of(candidate.task.kind));
+    }
+    if (detected.dataset.column_map != configs.front().dataset.column_map) {
+      require_same_references(candidates.front(), candidate);
     }
   }
   if (auto base = config.eval.with_base && candidates.size() == 1 ? open_base_model(candidates.front().source) : std::nullopt) {
