@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cstring>
 #include <random>
 #include <string>
 #include <vector>
@@ -54,8 +55,7 @@ TEST_F(MappedStackTest, ConcatenatesSlicesOfAnySizeAndOffset) {
       }
       const auto found = stack(offsets, bytes);
       EXPECT_EQ(std::bit_cast<std::uintptr_t>(found.get()) % 4, 0U);
-      EXPECT_TRUE(std::string_view(std::bit_cast<const char*>(found.get()), expected.size()) == expected)
-          << bytes << " " << shift;
+      EXPECT_TRUE(std::memcmp(found.get(), expected.data(), expected.size()) == 0) << bytes << " " << shift;
     }
   }
 }
