@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Sets up, builds, lints and tests, then prints the slowest tests and the time of each phase.
+# Sets up, builds, lints and tests, then prints the slowest tests, the failures and the time of each phase.
 #
 #   ./run_tests.sh            what CI runs
 #   ./run_tests.sh --long     also the long.* tests: full sizes, more repetitions, the live Hugging Face hub
@@ -48,6 +48,12 @@ run_ctest() {
   return "$status"
 }
 
+# Repeats the beginning of each failed test's output, which a long log would bury.
+print_failures() {
+  awk '/^ *([0-9]+\/[0-9]+ Test|Start) +#?[0-9]+: / { left = /\*\*\*(Failed|Timeout|Exception)/ ? 40 : 0 }
+       left > 0 && !/: passed \(/ { print substr($0, 1, 240); left-- }' build/tests.log
+}
+
 phase setup tools/setup.sh
 phase "build, test packages" build_and_install_test_packages
 failed=0
@@ -56,4 +62,5 @@ phase ctest run_ctest || failed=1
 if [ "${#ctest_arguments[@]}" = 0 ]; then
   phase clang-tidy tools/lint.sh --tidy || failed=1
 fi
+print_failures
 exit "$failed"
