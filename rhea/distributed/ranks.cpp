@@ -10,14 +10,22 @@
 
 namespace rhea {
 
+std::shared_ptr<PeerWatch> connect_peer_watch(c10d::Store& store, int rank, int size, const GlooOptions& gloo,
+                                              std::chrono::seconds to_meet) {
+  hold_stop_signals();  // a signal would interrupt the ranks' greetings, which take milliseconds
+  auto watch = std::make_shared<PeerWatch>(store, rank, size, gloo.addresses.front(), to_meet);
+  release_stop_signals();
+  return watch;
+}
+
 Ranks::Ranks() : all_(single_rank_group()) {}
 
 Ranks::Ranks(std::shared_ptr<c10d::Store> store, int rank, int size, GlooOptions gloo, std::chrono::seconds to_meet,
              std::optional<at::Device> native)
     : store_(std::move(store)), gloo_(std::move(gloo)), native_(native) {
-  hold_stop_signals();  // a signal would interrupt the ranks' greetings, which take milliseconds
-  gloo_.watch = std::make_shared<PeerWatch>(*store_, rank, size, gloo_.addresses.front(), to_meet);
-  release_stop_signals();
+  if (!gloo_.watch) {
+    gloo_.watch = connect_peer_watch(*store_, rank, size, gloo_, to_meet);
+  }
   all_ = make_group("world", rank, size);
 }
 

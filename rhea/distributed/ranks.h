@@ -12,10 +12,14 @@
 
 namespace rhea {
 
+// The first thing that ranks do together. Throws Error when the others do not connect within `to_meet`.
+std::shared_ptr<PeerWatch> connect_peer_watch(c10d::Store& store, int rank, int size, const GlooOptions& gloo,
+                                              std::chrono::seconds to_meet);
+
 class Ranks {
  public:
   Ranks();  // this one alone
-  // All of them together, each with its number. `gloo.watch` is made here. Throws Error when the others do not come within
+  // All of them together, each with its number. A null `gloo.watch` is made here. Throws Error when the others do not come within
   // `to_meet`. With `native`, tensors on that device use native collectives (native_group.h): NCCL's on a GPU, else Gloo's.
   Ranks(std::shared_ptr<c10d::Store> store, int rank, int size, GlooOptions gloo, std::chrono::seconds to_meet,
         std::optional<at::Device> native = std::nullopt);

@@ -8,6 +8,7 @@ import re
 import signal
 import subprocess
 import time
+import urllib.request
 
 from program import BIN, require, tensors, tiny
 
@@ -50,6 +51,16 @@ class Job:
     def start_lighthouse(self):
         """At the port that it had before."""
         self.lighthouse, self.port = start_lighthouse(f"{self.folder}-lighthouse.log", f"--min_replicas={self.min_replicas}", f"--bind={self.host}:{self.port}", *self.lighthouse_options, prefix=self.prefixes.get(None, []))
+
+    def page(self):
+        """Returns the URL of the lighthouse's status page."""
+        log = pathlib.Path(f"{self.folder}-lighthouse.log")
+        self.wait_for(lambda: "status page: " in log.read_text(), "the status page")
+        return re.search(r"status page: (\S+)", log.read_text())[1]
+
+    def status(self):
+        with urllib.request.urlopen(self.page() + "status.json") as answer:
+            return json.load(answer)
 
     def start(self, number, *overrides, **environment):
         log = open(f"{self.folder}-{number}.log", "a")  # noqa: SIM115: the process has it

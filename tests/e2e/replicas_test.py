@@ -3,7 +3,6 @@
 
   replicas_test.py [TEST...]
 """
-import json
 import os
 import pathlib
 import random
@@ -60,6 +59,30 @@ def a_group_that_is_stopped_comes_back(folder):
     job.end()
 
 
+def stop_during_rendezvous(job):
+    job.wait_for(lambda: any(group["is_asking"] for group in job.status()["groups"]), "the first group to ask")
+    job.processes[0].send_signal(signal.SIGSTOP)
+    job.processes.append(job.start(1))
+    # On a busy machine, the first group's heartbeat may expire before the second one asks.
+    job.wait_for(lambda: (status := job.status())["quorum_id"] or status["losses"], "a quorum")
+    job.processes.append(job.start(2))
+    job.wait_for_steps([1, 2])
+    job.processes[0].send_signal(signal.SIGCONT)
+    job.wait_for_steps()
+    job.require_equal_weights()
+    job.end()
+
+
+def a_group_stopped_during_the_rendezvous_is_left_out(folder):
+    """It has asked for a quorum, so the others connect to its store, which accepts them and never answers."""
+    stop_during_rendezvous(Job(folder, "rendezvous", 3, min_replicas=2, started=1, comm__train_timeout_seconds=10**4))
+    if LONG:
+        class TorchftJob(Job):
+            recipe = "pretrain_torchft"
+
+        stop_during_rendezvous(TorchftJob(folder, "torchft", 3, min_replicas=2, started=1, comm__train_timeout_seconds=5))
+
+
 @as_root
 def another_group_gives_its_state(folder):
     """Where the disk is full, no copy can be made."""
@@ -98,15 +121,13 @@ def the_page_ends_a_group(folder):
     os.environ |= {"RHEA_JOB_TOKEN": "a secret", "http_proxy": f"http://127.0.0.1:{dead_proxy.getsockname()[1]}"}  # no proxy leads to other groups
     job = Job(folder, "ended", 2)
     del os.environ["RHEA_JOB_TOKEN"], os.environ["http_proxy"]
-    page = re.search(r"status page: (\S+)", pathlib.Path(f"{job.folder}-lighthouse.log").read_text())[1]
     job.wait_for(lambda: min(map(job.step, range(2))) > 5, "the first steps")
-    with urllib.request.urlopen(page + "status.json") as answer:
-        name = next(group["replica_id"] for group in json.load(answer)["groups"] if group["replica_id"].startswith("replica-1:"))
+    name = next(group["replica_id"] for group in job.status()["groups"] if group["replica_id"].startswith("replica-1:"))
 
     def end(token, **headers):
         data = urllib.parse.urlencode({"group": name, "token": token}).encode()
         try:
-            with urllib.request.urlopen(urllib.request.Request(page + "end", data, headers)) as answer:
+            with urllib.request.urlopen(urllib.request.Request(job.page() + "end", data, headers)) as answer:
                 return answer.status
         except urllib.error.HTTPError as error:
             return error.code
@@ -218,6 +239,6 @@ def survivors_do_not_grow(folder):
 
 if __name__ == "__main__":
     random.seed(int(os.environ.get("SEED", "1")))
-    run_tests([without_failures_they_are_ranks, one_lost_rank_ends_its_group, a_group_that_is_stopped_comes_back, others_are_refused,
-               the_page_ends_a_group, another_group_gives_its_state, steps_do_not_need_the_lighthouse, each_row_is_taken_once,
-               survivors_do_not_grow, killed_groups_come_back], sys.argv[1:])
+    run_tests([without_failures_they_are_ranks, one_lost_rank_ends_its_group, a_group_that_is_stopped_comes_back,
+               a_group_stopped_during_the_rendezvous_is_left_out, others_are_refused, the_page_ends_a_group,
+               another_group_gives_its_state, steps_do_not_need_the_lighthouse, each_row_is_taken_once, survivors_do_not_grow, killed_groups_come_back], sys.argv[1:])

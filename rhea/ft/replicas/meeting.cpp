@@ -1,10 +1,12 @@
 #include "rhea/ft/replicas/meeting.h"
 
 #include "rhea/core/error.h"
+#include "rhea/distributed/pulse.h"
 #include "rhea/ft/replicas/run_while_living.h"
 #include "rhea/parallel/layout.h"
 
 #include <chrono>
+#include <future>
 #include <utility>
 
 namespace rhea {
@@ -13,9 +15,16 @@ namespace {
 // For groups that have just said that they are there.
 constexpr std::chrono::seconds kToMeet{5};
 
-std::unique_ptr<MetRanks> connect(const MeetingPlace& place) {
-  Ranks ranks(connect_store(place.store.host, place.store.port, place.prefix, kToMeet), place.rank, place.size, place.gloo,
-              kToMeet);
+using Clock = std::chrono::steady_clock;
+
+// Publishes the peer watch as soon as it exists, since the rest may block for a long time.
+std::unique_ptr<MetRanks> connect(const MeetingPlace& place, std::promise<std::weak_ptr<PeerWatch>>& watch) {
+  const auto store = connect_store(place.store.host, place.store.port, place.prefix, kToMeet);
+  GlooOptions gloo = place.gloo;
+  gloo.watch = connect_peer_watch(*store, place.rank, place.size, gloo, kToMeet);
+  watch.set_value(gloo.watch);
+  const Pulse pulse(*gloo.watch, std::chrono::seconds(1));
+  Ranks ranks(store, place.rank, place.size, gloo, kToMeet);
   std::string shape;
   for (const MeshDim& dim : place.dims) {
     shape += fmt::format(" {}={}", dim.name, dim.size);
@@ -33,6 +42,20 @@ std::unique_ptr<MetRanks> connect(const MeetingPlace& place) {
   return std::make_unique<MetRanks>(std::move(ranks), std::move(mesh), std::move(addresses));
 }
 
+// A process that is stopped or cut off keeps its ports open, and calls to its store have no timeout. Gloo may need long to
+// connect many ranks, so the deadline applies only until the peer watch can tell a silent rank from a slow one.
+void require_responsive(const std::shared_future<std::weak_ptr<PeerWatch>>& published, Clock::time_point deadline) {
+  if (published.wait_for(std::chrono::seconds(0)) != std::future_status::ready) {
+    if (Clock::now() > deadline) {
+      fail("the replica that hosts the store does not respond");
+    }
+    return;
+  }
+  if (const auto watch = published.get().lock(); watch && watch->lost(std::chrono::seconds(0))) {
+    fail("a replica stopped responding");
+  }
+}
+
 }  // namespace
 
 std::unique_ptr<MetRanks> meet_ranks(const MeetingPlace& place, const std::function<void()>& require_living) {
@@ -40,7 +63,14 @@ std::unique_ptr<MetRanks> meet_ranks(const MeetingPlace& place, const std::funct
     const Ranks alone;
     return std::make_unique<MetRanks>(alone, Mesh(alone, place.dims), std::vector{place.address});
   }
-  return run_while_living([place] { return connect(place); }, require_living);
+  std::promise<std::weak_ptr<PeerWatch>> watch;
+  const auto published = watch.get_future().share();
+  const auto deadline = Clock::now() + 2 * kToMeet;  // to reach the store, then the peers
+  const auto check_peers = [&] {
+    require_living();
+    require_responsive(published, deadline);
+  };
+  return run_while_living([place, watch = std::move(watch)]() mutable { return connect(place, watch); }, check_peers);
 }
 
 }  // namespace rhea

@@ -29,7 +29,7 @@ struct MeetingPlace {
 };
 
 // `require_living` is called at growing intervals, and throws when one of them has ended: the others would wait for it in vain.
-// Throws Error too when they do not come within seconds.
+// Throws Error too when they do not come within seconds, or stop responding.
 std::unique_ptr<MetRanks> meet_ranks(const MeetingPlace& place, const std::function<void()>& require_living);
 
 }  // namespace rhea

@@ -111,7 +111,12 @@ void TorchftManager::meet(const Quorum& quorum, const Assignment& own) {
                         gloo = GlooOptions{.addresses = {network_.host()}, .timeout = options_.timeout, .watch = losses_}] {
     return make_gloo_group(connect_store(store.host, store.port, prefix, gloo.timeout), "0", rank, size, gloo);
   };
-  group_ = run_while_living(connect, [&others] { require_living(others); });
+  group_ = run_while_living(connect, [&others, deadline = ft::Clock::now() + options_.timeout] {
+    require_living(others);
+    if (ft::Clock::now() > deadline) {  // calls to the store of a stopped process have no timeout
+      fail("the replicas did not connect within comm.train_timeout_seconds");
+    }
+  });
 }
 
 void TorchftManager::hand_out_state() {
