@@ -3,6 +3,7 @@
 
   replicas_test.py [TEST...]
 """
+import contextlib
 import os
 import pathlib
 import random
@@ -83,21 +84,44 @@ def a_group_stopped_during_the_rendezvous_is_left_out(folder):
         stop_during_rendezvous(TorchftJob(folder, "torchft", 3, min_replicas=2, started=1, comm__train_timeout_seconds=5))
 
 
+@contextlib.contextmanager
+def full_disk(job, number):
+    """For the copies of a group's state."""
+    source = job.run(number) / "state" / "rank-0"
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64k", "none", source], check=True)
+    try:
+        yield
+    finally:
+        subprocess.run(["umount", "--lazy", source], check=True)
+
+
 @as_root
 def another_group_gives_its_state(folder):
     """Where the disk is full, no copy can be made."""
     job = Job(folder, "full", 3)
     job.wait_for_steps()
     for number in (1, 2) if LONG else (1,):
-        source = job.run(number) / "state" / "rank-0"
-        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64k", "none", source], check=True)
-        try:
-            job.kill(0)
+        job.kill(0)
+        # Before the disk fills up: a kill during the commit may leave one survivor a step behind, in need of the other's state.
+        job.wait_for_steps([1, 2])
+        with full_disk(job, number):
             job.heal(0)
-        finally:
-            subprocess.run(["umount", "--lazy", source], check=True)
         require("does not get its state from here" in job.log(number), "no copy has failed")
     job.end()
+
+
+@as_root
+def without_a_copy_the_rejoin_fails_at_once(folder):
+    """In float16 the source waits for the other group, instead of training on."""
+    for precision in ("float32", "float16"):
+        job = Job(folder, precision, 2, started=1, training__mixed_precision_param=precision)
+        job.wait_for_steps([0])
+        with full_disk(job, 0):
+            job.processes.append(job.start(1))
+            require(job.processes[1].wait(LIMIT) == 1 and "could not save a copy" in job.log(1), job.tail(1))
+        job.processes[1] = job.start(1)
+        job.wait_for_steps()
+        job.end()
 
 
 def others_are_refused(folder):
@@ -241,4 +265,5 @@ if __name__ == "__main__":
     random.seed(int(os.environ.get("SEED", "1")))
     run_tests([without_failures_they_are_ranks, one_lost_rank_ends_its_group, a_group_that_is_stopped_comes_back,
                a_group_stopped_during_the_rendezvous_is_left_out, others_are_refused, the_page_ends_a_group,
-               another_group_gives_its_state, steps_do_not_need_the_lighthouse, each_row_is_taken_once, survivors_do_not_grow, killed_groups_come_back], sys.argv[1:])
+               another_group_gives_its_state, without_a_copy_the_rejoin_fails_at_once, steps_do_not_need_the_lighthouse,
+               each_row_is_taken_once, survivors_do_not_grow, killed_groups_come_back], sys.argv[1:])

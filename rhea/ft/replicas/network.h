@@ -40,6 +40,7 @@ class Network {
   const std::string& host() const { return host_; }  // of this process, as the others reach it
   std::string address() const;                       // of the checkpoints: "http://host:port"
   bool speaks() const { return lighthouse_ != nullptr; }
+  void set_failed_step(std::int64_t step) const { server_->set_failed_step(step); }  // as CheckpointServer's
 
   // The next two are for the rank that speaks. Where its group's store is: "host:port".
   std::string store_address() const;

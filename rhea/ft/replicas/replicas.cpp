@@ -287,7 +287,10 @@ void Replicas::hand_out_state(const Quorum& quorum) {
   }
   saves_ = !source_ && number_ == 0;
   if (is_source) {
-    try_to_copy([&] { copies_->save(state_.progress.step, gather_part(state_)); });
+    try_to_copy([&] { copies_->wait(); });  // an earlier copy's failure must not count against this one
+    copied_step_ = state_.progress.step;
+    network_->set_failed_step(-1);
+    try_to_copy([&] { copies_->save(copied_step_, gather_part(state_)); });
   }
 }
 
@@ -297,12 +300,14 @@ void Replicas::try_to_copy(const std::function<void()>& copy) const {
     copy();
   } catch (const std::exception& error) {
     log_warning("a group that comes back does not get its state from here: {}", error.what());
+    network_->set_failed_step(copied_step_);
   }
 }
 
 // For a group that gets its state.
 void Replicas::wait_for_all() {
   agreed_ = Wish::kNextQuorum;
+  try_to_copy([&] { copies_->wait(); });  // or the other group would wait for a copy that has failed
   bool are_there = true;
   try {
     layout_.ranks->barrier();

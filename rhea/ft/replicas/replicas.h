@@ -125,6 +125,7 @@ class Replicas {
   std::unique_ptr<Network> network_;
   std::vector<std::string> addresses_;  // where each rank of this group serves its part of the state
   std::unique_ptr<CheckpointManager> copies_;
+  std::int64_t copied_step_ = -1;  // of the latest copy, which may still be written
   std::unique_ptr<Pulse> pulse_;
   std::int64_t quorum_id_ = 0;
   std::int64_t failures_ = 0;            // attempts in a row

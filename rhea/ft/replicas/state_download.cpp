@@ -86,6 +86,9 @@ void StateDownload::fetch_from(const std::string& address) {
     if (reply.status == 403) {
       fail("another replica group does not give its state: RHEA_JOB_TOKEN must be the same for all of the job");
     }
+    if (reply.status == 507) {
+      fail("{}: that replica could not save a copy of its state; its log says why", url);
+    }
     if (!reply.is_complete()) {
       fail("{}: {}", url, reply.failure());
     }

@@ -30,6 +30,8 @@ class CheckpointServer {
  public:
   virtual ~CheckpointServer() = default;
   virtual int port() const = 0;
+  // GET /step-N answers 404 while a checkpoint may still come, and 507 for this step, whose save failed. -1: none.
+  virtual void set_failed_step(std::int64_t step) = 0;
 };
 
 // Tells groups of torchft's where a copy of this group's state is.

@@ -3,6 +3,7 @@
 #include "rhea/ft/wire/http_server.h"
 #include "rhea/ft/wire/module/module.h"
 
+#include <atomic>
 #include <chrono>
 #include <fstream>
 #include <thread>
@@ -66,8 +67,11 @@ class Server final : public CheckpointServer {
           response.status = 403;
           return httplib::Server::HandlerResponse::Handled;
         });
-    server_.routes().Get(R"(/(step-\d+))", [folder](const httplib::Request& request, httplib::Response& response) {
+    server_.routes().Get(R"(/(step-\d+))", [this, folder](const httplib::Request& request, httplib::Response& response) {
       list_files(folder / request.matches[1].str(), response);
+      if (response.status == 404 && request.matches[1].str() == fmt::format("step-{}", failed_step_.load())) {
+        response.status = 507;
+      }
     });
     server_.routes().Get(R"(/(step-\d+)/((?:[\w-][\w.-]*/)*[\w-][\w.-]*))",
                          [folder](const httplib::Request& request, httplib::Response& response) {
@@ -84,8 +88,10 @@ class Server final : public CheckpointServer {
   }
 
   int port() const override { return server_.port(); }
+  void set_failed_step(std::int64_t step) override { failed_step_ = step; }
 
  private:
+  std::atomic<std::int64_t> failed_step_ = -1;
   HttpServer server_ = HttpServer(4);
 };
 
