@@ -54,6 +54,7 @@ def failures_cost_no_quality(folder):
                         validation__enable="true", validation__freq=5, validation__steps=4)
         job = DilocoJob(folder, f"killed-{fragments}", 3, min_replicas=2, **settings)
         job.wait_for_steps(steps=10)
+        taken = set()  # by any group: after a failure during the commit, one survivor may replay a step without logging it
         for number in range(6 if LONG else 1):
             victim = 1 + number % 2
             if number == 0 and fragments == 2:  # longer than the others wait
@@ -63,11 +64,12 @@ def failures_cost_no_quality(folder):
                 job.wait_for_steps()
                 continue
             job.kill(victim)
+            taken |= job.logged(victim).keys()
             job.heal(victim)
         job.wait_for_steps(steps=11)
         job.end()
         job.require_equal_weights()
-        steps = list(job.logged(0))
+        steps = sorted(taken.union(*map(job.logged, range(3))))
         require(steps == list(range(steps[0], steps[-1] + 1)), f"steps {steps}")
         validated = job.logged(0, "validation_loss")
         rounds = max(validated) // 10 * 10

@@ -49,8 +49,9 @@ def set_rate(rate):
 
 def begin_slow_transfer(job):
     """Restarts group 2, and returns while it is still fetching the state."""
-    set_rate(SLOW)
     job.kill(2)
+    job.wait_for_steps([0, 1])  # a kill during the commit may leave one of them in need of the other's state
+    set_rate(SLOW)
     asked, healed = job.log(2).count("fetching the state"), job.log(2).count("got the state")
     job.restart(2)
     job.wait_for(lambda: job.log(2).count("fetching the state") > asked, "group 2 to come back")
@@ -83,9 +84,7 @@ def main():
             print("no network namespaces here")
             return
         sys.exit(subprocess.run([*inside, sys.executable, __file__, "--inside"]).returncode)
-    if missing := [program for program in ("ip", "ss", "tc") if not shutil.which(program)]:
-        print(f"no {', '.join(missing)} here")
-        return
+    require(shutil.which("tc"), "tc is not on PATH; tools/setup.sh --tests installs it")
     subprocess.run(["ip", "link", "set", "lo", "mtu", "1500", "up"], check=True)
     classes = [("qdisc", "add", "dev", "lo", "root", "handle", "1:", "htb", "default", "10"), ("class", "add", "dev", "lo", "parent", "1:", "classid", "1:10", "htb", "rate", "10gbit"),
                ("class", "add", "dev", "lo", "parent", "1:", "classid", "1:20", "htb", "rate", SLOW)]

@@ -10,6 +10,7 @@ import os
 import pathlib
 import sys
 import time
+import zlib
 from datetime import timedelta
 
 import torch
@@ -25,7 +26,7 @@ name, steps_file, result = sys.argv[1], pathlib.Path(sys.argv[2]), sys.argv[3]
 os.environ["RANK"], os.environ["WORLD_SIZE"] = "0", "1"
 torch.set_num_threads(1)
 parity.VOCAB = 300
-rows = torch.Generator().manual_seed(os.getpid())
+rows = torch.Generator().manual_seed(zlib.crc32(name.encode()))
 weights = {name: torch.nn.Parameter(tensor) for name, tensor in sorted(parity.llama_weights(32, 2, 2, 2, 96, tied=False, qk_norm=False).items())}
 optimizer = torch.optim.AdamW(weights.values(), lr=1e-3, betas=(0.9, 0.95), weight_decay=0.1, fused=True)
 
