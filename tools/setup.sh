@@ -21,7 +21,7 @@ case ${1:-} in
   "") ;;
   --tests)
     requirements+=(tools/requirements-tests.txt)
-    packages+=(chromium)
+    packages+=(chromium iproute2 procps zstd)
     ;;
   --system) packages+=("${@:2}") ;;
   *)
