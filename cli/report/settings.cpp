@@ -7,6 +7,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
+#include <cstdint>
 #include <set>
 
 namespace rhea::cli::report {
@@ -28,25 +30,31 @@ std::string last_value(const std::vector<Point>& points) {
   return points.empty() ? kMissing : fmt::format("{:.4f}", points.back().y);
 }
 
+// -1 if none was logged. A run whose data ends between two logged steps still validates at its last one.
+std::int64_t last_step(const RunHistory& curves) {
+  const auto end_of = [](const std::vector<Point>& points) { return points.empty() ? -1 : points.back().x; };
+  return std::llround(std::max(end_of(curves.loss), end_of(curves.validation_loss)));
+}
+
+// With eval.keep_best, or while a run trains on, the score is of an earlier step than the losses beside it.
 std::string score_cell(const Run& run) {
   if (!run.evaluation) {
     return kMissing;
   }
   const std::string& primary = run.evaluation->primary;
-  return element("span", "muted", text(primary)) + " " + score_html(find_score(run.evaluation->models.back().scores, primary));
-}
-
-// A run whose data ends between two logged steps still validates at its last one.
-std::string last_step(const RunHistory& curves) {
-  const auto end_of = [](const std::vector<Point>& points) { return points.empty() ? -1 : points.back().x; };
-  const double step = std::max(end_of(curves.loss), end_of(curves.validation_loss));
-  return step < 0 ? kMissing : fmt::format("{:.0f}", step);
+  const auto step = run.evaluation->step;
+  const std::string label = step && *step < last_step(run.curves) ? fmt::format("{} at step {}", primary, *step) : primary;
+  return element("span", "muted", text(label)) + " " + score_html(find_score(run.evaluation->models.back().scores, primary));
 }
 
 Row overview_row(const Run& run) {
-  return {
-      text(run.name), model_cell(run), last_step(run.curves), last_value(run.curves.loss), last_value(run.curves.validation_loss),
-      score_cell(run)};
+  const std::int64_t step = last_step(run.curves);
+  return {text(run.name),
+          model_cell(run),
+          step < 0 ? kMissing : std::to_string(step),
+          last_value(run.curves.loss),
+          last_value(run.curves.validation_loss),
+          score_cell(run)};
 }
 
 std::string settings_table(const std::vector<const Run*>& runs, const std::set<std::string>& keys) {

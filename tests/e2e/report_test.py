@@ -95,6 +95,11 @@ def fine_tune(folder, page):
     require("Showing 4 of 10 examples, wrong ones first" in texts(page, ".selection")[0], "the selection is not explained")
     page.goto(report(folder, "run", "--examples=0")[0])
     require("Question 8" not in page.content(), "--examples=0 leaves examples in the file")
+    results = pathlib.Path(folder, "run/eval/results.json")
+    for step, label in ((20, "accuracy"), (10, "accuracy at step 10")):  # the last weights, or the best ones
+        results.write_text(json.dumps(json.loads(results.read_text()) | {"step": step}))
+        page.goto(report(folder, "run")[0])
+        equal(rows(page, ".runs")[0][-1], f"{label} 80.0% ± 13.3")
 
 
 def several_runs(folder, page):
