@@ -45,8 +45,8 @@ std::string caveat_lines(const ModelResults& model) {
     text += fmt::format("{}: {} examples lost their beginning to fit the context\n", model.name, count);
   }
   if (const auto count = std::ranges::count_if(model.outcomes, &Outcome::is_cut_off); count > 0) {
-    text += fmt::format("{}: {} of {} responses were cut off at the length limit (eval.max_new_tokens)\n", model.name, count,
-                        model.outcomes.size());
+    text += fmt::format("{}: {} of {} responses were cut off at the length limit (eval.max_new_tokens) and scored as they are\n",
+                        model.name, count, model.outcomes.size());
   }
   return text;
 }
