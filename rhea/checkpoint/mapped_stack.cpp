@@ -19,8 +19,9 @@ std::byte* map_pages(std::byte* address, std::size_t bytes, int descriptor, std:
   const int flags = MAP_PRIVATE | MAP_NORESERVE | (address == nullptr ? MAP_ANONYMOUS : MAP_FIXED);
   void* mapped = mmap(address, bytes, PROT_READ | PROT_WRITE, flags, descriptor, static_cast<off_t>(offset));
   if (mapped == MAP_FAILED) {
-    fail("cannot map the model's experts: {}. Each needs three of the mappings that sysctl vm.max_map_count allows",
-         std::generic_category().message(errno));
+    const int error = errno;
+    fail("cannot map the model's experts: {}{}", std::generic_category().message(error),
+         error == ENOMEM ? ". Each needs three of the mappings that sysctl vm.max_map_count allows" : "");
   }
   return static_cast<std::byte*>(mapped);
 }
