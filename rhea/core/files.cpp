@@ -44,9 +44,6 @@ Descriptor open_file(const fs::path& path, int flags, std::string_view what) {
   return file;
 }
 
-// A pipe must be refused, not waited for: without O_NONBLOCK open() hangs until somebody writes to it.
-constexpr int kReadFlags = O_RDONLY | O_NONBLOCK;
-
 std::uint64_t regular_file_size(const Descriptor& file, const fs::path& path) {
   struct stat status{};
   if (fstat(file.get(), &status) != 0) {
@@ -76,8 +73,13 @@ fs::path temporary_beside(const fs::path& path) {
 
 }  // namespace
 
+Descriptor open_for_reading(const fs::path& path) {
+  // A pipe must be refused, not waited for: without O_NONBLOCK open() hangs until somebody writes to it.
+  return open_file(path, O_RDONLY | O_NONBLOCK, "cannot read");
+}
+
 std::string read_file(const fs::path& path, std::uint64_t max_bytes) {
-  const Descriptor file = open_file(path, kReadFlags, "cannot read");
+  const Descriptor file = open_for_reading(path);
   const std::uint64_t size = regular_file_size(file, path);
   if (size > max_bytes) {
     fail("{}: the file has {} bytes, but at most {} are allowed", path.string(), size, max_bytes);
@@ -210,7 +212,7 @@ void FileWriter::close() {
 }
 
 MappedFile::MappedFile(const fs::path& path) {
-  const Descriptor file = open_file(path, kReadFlags, "cannot read");
+  const Descriptor file = open_for_reading(path);
   size_ = regular_file_size(file, path);
   if (size_ == 0) {
     return;

@@ -18,6 +18,9 @@
 
 namespace rhea {
 
+// Never blocks, not even on a pipe without a writer.
+Descriptor open_for_reading(const std::filesystem::path& path);
+
 // The whole file. Throws if it is missing, not a regular file, or larger than max_bytes.
 std::string read_file(const std::filesystem::path& path, std::uint64_t max_bytes = std::numeric_limits<std::uint64_t>::max());
 

@@ -4,6 +4,7 @@
 #include "rhea/checkpoint/safetensors.h"
 #include "rhea/core/descriptor.h"
 #include "rhea/core/error.h"
+#include "rhea/core/files.h"
 #include "rhea/core/json_view.h"
 #include "rhea/pretrained/config_json.h"
 #include "rhea/pretrained/end_tokens.h"
@@ -11,13 +12,10 @@
 
 #include <ATen/ops/equal.h>
 #include <ATen/ops/from_blob.h>
-#include <fcntl.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <map>
 #include <set>
-#include <system_error>
 #include <utility>
 
 namespace rhea {
@@ -48,14 +46,6 @@ std::set<std::string> file_names(const fs::path& folder) {
   return names;
 }
 
-Descriptor open_descriptor(const fs::path& path) {
-  Descriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  if (!file) {
-    fail("{}: cannot read: {}", path.string(), std::generic_category().message(errno));
-  }
-  return file;
-}
-
 // The tensors of all files, by the names that they have in common.
 class TensorFiles {
  public:
@@ -64,7 +54,7 @@ class TensorFiles {
       files_.push_back(std::make_unique<SafetensorsFile>(folder / name));
       const auto& entries = files_.back()->entries();
       if (std::ranges::any_of(entries, [](const auto& entry) { return entry.first.find(".experts.") != std::string::npos; })) {
-        descriptors_.emplace(files_.back().get(), open_descriptor(folder / name));
+        descriptors_.emplace(files_.back().get(), open_for_reading(folder / name));
       }
       for (const auto& [tensor, entry] : entries) {
         if (!is_needless(common_name(tensor))) {

@@ -133,10 +133,6 @@ std::int64_t epochs(const TrainConfig& config, const Corpora& corpora, const Dat
   return epochs;
 }
 
-bool uses_chat_template(const DatasetConfig& dataset) {
-  return dataset.format == "chat" || dataset.format == "preference" || dataset.format == "prompt";
-}
-
 // A chat template puts BOS and EOS where they belong.
 FramingOptions framing(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
   if (uses_chat_template(dataset)) {
@@ -435,6 +431,10 @@ Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer) {
 
 DatasetConfig resolve_format(const DatasetConfig& config) {
   return config.format == "auto" ? with_format(config, detect_dataset_format(config)) : config;
+}
+
+bool uses_chat_template(const DatasetConfig& config) {
+  return config.format == "chat" || config.format == "preference" || config.format == "prompt";
 }
 
 bool has_preference_pairs(const DatasetConfig& config) {

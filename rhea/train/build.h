@@ -73,6 +73,9 @@ Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer);
 // settings that the detected format does not use.
 DatasetConfig resolve_format(const DatasetConfig& config);
 
+// For a config whose format is resolved.
+bool uses_chat_template(const DatasetConfig& config);
+
 // Tells whether the first record has a chosen and a rejected response.
 bool has_preference_pairs(const DatasetConfig& config);
 

@@ -159,8 +159,7 @@ std::optional<EvalConfig> config_of_run(const fs::path& run, EvalConfig config) 
   try {
     detect_preference_pairs(config);
     if ((config.task.prompt + config.task.text).empty()) {
-      const std::string format = resolve_format(config.dataset).format;
-      is_chat = format == "chat" || format == "prompt" || format == "preference";
+      is_chat = uses_chat_template(resolve_format(config.dataset));
     }
   } catch (const Error&) {
     return std::nullopt;
