@@ -4,10 +4,12 @@
   diloco_test.py [TEST...]
 """
 import json
+import os
 import pathlib
 import signal
 import struct
 import sys
+import time
 
 from program import require, rhea, run_tests, tensors, tiny
 from replica_job import LONG, Job
@@ -36,6 +38,26 @@ def one_plain_step_is_data_parallel_training(folder):
         expected, found = weights(f"{folder}/ranks-{ranks}/checkpoint/step-8"), weights(job.checkpoints()[-1])
         largest = max(abs(a - b) for name in expected for a, b in zip(expected[name], found[name]))
         require(largest < 2e-6, f"the weights differ by {largest}")
+
+
+def a_failure_in_the_barrier_splits_no_group(folder):
+    """Group 0 is stopped while it waits for group 1, which validates. When it continues, about one time in eight only one of
+    its ranks passes the barrier."""
+    job = DilocoJob(folder, "split", 2, ranks=2, started=1, parallelism__data_parallel_shard_degree=2, comm__train_timeout_seconds=10**4,
+                    fault_tolerance__sync_steps=1)
+    job.wait_for_steps([0])
+    job.processes.append(job.start(1, "validation.enable=true", "validation.freq=1", f"validation.path={folder}/texts.jsonl"))
+    job.wait_for_steps(steps=2)
+    for _ in range(30 if LONG else 1):
+        time.sleep(0.05)  # for group 0 to enter the barrier
+        for rank in job.ranks(0):
+            os.kill(rank, signal.SIGSTOP)
+        job.wait_for_steps([1], steps=2)
+        for rank in job.ranks(0):
+            os.kill(rank, signal.SIGCONT)
+        job.wait_for_steps(steps=2)
+    job.require_equal_weights()
+    job.end()
 
 
 def write_source_code(folder):
@@ -83,4 +105,4 @@ def failures_cost_no_quality(folder):
 
 
 if __name__ == "__main__":
-    run_tests([one_plain_step_is_data_parallel_training, failures_cost_no_quality], sys.argv[1:])
+    run_tests([one_plain_step_is_data_parallel_training, a_failure_in_the_barrier_splits_no_group, failures_cost_no_quality], sys.argv[1:])

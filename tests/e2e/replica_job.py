@@ -100,12 +100,15 @@ class Job:
         for number in range(self.groups):
             require("checksum mismatch" not in self.log(number), f"group {number} reports a mismatch:\n{self.tail(number)}")
 
+    def ranks(self, number):
+        """Returns the process ids of a group that has a launcher."""
+        pid = self.processes[number].pid
+        return [int(child) for child in pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
+
     def kill_one_rank(self, number):
         """Returns how the whole group ended."""
-        process = self.processes[number]
-        children = pathlib.Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
-        os.kill(int(random.choice(children)), signal.SIGKILL)
-        return process.wait(LIMIT)
+        os.kill(random.choice(self.ranks(number)), signal.SIGKILL)
+        return self.processes[number].wait(LIMIT)
 
     def end(self):
         for process in [*self.processes, self.lighthouse]:

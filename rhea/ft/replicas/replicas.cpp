@@ -304,21 +304,32 @@ void Replicas::try_to_copy(const std::function<void()>& copy) const {
   }
 }
 
+// A barrier of all replicas. When one is lost, some ranks may pass it while others fail, so this replica's ranks agree on the
+// outcome. Otherwise they would go on into different collectives among themselves, such as those of DiLoCo's local steps.
+bool Replicas::pass_barrier(const std::function<void()>& warn_of_loss) {
+  bool has_passed = true;
+  try {
+    layout_.ranks->barrier();
+  } catch (const Error& error) {
+    if (error.status() != kExitPeerLost) {
+      throw;
+    }
+    warn_of_loss();
+    break_off();
+    has_passed = false;
+  }
+  has_passed = all_say(has_passed);
+  if (!has_passed) {
+    break_off();
+  }
+  return has_passed;
+}
+
 // For a group that gets its state.
 void Replicas::wait_for_all() {
   agreed_ = Wish::kNextQuorum;
   try_to_copy([&] { copies_->wait(); });  // or the other group would wait for a copy that has failed
-  bool are_there = true;
-  try {
-    layout_.ranks->barrier();
-  } catch (const Error&) {
-    log_warning("{} was lost while the others waited for a group to rejoin", name_of_lost());
-    break_off();
-    are_there = false;
-  }
-  if (!all_say(are_there)) {
-    break_off();
-  }
+  pass_barrier([this] { log_warning("{} was lost while the others waited for a group to rejoin", name_of_lost()); });
 }
 
 // The same number of microbatches for each rank, some of them empty.
@@ -340,12 +351,20 @@ std::optional<StepTotals> Replicas::attempt(std::span<const Batch> batches) {
 }
 
 std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatches, Wish wish, std::int64_t batch) {
+  const auto warn_of_loss = [this] {
+    if (!source_) {
+      log_warning("step {}: {} was lost; retrying the step with the remaining replicas", state_.progress.step + 1,
+                  name_of_lost());
+    }
+  };
+  if (!pass_barrier(warn_of_loss)) {  // one may have saved or validated for longer than a step may take
+    return std::nullopt;
+  }
   std::optional<ChecksumMismatch> mismatch;
   bool leaves = false;
   std::optional<StepTotals> totals;
   // What the ranks of this group say among themselves comes after it: one of them may have got all messages, another not.
   try {
-    layout_.ranks->barrier();  // one may have saved or validated for longer than a step may take
     totals = functions_.add_up(microbatches);
     leaves = stop_requested();
     mismatch = agree(leaves ? std::max(wish, Wish::kNextQuorum) : wish, batch);
@@ -357,10 +376,7 @@ std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatc
     if (error.status() != kExitPeerLost) {
       throw;
     }
-    if (!source_) {
-      log_warning("step {}: {} was lost; retrying the step with the remaining replicas", state_.progress.step + 1,
-                  name_of_lost());
-    }
+    warn_of_loss();
     totals.reset();
     break_off();
   }

@@ -106,6 +106,7 @@ class Replicas {
   void hand_out_state(const ft::Quorum& quorum);
   void listen();
   void try_to_copy(const std::function<void()>& copy) const;
+  bool pass_barrier(const std::function<void()>& warn_of_loss);
   void wait_for_all();
   std::optional<ChecksumMismatch> agree(Wish wish, std::int64_t batch);
   std::vector<std::string> gather_platforms() const;
