@@ -47,7 +47,9 @@ std::unique_ptr<MetRanks> connect(const MeetingPlace& place, std::promise<std::w
 void require_responsive(const std::shared_future<std::weak_ptr<PeerWatch>>& published, Clock::time_point deadline) {
   if (published.wait_for(std::chrono::seconds(0)) != std::future_status::ready) {
     if (Clock::now() > deadline) {
-      fail("the replica that hosts the store does not respond");
+      fail(
+          "the replica that hosts the store does not respond. If it is running, its DNS lookups may be slow: see RES_OPTIONS in "
+          "docs/fault_tolerance.md");
     }
     return;
   }
