@@ -7,8 +7,6 @@
 #include "rhea/ops/cpu/convert-inl.h"
 #include "rhea/ops/recurrent/vector_kernels.h"
 
-#include <array>
-
 HWY_BEFORE_NAMESPACE();
 namespace rhea::ops::cpu {
 namespace HWY_NAMESPACE {
@@ -23,7 +21,7 @@ template <class D, int kRows, int kVectors>
 HWY_INLINE void add_tile(std::int64_t depth, LeftOperand a, Rows b, Rows c) {
   const D d;
   constexpr std::int64_t kWidth = hn::MaxLanes(D());
-  std::array<std::array<hn::Vec<D>, kVectors>, kRows> sums;
+  hn::Vec<D> sums[kRows][kVectors];  // NOLINT(*-avoid-c-arrays): std::array cannot inline the constructor of a NEON vector
 #pragma GCC unroll 16
   for (int i = 0; i < kRows * kVectors; ++i) {
     sums[i / kVectors][i % kVectors] = hn::LoadU(d, c[i / kVectors] + i % kVectors * kWidth);
