@@ -14,11 +14,11 @@
 #include <rhea/config/parse.h>
 #include <rhea/core/error.h>
 #include <rhea/distributed/world.h>
-#include <rhea/eval/generate.h>
+#include <rhea/inference/generate.h>
 #include <rhea/pretrained/pretrained.h>
+#include <rhea/pretrained/writer.h>
 #include <rhea/tokenizers/token_decoder.h>
 #include <rhea/train/program.h>
-#include <rhea/train/writer.h>
 
 #include <algorithm>
 

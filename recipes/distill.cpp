@@ -5,8 +5,8 @@
 //
 // The loop is that of finetune.cpp, with the KL divergence in place of cross entropy.
 
+#include <rhea/finetune/distill/teacher.h>
 #include <rhea/recipe.h>
-#include <rhea/train/distillation/teacher.h>
 #include <rhea/train/objectives/objective_dropout.h>
 
 using namespace rhea;

@@ -4,10 +4,10 @@
 //
 // The loop is that of finetune.cpp, with an objective whose items are pairs.
 
+#include <rhea/finetune/dpo/preference_objective.h>
+#include <rhea/finetune/dpo/reference.h>
 #include <rhea/recipe.h>
 #include <rhea/train/objectives/objective_dropout.h>
-#include <rhea/train/preference/preference_objective.h>
-#include <rhea/train/preference/reference.h>
 
 using namespace rhea;
 

@@ -10,9 +10,9 @@
 #include <rhea/core/error.h>
 #include <rhea/core/log.h>
 #include <rhea/distributed/world.h>
+#include <rhea/eval/candidates.h>
 #include <rhea/eval/scores/results.h>
 #include <rhea/pretrained/adapter.h>
-#include <rhea/train/evaluation/candidates.h>
 #include <rhea/train/program.h>
 
 #include <cstdio>

@@ -5,10 +5,10 @@
 //
 // Setup, checkpoints and results are those of finetune.cpp.
 
+#include <rhea/finetune/grpo/policy_gradients.h>
+#include <rhea/finetune/grpo/reward_evaluator.h>
+#include <rhea/finetune/grpo/rollout_steps.h>
 #include <rhea/recipe.h>
-#include <rhea/train/grpo/policy_gradients.h>
-#include <rhea/train/grpo/reward_evaluator.h>
-#include <rhea/train/grpo/rollout_steps.h>
 
 using namespace rhea;
 

@@ -17,12 +17,14 @@ rhea_test(models)
 rhea_test(optim)
 rhea_test(distributed)
 rhea_test(checkpoint)
+rhea_test(inference)
 rhea_test(eval)
 rhea_test(pretrained)
 rhea_test(peft rhea_train)
 rhea_test(parallel rhea_train)
 target_sources(test_parallel PRIVATE unit/distributed/ranks.cpp)
 rhea_test(train)
+rhea_test(finetune)
 rhea_test(lighthouse)
 rhea_test(serve)
 
@@ -150,8 +152,8 @@ if(has_avx512)
 endif()
 
 # Labels: fast (`ctest -L fast` takes under a minute), long (only with `./run_tests.sh --long`) and slow (the rest).
-set(fast unit.core unit.config unit.tokenizers unit.hub unit.metrics unit.chat unit.models unit.optim unit.checkpoint unit.eval unit.train
-  e2e.run_folder build.script build.no_gloo_classes)
+set(fast unit.core unit.config unit.tokenizers unit.hub unit.metrics unit.chat unit.models unit.optim unit.checkpoint unit.inference unit.eval
+  unit.train unit.finetune e2e.run_folder build.script build.no_gloo_classes)
 get_property(all DIRECTORY PROPERTY TESTS)
 foreach(name ${all})
   # Tests run in parallel, so idle threads must not spin.

@@ -14,9 +14,10 @@ LAYERS = [
     ["ops", "tokenizers", "hub", "metrics"],
     ["chat"],
     ["models", "data", "optim", "distributed"],
-    ["arrow", "checkpoint", "peft", "parallel", "eval"],
+    ["arrow", "checkpoint", "peft", "parallel", "inference"],
     ["pretrained"],
-    ["train"],
+    ["train", "eval"],
+    ["finetune"],
     ["ft", "serve"],
 ]
 LEVEL = {module: level for level, modules in enumerate(LAYERS) for module in modules}

@@ -8,12 +8,12 @@
 #include <rhea/config/pretrain_config.h>
 #include <rhea/core/error.h>
 #include <rhea/core/printable.h>
+#include <rhea/finetune/distill/teacher.h>
+#include <rhea/finetune/finetuned_model.h>
 #include <rhea/ft/config/fault_tolerant_config.h>
 #include <rhea/models/model.h>
 #include <rhea/pretrained/pretrained.h>
 #include <rhea/train/build.h>
-#include <rhea/train/distillation/teacher.h>
-#include <rhea/train/finetuned_model.h>
 #include <rhea/train/memory/layout_plans.h>
 #include <rhea/train/memory/memory_check.h>
 #include <rhea/train/memory/memory_plan.h>
@@ -22,9 +22,9 @@
 
 #include <ATen/Context.h>
 
+#include <rhea/finetune/tuned_defaults.h>
 #include <rhea/train/run/prepare_model.h>
 #include <rhea/train/run/protect_inputs.h>
-#include <rhea/train/run/tuned_defaults.h>
 #include <cstdio>
 #include <string>
 

@@ -2,7 +2,7 @@
 //
 //   Conversation conversation(find_chat_template("", path, "chat.template"), *tokenizer, {.variables = ...});
 //   const auto prompt = conversation.ask("Hello!");
-//   ...                                              // the model answers prompt.tokens: rhea/eval/generate.h
+//   ...                                              // the model answers prompt.tokens: rhea/inference/generate.h
 //   conversation.add_answer("Hi! How can I help?");
 #pragma once
 

@@ -1,1 +1,1 @@
-rhea_module(eval TORCH LINK rhea_models rhea_data rhea_distributed)
+rhea_module(eval TORCH LINK rhea_train)

@@ -1,7 +1,7 @@
 // A model as the server sees it. Any thread may read it; only the EngineLoop uses `engine`.
 #pragma once
 
-#include "rhea/eval/engine.h"
+#include "rhea/inference/engine.h"
 #include "rhea/serve/chat_format.h"
 #include "rhea/tokenizers/tokenizer.h"
 

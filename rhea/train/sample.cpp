@@ -2,7 +2,7 @@
 
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
-#include "rhea/eval/generate.h"
+#include "rhea/inference/generate.h"
 #include "rhea/models/model.h"
 #include "rhea/parallel/layout.h"
 #include "rhea/tokenizers/text_stream.h"

@@ -7,8 +7,8 @@
 // a model of that name.
 #include "rhea/checkpoint/safetensors.h"
 #include "rhea/core/error.h"
-#include "rhea/eval/engine.h"
-#include "rhea/eval/generate.h"
+#include "rhea/inference/engine.h"
+#include "rhea/inference/generate.h"
 #include "rhea/pretrained/adapter.h"
 
 #include <ATen/ops/cat.h>

@@ -1,7 +1,7 @@
-// Deprecated declarations of rhea/eval/generate.h, which includes this header.
+// Deprecated declarations of rhea/inference/generate.h, which includes this header.
 #pragma once
 
-#include "rhea/eval/generate.h"
+#include "rhea/inference/generate.h"
 
 #include <concepts>
 

@@ -1,9 +1,9 @@
 // Turns what the engine returned for an example into its Outcome.
 #pragma once
 
-#include "rhea/eval/engine.h"
 #include "rhea/eval/scores/run_task.h"
 #include "rhea/eval/tasks/answers.h"
+#include "rhea/inference/engine.h"
 
 namespace rhea {
 

@@ -1,5 +1,7 @@
 #include "rhea/eval/scores/teacher_kl.h"
 
+#include "rhea/core/error.h"
+#include "rhea/core/printable.h"
 #include "rhea/core/stop_signal.h"
 
 #include <ATen/ops/tensor.h>
@@ -73,7 +75,27 @@ class KlRow {
   std::vector<KlTotals*> owners_;  // null: the token's prediction is not scored
 };
 
+// GGUF files pad the vocabulary to the size of the embedding with tokens named [PAD123].
+std::string_view token_or_nothing(const Tokenizer& tokenizer, std::int32_t id) {
+  const std::string_view token = id < tokenizer.vocab_size() ? tokenizer.token(id) : "";
+  return token == fmt::format("[PAD{}]", id) ? "" : token;
+}
+
 }  // namespace
+
+void require_same_vocabulary(const std::string& teacher, const Tokenizer& teacher_tokenizer, const std::string& student,
+                             const Tokenizer& tokenizer) {
+  const auto shown = [](std::string_view token) { return token.empty() ? "unused" : '"' + printable(token) + '"'; };
+  for (std::int32_t id = 0; id < std::max(tokenizer.vocab_size(), teacher_tokenizer.vocab_size()); ++id) {
+    const std::string_view ours = token_or_nothing(tokenizer, id), theirs = token_or_nothing(teacher_tokenizer, id);
+    if (ours != theirs) {
+      fail_usage(
+          "the teacher {} has another tokenizer than {}: token {} is {} for the teacher and {} for the student. Choose a teacher "
+          "of the same family, or fine-tune on answers that the teacher has written",
+          teacher, student, id, shown(theirs), shown(ours));
+    }
+  }
+}
 
 ops::KlDivergence kl_divergence(Model& student, Model& teacher, const ModelInputs& inputs, const at::Tensor& mask,
                                 const ops::KlOptions& options) {

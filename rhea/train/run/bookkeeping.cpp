@@ -1,7 +1,7 @@
 #include "rhea/train/run/bookkeeping.h"
 
+#include "rhea/finetune/selection/evaluator.h"
 #include "rhea/train/build.h"
-#include "rhea/train/evaluation/evaluator.h"
 #include "rhea/train/run_length.h"
 #include "rhea/train/sample.h"
 #include "rhea/train/validate.h"

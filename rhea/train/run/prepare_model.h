@@ -7,9 +7,6 @@
 
 namespace rhea {
 
-struct FinetuneConfig;
-struct Pretrained;
-struct Provenance;
 struct TrainConfig;
 
 struct PreparedModel {
@@ -22,11 +19,11 @@ PreparedModel prepare_model(Model& model, const TrainConfig& config, const World
 // Does the same over process groups that the caller owns.
 PreparedModel prepare_model(Model& model, const TrainConfig& config, const World& world, const ParallelGroups& groups);
 
-// Throws UsageError if the model's adapter cannot be trained under the config's parallelism.
-void check_adapter_layout(const Model& model, const FinetuneConfig& config);
-
-// Loads `base`, checks that training fits into memory, and adds LoRA or unfreezes all weights. `plan` is from plan_finetune().
-PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const World& world, const Mesh& mesh,
-                            const Pretrained& base, const Provenance& plan);
+// Applies all that precedes the weights, for a caller that loads them itself.
+PreparedModel configure_model(Model& model, const TrainConfig& config, const World& world, const Mesh& mesh);
 
 }  // namespace rhea
+
+#if __has_include(<rhea/deprecated/prepare_model.h>)  // see compat/README.md
+#include <rhea/deprecated/prepare_model.h>
+#endif

@@ -1,0 +1,1 @@
+rhea_module(finetune TORCH LINK rhea_train rhea_eval)

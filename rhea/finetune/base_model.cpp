@@ -1,0 +1,164 @@
+#include "rhea/finetune/base_model.h"
+
+#include <algorithm>
+#include "rhea/checkpoint/index.h"
+#include "rhea/checkpoint/step_folders.h"
+#include "rhea/checkpoint/write_folder.h"
+#include "rhea/config/finetune_config.h"
+#include "rhea/core/error.h"
+#include "rhea/core/files.h"
+#include "rhea/core/log.h"
+#include "rhea/data/loader/token_hash.h"
+#include "rhea/finetune/answers.h"
+#include "rhea/finetune/chat_tokens.h"
+#include "rhea/pretrained/finetune_run.h"
+#include "rhea/pretrained/gguf/export_check.h"
+#include "rhea/pretrained/quantize_on_load.h"
+#include "rhea/pretrained/result_step.h"
+#include "rhea/train/build.h"
+#include "rhea/train/run/protect_inputs.h"
+#include "rhea/train/run_folder.h"
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+// Exempts the checkpoint of another run from that run's checkpoint.keep_latest_k.
+void keep_base_checkpoint(const fs::path& base, const std::string& run) {
+  if (base.empty() || !fs::exists(base / kIndexName) || fs::exists(keep_marker(base))) {
+    return;
+  }
+  try {
+    write_file(keep_marker(base),
+               fmt::format("The base model of {}. Delete this file to let checkpoint.keep_latest_k remove it.\n",
+                           fs::absolute(run).string()));
+  } catch (const Error& error) {
+    log_warning("{}. The fine-tune needs {}, so do not let its run delete it", error.what(), base.string());
+  }
+}
+
+// Another run replaces its adapter when it trains further, so this one starts from a copy. Returns the name to pin.
+std::string keep_base_adapter(const fs::path& adapter, const fs::path& run, bool writes) {
+  if (!fs::exists(adapter / "adapter_config.json") || !fs::exists(adapter.parent_path() / kResultName)) {
+    return adapter.string();
+  }
+  const fs::path copy = fs::weakly_canonical(run) / kBaseAdapterName;
+  if (writes) {
+    write_folder(copy, [&](const fs::path& folder) {
+      for (const std::string& name : names_in(adapter)) {
+        if (fs::is_regular_file(adapter / name)) {
+          write_file(folder / name, read_file(adapter / name));
+        }
+      }
+    });
+  }
+  return copy.string();
+}
+
+// Returns what the checkpoint recorded. For one without rhea.json, fingerprints the earlier model.path if that is still there.
+Provenance recorded_provenance(const fs::path& checkpoint, const std::string& model_path) {
+  if (auto provenance = read_provenance(checkpoint)) {
+    return std::move(*provenance);
+  }
+  const std::string before = read_finetune_config(checkpoint).model.path;
+  if (before == model_path || (before.starts_with('/') && !fs::exists(before))) {
+    return {};
+  }
+  return {.pinned_base = before,
+          .base_fingerprint = weights_fingerprint(open_starting_model(checkpoint, before), /*with_adapter=*/true)};
+}
+
+// Names the base together with the adapter that is on top of it.
+Provenance identify_base(const std::string& name, const Pretrained& base) {
+  return {.base = fs::exists(name) ? fs::canonical(name).string() : name,
+          .pinned_base = base.adapter.empty() ? base.pinned_base : fs::canonical(base.adapter).string(),
+          .base_fingerprint = weights_fingerprint(base, /*with_adapter=*/true),
+          .system_prompt = base.system_prompt,
+          .chat_date = base.chat_date,
+          .stop_tokens = base.end_tokens};
+}
+
+Pretrained open_new_base(const fs::path& name) {
+  const bool is_finetune = fs::exists(name / kResultName) && fs::exists(name / kConfigName);
+  return is_finetune ? open_finetune_run(name, /*as_base=*/true) : open_pretrained(name.string());
+}
+
+// A resumed run opens the checkpoint that it pinned. Its adapter should still name the model/ that PEFT can open.
+void restore_portable_name(Pretrained& base, const fs::path& name) {
+  if (!fs::exists(fs::path(base.base) / kIndexName) || !fs::exists(name / "model")) {
+    return;
+  }
+  if (const Pretrained now = open_new_base(name); now.pinned_base == base.pinned_base) {
+    base.base = now.base;
+  }
+}
+
+void require_same_data(const FinetuneConfig& config, const Provenance& recorded, const Provenance& now) {
+  const bool restarts_data = std::ranges::count(config.checkpoint.exclude_from_loading, "data") > 0;
+  if (!restarts_data && !recorded.data_fingerprint.empty() && recorded.data_fingerprint != now.data_fingerprint) {
+    fail_usage(
+        "the data or its template has changed since the run in {} was trained. For a new run, choose another job.dump_folder; to "
+        "continue this one on the new data, add checkpoint.exclude_from_loading=data",
+        config.job.dump_folder);
+  }
+}
+
+void log_learning_rate(const FinetuneConfig& config, const Pretrained& base) {
+  constexpr double kHighForAllWeights = 1e-4;
+  const bool is_full = config.adapter.kind == "none";
+  const char* adapter = !base.adapter.empty() ? "adapter" : config.adapter.kind == "dora" ? "DoRA" : "LoRA";
+  log_info("{} fine-tuning with optimizer.lr = {}", is_full ? "full" : adapter, config.optimizer.lr);
+  if (is_full && config.optimizer.name != "SGD" && config.optimizer.lr >= kHighForAllWeights) {
+    log_warning("this learning rate suits LoRA, but full fine-tuning may forget what the model knew: 5e-6 to 5e-5 is usual");
+  }
+}
+
+}  // namespace
+
+Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder) {
+  const auto& checkpoints = folder.start().checkpoints;
+  Pretrained base =
+      checkpoints.empty() ? open_new_base(config.model.path) : open_starting_model(checkpoints.front(), config.model.path);
+  restore_portable_name(base, config.model.path);
+  require_input_survives(config, "the base of model.path", base.pinned_base);
+  if (config.model.quantize != "none") {
+    request_quantization(base, config.model.quantize);
+  }
+  return base;
+}
+
+Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, Pretrained& base, const Dataset& dataset,
+                         const Tokenizer& tokenizer) {
+  learn_answer_end(base, config.dataset, dataset, tokenizer);
+  base.chat_date = config.dataset.chat_date;
+  if (dataset.format != nullptr) {
+    base.system_prompt = common_system_prompt(config.dataset).value_or("");
+  }
+  if (const auto reason = why_not_exportable(base, config.dataset.chat_template)) {
+    log_warning("{}", *reason);
+  }
+  Provenance provenance = identify_base(config.model.path, base);
+  provenance.data_fingerprint = fmt::format("{:016x}", hash_of_tokens(dataset.corpora));
+  provenance.quantization = config.adapter.kind == "none" ? "" : base.quantization;
+  if (folder.start().checkpoints.empty()) {
+    provenance.trained_tokens = choose_trained_tokens(config.adapter, base, dataset, tokenizer);
+    if (!base.adapter.empty()) {
+      provenance.pinned_base = keep_base_adapter(provenance.pinned_base, config.job.dump_folder, folder.is_writer());
+    }
+  } else {
+    const fs::path& checkpoint = folder.start().checkpoints.front();
+    const Provenance recorded = recorded_provenance(checkpoint, provenance.base);
+    require_recorded_base(recorded, checkpoint, config.model.path, provenance.base_fingerprint);
+    if (folder.start().resumes) {
+      require_same_data(config, recorded, provenance);
+    }
+    provenance.trained_tokens = recorded.trained_tokens;
+  }
+  keep_base_checkpoint(provenance.pinned_base, config.job.dump_folder);
+  log_learning_rate(config, base);
+  warn_of_prompt_template(config.dataset);
+  return provenance;
+}
+
+}  // namespace rhea

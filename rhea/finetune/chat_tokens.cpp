@@ -1,0 +1,118 @@
+#include "rhea/finetune/chat_tokens.h"
+
+#include "rhea/config/finetune_config.h"
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/data/token_files/token_corpus.h"
+#include "rhea/peft/trainable_tokens.h"
+#include "rhea/train/build.h"
+
+#include <ATen/ops/full.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <iterator>
+#include <set>
+
+namespace rhea {
+namespace {
+
+// Looks at an evenly spaced sample of the examples.
+std::vector<std::int32_t> special_tokens_in(const Dataset& dataset, const Tokenizer& tokenizer, std::int64_t vocab_size) {
+  constexpr std::int64_t kExamples = 2000;
+  std::set<std::int32_t> found;
+  const auto collect = [&](const auto& ids) {
+    for (const std::int64_t id : ids) {
+      if (id < vocab_size && tokenizer.is_special(static_cast<std::int32_t>(id))) {
+        found.insert(static_cast<std::int32_t>(id));
+      }
+    }
+  };
+  for (const auto& corpus : dataset.corpora) {
+    for (std::int64_t i = 0; i < corpus->num_documents(); i += 1 + corpus->num_documents() / kExamples) {
+      std::visit(collect, corpus->tokens(i).ids());
+    }
+  }
+  return {found.begin(), found.end()};
+}
+
+std::set<std::int32_t> find_untrained(const Pretrained& base, Model& shapes, const std::vector<std::int32_t>& candidates) {
+  std::set<std::int32_t> untrained;
+  for (const Parameter* matrix : token_matrices(shapes)) {
+    if (std::ranges::count(base.weights->names(), matrix->name) == 0) {
+      continue;  // load_weights() reports missing and misshapen tensors
+    }
+    if (const ops::Weight weight = base.weights->load(matrix->name); weight.rows() == shapes.shape().vocab_size) {
+      std::ranges::copy(untrained_tokens(weight, candidates), std::inserter(untrained, untrained.end()));
+    }
+  }
+  return untrained;
+}
+
+std::set<std::int32_t> named_tokens(const std::vector<std::string>& names, const Tokenizer& tokenizer, std::int64_t vocab_size) {
+  std::set<std::int32_t> ids;
+  for (const std::string& name : names) {
+    const auto id = tokenizer.id_of(name);
+    if (!id || *id >= vocab_size) {
+      fail_usage("adapter.train_tokens: the model has no token {:?}", name);
+    }
+    ids.insert(*id);
+  }
+  return ids;
+}
+
+void initialize_stop_tokens(const Parameter& head, const Pretrained& base, std::span<const std::int32_t> tokens) {
+  std::vector<std::int32_t> stops = base.end_tokens;
+  std::erase_if(stops, [&head](std::int32_t id) { return id >= head.shape.front(); });
+  const ops::Weight frozen(head.tensor.cpu(), head.blocks);
+  const std::vector<std::int32_t> untrained = untrained_tokens(frozen, stops);
+  const auto trained = std::ranges::find_if(stops, [&](std::int32_t id) { return std::ranges::count(untrained, id) == 0; });
+  if (trained == stops.end()) {
+    return;
+  }
+  const at::Tensor row = frozen.unpacked_rows(at::full({1}, *trained, at::kLong), at::kFloat)[0];
+  for (std::int64_t i = 0; i < std::ssize(tokens); ++i) {
+    if (std::ranges::count(untrained, tokens[i]) > 0) {
+      head.token_rows->values.detach()[i].copy_(row);
+    }
+  }
+}
+
+}  // namespace
+
+std::vector<std::int32_t> choose_trained_tokens(const LoraConfig& config, const Pretrained& base, const Dataset& dataset,
+                                                const Tokenizer& tokenizer) {
+  const std::vector<std::string>& names = config.train_tokens;
+  const auto is = [&names](std::string_view word) { return names.size() == 1 && names.front() == word; };
+  if (names.empty() || is("none") || (is("auto") && (dataset.format == nullptr || !base.adapter.empty()))) {
+    return {};
+  }
+  if (!base.adapter.empty()) {
+    fail_usage(
+        "adapter.train_tokens: model.path already has an adapter, which keeps its own tokens. Merge it first with rhea export");
+  }
+  const auto shapes = build_model(base);
+  const std::int64_t vocab_size = shapes->shape().vocab_size;
+  const auto ids = is("auto") ? find_untrained(base, *shapes, special_tokens_in(dataset, tokenizer, vocab_size))
+                              : named_tokens(names, tokenizer, vocab_size);
+  std::vector<std::string> shown;
+  for (const std::int32_t id : ids) {
+    shown.push_back(printable(tokenizer.token(id)));
+  }
+  if (!ids.empty()) {
+    log_info("training the {}embeddings of {} (adapter.train_tokens)", is("auto") ? "untrained " : "", fmt::join(shown, ", "));
+  }
+  return {ids.begin(), ids.end()};
+}
+
+void train_tokens(Model& model, const Pretrained& base, std::span<const std::int32_t> tokens) {
+  if (tokens.empty()) {
+    return;
+  }
+  for (Parameter* matrix : token_matrices(model)) {
+    add_token_rows(model, *matrix, tokens);
+  }
+  initialize_stop_tokens(model.output_weight(), base, tokens);
+}
+
+}  // namespace rhea

@@ -1,0 +1,75 @@
+#include "rhea/finetune/distill/teacher.h"
+
+#include "rhea/core/error.h"
+#include "rhea/core/files.h"
+#include "rhea/core/log.h"
+#include "rhea/core/printable.h"
+#include "rhea/data/loader/batch.h"
+#include "rhea/eval/scores/teacher_kl.h"
+#include "rhea/ops/device/host_copy.h"
+#include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/provenance.h"
+#include "rhea/tokenizers/tokenizer.h"
+#include "rhea/train/checkpointer.h"
+#include "rhea/train/mixed_precision.h"
+#include "rhea/train/run/protect_inputs.h"
+#include "rhea/train/run_folder.h"
+
+#include <algorithm>
+
+namespace rhea {
+
+Pretrained open_teacher(const DistillConfig& config, const Tokenizer& tokenizer) {
+  const std::string& name = config.distill.teacher;
+  if (std::error_code ignored; std::filesystem::equivalent(name, config.job.dump_folder, ignored)) {
+    fail_usage("distill.teacher and job.dump_folder are the same folder. Choose another job.dump_folder");
+  }
+  require_input_survives(config, "distill.teacher", name);
+  Pretrained source = open_pretrained(name);
+  require_same_vocabulary(name, *load_tokenizer(source.tokenizer), config.model.path, tokenizer);
+  return source;
+}
+
+std::unique_ptr<Model> load_teacher(const DistillConfig& config, const Pretrained& source, at::Device device) {
+  auto teacher = load_model(source, at::kFloat, device, config.training.seq_len);
+  const MixedPrecision precision(config.training.mixed_precision_param, *teacher, device);
+  log_info("teacher {}: {} parameters", source.name, with_thousands(teacher->num_parameters()));
+  return teacher;
+}
+
+void pin_teacher(const Pretrained& teacher, const RunFolder& folder, Checkpointer& checkpointer) {
+  constexpr const char* kName = "teacher_fingerprint.txt";
+  constexpr std::uint64_t kMostBytes = 1024;
+  const std::string fingerprint = weights_fingerprint(teacher, /*with_adapter=*/true);
+  if (folder.start().resumes) {
+    const std::filesystem::path saved = folder.start().checkpoints.front() / kName;
+    if (std::filesystem::exists(saved) && read_file(saved, kMostBytes) != fingerprint) {
+      fail_usage(
+          "distill.teacher = {} has other weights than when this run began. Restore them, or choose another job.dump_folder",
+          teacher.name);
+    }
+  }
+  checkpointer.add_file(kName, fingerprint);
+}
+
+std::int64_t teacher_bytes(const Model& teacher) {
+  constexpr std::int64_t kHalf = 2, kLogitBytesPerEntry = 256 * sizeof(float);
+  std::int64_t bytes = kLogitBytesPerEntry * teacher.shape().vocab_size;
+  for (const Parameter& parameter : teacher.parameters()) {
+    bytes += parameter.tensor.is_meta() ? parameter.numel() * kHalf : static_cast<std::int64_t>(parameter.tensor.nbytes());
+  }
+  return bytes;
+}
+
+Objective distillation_objective(const DistillationConfig& config, Model& teacher) {
+  const ops::KlOptions options{.is_reverse = config.loss == "reverse_kl", .temperature = config.temperature};
+  Objective objective{.metric_names = {"kl", "reverse_kl"}};
+  objective.evaluate = [&teacher, options](Model& student, const Microbatch& batch) {
+    const at::Tensor is_target = ops::to_device(ops::on_host(batch.labels).ne(kIgnoredLabel), batch.labels.device());
+    const ops::KlDivergence kl = kl_divergence(student, teacher, batch.inputs, is_target, options);
+    return ObjectiveSums{.loss = kl.loss, .metrics = {kl.forward.sum(), kl.reverse.sum()}};
+  };
+  return objective;
+}
+
+}  // namespace rhea

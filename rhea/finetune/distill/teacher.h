@@ -1,0 +1,33 @@
+// The teacher of a distillation: a frozen model with the student's vocabulary, whole on every rank.
+#pragma once
+
+#include "rhea/config/recipes/distill_config.h"
+#include "rhea/eval/scores/teacher_kl.h"
+#include "rhea/pretrained/pretrained.h"
+#include "rhea/train/objectives/objective.h"
+
+#include <memory>
+#include <string>
+
+namespace rhea {
+
+class Checkpointer;
+class RunFolder;
+
+// Opens distill.teacher. Throws UsageError if its vocabulary is not that of `tokenizer`, or if the run would overwrite it.
+Pretrained open_teacher(const DistillConfig& config, const Tokenizer& tokenizer);
+
+// Loads it in the run's precision.
+std::unique_ptr<Model> load_teacher(const DistillConfig& config, const Pretrained& source, at::Device device);
+
+// Records the teacher's fingerprint in the run's checkpoints. Throws UsageError if the run resumes with another teacher.
+void pin_teacher(const Pretrained& teacher, const RunFolder& folder, Checkpointer& checkpointer);
+
+// Returns the memory of its weights and of a block of its logits, for FinetuneConfig::extra_weight_bytes. Weights that are not
+// loaded count as 16-bit.
+std::int64_t teacher_bytes(const Model& teacher);
+
+// The KL divergence per target token. Its metrics are both directions. The teacher must outlive the objective.
+Objective distillation_objective(const DistillationConfig& config, Model& teacher);
+
+}  // namespace rhea

@@ -1,0 +1,25 @@
+// The preference losses as an Objective whose items are pairs. docs/dpo.md has the formulas, which are TRL's.
+//
+// Its metrics are the fraction of pairs whose chosen reward is the larger one, the reward margin, and both rewards.
+#pragma once
+
+#include "rhea/config/recipes/dpo_config.h"
+#include "rhea/finetune/dpo/logprob_cache.h"
+#include "rhea/train/objectives/objective.h"
+
+#include <span>
+
+namespace rhea {
+
+class DataLoader;
+
+// Returns the objective of the step with these microbatches. A collective: ORPO's cross entropy is a mean over the tokens of the
+// whole step. `reference` must outlive the objective.
+Objective preference_objective(const PreferenceLossConfig& config, const LogprobTable& reference,
+                               std::span<const Microbatch> microbatches, ProcessGroup& ranks);
+
+// Returns the objective of a validation set, which may be null.
+Objective preference_objective(const PreferenceLossConfig& config, const LogprobTable& reference, DataLoader* validation,
+                               ProcessGroup& ranks);
+
+}  // namespace rhea

@@ -1,0 +1,126 @@
+#include "rhea/finetune/finetuned_model.h"
+
+#include "rhea/checkpoint/step_folders.h"
+#include "rhea/config/finetune_config.h"
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/models/model.h"
+#include "rhea/peft/lora.h"
+#include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/pretrained.h"
+#include "rhea/pretrained/result_step.h"
+
+#include <algorithm>
+#include <filesystem>
+#include "rhea/peft/trainable_tokens.h"
+
+namespace rhea {
+namespace {
+
+// Some models run in transformers only.
+void write_gguf_adapter(const std::filesystem::path& path, const Model& model, const Pretrained& base) {
+  if (has_token_rows(model)) {
+    log_info(
+        "no adapter.gguf, because that format cannot hold trained token embeddings. For llama.cpp and Ollama: rhea export {} "
+        "model.gguf",
+        path.parent_path().string());
+    return;
+  }
+  try {
+    save_gguf_adapter(path, model, base);
+    log_info("the adapter is in {}, for llama.cpp and Ollama", path.string());
+  } catch (const Error& error) {
+    log_warning("no adapter for llama.cpp was written: {}", error.what());
+  }
+}
+
+void warn_of_dependent_adapters(const FinetuneConfig& config, std::int64_t step) {
+  const std::filesystem::path folder = config.job.dump_folder;
+  const std::int64_t before = read_result_step(folder).value_or(step);
+  if (before == step || config.adapter.kind != "none") {
+    return;
+  }
+  std::vector<std::filesystem::path> sources = {folder / config.checkpoint.folder / step_folder_name(before)};
+  for (const std::int64_t best : list_steps(folder / "best")) {
+    sources.push_back(folder / "best" / step_folder_name(best));
+  }
+  const auto checkpoint =
+      std::ranges::find_if(sources, [](const auto& path) { return std::filesystem::exists(keep_marker(path)); });
+  if (checkpoint != sources.end()) {
+    log_warning(
+        "another run started from the model/ that is being replaced. Rhea keeps opening it with {0}, but PEFT would apply its "
+        "adapter to the new weights. To restore that base: rhea export {0} FOLDER",
+        checkpoint->string());
+  }
+}
+
+// A full fine-tune keeps fp32: bf16 would round most of its small updates away.
+at::ScalarType result_dtype(const FinetuneConfig& config, const Model& model) {
+  const std::string& name = config.result.dtype;
+  if (name != "auto") {
+    return name == "float32" ? at::kFloat : name == "float16" ? at::kHalf : at::kBFloat16;
+  }
+  const auto is_fp32 = [](const Parameter& parameter) { return parameter.tensor.scalar_type() == at::kFloat; };
+  return config.adapter.kind == "none" && std::ranges::all_of(model.parameters(), is_fp32) ? at::kFloat : at::kBFloat16;
+}
+
+}  // namespace
+
+void make_trainable(Model& model, const LoraConfig& config, std::uint64_t seed) {
+  const bool has_adapter = std::ranges::any_of(model.linears(), [](const Linear& linear) { return linear.addition != nullptr; });
+  if (config.kind == "none") {
+    if (has_adapter || has_token_rows(model)) {
+      merge_lora(model, at::kFloat);
+    }
+    train_weights(model);
+  } else if (has_adapter) {
+    const auto is_plain = [](const Linear& linear) { return linear.addition && !linear.addition->magnitude; };
+    if (config.kind == "dora" && std::ranges::any_of(model.linears(), is_plain)) {
+      fail_usage("adapter.kind=dora: the model has a LoRA adapter already. Merge it first with rhea export");
+    }
+    log_info("the model has a {} adapter already, which is trained further: of [adapter], only dropout has an effect",
+             std::ranges::any_of(model.linears(), is_plain) ? "LoRA" : "DoRA");
+    if (config.rank != LoraConfig().rank || config.alpha != LoraConfig().alpha || !config.targets.empty()) {
+      log_warning("the existing adapter keeps its rank, alpha and targets. To apply yours, merge it first with rhea export");
+    }
+  } else {
+    add_lora(model,
+             {.rank = config.rank,
+              .alpha = config.alpha,
+              .rank_stabilized = config.rank_stabilized,
+              .targets = config.targets,
+              .use_dora = config.kind == "dora"},
+             seed);
+  }
+}
+
+void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained& base, std::int64_t step) {
+  const std::filesystem::path folder = config.job.dump_folder;
+  Pretrained tuned = base;
+  tuned.tokenizer = folder / "tokenizer";  // with the chat template of the training
+  const bool has_adapter = config.adapter.kind != "none";
+  if (has_adapter) {
+    save_adapter(folder / "adapter", model, tuned, config.adapter.dropout);
+    log_info("the adapter is in {}, for PEFT", (folder / "adapter").string());
+    if (!base.quantization.empty()) {
+      log_info("it was trained on the base quantized to {}, which Rhea restores. PEFT applies it to the unquantized base",
+               base.quantization);
+    }
+    write_gguf_adapter(folder / "adapter.gguf", model, base);
+  }
+  const bool has_model = std::filesystem::exists(folder / "model");
+  const bool writes_model = !has_adapter || config.result.merged_model || (has_model && wrote_merged_model(folder));
+  if (writes_model) {
+    warn_of_dependent_adapters(config, step);
+    const at::ScalarType dtype = result_dtype(config, model);
+    merge_lora(model, dtype);
+    save_pretrained(folder / "model", model, tuned, dtype);
+    log_info("saved the model to {} (Hugging Face format)", (folder / "model").string());
+  } else if (has_model) {
+    log_warning("{} was left as it is and does not include this adapter", (folder / "model").string());
+  }
+  write_result_step(folder, step, has_adapter && writes_model);
+  log_info("to chat with it: rhea chat {}", folder.string());
+}
+
+}  // namespace rhea

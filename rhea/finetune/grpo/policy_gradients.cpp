@@ -1,0 +1,165 @@
+#include "rhea/finetune/grpo/policy_gradients.h"
+
+#include "rhea/data/loader/batch.h"
+#include "rhea/finetune/chat_tokens.h"
+#include "rhea/finetune/starting_model.h"
+#include "rhea/ops/cross_entropy.h"
+#include "rhea/ops/device/host_copy.h"
+#include "rhea/pretrained/provenance.h"
+
+#include <ATen/TensorOperators.h>
+#include <ATen/ops/arange.h>
+#include <ATen/ops/full.h>
+#include <ATen/ops/zeros.h>
+#include <c10/core/GradMode.h>
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+using RolloutPart = std::vector<const Rollout*>;
+
+// The last token of a completion is only a label.
+std::int64_t positions_of(const Rollout& rollout) {
+  return std::ssize(rollout.prompt_tokens) + std::ssize(rollout.tokens) - 1;
+}
+
+// Returns what the rollout adds to the divisor of the step's loss.
+std::int64_t items_of(const Rollout& rollout, const GrpoSection& config) {
+  if (config.loss == "dapo") {
+    return std::ssize(rollout.tokens);
+  }
+  return config.loss == "grpo" ? 1 : config.max_new_tokens;
+}
+
+// Returns whether the layers compute the part within `budget` tokens.
+bool fits_budget(const RolloutPart& part, std::int64_t budget, bool shares_prompts) {
+  constexpr std::int64_t kMostSharing = 8;  // the final hidden states exist for each row, shared or not
+  std::int64_t width = 0, shared = 0;
+  for (std::size_t i = 0; i < part.size(); ++i) {
+    width = std::max(width, positions_of(*part[i]));
+    shared += i > 0 && part[i]->group == part[i - 1]->group ? std::ssize(part[i]->tokens) - 1 : positions_of(*part[i]);
+  }
+  const std::int64_t padded = width * std::ssize(part);
+  return shares_prompts ? shared <= budget && padded <= kMostSharing * budget : padded <= budget;
+}
+
+// Returns at least one part, which may be empty.
+std::vector<RolloutPart> split_rollouts(std::span<const Rollout> rollouts, const GrpoConfig& config, const Model& model) {
+  const bool shares_prompts = config.training.share_prefixes && model.supports_positions() && !model.shape().is_recurrent &&
+                              model.device().is_cpu() && model.compute_dtype() != at::kHalf;
+  std::vector<RolloutPart> parts(1);
+  for (const Rollout& rollout : rollouts) {
+    if (rollout.advantage == 0 && config.grpo.beta == 0) {
+      continue;
+    }
+    parts.back().push_back(&rollout);
+    if (parts.back().size() > 1 &&
+        !fits_budget(parts.back(), config.training.local_batch_size * config.training.seq_len, shares_prompts)) {
+      parts.back().pop_back();
+      parts.push_back({&rollout});
+    }
+  }
+  return parts;
+}
+
+// Each padding token is a document of its own, so that prefix sharing computes all of them once.
+Microbatch pack_rollouts(const RolloutPart& part, const GrpoConfig& config, at::Device device) {
+  std::int64_t width = 1;
+  for (const Rollout* rollout : part) {
+    width = std::max(width, positions_of(*rollout));
+  }
+  const std::int64_t rows = std::max<std::int64_t>(1, std::ssize(part));  // FSDP runs the model on all ranks
+  const at::Tensor tokens = at::zeros({rows, width}, at::kLong), labels = at::full({rows, width}, kIgnoredLabel, at::kLong);
+  const at::Tensor starts = at::arange(width, at::kInt).repeat({rows, 1});
+  Microbatch microbatch;
+  for (std::int64_t row = 0; row < std::ssize(part); ++row) {
+    const auto &prompt = part[row]->prompt_tokens, &completion = part[row]->tokens;
+    std::int64_t* after_prompt = std::ranges::copy(prompt, tokens[row].mutable_data_ptr<std::int64_t>()).out;
+    std::copy(completion.begin(), completion.end() - 1, after_prompt);
+    std::ranges::copy(completion, labels[row].mutable_data_ptr<std::int64_t>() + prompt.size() - 1);
+    std::fill_n(starts[row].mutable_data_ptr<std::int32_t>(), positions_of(*part[row]), 0);
+    microbatch.valid_labels += items_of(*part[row], config.grpo);
+  }
+  microbatch.inputs = {.tokens = ops::to_device(tokens, device),
+                       .document_starts = ops::to_device(starts, device),
+                       .share_prefixes = config.training.share_prefixes};
+  microbatch.labels = ops::to_device(labels, device);
+  return microbatch;
+}
+
+at::Tensor logprobs_at(double temperature, Model& model, const Microbatch& batch) {
+  if (temperature == 1) {
+    return model.token_logprobs(batch.inputs, batch.labels);
+  }
+  auto [hidden, head] = model.forward(batch.inputs);
+  head.logit_softcap /= temperature;  // c tanh(z / c) / T = (c / T) tanh((z / T) / (c / T))
+  return ops::token_logprobs(hidden.flatten(0, 1) / temperature, head, batch.labels.flatten()).view(batch.labels.sizes());
+}
+
+ObjectiveSums policy_loss(Model& model, Model* reference, const Microbatch& batch, const RolloutPart& part,
+                          const GrpoSection& config) {
+  at::Tensor advantages = at::zeros({batch.labels.size(0), 1});
+  std::ranges::transform(part, advantages.mutable_data_ptr<float>(),
+                         [](const Rollout* rollout) { return static_cast<float>(rollout->advantage); });
+  advantages = ops::to_device(advantages, model.device());
+  at::Tensor weights = batch.labels.ne(kIgnoredLabel).to(at::kFloat);
+  if (config.loss == "grpo") {
+    weights /= weights.sum(1, /*keepdim=*/true).clamp_min(1);
+  }
+  at::Tensor reference_logprobs;
+  if (reference != nullptr) {
+    const c10::NoGradGuard no_grad;
+    reference_logprobs = logprobs_at(config.temperature, *reference, batch);
+  }
+  const at::Tensor logprobs = logprobs_at(config.temperature, model, batch);
+  const at::Tensor weighted_ratio = (logprobs - logprobs.detach()).exp() * weights;
+  const at::Tensor loss = -(weighted_ratio * advantages).sum();
+  if (reference == nullptr) {
+    return {.loss = loss};
+  }
+  const at::Tensor difference = reference_logprobs - logprobs;
+  const at::Tensor kl = (weighted_ratio * (difference.expm1() - difference)).sum();
+  return {.loss = loss + config.beta * kl, .metrics = {kl.detach()}};
+}
+
+}  // namespace
+
+std::unique_ptr<Model> load_reference_model(const GrpoSection& config, const Pretrained& base, const Provenance& plan,
+                                            const Model& policy) {
+  if (config.beta == 0) {
+    return nullptr;
+  }
+  auto reference = load_starting_model(base, policy);
+  train_tokens(*reference, base, plan.trained_tokens);  // for their initialization
+  return reference;
+}
+
+StepLosses compute_policy_gradients(Model& model, Model* reference, std::span<const Rollout> rollouts, const GrpoConfig& config,
+                                    const Layout& layout, MixedPrecision& precision) {
+  std::vector<RolloutPart> parts = split_rollouts(rollouts, config, model);
+  parts.resize(all_reduce(*layout.ranks, static_cast<std::int64_t>(parts.size()), ReduceOp::kMax));
+  std::int64_t skipped_items = 0, tokens = 0;
+  for (const Rollout& rollout : rollouts) {
+    skipped_items += items_of(rollout, config.grpo);
+    tokens += positions_of(rollout) + 1;
+  }
+  std::vector<Microbatch> microbatches;
+  for (const RolloutPart& part : parts) {
+    skipped_items -= microbatches.emplace_back(pack_rollouts(part, config, model.device())).valid_labels;
+  }
+  microbatches.front().valid_labels += skipped_items;
+
+  Objective objective;
+  objective.metric_names.resize(reference != nullptr ? 1 : 0, "kl");
+  objective.evaluate = [&](Model& policy, const Microbatch& batch) {
+    return policy_loss(policy, reference, batch, parts[&batch - microbatches.data()], config.grpo);
+  };
+  StepLosses losses = compute_gradients(model, microbatches, layout, precision, objective);
+  losses.tokens = losses.computed_tokens = tokens;
+  losses.activation_bytes = 0;  // of a microbatch that may be far from full
+  return losses;
+}
+
+}  // namespace rhea

@@ -1,0 +1,169 @@
+#include "rhea/finetune/grpo/rollout_steps.h"
+
+#include "rhea/core/error.h"
+#include "rhea/core/files.h"
+#include "rhea/core/log.h"
+#include "rhea/core/random.h"
+#include "rhea/data/loader/data_loader.h"
+#include "rhea/distributed/world.h"
+#include "rhea/eval/tasks/task.h"
+#include "rhea/finetune/grpo/reward_program.h"
+#include "rhea/pretrained/pretrained.h"
+
+#include <ATen/ops/scalar_tensor.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cmath>
+
+namespace rhea {
+namespace {
+
+// Returns what went wrong, or an empty string.
+std::string try_scoring(std::span<Rollout> rollouts, const Reward& reward) {
+  std::vector<double> rewards;
+  try {
+    rewards = reward.score(rollouts);
+  } catch (const std::exception& error) {
+    return fmt::format("the reward function failed: {}", error.what());
+  }
+  if (rewards.size() != rollouts.size() || !std::ranges::all_of(rewards, [](double x) { return std::isfinite(x); })) {
+    return "the reward function did not return one finite number per completion";
+  }
+  for (std::size_t i = 0; i < rollouts.size(); ++i) {
+    rollouts[i].reward = rewards[i];
+  }
+  return {};
+}
+
+}  // namespace
+
+bool check_references(const DataLoader& loader, const Reward& reward, const Tokenizer& tokenizer, const Pretrained& base) {
+  DataLoaderOptions all = loader.options();
+  all.split = Split::kAll;
+  ScoringConfig scoring;
+  scoring.kind = "generation";
+  const Task task = corpus_task(loader.corpora(), all, tokenizer, scoring, base.end_tokens);
+  bool has_references = false;
+  for (std::int64_t i = 0; i < task.size; ++i) {
+    const Example example = task.example(i, all.seq_len);
+    if (const std::string problem = reward.check_reference(example.reference); !problem.empty()) {
+      fail_usage("{}: example {} has the answer {:?}, but {}", task.dataset, example.index + 1, example.reference, problem);
+    }
+    has_references = has_references || !example.reference.empty();
+  }
+  return has_references;
+}
+
+RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base, const RunContext& run) {
+  const Model& model = run.state.model;
+  const MemoryPlan plan = plan_memory(model, memory_plan_options(run.config, model, run.world.size(), run.world.device()));
+  const std::int64_t cache_tokens = (plan.activations + plan.buffers) / cache_bytes_per_token(model);
+  return {.group_size = config.group_size,
+          .max_new_tokens = config.max_new_tokens,
+          .temperature = config.temperature,
+          .end_tokens = base.end_tokens,
+          .engine = {.max_requests = config.rollout_batch_size,
+                     .cache_tokens = std::max(cache_tokens, run.config.training.seq_len),
+                     .idle_tokens = run.config.training.seq_len,
+                     .vocab_size = run.tokenizer.vocab_size()}};
+}
+
+std::vector<Rollout> sample_rollouts(RunContext& run, std::span<const Batch> prompts, const RolloutOptions& options) {
+  const DataLoaderOptions& split = run.state.loader.options();
+  std::vector<Rollout> own;
+  for (std::int64_t i = 0; i < std::ssize(prompts); ++i) {
+    const std::int64_t first_group = ((i * split.world) + split.rank) * split.local_batch_size;
+    std::ranges::move(read_prompts(to_microbatch(prompts[i], at::kCPU), first_group, run.tokenizer, options.end_tokens),
+                      std::back_inserter(own));
+  }
+  gather_weights(run.layout);  // completions of unequal length cannot meet in collectives
+  const std::uint64_t seed =
+      stream_key(static_cast<std::uint64_t>(run.config.debug.seed), fmt::format("rollouts of step {}", run.state.progress.step));
+  return complete_prompts(run.state.model, run.tokenizer, own, options, seed);
+}
+
+void score_rollouts(RunContext& run, std::span<Rollout> rollouts, const Reward& reward, const DataPosition& position) {
+  const std::string problem = try_scoring(rollouts, reward);
+  const std::int64_t failed =
+      all_reduce(*run.layout.ranks, std::int64_t{problem.empty() ? -1 : run.world.rank()}, ReduceOp::kMax);
+  if (failed < 0) {
+    return;
+  }
+  run.state.loader.seek(position);
+  const std::string checkpoint = run.checkpointer.finish(run.state, /*run_is_complete=*/false);
+  run.world.group().barrier();  // a launcher ends all ranks when the first fails
+  if (problem.empty()) {
+    throw Error(fmt::format("the reward function failed on rank {}", failed), kExitPeerLost);
+  }
+  fail("{}. {}", problem,
+       checkpoint.empty()
+           ? "No checkpoint was written"
+           : fmt::format("Step {} is saved; to continue: rhea resume {}", run.state.progress.step, run.config.job.dump_folder));
+}
+
+Objective held_out_reward(RunContext& run, const RolloutOptions& options, const Reward& reward) {
+  RolloutOptions greedy = options;
+  greedy.group_size = 1;
+  greedy.temperature = 0;
+  const auto count_prompts = [](const Microbatch& batch) {
+    return batch.labels.ne(kIgnoredLabel).any(1).sum().item<std::int64_t>();
+  };
+  const auto evaluate = [&run, &reward, greedy](Model& model, const Microbatch& batch) {
+    gather_weights(run.layout);
+    const std::vector<Rollout> prompts = read_prompts(batch, /*first_group=*/0, run.tokenizer, greedy.end_tokens);
+    std::vector<Rollout> rollouts = complete_prompts(model, run.tokenizer, prompts, greedy, /*seed=*/0);
+    score_rollouts(run, rollouts, reward, run.state.loader.position());
+    double sum = 0;
+    for (const Rollout& rollout : rollouts) {
+      sum += rollout.reward;
+    }
+    return ObjectiveSums{.loss = at::scalar_tensor(-sum), .metrics = {at::scalar_tensor(sum)}};
+  };
+  return {.metric_names = {"reward"}, .normalizer = count_prompts, .evaluate = evaluate};
+}
+
+void RolloutLog::add(std::span<const Rollout> rollouts, StepTotals& totals) {
+  constexpr std::int64_t kFirstWarning = 3, kWarningInterval = 50;
+  save(rollouts);
+  double rewards = 0, without_signal = 0, tokens = 0, truncated = 0;
+  for (const std::span<const Rollout> group : groups_of(rollouts)) {
+    const bool has_signal = std::ranges::any_of(group, [](const Rollout& rollout) { return rollout.advantage != 0; });
+    for (const Rollout& rollout : group) {
+      rewards += rollout.reward;
+      without_signal += has_signal ? 0 : 1;
+      tokens += static_cast<double>(rollout.tokens.size());
+      truncated += rollout.is_truncated ? 1 : 0;
+    }
+  }
+  ProcessGroup& ranks = *run_->layout.ranks;
+  const NamedMetrics means =
+      mean_metrics({{"reward", rewards}, {"no_signal", without_signal}, {"length", tokens}, {"truncated", truncated}},
+                   all_reduce(ranks, static_cast<std::int64_t>(rollouts.size()), ReduceOp::kSum), ranks);
+  totals.metrics.insert(totals.metrics.begin(), means.begin(), means.end());
+  steps_without_signal_ = means[1].second == 1 ? steps_without_signal_ + 1 : 0;
+  if (steps_without_signal_ % kWarningInterval == kFirstWarning) {
+    log_warning(
+        "for {} steps, all completions of each prompt got the same reward (mean {:.3g}), so there is nothing to learn from. If "
+        "the "
+        "task is not solved yet, use easier prompts or a partial reward, or raise grpo.group_size or grpo.temperature{}",
+        steps_without_signal_, means[0].second, means[3].second > 0.5 ? ". Most completions reach grpo.max_new_tokens" : "");
+  }
+}
+
+void RolloutLog::save(std::span<const Rollout> rollouts) const {
+  const std::int64_t step = run_->state.progress.step + 1;
+  if (save_freq_ == 0 || step % save_freq_ != 0) {
+    return;
+  }
+  std::string lines;
+  for (const Rollout& rollout : rollouts) {
+    lines += fmt::format(R"({{"group": {}, "reward": {}, "advantage": {}, {}, "tokens": [{}]}})", rollout.group, rollout.reward,
+                         rollout.advantage, rollout_json_members(rollout), fmt::join(rollout.tokens, ", "));
+    lines += '\n';
+  }
+  const std::filesystem::path folder = std::filesystem::path(run_->config.job.dump_folder) / "completions";
+  write_file_atomically(folder / fmt::format("step-{}-rank-{}.jsonl", step, run_->world.rank()), lines);
+}
+
+}  // namespace rhea

@@ -1,0 +1,49 @@
+// The steps of the grpo recipe between reading prompts and computing gradients. All that take a RunContext are collectives.
+#pragma once
+
+#include "rhea/data/loader/data_position.h"
+#include "rhea/finetune/grpo/rewards.h"
+#include "rhea/train/run/bookkeeping.h"
+
+#include <filesystem>
+#include <span>
+#include <vector>
+
+namespace rhea {
+
+struct Pretrained;
+
+// Returns whether the examples have reference answers. Throws UsageError for one that the reward cannot use.
+bool check_references(const DataLoader& loader, const Reward& reward, const Tokenizer& tokenizer, const Pretrained& base);
+
+// Gives the KV cache the memory that the plan has for activations: the two never exist at once.
+RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base, const RunContext& run);
+
+// Samples this rank's groups for the batches of begin_step().
+std::vector<Rollout> sample_rollouts(RunContext& run, std::span<const Batch> prompts, const RolloutOptions& options);
+
+// Sets the rewards. If the reward function fails on any rank, saves a checkpoint that resumes at `position`, and throws Error.
+void score_rollouts(RunContext& run, std::span<Rollout> rollouts, const Reward& reward, const DataPosition& position);
+
+// Returns the mean reward of greedy completions as a validation objective; its loss is the negative. The arguments must outlive
+// it.
+Objective held_out_reward(RunContext& run, const RolloutOptions& options, const Reward& reward);
+
+// Summarizes rollouts, saves them if that is due, and warns when no group gives a signal.
+class RolloutLog {
+ public:
+  RolloutLog(const GrpoSection& config, RunContext& run) : save_freq_(config.save_completions_freq), run_(&run) {}
+
+  // Puts the step's mean reward, fraction of groups without a signal, completion length and truncated fraction before its
+  // metrics.
+  void add(std::span<const Rollout> rollouts, StepTotals& totals);
+
+ private:
+  void save(std::span<const Rollout> rollouts) const;
+
+  std::int64_t save_freq_;
+  RunContext* run_;
+  std::int64_t steps_without_signal_ = 0;  // consecutive
+};
+
+}  // namespace rhea

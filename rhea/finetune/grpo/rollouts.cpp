@@ -1,0 +1,76 @@
+#include "rhea/finetune/grpo/rollouts.h"
+
+#include "rhea/core/random.h"
+#include "rhea/data/loader/batch.h"
+#include "rhea/eval/tasks/answers.h"
+#include "rhea/tokenizers/text_stream.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+void finish_rollout(Rollout& rollout, const Completion& completion, const Tokenizer& tokenizer,
+                    std::span<const std::int32_t> end_tokens) {
+  for (const ScoredToken& token : completion.tokens) {
+    rollout.tokens.push_back(token.id);
+  }
+  rollout.is_truncated = completion.reason != FinishReason::kEndToken;
+  decode_completion(rollout, tokenizer, end_tokens);
+}
+
+}  // namespace
+
+void decode_completion(Rollout& rollout, const Tokenizer& tokenizer, std::span<const std::int32_t> end_tokens) {
+  const std::span<const std::int32_t> tokens = rollout.tokens;
+  rollout.completion = to_valid_text(tokenizer.decode(tokens.first(tokens.size() - (rollout.is_truncated ? 0 : 1))));
+  rollout.response = response_text(tokenizer, tokens, end_tokens);
+}
+
+std::vector<Rollout> read_prompts(const Microbatch& sequences, std::int64_t first_group, const Tokenizer& tokenizer,
+                                  std::span<const std::int32_t> end_tokens) {
+  const at::Tensor all_tokens = sequences.inputs.tokens.to(at::kCPU, at::kInt).contiguous();
+  const at::Tensor all_labels = sequences.labels.to(at::kCPU, at::kInt).contiguous();
+  const auto width = static_cast<std::size_t>(all_labels.size(1));
+  const auto is_target = [](std::int32_t label) { return label != kIgnoredLabel; };
+  std::vector<Rollout> prompts;
+  for (std::int64_t row = 0; row < all_labels.size(0); ++row) {
+    const std::span tokens(all_tokens[row].const_data_ptr<std::int32_t>(), width);
+    const std::span labels(all_labels[row].const_data_ptr<std::int32_t>(), width);
+    const auto last = std::find_if(labels.rbegin(), labels.rend(), is_target);
+    if (last == labels.rend()) {
+      continue;
+    }
+    const auto first = std::find_if_not(last, labels.rend(), is_target).base();
+    const auto end = std::find_first_of(first, last.base(), end_tokens.begin(), end_tokens.end());
+    Rollout prompt{.group = first_group + row, .prompt_tokens = {tokens.begin(), tokens.begin() + (first - labels.begin()) + 1}};
+    prompt.prompt = last_user_message(tokenizer, prompt.prompt_tokens);
+    prompt.reference = response_text(tokenizer, {first, end}, end_tokens);
+    prompts.push_back(std::move(prompt));
+  }
+  return prompts;
+}
+
+std::vector<Rollout> complete_prompts(Model& model, const Tokenizer& tokenizer, std::span<const Rollout> prompts,
+                                      const RolloutOptions& options, std::uint64_t seed) {
+  Engine engine(model, options.engine);  // its cache must not outlive these weights
+  std::vector<Rollout> rollouts;
+  for (const Rollout& prompt : prompts) {
+    for (std::int64_t member = 0; member < options.group_size; ++member) {
+      const PhiloxBlock bits = philox(seed, prompt.group, member);
+      engine.submit({.prompt = prompt.prompt_tokens,
+                     .max_new_tokens = options.max_new_tokens,
+                     .sampling = {.temperature = options.temperature, .seed = (std::uint64_t{bits[0]} << 32U) | bits[1]},
+                     .end_tokens = options.end_tokens,
+                     .on_finish = [&, index = rollouts.size()](const Completion& completion) {
+                       finish_rollout(rollouts[index], completion, tokenizer, options.end_tokens);
+                     }});
+      rollouts.push_back(prompt);
+    }
+  }
+  while (engine.step()) {
+  }
+  return rollouts;
+}
+
+}  // namespace rhea

@@ -1,0 +1,56 @@
+#include "rhea/finetune/prepare_model.h"
+
+#include "rhea/config/finetune_config.h"
+#include "rhea/core/error.h"
+#include "rhea/distributed/world.h"
+#include "rhea/finetune/chat_tokens.h"
+#include "rhea/finetune/finetuned_model.h"
+#include "rhea/parallel/frozen_weights.h"
+#include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/provenance.h"
+#include "rhea/train/build.h"
+#include "rhea/train/memory/memory_check.h"
+
+#include <algorithm>
+
+namespace rhea {
+
+void check_adapter_layout(const Model& model, const FinetuneConfig& config) {
+  const ParallelismConfig& parallelism = config.parallelism;
+  const auto has_dora = [](const Linear& linear) { return linear.addition && linear.addition->magnitude; };
+  if (parallelism.tensor_parallel_degree > 1 && std::ranges::any_of(model.linears(), has_dora)) {
+    fail_usage("DoRA cannot be used with parallelism.tensor_parallel_degree > 1: it needs the norms of full weight rows");
+  }
+  for (const Linear& linear : model.linears()) {
+    if (linear.split == TensorSplit::kRowwise && linear.weight->blocks) {  // throws if a slice cuts a block
+      narrow_columns(linear.weight->weight(), rows_of_part(linear.weight->shape[1], 0, parallelism.tensor_parallel_degree),
+                     linear.weight->name);
+    }
+  }
+}
+
+PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const World& world, const Mesh& mesh,
+                            const Pretrained& base, const Provenance& plan) {
+  PreparedModel prepared = configure_model(model, config, world, mesh);
+  // Ranks that keep only shards take them from the mapped file, so the full model is never on a device.
+  const bool is_full = config.adapter.kind == "none";
+  const bool keeps_shards = prepared.layout.is_sharded() && (is_full || shards_frozen_weights(config, world.device()));
+  load_weights(model, base, keeps_shards ? at::kCPU : world.device());
+  load_adapter(model, base);  // an existing adapter is trained further
+  check_memory(config, model, world);
+  const auto seed = static_cast<std::uint64_t>(config.debug.seed);
+  if (is_full) {
+    train_tokens(model, base, plan.trained_tokens);  // for their initialization; the next call merges them
+    make_trainable(model, config.adapter, seed);
+  } else {
+    make_trainable(model, config.adapter, seed);  // freezes all existing parameters
+    train_tokens(model, base, plan.trained_tokens);
+  }
+  check_adapter_layout(model, config);
+  if (keeps_shards) {
+    move_shards(model, world.device());
+  }
+  return prepared;
+}
+
+}  // namespace rhea

@@ -1,0 +1,1 @@
+rhea_module(inference TORCH LINK rhea_models)

@@ -1,0 +1,127 @@
+#include "rhea/inference/decoding.h"
+
+#include "rhea/core/error.h"
+
+#include <algorithm>
+#include <cmath>
+#include <map>
+
+namespace rhea {
+namespace {
+
+using TokenIds = std::vector<std::int32_t>;
+
+bool has_prefix(std::span<const std::int32_t> tokens, std::span<const std::int32_t> prefix) {
+  return tokens.size() >= prefix.size() && std::ranges::equal(tokens.first(prefix.size()), prefix);
+}
+
+void check_ids(std::span<const std::int32_t> ids, std::int64_t vocab_size) {
+  for (const std::int32_t id : ids) {
+    if (id < 0 || id >= vocab_size) {
+      fail_usage("token id {} is outside the model's vocabulary of size {}", id, vocab_size);
+    }
+  }
+}
+
+void check_choices(const std::vector<TokenIds>& choices, std::int64_t vocab_size) {
+  std::vector<std::span<const std::int32_t>> sorted(choices.begin(), choices.end());
+  std::ranges::sort(sorted, std::ranges::lexicographical_compare);
+  for (std::size_t i = 0; i < sorted.size(); ++i) {
+    check_ids(sorted[i], vocab_size);
+    if (sorted[i].empty() || (i > 0 && has_prefix(sorted[i], sorted[i - 1]))) {
+      fail_usage("a choice is empty, repeated, or a prefix of another one");
+    }
+  }
+}
+
+void apply_penalties(const Request& request, std::span<const std::int32_t> output, std::span<float> logits) {
+  if (request.repetition_penalty != 1) {
+    TokenIds seen = request.prompt;
+    seen.insert(seen.end(), output.begin(), output.end());
+    apply_repetition_penalty(logits, std::move(seen), request.repetition_penalty);
+  }
+  if (request.presence_penalty != 0 || request.frequency_penalty != 0) {
+    std::map<std::int32_t, int> counts;
+    for (const std::int32_t token : output) {
+      ++counts[token];
+    }
+    for (const auto& [token, count] : counts) {
+      logits[token] -= static_cast<float>(request.presence_penalty + request.frequency_penalty * count);
+    }
+  }
+  for (const auto& [token, bias] : request.logit_bias) {
+    logits[token] += bias;
+  }
+}
+
+TokenIds allowed_tokens(const Request& request, std::span<const std::int32_t> output) {
+  TokenIds allowed;
+  for (const TokenIds& choice : request.choices) {
+    if (choice.size() > output.size() && has_prefix(choice, output)) {
+      allowed.push_back(choice[output.size()]);
+    }
+  }
+  std::ranges::sort(allowed);
+  allowed.erase(std::ranges::unique(allowed).begin(), allowed.end());
+  return allowed;
+}
+
+}  // namespace
+
+void check_request(const Request& request, std::int64_t context, std::int64_t vocab_size) {
+  if (request.prompt.empty()) {
+    fail_usage("the prompt is empty: it needs at least one token");
+  }
+  if (std::ssize(request.prompt) > context + (request.max_new_tokens == 0 ? 1 : 0)) {
+    fail_usage("the prompt has {} tokens, but the context holds {}", request.prompt.size(), context);
+  }
+  if (request.max_new_tokens < 0 || request.score_from < 0 || request.top_logprobs < 0 || request.sampling.temperature < 0 ||
+      request.sampling.top_p < 0 || request.repetition_penalty <= 0) {
+    fail_usage(
+        "max_new_tokens, score_from, top_logprobs, temperature and top_p must not be negative; repetition_penalty must be "
+        "positive");
+  }
+  check_ids(request.prompt, vocab_size);
+  check_choices(request.choices, vocab_size);
+  for (const auto& [token, bias] : request.logit_bias) {
+    check_ids({&token, 1}, vocab_size);
+  }
+}
+
+ScoredToken Logprobs::score(std::int64_t row, std::int32_t token, std::int64_t top) const {
+  const float largest = largest_.const_data_ptr<float>()[row];
+  if (std::isnan(largest)) {
+    fail("the model's output is not a number (NaN): its weights are corrupt, or training diverged");
+  }
+  const std::span logprobs(rows_.const_data_ptr<float>() + row * rows_.size(1), rows_.size(1));
+  ScoredToken scored{.id = token, .logprob = logprobs[token], .is_greedy = logprobs[token] == largest};
+  const auto count = std::min(static_cast<std::size_t>(top), logprobs.size());
+  for (std::size_t id = 0; count > 0 && id < logprobs.size(); ++id) {
+    if (scored.top.size() == count && logprobs[id] <= scored.top.back().second) {
+      continue;
+    }
+    const auto place = std::ranges::find_if(scored.top, [&](const auto& entry) { return entry.second < logprobs[id]; });
+    scored.top.emplace(place, static_cast<std::int32_t>(id), logprobs[id]);
+    scored.top.resize(std::min(scored.top.size(), count));
+  }
+  return scored;
+}
+
+std::int32_t next_token(const Request& request, std::span<const std::int32_t> output, std::span<float> logits) {
+  apply_penalties(request, output, logits);
+  if (request.choices.empty()) {
+    return sample_token(logits, request.sampling, /*draw=*/output.size());
+  }
+  const TokenIds allowed = allowed_tokens(request, output);
+  std::vector<float> subset(allowed.size());
+  std::ranges::transform(allowed, subset.begin(), [logits](std::int32_t token) { return logits[token]; });
+  return allowed[sample_token(subset, request.sampling, /*draw=*/output.size())];
+}
+
+std::int64_t finished_choice(const Request& request, std::span<const std::int32_t> output) {
+  const auto found =
+      std::ranges::find_if(request.choices, [output](const TokenIds& choice) { return std::ranges::equal(choice, output); });
+  return found == request.choices.end() ? -1 : found - request.choices.begin();
+}
+
+}  // namespace rhea

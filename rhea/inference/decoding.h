@@ -1,0 +1,34 @@
+// What a Request does with one row of logits: validation, scoring, penalties, constraints and sampling.
+#pragma once
+
+#include "rhea/inference/engine.h"
+
+#include <ATen/core/Tensor.h>
+
+#include <cstdint>
+#include <span>
+
+namespace rhea {
+
+// Throws UsageError as Engine::submit() documents.
+void check_request(const Request& request, std::int64_t context, std::int64_t vocab_size);
+
+// The log-softmax of logits [rows, vocab], on the CPU.
+class Logprobs {
+ public:
+  explicit Logprobs(const at::Tensor& logits) : rows_(logits.log_softmax(-1).cpu()), largest_(rows_.amax(-1)) {}
+
+  // Scores a token and the `top` likeliest ones. Throws Error for NaN.
+  [[nodiscard]] ScoredToken score(std::int64_t row, std::int32_t token, std::int64_t top) const;
+
+ private:
+  at::Tensor rows_, largest_;
+};
+
+// Samples the token after `output`. Overwrites the logits.
+std::int32_t next_token(const Request& request, std::span<const std::int32_t> output, std::span<float> logits);
+
+// Returns the index of the choice that equals `output`, or -1.
+std::int64_t finished_choice(const Request& request, std::span<const std::int32_t> output);
+
+}  // namespace rhea

@@ -1,0 +1,319 @@
+#include "rhea/inference/engine.h"
+
+#include "rhea/core/error.h"
+#include "rhea/inference/decoding.h"
+#include "rhea/inference/prefix_cache.h"
+#include "rhea/models/model.h"
+
+#include <ATen/Parallel.h>
+#include <ATen/core/LegacyTypeDispatch.h>
+#include <ATen/ops/tensor.h>
+#include <c10/core/GradMode.h>
+
+#include <algorithm>
+#include <deque>
+#include <map>
+
+namespace rhea {
+namespace {
+
+std::int64_t cache_capacity(const Model& model, const EngineOptions& options) {
+  if (options.max_requests < 1 || options.step_tokens < 1 || options.cache_tokens < 0 || options.idle_tokens < 0) {
+    fail_usage("EngineOptions: max_requests and step_tokens must be positive, cache_tokens and idle_tokens not negative");
+  }
+  if (options.cache_tokens > 0) {
+    return options.cache_tokens;
+  }
+  constexpr std::int64_t kDefaultBytes = std::int64_t{2} << 30;
+  return std::min(options.max_requests * model.shape().max_seq_len, kDefaultBytes / cache_bytes_per_token(model));
+}
+
+}  // namespace
+
+std::int64_t cache_bytes_per_token(const Model& model) {
+  const ModelShape& shape = model.shape();
+  const auto element = static_cast<std::int64_t>(at::elementSize(model.compute_dtype()));
+  return (2 * shape.kv_width.value_or(0) + shape.dim) * element;
+}
+
+class Engine::Scheduler {
+  struct Sequence {
+    RequestId id = 0;
+    Request request;
+    std::vector<std::int32_t> tokens;  // the prompt, then the output
+    PrefixCache::Path slots = {};      // of the tokens that are computed, or will be in this step
+    Completion completion = {};
+    bool has_reported_prompt = false, was_preempted = false, is_finished = false;
+
+    [[nodiscard]] std::size_t tokens_to_compute() const { return tokens.size() - (request.max_new_tokens == 0 ? 1 : 0); }
+    [[nodiscard]] bool is_computed() const { return slots.size() == tokens_to_compute(); }
+    [[nodiscard]] std::span<const std::int32_t> output() const { return std::span(tokens).subspan(request.prompt.size()); }
+  };
+
+  struct ForwardPass {
+    std::vector<std::int32_t> tokens, positions, sequence_ids;
+  };
+
+ public:
+  Scheduler(Model& model, const EngineOptions& options)
+      : model_(model),
+        options_(options),
+        capacity_(cache_capacity(model, options)),
+        vocab_size_(std::min(model.shape().vocab_size, options.vocab_size > 0 ? options.vocab_size : model.shape().vocab_size)),
+        prefixes_(capacity_) {}
+
+  [[nodiscard]] std::int64_t context() const { return std::min(capacity_, model_.shape().max_seq_len); }
+
+  RequestId submit(Request request) {
+    check_request(request, context(), vocab_size_);
+    std::vector<std::int32_t> tokens = request.prompt;
+    waiting_.push_back({.id = ++last_id_, .request = std::move(request), .tokens = std::move(tokens)});
+    return last_id_;
+  }
+
+  void cancel(RequestId id) {
+    std::erase_if(waiting_, [id](const Sequence& sequence) { return sequence.id == id; });
+    if (const auto found = std::ranges::find(running_, id, &Sequence::id); found != running_.end()) {
+      prefixes_.release(found->slots);
+      running_.erase(found);
+    }
+  }
+
+  bool step() {
+    for (; !waiting_.empty() && std::ssize(running_) < options_.max_requests; waiting_.pop_front()) {
+      running_.push_back(std::move(waiting_.front()));
+    }
+    if (running_.empty()) {
+      return false;
+    }
+    const c10::NoGradGuard no_grad;
+    const at::AutoDispatchBelowADInplaceOrView below_autograd;  // its bookkeeping takes as long as a decode step's small ops
+    forward(schedule());
+    score_prompts();
+    decode();
+    retire();
+    return true;
+  }
+
+  // Slots of a failed pass hold no valid keys, so the cache goes too.
+  void reset() {
+    running_.clear();
+    waiting_.clear();
+    prefixes_ = PrefixCache(capacity_);
+  }
+
+  [[nodiscard]] EngineStats stats() const {
+    return {.running = std::ssize(running_),
+            .waiting = std::ssize(waiting_),
+            .cache_tokens = prefixes_.size(),
+            .computed_tokens = computed_tokens_,
+            .preemptions = preemptions_};
+  }
+
+ private:
+  // Older requests go first, so the oldest always advances.
+  ForwardPass schedule() {
+    ForwardPass pass;
+    for (std::int32_t index = 0; index < std::ssize(running_); ++index) {
+      const Sequence& sequence = running_[index];
+      if (index > 0 && sequence.slots.empty() && prefixes_.available() < std::ssize(sequence.tokens) + index) {
+        break;  // it would be preempted at once
+      }
+      schedule_sequence(index, pass);
+    }
+    return pass;
+  }
+
+  void schedule_sequence(std::int32_t index, ForwardPass& pass) {
+    Sequence& sequence = running_[index];
+    while (!sequence.is_computed()) {
+      const std::size_t position = sequence.slots.size();
+      const std::int32_t token = sequence.tokens[position];
+      // A recurrent state cannot be rebuilt from cached slots, so each path begins with a key that no other has.
+      const std::int32_t key = position == 0 && model_.shape().is_recurrent ? unshared_key() : token;
+      if (prefixes_.reuse(sequence.slots, key)) {
+        sequence.completion.cached_tokens += !sequence.was_preempted && position < sequence.request.prompt.size() ? 1 : 0;
+        continue;
+      }
+      if (std::ssize(pass.tokens) == options_.step_tokens || !free_a_slot(index)) {
+        return;
+      }
+      prefixes_.insert(sequence.slots, key);
+      pass.tokens.push_back(token);
+      pass.positions.push_back(static_cast<std::int32_t>(position));
+      pass.sequence_ids.push_back(index);
+    }
+  }
+
+  std::int32_t unshared_key() { return -1 - static_cast<std::int32_t>(unshared_paths_++ % (1 << 30)); }
+
+  // Preempts requests that are newer than `index`, which this step has not scheduled yet.
+  bool free_a_slot(std::int32_t index) {
+    for (auto newest = running_.end() - 1; prefixes_.available() == 0 && newest > running_.begin() + index; --newest) {
+      if (!newest->slots.empty()) {
+        prefixes_.release(newest->slots);
+        newest->was_preempted = true;
+        ++preemptions_;
+      }
+    }
+    return prefixes_.available() > 0;
+  }
+
+  void forward(const ForwardPass& pass) {
+    if (pass.tokens.empty()) {
+      return;
+    }
+    const auto row = [this](const std::vector<std::int32_t>& values, at::ScalarType dtype) {
+      return at::tensor(values, dtype).unsqueeze(0).to(model_.device());
+    };
+    std::vector<std::span<const std::int32_t>> slots(running_.size());
+    std::ranges::transform(running_, slots.begin(), [](const Sequence& sequence) { return std::span(sequence.slots); });
+    const ModelInputs inputs{.tokens = row(pass.tokens, at::kLong),
+                             .document_starts = {},
+                             .positions = row(pass.positions, at::kInt),
+                             .sequence_ids = row(pass.sequence_ids, at::kInt)};
+    kv_cache_.store(hidden_states_, model_.hidden_states_cached(inputs, kv_cache_, slots)[0]);
+    computed_tokens_ += std::ssize(pass.tokens);
+  }
+
+  [[nodiscard]] at::Tensor logits_at(const std::vector<std::int32_t>& slots) const {
+    return model_.logits(hidden_states_.index_select(0, at::tensor(slots, at::kInt).to(model_.device())));
+  }
+
+  // The choices of a question share their first row of logits. Blocks of about 32 MiB bound the memory.
+  void score_prompts() {
+    std::map<std::int32_t, std::vector<std::pair<ScoredToken*, std::int64_t>>> readers;  // by slot: token, top_logprobs
+    for (Sequence& sequence : running_) {
+      const Request& request = sequence.request;
+      std::vector<ScoredToken>& scored = sequence.completion.prompt;
+      const std::size_t end = request.score_from > 0 ? std::min(request.prompt.size(), sequence.slots.size() + 1) : 0;
+      scored.reserve(end);  // for the pointers
+      for (std::size_t position = request.score_from + scored.size(); position < end; ++position) {
+        scored.push_back({.id = request.prompt[position]});
+        readers[sequence.slots[position - 1]].emplace_back(&scored.back(), request.top_logprobs);
+      }
+    }
+    const std::int64_t block = std::max<std::int64_t>(128, (8 << 20) / model_.shape().vocab_size);
+    for (auto next = readers.begin(); next != readers.end();) {
+      std::vector<std::int32_t> slots;
+      for (; next != readers.end() && std::ssize(slots) < block; ++next) {
+        slots.push_back(next->first);
+      }
+      const Logprobs logprobs(logits_at(slots));
+      for (std::int64_t row = 0; row < std::ssize(slots); ++row) {
+        for (const auto& [token, top] : readers[slots[row]]) {
+          *token = logprobs.score(row, token->id, top);
+        }
+      }
+    }
+  }
+
+  void decode() {
+    std::vector<Sequence*> ready;
+    std::vector<std::int32_t> slots;
+    for (Sequence& sequence : running_) {
+      if (!sequence.is_computed()) {
+        continue;
+      }
+      if (!std::exchange(sequence.has_reported_prompt, true) && sequence.request.on_prompt) {
+        sequence.request.on_prompt(sequence.completion.prompt);
+      }
+      sequence.is_finished = sequence.request.max_new_tokens == 0;
+      if (!sequence.is_finished) {
+        ready.push_back(&sequence);
+        slots.push_back(sequence.slots.back());
+      }
+    }
+    if (ready.empty()) {
+      return;
+    }
+    const std::vector<ScoredToken> tokens = sample(ready, logits_at(slots).cpu());
+    for (std::size_t i = 0; i < ready.size(); ++i) {
+      append_token(*ready[i], tokens[i]);
+    }
+  }
+
+  [[nodiscard]] std::vector<ScoredToken> sample(const std::vector<Sequence*>& ready, const at::Tensor& logits) const {
+    const auto wants_logprobs = [](const Sequence* sequence) {
+      return sequence->request.logprobs || sequence->request.top_logprobs > 0;
+    };
+    const auto logprobs = std::ranges::any_of(ready, wants_logprobs) ? std::make_unique<Logprobs>(logits) : nullptr;
+    std::vector<ScoredToken> tokens(ready.size());
+    auto* rows = logits.mutable_data_ptr<float>();
+    at::parallel_for(0, std::ssize(ready), 1, [&](std::int64_t begin, std::int64_t end) {
+      for (std::int64_t i = begin; i < end; ++i) {
+        const Request& request = ready[i]->request;
+        const std::int32_t id = next_token(request, ready[i]->output(), std::span(rows + i * logits.stride(0), vocab_size_));
+        tokens[i] = wants_logprobs(ready[i]) ? logprobs->score(i, id, request.top_logprobs) : ScoredToken{.id = id};
+      }
+    });
+    return tokens;
+  }
+
+  void append_token(Sequence& sequence, const ScoredToken& token) const {
+    const Request& request = sequence.request;
+    Completion& completion = sequence.completion;
+    sequence.tokens.push_back(token.id);
+    completion.tokens.push_back(token);
+    completion.choice = finished_choice(request, sequence.output());
+    const bool is_end = request.choices.empty() ? std::ranges::count(request.end_tokens, token.id) > 0 : completion.choice >= 0;
+    const bool is_stopped = request.on_token && !request.on_token(token);
+    const bool is_full = std::ssize(completion.tokens) == request.max_new_tokens || std::ssize(sequence.tokens) > context();
+    completion.reason = is_end ? FinishReason::kEndToken : is_stopped ? FinishReason::kStopped : FinishReason::kLength;
+    sequence.is_finished = is_end || is_stopped || is_full;
+  }
+
+  void retire() {
+    const auto finished = std::ranges::stable_partition(running_, [](const Sequence& sequence) { return !sequence.is_finished; });
+    std::vector<Sequence> retired(std::make_move_iterator(finished.begin()), std::make_move_iterator(finished.end()));
+    running_.erase(finished.begin(), finished.end());
+    for (Sequence& sequence : retired) {
+      prefixes_.release(sequence.slots);
+      if (sequence.request.on_finish) {
+        sequence.request.on_finish(std::move(sequence.completion));
+      }
+    }
+    prefixes_.limit_idle(model_.shape().is_recurrent ? 0 : options_.idle_tokens);
+  }
+
+  Model& model_;
+  EngineOptions options_;
+  std::int64_t capacity_, vocab_size_;
+  PrefixCache prefixes_;
+  PagedKvCache kv_cache_;
+  at::Tensor hidden_states_;  // [slots, dim], so that a cached token never runs through the model again for its logits
+  std::deque<Sequence> waiting_;
+  std::vector<Sequence> running_;  // oldest first
+  RequestId last_id_ = 0;
+  std::int64_t computed_tokens_ = 0, preemptions_ = 0, unshared_paths_ = 0;
+};
+
+Engine::Engine(Model& model, const EngineOptions& options) : scheduler_(std::make_unique<Scheduler>(model, options)) {}
+Engine::~Engine() = default;
+
+std::int64_t Engine::context() const {
+  return scheduler_->context();
+}
+
+Engine::RequestId Engine::submit(Request request) {
+  return scheduler_->submit(std::move(request));
+}
+
+void Engine::cancel(RequestId id) {
+  scheduler_->cancel(id);
+}
+
+bool Engine::step() {
+  try {
+    return scheduler_->step();
+  } catch (...) {
+    scheduler_->reset();
+    throw;
+  }
+}
+
+EngineStats Engine::stats() const {
+  return scheduler_->stats();
+}
+
+}  // namespace rhea

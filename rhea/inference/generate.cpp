@@ -1,0 +1,90 @@
+#include "rhea/inference/generate.h"
+
+#include "rhea/core/error.h"
+
+#include <ATen/core/LegacyTypeDispatch.h>
+#include <ATen/ops/tensor.h>
+#include <c10/core/GradMode.h>
+
+#include <algorithm>
+#include <optional>
+
+namespace rhea {
+namespace {
+
+// How many tokens of a prompt are read at once: about half a second's work on a laptop, so that a request to stop is heard.
+std::int64_t tokens_per_step(const Model& model) {
+  constexpr std::int64_t kFlops = 50'000'000'000;
+  return std::clamp<std::int64_t>(kFlops / (2 * model.num_parameters()), 32, 512);
+}
+
+void check(std::span<const std::int32_t> prompt, std::int64_t positions) {
+  if (prompt.empty()) {
+    fail("generate: the prompt is empty: it needs at least one token, for example the begin-of-text token");
+  }
+  if (static_cast<std::int64_t>(prompt.size()) > positions) {
+    fail("generate: the prompt has {} tokens, more than the model's {} positions", prompt.size(), positions);
+  }
+}
+
+// Goes back to where the prompt begins to differ; its last token is read again in any case, for what follows it. A recurrent
+// model can go back only to the start.
+void keep_common_prefix(TokenCache& cache, std::span<const std::int32_t> prompt, bool is_recurrent) {
+  const auto limit = std::min(cache.tokens.size(), prompt.size() - 1);
+  const auto differs = std::mismatch(prompt.begin(), prompt.begin() + static_cast<std::ptrdiff_t>(limit), cache.tokens.begin());
+  const auto common = static_cast<std::size_t>(differs.first - prompt.begin());
+  cache.tokens.resize(is_recurrent && common < cache.tokens.size() ? 0 : common);
+  cache.values.length = static_cast<std::int64_t>(cache.tokens.size());
+}
+
+// Returns the hidden state [1, 1, dim] of the last token.
+at::Tensor read(Model& model, std::span<const std::int32_t> tokens, TokenCache& cache) {
+  const at::Tensor ids = at::tensor(at::ArrayRef<std::int32_t>(tokens.data(), tokens.size()), at::kLong);
+  const at::Tensor hidden = model.hidden_states_cached(ids.unsqueeze(0).to(model.device()), cache.values);
+  cache.tokens.insert(cache.tokens.end(), tokens.begin(), tokens.end());
+  return hidden.narrow(1, hidden.size(1) - 1, 1);
+}
+
+}  // namespace
+
+std::vector<std::int32_t> generate(Model& model, std::span<const std::int32_t> prompt, const GenerateOptions& options,
+                                   const std::function<void(std::int32_t)>& on_token, TokenCache* cache) {
+  // Neither gradients nor what autograd notes of each tensor in case: that would take as long as the small operations themselves.
+  const c10::NoGradGuard no_grad;
+  const at::AutoDispatchBelowADInplaceOrView below_autograd;
+  const std::int64_t positions = model.shape().max_seq_len, step = tokens_per_step(model);
+  check(prompt, positions);
+  TokenCache own_cache;
+  TokenCache& seen = cache != nullptr ? *cache : own_cache;
+  keep_common_prefix(seen, prompt, model.shape().is_recurrent);
+
+  std::vector<std::int32_t> generated;
+  std::span<const std::int32_t> next = prompt.subspan(seen.tokens.size());
+  while (static_cast<std::int64_t>(generated.size()) < options.max_new_tokens && seen.values.length < positions &&
+         !options.should_stop()) {
+    const auto count = std::min(next.size(), static_cast<std::size_t>(step));
+    const at::Tensor hidden = read(model, next.first(count), seen);
+    next = next.subspan(count);
+    if (!next.empty()) {
+      continue;
+    }
+    const at::Tensor logits = model.logits(hidden).reshape({-1}).to(at::kCPU).contiguous();
+    const std::int64_t vocab = options.vocab_size > 0 ? std::min(options.vocab_size, logits.numel()) : logits.numel();
+    const std::span<float> choices(logits.mutable_data_ptr<float>(), static_cast<std::size_t>(vocab));
+    if (options.repetition_penalty != 1) {
+      apply_repetition_penalty(choices, seen.tokens, options.repetition_penalty);
+    }
+    const std::int32_t token = sample_token(choices, options.sampling, /*draw=*/generated.size());
+    if (token == options.stop_token || std::ranges::find(options.end_tokens, token) != options.end_tokens.end()) {
+      break;
+    }
+    generated.push_back(token);
+    if (on_token) {
+      on_token(token);
+    }
+    next = std::span(&generated.back(), 1);
+  }
+  return generated;
+}
+
+}  // namespace rhea

@@ -1,0 +1,34 @@
+#include "rhea/pretrained/writer.h"
+
+#include "rhea/chat/find_template.h"
+#include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/inference_defaults.h"
+
+namespace rhea {
+
+std::unique_ptr<Model> load_writer(const WriterConfig& config, const Pretrained& source, at::Device device,
+                                   std::int64_t context) {
+  return load_model(source, config.dtype == "bfloat16" ? at::kBFloat16 : at::kFloat, device, context);
+}
+
+GenerateOptions generate_options(const WriterConfig& config, const Pretrained& source, const Tokenizer& tokenizer) {
+  const auto chosen = [](auto configured, const auto& recommended) { return configured >= 0 ? configured : *recommended; };
+  const GenerationDefaults defaults = sampling_defaults(source);
+  GenerateOptions options;
+  options.sampling = {.temperature = chosen(config.temperature, defaults.temperature),
+                      .top_k = chosen(config.top_k, defaults.top_k),
+                      .top_p = chosen(config.top_p, defaults.top_p),
+                      .seed = static_cast<std::uint64_t>(config.seed)};
+  options.sampling.min_p = defaults.min_p;
+  options.repetition_penalty = chosen(config.repetition_penalty, defaults.repetition_penalty);
+  options.max_new_tokens = config.max_new_tokens;
+  options.vocab_size = tokenizer.vocab_size();
+  options.end_tokens = source.end_tokens;
+  return options;
+}
+
+ChatTemplate build_chat_template(const ChatConfig& config, const Pretrained& source) {
+  return with_training_defaults(find_chat_template(config.chat_template, source.tokenizer, "chat.template"), source);
+}
+
+}  // namespace rhea

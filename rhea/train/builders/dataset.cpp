@@ -1,0 +1,173 @@
+#include "rhea/train/builders/dataset.h"
+
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/core/printable.h"
+#include "rhea/data/sample_formats/detect_format.h"
+#include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/token_files/token_cache.h"
+
+#include <algorithm>
+#include <numeric>
+
+namespace rhea {
+namespace {
+
+TrainOn train_on(const DatasetConfig& dataset) {
+  return dataset.train_on == "last" ? TrainOn::kLast : dataset.train_on == "all" ? TrainOn::kAll : TrainOn::kAssistant;
+}
+
+std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
+  FormatOptions options;
+  options.name = dataset.format;
+  options.train_on = train_on(dataset);
+  options.prompt_template = dataset.prompt_template;
+  options.column_map = dataset.column_map;
+  options.chat_template = dataset.chat_template;
+  options.chat_date = dataset.chat_date;
+  return build_sample_format(options, tokenizer, tokenizer.file());
+}
+
+// A setting that only one format reads decides without a look at the data.
+DetectedFormat detect_dataset_format(const DatasetConfig& dataset) {
+  const DatasetConfig defaults;
+  if (dataset.prompt_template != defaults.prompt_template) {
+    return {"instruct", "instruct, since dataset.prompt_template is set"};
+  }
+  if (dataset.text_key != defaults.text_key || !dataset.document_start.empty()) {
+    return {"text", "plain text"};
+  }
+  return detect_format(find_sources(source_options(dataset, dataset.path)), dataset.column_map);
+}
+
+DatasetConfig with_format(DatasetConfig dataset, const DetectedFormat& format) {
+  dataset.format = format.name;
+  check_dataset(dataset);
+  return dataset;
+}
+
+// A chat template puts BOS and EOS where they belong.
+FramingOptions framing(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
+  if (uses_chat_template(dataset)) {
+    return {.add_bos = false, .add_eos = false};
+  }
+  return {.add_bos = dataset.add_bos == "auto" ? tokenizer.adds_bos() : dataset.add_bos == "true", .add_eos = dataset.add_eos};
+}
+
+// All paths together, or each on its own where they have weights.
+Corpora open_corpora(const DatasetConfig& dataset, const Tokenizer& tokenizer,
+                     const std::shared_ptr<const SampleFormat>& format) {
+  const auto open = [&](const std::vector<std::string>& paths) {
+    return open_corpus(framed_sources(dataset, paths, tokenizer, format), tokenizer, dataset.cache_folder);
+  };
+  if (dataset.weights.empty()) {
+    return {open(dataset.path)};
+  }
+  if (!dataset.subset.empty()) {
+    find_sources(source_options(dataset, dataset.path));  // rejects a subset that none of the paths has
+  }
+  const double sum = std::accumulate(dataset.weights.begin(), dataset.weights.end(), 0.0);
+  Corpora corpora;
+  for (std::size_t i = 0; i < dataset.path.size(); ++i) {
+    corpora.push_back(open({dataset.path[i]}));
+    log_info("mixture: {:.2f} % of the sequences from {}, {} tokens in {} documents", 100 * dataset.weights[i] / sum,
+             dataset.path[i], with_thousands(corpora[i]->num_tokens()), with_thousands(corpora[i]->num_documents()));
+  }
+  return corpora;
+}
+
+}  // namespace
+
+SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std::string>& paths,
+                             std::shared_ptr<const SampleFormat> format) {
+  SourceOptions options;
+  options.format = std::move(format);
+  options.paths = paths;
+  options.split = dataset.split;
+  options.subset = dataset.subset;
+  options.subset_must_apply = paths == dataset.path;
+  options.text_field = dataset.text_key;
+  options.document_start = dataset.document_start;
+  return options;
+}
+
+// Whose documents will be framed.
+SourceOptions framed_sources(const DatasetConfig& dataset, const std::vector<std::string>& paths, const Tokenizer& tokenizer,
+                             const std::shared_ptr<const SampleFormat>& format) {
+  SourceOptions options = source_options(dataset, paths, format);
+  const FramingOptions frame = framing(dataset, tokenizer);
+  options.bos_id = frame.add_bos ? tokenizer.bos_id() : std::nullopt;
+  options.eos_id = frame.add_eos ? tokenizer.eos_id() : std::nullopt;
+  return options;
+}
+
+Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer) {
+  if (config.format == "auto") {
+    const DetectedFormat detected = detect_dataset_format(config);
+    log_info("detected dataset format: {}", detected.description);
+    return build_dataset(with_format(config, detected), tokenizer);
+  }
+  if (uses_chat_template(config) && (config.add_bos != DatasetConfig().add_bos || !config.add_eos)) {
+    log_warning("dataset.add_bos and dataset.add_eos have no effect with chats: the chat template places these tokens");
+  }
+  const auto format = build_format(config, tokenizer);
+  return {.corpora = open_corpora(config, tokenizer, format), .framing = framing(config, tokenizer), .format = format};
+}
+
+DatasetConfig resolve_format(const DatasetConfig& config) {
+  return config.format == "auto" ? with_format(config, detect_dataset_format(config)) : config;
+}
+
+bool uses_chat_template(const DatasetConfig& config) {
+  return config.format == "chat" || config.format == "preference" || config.format == "prompt";
+}
+
+bool has_preference_pairs(const DatasetConfig& config) {
+  return has_preference_fields(find_sources(source_options(config, config.path)), config.column_map);
+}
+
+std::optional<std::string> common_system_prompt(const DatasetConfig& config) {
+  if (config.format == "preference") {
+    return find_common_system_prompt_of_pairs(find_sources(source_options(config, config.path)), config.column_map);
+  }
+  if (const std::string format = resolve_format(config).format; format != "chat" && format != "prompt") {
+    return std::nullopt;
+  }
+  return find_common_system_prompt(find_sources(source_options(config, config.path)), config.column_map,
+                                   config.format == "prompt");
+}
+
+void require_embeddings(const Dataset& dataset, const Tokenizer& tokenizer, const Model& model) {
+  const std::int64_t entries = model.shape().vocab_size;
+  if (tokenizer.vocab_size() <= entries) {
+    return;
+  }
+  for (const auto& corpus : dataset.corpora) {
+    for (std::int64_t document = 0; document < corpus->num_documents(); ++document) {
+      const std::int64_t largest = std::visit([](const auto& ids) -> std::int64_t { return *std::ranges::max_element(ids); },
+                                              corpus->tokens(document).ids());
+      if (largest >= entries) {
+        fail_usage(
+            "{}: document {} has the token {:?}, for which the model has no embedding: its vocabulary size is {}, the "
+            "tokenizer's {}. Take it out of the data",
+            corpus->name(), document + 1, tokenizer.token(static_cast<std::int32_t>(largest)), entries, tokenizer.vocab_size());
+      }
+    }
+  }
+}
+
+DataPlan plan_data(const TrainConfig& config) {
+  DataPlan plan;
+  for (const SourceFile& file : find_sources(source_options(config.dataset, config.dataset.path))) {
+    ++plan.files;
+    plan.bytes += file.size;
+  }
+  if (!config.tokenizer.path.empty()) {
+    const auto tokenizer = load_tokenizer(config.tokenizer.path);
+    build_format(resolve_format(config.dataset), *tokenizer);
+    plan.tokenizer_entries = tokenizer->vocab_size();
+  }
+  return plan;
+}
+
+}  // namespace rhea

@@ -1,0 +1,131 @@
+// Builds the training and validation loaders.
+#include "rhea/core/log.h"
+#include "rhea/data/token_files/token_cache.h"
+#include "rhea/train/builders/dataset.h"
+#include "rhea/train/builders/log_data.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+Packing packing(const DatasetConfig& dataset) {
+  return dataset.packing == "first_fit"  ? Packing::kFirstFit
+         : dataset.packing == "best_fit" ? Packing::kBestFit
+         : dataset.packing == "none"     ? Packing::kNone
+                                         : Packing::kConcat;
+}
+
+Overlong overlong(const DatasetConfig& dataset, const Dataset& data) {
+  if (dataset.overlong == "auto") {
+    const bool is_text = dataset.format == "auto" ? data.format == nullptr : dataset.format == "text";
+    return is_text || packing(dataset) == Packing::kConcat ? Overlong::kSplit : Overlong::kTruncate;
+  }
+  return dataset.overlong == "truncate" ? Overlong::kTruncate : dataset.overlong == "drop" ? Overlong::kDrop : Overlong::kSplit;
+}
+
+DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& dataset, const BatchDimInfo& batch_dim) {
+  DataLoaderOptions options;
+  options.local_batch_size = config.training.local_batch_size;
+  options.microbatches = microbatches_per_step(config.training, batch_dim.size);
+  options.seq_len = config.training.seq_len;
+  options.rank = batch_dim.rank;
+  options.world = batch_dim.size;
+  options.seed = static_cast<std::uint64_t>(config.debug.seed);
+  options.shuffle = config.dataset.shuffle;
+  options.prefetch = static_cast<int>(config.dataset.prefetch);
+  options.document_mask = config.dataset.document_mask;
+  options.packing = packing(config.dataset);
+  options.overlong = overlong(config.dataset, dataset);
+  options.weights = config.dataset.weights;
+  options.share_prefixes = config.training.share_prefixes;
+  options.pairs = config.dataset.format.starts_with("preference") && options.overlong != Overlong::kSplit;
+  return options;
+}
+
+// Labels and other short answers gain accuracy in epochs that would overfit free text. docs/performance.md has the measurements.
+// Saved runs store the 0 and resume by this rule, so another rule needs another value.
+std::int64_t small_dataset_epochs(const DatasetConfig& dataset, const Corpora& corpora) {
+  if (dataset.small_dataset_epochs > 0) {
+    return dataset.small_dataset_epochs;
+  }
+  constexpr std::int64_t kShortAnswerTokens = 12, kShortAnswerEpochs = 6, kFreeTextEpochs = 2;
+  std::int64_t targets = 0, documents = 0;
+  for (const auto& corpus : corpora) {
+    targets += corpus->num_targets();
+    documents += corpus->num_documents();
+  }
+  return targets <= kShortAnswerTokens * documents ? kShortAnswerEpochs : kFreeTextEpochs;
+}
+
+// A model that has seen a small data set only a few times has not learned its style yet.
+std::int64_t epochs(const TrainConfig& config, const Corpora& corpora, const DataLoaderOptions& options) {
+  if (config.dataset.epochs >= 0) {
+    return config.dataset.epochs;
+  }
+  constexpr std::int64_t kLargeDatasetEpochs = 2, kSmallDatasetSteps = 200, kSteps = 30;
+  std::int64_t tokens = 0;
+  for (const auto& corpus : corpora) {
+    tokens += corpus->num_tokens();
+  }
+  const std::int64_t step = options.world * options.microbatches * options.local_batch_size * options.seq_len;
+  const std::int64_t least =
+      tokens <= kSmallDatasetSteps * step ? small_dataset_epochs(config.dataset, corpora) : kLargeDatasetEpochs;
+  const std::int64_t epochs = std::clamp(kSteps * step / std::max<std::int64_t>(tokens, 1), least, kSteps);
+  log_info("training on the data {} times (dataset.epochs)", epochs);
+  if (const std::int64_t steps = config.training.steps; steps != TrainingConfig().steps && steps > 1 + epochs * tokens / step) {
+    log_warning("these epochs may end the run before training.steps = {}. To train for all steps, add dataset.epochs=0", steps);
+  }
+  return epochs;
+}
+
+// Whether validation takes a share of what would be trained on.
+bool holds_out(const ValidationConfig& validation) {
+  return validation.path.empty() && validation.split.empty();
+}
+
+}  // namespace
+
+std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
+                                             const BatchDimInfo& batch_dim) {
+  DataLoaderOptions options = loader_options(config, dataset, batch_dim);
+  if (config.validation.enable && holds_out(config.validation)) {
+    options.split = Split::kTraining;
+    options.held_out_share = config.validation.share;
+  }
+  options.epochs = epochs(config, dataset.corpora, options);
+  auto loader = build_dataloader(dataset.corpora, tokenizer, dataset.framing, options);
+  if (const std::string summary = loader->packing_summary(); !summary.empty()) {
+    log_info("packing {}: {}", config.dataset.packing, summary);
+  }
+  if (log_rank() == 0) {
+    log_training_data(config.dataset, dataset, tokenizer, options);
+  }
+  return loader;
+}
+
+std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
+                                                    const BatchDimInfo& batch_dim) {
+  const ValidationConfig& section = config.validation;
+  if (!section.enable) {
+    return nullptr;
+  }
+  DataLoaderOptions options = loader_options(config, dataset, batch_dim);
+  options.local_batch_size = section.local_batch_size;
+  if (holds_out(section)) {
+    options.split = Split::kHeldOut;
+    options.held_out_share = section.share;
+    log_held_out(dataset.corpora, section.share, options.pairs);
+    warn_of_leakage(dataset.corpora, dataset.corpora, options);
+    return build_validation_loader(dataset.corpora, tokenizer, dataset.framing, options);
+  }
+  SourceOptions sources =
+      framed_sources(resolve_format(config.dataset), section.path.empty() ? config.dataset.path : std::vector{section.path},
+                     tokenizer, dataset.format);
+  sources.split = section.split;
+  const auto own = open_corpus(sources, tokenizer, config.dataset.cache_folder);
+  warn_of_leakage(dataset.corpora, {own}, options);
+  return build_validation_loader({own}, tokenizer, dataset.framing, options);
+}
+
+}  // namespace rhea

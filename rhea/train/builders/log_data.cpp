@@ -1,0 +1,82 @@
+#include "rhea/train/builders/log_data.h"
+
+#include "rhea/core/log.h"
+#include "rhea/core/printable.h"
+#include "rhea/data/loader/data_report.h"
+#include "rhea/data/loader/split.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+void log_truncation(const FramedDocuments& documents, const DataLoaderOptions& options) {
+  const TruncationCounts counts = count_truncation(documents, options);
+  const std::string fraction = fmt::format("{}: {:.2f} % of the target tokens are truncated", documents.split().corpus().name(),
+                                           percent(counts.lost_targets, counts.targets));
+  if (counts.lost_targets == 0) {
+    return log_info("{}", fraction);
+  }
+  log_warning("{}, because {} of {} examples are longer than {} tokens. training.seq_len={} fits all of them", fraction,
+              with_thousands(counts.overlong_examples), with_thousands(documents.split().num_documents()), options.seq_len,
+              counts.seq_len_needed);
+}
+
+}  // namespace
+
+// Of a small data set, where each document counts.
+void log_held_out(const Corpora& corpora, double share, bool pairs) {
+  constexpr std::int64_t kMany = 10'000;
+  std::int64_t held_out = 0, all = 0;
+  for (const auto& corpus : corpora) {
+    all += corpus->num_documents();
+    if (all > kMany) {
+      return;
+    }
+    held_out += CorpusSplit(corpus, Split::kHeldOut, share, pairs).num_documents();
+  }
+  const std::int64_t size = pairs ? 2 : 1;
+  log_info("{} of {} {} {} kept for validation, not trained on (validation.share)", with_thousands(held_out / size),
+           with_thousands(all / size), pairs ? "pairs" : "documents", held_out == size ? "is" : "are");
+}
+
+void log_training_data(const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
+                       DataLoaderOptions options) {
+  options.bos_id = dataset.framing.add_bos ? tokenizer.bos_id() : std::nullopt;
+  options.eos_id = dataset.framing.add_eos ? tokenizer.eos_id() : std::nullopt;
+  if (config.format != "text") {
+    log_info("a training example; text between \u2039 and \u203A is {}:\n{}",
+             config.format == "prompt" ? "the prompt, and the rest its reference answer" : "masked from the loss",
+             show_example({dataset.corpora.front(), options}, tokenizer, options.seq_len));
+  }
+  if (options.overlong == Overlong::kSplit || options.pairs) {
+    return;
+  }
+  for (const auto& corpus : dataset.corpora) {
+    log_truncation({corpus, options}, options);
+  }
+}
+
+// `options` are those of the validation loader.
+void warn_of_leakage(const Corpora& training, const Corpora& validation, const DataLoaderOptions& options) {
+  constexpr std::int64_t kMostTokens = 250'000'000;  // a pre-training corpus would have to be read from disk at every start
+  if (log_rank() != 0 || std::ranges::any_of(training, [](const auto& corpus) { return corpus->num_tokens() > kMostTokens; })) {
+    return;
+  }
+  std::vector<CorpusSplit> trained, validated;
+  std::int64_t examples = 0;
+  for (const auto& corpus : training) {
+    trained.emplace_back(corpus, options.split == Split::kHeldOut ? Split::kTraining : Split::kAll, options.held_out_share,
+                         options.pairs);
+  }
+  for (const auto& corpus : validation) {
+    examples += validated.emplace_back(corpus, options.split, options.held_out_share, options.pairs).num_documents();
+  }
+  if (const std::int64_t leaked = count_leaked_examples(trained, validated); leaked > 0) {
+    log_warning(
+        "{} of {} validation examples are exact duplicates of training examples, so the validation loss is too optimistic",
+        with_thousands(leaked), with_thousands(examples));
+  }
+}
+
+}  // namespace rhea

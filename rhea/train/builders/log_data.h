@@ -1,0 +1,18 @@
+// What a run logs about its data at startup.
+#pragma once
+
+#include "rhea/train/build.h"
+
+namespace rhea {
+
+// Logs how many documents are held out, unless the dataset is large.
+void log_held_out(const Corpora& corpora, double share, bool pairs);
+
+// Logs an example with its loss mask, and the fraction of truncated targets.
+void log_training_data(const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
+                       DataLoaderOptions options);
+
+// Warns of validation examples that are also training examples.
+void warn_of_leakage(const Corpora& training, const Corpora& validation, const DataLoaderOptions& options);
+
+}  // namespace rhea

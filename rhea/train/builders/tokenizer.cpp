@@ -1,0 +1,52 @@
+// Opens or trains the tokenizer of a run.
+#include "rhea/core/error.h"
+#include "rhea/data/token_files/token_cache.h"
+#include "rhea/train/builders/dataset.h"
+
+namespace rhea {
+namespace {
+
+// With another one the same ids would be other words.
+void require_same_tokenizer(const std::string& path, const Tokenizer& of_model, std::string_view advice) {
+  if (load_tokenizer(path)->hash() != of_model.hash()) {
+    fail_usage(
+        "tokenizer.path = {} is not the tokenizer that the model was trained with. Leave out tokenizer.path to use the model's "
+        "own tokenizer{}",
+        path, advice);
+  }
+}
+
+// That of the model, if there is one.
+std::unique_ptr<Tokenizer> open_tokenizer(const TokenizerConfig& config, const std::filesystem::path& of_model,
+                                          std::string_view advice) {
+  if (of_model.empty()) {
+    return load_tokenizer(config.path);
+  }
+  auto tokenizer = load_tokenizer(of_model);
+  if (!config.path.empty()) {
+    require_same_tokenizer(config.path, *tokenizer, advice);
+  }
+  return tokenizer;
+}
+
+}  // namespace
+
+std::unique_ptr<Tokenizer> build_tokenizer(const PretrainConfig& config, const std::filesystem::path& of_model) {
+  if (!of_model.empty() || !config.tokenizer.path.empty()) {
+    return open_tokenizer(config.tokenizer, of_model,
+                          ". To switch to the new one anyway, add checkpoint.exclude_from_loading=tokenizer");
+  }
+  if (config.dataset.format == "auto" && resolve_format(config.dataset).format != "text") {
+    fail_usage("the dataset is not plain text, so it needs tokenizer.path: a tokenizer can only be trained on plain text");
+  }
+  const std::int64_t entries =
+      config.tokenizer.vocab_size > 0 ? config.tokenizer.vocab_size : build_model(config, 0)->shape().vocab_size;
+  const SourceOptions sources = source_options(config.dataset, config.dataset.path);
+  return load_tokenizer(find_or_train_tokenizer(entries, sources, config.dataset.cache_folder));
+}
+
+std::unique_ptr<Tokenizer> build_tokenizer(const TokenizerConfig& config, const std::filesystem::path& of_model) {
+  return open_tokenizer(config, of_model, "");
+}
+
+}  // namespace rhea

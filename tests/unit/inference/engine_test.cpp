@@ -1,0 +1,178 @@
+#include "rhea/inference/engine.h"
+
+#include "rhea/core/error.h"
+#include "rhea/inference/generate.h"
+#include "tests/unit/models/tiny_models.h"
+
+#include <ATen/ops/tensor.h>
+#include <c10/core/GradMode.h>
+#include <gtest/gtest.h>
+
+#include <cmath>
+
+namespace rhea {
+namespace {
+
+using Tokens = std::vector<std::int32_t>;
+
+// Prompts of one family have their first 40 tokens in common.
+Tokens prompt_of(int length, int variant, int family = 0) {
+  Tokens tokens(length);
+  for (int i = 0; i < length; ++i) {
+    tokens[i] = (i * i + 7 * family + (i < 40 ? 0 : variant * (i + 1))) % static_cast<int>(kTinyVocab);
+  }
+  return tokens;
+}
+
+// The oracle: one forward pass without a cache. Row i predicts token i + 1.
+at::Tensor plain_logprobs(Model& model, const Tokens& tokens) {
+  const c10::NoGradGuard no_grad;
+  return model.logits(model.hidden_states({at::tensor(tokens, at::kLong).unsqueeze(0), {}}))[0].log_softmax(-1);
+}
+
+std::vector<Completion> complete(Engine& engine, std::vector<Request> requests) {
+  std::vector<Completion> completions(requests.size());
+  for (std::size_t i = 0; i < requests.size(); ++i) {
+    requests[i].on_finish = [&completions, i](Completion completion) { completions[i] = std::move(completion); };
+    engine.submit(requests[i]);
+  }
+  while (engine.step()) {
+  }
+  return completions;
+}
+
+Tokens ids_of(const Completion& completion) {
+  Tokens ids;
+  for (const ScoredToken& token : completion.tokens) {
+    ids.push_back(token.id);
+  }
+  return ids;
+}
+
+void expect_plain_scores(Model& model, const Request& request, const Completion& completion) {
+  Tokens tokens = request.prompt;
+  std::vector<ScoredToken> scored = completion.prompt;
+  for (const ScoredToken& token : completion.tokens) {
+    EXPECT_TRUE(token.is_greedy);
+    tokens.push_back(token.id);
+    scored.push_back(token);
+  }
+  ASSERT_EQ(std::ssize(scored), std::ssize(request.prompt) - request.score_from + request.max_new_tokens);
+  const at::Tensor expected = plain_logprobs(model, tokens);
+  for (std::int64_t i = 0; i < std::ssize(scored); ++i) {
+    const at::Tensor row = expected[request.score_from + i - 1];
+    ASSERT_NEAR(scored[i].logprob, row[tokens[request.score_from + i]].item<float>(), 1e-4);
+    EXPECT_EQ(scored[i].is_greedy, row.argmax().item<int>() == scored[i].id);
+    EXPECT_EQ(scored[i].top.at(1).first, std::get<1>(row.topk(2))[1].item<int>());
+  }
+}
+
+class EngineOfModel : public testing::TestWithParam<const char*> {};
+
+TEST_P(EngineOfModel, MatchesAPlainForwardPassHoweverItSchedules) {
+  const auto model = tiny_model(GetParam());
+  std::vector<Request> requests;
+  requests.reserve(10);
+  for (int i = 0; i < 9; ++i) {
+    requests.push_back({.prompt = prompt_of(2 + i * i * 3, i, i % 2),
+                        .max_new_tokens = i % 3 == 0 ? 0 : 30,
+                        .score_from = 1 + i,
+                        .top_logprobs = 2});
+  }
+  requests.push_back(requests[5]);
+  for (const EngineOptions options :
+       {EngineOptions{}, {.max_requests = 3, .step_tokens = 7}, {.step_tokens = 100, .cache_tokens = 224}}) {
+    Engine engine(*model, options);
+    const std::vector<Completion> completions = complete(engine, requests);
+    for (std::size_t i = 0; i < requests.size(); ++i) {
+      expect_plain_scores(*model, requests[i], completions[i]);
+    }
+    EXPECT_EQ(engine.stats().preemptions > 0, options.cache_tokens > 0);
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Models, EngineOfModel, testing::Values("llama", "window", "odd_heads", "gpt2"),
+                         [](const auto& tested) { return tested.param; });
+
+TEST(Engine, SamplesWithEachRequestsSeedAsGenerateDoes) {
+  const auto model = tiny_model("llama");
+  std::vector<Request> requests(9, {.prompt = prompt_of(9, 0), .max_new_tokens = 20, .repetition_penalty = 1.3});
+  for (std::size_t i = 0; i < requests.size(); ++i) {
+    requests[i].sampling = {.temperature = i == 0 ? 0 : 0.9, .top_p = 0.9, .seed = i};
+  }
+  Engine engine(*model);
+  const std::vector<Completion> completions = complete(engine, requests);
+  for (std::size_t i = 0; i < requests.size(); ++i) {
+    const GenerateOptions alone{.sampling = requests[i].sampling, .repetition_penalty = 1.3, .max_new_tokens = 20};
+    EXPECT_EQ(ids_of(completions[i]), generate(*model, requests[i].prompt, alone));
+  }
+  EXPECT_NE(ids_of(completions[1]), ids_of(completions[2]));
+}
+
+TEST(Engine, ComputesACommonPrefixOnceAndBoundsWhatItKeeps) {
+  const auto model = tiny_model("llama");
+  Engine engine(*model, {.idle_tokens = 45});
+  complete(engine, {{.prompt = prompt_of(50, 1), .max_new_tokens = 1}, {.prompt = prompt_of(50, 2), .max_new_tokens = 1}});
+  EXPECT_EQ(engine.stats().computed_tokens, 60);
+  EXPECT_EQ(engine.stats().cache_tokens, 45);
+  EXPECT_EQ(complete(engine, {{.prompt = prompt_of(50, 3), .max_new_tokens = 1}})[0].cached_tokens, 40);
+}
+
+TEST(Engine, FollowsTheLikeliestAllowedTokenToAChoice) {
+  const auto model = tiny_model("llama");
+  Engine engine(*model);
+  const std::vector<Tokens> choices = {{5, 6, 0}, {5, 9, 0}, {5, 11, 3, 0}};
+  const Completion completion = complete(engine, {{.prompt = {1, 2}, .max_new_tokens = 9, .choices = choices}})[0];
+  const auto best = plain_logprobs(*model, {1, 2, 5})[2].index_select(0, at::tensor({6, 9, 11})).argmax().item<int>();
+  EXPECT_EQ(completion.choice, best);
+  EXPECT_EQ(ids_of(completion), choices[best]);
+  EXPECT_EQ(completion.reason, FinishReason::kEndToken);
+}
+
+TEST(Engine, EndsForEachReason) {
+  const auto model = tiny_model("gpt2", 8);
+  Engine engine(*model);
+  const auto done =
+      complete(engine, {{.prompt = {1, 2}, .max_new_tokens = 99},
+                        {.prompt = {1, 2}, .max_new_tokens = 99, .logit_bias = {{4, 100.0F}}, .end_tokens = {4}},
+                        {.prompt = {1, 2}, .max_new_tokens = 99, .on_token = [](const ScoredToken&) { return false; }},
+                        {.prompt = {1, 2}, .max_new_tokens = 3, .frequency_penalty = 60, .logit_bias = {{4, 100.0F}}}});
+  EXPECT_EQ(done[0].tokens.size(), 7);
+  EXPECT_EQ(done[0].reason, FinishReason::kLength);
+  EXPECT_EQ(ids_of(done[1]), Tokens{4});
+  EXPECT_EQ(done[1].reason, FinishReason::kEndToken);
+  EXPECT_EQ(done[2].reason, FinishReason::kStopped);
+  EXPECT_EQ(std::ranges::count(ids_of(done[3]), 4), 2);
+}
+
+TEST(Engine, CancellingFreesTheCache) {
+  const auto model = tiny_model("llama");
+  Engine engine(*model, {.max_requests = 1, .idle_tokens = 0});
+  const Request request{.prompt = {1, 2}, .max_new_tokens = 99, .on_finish = [](const Completion&) { ADD_FAILURE(); }};
+  const auto running = engine.submit(request), waiting = engine.submit(request);
+  engine.step();
+  engine.cancel(waiting);
+  engine.cancel(running);
+  EXPECT_FALSE(engine.step());
+  complete(engine, {{.prompt = {3}, .max_new_tokens = 1}});
+  EXPECT_EQ(engine.stats().cache_tokens, 0);
+}
+
+TEST(Engine, RejectsBadRequestsAndSurvivesNan) {
+  const auto model = tiny_model("llama", 8);
+  Engine engine(*model);
+  for (const Request& bad : {Request{},
+                             {.prompt = {61}},
+                             {.prompt = {-1}},
+                             {.prompt = Tokens(9, 1), .max_new_tokens = 1},
+                             {.prompt = {1}, .choices = {{2}, {2, 3}}},
+                             {.prompt = {1}, .logit_bias = {{99, 1.0F}}}}) {
+    EXPECT_THROW(engine.submit(bad), UsageError);
+  }
+  model->parameters().front().tensor.detach()[7].fill_(NAN);
+  EXPECT_THROW(complete(engine, {{.prompt = {7, 1}, .score_from = 1}}), Error);
+  EXPECT_EQ(complete(engine, {{.prompt = Tokens(9, 1), .score_from = 1}})[0].prompt.size(), 8);
+}
+
+}  // namespace
+}  // namespace rhea
