@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Seconds from `kill -9` of a replica group until the others compute again: Rhea's beside torchft's, in one run.
 
-  .venv/bin/python benchmarks/failures.py                     the table of docs/fault_tolerance.md
+  .venv/bin/python benchmarks/failures.py                     both sides
   .venv/bin/python benchmarks/failures.py --kills 250 rhea    only Rhea's; for a thousand failures
   .venv/bin/python benchmarks/failures.py --gib 4 rhea        processes with so much more memory, which the kernel frees first
 

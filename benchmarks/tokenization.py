@@ -5,6 +5,7 @@
 
 The text is WordNet's and the Python code in .venv, cut into documents of about 4 kB. Both sides read the same
 tokenizer.json; Rhea's time includes reading the file and checking that decoding gives the text back.
+Most words hit Rhea's word cache, so less repetitive text encodes more slowly.
 """
 import argparse
 import gzip
