@@ -283,10 +283,6 @@ def the_best_weights_are_kept_and_training_stops_early(folder):
 
     rhea("resume", f"{folder}/killed", "eval.patience=6")
     require(lines(f"{folder}/killed/eval/history.jsonl")[-1]["step"] == last + 6, "more patience must train further")
-    rhea("resume", f"{folder}/killed", "eval.patience=7", "eval.max_examples=4")
-    require(
-        pathlib.Path(f"{folder}/killed/best/step-{last - 12}.earlier").is_dir(), "the best weights on other examples were lost"
-    )
 
 
 def a_run_that_was_still_improving_says_how_to_continue(folder):

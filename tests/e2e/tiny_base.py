@@ -15,6 +15,7 @@ CHATML = (
     "{% for m in messages %}<|im_start|>{{ m.role }}\n{{ m.content }}<|im_end|>\n{% endfor %}"
     "{% if add_generation_prompt %}<|im_start|>assistant\n{% endif %}"
 )
+CHATML_WITH_BOS = "{{ bos_token }}" + CHATML  # as the templates of Llama and Gemma begin
 DIM, VOCAB = 32, len(SPECIAL) + 256
 
 
@@ -88,6 +89,14 @@ def same_weights(a, b):
 
 def contents(folder):
     return {path: path.read_bytes() for path in pathlib.Path(folder).rglob("*") if path.is_file() and path.name != "run.lock"}
+
+
+def read_lines(path):
+    return [json.loads(line) for line in pathlib.Path(path).read_bytes().splitlines()]
+
+
+def warnings_of(result, words):
+    return [line for line in result.stderr.splitlines() if " WARN " in line and words in line]
 
 
 def require_error(result, words):
