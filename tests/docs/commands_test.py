@@ -2,7 +2,9 @@
 """Holds the documentation to the program: its commands run, its links lead somewhere, its keys exist.
 
 Each page with commands gets a scratch folder that looks like a clone in which everything is built. Blocks marked bash
-are run as scripts. Blocks marked console show commands behind "$ ", and lines of what they print: those must come, in
+are run as scripts, and in the long suite those marked sh too. A `rhea serve` gets a free loopback port and stays in the
+background for the page's clients, also those in Python.
+Blocks marked console show commands behind "$ ", and lines of what they print: those must come, in
 that order; where one begins with ERROR the command must be refused. Blocks with file=NAME are written to that file
 first. Blocks marked diff are edits of recipes/pretrain.cpp, or of recipes/NAME.cpp with recipe=NAME: they are applied to the copy
 that the page makes with `rhea cp`, so its commands run the edited recipe. If the page resumes a run, resuming must be exact.
@@ -11,13 +13,15 @@ If it shards the edited recipe, the losses must be those of one rank.
     commands_test.py [PAGE.md ...]   all pages, or the commands of these only
 
 What takes long or needs the network is replaced by a stand-in that checks what can be checked (see STAND_INS and
-RHEA). What cannot be run at all is listed in EXCEPTIONS, with the reason.
+RHEA). What cannot be run at all is listed in EXCEPTIONS and MEASUREMENTS, with the reason.
 """
 import concurrent.futures
+import contextlib
 import json
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -26,6 +30,8 @@ import time
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / name) for name in ("e2e", "parity")]
 import program  # noqa: E402
+import server  # noqa: E402
+import tiny_base  # noqa: E402
 from hub_server import Hub, Repository  # noqa: E402
 
 ROOT, BIN = program.ROOT, program.BIN
@@ -35,7 +41,42 @@ EXCEPTIONS = {
     r"tensorboard --logdir": "a server: it runs until it is stopped",
     r"^ollama ": "another program, which is not installed",
     r"^cmake --(build|install) ": "a full build takes minutes; tests/install builds against an installation",
+    r"^packaging/build_wheel.sh": "a full build takes minutes",
+    r"^docker ": "needs a container engine",
+    r"rhea doctor --gpu": "needs a GPU; tests/e2e/gpu_test.py runs it on a stand-in",
+    r"--config eval/": "needs the published data set; tests/parity/lm_eval_test.py runs the tasks on local files",
+    r"python benchmarks/": "a measurement, which takes up to hours",
 }
+
+# Pages whose sh blocks reproduce measurements, on published data sets that the reader supplies.
+MEASUREMENTS = {"performance.md"}
+
+# Fine-tunes that a page takes for granted.
+GIVEN_RUNS = {"serving.md": ["outputs/mine"], "report.md": ["outputs/mine", "outputs/rank8", "outputs/rank32"]}
+
+# The address that pages give for `rhea serve`.
+DOCUMENTED_URL = "http://127.0.0.1:8000"
+
+# Runs the tests that -R names. Any other selection may hold this very test, so it is only listed, and must not be empty.
+CTEST = """#!/usr/bin/env bash
+[[ " $* " != *" -R "* ]] || exec "{ctest}" --no-tests=error "$@"
+"{ctest}" --show-only "$@" | grep "^Total Tests: [1-9]"
+"""
+
+# lm-eval, with a local task in the place of the published one.
+LM_EVAL = """#!/usr/bin/env bash
+exec "{python}" -m lm_eval "$@" --include_path tasks
+"""
+LM_EVAL_TASK = """task: arc_easy
+dataset_path: json
+dataset_kwargs: {data_files: {test: tasks/questions.jsonl}}
+test_split: test
+output_type: multiple_choice
+doc_to_text: question
+doc_to_choice: choices
+doc_to_target: answer
+metric_list: [{metric: acc}]
+"""
 
 # The program, made small: each training run goes three steps further than the one before it on the page.
 RHEA = """#!/usr/bin/env bash
@@ -66,7 +107,6 @@ STAND_INS = {
     "tools/check_sanitized.sh": 'bash -n "{root}/tools/check_sanitized.sh"',
     "tools/lint.sh": 'bash -n "{root}/tools/lint.sh"',
     "tools/build.sh": 'bash -n "{root}/tools/build.sh" && grep -q "\\"name\\": \\"$1\\"" "{root}/CMakePresets.json"',
-    "bin/ctest": "true",
     "bin/cmake": '[ "$1" = --preset ] && grep -q "\\"name\\": \\"$2\\"" "{root}/CMakePresets.json"',
     "bin/ninja": '[ "$1" = -C ]',
     "bin/git": '[ "$1" = clone ]',
@@ -114,7 +154,22 @@ def make_clone(folder, cache):
     for name in ("dictionary_chats.sh", "larger_number.sh"):
         shutil.copy(ROOT / "tools" / name, folder / "tools")
     write_program(folder / "build/bin/rhea", RHEA.format(scratch=folder, cache=cache, rhea=BIN / "rhea"))
+    write_program(folder / "bin/ctest", CTEST.format(ctest=shutil.which("ctest")))
+    (folder / "build/CTestTestfile.cmake").write_text(f'subdirs("{BIN.parent}")\n')  # so that its logs stay in the clone
+    write_lm_eval(folder)
     write_texts(folder)
+
+
+def write_lm_eval(folder):
+    write_program(folder / "bin/lm_eval", LM_EVAL.format(python=sys.executable))
+    (folder / "tasks").mkdir()
+    (folder / "tasks/arc_easy.yaml").write_text(LM_EVAL_TASK)
+    (folder / "tasks/questions.jsonl").write_text(json.dumps({"question": "1 + 1?", "choices": ["2", "3"], "answer": 0}) + "\n")
+
+
+def train_given_runs(page, folder):
+    for run in GIVEN_RUNS.get(page.name, []):
+        tiny_base.finetune(tiny_base.prepare(folder / "given"), f"job.dump_folder={folder / run}", "validation.share=0.2")
 
 
 def smollm2_files():
@@ -276,26 +331,68 @@ def check_edits(text, edited, folder):
     return problems
 
 
+def commands_of_block(page, language, body):
+    """(command, lines it prints) of the blocks that are run."""
+    if language == "console":
+        return console_commands(body)
+    if language == "bash" or (language == "sh" and program.LONG and page.name not in MEASUREMENTS):
+        return [(command, []) for command in commands_of(body)]
+    if language == "python" and DOCUMENTED_URL in body:
+        return [(shlex.join([sys.executable, "-c", body]), [])]
+    return []
+
+
+class Terminal:
+    """Runs the commands of a page, with its `rhea serve` in the background."""
+
+    def __init__(self, folder):
+        self.folder, self.background, self.url = folder, contextlib.ExitStack(), None
+
+    def close(self):
+        self.background.close()
+
+    def check(self, command, expected):
+        if served := re.match(r"((?:\w+=\S+ )*)rhea serve (.*)", command):
+            self.serve(dict(word.split("=") for word in served[1].split()), shlex.split(served[2], comments=True))
+            return []
+        if DOCUMENTED_URL in command:
+            if self.url is None:
+                return [f"no `rhea serve` comes before: {command}"]
+            command = command.replace(DOCUMENTED_URL, self.url)
+        return check_output(command, expected, run(command, self.folder))
+
+    def serve(self, variables, arguments):
+        """A server with a key must refuse a request without it. It then ends, because the page's clients have no key."""
+        options = [*arguments, "serve.host=127.0.0.1", "serve.max_new_tokens=8"]
+        serving = server.serve(*options, env=environment(self.folder) | {"RHEA_API_KEY": ""} | variables, cwd=self.folder)
+        if key := variables.get("RHEA_API_KEY"):
+            with serving as locked:
+                locked.error(401, "/v1/models")
+                locked.call("/v1/models", headers={"Authorization": f"Bearer {key}"})
+            return
+        self.close()
+        self.url = self.background.enter_context(serving).url
+
+
 def check_commands(page, cache):
     text = page.read_text(encoding="utf-8")
     blocks = [match.groups() for match in FENCE.finditer(text)]
     problems, started = [], time.monotonic()
-    with program.scratch() as name:
-        folder = pathlib.Path(name)
+    with program.scratch() as name, contextlib.closing(Terminal(pathlib.Path(name))) as terminal:
+        folder = terminal.folder
         make_clone(folder, cache)
+        train_given_runs(page, folder)
         count, edited = 0, {}  # recipe: the page's copy of it
         for language, info, body in blocks:
             file = re.search(r"\bfile=(\S+)", info)
             if file:
                 (folder / file[1]).parent.mkdir(parents=True, exist_ok=True)
                 (folder / file[1]).write_text(body, encoding="utf-8")
-        for language, info, body in blocks:
-            listed = [(command, []) for command in commands_of(body)] if language == "bash" else []
-            listed = console_commands(body) if language == "console" else listed
-            for command, expected in listed:
+        for language, _, body in blocks:
+            for command, expected in commands_of_block(page, language, body):
                 if not is_exception(command):
                     count += 1
-                    found = check_output(command, expected, run(command, folder))
+                    found = terminal.check(command, expected)
                     problems += [f"{page.relative_to(ROOT)}: {problem}" for problem in found]
                     try:
                         edited |= edit_copy(command, text, folder)
@@ -385,7 +482,7 @@ def main():
     for page in pages:
         problems += check_links(page) + check_keys(page, keys)
     wanted = [page for page in pages if len(sys.argv) < 2 or page.name in sys.argv[1:]]
-    with_commands = [page for page in wanted if re.search(r"^```(bash|console|diff)", page.read_text(encoding="utf-8"), re.MULTILINE)]
+    with_commands = [page for page in wanted if re.search(r"^```(bash|sh|console|diff)", page.read_text(encoding="utf-8"), re.MULTILINE)]
     with program.scratch() as cache, concurrent.futures.ThreadPoolExecutor(2) as pool:
         for found in pool.map(lambda page: check_commands(page, cache), with_commands):
             problems += found

@@ -298,26 +298,27 @@ def killed_runs_end_with_the_same_weights(folder):
     """Every other restart has lost the cached reference."""
     set_up(folder)
     kills = 10 if LONG else 2
-    steps = 30 * kills
     random.seed(1)
     for recipe in "dpo", "distill":
         overrides = [
-            f"training.steps={steps}",
+            f"lr_scheduler.total_steps={10 * kills}",
+            "lr_scheduler.min_lr_factor=0.5",
             "adapter.dropout=0.1" if recipe == "dpo" else "adapter.kind=none",
             "eval.enable=false",
         ]
-        train(recipe, folder, f"{recipe}-whole", *overrides)
-        command, run = arguments(recipe, folder, recipe, *overrides), f"{folder}/{recipe}"
+        endless, run = arguments(recipe, folder, recipe, *overrides, "training.steps=1000000"), f"{folder}/{recipe}"
         for kill in range(kills):
             for cache in pathlib.Path(folder).glob("cache/reference-*") if kill % 2 else []:
                 cache.unlink()
             saving = [] if kill % 2 else ["checkpoint.async_mode=disabled"]
-            process = subprocess.Popen([BIN / "rhea", *command, *saving], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-            wait_until_step(process, run, min(steps, logged_step(run) + 5))
+            process = subprocess.Popen([BIN / "rhea", *endless, *saving], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            wait_until_step(process, run, logged_step(run) + 5)
             time.sleep(random.uniform(0, 0.005))
             process.kill()
-            require(process.wait() == -signal.SIGKILL or not LONG, f"{recipe} ended before kill {kill + 1}")
-        rhea(*command)
+            require(process.wait() == -signal.SIGKILL, f"{recipe} ended before kill {kill + 1}")
+        steps = logged_step(run) + 5
+        for name in (recipe, f"{recipe}-whole"):
+            train(recipe, folder, name, *overrides, f"training.steps={steps}")
         ours, theirs = (tensors(f"{path}/checkpoint/step-{steps}") for path in (run, f"{run}-whole"))
         require(
             len(ours) > 20 and ours == theirs and losses(run) == losses(f"{run}-whole"),

@@ -150,17 +150,18 @@ def the_split_does_not_matter(folder):
 
 def killed_runs_end_with_the_same_weights(folder):
     root, kills = prepare(folder), 10 if LONG else 2
-    options = [*with_program(root), f"training.steps={40 + 15 * kills}", "checkpoint.interval=2", "grpo.beta=0.05"]
-    grpo(root, *options)
+    schedule = [f"lr_scheduler.total_steps={5 * kills}", "lr_scheduler.min_lr_factor=0.5"]
+    options = [*with_program(root), *schedule, "checkpoint.interval=2", "grpo.beta=0.05"]
+    endless = [BIN / "rhea", "grpo", *settings(root, *options, "training.steps=1000000", run="killed")]
     for _ in range(kills):
-        with subprocess.Popen(
-            [BIN / "rhea", "grpo", *settings(root, *options, run="killed")], stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL
-        ) as process:
+        with subprocess.Popen(endless, stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL) as process:
             wait_until_step(process, root / "killed", logged_step(root / "killed") + 3)
             time.sleep(random.uniform(0, 0.01))
             process.kill()
-        require(process.returncode == -signal.SIGKILL or not LONG, f"the run exited with {process.returncode} before its kill")
-    grpo(root, *options, run="killed")
+        require(process.returncode == -signal.SIGKILL, f"the run exited with {process.returncode} before its kill")
+    steps = logged_step(root / "killed") + 5
+    for run in ("run", "killed"):
+        grpo(root, *options, f"training.steps={steps}", run=run)
     require(tensors(root / "run/adapter") == tensors(root / "killed/adapter") != {}, f"other weights after {kills} kills")
 
 

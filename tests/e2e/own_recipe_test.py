@@ -12,6 +12,7 @@ import sys
 import time
 
 from program import BIN, require, scratch
+from server import wait_for
 
 BUILDING = re.compile(r"\bbuilding ")
 
@@ -85,17 +86,31 @@ def test_headers_from_elsewhere(folder):
     recipe.expect(3, 1, "a header that the recipe looks for")
 
 
+def open_once_it_is_read(pipe):
+    """Returns the writing end, or None while the pipe has no reader."""
+    try:
+        return os.open(pipe, os.O_WRONLY | os.O_NONBLOCK)
+    except OSError:
+        return None
+
+
 def test_a_header_that_changes_while_it_is_compiled(folder):
+    """The compiler has read answer.h when it waits at gate.h, which is a pipe at first."""
     recipe = Recipe(folder)
     recipe.answer(1)
-    write(recipe.source, recipe.SOURCE.format('"answer.h"') + "#include <regex>\nstd::regex slow_to_compile(\"a*\");\n")
+    gate, pipe, empty = recipe.folder / "gate.h", recipe.folder / "pipe", write(recipe.folder / "empty.h", "")
+    os.mkfifo(pipe)
+    gate.symlink_to(pipe)
+    write(recipe.source, recipe.SOURCE.format('"answer.h"') + '#include "gate.h"\n')
     process = recipe.start()
-    require("building" in process.stderr.readline(), "it does not say that it builds")
-    time.sleep(0.5)  # most likely behind the header and before the end; the answer below is right wherever it falls
+    writing_end = wait_for(lambda: open_once_it_is_read(pipe), "the compiler to reach gate.h")
     recipe.answer(2)
-    process.communicate(timeout=120)
-    out, said = recipe.start().communicate(timeout=120)
-    require(out == "2\n", f"an old header was taken for the new one: {out!r}\n{said}")
+    gate.unlink()
+    gate.symlink_to(empty)
+    os.close(writing_end)
+    out, said = process.communicate(timeout=120)
+    require(out == "1\n", f"the header did not change during the build: {out!r}\n{said}")
+    recipe.expect(2, 1, "a header that changed during the last build")
 
 
 def test_several_at_once(folder):

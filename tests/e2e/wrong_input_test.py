@@ -19,6 +19,7 @@ import sys
 import typing
 
 from program import BIN, rhea, scratch, small, write_texts
+from ranks_test import free_port
 
 FAILED, USAGE = 1, 2
 CRASHES = re.compile(r"AddressSanitizer|runtime error:|terminate called|Segmentation fault|Assertion|core dumped|c10::Error|std::\w+")
@@ -424,7 +425,8 @@ def places(folder):
 
 
 def environments(folder):
-    two = {"WORLD_SIZE": "2", "RANK": "0", "LOCAL_RANK": "0", "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": "29999"}
+    port = free_port()
+    two = {"WORLD_SIZE": "2", "RANK": "0", "LOCAL_RANK": "0", "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": str(port)}
     for name, message, env in [
         ("a world of no number", r"WORLD_SIZE=many", {"WORLD_SIZE": "many"}),
         ("a world of nobody", r"WORLD_SIZE must be at least 1", {"WORLD_SIZE": "0"}),
@@ -434,7 +436,7 @@ def environments(folder):
         ("a port that is none", r"MASTER_PORT=70000: expected a port", {**two, "MASTER_PORT": "70000"}),
     ]:
         yield pretrain(name, USAGE, message, folder, env=env)
-    yield pretrain("a rank that nobody joins", FAILED, r"not all ranks connected to 127\.0\.0\.1:29999 within 2 s", folder, env=two,
+    yield pretrain("a rank that nobody joins", FAILED, rf"not all ranks connected to 127\.0\.0\.1:{port} within 2 s", folder, env=two,
                    comm__init_timeout_seconds=2)
 
 

@@ -77,7 +77,7 @@ def compare(root, model, overrides, **options):
         "train_reward": "reward",
         "train_no_signal": "frac_reward_zero_std",
         "train_length": "completions/mean_length",
-    } | ({"train_kl": "kl"} if "beta" in options and "loss_type" not in options else {})
+    } | ({"train_kl": "kl"} if "beta" in options else {})
     for ours, theirs in names.items():
         found, wanted = curve(root / "run", ours), [line[theirs] for line in history]
         require(np.allclose(found, wanted, rtol=1e-4, atol=1e-6), f"{ours}: {found}, but TRL has {wanted}")
@@ -108,19 +108,29 @@ def an_existing_adapter_is_the_reference(folder):
     compare(root, model, [f"model.path={root}/start", "grpo.beta=0.5", "grpo.temperature=0.8"], beta=0.5, temperature=0.8)
 
 
-def the_other_averages(folder):
-    root = prepare(f"{folder}/grpo")
+def the_average_per_completion(folder):
+    root = prepare(folder)
     compare(root, load_base(root), ["adapter.kind=none", "grpo.loss=grpo", "grpo.beta=0.1"], loss_type="grpo", beta=0.1)
-    root = prepare(f"{folder}/dr_grpo")
+
+
+def the_average_by_a_constant(folder):
+    root = prepare(folder)
     compare(
         root,
         load_base(root),
-        ["adapter.kind=none", "grpo.loss=dr_grpo", "grpo.scale_rewards=false"],
+        ["adapter.kind=none", "grpo.loss=dr_grpo", "grpo.scale_rewards=false", "grpo.beta=0.1"],
         loss_type="dr_grpo",
         scale_rewards="none",
+        beta=0.1,
     )
 
 
 if __name__ == "__main__":
     transformers.logging.disable_progress_bar()
-    run_tests([all_weights_with_the_defaults, an_existing_adapter_is_the_reference, the_other_averages], sys.argv[1:])
+    TESTS = [
+        all_weights_with_the_defaults,
+        an_existing_adapter_is_the_reference,
+        the_average_per_completion,
+        the_average_by_a_constant,
+    ]
+    run_tests(TESTS, sys.argv[1:])
