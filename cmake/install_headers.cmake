@@ -1,5 +1,5 @@
-# Part of cmake --install: the public headers and everything that they include. Public are the headers that rhea/README.md names or
-# a recipe includes, and all those in include/ and compat/.
+# Part of cmake --install: the public headers and everything that they include. Public are the headers in public_headers.txt,
+# those that a recipe includes, and all those in include/ and compat/.
 cmake_policy(VERSION 3.25) # an install script starts without policies: IN_LIST needs one
 get_filename_component(tree ${CMAKE_CURRENT_LIST_DIR} DIRECTORY)
 
@@ -10,9 +10,7 @@ function(queue_includes_of file)
   set(queue ${queue} ${included} PARENT_SCOPE)
 endfunction()
 
-file(STRINGS ${tree}/rhea/README.md lines REGEX "\\.h\\)")
-string(REGEX MATCHALL "\\([a-z_0-9/]+\\.h\\)" queue "${lines}")
-list(TRANSFORM queue REPLACE "[()]" "")
+file(STRINGS ${CMAKE_CURRENT_LIST_DIR}/public_headers.txt queue REGEX "^[^#]")
 foreach(root ${tree}/include/rhea ${tree}/compat/rhea)
   file(GLOB_RECURSE headers RELATIVE ${root} ${root}/*.h)
   list(APPEND queue ${headers})
