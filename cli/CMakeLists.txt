@@ -8,7 +8,8 @@ set_target_properties(rhea_cli PROPERTIES UNITY_BUILD OFF) # each command has a 
 add_executable(rhea-cli main.cpp)
 set_target_properties(rhea-cli PROPERTIES OUTPUT_NAME rhea)
 target_compile_definitions(rhea-cli PRIVATE RHEA_VERSION="${PROJECT_VERSION}")
-target_link_libraries(rhea-cli PRIVATE rhea_cli)
+include(commit)
+target_link_libraries(rhea-cli PRIVATE rhea_cli rhea_commit)
 add_dependencies(programs rhea-cli)
 
 add_dependencies(programs rhea_wire_module)

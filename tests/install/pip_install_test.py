@@ -23,6 +23,8 @@ def install(venv, built):
     commit = run("git", "rev-parse", "HEAD", cwd=ROOT).strip()
     run(sys.executable, "-m", "venv", venv)
     run(venv / "bin/pip", "install", "--no-compile", "--cache-dir", cache, f"git+{ROOT.as_uri()}@{commit}", cwd=venv)
+    version = run(venv / "bin/rhea", "--version")
+    assert f"({commit[:7]})" in version, version
     shutil.rmtree(built, ignore_errors=True)
     built.mkdir(parents=True)
     shutil.copy(next(cache.rglob("rhea_llm-*.whl")), built)
