@@ -10,7 +10,7 @@ import sys
 import tarfile
 from concurrent.futures import ThreadPoolExecutor
 
-from program import BIN, ROOT, losses, require, run_tests
+from program import BIN, ROOT, losses, require, run_tests, tensors
 
 VERSIONS = ROOT / "tests/data/versions"
 # Runs record the absolute paths of their inputs. This folder exists on every Debian system and holds no checkout.
@@ -34,6 +34,7 @@ class Workspace:
 
     def __init__(self, folder):
         self.folder = pathlib.Path(folder)
+        self.resume_log = ""
 
     def extract(self, archive):
         with tarfile.open(VERSIONS / archive) as files:
@@ -64,6 +65,7 @@ class Workspace:
             results = [self.rhea("resume", run, "training.steps=8")]
         for result in results:
             require("after step 4" in result.stderr, f"{run} did not resume from its checkpoint:\n{result.stderr}")
+        self.resume_log = results[0].stderr
         return losses(self.folder / (replicas[0] if replicas else run))
 
 
@@ -74,12 +76,13 @@ def check_exports(workspace, run, text):
         require(found == text, f"{run} as {exported} generates {found!r} instead of {text!r}")
 
 
-def check_resume(workspace, run, expected):
+def check_resume(workspace, run, expected, rel_tol=1e-4, abs_tol=0.0):
     found = workspace.resume(run)
     require(sorted(found) == list(range(1, 9)), f"{run} logged steps {sorted(found)}")
     for step, values in found.items():
         # A different CPU may sum in a different order.
-        close = all(math.isclose(a, b, rel_tol=1e-4) for a, b in zip(values, expected[str(step)], strict=True))
+        pairs = zip(values, expected[str(step)], strict=True)
+        close = all(math.isclose(a, b, rel_tol=rel_tol, abs_tol=abs_tol) for a, b in pairs)
         require(close, f"{run}, step {step}: {values} instead of {expected[str(step)]}")
 
 
@@ -118,6 +121,113 @@ def pretraining_run_of_e799f44(folder):
     check_resume(workspace, "gpt2_sgd", json.loads((workspace.folder / "gpt2_sgd/losses_to_step_8.json").read_text()))
 
 
+def open_35987b3(folder):
+    workspace = Workspace(folder)
+    workspace.extract("35987b3/runs.tar.xz")
+    return workspace
+
+
+def history(run):
+    """Returns the lines of the evaluation history by step."""
+    return {json.loads(line)["step"]: line for line in (run / "eval/history.jsonl").read_text().splitlines()}
+
+
+def best_weights(run):
+    return {path.name: tensors(path) for path in (run / "best").iterdir()}
+
+
+def check_35987b3(workspace, run, **tolerances):
+    expected = json.loads((workspace.folder / "expected.json").read_text())[run]
+    found = workspace.generate(run)
+    require(found == expected["text"], f"{run} generates {found!r} instead of {expected['text']!r}")
+    check_resume(workspace, run, expected["losses"], **tolerances)
+
+
+def check_selection_of_35987b3(workspace, run, best_step, **tolerances):
+    """Resumes a run with eval.keep_best. Its old evaluations must stay, and still compete with the new ones."""
+    path = workspace.folder / run
+    old_history, old_best, old_adapter = history(path), best_weights(path), tensors(path / "adapter")
+    check_35987b3(workspace, run, **tolerances)
+    new_history, new_best = history(path), best_weights(path)
+    require(sorted(new_history) == [0, 2, 4, 6, 8], f"{run} has evaluations of steps {sorted(new_history)}")
+    for step in (2, 4):  # the base, step 0, is scored again at the end
+        require(new_history[step] == old_history[step], f"{run}: {old_history[step]} became {new_history[step]}")
+    require(list(new_best) == [f"step-{best_step}"], f"{run}/best holds {list(new_best)} instead of step {best_step}")
+    require(not list(path.rglob("*.earlier")), f"{run}: files were set aside although no setting changed")
+    if best_step <= 4:
+        require(new_best == old_best and all(old_best.values()), f"{run}: the best weights changed")
+        require(old_adapter and tensors(path / "adapter") == old_adapter, f"{run}: the adapter is not that of the best step")
+
+
+def lora_run_of_35987b3(folder):
+    check_selection_of_35987b3(open_35987b3(folder), "lora", best_step=2)
+
+
+def dora_run_of_35987b3(folder):
+    check_35987b3(open_35987b3(folder), "dora")
+
+
+def qlora_run_of_35987b3(folder):
+    check_35987b3(open_35987b3(folder), "qlora")
+
+
+def dpo_run_of_35987b3(folder):
+    workspace = open_35987b3(folder)
+    (cache,) = workspace.folder.glob("dpo_cache/reference-*")
+    before = cache.read_bytes()
+    check_selection_of_35987b3(workspace, "dpo", best_step=8)
+    require(re.search(rf"\b0 computed, .*{cache.name}", workspace.resume_log), f"the cache was not used:\n{workspace.resume_log}")
+    require(list(cache.parent.glob("reference-*")) == [cache] and cache.read_bytes() == before, "the cache was written again")
+
+
+def distillation_run_of_35987b3(folder):
+    check_selection_of_35987b3(open_35987b3(folder), "distill", best_step=8)
+
+
+def grpo_run_of_35987b3(folder):
+    # The loss is a sum of terms of size 1 that nearly cancel.
+    check_selection_of_35987b3(open_35987b3(folder), "grpo", best_step=2, abs_tol=1e-6)
+
+
+def muon_run_of_35987b3(folder):
+    check_35987b3(open_35987b3(folder), "muon")
+
+
+def tensor_parallel_checkpoint_of_35987b3(folder):
+    check_35987b3(open_35987b3(folder), "tensor_parallel")
+
+
+def moe_run_of_35987b3(folder):
+    check_35987b3(open_35987b3(folder), "moe")
+
+
+def report_opens_evaluations_of_35987b3(folder):
+    workspace = open_35987b3(folder)
+    for source, results in (("evaluation", "evaluation/results.json"), ("lora", "lora/eval/results.json")):
+        workspace.rhea("report", source, "--output", f"{source}.html")
+        page = (workspace.folder / f"{source}.html").read_text()
+        models = json.loads((workspace.folder / results).read_text())["models"]
+        for shown in ("Q" * 30, *(f"{model['metrics']['loss']['value']:.3f}" for model in models)):
+            require(shown in page, f"the report of {source} does not show {shown}")
+
+
+TESTS = [
+    lora_run_of_b81f442,
+    full_finetune_of_b81f442,
+    sharded_checkpoint_of_b81f442,
+    replica_checkpoint_of_b81f442,
+    pretraining_run_of_e799f44,
+    lora_run_of_35987b3,
+    dora_run_of_35987b3,
+    qlora_run_of_35987b3,
+    dpo_run_of_35987b3,
+    distillation_run_of_35987b3,
+    grpo_run_of_35987b3,
+    muon_run_of_35987b3,
+    tensor_parallel_checkpoint_of_35987b3,
+    moe_run_of_35987b3,
+    report_opens_evaluations_of_35987b3,
+]
+
 if __name__ == "__main__":
-    run_tests([lora_run_of_b81f442, full_finetune_of_b81f442, sharded_checkpoint_of_b81f442, replica_checkpoint_of_b81f442,
-               pretraining_run_of_e799f44], sys.argv[1:])
+    run_tests(TESTS, sys.argv[1:])

@@ -15,8 +15,18 @@ foreach(source ${frozen})
   rhea_use_precompiled(${name} torch)
 endforeach()
 
+# Building this program is the test: it names the declarations of a release's public headers.
+rhea_compat_program(35987b3-declarations compat/35987b3/api/declarations.cpp)
+rhea_use_precompiled(35987b3-declarations torch)
+if(TARGET arrow::arrow)
+  target_include_directories(35987b3-declarations SYSTEM PRIVATE $<TARGET_PROPERTY:arrow::arrow,INTERFACE_INCLUDE_DIRECTORIES>)
+endif()
+
 rhea_compat_program(test_compat compat/deprecated_test.cpp GTest::gtest_main)
 rhea_use_precompiled(test_compat torch_tests)
 add_test(NAME compat.deprecated COMMAND test_compat --gtest_brief=1)
 rhea_script_test(compat.recipes compat/recipes_test.py)
 rhea_script_test(long.compat.commands compat/released_commands_test.py)
+rhea_scalable_test(compat.recipes_35987b3 compat/recipes_35987b3_test.py)
+rhea_scalable_test(compat.headers compat/headers_test.py)
+rhea_script_test(build.commit install/commit_test.py)

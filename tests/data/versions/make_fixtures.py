@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 """Writes the archive that tests/e2e/versions_test.py reads, using the programs of a release.
 
-    RHEA_BIN=RELEASE/build/bin make_fixtures.py tests/data/versions/COMMIT/runs.tar.xz
+    RHEA_BIN=RELEASE/build/bin make_fixtures.py COMMIT
 
-The archive holds the data, a tiny base model, and runs that stopped after step 4. Its expected.json has what the release
+It goes to tests/data/versions/COMMIT/runs.tar.xz. FIXTURES says which runs each release contributes.
+
+The archive holds the data, tiny base models, and runs that stopped after step 4. Its expected.json has what the release
 generated from each run, and the losses it reached when it resumed them to step 8.
 
 The runs record absolute paths, some of them in checksummed files. So they are written, and later tested, in a scratch folder
@@ -21,9 +23,9 @@ from safetensors.numpy import load_file, save_file
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "e2e"))
 from program import WORDS, require, rhea, scratch, write_texts
-from versions_test import MOUNT_POINT, Workspace, lighthouse
+from versions_test import MOUNT_POINT, VERSIONS, Workspace, lighthouse
 
-DIM, VOCAB = 16, 300
+DIM, VOCAB, EXPERTS = 16, 300, 8
 BYTE_TOKENS = slice(4, 260)  # get small logits, so that greedy text is readable
 COMMON = ["training.steps=4", "lr_scheduler.total_steps=8", "lr_scheduler.warmup_steps=2", "optimizer.lr=0.01",
           "training.local_batch_size=2", "training.mixed_precision_param=float32", "metrics.log_freq=1",
@@ -40,20 +42,34 @@ def write_chats(path):
     path.write_text("".join(json.dumps({"messages": chat}) + "\n" for chat in chats))
 
 
-def write_base(base, texts):
+def write_records(path, records):
+    path.write_text("".join(json.dumps(record) + "\n" for record in records))
+
+
+def write_base(base, texts, dim=DIM, seed=0):
     """Writes a random one-layer Llama in Hugging Face format."""
     rhea("tokenize", "--train", VOCAB, "--special", "<|im_start|>", "--special", "<|im_end|>", "--output", base, texts)
     (base / "chat_template.jinja").write_text(CHATML)
-    config = dict(model_type="llama", hidden_size=DIM, intermediate_size=DIM, num_hidden_layers=1, num_attention_heads=2,
+    config = dict(model_type="llama", hidden_size=dim, intermediate_size=dim, num_hidden_layers=1, num_attention_heads=2,
                   vocab_size=VOCAB, max_position_embeddings=128, tie_word_embeddings=True, bos_token_id=0, eos_token_id=3)
     (base / "config.json").write_text(json.dumps(config))
-    random = np.random.default_rng(0)
+    random = np.random.default_rng(seed)
     matrices = [*(f"self_attn.{name}" for name in "qkvo"), "mlp.gate", "mlp.up", "mlp.down"]
-    weights = {f"layers.0.{name}_proj": random.normal(0, 0.3, (DIM, DIM)) for name in matrices}
-    weights |= {name: np.ones(DIM) for name in ("norm", "layers.0.input_layernorm", "layers.0.post_attention_layernorm")}
-    weights["embed_tokens"] = random.normal(0, 0.2, (VOCAB, DIM))
+    weights = {f"layers.0.{name}_proj": random.normal(0, 0.3, (dim, dim)) for name in matrices}
+    weights |= {name: np.ones(dim) for name in ("norm", "layers.0.input_layernorm", "layers.0.post_attention_layernorm")}
+    weights["embed_tokens"] = random.normal(0, 0.2, (VOCAB, dim))
     weights["embed_tokens"][BYTE_TOKENS] *= 0.3
     save_file({f"model.{name}.weight": value.astype(np.float32) for name, value in weights.items()}, base / "model.safetensors")
+
+
+def make_probe_exact(base):
+    """DPO names its cache by the bits of the log-probs of tokens 0, 257, 514 ... modulo the vocabulary's size. With 514 tokens
+    and zero embeddings for those two, all logits of that probe are 0, so every CPU computes the same name."""
+    weights = load_file(base / "model.safetensors")
+    embedding = np.pad(weights["model.embed_tokens.weight"], ((0, 514 - VOCAB), (0, 0)))
+    embedding[[0, 257]] = 0
+    save_file(weights | {"model.embed_tokens.weight": embedding}, base / "model.safetensors")
+    (base / "config.json").write_text(json.dumps(json.loads((base / "config.json").read_text()) | {"vocab_size": 514}))
 
 
 def prune(checkpoint):
@@ -63,8 +79,10 @@ def prune(checkpoint):
     weights["output.weight"][BYTE_TOKENS] = 0
     for matrix in (weight for weight in weights.values() if weight.ndim == 2):
         matrix[:, 4:] = 0
-        if len(matrix) != VOCAB:
+        if len(matrix) not in (VOCAB, EXPERTS):
             matrix[4:] = 0
+    for experts in (weight for weight in weights.values() if weight.ndim == 3):
+        experts[:, 4:] = experts[:, :, 4:] = 0
     save_file(weights, path)
     index = json.loads((checkpoint / "index.json").read_text())
     del index["checksum"]
@@ -73,7 +91,7 @@ def prune(checkpoint):
     (checkpoint / "index.json").write_text(f'{{"checksum": "{xxhash.xxh64_hexdigest(body.encode())}",\n{body}')
 
 
-def train(workspace):
+def train_b81f442(workspace):
     workspace.rhea("finetune", *FINETUNE, "adapter.rank=2", "job.dump_folder=lora")
     workspace.rhea("finetune", *FINETUNE, "adapter.kind=none", "job.dump_folder=full")
     workspace.rhea("pretrain", *PRETRAIN, "checkpoint.last_save_model_only=true", "job.dump_folder=initial")
@@ -83,6 +101,50 @@ def train(workspace):
     with lighthouse() as address:
         workspace.together([["run", "pretrain_fault_tolerant", *pretrain, address, "fault_tolerance.group_size=2",
                              f"fault_tolerance.replica_id={i}", "job.dump_folder=replicas"] for i in range(2)])
+    return ["lora", "full", "sharded", "replicas"]
+
+
+def write_inputs_of_35987b3(folder):
+    write_base(folder / "teacher", folder / "texts.jsonl", seed=1)
+    write_base(folder / "wide_base", folder / "texts.jsonl", dim=32)  # one block of q8_0
+    shutil.copytree(folder / "base", folder / "dpo_base")
+    make_probe_exact(folder / "dpo_base")
+    write_records(folder / "pairs.jsonl", [{"prompt": word, "chosen": "the fox", "rejected": f"a {word}"} for word in WORDS[1:]])
+    write_records(folder / "prompts.jsonl", [{"prompt": word} for word in WORDS[1:]])
+    write_records(folder / "held_out_prompts.jsonl", [{"prompt": f"{word} {word}"} for word in WORDS[:6]])
+    # Training on chats.jsonl makes these answers less likely, so an early step stays the best.
+    write_records(folder / "held_out.jsonl", [{"prompt": word, "completion": word.upper()[0] * 30} for word in WORDS[:6]])
+
+
+def train_35987b3(workspace):
+    write_inputs_of_35987b3(workspace.folder)
+    lora = [*FINETUNE, "adapter.rank=2", "result.answers=0"]
+    full = [*FINETUNE, "adapter.kind=none", "result.answers=0"]
+    select = ["validation.enable=true", "eval.freq=2", "eval.keep_best=true"]
+    runs = {
+        "lora": ["finetune", *lora, *select, "validation.path=held_out.jsonl", "eval.metric=loss", "optimizer.lr=0.05"],
+        "dora": ["finetune", *lora, "adapter.kind=dora"],
+        "qlora": ["finetune", *lora, "model.path=wide_base", "model.quantize=q8_0"],
+        "dpo": ["dpo", *lora, *select, "model.path=dpo_base", "dataset.path=pairs.jsonl", "validation.share=0.25",
+                "dataset.cache_folder=dpo_cache", "training.global_batch_size=8"],
+        "distill": ["distill", *lora, *select, "distill.teacher=teacher", "validation.share=0.25"],
+        "grpo": ["grpo", *lora, *select, "dataset.path=prompts.jsonl", "validation.path=held_out_prompts.jsonl",
+                 "grpo.rewards=regex", "grpo.regex=^[^o]*$", "grpo.group_size=4", "grpo.max_new_tokens=4", "grpo.beta=0.1"],
+        "muon": ["finetune", *full, "optimizer.name=Muon"],
+        "tensor_parallel": ["finetune", "--nproc=2", *full, "parallelism.tensor_parallel_degree=2"],
+    }
+    for run, arguments in runs.items():
+        workspace.rhea(*arguments, f"job.dump_folder={run}")
+    moe = [*PRETRAIN, "model.name=qwen3_moe", "model.flavor=debugmodel_tiny"]
+    workspace.rhea("pretrain", *moe, "checkpoint.last_save_model_only=true", "job.dump_folder=initial")
+    prune(workspace.folder / "initial/checkpoint/step-4")
+    initial = f"checkpoint.initial_load_path={MOUNT_POINT}/initial/checkpoint/step-4"
+    workspace.rhea("pretrain", *moe, initial, "job.dump_folder=moe")
+    workspace.rhea("eval", "lora", "dataset.path=held_out.jsonl", "eval.output=evaluation")
+    return [*runs, "moe"]
+
+
+FIXTURES = {"b81f442": train_b81f442, "35987b3": train_35987b3}
 
 
 def anonymous(entry):
@@ -91,16 +153,16 @@ def anonymous(entry):
     return entry
 
 
-def main(archive):
+def main(release):
+    archive = VERSIONS / release / "runs.tar.xz"
     with scratch() as name:
         workspace, saved = Workspace(pathlib.Path(name) / "work"), pathlib.Path(name) / "saved"
         workspace.folder.mkdir()
         write_base(workspace.folder / "base", write_texts(workspace.folder, documents=40))
         write_chats(workspace.folder / "chats.jsonl")
-        train(workspace)
+        runs = FIXTURES[release](workspace)
         shutil.copytree(workspace.folder, saved, ignore=shutil.ignore_patterns("cache", "*.lock"))  # locks name the host
-        expected = {run: {"text": workspace.generate(run), "losses": workspace.resume(run)}
-                    for run in ("lora", "full", "sharded", "replicas")}
+        expected = {run: {"text": workspace.generate(run), "losses": workspace.resume(run)} for run in runs}
         require(workspace.generate("base") != expected["lora"]["text"], "the text would not show that the adapter is applied")
         (saved / "expected.json").write_text(json.dumps(expected))
         archive.parent.mkdir(exist_ok=True)
@@ -109,4 +171,4 @@ def main(archive):
 
 
 if __name__ == "__main__":
-    main(pathlib.Path(sys.argv[1]))
+    main(sys.argv[1])

@@ -1,0 +1,59 @@
+// Scores models on a dataset and compares them.
+//
+//   rhea eval outputs/mine dataset.path=test.jsonl
+//   rhea eval MODEL_A MODEL_B --config eval/arc_easy
+//
+// The data decides the metrics: perplexity for text, exact match and token F1 for chats, accuracy for labels, multiple choice and
+// preference pairs. With --nproc N, each rank runs a share of the examples.
+
+#include <rhea/config/parse.h>
+#include <rhea/core/error.h>
+#include <rhea/core/log.h>
+#include <rhea/distributed/world.h>
+#include <rhea/eval/scores/results.h>
+#include <rhea/pretrained/adapter.h>
+#include <rhea/train/evaluation/candidates.h>
+#include <rhea/train/program.h>
+
+#include <cstdio>
+
+using namespace rhea;
+
+namespace {
+
+void evaluate(const EvalConfig& config) {
+  const World world({.device = config.eval.device});
+  const std::vector<Candidate> candidates = build_candidates(config);  // the first is the baseline
+  const auto folder = world.rank() == 0 ? make_results_folder(config) : "";
+  const at::ScalarType dtype = config.eval.dtype == "bfloat16" ? at::kBFloat16 : at::kFloat;
+  const auto teacher = load_eval_teacher(config, candidates, dtype, world.device());  // null without eval.teacher
+
+  Results results;
+  for (const auto& [name, source, tokenizer, task] : candidates) {
+    const auto model = load_model(source, dtype, world.device(), config.eval.context);  // one model in memory at a time
+    auto outcomes = run_task(*model, *tokenizer, task, world.group(),
+                             {.batch_size = config.eval.batch_size, .title = name, .teacher = teacher.get()});
+    if (!outcomes) {
+      fail("the evaluation of {} was interrupted", name);
+    }
+    results.add(name, task, std::move(*outcomes));
+  }
+  if (world.rank() == 0) {
+    std::puts(results.table().c_str());
+    std::fflush(stdout);
+    results.write(folder);
+    log_info("wrote results.json and examples.jsonl to {0}. For an HTML page: rhea report {0}", folder.string());
+  }
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  run_program([&] {
+    EvalConfig config;
+    if (parse_config(config, {"eval", "score models on a dataset and compare them"}, argc, argv)) {
+      check(config);
+      evaluate(config);
+    }
+  });
+}

@@ -1,0 +1,172 @@
+#!/usr/bin/env python3
+"""Runs the frozen recipes of 35987b3 beside the current ones, with every config key of that release. With RHEA_LONG=1, it instead
+compiles and runs the programs of that release's documentation.
+
+    recipes_35987b3_test.py [TEST ...]
+"""
+import json
+import math
+import pathlib
+import re
+import subprocess
+import sys
+
+from recipes_test import VALIDATION, compare, keys, lighthouse, run, tiny
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
+import grpo_setup
+import tiny_base
+from program import BIN, LONG, ROOT, losses, require, rhea, run_tests, tensors
+from server import CHAT, Server, user
+
+RELEASE = "35987b3"
+SELECTION = ["validation.enable=true", "eval.freq=2", "eval.keep_best=true", "eval.patience=2", "training.steps=12"]
+
+
+def frozen(recipe):
+    return BIN / f"{RELEASE}-{recipe}"
+
+
+def evaluations(dump):
+    lines = map(json.loads, (dump / "eval/history.jsonl").read_text().splitlines())
+    return {line["step"]: line["metrics"] for line in lines}
+
+
+def compare_finetunes(folder, recipe, settings, result="adapter"):
+    """The frozen recipe has no line that evaluates: end_step and write_results must do that. Returns its dump folder."""
+    old, new = (pathlib.Path(folder, f"{result}-{name}") for name in ("frozen", "current"))
+    for program, dump in ((frozen(recipe), old), (recipe, new)):
+        run(program, *keys(RELEASE, recipe), *settings, f"job.dump_folder={dump}")
+    require(losses(old) == losses(new), f"{recipe}: logged {losses(new)}, but the frozen recipe logged {losses(old)}")
+    require(evaluations(old) == evaluations(new), f"{recipe}: scored {evaluations(new)}, but frozen {evaluations(old)}")
+    steps = sorted(evaluations(old))
+    require(steps == list(range(0, max(losses(old)) + 1, 2)), f"{recipe}: evaluated steps {steps}")
+    (best,) = (old / "best").iterdir()
+    require(tensors(best) and tensors(best) == tensors(new / "best" / best.name), f"{recipe}: the best weights differ")
+    require(tensors(old / result) and tensors(old / result) == tensors(new / result), f"{recipe}: the results differ")
+    return old
+
+
+def require_early_stop(dump):
+    best = [path.name for path in (dump / "best").iterdir()]
+    require((best, max(losses(dump))) == (["step-2"], 6), f"{dump.name} kept {best} and stopped at step {max(losses(dump))}")
+    written = json.loads((dump / "eval/results.json").read_text())
+    require(written["step"] == 2, f"{dump.name}: the results are those of step {written['step']}")
+
+
+def pretrain_matches(folder):
+    compare(f"{folder}/run", RELEASE, "pretrain", [*keys(RELEASE, "pretrain"), *tiny(folder), *VALIDATION])
+
+
+def replica_recipes_match(folder):
+    configs = {
+        "pretrain_fault_tolerant": keys(RELEASE, "pretrain_fault_tolerant"),
+        "pretrain_torchft": keys(RELEASE, "pretrain_fault_tolerant"),
+        "pretrain_diloco": [*keys(RELEASE, "pretrain_diloco"), "fault_tolerance.sync_steps=2"],
+    }
+    for recipe, config in configs.items():
+        compare(f"{folder}/{recipe}", RELEASE, recipe, [*config, *tiny(folder)], lighthouse)
+
+
+def finetune_stops_early_and_keeps_the_best(folder):
+    tiny_base.prepare(folder)
+    tiny_base.write_chats(f"{folder}/held_out.jsonl", count=4, answer="Q" * 40)  # training makes this answer less likely
+    settings = tiny_base.settings(folder, *SELECTION, f"validation.path={folder}/held_out.jsonl", "eval.metric=loss")
+    settings += ["optimizer.lr=0.003", "eval.max_new_tokens=4"]
+    require_early_stop(compare_finetunes(folder, "finetune", [*settings, "adapter.dropout=0.1"]))
+    require_early_stop(compare_finetunes(folder, "finetune", [*settings, "adapter.kind=none"], result="model"))
+
+
+def dpo_stops_early_and_keeps_the_best(folder):
+    tiny_base.prepare(folder)
+    for name, chosen, rejected in (("pairs", "Yes.", "No."), ("reversed", "No.", "Yes.")):
+        pairs = [{"prompt": f"Are {i} {name} fine?", "chosen": chosen, "rejected": rejected} for i in range(8)]
+        grpo_setup.write_records(f"{folder}/{name}.jsonl", pairs)
+    data = [f"dataset.path={folder}/pairs.jsonl", f"validation.path={folder}/reversed.jsonl"]
+    require_early_stop(compare_finetunes(folder, "dpo", tiny_base.settings(folder, *SELECTION, *data, "optimizer.lr=0.003")))
+
+
+def distill_selects_by_divergence(folder):
+    tiny_base.prepare(folder)
+    teacher = tiny_base.make_base(f"{folder}/teacher", seed=1)
+    settings = tiny_base.settings(folder, *SELECTION, f"distill.teacher={teacher}", "validation.share=0.2", "optimizer.lr=0.003")
+    dump = compare_finetunes(folder, "distill", settings)
+    divergences = {step: metrics["kl"]["value"] for step, metrics in evaluations(dump).items()}
+    require(min(divergences, key=divergences.get) == 12 and (dump / "best/step-12").exists(), f"distill: {divergences}")
+
+
+def grpo_stops_early_and_keeps_the_best(folder):
+    root = grpo_setup.prepare(folder)
+    # This learning rate changes no greedy completion, and without references no loss breaks the tie.
+    grpo_setup.write_records(root / "prompts.jsonl", [{"prompt": each["prompt"]} for each in grpo_setup.prompts()])
+    settings = grpo_setup.settings(root, *SELECTION, "validation.share=0.2", "optimizer.lr=1e-6", "grpo.beta=0.1")
+    dump = compare_finetunes(folder, "grpo", settings)
+    require_early_stop(dump)
+    require("reward" in evaluations(dump)[2], f"grpo scored {evaluations(dump)[2]}")
+
+
+def served_answer(program, folder):
+    log = pathlib.Path(folder, "serve.log")
+    command = [BIN / "rhea", "run", program, *keys(RELEASE, "serve"), f"serve.models={folder}/base", "serve.port=0"]
+    with log.open("w") as file, subprocess.Popen(command, stderr=file) as process:
+        try:
+            request = {"messages": user("Hi"), "max_tokens": 6, "temperature": 0}
+            return Server(process, log).call(CHAT, request)["choices"][0]["message"]["content"]
+        finally:
+            process.terminate()
+
+
+def inference_recipes_match(folder):
+    tiny_base.prepare(folder, tied=False)  # a tied model only repeats the last token
+    settings = {
+        "generate": [f"generate.model={folder}/base", "generate.prompt=the", "generate.max_new_tokens=6"],
+        "chat": [f"chat.model={folder}/base", "chat.max_new_tokens=6"],
+        "eval": [f"eval.models={folder}/base", f"dataset.path={folder}/chats.jsonl", "eval.max_new_tokens=4"],
+    }
+    for recipe, own in settings.items():
+        old, new = (run(each, *keys(RELEASE, recipe), *own, input="Hi\n", cwd=folder).stdout for each in (frozen(recipe), recipe))
+        require(old.strip() and old == new, f"{recipe}: {old!r} and {new!r}")
+    old, new = (served_answer(program, folder) for program in (frozen("serve"), "serve"))
+    require(old and old == new, f"serve: {old!r} and {new!r}")
+
+
+def run_documented(folder, name, *settings):
+    source = ROOT / "tests/compat" / RELEASE / "docs" / f"{name}.cpp"
+    return rhea("run", source, *settings, cwd=folder, env={"XDG_CACHE_HOME": folder}, timeout=900)
+
+
+def require_falling_loss(name, dump):
+    logged = losses(dump)
+    require(logged[20][0] < logged[1][0], f"{name}: the loss did not fall: {logged}")
+
+
+def documented_programs_train(folder):
+    result = run_documented(folder, "counting")
+    values = [float(value) for value in re.findall(r"loss (\S+)", result.stdout + result.stderr)]
+    require(len(values) == 20 and values[-1] < values[0] / 2, f"counting: {values}")
+    for name in ("pretrain_edited", "z_loss", "new_model", "new_optimizer"):
+        run_documented(folder, name, *tiny(folder), f"job.dump_folder={name}")
+        require_falling_loss(name, f"{folder}/{name}")
+
+    tiny_base.prepare(folder)
+    run_documented(folder, "z_loss_finetune", *tiny_base.settings(folder, "training.steps=20"))
+    require_falling_loss("z_loss_finetune", f"{folder}/run")
+
+    root = grpo_setup.prepare(f"{folder}/grpo")
+    run_documented(folder, "grpo_lambda", *grpo_setup.settings(root))
+    rewards = grpo_setup.curve(root / "run", "train_reward")
+    require(len(rewards) == 4 and all(math.isclose(each, 1) for each in rewards), f"all responses are short, but got {rewards}")
+
+
+TESTS = [
+    pretrain_matches,
+    replica_recipes_match,
+    finetune_stops_early_and_keeps_the_best,
+    dpo_stops_early_and_keeps_the_best,
+    distill_selects_by_divergence,
+    grpo_stops_early_and_keeps_the_best,
+    inference_recipes_match,
+]
+
+if __name__ == "__main__":
+    run_tests([documented_programs_train] if LONG else TESTS, sys.argv[1:])
