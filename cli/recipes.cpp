@@ -14,26 +14,29 @@
 namespace rhea::cli {
 namespace {
 
-template <class Config>
-bool check_as(const Program& program, std::span<const std::string> arguments) {
-  return check_arguments<Config>(program, arguments, [](const Config& config) { check(config); });
+template <class MakeConfig>
+Recipe recipe_with(Program program, MakeConfig make_config) {
+  const auto with_keys = [make_config](const std::function<bool(KeyTable&)>& use) {
+    const auto config = make_config();
+    KeyTable keys = key_table_of(*config);
+    if (use(keys)) {
+      check(*config);
+    }
+  };
+  using Config = typename decltype(make_config())::element_type;
+  return {.program = std::move(program), .trains = std::is_base_of_v<TrainConfig, Config>, .with_keys = with_keys};
 }
 
-bool check_finetune_arguments(const Program& program, std::span<const std::string> arguments) {
-  const auto config = find_finetune_recipe(program.name)->make_config();
-  KeyTable keys = key_table_of(*config);
-  if (!parse_arguments(keys, program, arguments)) {
-    return false;
-  }
-  check(*config);
-  return true;
+template <class Config>
+Recipe recipe_of(const char* name, const char* summary) {
+  return recipe_with({name, summary}, [] { return std::make_unique<Config>(); });
 }
 
 // Inserts them after the first recipe.
 std::vector<Recipe> with_finetune_recipes(std::vector<Recipe> recipes) {
   auto place = recipes.begin();
   for (const FinetuneRecipe& recipe : finetune_recipes()) {
-    place = recipes.insert(place + 1, {{std::string(recipe.name), std::string(recipe.summary)}, true, check_finetune_arguments});
+    place = recipes.insert(place + 1, recipe_with({std::string(recipe.name), std::string(recipe.summary)}, recipe.make_config));
   }
   return recipes;
 }
@@ -59,18 +62,12 @@ void document_table(const std::string& recipe, const KeyTable& table, Documented
                               .section = section.name,
                               .section_help = section.help,
                               .name = key.name,
-                              .default_value = "`" + key.default_value + "`",
+                              .default_value = "`" + key.default_value + "`" + key.default_note,
                               .accepts = expectation(key),
                               .help = key.help});
       }
     }
   }
-}
-
-template <class Config>
-void document_keys(const std::string& recipe, DocumentedKeys& documented) {
-  Config config = Config();
-  document_table(recipe, key_table_of(config), documented);
 }
 
 // Groups the keys by a column, in order of first appearance.
@@ -124,18 +121,26 @@ std::string section_documentation(const DocumentedKeys& section) {
 }  // namespace
 
 const std::vector<Recipe>& builtin_recipes() {
-  static const std::vector<Recipe> recipes = with_finetune_recipes(
-      {{{"pretrain", "pre-train a language model from scratch, or continue pre-training"}, true, check_as<PretrainConfig>},
-       {{"pretrain_fault_tolerant", "pre-train with replica groups that may fail and rejoin"},
-        true,
-        check_as<FaultTolerantConfig>},
-       {{"pretrain_torchft", "pre-train as a replica group of a torchft job"}, true, check_as<FaultTolerantConfig>},
-       {{"pretrain_diloco", "pre-train with DiLoCo or Local SGD over slow networks"}, true, check_as<DilocoConfig>},
-       {{"serve", "serve models over OpenAI's API, with a chat page"}, false, check_as<ServeConfig>},
-       {{"eval", "score models on a dataset and compare them"}, false, check_as<EvalConfig>},
-       {{"generate", "generate text with a model"}, false, check_as<GenerateConfig>},
-       {{"chat", "chat with a model"}, false, check_as<ChatConfig>}});
+  static const std::vector<Recipe> recipes = with_finetune_recipes({
+      recipe_of<PretrainConfig>("pretrain", "pre-train a language model from scratch, or continue pre-training"),
+      recipe_of<FaultTolerantConfig>("pretrain_fault_tolerant", "pre-train with replica groups that may fail and rejoin"),
+      recipe_of<FaultTolerantConfig>("pretrain_torchft", "pre-train as a replica group of a torchft job"),
+      recipe_of<DilocoConfig>("pretrain_diloco", "pre-train with DiLoCo or Local SGD over slow networks"),
+      recipe_of<ServeConfig>("serve", "serve models over OpenAI's API, with a chat page"),
+      recipe_of<EvalConfig>("eval", "score models on a dataset and compare them"),
+      recipe_of<GenerateConfig>("generate", "generate text with a model"),
+      recipe_of<ChatConfig>("chat", "chat with a model"),
+  });
   return recipes;
+}
+
+bool Recipe::check(std::span<const std::string> arguments) const {
+  bool is_parsed = false;
+  with_keys([&](KeyTable& keys) {
+    is_parsed = parse_arguments(keys, program, arguments);
+    return is_parsed;
+  });
+  return is_parsed;
 }
 
 std::string recipe_of_config(const std::filesystem::path& config) {
@@ -161,19 +166,14 @@ const Recipe* find_recipe(std::string_view name) {
 
 std::string config_documentation() {
   DocumentedKeys keys;
-  document_keys<PretrainConfig>("pretrain", keys);
-  for (const FinetuneRecipe& recipe : finetune_recipes()) {
-    const auto config = recipe.make_config();
-    document_table(std::string(recipe.name), key_table_of(*config), keys);
+  for (const Recipe& recipe : builtin_recipes()) {
+    recipe.with_keys([&](KeyTable& table) {
+      table.describe_defaults();
+      document_table(recipe.program.name, table, keys);
+      return false;
+    });
   }
-  document_keys<FaultTolerantConfig>("pretrain_fault_tolerant", keys);
-  document_keys<FaultTolerantConfig>("pretrain_torchft", keys);
-  document_keys<DilocoConfig>("pretrain_diloco", keys);
-  document_keys<ServeConfig>("serve", keys);
-  document_keys<EvalConfig>("eval", keys);
-  document_keys<GenerateConfig>("generate", keys);
-  document_keys<ChatConfig>("chat", keys);
-  std::string text = "# Configuration keys\n\nGenerated by `rhea docs`.\n\n## Recipes\n\n";
+  std::string text = "# Config key reference\n\nGenerated by `rhea docs`.\n\n## Recipes\n\n";
   for (const Recipe& recipe : builtin_recipes()) {
     text += "- `" + recipe.program.name + "`: " + recipe.program.summary + "\n";
   }

@@ -4,6 +4,7 @@
 #include "rhea/config/parse.h"
 
 #include <filesystem>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -14,8 +15,11 @@ namespace rhea::cli {
 struct Recipe {
   Program program;
   bool trains;  // and calls install_stop_signals(); otherwise it generates text
+  // Calls `use` with the keys of a new config, and checks that config if `use` returns true.
+  std::function<void(const std::function<bool(KeyTable&)>& use)> with_keys;
+
   // Parses and checks arguments as the recipe does. Returns false after printing the help.
-  bool (*check)(const Program& program, std::span<const std::string> arguments);
+  [[nodiscard]] bool check(std::span<const std::string> arguments) const;
 };
 
 const std::vector<Recipe>& builtin_recipes();

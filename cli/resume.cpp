@@ -1,12 +1,12 @@
 // resume: goes on with a run, given its folder.
 #include "cli/commands.h"
 #include "cli/installation.h"
-#include "rhea/config/file_readers.h"
+#include "cli/own_recipe/own_recipe.h"
 #include "rhea/config/finetune_recipes.h"
-#include "rhea/config/parse.h"
-#include "rhea/config/pretrain_config.h"
+#include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/log.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -53,18 +53,28 @@ fs::path run_folder(const fs::path& named) {
 
 // The recipe and its --nproc, from the first line: "# rhea run my_pretrain.cpp --nproc 2". Earlier versions did not write it.
 Arguments started_with(const fs::path& config) {
-  constexpr std::string_view kStart = "# rhea run ";
-  const std::string text = read_file(config);
-  if (!text.starts_with(kStart)) {
+  constexpr std::string_view kStart = "rhea run ";
+  const std::string command = saved_command(config);
+  if (!command.starts_with(kStart)) {
     return {recipe_of_config(config)};
   }
   constexpr std::string_view kRanks = " --nproc ";
-  const std::string line = text.substr(kStart.size(), text.find_first_of("\r\n") - kStart.size());
+  const std::string line = command.substr(kStart.size());
   const std::size_t ranks = line.rfind(kRanks);  // the path of a recipe may contain spaces
   if (ranks == std::string::npos) {
     return {line};
   }
   return {line.substr(0, ranks), "--nproc", line.substr(ranks + kRanks.size())};
+}
+
+// Falls back on the run's copy of a recipe file that is gone.
+std::string available_recipe(const std::string& recipe, const fs::path& run) {
+  const fs::path copy = run / kRecipeSourceName;
+  if (!is_recipe_file(recipe) || is_program_file(recipe) || fs::exists(recipe) || !fs::exists(copy)) {
+    return recipe;
+  }
+  log_warning("the recipe {} is gone: using the run's copy, {}", recipe, copy.string());
+  return copy.string();
 }
 
 int resume(Arguments& arguments) {
@@ -74,18 +84,13 @@ int resume(Arguments& arguments) {
     fail_usage("{}: not a run's folder, because there is no config.toml in it; {}", folder.string(), usage_line(kResumeUsage));
   }
   Arguments command = started_with(file);
-  const FinetuneRecipe* finetune = finetune_recipe_of(file);
-  const std::string_view recipe = finetune != nullptr ? finetune->name : "pretrain";
-  std::unique_ptr<TrainConfig> config = std::make_unique<PretrainConfig>();
-  if (finetune != nullptr) {
-    config = std::make_unique<FinetuneConfig>();
-  }
-  KeyTable keys = key_table_of(*config);
-  keys.allow_other_sections();  // of the user's own recipe
-  read_config_file(keys, file);
-  if (!holds_checkpoint(folder / config->checkpoint.folder)) {
-    fail_usage("{}: the run has no checkpoint to resume from; start it again: rhea {} --config {}", folder.string(), recipe,
-               file.string());
+  command.front() = available_recipe(command.front(), folder);
+  CheckpointConfig checkpoint;
+  read_saved_config(checkpoint, file);
+  if (!holds_checkpoint(folder / checkpoint.folder)) {
+    const bool has_command = command.front() == "pretrain" || find_finetune_recipe(command.front()) != nullptr;
+    fail_usage("{}: the run has no checkpoint to resume from; start it again: rhea {}{} --config {}", folder.string(),
+               has_command ? "" : "run ", command.front(), file.string());
   }
   command.insert(command.end(), {"--config", file.string(), "job.dump_folder=" + folder.string(), "checkpoint.enable=true"});
   command.insert(command.end(), arguments.begin() + 1, arguments.end());  // of an option given twice, the last counts

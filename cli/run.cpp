@@ -87,6 +87,19 @@ std::filesystem::path program_of(const std::string& recipe) {
              std::filesystem::exists(recipe) ? recipe : recipe + ".cpp");
 }
 
+// Tells the recipe how it was started, which its run records for `rhea resume`.
+void export_command(std::string recipe, int ranks) {
+  unsetenv("RHEA_RECIPE_SOURCE");
+  if (is_recipe_file(recipe)) {
+    recipe = absolute_recipe_path(recipe).string();
+    if (!is_program_file(recipe)) {
+      setenv("RHEA_RECIPE_SOURCE", recipe.c_str(), 1);
+    }
+  }
+  const std::string option = ranks > 1 ? fmt::format(" --nproc {}", ranks) : "";
+  setenv("RHEA_COMMAND", fmt::format("rhea run {}{}", recipe, option).c_str(), 1);
+}
+
 // Not if somebody stopped it, or typed something wrong.
 bool can_go_on(int status) {
   return status != kExitDone && status != kExitUsage && stop_requests().count == 0;
@@ -162,19 +175,19 @@ int run(Arguments& arguments) {
   }
   if (builtin != nullptr) {
     refuse_config_without_option(arguments);
-    if (!builtin->check(builtin->program, arguments)) {
+    if (!builtin->check(arguments)) {
       return kExitDone;  // it has printed the help
     }
   }
   const std::filesystem::path program = builtin != nullptr ? sibling_program(recipe) : program_of(recipe);
   // OpenMP threads that wait spin, and take the cores from other busy processes: small models then train three times slower. On
-  // an idle machine sleeping costs nothing measurable (docs/performance.md). But a token that is generated takes hundreds of
+  // an idle machine sleeping costs nothing measurable (docs/kernels.md). But a token that is generated takes hundreds of
   // short parallel parts, and waking up takes as long as one of them.
   if (std::getenv("OMP_WAIT_POLICY") == nullptr) {
     setenv("GOMP_SPINCOUNT", builtin == nullptr || builtin->trains ? "0" : "10000", /*overwrite=*/0);
   }
   const bool takes_stop_signals = builtin != nullptr && builtin->trains;
-  setenv("RHEA_COMMAND", fmt::format("rhea run {}{}", recipe, ranks > 1 ? fmt::format(" --nproc {}", ranks) : "").c_str(), 1);
+  export_command(recipe, ranks);
   if (ranks == 1 && restarts == 0) {
     if (takes_stop_signals) {
       hold_stop_signals();

@@ -4,6 +4,7 @@
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/pretrain_config.h"
+#include "rhea/config/run_config.h"
 #include "rhea/config/shipped_files.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
 
@@ -39,6 +40,19 @@ inline const FinetuneRecipe* find_finetuning(std::span<const std::string> files,
     }
   }
   return found;
+}
+
+// Returns the keys of a built-in recipe's config. They skip what a user's recipe has added to the config that its run saved.
+inline KeyTable builtin_keys(TrainConfig& config, std::vector<std::string> arguments) {
+  KeyTable keys = key_table_of(config);
+  for (const std::string& name : take_values(arguments, "--config")) {
+    const std::filesystem::path file = find_config(name);
+    const bool names_a_file = run_folder_of(file) && saved_command(file).find_first_of("./") != std::string::npos;
+    if (names_a_file) {
+      keys.allow_other_keys();
+    }
+  }
+  return keys;
 }
 
 // Calls use(config) with the default config of the recipe that the arguments are for. Configs that extend FinetuneConfig are

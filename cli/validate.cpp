@@ -57,7 +57,7 @@ int validate(Arguments& arguments) {
     }
   }
   with_training_config(arguments, [&](auto&& config) {
-    KeyTable keys = key_table_of(config);
+    KeyTable keys = builtin_keys(config, arguments);
     if (parse_arguments(keys, {"validate", "check a configuration"}, arguments)) {
       check_plan(config);
     }

@@ -50,7 +50,12 @@ void distill(DistillConfig config) {
   run.checkpointer.add_file(kProvenanceName, provenance_json(plan));
   pin_teacher(teacher_source, folder, run.checkpointer);
   run.objective = distillation_objective(config.distill, *teacher);
-  run.evaluator = build_evaluator(config, base, run, {.teacher = teacher.get()});  // held-out scores, best checkpoint
+
+  // The evaluator scores held-out data, and keeps the best weights in best/.
+  const FinetuneParts parts{world, layout, *tokenizer, state, run.validation, run.checkpointer, run.log};
+  HeldOutEvaluator evaluator = build_held_out_evaluator(config, base, parts, teacher_kl_metric(*teacher));
+  evaluator.resume();
+  progress.stopped_early = evaluator.is_out_of_patience();
 
   while (should_continue_training(progress, budget)) {
     const auto batches = begin_step(run, schedule);
@@ -69,10 +74,14 @@ void distill(DistillConfig config) {
     const double lr = config.optimizer.lr * schedule.factor(progress.schedule_step);
     const Update update = run_optimizer_step(*optimizer, lr, precision, guard.get(), totals, progress);
 
-    end_step(run, losses, totals, update, lr);  // log, checkpoint, validate, evaluate
+    end_step(run, losses, totals, update, lr);  // log, checkpoint, validate
+    evaluator.evaluate_if_due();
+    progress.stopped_early = evaluator.is_out_of_patience();
   }
   end_run(run);
-  write_results(run, config, base);  // adapter/ or model/, for PEFT, transformers and llama.cpp
+  evaluator.evaluate_last_step();
+  evaluator.restore_best();                       // with eval.keep_best or eval.patience
+  write_results(config, base, parts, evaluator);  // adapter/ or model/, for PEFT, transformers and llama.cpp
 }
 
 }  // namespace

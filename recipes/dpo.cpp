@@ -48,7 +48,12 @@ void dpo(const DpoConfig& config) {
   // The reference is the starting model, also when the run resumes. Only its log-probs stay in memory.
   const LogprobTable reference = compute_reference_logprobs(config, base, plan, run);
   run.objective = preference_objective(config.dpo, reference, validation.get(), *layout.ranks);
-  run.evaluator = build_evaluator(config, base, run);  // held-out scores, best checkpoint, early stopping
+
+  // The evaluator scores held-out data, and keeps the best weights in best/.
+  const FinetuneParts parts{world, layout, *tokenizer, state, run.validation, run.checkpointer, run.log};
+  HeldOutEvaluator evaluator = build_held_out_evaluator(config, base, parts, reward_accuracy_metric());
+  evaluator.resume();
+  progress.stopped_early = evaluator.is_out_of_patience();
 
   while (should_continue_training(progress, budget)) {
     const auto batches = begin_step(run, schedule);
@@ -68,10 +73,14 @@ void dpo(const DpoConfig& config) {
     const double lr = config.optimizer.lr * schedule.factor(progress.schedule_step);
     const Update update = run_optimizer_step(*optimizer, lr, precision, guard.get(), totals, progress);
 
-    end_step(run, losses, totals, update, lr);  // log, checkpoint, validate, evaluate
+    end_step(run, losses, totals, update, lr);  // log, checkpoint, validate
+    evaluator.evaluate_if_due();
+    progress.stopped_early = evaluator.is_out_of_patience();
   }
   end_run(run);
-  write_results(run, config, base);  // adapter/ or model/, for PEFT, transformers and llama.cpp
+  evaluator.evaluate_last_step();
+  evaluator.restore_best();                       // with eval.keep_best or eval.patience
+  write_results(config, base, parts, evaluator);  // adapter/ or model/, for PEFT, transformers and llama.cpp
 }
 
 }  // namespace

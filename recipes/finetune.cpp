@@ -42,7 +42,12 @@ void finetune(const FinetuneConfig& config) {
   const TrainingState state{*model, *optimizer, progress, *loader, precision, guard.get(), fingerprint(*model)};
   RunContext run(folder, {config, world, layout, *tokenizer, state, budget, validation.get()});
   run.checkpointer.add_file(kProvenanceName, provenance_json(plan));
-  run.evaluator = build_evaluator(config, base, run);  // held-out scores, best checkpoint, early stopping
+
+  // The evaluator scores held-out data, and keeps the best weights in best/.
+  const FinetuneParts parts{world, layout, *tokenizer, state, run.validation, run.checkpointer, run.log};
+  HeldOutEvaluator evaluator = build_held_out_evaluator(config, base, parts);
+  evaluator.resume();
+  progress.stopped_early = evaluator.is_out_of_patience();
 
   while (should_continue_training(progress, budget)) {
     const auto batches = begin_step(run, schedule);
@@ -60,10 +65,14 @@ void finetune(const FinetuneConfig& config) {
     const double lr = config.optimizer.lr * schedule.factor(progress.schedule_step);
     const Update update = run_optimizer_step(*optimizer, lr, precision, guard.get(), totals, progress);
 
-    end_step(run, losses, totals, update, lr);  // log, checkpoint, validate, evaluate
+    end_step(run, losses, totals, update, lr);  // log, checkpoint, validate
+    evaluator.evaluate_if_due();
+    progress.stopped_early = evaluator.is_out_of_patience();
   }
   end_run(run);
-  write_results(run, config, base);  // adapter/ or model/, for PEFT, transformers and llama.cpp
+  evaluator.evaluate_last_step();
+  evaluator.restore_best();                       // with eval.keep_best or eval.patience
+  write_results(config, base, parts, evaluator);  // adapter/ or model/, for PEFT, transformers and llama.cpp
 }
 
 }  // namespace

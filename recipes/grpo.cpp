@@ -6,7 +6,7 @@
 // Setup, checkpoints and results are those of finetune.cpp.
 
 #include <rhea/finetune/grpo/policy_gradients.h>
-#include <rhea/finetune/grpo/reward_evaluator.h>
+#include <rhea/finetune/grpo/reward_metric.h>
 #include <rhea/finetune/grpo/rollout_steps.h>
 #include <rhea/recipe.h>
 
@@ -47,10 +47,16 @@ void grpo(const GrpoConfig& config) {
   const TrainingState state{*model, *optimizer, progress, *loader, precision, guard.get(), fingerprint(*model)};
   RunContext run(folder, {config, world, layout, *tokenizer, state, budget, validation.get()});
   run.checkpointer.add_file(kProvenanceName, provenance_json(plan));
-  run.evaluator = build_reward_evaluator(config, base, run, reward, has_references);
   const RolloutOptions sampling = rollout_options(config.grpo, base, run);
-  run.objective = held_out_reward(run, sampling, reward);  // for validation
   RolloutLog rollout_log(config.grpo, run);
+
+  // The evaluator scores held-out data, and keeps the best weights in best/.
+  const FinetuneParts parts{world, layout, *tokenizer, state, run.validation, run.checkpointer, run.log};
+  const RecipeMetric metric = reward_metric(config.eval, reward, has_references, run);
+  HeldOutEvaluator evaluator = build_held_out_evaluator(config, base, parts, metric);
+  run.validation = nullptr;  // prompts have no loss: the evaluator validates by reward
+  evaluator.resume();
+  progress.stopped_early = evaluator.is_out_of_patience();
 
   while (should_continue_training(progress, budget)) {
     const DataPosition position = loader->position();
@@ -71,10 +77,17 @@ void grpo(const GrpoConfig& config) {
     const double lr = config.optimizer.lr * schedule.factor(progress.schedule_step);
     const Update update = run_optimizer_step(*optimizer, lr, precision, guard.get(), totals, progress);
 
-    end_step(run, losses, totals, update, lr);
+    end_step(run, losses, totals, update, lr);  // log, checkpoint
+    evaluator.validate_if_due();
+    evaluator.evaluate_if_due();
+    progress.stopped_early = evaluator.is_out_of_patience();
   }
+  run.checkpointer.finish(state, /*run_is_complete=*/!progress.stopped);  // before validation, which may take long
+  evaluator.validate_last_step();
   end_run(run);
-  write_results(run, config, base);
+  evaluator.evaluate_last_step();
+  evaluator.restore_best();  // with eval.keep_best or eval.patience
+  write_results(config, base, parts, evaluator);
 }
 
 }  // namespace

@@ -38,6 +38,11 @@ bool is_program_file(const std::string& name) {
   return is_recipe_file(name) && !is_source(name);
 }
 
+fs::path absolute_recipe_path(const std::string& name) {
+  const fs::path given = fs::absolute(name);
+  return fs::canonical(given.parent_path()) / given.filename();
+}
+
 fs::path program_of_file(const std::string& name) {
   if (!fs::exists(name)) {
     fail_usage("recipe {}: there is no such file{}", name, looked_for(name));
@@ -45,9 +50,7 @@ fs::path program_of_file(const std::string& name) {
   if (!fs::is_regular_file(name)) {
     fail_usage("recipe {}: expected a .cpp file or a program, not a folder", name);
   }
-  // The same path however the file is named. A link keeps its own folder, where the compiler looks for headers.
-  const fs::path given = fs::absolute(name);
-  fs::path path = fs::canonical(given.parent_path()) / given.filename();
+  fs::path path = absolute_recipe_path(name);
   // The name decides first: on some file systems every file is executable.
   if (is_source(path)) {
     return build_recipe(path);

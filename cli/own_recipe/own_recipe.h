@@ -11,6 +11,9 @@ bool is_recipe_file(const std::string& name);
 // Whether that file is a program rather than a source.
 bool is_program_file(const std::string& name);
 
+// Returns the same path however the file is named. A link keeps its own folder, where the compiler looks for headers.
+std::filesystem::path absolute_recipe_path(const std::string& name);
+
 // The program to start. Throws UsageError if the file is neither a source nor a program.
 std::filesystem::path program_of_file(const std::string& name);
 

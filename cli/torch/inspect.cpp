@@ -117,7 +117,9 @@ int main(int argc, char** argv) {
     }
     const ShowOptions options{.colour = wants_colour(STDOUT_FILENO), .most_tokens = std::stoll(argv[2])};
     cli::with_training_config({argv + 3, argv + argc}, [&](auto&& config) {
-      if (parse_config(config, {"inspect", "show a dataset as the model will see it"}, argc - 2, argv + 2)) {
+      const std::vector<std::string> arguments(argv + 3, argv + argc);
+      KeyTable keys = cli::builtin_keys(config, arguments);
+      if (parse_arguments(keys, {"inspect", "show a dataset as the model will see it"}, arguments)) {
         check_dataset(config.dataset);
         check_plan(config);
         inspect(config, cli::tokenizer_of_run(config), std::stoll(argv[1]), options);

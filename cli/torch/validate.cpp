@@ -22,8 +22,8 @@
 
 #include <ATen/Context.h>
 
+#include <rhea/finetune/prepare_model.h>
 #include <rhea/finetune/tuned_defaults.h>
-#include <rhea/train/run/prepare_model.h>
 #include <rhea/train/run/protect_inputs.h>
 #include <cstdio>
 #include <string>
@@ -119,8 +119,8 @@ void validate(PretrainConfig& config, const Plan& plan) {
   fmt::print("valid\n");
 }
 
-void plan_teacher(DistillConfig& config) {
-  const std::string& name = config.distill.teacher;
+void plan_teacher(FinetuneConfig& config) {
+  const std::string name = config.teacher();
   require_same_vocabulary(name, *load_tokenizer(cli::find_model_tokenizer(name)), config.model.path,
                           *cli::tokenizer_of_run(config));
   Pretrained source{.name = name};
@@ -137,8 +137,8 @@ void validate(FinetuneConfig& config, const Plan& plan) {
   const int ranks = plan.ranks;
   const int batch_parts = data_parallel_degrees(config.parallelism, ranks).size();
   protect_inputs(config);
-  if (auto* distill = dynamic_cast<DistillConfig*>(&config)) {
-    plan_teacher(*distill);
+  if (!config.teacher().empty()) {
+    plan_teacher(config);
   }
   Pretrained source{.name = config.model.path};
   source.args = read_model_args(config.model.path);
@@ -184,15 +184,13 @@ int main(int argc, char** argv) {
     argv += 3;
     cli::with_training_config({argv + 1, argv + argc}, [&](auto&& config) {
       using Config = std::remove_reference_t<decltype(config)>;
-      KeyTable keys = key_table_of(config);
+      KeyTable keys = cli::builtin_keys(config, {argv + 1, argv + argc});
       if (!parse_arguments(keys, {"validate", "check a configuration"}, std::vector<std::string>(argv + 1, argv + argc))) {
         return;
       }
       check_plan(config);
       if constexpr (std::is_base_of_v<FinetuneConfig, Config>) {
-        if (config.job.recipe.empty() || config.job.recipe == "finetune") {
-          apply_tuned_defaults(config, keys);
-        }
+        resolve_model_defaults(config, keys);
       }
       if constexpr (std::is_base_of_v<FaultTolerantConfig, Config>) {
         if (config.job.recipe == "pretrain_torchft") {

@@ -9,7 +9,7 @@
 #include "rhea/finetune/base_model.h"
 #include "rhea/finetune/prepare_model.h"
 #include "rhea/finetune/results.h"
-#include "rhea/finetune/selection/build_evaluator.h"
+#include "rhea/finetune/selection/held_out_evaluator.h"
 #include "rhea/finetune/tuned_defaults.h"
 #include "rhea/peft/dropout.h"
 #include "rhea/train/build.h"
@@ -23,3 +23,7 @@
 #include "rhea/train/sample.h"
 #include "rhea/train/step.h"
 #include "rhea/train/validate.h"
+
+// What recipes of earlier releases use.
+#include "rhea/train/evaluation/build_evaluator.h"
+#include "rhea/train/run/finetune_results.h"

@@ -27,17 +27,30 @@ std::string read_text(const std::filesystem::path& path) {
   return text;
 }
 
+// Returns false for YAML.
+bool is_toml(const std::filesystem::path& path) {
+  const std::string extension = lower_case(path.extension().string());
+  if (extension != ".toml" && extension != ".yaml" && extension != ".yml") {
+    fail_usage("{}: a configuration must be a .toml or .yaml file", path.string());
+  }
+  return extension == ".toml";
+}
+
 }  // namespace
 
 void read_config_file(KeyTable& keys, const std::filesystem::path& path) {
-  const std::string extension = lower_case(path.extension().string());
-  if (extension == ".toml") {
+  if (is_toml(path)) {
     read_toml(keys, path.string(), read_text(path));
-  } else if (extension == ".yaml" || extension == ".yml") {
-    read_yaml(keys, path.string(), read_text(path));
   } else {
-    fail_usage("{}: a configuration must be a .toml or .yaml file", path.string());
+    read_yaml(keys, path.string(), read_text(path));
   }
+}
+
+std::set<std::string> read_config_names(const std::filesystem::path& path) {
+  if (is_toml(path)) {
+    return read_toml_names(path.string(), read_text(path));
+  }
+  return read_yaml_names(path.string(), read_text(path));
 }
 
 std::map<std::string, std::string> read_toml_values(const std::filesystem::path& path) {

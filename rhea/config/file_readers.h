@@ -3,6 +3,7 @@
 
 #include <filesystem>
 #include <map>
+#include <set>
 #include <string>
 
 namespace rhea {
@@ -16,6 +17,11 @@ void read_config_file(KeyTable& keys, const std::filesystem::path& path);
 // The same from the file's text; the path is for messages.
 void read_toml(KeyTable& keys, const std::string& path, const std::string& text);
 void read_yaml(KeyTable& keys, const std::string& path, const std::string& text);
+
+// Returns "section" and "section.key" for all that a file sets. Throws UsageError as read_config_file() does for its syntax.
+std::set<std::string> read_config_names(const std::filesystem::path& path);
+std::set<std::string> read_toml_names(const std::string& path, const std::string& text);
+std::set<std::string> read_yaml_names(const std::string& path, const std::string& text);
 
 // Returns each "section.key" of a TOML file with its value as TOML, whichever recipe or version declared the key.
 std::map<std::string, std::string> read_toml_values(const std::filesystem::path& path);

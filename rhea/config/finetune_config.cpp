@@ -5,19 +5,10 @@
 
 #include <algorithm>
 #include <optional>
-#include "rhea/config/file_readers.h"
+#include "rhea/config/run_config.h"
 #include "rhea/core/files.h"
 
 namespace rhea {
-namespace {
-
-// Returns whether `folder` holds a full fine-tune with checkpoints that uses LoRA's default rate, as earlier releases did.
-bool resumes_at_lora_rate(const std::filesystem::path& folder) {
-  const auto saved = resumed_config(folder);
-  return saved && saved->adapter.kind == "none" && saved->optimizer.lr == FinetuneConfig().optimizer.lr;
-}
-
-}  // namespace
 
 void BaseModelConfig::declare(KeyTable& keys) {
   keys.section("model", "The model to start from");
@@ -35,7 +26,7 @@ void LoraConfig::declare(KeyTable& keys) {
   keys.section("adapter", "What is trained: a LoRA adapter, or all weights");
   keys.add("kind", &kind,
            "lora: a LoRA adapter on frozen weights, with little memory; dora: LoRA that also trains the norm of each weight "
-           "row; none: full fine-tuning, with eight times the memory and a lower default optimizer.lr (2e-5 in finetune)",
+           "row; none: full fine-tuning, with eight times the memory and a lower default optimizer.lr",
            one_of({"lora", "dora", "none"}));
   keys.add("rank", &rank, "LoRA rank (r); a larger rank learns more from large datasets, and costs memory", between(1, 4096));
   keys.add("alpha", &alpha, "LoRA alpha: the adapter's output is multiplied by alpha / rank", greater_than(0));
@@ -58,6 +49,7 @@ void ResultConfig::declare(KeyTable& keys) {
            "dtype of model/; auto: float32 after full fine-tuning, whose updates 16 bits would round away, and bfloat16 for a "
            "merged adapter",
            one_of({"auto", "float32", "bfloat16", "float16"}));
+  keys.set_affects(Affects::kResults);
 }
 
 FinetuneConfig::FinetuneConfig() {
@@ -68,7 +60,7 @@ FinetuneConfig::FinetuneConfig() {
   training.local_batch_size = 1;
   training.seq_len = 1024;
   training.mixed_precision_param = "auto";
-  optimizer.lr = 5e-4;
+  optimizer.lr = dependent_defaults.lora_lr;
   optimizer.beta2 = 0.999;
   optimizer.weight_decay = 0;
   lr_scheduler.warmup_steps = 5;
@@ -86,50 +78,36 @@ void FinetuneConfig::declare(KeyTable& keys) {
   declare_training(keys);
   eval.declare(keys);
   result.declare(keys);
+  keys.set_dependent_defaults(
+      {.resolve = [this](KeyTable& table) { resolve_defaults(*this, table, resumed_config(job.dump_folder)); },
+       .describe = [this](KeyTable& table) { describe_defaults(*this, table); }});
+}
+
+double FinetuneConfig::result_bytes(double parameters, double trained_parameters) const {
+  const bool is_full = adapter.kind == "none";
+  const double trained_bytes = sizeof(float) * trained_parameters;
+  double bytes = 0;
+  if (!is_full) {
+    bytes += 2 * trained_bytes;  // adapter/ and adapter.gguf
+  }
+  if (result_name() == "model") {
+    const bool is_fp32 = result.dtype == "float32" || (result.dtype == "auto" && is_full);
+    bytes += parameters * (is_fp32 ? 4 : 2);
+  }
+  if (eval.keep_best || eval.patience > 0) {
+    bytes += trained_bytes;
+  }
+  return bytes;
 }
 
 std::optional<FinetuneConfig> resumed_config(const std::filesystem::path& folder) {
   FinetuneConfig saved;
-  KeyTable keys;
-  saved.declare(keys);
-  keys.allow_other_sections();
   try {
-    read_config_file(keys, folder / "config.toml");
+    read_saved_config(saved, folder / "config.toml");
   } catch (const UsageError&) {
     return std::nullopt;  // no fine-tune is there
   }
   return names_in(folder / saved.checkpoint.folder).empty() ? std::nullopt : std::optional(saved);
-}
-
-void settle_learning_rate(KeyTable& keys) {
-  if (!keys.has_key("adapter.kind") || !keys.has_key("optimizer.lr") || !keys.has_key("job.dump_folder")) {
-    return;
-  }
-  const Key& key = keys.require_key("optimizer", "lr", "");
-  double& lr = *std::get<double*>(key.field);
-  const auto text = [&keys](const char* section, const char* name) {
-    return *std::get<std::string*>(keys.require_key(section, name, "").field);
-  };
-  const FinetuneRecipe* named = keys.has_key("job.recipe") ? find_finetune_recipe(text("job", "recipe")) : nullptr;
-  const FinetuneRecipe& recipe = named != nullptr ? *named : finetune_recipes().front();
-  const bool is_default = !key.is_given && lr == recipe.make_config()->optimizer.lr;
-  if (is_default && text("adapter", "kind") == "none" && !resumes_at_lora_rate(text("job", "dump_folder"))) {
-    lr = recipe.full_lr;
-  }
-}
-
-void settle_precision(KeyTable& keys) {
-  if (!keys.has_key("adapter.kind") || !keys.has_key("training.mixed_precision_param") || !keys.has_key("job.dump_folder")) {
-    return;
-  }
-  const Key& key = keys.require_key("training", "mixed_precision_param", "");
-  std::string& precision = *std::get<std::string*>(key.field);
-  if (key.is_given || precision != "auto") {
-    return;
-  }
-  if (const auto saved = resumed_config(*std::get<std::string*>(keys.require_key("job", "dump_folder", "").field))) {
-    precision = saved->training.mixed_precision_param;
-  }
 }
 
 bool configures_finetuning(const std::filesystem::path& config) {

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -45,28 +46,51 @@ struct UnshardedModels {
   bool generates = false;                  // with the trained model, in every step
 };
 
+// The defaults of a recipe that depend on its other settings. They are not keys.
+struct FinetuneDefaults {
+  double lora_lr = 5e-4;
+  double full_lr = 2e-5;    // LoRA's rate would ruin a full fine-tune
+  bool tunes_lora = false;  // a new LoRA run with AdamW takes the settings of docs/performance.md
+  // Reads the base model's hidden size, on which the tuned learning rate depends. Empty: the rate is not resolved yet.
+  std::function<std::int64_t()> hidden_size = {};
+};
+
 struct FinetuneConfig : TrainConfig {
   BaseModelConfig model;
   LoraConfig adapter;
   ResultConfig result;
   EvaluatorConfig eval;
   std::int64_t extra_weight_bytes = 0;  // not a key: of a second model, for the memory plan
+  FinetuneDefaults dependent_defaults;
 
   FinetuneConfig();  // with defaults for small sets of chats
   void declare(KeyTable& keys) override;
   std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<FinetuneConfig>(); }
   std::string model_name() const override { return model.path; }
   std::string result_name() const override { return adapter.kind == "none" || result.merged_model ? "model" : "adapter"; }
+  std::string base_model() const override { return model.path; }
+  double result_bytes(double parameters, double trained_parameters) const override;
   // The part of check() that differs between the recipes of finetune_recipes.h. Throws UsageError.
   virtual void check_recipe() const { refuse_pairs(dataset); }
   virtual UnshardedModels unsharded_models() const { return {}; }
+  // Returns the name of the recipe's teacher model, if it has one.
+  virtual std::string teacher() const { return {}; }
+  // Returns `eval` with the defaults that the recipe derives from its own keys.
+  virtual EvaluatorConfig resolved_eval() const { return eval; }
 };
 
-// Lowers the default of optimizer.lr for adapter.kind=none, where LoRA's rate would ruin the model. parse_config() calls it.
-void settle_learning_rate(KeyTable& keys);
+// Returns AdamW's learning rate for a LoRA adapter on a model of this hidden size.
+double lora_learning_rate(std::int64_t hidden_size);
 
-// Keeps the precision of a fine-tune that resumes, unless one is given: earlier releases defaulted to bfloat16. parse_config()
-// calls it.
+// Sets every default that depends on other settings, for the keys that were not given. A run that resumes keeps the values in
+// `saved`, so that new defaults never change it. parse_config() calls this function; calling it again is harmless.
+void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved);
+
+// Writes what resolve_defaults() gives in typical cases into the table, for the help.
+void describe_defaults(FinetuneConfig& config, KeyTable& keys);
+
+// Deprecated: both call KeyTable::resolve_defaults().
+void settle_learning_rate(KeyTable& keys);
 void settle_precision(KeyTable& keys);
 
 // Returns the config of the fine-tune in `folder`, if there is one with checkpoints to resume from.

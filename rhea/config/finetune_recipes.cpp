@@ -17,23 +17,31 @@ std::unique_ptr<FinetuneConfig> make_config() {
   return std::make_unique<Config>();
 }
 
-constexpr std::array kFinetuneRecipes = {
-    FinetuneRecipe{"finetune", "fine-tune a pretrained model (LoRA or full)", make_config<FinetuneConfig>, 2e-5},
-    FinetuneRecipe{"dpo", "train a model on preference pairs (DPO, IPO, SimPO or ORPO)", make_config<DpoConfig>, 2e-6},
-    FinetuneRecipe{"distill", "train a model to imitate a teacher model (knowledge distillation)", make_config<DistillConfig>,
-                   5e-5},
-    FinetuneRecipe{"grpo", "train a model on rewards for its own completions (GRPO)", make_config<GrpoConfig>, 1e-6},
-};
+std::unique_ptr<FinetuneConfig> make_tuned_config() {
+  auto config = make_config<FinetuneConfig>();
+  config->dependent_defaults.tunes_lora = true;
+  return config;
+}
+
+FinetuneRecipe recipe_row(std::string_view name, std::string_view summary, std::unique_ptr<FinetuneConfig> (*make)()) {
+  return {name, summary, make, make()->dependent_defaults.full_lr};
+}
 
 }  // namespace
 
 std::span<const FinetuneRecipe> finetune_recipes() {
-  return kFinetuneRecipes;
+  static const std::array recipes = {
+      recipe_row("finetune", "fine-tune a pretrained model (LoRA or full)", make_tuned_config),
+      recipe_row("dpo", "train a model on preference pairs (DPO, IPO, SimPO or ORPO)", make_config<DpoConfig>),
+      recipe_row("distill", "train a model to imitate a teacher model (knowledge distillation)", make_config<DistillConfig>),
+      recipe_row("grpo", "train a model on rewards for its own completions (GRPO)", make_config<GrpoConfig>),
+  };
+  return recipes;
 }
 
 const FinetuneRecipe* find_finetune_recipe(std::string_view name) {
-  const auto* found = std::ranges::find(kFinetuneRecipes, name, &FinetuneRecipe::name);
-  return found == kFinetuneRecipes.end() ? nullptr : found;
+  const auto found = std::ranges::find(finetune_recipes(), name, &FinetuneRecipe::name);
+  return found == finetune_recipes().end() ? nullptr : &*found;
 }
 
 const FinetuneRecipe* finetune_recipe_of(const std::filesystem::path& config) {
@@ -45,7 +53,7 @@ const FinetuneRecipe* finetune_recipe_of(const std::filesystem::path& config) {
       return &recipe;
     }
   }
-  return config_sets(config, "adapter") || config_sets(config, "model.path") ? &kFinetuneRecipes.front() : nullptr;
+  return config_sets(config, "adapter") || config_sets(config, "model.path") ? &finetune_recipes().front() : nullptr;
 }
 
 }  // namespace rhea

@@ -1,7 +1,7 @@
 // The recipes that train a pretrained model. Their table gives each its command, help, documentation and run folder format.
 //
-// A recipe's config extends FinetuneConfig. It sets job.recipe in its constructor, overrides with_defaults() and check_recipe(),
-// and declares its own keys last, in a section with the recipe's name.
+// A recipe's config extends FinetuneConfig. It sets job.recipe and its defaults in its constructor, overrides with_defaults()
+// and check_recipe(), and declares its own keys last, in a section with the recipe's name.
 #pragma once
 
 #include "rhea/config/finetune_config.h"

@@ -50,7 +50,8 @@ std::string help_text(const KeyTable& keys, const Program& program) {
     text += fmt::format("\n[{}] {}\n", section.name, section.help);
     for (const Key& key : keys.keys()) {
       if (key.section == section.name) {
-        const std::string help = fmt::format("{} ({}; default {})", key.help, expectation(key), key.default_value);
+        const std::string help =
+            fmt::format("{} ({}; default {}{})", key.help, expectation(key), key.default_value, key.default_note);
         text += fmt::format("  {:<{}}  {}\n", key.name, longest, wrapped(help, indentation));
       }
     }
@@ -65,7 +66,8 @@ std::string help_markdown(const KeyTable& keys, const Program& program) {
         fmt::format("\n### [{}]\n\n{}\n\n| key | default | accepts | meaning |\n|---|---|---|---|\n", section.name, section.help);
     for (const Key& key : keys.keys()) {
       if (key.section == section.name) {
-        text += fmt::format("| `{}` | `{}` | {} | {} |\n", key.name, key.default_value, expectation(key), key.help);
+        text += fmt::format("| `{}` | `{}`{} | {} | {} |\n", key.name, key.default_value, key.default_note, expectation(key),
+                            key.help);
       }
     }
   }

@@ -110,6 +110,26 @@ void KeyTable::add(std::string name, Field field, std::string help, Limits limit
   keys_.push_back(std::move(key));
 }
 
+void KeyTable::set_affects(Affects affects, std::initializer_list<std::string_view> names) {
+  const std::string& section = sections_.back().name;
+  for (Key& key : keys_) {
+    if (key.section == section && names.size() == 0) {
+      key.affects = affects;
+    }
+  }
+  for (const std::string_view name : names) {
+    require_key(section, name, "set_affects").affects = affects;
+  }
+}
+
+bool KeyTable::is_given(std::string_view full_name) const {
+  return std::ranges::any_of(keys_, [&](const Key& key) { return key.is_given && key.full_name() == full_name; });
+}
+
+bool KeyTable::ignores(std::string_view section, std::string_view name) const {
+  return allows_other_keys_ && !has_key(fmt::format("{}.{}", section, name));
+}
+
 bool KeyTable::has_section(std::string_view name) const {
   return std::any_of(sections_.begin(), sections_.end(), [&](const SectionHelp& section) { return section.name == name; });
 }

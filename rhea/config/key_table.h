@@ -14,6 +14,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <initializer_list>
 #include <limits>
 #include <string>
 #include <string_view>
@@ -52,6 +54,14 @@ enum class Saved {
   kNever,         // applies to a single start of the run
 };
 
+// What a new value of a key means for a run that resumes.
+enum class Affects {
+  kTraining,  // the model learns something else
+  kLength,    // the same run, longer or shorter
+  kResults,   // the same checkpoints, but other scores or output files
+  kNothing,   // speed, memory or logging
+};
+
 using Field = std::variant<bool*, std::int64_t*, double*, std::string*, std::vector<std::string>*, std::vector<double>*>;
 using Value = std::variant<bool, std::int64_t, double, std::string, std::vector<std::string>, std::vector<double>>;
 
@@ -65,6 +75,8 @@ struct Key {
   Saved saved = Saved::kAsIs;
   bool is_given = false;           // set by a file or on the command line
   std::string origin = "default";  // or "run.toml:12", or "command line"
+  Affects affects = Affects::kTraining;
+  std::string default_note = {};  // follows the default in the help, if that depends on other settings
 
   std::string full_name() const { return section + "." + name; }
   // Throws UsageError "<origin>: section.key: expected ..., got ..." for a wrong type or a value outside the limits. The origin
@@ -79,10 +91,20 @@ struct SectionHelp {
   std::string help;
 };
 
+// A key and its value, as a run saves it.
+struct Setting {
+  std::string name;           // section.key
+  std::string value;          // as TOML
+  std::string default_value;  // as TOML
+  Affects affects = Affects::kTraining;
+};
+
 // How a program was started, so that a run can say how to start it again.
 struct Invocation {
   std::string command;                                        // "rhea run pretrain"
   std::vector<std::pair<std::string, std::string>> sections;  // name and text of each, as TOML
+  std::vector<Setting> settings = {};                         // of all keys, also of those that a recipe adds
+  std::string source = {};                                    // the text of a recipe that `rhea run` compiled
 };
 
 class KeyTable {
@@ -91,6 +113,19 @@ class KeyTable {
   void section(std::string name, std::string help);
   // The field holds its default now, and must live as long as the table.
   void add(std::string name, Field field, std::string help, Limits limits = {}, Saved saved = Saved::kAsIs);
+  // Declares what these keys of the current section affect; without names, all that it has so far.
+  void set_affects(Affects affects, std::initializer_list<std::string_view> names = {});
+
+  // Defaults that depend on other settings. parse_config() calls `resolve` after reading everything, and `describe` before it
+  // prints the help.
+  struct DependentDefaults {
+    std::function<void(KeyTable&)> resolve = [](KeyTable&) {};
+    std::function<void(KeyTable&)> describe = [](KeyTable&) {};
+  };
+  void set_dependent_defaults(DependentDefaults defaults) { dependent_defaults_ = std::move(defaults); }
+  void resolve_defaults() { dependent_defaults_.resolve(*this); }
+  void describe_defaults() { dependent_defaults_.describe(*this); }
+
   // parse_config() fills it in after reading everything. It must live as long as the table.
   void record_invocation(Invocation* invocation) { invocation_ = invocation; }
   Invocation* invocation() const { return invocation_; }
@@ -99,6 +134,7 @@ class KeyTable {
   const std::vector<Key>& keys() const { return keys_; }
   bool has_section(std::string_view name) const;
   bool has_key(std::string_view full_name) const;
+  bool is_given(std::string_view full_name) const;  // by a file or on the command line
   // The full names of the keys with this name in any section: what "steps" may mean. If there are none, the key that has this
   // name in other trainers (other_trainers.h).
   std::vector<std::string> keys_named(std::string_view name) const;
@@ -110,6 +146,9 @@ class KeyTable {
   // From now on files may have sections that this table does not know, such as those of another recipe. They are ignored.
   void allow_other_sections() { allows_other_sections_ = true; }
   bool ignores(std::string_view section) const { return allows_other_sections_ && !has_section(section); }
+  // Also allows unknown keys in known sections, which a recipe may have added.
+  void allow_other_keys() { allows_other_sections_ = allows_other_keys_ = true; }
+  bool ignores(std::string_view section, std::string_view name) const;
 
   [[deprecated("use require_key(section, name, origin).set(value, origin)")]]
   void set(std::string_view section, std::string_view name, const Value& value, const std::string& origin);
@@ -125,6 +164,8 @@ class KeyTable {
   std::vector<Key> keys_;
   Invocation* invocation_ = nullptr;
   bool allows_other_sections_ = false;
+  bool allows_other_keys_ = false;
+  DependentDefaults dependent_defaults_;
 };
 
 // What a key accepts, for messages and help: "an integer of at least 1", "one of cpu, cuda".

@@ -15,7 +15,6 @@
 #include <filesystem>
 #include <optional>
 #include <variant>
-#include "rhea/config/finetune_config.h"
 #include "rhea/config/recipe_name.h"
 
 namespace rhea {
@@ -23,12 +22,12 @@ namespace {
 
 constexpr const char* kOrigin = "command line";
 
-struct Setting {
+struct Override {
   std::string_view name;  // section.key
   std::optional<std::string_view> value;
 };
 
-Setting split(std::string_view argument) {
+Override split(std::string_view argument) {
   if (argument.starts_with("--")) {
     argument.remove_prefix(2);
   }
@@ -74,7 +73,7 @@ bool is_file_name(std::string_view name) {
 }
 
 // What to type instead of a key without its section, or of another trainer's name for it.
-std::vector<std::string> settings_meant(const KeyTable& keys, const Setting& given) {
+std::vector<std::string> settings_meant(const KeyTable& keys, const Override& given) {
   const std::string value =
       given.value && given.value->find(' ') == std::string_view::npos ? fmt::format("={}", *given.value) : "";
   std::vector<std::string> settings = keys.keys_named(given.name);
@@ -89,7 +88,7 @@ std::vector<std::string> settings_meant(const KeyTable& keys, const Setting& giv
   return settings;
 }
 
-std::string advice(const KeyTable& keys, const Setting& given) {
+std::string advice(const KeyTable& keys, const Override& given) {
   if (is_file_name(given.name)) {
     return suggestion(std::vector{fmt::format("--config {}", given.name)});
   }
@@ -112,7 +111,7 @@ bool has_section(std::string_view name) {
 }
 
 // `next` is the argument after it, if that may be its value.
-Key& key_of(KeyTable& keys, Setting given, std::string_view argument, std::optional<std::string_view> next) {
+Key& key_of(KeyTable& keys, Override given, std::string_view argument, std::optional<std::string_view> next) {
   if (!has_section(given.name)) {
     given.value = given.value ? given.value : next;
     fail_usage("{}: {} is not a setting{}", kOrigin, quote_toml(argument.substr(0, 80)), advice(keys, given));
@@ -154,7 +153,7 @@ void apply_overrides(KeyTable& keys, std::span<const std::string> given) {
   const std::vector<std::string> arguments = join_at_equals(given);
   for (std::size_t i = 0; i < arguments.size(); ++i) {
     const std::string& argument = arguments[i];
-    const Setting change = split(argument);
+    const Override change = split(argument);
     const bool next_is_word = i + 1 < arguments.size() && is_plain_word(arguments[i + 1]);
     const auto next = next_is_word ? std::optional<std::string_view>(arguments[i + 1]) : std::nullopt;
     Key& key = key_of(keys, change, argument, next);
@@ -177,6 +176,7 @@ void apply_overrides(KeyTable& keys, std::span<const std::string> given) {
 bool parse_arguments(KeyTable& keys, const Program& program, std::span<const std::string> arguments) {
   std::vector<std::string> rest(arguments.begin(), arguments.end());
   if (asks_for_help(arguments)) {
+    keys.describe_defaults();
     const std::string help = help_text(keys, program);
     std::fwrite(help.data(), 1, help.size(), stdout);
     return false;
@@ -188,8 +188,7 @@ bool parse_arguments(KeyTable& keys, const Program& program, std::span<const std
   }
   apply_overrides(keys, rest);
   settle_recipe(keys, program.name);
-  settle_learning_rate(keys);
-  settle_precision(keys);
+  keys.resolve_defaults();
   return true;
 }
 

@@ -12,6 +12,7 @@ class KeyTable;
 std::string declared_recipe(const std::filesystem::path& config);
 
 // Returns whether the file has this "section" or "section.key". The recipe of a file without job.recipe is inferred from these.
+// Throws UsageError for a syntax error.
 bool config_sets(const std::filesystem::path& config, const std::string& name);
 
 // Sets job.recipe to `program` if that is a training recipe. Throws UsageError if the key names an unknown or unrelated one; the

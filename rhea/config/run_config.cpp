@@ -1,8 +1,9 @@
 #include "rhea/config/run_config.h"
 
-#include "rhea/config/finetune_recipes.h"
+#include "rhea/config/file_readers.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/train_config.h"
+#include "rhea/core/files.h"
 
 #include <fmt/format.h>
 
@@ -39,20 +40,28 @@ std::string saved_value(const Key& key) {
   return to_toml(key.field);
 }
 
-std::string section_text(const KeyTable& keys, const std::string& section, bool as_saved) {
-  std::string text = fmt::format("[{}]\n", section);
-  for (const Key& key : keys.keys()) {
-    if (key.section == section && !(as_saved && key.saved == Saved::kNever)) {
-      text += fmt::format("{} = {}\n", key.name, as_saved ? saved_value(key) : to_toml(key.field));
-    }
-  }
-  return text;
+std::string_view section_of(std::string_view name) {
+  return name.substr(0, name.find('.'));
 }
 
-std::string text_of(const KeyTable& keys, bool as_saved) {
+// Returns the name and TOML text of each section, in order of first appearance.
+std::vector<std::pair<std::string, std::string>> section_texts(const std::vector<Setting>& settings) {
+  std::vector<std::pair<std::string, std::string>> sections;
+  for (const Setting& setting : settings) {
+    const std::string_view name = section_of(setting.name);
+    auto section = std::ranges::find_if(sections, [name](const auto& entry) { return entry.first == name; });
+    if (section == sections.end()) {
+      section = sections.emplace(section, name, fmt::format("[{}]\n", name));
+    }
+    section->second += fmt::format("{} = {}\n", setting.name.substr(name.size() + 1), setting.value);
+  }
+  return sections;
+}
+
+std::string text_of(const std::vector<Setting>& settings) {
   std::string text;
-  for (const SectionHelp& section : keys.sections()) {
-    text += (text.empty() ? "" : "\n") + section_text(keys, section.name, as_saved);
+  for (const auto& [name, section] : section_texts(settings)) {
+    text += (text.empty() ? "" : "\n") + section;
   }
   return text;
 }
@@ -60,7 +69,55 @@ std::string text_of(const KeyTable& keys, bool as_saved) {
 }  // namespace
 
 std::string to_toml(const KeyTable& keys) {
-  return text_of(keys, /*as_saved=*/false);
+  std::vector<Setting> settings;
+  for (const Key& key : keys.keys()) {
+    settings.push_back({.name = key.full_name(), .value = to_toml(key.field), .default_value = key.default_value});
+  }
+  return text_of(settings);
+}
+
+void read_saved_keys(KeyTable& keys, const fs::path& path) {
+  keys.allow_other_keys();
+  read_config_file(keys, path);
+  for (const std::string& name : read_config_names(path)) {
+    const std::string_view section = section_of(name);
+    const auto was_read = [section](const Key& key) { return key.section == section && key.is_given; };
+    if (name != section && keys.has_section(section) && std::ranges::none_of(keys.keys(), was_read)) {
+      keys.require_key(section, name.substr(section.size() + 1), path.string());  // throws
+    }
+  }
+}
+
+std::vector<Setting> settings_of(const KeyTable& keys) {
+  std::vector<Setting> settings;
+  for (const Key& key : keys.keys()) {
+    if (key.saved != Saved::kNever) {
+      settings.push_back({key.full_name(), saved_value(key), key.default_value, key.affects});
+    }
+  }
+  return settings;
+}
+
+std::vector<Setting> settings_of(const TrainConfig& config) {
+  std::vector<Setting> settings = settings_of(keys_of(config));
+  for (const Setting& parsed : config.job.invocation.settings) {
+    const auto known = std::ranges::find(settings, parsed.name, &Setting::name);
+    if (known == settings.end()) {
+      settings.push_back(parsed);
+    } else {
+      known->default_value = parsed.default_value;  // keys_of() takes the present value for the default
+    }
+  }
+  return settings;
+}
+
+std::string saved_command(const fs::path& config) {
+  constexpr std::string_view kComment = "# ";
+  const std::string text = read_file(config);
+  if (!text.starts_with(kComment)) {
+    return {};
+  }
+  return text.substr(kComment.size(), text.find_first_of("\r\n") - kComment.size());
 }
 
 KeyTable keys_of(const TrainConfig& config) {
@@ -70,14 +127,9 @@ KeyTable keys_of(const TrainConfig& config) {
 }
 
 std::string run_config_text(const TrainConfig& config) {
-  const Invocation& invocation = config.job.invocation;
-  const KeyTable keys = keys_of(config);
-  std::string text = invocation.command.empty() ? "" : fmt::format("# {}\n\n", invocation.command);
-  text += text_of(keys, /*as_saved=*/true);
-  for (const auto& [name, section] : invocation.sections) {  // those that the user's own recipe adds
-    text += keys.has_section(name) ? "" : "\n" + section;
-  }
-  return text;
+  const std::string& command = config.job.invocation.command;
+  const std::string comment = command.empty() ? "" : fmt::format("# {}\n\n", command);
+  return comment + text_of(settings_of(config));
 }
 
 void note_invocation(const KeyTable& keys, const std::string& program) {
@@ -87,31 +139,19 @@ void note_invocation(const KeyTable& keys, const std::string& program) {
   }
   const char* command = std::getenv("RHEA_COMMAND");
   invocation->command = command != nullptr ? command : program;
-  for (const SectionHelp& section : keys.sections()) {
-    invocation->sections.emplace_back(section.name, section_text(keys, section.name, /*as_saved=*/true));
+  invocation->settings = settings_of(keys);
+  invocation->sections = section_texts(invocation->settings);
+  if (const char* source = std::getenv("RHEA_RECIPE_SOURCE"); source != nullptr && fs::exists(source)) {
+    invocation->source = read_file(source);
   }
+}
+
+bool holds_out_examples(const ValidationConfig& validation) {
+  return validation.enable && validation.path.empty() && validation.split.empty();
 }
 
 bool changes_learning(const Key& key) {
-  constexpr std::string_view kLearning[] = {"model",    "adapter",   "tokenizer",    "dataset",
-                                            "training", "optimizer", "lr_scheduler", "debug"};
-  constexpr std::string_view kHarmless[] = {"dataset.cache_folder", "dataset.prefetch"};
-  const auto is_in = [](const auto& names, std::string_view name) {
-    return std::find(std::begin(names), std::end(names), name) != std::end(names);
-  };
-  return (is_in(kLearning, key.section) || find_finetune_recipe(key.section) != nullptr) && !is_in(kHarmless, key.full_name());
-}
-
-std::vector<std::string> changed_settings(const KeyTable& before, const KeyTable& now) {
-  std::vector<std::string> changed;
-  for (std::size_t i = 0; i < now.keys().size(); ++i) {
-    const Key& key = now.keys()[i];
-    const std::string value = saved_value(key), old_value = saved_value(before.keys()[i]);
-    if (value != old_value && changes_learning(key)) {
-      changed.push_back(fmt::format("{} = {} (was {})", key.full_name(), value, old_value));
-    }
-  }
-  return changed;
+  return key.affects == Affects::kTraining || key.affects == Affects::kLength;
 }
 
 std::optional<fs::path> run_folder_of(const fs::path& config) {

@@ -12,9 +12,32 @@
 namespace rhea {
 
 struct TrainConfig;
+struct ValidationConfig;
+
+// The copy of a recipe that `rhea run` compiled, in the run folder and in each checkpoint.
+inline constexpr const char* kRecipeSourceName = "recipe.cpp";
 
 // The text of the file: how the run was started, as a comment, then all sections, including those that a recipe adds.
 std::string run_config_text(const TrainConfig& config);
+
+// Reads the keys that the table has from a saved config, whichever recipe or release wrote it. Throws UsageError for a bad value,
+// and for a section that shares only its name with the table's, as the [model] sections of pretrain and finetune do.
+void read_saved_keys(KeyTable& keys, const std::filesystem::path& path);
+
+template <class Config>
+void read_saved_config(Config& config, const std::filesystem::path& path) {
+  KeyTable keys;
+  config.declare(keys);
+  read_saved_keys(keys, path);
+}
+
+// Returns the settings that a run saves.
+std::vector<Setting> settings_of(const KeyTable& keys);
+// Also returns those that the recipe has declared beside the config's.
+std::vector<Setting> settings_of(const TrainConfig& config);
+
+// Returns the command that started the run of this config.toml, such as "rhea run pretrain"; empty if it does not say.
+std::string saved_command(const std::filesystem::path& config);
 
 // All keys of the configuration, for reading only.
 KeyTable keys_of(const TrainConfig& config);
@@ -26,11 +49,10 @@ std::optional<std::filesystem::path> run_folder_of(const std::filesystem::path& 
 // keys that apply to a single start, which earlier versions saved, get their defaults.
 void adopt_run_folder(KeyTable& keys, const std::filesystem::path& config);
 
+// Tells whether validation takes a share of the training data.
+bool holds_out_examples(const ValidationConfig& validation);
+
 // Whether a run with another value of this key learns something else.
 bool changes_learning(const Key& key);
-
-// The keys that differ between two tables of the same configuration and change what the model learns: "optimizer.lr = 0.0003 (was
-// 0.0008)".
-std::vector<std::string> changed_settings(const KeyTable& before, const KeyTable& now);
 
 }  // namespace rhea

@@ -145,6 +145,21 @@ std::map<std::string, std::string> read_toml_values(const std::string& path, con
   return values;
 }
 
+std::set<std::string> read_toml_names(const std::string& path, const std::string& text) {
+  const toml::table document = parse_toml(path, text);
+  std::set<std::string> names;
+  for (const auto& [section, content] : document) {
+    names.emplace(section.str());
+    if (!content.is_table()) {
+      continue;
+    }
+    for (const auto& [name, node] : *content.as_table()) {
+      names.insert(fmt::format("{}.{}", section.str(), name.str()));
+    }
+  }
+  return names;
+}
+
 void read_toml(KeyTable& keys, const std::string& path, const std::string& text) {
   const toml::table document = parse_toml(path, text);
   const auto origin_of = [&](const toml::key& key) { return fmt::format("{}:{}", path, key.source().begin.line); };
@@ -158,6 +173,9 @@ void read_toml(KeyTable& keys, const std::string& path, const std::string& text)
       fail_usage("{}: \"{}\" is a section: write [{}] and its keys below", origin_of(section), section.str(), section.str());
     }
     for (const auto& [name, node] : *table) {
+      if (keys.ignores(section.str(), name.str())) {
+        continue;
+      }
       const std::string origin = origin_of(name);
       Key& key = keys.require_key(section.str(), name.str(), origin);
       const auto value = value_of(node);

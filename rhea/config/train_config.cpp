@@ -17,6 +17,7 @@ void JobConfig::declare(KeyTable& keys) {
   keys.add("print_config", &print_config, "print the resolved configuration at the start");
   keys.add("recipe", &recipe, "the recipe that this config is for; empty: inferred from its keys");
   keys.record_invocation(&invocation);
+  keys.set_affects(Affects::kNothing);
 }
 
 void TokenizerConfig::declare(KeyTable& keys) {
@@ -87,12 +88,14 @@ void DatasetConfig::declare(KeyTable& keys) {
            at_least(-1));
   keys.add("small_dataset_epochs", &small_dataset_epochs,
            "with epochs=-1: the passes over a dataset of at most 200 steps, or as many as make 30 steps; 0, which a "
-           "new LoRA run takes: 2, or 6 if the examples average at most 12 target tokens",
+           "new LoRA run of finetune takes: 2, or 6 if the examples average at most 12 target tokens",
            between(0, 30));
   keys.add("prefetch", &prefetch, "steps of data to prepare in advance; a larger number hides a slow disk but takes memory",
            between(1, 1024));
   keys.add("cache_folder", &cache_folder, "folder for trained tokenizers and tokenized data, shared by all runs", {},
            Saved::kAbsolutePath);
+  keys.set_affects(Affects::kLength, {"epochs"});
+  keys.set_affects(Affects::kNothing, {"cache_folder", "prefetch"});
 }
 
 void TrainingConfig::declare(KeyTable& keys) {
@@ -124,7 +127,9 @@ void TrainingConfig::declare(KeyTable& keys) {
   keys.add(
       "share_prefixes", &share_prefixes,
       "compute common prefixes of a microbatch's examples, such as a system prompt, only once, and skip padding; the loss and "
-      "gradients stay the same. Not applied with adapter.dropout, in float16 or on a GPU");
+      "gradients stay the same. docs/packing.md lists where it is not applied");
+  keys.set_affects(Affects::kLength, {"steps", "max_tokens", "max_seconds", "max_flops", "target_loss"});
+  keys.set_affects(Affects::kNothing, {"check_memory"});
 }
 
 void OptimizerConfig::declare(KeyTable& keys) {
@@ -132,9 +137,7 @@ void OptimizerConfig::declare(KeyTable& keys) {
   keys.add("name", &name,
            "the optimizer; Muon updates the matrices of the layers and leaves embeddings, head and vectors to AdamW",
            one_of({"AdamW", "SGD", "Muon"}));
-  keys.add("lr", &lr,
-           "peak learning rate; if it is too high the loss diverges, if it is too low the loss falls slowly; finetune chooses it "
-           "by the model's size",
+  keys.add("lr", &lr, "peak learning rate; if it is too high the loss diverges, if it is too low the loss falls slowly",
            at_least(0));
   keys.add("beta1", &beta1, "AdamW: decay of the average gradient; closer to 1 is smoother but reacts later", below_one());
   keys.add("beta2", &beta2, "AdamW: decay of the average squared gradient; closer to 1 is steadier but adapts more slowly",
@@ -178,6 +181,7 @@ void LrSchedulerConfig::declare(KeyTable& keys) {
            "fraction of the steps in which the learning rate decays; negative: all steps after the warmup", {.most = 1});
   keys.add("decay_type", &decay_type, "shape of the decay", one_of({"linear", "sqrt", "cosine"}));
   keys.add("min_lr_factor", &min_lr_factor, "learning rate at the end, as a fraction of lr", between(0, 1));
+  keys.set_affects(Affects::kLength, {"total_steps"});
 }
 
 void ParallelismConfig::declare(KeyTable& keys) {
@@ -218,6 +222,7 @@ void ParallelismConfig::declare(KeyTable& keys) {
            "the base model under an adapter: shard it like trained weights, or replicate it on every rank; auto: shard on GPUs "
            "and with expert parallelism; CPU ranks share one memory-mapped file",
            one_of({"auto", "shard", "replicate"}));
+  keys.set_affects(Affects::kNothing);
 }
 
 void CommConfig::declare(KeyTable& keys) {
@@ -229,6 +234,7 @@ void CommConfig::declare(KeyTable& keys) {
            "native: NCCL's on GPUs, Gloo's on CPUs; ordered: Gloo messages summed in a fixed order, bitwise identical across "
            "layouts but slow on GPUs; auto: native on GPUs with NCCL, else ordered",
            one_of({"auto", "native", "ordered"}));
+  keys.set_affects(Affects::kNothing);
 }
 
 void CheckpointConfig::declare(KeyTable& keys) {
@@ -249,6 +255,8 @@ void CheckpointConfig::declare(KeyTable& keys) {
            "earlier one");
   keys.add("exclude_from_loading", &exclude_from_loading, "what to start afresh instead of loading from the checkpoint",
            one_of({"optimizer", "lr_scheduler", "data", "tokenizer"}), Saved::kNever);
+  keys.set_affects(Affects::kNothing);
+  keys.set_affects(Affects::kTraining, {"initial_load_path", "initial_load_model_only"});
 }
 
 void ActivationCheckpointConfig::declare(KeyTable& keys) {
@@ -258,6 +266,7 @@ void ActivationCheckpointConfig::declare(KeyTable& keys) {
   keys.add("selective_ac_option", &selective_ac_option,
            "with mode=selective, recompute one layer out of this many; 1 saves the most memory, larger values recompute less",
            at_least(1));
+  keys.set_affects(Affects::kNothing);
 }
 
 void ValidationConfig::declare(KeyTable& keys) {
@@ -272,6 +281,9 @@ void ValidationConfig::declare(KeyTable& keys) {
   keys.add("freq", &freq, "steps between validations", at_least(1));
   keys.add("steps", &steps, "batches per rank; -1: the whole set", at_least(-1));
   keys.add("local_batch_size", &local_batch_size, "sequences per batch", between(1, 1 << 20));
+  keys.set_affects(Affects::kNothing);
+  keys.set_affects(Affects::kResults, {"enable", "path", "split"});
+  keys.set_affects(Affects::kTraining, {"share"});
 }
 
 void MetricsConfig::declare(KeyTable& keys) {
@@ -284,6 +296,7 @@ void MetricsConfig::declare(KeyTable& keys) {
   keys.add("final_plot", &final_plot, "draw the loss in the terminal at the end");
   keys.add("final_sample_tokens", &final_sample_tokens, "write a sample of this many tokens at the end; 0: no sample",
            at_least(0));
+  keys.set_affects(Affects::kNothing);
 }
 
 void ProfilingConfig::declare(KeyTable& keys) {
@@ -294,6 +307,7 @@ void ProfilingConfig::declare(KeyTable& keys) {
   keys.add("profile_freq", &profile_freq, "steps between traces", at_least(1));
   keys.add("profiler_warmup", &profiler_warmup, "steps to record and discard before each trace", between(0, 1 << 20));
   keys.add("profiler_active", &profiler_active, "steps in each trace", between(1, 1 << 20));
+  keys.set_affects(Affects::kNothing);
 }
 
 void DebugConfig::declare(KeyTable& keys) {

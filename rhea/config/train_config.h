@@ -208,6 +208,10 @@ struct TrainConfig {
   virtual std::string result_name() const { return {}; }
   virtual int copies_of_weights() const { return 0; }  // that the recipe keeps beside the model's and the optimizer's
   virtual std::string model_name() const = 0;          // for people: "llama3 8B"
+  // Returns the pretrained model that training starts from, if any.
+  virtual std::string base_model() const { return {}; }
+  // Returns the bytes of weights that the run writes beside its checkpoints.
+  virtual double result_bytes(double /*parameters*/, double /*trained_parameters*/) const { return 0; }
 
  protected:
   void declare_training(KeyTable& keys);  // all of these sections but job

@@ -43,6 +43,9 @@ void read_section(KeyTable& keys, const std::string& path, const std::string& se
     const YAML::Node& value = entry.second;
     const std::string origin = place(path, entry.first);
     const std::string name = name_of(entry.first, origin, "a key");
+    if (keys.ignores(section, name)) {
+      continue;
+    }
     Key& key = keys.require_key(section, name, origin);
     if (!seen.insert(name).second) {
       fail_usage("{}: {} is set twice", origin, key.full_name());
@@ -83,6 +86,9 @@ void read_document(KeyTable& keys, const std::string& path, const YAML::Node& do
     const YAML::Node& content = entry.second;
     const std::string origin = place(path, entry.first);
     const std::string section = name_of(entry.first, origin, "a section");
+    if (keys.ignores(section)) {
+      continue;
+    }
     if (const auto meant = keys.keys_named(section); !meant.empty() && !content.IsMap() && !keys.has_section(section)) {
       const std::string& key = meant.front();
       fail_usage("{}: \"{}\" is outside any section: write {} indented below {}:", origin, section, key.substr(key.find('.') + 1),
@@ -99,9 +105,8 @@ void read_document(KeyTable& keys, const std::string& path, const YAML::Node& do
   }
 }
 
-}  // namespace
-
-void read_yaml(KeyTable& keys, const std::string& path, const std::string& text) {
+// Calls use(document) unless the text is empty.
+void with_document(const std::string& path, const std::string& text, const std::function<void(const YAML::Node&)>& use) {
   if (!has_content(path, text)) {
     return;
   }
@@ -113,12 +118,34 @@ void read_yaml(KeyTable& keys, const std::string& path, const std::string& text)
                  : document.IsScalar() ? "a single value"
                                        : "nothing");
     }
-    read_document(keys, path, document);
+    use(document);
   } catch (const YAML::DeepRecursion& error) {
     fail_usage("{}:{}: nested too deeply", path, error.mark.line + 1);
   } catch (const YAML::Exception& error) {
     fail_usage("{}:{}:{}: {}", path, error.mark.line + 1, error.mark.column + 1, error.msg);
   }
+}
+
+}  // namespace
+
+void read_yaml(KeyTable& keys, const std::string& path, const std::string& text) {
+  with_document(path, text, [&](const YAML::Node& document) { read_document(keys, path, document); });
+}
+
+std::set<std::string> read_yaml_names(const std::string& path, const std::string& text) {
+  std::set<std::string> names;
+  with_document(path, text, [&](const YAML::Node& document) {
+    for (const auto& section : document) {
+      names.insert(section.first.Scalar());
+      if (!section.second.IsMap()) {
+        continue;
+      }
+      for (const auto& key : section.second) {
+        names.insert(section.first.Scalar() + "." + key.first.Scalar());
+      }
+    }
+  });
+  return names;
 }
 
 }  // namespace rhea

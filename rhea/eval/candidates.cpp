@@ -3,7 +3,8 @@
 #include "rhea/chat/answer_end.h"
 #include "rhea/chat/find_template.h"
 #include "rhea/checkpoint/index.h"
-#include "rhea/config/finetune_config.h"
+#include "rhea/config/finetune_recipes.h"
+#include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
@@ -114,6 +115,30 @@ bool is_finetune_run(const fs::path& folder) {
   return fs::exists(folder / kConfigName) && configures_finetuning(folder / kConfigName);
 }
 
+bool holds_plain_text(const DatasetConfig& dataset) {
+  try {
+    return resolve_format(dataset).format == "text";
+  } catch (const Error&) {
+    return false;  // prompts have layouts that only their own format knows
+  }
+}
+
+// A run on prompts takes its references from other columns than chats do, and its responses may be much longer than those.
+void adopt_prompt_format(const fs::path& run, DatasetConfig adopted, EvalConfig& config) {
+  if (holds_plain_text(config.dataset) || has_preference_pairs(config.dataset)) {
+    return;
+  }
+  adopted.format = "prompt";
+  common_system_prompt(adopted);  // throws for other columns
+  config.dataset = std::move(adopted);
+  const auto trained = finetune_recipe_of(run / kConfigName)->make_config();
+  read_saved_config(*trained, run / kConfigName);
+  if (config.eval.max_new_tokens == 0) {
+    config.eval.max_new_tokens = trained->resolved_eval().max_new_tokens;
+  }
+  log_info("reading the data as prompts with reference answers, as {} did", run.string());
+}
+
 // Reads the data as a fine-tuning run did, unless the user says how or the columns differ.
 void adopt_run_settings(const fs::path& run, EvalConfig& config) {
   const DatasetConfig trained = read_finetune_config(run).dataset, defaults = EvalConfig().dataset;
@@ -132,6 +157,10 @@ void adopt_run_settings(const fs::path& run, EvalConfig& config) {
     if (trained.format.starts_with("preference")) {
       adopted.format = trained.format;
       config.dataset = has_preference_pairs(adopted) ? adopted : config.dataset;
+      return;
+    }
+    if (trained.format == "prompt") {
+      adopt_prompt_format(run, adopted, config);
       return;
     }
     if (adopted.column_map.empty() && trained.format != "instruct" && trained.prompt_template == defaults.prompt_template) {

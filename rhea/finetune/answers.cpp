@@ -1,25 +1,17 @@
 #include "rhea/finetune/answers.h"
 
-#include "rhea/chat/answer_end.h"
-#include "rhea/chat/find_template.h"
+#include "rhea/chat/terminal_text.h"
 #include "rhea/config/finetune_config.h"
-#include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
-#include "rhea/data/token_files/token_corpus.h"
+#include "rhea/distributed/process_group.h"
 #include "rhea/eval/tasks/answers.h"
-#include "rhea/inference/generate.h"
+#include "rhea/finetune/frozen_model.h"
 #include "rhea/models/model.h"
-#include "rhea/pretrained/adapter.h"
-#include "rhea/pretrained/shared_weights.h"
+#include "rhea/pretrained/pretrained.h"
 #include "rhea/tokenizers/text_stream.h"
-#include "rhea/tokenizers/tokenizer.h"
-#include "rhea/train/build.h"
 
 #include <algorithm>
 #include <cstdio>
-#include <optional>
-#include "rhea/chat/terminal_text.h"
-#include "rhea/train/mixed_precision.h"
 
 namespace rhea {
 namespace {
@@ -43,33 +35,40 @@ void add_prompts(const Batch& batch, std::int64_t row, std::vector<Tokens>& prom
   }
 }
 
-std::string answer(Model& model, const Tokenizer& tokenizer, const Tokens& prompt, const GenerateOptions& options) {
-  std::string text = to_valid_text(tokenizer.decode(generate(model, prompt, options), /*skip_special_tokens=*/true));
-  std::replace(text.begin(), text.end(), '\n', ' ');
+Task prompts_task(std::vector<Tokens> prompts, const Tokens& end_tokens, std::int64_t max_new_tokens) {
+  Task task{.kind = TaskKind::kGeneration, .size = std::ssize(prompts), .end_tokens = end_tokens, .keeps_prompts = true};
+  task.example = [prompts = std::move(prompts), max_new_tokens](std::int64_t i, std::int64_t /*context*/) {
+    return Example{.index = i, .prompt = prompts[i], .max_new_tokens = max_new_tokens};
+  };
+  return task;
+}
+
+// Returns the responses to the task's first prompts; fewer if a signal comes.
+std::vector<Tokens> responses_of(EvaluatedModel evaluated, const Task& task, const std::vector<Tokens>& prompts,
+                                 const Tokenizer& tokenizer, std::int64_t length) {
+  const auto is_long_enough = [length](const Outcome& outcome) {
+    return !outcome.is_cut_off || std::ssize(outcome.generated) >= length;
+  };
+  const auto evaluated_first = evaluated.outcomes.first(std::min(prompts.size(), evaluated.outcomes.size()));
+  std::vector<Outcome> outcomes(evaluated_first.begin(), evaluated_first.end());
+  if (outcomes.size() < prompts.size() || task.constrain || !std::ranges::all_of(outcomes, is_long_enough)) {
+    const RunTaskOptions options{.cache_tokens = std::ssize(prompts) * evaluated.model.shape().max_seq_len, .title = "answering"};
+    outcomes = run_task(evaluated.model, tokenizer, prompts_task(prompts, task.end_tokens, length), *single_rank_group(), options)
+                   .value_or(std::vector<Outcome>());
+  }
+  std::vector<Tokens> responses;
+  for (Outcome& outcome : outcomes) {
+    Tokens& response = responses.emplace_back(std::move(outcome.generated));
+    response.erase(std::ranges::find_first_of(response, task.end_tokens), response.end());
+    response.resize(std::min(std::ssize(response), length));
+  }
+  return responses;
+}
+
+std::string one_line(const Tokenizer& tokenizer, const Tokens& response) {
+  std::string text = to_valid_text(tokenizer.decode(response, /*skip_special_tokens=*/true));
+  std::ranges::replace(text, '\n', ' ');
   return terminal_text(text);
-}
-
-bool ends_in(const TokenCorpus& corpus, std::int64_t document, const Tokens& end_tokens) {
-  Tokens tokens;
-  std::visit([&](const auto& ids) { tokens.assign(ids.begin(), ids.end()); }, corpus.tokens(document).ids());
-  const TargetSpan targets = corpus.targets(document);
-  for (std::size_t i = 0; i < tokens.size(); ++i) {
-    if (targets[static_cast<std::int64_t>(i)] && std::find(end_tokens.begin(), end_tokens.end(), tokens[i]) != end_tokens.end()) {
-      return true;
-    }
-  }
-  return false;
-}
-
-// Among the first ones.
-bool any_answer_ends(const TokenCorpus& corpus, const Tokens& end_tokens) {
-  constexpr std::int64_t kSample = 200;
-  for (std::int64_t document = 0; document < std::min(kSample, corpus.num_documents()); ++document) {
-    if (ends_in(corpus, document, end_tokens)) {
-      return true;
-    }
-  }
-  return false;
 }
 
 }  // namespace
@@ -93,58 +92,35 @@ std::vector<Tokens> held_out_prompts(DataLoader& validation, std::int64_t count)
   return prompts;
 }
 
-std::string question_of(const Tokenizer& tokenizer, std::span<const std::int32_t> prompt) {
-  return last_user_message(tokenizer, prompt);
-}
-
-std::unique_ptr<Model> load_untuned(const Pretrained& base, const Model& tuned) {
-  const bool has_adapter = std::ranges::any_of(tuned.linears(), [](const Linear& linear) { return linear.addition != nullptr; });
-  auto untuned = has_adapter ? load_model_sharing(base, tuned)
-                             : load_model(base, tuned.compute_dtype(), tuned.device(), tuned.shape().max_seq_len);
-  match_int16_matmuls(*untuned, tuned);
-  return untuned;
-}
-
 void print_answers(const ResultConfig& config, Model& model, const Pretrained& base, const Tokenizer& tokenizer,
                    DataLoader* validation) {
   if (validation == nullptr || config.answers == 0) {
     return;
   }
-  GenerateOptions options;
-  options.sampling.temperature = 0;
-  options.max_new_tokens = config.answer_tokens;
-  options.end_tokens = base.end_tokens;
-  options.vocab_size = tokenizer.vocab_size();
-  std::printf("\nanswers to prompts of your data that the model was not trained on:\n");
-  std::fflush(stdout);
-  const auto untrained = load_untuned(base, model);
-  for (const Tokens& prompt : held_out_prompts(*validation, config.answers)) {
-    std::printf("\n%s\n", terminal_text(question_of(tokenizer, prompt)).c_str());
-    std::printf("  before  %s\n", answer(*untrained, tokenizer, prompt, options).c_str());
-    std::printf("  now     %s\n", answer(model, tokenizer, prompt, options).c_str());
-    std::fflush(stdout);
-  }
+  const Task task = prompts_task(held_out_prompts(*validation, config.answers), base.end_tokens, config.answer_tokens);
+  const auto untrained = load_frozen_model(base, model);
+  print_answers(config, task, tokenizer, {.model = *untrained, .outcomes = {}}, {.model = model, .outcomes = {}});
 }
 
-void learn_answer_end(Pretrained& base, const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer) {
-  const auto learn = [&base](std::optional<std::int32_t> token) {
-    if (token && std::ranges::find(base.end_tokens, *token) == base.end_tokens.end()) {
-      base.end_tokens.push_back(*token);
-    }
-  };
-  if (dataset.framing.add_eos) {
-    return learn(tokenizer.eos_id());
+void print_answers(const ResultConfig& config, const Task& task, const Tokenizer& tokenizer, EvaluatedModel before,
+                   EvaluatedModel now) {
+  std::vector<Tokens> prompts;
+  for (std::int64_t i = 0; i < std::min(config.answers, task.size); ++i) {
+    prompts.push_back(task.example(i, now.model.shape().max_seq_len).prompt);
   }
-  if (config.format == "preference" || config.format == "prompt" || resolve_format(config).format == "chat") {
-    const ChatTemplate chat = find_chat_template(config.chat_template, tokenizer.file(), "dataset.chat_template");
-    learn(find_answer_end(chat, tokenizer, special_token_variables(tokenizer, tokenizer.file())).token);
+  if (prompts.empty()) {
+    return;
   }
-  if (dataset.format != nullptr && !any_answer_ends(*dataset.corpora.front(), base.end_tokens)) {
-    log_warning(
-        "no answer in the data ends with a token that ends the model's answers. After training, the model may not know when to "
-        "stop. Choose a template whose answers end with such a token{}",
-        advise_template(tokenizer, tokenizer.file(), "dataset.chat_template"));
+  std::printf("\nanswers to prompts of your data that the model was not trained on:\n");
+  std::fflush(stdout);
+  const std::vector<Tokens> old_responses = responses_of(before, task, prompts, tokenizer, config.answer_tokens);
+  const std::vector<Tokens> new_responses = responses_of(now, task, prompts, tokenizer, config.answer_tokens);
+  for (std::size_t i = 0; i < std::min(old_responses.size(), new_responses.size()); ++i) {
+    std::printf("\n%s\n", terminal_text(last_user_message(tokenizer, prompts[i])).c_str());
+    std::printf("  before  %s\n", one_line(tokenizer, old_responses[i]).c_str());
+    std::printf("  now     %s\n", one_line(tokenizer, new_responses[i]).c_str());
   }
+  std::fflush(stdout);
 }
 
 }  // namespace rhea

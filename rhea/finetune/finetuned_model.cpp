@@ -2,11 +2,14 @@
 
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/finetune_config.h"
+#include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
+#include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/models/model.h"
 #include "rhea/peft/lora.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/gguf/write_error.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/pretrained/result_step.h"
 
@@ -17,20 +20,39 @@
 namespace rhea {
 namespace {
 
-// Some models run in transformers only.
-void write_gguf_adapter(const std::filesystem::path& path, const Model& model, const Pretrained& base) {
+// Returns false for models that run in transformers only.
+bool write_gguf_adapter(const std::filesystem::path& path, const Model& model, const Pretrained& base) {
+  std::filesystem::remove(path);  // of earlier weights
   if (has_token_rows(model)) {
     log_info(
         "no adapter.gguf, because that format cannot hold trained token embeddings. For llama.cpp and Ollama: rhea export {} "
         "model.gguf",
         path.parent_path().string());
-    return;
+    return false;
   }
   try {
     save_gguf_adapter(path, model, base);
-    log_info("the adapter is in {}, for llama.cpp and Ollama", path.string());
+  } catch (const WriteError& error) {
+    fail("{}. To write the results again: rhea resume {}", error.what(), path.parent_path().string());
   } catch (const Error& error) {
     log_warning("no adapter for llama.cpp was written: {}", error.what());
+    return false;
+  }
+  log_info("the adapter is in {}, for llama.cpp and Ollama", path.string());
+  return true;
+}
+
+void add_files_of(const std::filesystem::path& run, const std::string& folder, std::vector<std::string>& files) {
+  for (const std::string& name : names_in(run / folder)) {
+    files.push_back(fmt::format("{}/{}", folder, name));
+  }
+}
+
+// Keeps a record of the same step from vouching for files that are half old and half new.
+void mark_as_being_replaced(const std::filesystem::path& run) {
+  if (auto record = read_result_record(run)) {
+    record->is_being_replaced = true;
+    write_result_record(run, *record);
   }
 }
 
@@ -95,7 +117,14 @@ void make_trainable(Model& model, const LoraConfig& config, std::uint64_t seed) 
 }
 
 void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained& base, std::int64_t step) {
+  save_finetuned(config, model, base, step, {});
+}
+
+void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained& base, std::int64_t step,
+                    std::vector<std::string> later_files) {
   const std::filesystem::path folder = config.job.dump_folder;
+  mark_as_being_replaced(folder);
+  ResultRecord record{.step = step, .files = std::move(later_files)};
   Pretrained tuned = base;
   tuned.tokenizer = folder / "tokenizer";  // with the chat template of the training
   const bool has_adapter = config.adapter.kind != "none";
@@ -106,7 +135,10 @@ void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained
       log_info("it was trained on the base quantized to {}, which Rhea restores. PEFT applies it to the unquantized base",
                base.quantization);
     }
-    write_gguf_adapter(folder / "adapter.gguf", model, base);
+    add_files_of(folder, "adapter", record.files);
+    if (write_gguf_adapter(folder / "adapter.gguf", model, base)) {
+      record.files.emplace_back("adapter.gguf");
+    }
   }
   const bool has_model = std::filesystem::exists(folder / "model");
   const bool writes_model = !has_adapter || config.result.merged_model || (has_model && wrote_merged_model(folder));
@@ -115,11 +147,18 @@ void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained
     const at::ScalarType dtype = result_dtype(config, model);
     merge_lora(model, dtype);
     save_pretrained(folder / "model", model, tuned, dtype);
+    add_files_of(folder, "model", record.files);
     log_info("saved the model to {} (Hugging Face format)", (folder / "model").string());
   } else if (has_model) {
     log_warning("{} was left as it is and does not include this adapter", (folder / "model").string());
   }
-  write_result_step(folder, step, has_adapter && writes_model);
+  record.has_merged_model = has_adapter && writes_model;
+  for (const Setting& setting : settings_of(config)) {
+    if (setting.affects == Affects::kResults) {
+      record.settings[setting.name] = setting.value;
+    }
+  }
+  write_result_record(folder, record);
   log_info("to chat with it: rhea chat {}", folder.string());
 }
 

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <vector>
 
 namespace rhea {
 
@@ -17,5 +19,8 @@ void make_trainable(Model& model, const LoraConfig& config, std::uint64_t seed);
 // adapter.gguf (llama.cpp, Ollama); model/ (a Hugging Face folder) where all weights were trained or result.merged_model is set.
 // `step`: that the run has reached.
 void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained& base, std::int64_t step);
+// `later_files` are results that the caller writes afterwards. A resumed run writes all results again while one is missing.
+void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained& base, std::int64_t step,
+                    std::vector<std::string> later_files);
 
 }  // namespace rhea

@@ -2,14 +2,18 @@
 
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/files.h"
+#include "rhea/core/log.h"
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/answers.h"
 #include "rhea/finetune/finetuned_model.h"
-#include "rhea/finetune/selection/evaluator.h"
+#include "rhea/finetune/frozen_model.h"
+#include "rhea/finetune/selection/selection_files.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/parallel/full_weights.h"
+#include "rhea/parallel/layout.h"
 #include "rhea/pretrained/pretrained.h"
-#include "rhea/train/run/bookkeeping.h"
+#include "rhea/train/progress.h"
+#include "rhea/train/training_state.h"
 
 #include <ATen/ops/from_file.h>
 
@@ -30,46 +34,79 @@ at::Tensor spill(const at::Tensor& tensor, const std::filesystem::path& path) {
 
 // All-gathers one parameter at a time, in fp32, into a file-backed model on rank 0, whose memory it need not fit into.
 // gather_weights() would round to the compute dtype.
-std::unique_ptr<Model> gather_master_weights(const RunContext& run, const Pretrained& base) {
-  const Model& model = run.state.model;
-  const std::filesystem::path scratch = std::filesystem::path(run.config.job.dump_folder) / "gathered.tmp";
-  auto full = build_model(base, run.config.training.seq_len);
+std::unique_ptr<Model> gather_master_weights(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts) {
+  const Model& model = parts.state.model;
+  const std::filesystem::path scratch = std::filesystem::path(config.job.dump_folder) / "gathered.tmp";
+  auto full = build_model(base, config.training.seq_len);
   for (std::size_t i = 0; i < full->parameters().size(); ++i) {
-    const at::Tensor values = gather_parameter(model, model.parameters()[i], run.layout);
-    if (run.world.rank() == 0) {
+    const at::Tensor values = gather_parameter(model, model.parameters()[i], parts.layout);
+    if (parts.world.rank() == 0) {
       full->parameters()[i].tensor = values.dim() > 1 ? spill(values, scratch) : values.cpu();
     }
   }
   return full;
 }
 
-}  // namespace
+// Gives rank 0 the full model, so that it saves and generates without collectives. Returns null if that is the trained model
+// itself.
+std::unique_ptr<Model> gather_for_saving(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
+                                         bool evaluates) {
+  if (parts.layout.is_sharded() && config.adapter.kind == "none") {
+    return gather_master_weights(config, base, parts);
+  }
+  if (!evaluates && std::ranges::any_of(parts.state.model.parameters(), is_frozen_shard)) {
+    parts.layout.full_weights->gather(parts.layout, at::kCPU);  // the base may not fit on one device
+  } else {
+    gather_weights(parts.layout);
+  }
+  return nullptr;
+}
 
-void write_results(RunContext& run, const FinetuneConfig& config, const Pretrained& base) {
-  if (run.state.progress.stopped) {
+// Only rank 0 runs `tuned`.
+void compare_with_base(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
+                       HeldOutEvaluator& evaluator, Model& tuned) {
+  auto untuned = load_frozen_model(base, parts.state.model);
+  evaluator.score_base(*untuned);
+  const std::string scores = evaluator.compare_with_base();
+  if (parts.world.rank() != 0) {
     return;
   }
-  if (run.evaluator && !run.evaluator->select_result() && config.checkpoint.enable) {
+  const Task& task = *evaluator.task();
+  if (task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels) {
+    print_answers(config.result, task, parts.tokenizer, {*untuned, evaluator.base_outcomes()}, {tuned, evaluator.outcomes()});
+  } else {
+    untuned.reset();
+    print_answers(config.result, tuned, base, parts.tokenizer, parts.validation);
+  }
+  std::fputs(scores.c_str(), stdout);
+}
+
+}  // namespace
+
+void write_results(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
+                   HeldOutEvaluator& evaluator) {
+  if (parts.state.progress.stopped) {
+    return;
+  }
+  if (evaluator.was_interrupted() && config.checkpoint.enable) {
     log_info("stopped before the results were written. To finish: rhea resume {}", config.job.dump_folder);
     return;
   }
-  std::unique_ptr<Model> gathered;
-  if (run.layout.is_sharded() && config.adapter.kind == "none") {
-    gathered = gather_master_weights(run, base);
-  } else if (!run.evaluator && std::ranges::any_of(run.state.model.parameters(), is_frozen_shard)) {
-    run.layout.full_weights->gather(run.layout, at::kCPU);  // the base may not fit on one device
-  } else {
-    gather_weights(run.layout);  // rank 0 then generates without collectives
+  const bool evaluates = evaluator.task().has_value();
+  const auto gathered = gather_for_saving(config, base, parts, evaluates);
+  Model& model = gathered ? *gathered : parts.state.model;
+  if (parts.world.rank() == 0) {
+    std::vector<std::string> later_files;
+    if (evaluates) {
+      later_files = {kEvalResultsName, kEvalExamplesName};
+    }
+    save_finetuned(config, model, base, parts.state.progress.step, std::move(later_files));
   }
-  if (run.world.rank() == 0) {
-    Model& model = gathered ? *gathered : run.state.model;
-    save_finetuned(config, model, base, run.state.progress.step);
-    print_answers(config.result, model, base, run.tokenizer, run.validation);
-  }
-  if (run.evaluator) {
-    run.world.group().barrier();  // saving takes rank 0 long
-    const std::string scores = run.evaluator->compare_with(*load_untuned(base, run.state.model));
-    std::fputs(run.world.rank() == 0 ? scores.c_str() : "", stdout);
+  if (evaluates) {
+    parts.world.group().barrier();  // saving takes rank 0 long
+    compare_with_base(config, base, parts, evaluator, model);
+  } else if (parts.world.rank() == 0) {
+    print_answers(config.result, model, base, parts.tokenizer, parts.validation);
   }
 }
 

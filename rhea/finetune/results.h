@@ -1,14 +1,13 @@
 // The last step of a fine-tune.
 #pragma once
 
+#include "rhea/finetune/selection/held_out_evaluator.h"
+
 namespace rhea {
 
-struct FinetuneConfig;
-struct Pretrained;
-struct RunContext;
-
-// Writes adapter/ or model/ from the fp32 master weights, and prints responses before and after training. Does nothing if the run
-// was interrupted. A collective.
-void write_results(RunContext& run, const FinetuneConfig& config, const Pretrained& base);
+// Writes adapter/ or model/ from the model's fp32 master weights, prints responses before and after training, and writes the
+// evaluator's comparison with the base. Does nothing if the run was interrupted. A collective. With result.merged_model, the
+// model's adapter is merged afterwards.
+void write_results(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts, HeldOutEvaluator& evaluator);
 
 }  // namespace rhea

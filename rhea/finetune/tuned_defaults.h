@@ -1,21 +1,19 @@
-// LoRA defaults that depend on the base model. docs/performance.md has the measurements behind them.
+// Parses a fine-tuning config with the LoRA defaults that depend on the base model (config/finetune_defaults.cpp).
 #pragma once
 
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/parse.h"
 
-#include <cstdint>
-
 namespace rhea {
 
-// Returns AdamW's learning rate for a LoRA adapter on a model of this hidden size.
-double lora_learning_rate(std::int64_t hidden_size);
+// Resolves the defaults again, now that the base model's config can be read. `keys` is the table that `config` was parsed
+// through.
+void resolve_model_defaults(FinetuneConfig& config, KeyTable& keys);
 
-// For the tuned keys that the user has not set, a run that resumes gets its saved values, and a new LoRA run with AdamW gets the
-// tuned ones. Reads the base model's config for that. `keys` is the table that `config` was parsed through.
+// Turns the tuned LoRA defaults on, and resolves them.
 void apply_tuned_defaults(FinetuneConfig& config, KeyTable& keys);
 
-// Parses and checks the arguments, then applies the tuned defaults.
+// Parses and checks the arguments, with the tuned defaults.
 bool parse_finetune_config(FinetuneConfig& config, const Program& program, int argc, char** argv);
 
 }  // namespace rhea

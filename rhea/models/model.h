@@ -145,7 +145,7 @@ class Model {
   // outside, as when its weights have to be fetched first.
   using Body = std::function<at::Tensor(const at::Tensor& x)>;
   using Around = std::function<at::Tensor(std::int64_t part, const Body& body, const at::Tensor& x)>;
-  void set_around(Around around) { around_ = std::move(around); }  // runs inside all hooks
+  void set_around(Around around);  // deprecated: sets the innermost of hooks()
 
   // Returns the part that uses a parameter: Parameter::unit if the model has set it, else a guess from its name and order.
   std::int64_t unit_of(const Parameter& parameter) const;
@@ -194,6 +194,7 @@ class Model {
     std::function<at::Tensor(const HeadInputs& inputs, const Head& next)> head = {};
     std::function<ops::Weight(const ops::Weight& head)> full_head = {};  // for forward() and logits()
     bool allows_prefix_sharing = true;
+    bool is_innermost = false;  // `part` runs inside all other hooks, and also while FullWeights suspends those
   };
   std::vector<Hooks>& hooks() { return hooks_; }  // each runs inside those before it
 
@@ -240,7 +241,6 @@ class Model {
   std::deque<Linear> linears_;
   at::ScalarType compute_dtype_ = at::kFloat;
   std::int64_t recompute_every_ = 0;
-  Around around_;  // empty: nothing
   std::vector<Hooks> hooks_;
   std::optional<std::int64_t> unit_;
 };

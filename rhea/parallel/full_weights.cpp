@@ -37,7 +37,8 @@ bool FullWeights::has_frozen_shards() const {
 }
 
 void FullWeights::suspend_hooks() {
-  hooks_.swap(model_.hooks());
+  hooks_ = model_.hooks();
+  std::erase_if(model_.hooks(), [](const Model::Hooks& hook) { return !hook.is_innermost; });
   for (Linear& linear : model_.linears()) {
     slices_.push_back(std::exchange(linear.slices, 1));
   }
@@ -71,7 +72,7 @@ void FullWeights::release() {
   for (const auto& [parameter, tensor] : std::exchange(local_tensors_, {})) {
     parameter->tensor = tensor;
   }
-  hooks_.swap(model_.hooks());
+  model_.hooks() = std::exchange(hooks_, {});
   for (std::size_t i = 0; i < slices_.size(); ++i) {
     model_.linears()[i].slices = slices_[i];
   }

@@ -2,9 +2,8 @@
 
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/checkpoint/store.h"
-#include "rhea/config/file_readers.h"
 #include "rhea/config/finetune_config.h"
-#include "rhea/config/parse.h"
+#include "rhea/config/run_config.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/peft/lora.h"
@@ -79,9 +78,7 @@ void warn_of_prompt_template(const DatasetConfig& config) {
 
 FinetuneConfig read_finetune_config(const fs::path& folder) {
   FinetuneConfig config;
-  KeyTable keys = key_table_of(config);
-  keys.allow_other_sections();  // of a user's own recipe
-  read_config_file(keys, folder / kConfigName);
+  read_saved_config(config, folder / kConfigName);
   return config;
 }
 

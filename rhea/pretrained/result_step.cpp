@@ -3,26 +3,58 @@
 #include "rhea/core/files.h"
 #include "rhea/core/json_view.h"
 
-#include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 #include <limits>
 
 namespace rhea {
 
-void write_result_step(const std::filesystem::path& run, std::int64_t step, bool has_merged_model) {
-  write_file_atomically(run / kResultName,
-                        fmt::format("{{\"step\": {}{}}}\n", step, has_merged_model ? R"(, "merged_model": true)" : ""));
+void write_result_record(const std::filesystem::path& run, const ResultRecord& record) {
+  nlohmann::ordered_json json = {{"step", record.step}};
+  if (record.has_merged_model) {
+    json["merged_model"] = true;
+  }
+  if (record.is_being_replaced) {
+    json["being_replaced"] = true;
+  }
+  json["files"] = record.files;
+  json["settings"] = record.settings;
+  write_file_atomically(run / kResultName, json.dump(2) + "\n");
 }
 
-bool wrote_merged_model(const std::filesystem::path& run) {
-  return std::filesystem::exists(run / kResultName) && JsonFile(run / kResultName).top().boolean("merged_model", false);
-}
-
-std::optional<std::int64_t> read_result_step(const std::filesystem::path& run) {
+std::optional<ResultRecord> read_result_record(const std::filesystem::path& run) {
   if (!std::filesystem::exists(run / kResultName)) {
     return std::nullopt;
   }
-  return JsonFile(run / kResultName).top()["step"].integer(0, std::numeric_limits<std::int64_t>::max());
+  const JsonFile file(run / kResultName);
+  const JsonView& json = file.top();
+  ResultRecord record{.step = json["step"].integer(0, std::numeric_limits<std::int64_t>::max()),
+                      .has_merged_model = json.boolean("merged_model", false),
+                      .is_being_replaced = json.boolean("being_replaced", false)};
+  if (json.has("files")) {
+    for (const JsonView& name : json["files"].items()) {
+      record.files.emplace_back(name.string());
+    }
+  }
+  if (json.has("settings")) {
+    for (const auto& [name, value] : json["settings"].fields()) {
+      record.settings.emplace(name, value.string());
+    }
+  }
+  return record;
+}
+
+bool wrote_merged_model(const std::filesystem::path& run) {
+  const auto record = read_result_record(run);
+  return record && record->has_merged_model;
+}
+
+std::optional<std::int64_t> read_result_step(const std::filesystem::path& run) {
+  const auto record = read_result_record(run);
+  if (!record) {
+    return std::nullopt;
+  }
+  return record->step;
 }
 
 }  // namespace rhea

@@ -3,15 +3,28 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <map>
 #include <optional>
+#include <string>
+#include <vector>
 
 namespace rhea {
 
 inline constexpr const char* kResultName = "result.json";
 inline constexpr const char* kBaseAdapterName = "base_adapter";  // the copy of another run's adapter that this one started from
 
-// To be written last, when all files of the result are there.
-void write_result_step(const std::filesystem::path& run, std::int64_t step, bool has_merged_model = false);
+// The contents of result.json.
+struct ResultRecord {
+  std::int64_t step = 0;
+  bool has_merged_model = false;
+  bool is_being_replaced = false;
+  std::vector<std::string> files = {};               // of all results, relative to the run; earlier releases listed none
+  std::map<std::string, std::string> settings = {};  // that shaped them, as TOML; earlier releases recorded none
+};
+
+// To be written when the weights of the result are there.
+void write_result_record(const std::filesystem::path& run, const ResultRecord& record);
+std::optional<ResultRecord> read_result_record(const std::filesystem::path& run);
 
 // Returns whether model/ is a merged copy of the adapter that the run itself wrote, and so may be replaced.
 bool wrote_merged_model(const std::filesystem::path& run);

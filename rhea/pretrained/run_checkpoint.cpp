@@ -2,9 +2,8 @@
 
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/checkpoint/store.h"
-#include "rhea/config/file_readers.h"
-#include "rhea/config/parse.h"
 #include "rhea/config/pretrain_config.h"
+#include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -50,9 +49,7 @@ std::string checkpoint_folder_name(const fs::path& run) {
 
 PretrainConfig read_run_config(const fs::path& config_toml) {
   PretrainConfig config;
-  KeyTable keys = key_table_of(config);
-  keys.allow_other_sections();  // of the recipe that made the run
-  read_config_file(keys, config_toml);
+  read_saved_config(config, config_toml);
   config.model.document_mask = config.dataset.document_mask;
   return config;
 }

@@ -14,6 +14,7 @@
 #include "rhea/parallel/sharded_optimizer.h"
 #include "rhea/tokenizers/tokenizer.h"
 #include "rhea/train/progress.h"
+#include "rhea/train/run/disk_space.h"
 #include "rhea/train/run_folder.h"
 #include "rhea/train/tokenizer_files.h"
 
@@ -69,6 +70,13 @@ Checkpointer::Checkpointer(const TrainConfig& config, const World& world, const 
   }
   text_.config_toml = run_config_text(config);
   text_.files = tokenizer_files(tokenizer.file(), config.dataset.chat_template);
+  if (!config.job.invocation.source.empty()) {
+    text_.files[kRecipeSourceName] = config.job.invocation.source;
+  }
+}
+
+const StartingPoint& Checkpointer::start() const {
+  return folder_.start();
 }
 
 bool Checkpointer::is_async() const {
@@ -83,15 +91,13 @@ std::optional<std::int64_t> Checkpointer::load(const TrainingState& state) {
   shard_optimizer(state.optimizer, state.model, layout_);
   world_.wait_for_all();  // data may have taken some ranks long
   const StartingPoint& start = folder_.start();
-  if (config_.checkpoint.enable) {
-    require_room(state);
-  }
   while (!restore_newest(state)) {
     folder_.look_again();
   }
   if (start.resumes && config_.checkpoint.load_step != state.progress.step) {
     folder_.stop_if_complete(start.checkpoints.front(), /*epochs_are_over=*/state.loader.steps_left() == 0);
   }
+  check_disk_space(config_, state, layout_, world_, text_);
   world_.wait_for_all();
   folder_.begin(state.progress.step);
   if (config_.checkpoint.enable) {
@@ -154,22 +160,6 @@ void Checkpointer::restore_from(const TrainingState& state, const fs::path& chec
     restore(state, checkpoint, {"data"});
   }
   log_info("{} from {} after step {}", start.resumes ? "resumed" : "started", checkpoint.string(), state.progress.step);
-}
-
-// Before hours of training, not after them.
-void Checkpointer::require_room(const TrainingState& state) const {
-  constexpr double kGib = 1 << 30;
-  std::error_code error;
-  const fs::path folder = path_of(0).parent_path();
-  const double own = layout_.is_first_copy ? static_cast<double>(bytes_of(gather(state))) : 0;
-  const double needed = layout_.is_sharded() ? all_reduce(world_.group(), own, ReduceOp::kSum) : own;
-  const auto free = static_cast<double>(fs::space(config_.job.dump_folder, error).available);
-  if (world_.rank() == 0 && !error && free < needed && list_steps(folder).size() < 2) {
-    fail_usage(
-        "{}: a checkpoint takes {:.2f} GiB, but only {:.2f} GiB are free. Free some space, choose another job.dump_folder, or "
-        "train without saving the model (checkpoint.enable=false)",
-        folder.string(), needed / kGib, free / kGib);
-  }
 }
 
 Snapshot Checkpointer::snapshot_of(const TrainingState& state, bool model_only) const {

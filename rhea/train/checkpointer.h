@@ -20,6 +20,7 @@ class RunFolder;
 class Tokenizer;
 class World;
 struct PretrainConfig;
+struct StartingPoint;
 struct TrainConfig;
 
 class Checkpointer {
@@ -31,6 +32,9 @@ class Checkpointer {
   // Loads what the folder says the run goes on or starts from, if anything. All ranks load the same step. From here on the folder
   // is this run's. Returns the step to go on from, if the run itself goes on.
   std::optional<std::int64_t> load(const TrainingState& state);
+
+  // Returns what load() loads.
+  const StartingPoint& start() const;
 
   // Every `interval` steps. The loop is held for the copy only. A save that fails (a full disk) does not end the run: it is
   // warned of and tried again a minute later. Throws Error when a weight is not finite: nothing that cannot be trained on
@@ -58,7 +62,6 @@ class Checkpointer {
   Snapshot snapshot_of(const TrainingState& state, bool model_only) const;
   void save(const TrainingState& state, bool model_only);
   void attempt(const std::function<void()>& saving);
-  void require_room(const TrainingState& state) const;
   bool restore_newest(const TrainingState& state) const;
   void restore_from(const TrainingState& state, const std::filesystem::path& checkpoint) const;
   std::shared_ptr<ProcessGroup> writers(const std::string& name = "checkpoint") const;

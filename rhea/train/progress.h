@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <limits>
+#include <utility>
 
 namespace rhea {
 
@@ -41,7 +42,15 @@ class TrainingClock {
   explicit TrainingClock(double seconds_before) : before_(seconds_before) {}
   double seconds() const { return before_ + std::chrono::duration<double>(std::chrono::steady_clock::now() - start_).count(); }
 
+  // Leaves the time until the first call out: that of a recipe's setup. begin_step() calls it.
+  void start_once() {
+    if (!std::exchange(has_started_, true)) {
+      start_ = std::chrono::steady_clock::now();
+    }
+  }
+
  private:
+  bool has_started_ = false;
   double before_;
   std::chrono::steady_clock::time_point start_ = std::chrono::steady_clock::now();
 };

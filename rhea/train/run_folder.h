@@ -8,12 +8,13 @@
 //
 // What the folder may hold:
 //   a run that can go on        it goes on after its newest checkpoint, or after checkpoint.load_step
-//   one that has reached its end    Stopped: nothing is left to do; or UsageError if this one has other settings
+//   one that has reached its end    missing results are written; else Stopped, or UsageError if this one has other settings
 //   one of another model        UsageError
 //   one without checkpoints     the new run begins; the files of the earlier one are moved to earlier-N/
 //   a run that is still going   UsageError
 #pragma once
 
+#include "rhea/config/changed_settings.h"
 #include "rhea/core/file_lock.h"
 
 #include <cstdint>
@@ -38,17 +39,26 @@ struct StartingPoint {
   bool model_only = false;           // only the weights are taken
   std::vector<std::string> exclude;  // what starts afresh, as checkpoint.exclude_from_loading says
   std::filesystem::path tokenizer;   // the one that the model knows; empty: there is no model yet, or it gets another one
+  ChangedSettings changes = {};      // since the checkpoint of a run that resumes
+};
+
+// What only a recipe can tell about the results that it writes beside its checkpoints, at this checkpoint's step.
+struct ResultRules {
+  using Rule = std::function<bool(const std::filesystem::path& checkpoint, std::int64_t step)>;
+  Rule are_complete = {};       // and as the settings ask for now. Empty: TrainConfig::result_name() exists and is of that step
+  Rule has_stopped_early = {};  // and would do so again. Empty: never
 };
 
 class RunFolder {
  public:
   // All ranks together. Rank 0 takes the lock, and waits some seconds for a run that is just ending.
   RunFolder(const PretrainConfig& config, const World& world);
-  RunFolder(const FinetuneConfig& config, const World& world);
+  RunFolder(const FinetuneConfig& config, const World& world);  // defined in rhea/finetune
   // For another recipe. RequireSameModel throws UsageError unless a run with the configuration `before` trains the same model as
   // this one; `folder` holds that run, and `advice` ends the message.
   using RequireSameModel = std::function<void(const TrainConfig& before, const std::string& folder, std::string_view advice)>;
   RunFolder(const TrainConfig& config, const World& world, RequireSameModel require_same_model);
+  RunFolder(const TrainConfig& config, const World& world, RequireSameModel require_same_model, ResultRules results);
   RunFolder(const RunFolder&) = delete;
   RunFolder& operator=(const RunFolder&) = delete;
   ~RunFolder();  // leaves no trace of a run that never began
@@ -74,15 +84,21 @@ class RunFolder {
   void leave_no_trace() const;
   void require_no_other_checkpoints() const;
   std::unique_ptr<TrainConfig> read_config(const std::filesystem::path& config_toml) const;
+  std::unique_ptr<TrainConfig> read_initial_config(const std::filesystem::path& checkpoint) const;
   StartingPoint find_start(const VerifiedSteps& verified) const;
   StartingPoint find_own_start(const std::vector<std::int64_t>& steps) const;  // verified ones, newest first
+  void select_newest(const std::vector<std::int64_t>& steps, StartingPoint& start) const;
   StartingPoint find_initial_start() const;
+  std::string reason_to_end(const std::filesystem::path& checkpoint) const;
+  bool has_results(const std::filesystem::path& checkpoint) const;
+  void keep_recipe_source(std::int64_t step) const;
   void set_aside_steps(std::int64_t step) const;
   void set_aside_run() const;
 
   const TrainConfig& config_;
   const World& world_;
   RequireSameModel require_same_model_;
+  ResultRules results_;
   std::filesystem::path folder_, checkpoints_;
   std::string request_;
   bool made_folder_ = false, made_lock_ = false, began_ = false;

@@ -5,6 +5,7 @@
 #include "rhea/config/run_config.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/clock.h"
+#include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
@@ -182,6 +183,9 @@ void RunLog::log(const Progress& progress, const StepTotals& totals, double lr) 
 }
 
 void RunLog::log(const Progress& progress, const ValidationResult& validation) {
+  if (!logger_) {
+    fail("cannot log a validation after end_run() has closed the log");
+  }
   const DeviceMemory memory = peak_device_memory(world_.device());
   ValidationMetrics metrics;
   metrics.step = progress.step;

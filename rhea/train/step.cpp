@@ -50,7 +50,8 @@ std::string_view name_of(Update update) {
 
 }  // namespace
 
-StepTotals agree_on_step(const StepLosses& losses, const at::Tensor& gradient_norm, double seconds, const Layout& layout) {
+StepTotals compute_global_losses(const StepLosses& losses, const at::Tensor& gradient_norm, double seconds,
+                                 const Layout& layout) {
   constexpr double kNone = -std::numeric_limits<double>::infinity();
   ProcessGroup& ranks = *layout.ranks;
   const at::Tensor norm = ops::with_host_copy(gradient_norm);  // arrives with the loss: the step's one synchronization
@@ -80,9 +81,8 @@ GlobalLosses compute_global_losses(const StepLosses& losses, const Layout& layou
   return {.mean = totals.loss, .max = totals.diverged_rank < 0 ? totals.max_loss : totals.loss};
 }
 
-StepTotals compute_global_losses(const StepLosses& losses, const at::Tensor& gradient_norm, double seconds,
-                                 const Layout& layout) {
-  return agree_on_step(losses, gradient_norm, seconds, layout);
+StepTotals agree_on_step(const StepLosses& losses, const at::Tensor& gradient_norm, double seconds, const Layout& layout) {
+  return compute_global_losses(losses, gradient_norm, seconds, layout);
 }
 
 bool stop_requested_anywhere(ProcessGroup& group) {

@@ -33,7 +33,7 @@ struct StepTotals {
   std::vector<std::pair<std::string, double>> metrics = {};  // an Objective's, as means over the whole step
 };
 
-// Two messages to the other ranks. `seconds`: TrainingClock::seconds().
+// The former name of compute_global_losses() with these arguments (losses.h).
 StepTotals agree_on_step(const StepLosses& losses, const at::Tensor& gradient_norm, double seconds, const Layout& layout);
 
 // Whether any rank was asked to stop. For work between steps that takes long.

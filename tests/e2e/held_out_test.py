@@ -35,7 +35,7 @@ def validated_tokens(run):
 def require_only(prompts, run, result):
     require(evaluated(run) == prompts, f"{run.name} evaluates {len(evaluated(run))} examples; only {len(prompts)} are unseen")
     tokens = list(validated_tokens(run).values())[-1]
-    per_answer = len("Yes.") + 1  # a token per byte, and the end of the turn
+    per_answer = len("Yes.") + 2  # a token per byte, the end of the turn and its line break
     require(tokens == per_answer * len(prompts), f"{run.name} validates on {tokens} tokens of {len(prompts)} unseen examples")
     require(warnings_of(result, "trained on"), f"{run.name} does not say why it holds out fewer:\n{result.stderr}")
 

@@ -18,7 +18,8 @@ void DistillationConfig::declare(KeyTable& keys) {
 
 DistillConfig::DistillConfig() {
   job.recipe = "distill";
-  optimizer.lr = 1e-3;
+  dependent_defaults = {.lora_lr = 1e-3, .full_lr = 5e-5};
+  optimizer.lr = dependent_defaults.lora_lr;
   optimizer.beta2 = 0.95;
 }
 

@@ -22,6 +22,7 @@ struct DistillConfig : FinetuneConfig {
   void declare(KeyTable& keys) override;
   [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<DistillConfig>(); }
   void check_recipe() const override;
+  [[nodiscard]] std::string teacher() const override { return distill.teacher; }
 };
 
 }  // namespace rhea

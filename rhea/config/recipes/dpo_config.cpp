@@ -29,7 +29,8 @@ DpoConfig::DpoConfig() {
   dataset.format = "preference";
   dataset.train_on = "last";
   training.seq_len = 2048;  // holds both sequences of a pair
-  optimizer.lr = 1e-4;
+  dependent_defaults = {.lora_lr = 1e-4, .full_lr = 2e-6};
+  optimizer.lr = dependent_defaults.lora_lr;
   validation.local_batch_size = 1;
 }
 

@@ -53,6 +53,7 @@ void GrpoSection::declare(KeyTable& keys) {
            between(1, 65536));
   keys.add("save_completions_freq", &save_completions_freq,
            "write the completions and rewards of every n-th step to completions/; 0: never", at_least(0));
+  keys.set_affects(Affects::kNothing, {"reward_timeout_seconds", "save_completions_freq"});
 }
 
 GrpoConfig::GrpoConfig() {
@@ -63,7 +64,8 @@ GrpoConfig::GrpoConfig() {
   dataset.epochs = 0;
   training.global_batch_size = 8;
   training.steps = 200;
-  optimizer.lr = 1e-4;
+  dependent_defaults = {.lora_lr = 1e-4, .full_lr = 1e-6};
+  optimizer.lr = dependent_defaults.lora_lr;
   comm.train_timeout_seconds = 1800;  // ranks wait for the longest rollouts and the slowest rewards
   checkpoint.interval = 20;
   validation.share = 0.05;
@@ -81,6 +83,18 @@ void GrpoConfig::declare(KeyTable& keys) {
 UnshardedModels GrpoConfig::unsharded_models() const {
   using enum UnshardedModels::Reference;
   return {.reference = grpo.beta > 0 ? kInEveryStep : kNone, .generates = true};
+}
+
+// Held-out completions are as free and as long as those of training.
+EvaluatorConfig GrpoConfig::resolved_eval() const {
+  EvaluatorConfig resolved = eval;
+  if (resolved.kind == "auto") {
+    resolved.kind = "generation";
+  }
+  if (resolved.max_new_tokens == 0) {
+    resolved.max_new_tokens = grpo.max_new_tokens;
+  }
+  return resolved;
 }
 
 void GrpoConfig::check_recipe() const {

@@ -35,6 +35,7 @@ struct GrpoConfig : FinetuneConfig {
   std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<GrpoConfig>(); }
   void check_recipe() const override;
   [[nodiscard]] UnshardedModels unsharded_models() const override;
+  [[nodiscard]] EvaluatorConfig resolved_eval() const override;
 };
 
 }  // namespace rhea

@@ -9,7 +9,7 @@
 namespace rhea {
 
 FramedDocuments::FramedDocuments(const std::shared_ptr<const TokenCorpus>& corpus, const DataLoaderOptions& options)
-    : split_(corpus, options.effective_split(), options.held_out_share, options.pairs),
+    : split_(corpus, options),
       options_(options),
       key_(stream_key(options.seed, "order of documents")),
       num_framing_(options.bos_id.has_value() + options.eos_id.has_value()) {

@@ -93,8 +93,17 @@ class DataLoader::Prefetcher {
   std::jthread thread_;  // last: it uses all others, and ends first
 };
 
-DataLoader::DataLoader(const Corpora& corpora, const DataLoaderOptions& options) : options_(options), corpora_(corpora) {
+DataLoader::DataLoader(const Corpora& corpora, const DataLoaderOptions& options) {
+  reset(corpora, options);
+}
+
+void DataLoader::reset(const Corpora& corpora, const DataLoaderOptions& options) {
   check(options, corpora.size());
+  prefetcher_.reset();
+  options_ = options;
+  corpora_ = corpora;
+  packing_summary_.clear();
+  num_documents_ = num_tokens_ = 0;
   std::vector<std::unique_ptr<RowSource>> sources;
   for (std::size_t i = 0; i < corpora.size(); ++i) {
     DataLoaderOptions own = options;  // corpora with the same number of documents have different orders

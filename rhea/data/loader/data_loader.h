@@ -47,6 +47,9 @@ class DataLoader {
   DataLoader& operator=(const DataLoader&) = delete;
   ~DataLoader();
 
+  // Starts again as a new loader with these arguments would.
+  void reset(const Corpora& corpora, const DataLoaderOptions& options);
+
   // This rank's microbatches, or nothing when the epochs are over.
   std::optional<std::vector<Batch>> next_step();
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,11 +42,12 @@ struct DataLoaderOptions {
   std::optional<std::int32_t> bos_id;    // put before each document; none: nothing
   std::optional<std::int32_t> eos_id;    // put after each document; none: nothing
   Split split = Split::kAll;
-  double held_out_share = 0;         // of the documents, for the splits other than kAll
-  std::vector<double> weights = {};  // of the corpora, above 0, in any unit; none: one corpus after the other
-  Split side = Split::kAll;          // deprecated name of `split`
-  bool share_prefixes = false;       // passed on to each Batch
-  bool pairs = false;                // documents 2i and 2i + 1 share a split and a row: preference_pairs.h
+  double held_out_share = 0;              // of the documents, for the splits other than kAll
+  std::vector<double> weights = {};       // of the corpora, above 0, in any unit; none: one corpus after the other
+  Split side = Split::kAll;               // deprecated name of `split`
+  bool share_prefixes = false;            // passed on to each Batch
+  bool pairs = false;                     // documents 2i and 2i + 1 share a split and a row: preference_pairs.h
+  std::set<std::uint64_t> excluded = {};  // document_hash() of documents that Split::kHeldOut leaves out
 
   Split effective_split() const { return split == Split::kAll ? side : split; }
 };

@@ -1,6 +1,5 @@
 #include "rhea/data/loader/data_report.h"
 
-#include "rhea/core/hash.h"
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/inspect.h"
 
@@ -34,11 +33,10 @@ std::int64_t choose_example(const FramedDocuments& documents, std::int64_t seq_l
 }
 
 void for_each_example_hash(std::span<const CorpusSplit> splits, const auto& use) {
-  const auto hash = [](auto ids) { return xxh64({reinterpret_cast<const char*>(ids.data()), ids.size_bytes()}); };
   for (const CorpusSplit& split : splits) {
     for (std::int64_t number = 0; number < split.corpus().num_documents(); ++number) {
       if (split.contains(number)) {
-        use(std::visit(hash, split.corpus().tokens(number).ids()));
+        use(document_hash(split.corpus(), number));
       }
     }
   }

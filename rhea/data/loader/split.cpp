@@ -1,6 +1,7 @@
 #include "rhea/data/loader/split.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/hash.h"
 #include "rhea/core/random.h"
 
 namespace rhea {
@@ -34,6 +35,27 @@ CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, Split split,
   }
 }
 
+CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, const DataLoaderOptions& options)
+    : CorpusSplit(std::move(corpus), options.effective_split(), options.held_out_share, options.pairs) {
+  if (split_ == Split::kHeldOut && !options.excluded.empty()) {
+    exclude(options.excluded);
+  }
+}
+
+void CorpusSplit::exclude(const std::set<std::uint64_t>& hashes) {
+  for (std::int64_t i = 0; i < corpus_->num_documents(); ++i) {
+    if (!contains(i) || !hashes.contains(document_hash(*corpus_, i))) {
+      continue;
+    }
+    const std::int64_t item = i / item_size_;
+    excluded_items_.insert(item);
+    for (std::int64_t document = item * item_size_; document < (item + 1) * item_size_; ++document) {
+      --num_documents_;
+      num_tokens_ -= corpus_->length(document);
+    }
+  }
+}
+
 // A few documents, and a small share of them: one is better than none.
 void CorpusSplit::hold_out_one() {
   const std::int64_t count = corpus_->num_documents() / item_size_;
@@ -54,7 +76,12 @@ bool CorpusSplit::contains(std::int64_t document) const {
   }
   const std::int64_t item = document / item_size_;
   const bool is_held_out = item == only_held_out_ || uniform(key_, static_cast<std::uint64_t>(item)) < share_;
-  return is_held_out == (split_ == Split::kHeldOut);
+  return is_held_out == (split_ == Split::kHeldOut) && !excluded_items_.contains(item);
+}
+
+std::uint64_t document_hash(const TokenCorpus& corpus, std::int64_t document) {
+  const auto hash = [](auto ids) { return xxh64({reinterpret_cast<const char*>(ids.data()), ids.size_bytes()}); };
+  return std::visit(hash, corpus.tokens(document).ids());
 }
 
 }  // namespace rhea

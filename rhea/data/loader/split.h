@@ -13,6 +13,8 @@ class CorpusSplit {
   // At least one document is held out, if there are two. Throws UsageError if that leaves one split without a document.
   // With `pairs`, documents 2i and 2i + 1 stay together.
   CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, Split split, double held_out_share, bool pairs = false);
+  // Takes the split that a loader with these options reads.
+  CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, const DataLoaderOptions& options);
 
   // A hash of the document's number decides: the same for every seed, number of ranks and machine.
   bool contains(std::int64_t document) const;
@@ -23,6 +25,7 @@ class CorpusSplit {
 
  private:
   void hold_out_one();
+  void exclude(const std::set<std::uint64_t>& hashes);
 
   std::shared_ptr<const TokenCorpus> corpus_;
   Split split_;
@@ -31,6 +34,10 @@ class CorpusSplit {
   std::int64_t item_size_;           // in documents
   std::int64_t only_held_out_ = -1;  // where the share is less than a document
   std::int64_t num_documents_ = 0, num_tokens_ = 0;
+  std::set<std::int64_t> excluded_items_;
 };
+
+// Identifies a document by its tokens.
+std::uint64_t document_hash(const TokenCorpus& corpus, std::int64_t document);
 
 }  // namespace rhea

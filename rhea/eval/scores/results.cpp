@@ -75,9 +75,9 @@ void Results::add(std::string name, const Task& task, std::vector<Outcome> outco
     ModelResults& baseline = models_.front();
     add_reward_accuracy(outcomes, baseline.outcomes);
     add_reward_accuracy(baseline.outcomes, baseline.outcomes);
-    baseline.metrics = compute_metrics(kind_, baseline.outcomes);
+    baseline.metrics = compute_metrics(task, baseline.outcomes);
   }
-  std::vector<Metric> metrics = compute_metrics(task.kind, outcomes);
+  std::vector<Metric> metrics = compute_metrics(task, outcomes);
   models_.push_back({.name = std::move(name), .outcomes = std::move(outcomes), .metrics = std::move(metrics)});
 }
 

@@ -133,7 +133,11 @@ class TaskRun {
                     .max_new_tokens = open->example.max_new_tokens,
                     .end_tokens = task_->end_tokens,
                     .choices = label_tokens_};
-    const std::int64_t reserved = task_->keeps_prompts ? 1 : std::min(request.max_new_tokens, engine_.context() / 2);
+    // A task's limit is that of its longest reference, which must not cost a shorter example its prompt.
+    const std::vector<Continuation>& references = open->example.scored;
+    const bool reference_fits = !references.empty() && std::ssize(references.front().tokens) <= engine_.context();
+    const std::int64_t reserved =
+        task_->keeps_prompts || reference_fits ? 1 : std::min(request.max_new_tokens, engine_.context() / 2);
     keep_last(request.prompt, engine_.context() - reserved, open->results);
     request.on_token = [this, response = std::vector<std::int32_t>()](const ScoredToken& token) mutable {
       response.push_back(token.id);

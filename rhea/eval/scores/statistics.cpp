@@ -95,13 +95,35 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
   if (outcomes.front().scores.contains("reward_margin")) {
     metrics.insert(metrics.begin() + 1, example_mean("reward_margin", outcomes));
   }
-  if (outcomes.front().scores.contains("reward")) {
-    metrics.insert(metrics.begin(), example_mean("reward", outcomes));
-  }
   if (outcomes.front().scores.contains("kl")) {
     metrics.insert(metrics.begin(), {token_mean("kl", outcomes), token_mean("reverse_kl", outcomes)});
   }
+  for (const auto& [name, score] : outcomes.front().scores) {
+    if (std::ranges::count(metrics, name, &Metric::name) == 0) {
+      metrics.insert(metrics.begin(), example_mean(name, outcomes));
+    }
+  }
   return metrics;
+}
+
+std::vector<Metric> compute_metrics(const Task& task, std::span<const Outcome> outcomes) {
+  std::vector<Metric> metrics = compute_metrics(task.kind, outcomes);
+  for (Metric& metric : metrics) {
+    if (const auto own = task.own_scores.find(metric.name); own != task.own_scores.end()) {
+      metric.direction = own->second;
+    }
+  }
+  std::ranges::stable_partition(metrics, [](const Metric& metric) { return metric.direction.has_value(); });
+  return metrics;
+}
+
+std::vector<std::string> selectable_metrics(TaskKind kind) {
+  switch (kind) {
+    case TaskKind::kLabels: return {"accuracy", "loss"};
+    case TaskKind::kGeneration: return {"loss", "exact_match", "token_f1"};
+    case TaskKind::kPreference: return {"accuracy"};
+    default: return {"loss"};
+  }
 }
 
 Difference paired_difference(const Metric& baseline, const Metric& model) {

@@ -3,6 +3,7 @@
 
 #include "rhea/eval/scores/run_task.h"
 
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -16,8 +17,9 @@ struct Metric {
   bool is_binary = false;    // each example scores 0 or 1, or 0.5 for a tie
   // How far each example moves the value: its score minus the mean, or for a ratio of sums the same to first order.
   std::vector<double> deviations = {};
+  std::optional<bool> direction = {};  // true: higher is better. Without one, it is for fractions and rewards
 
-  [[nodiscard]] bool higher_is_better() const { return is_fraction || name.starts_with("reward"); }
+  [[nodiscard]] bool higher_is_better() const { return direction.value_or(is_fraction || name.starts_with("reward")); }
   [[nodiscard]] double standard_error() const;  // NaN for one example
 };
 
@@ -25,8 +27,13 @@ struct Metric {
 // that of the reference model, here without beta. Ties, as of that model itself, count half.
 void add_reward_accuracy(std::span<Outcome> outcomes, std::span<const Outcome> reference);
 
-// Returns the task's metrics, the primary one first.
+// Returns the task's metrics, the primary one first. Scores that a recipe has added become means, and come first.
 std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outcomes);
+// Also gives those their directions.
+std::vector<Metric> compute_metrics(const Task& task, std::span<const Outcome> outcomes);
+
+// Returns the metrics of a task of this kind by which a model can be selected, the usual one first.
+std::vector<std::string> selectable_metrics(TaskKind kind);
 
 struct Difference {
   double value = 0, standard_error = 0;

@@ -67,7 +67,6 @@ class ChatDocuments {
                     .reference = response_text(*tokenizer_, response(document, end_tokens), end_tokens),
                     .prompt = {chat.tokens.begin(), chat.tokens.begin() + chat.score_from}};
     example.question = last_user_message(*tokenizer_, example.prompt);
-    example.max_new_tokens = (std::ssize(chat.tokens) - chat.score_from) * 3 / 2 + 8;
     example.scored.push_back(std::move(chat));
     return example;
   }
@@ -77,10 +76,10 @@ class ChatDocuments {
   const Tokenizer* tokenizer_;
 };
 
-std::vector<CorpusDocument> documents_of(const Corpora& corpora, Split split, double share, bool pairs = false) {
+std::vector<CorpusDocument> documents_of(const Corpora& corpora, const DataLoaderOptions& options) {
   std::vector<CorpusDocument> documents;
   for (const auto& corpus : corpora) {
-    const CorpusSplit part(corpus, split, share, pairs);
+    const CorpusSplit part(corpus, options);
     for (std::int64_t number = 0; number < corpus->num_documents(); ++number) {
       if (part.contains(number)) {
         documents.push_back({.corpus = corpus, .number = number});
@@ -93,7 +92,7 @@ std::vector<CorpusDocument> documents_of(const Corpora& corpora, Split split, do
 // Labels come from all documents, so that a small held-out split still has the full set.
 void add_labels(Task& task, const Corpora& corpora, const ChatDocuments& chats, const Tokenizer& tokenizer,
                 const ScoringConfig& config) {
-  const std::vector<CorpusDocument> all = documents_of(corpora, Split::kAll, 0);
+  const std::vector<CorpusDocument> all = documents_of(corpora, DataLoaderOptions());
   const auto reference = [&](std::int64_t i) {
     return response_text(tokenizer, chats.response(all[i], task.end_tokens), task.end_tokens);
   };
@@ -103,19 +102,48 @@ void add_labels(Task& task, const Corpora& corpora, const ChatDocuments& chats, 
   task.kind = task.labels.empty() ? TaskKind::kGeneration : TaskKind::kLabels;
 }
 
-// A label's own length would tell the model when to stop.
-std::int64_t response_limit(const Task& task, const ScoringConfig& config) {
-  std::int64_t longest = 0;
-  for (const auto& [label, tokens] : task.labels) {
-    longest = std::max<std::int64_t>(longest, std::ssize(tokens) + 2);
+// Returns one limit for all examples: a reference's own length would tell the model when to stop.
+std::int64_t response_limit(const Task& task, const ScoringConfig& config, const ChatDocuments& chats,
+                            const std::vector<CorpusDocument>& documents) {
+  if (config.max_new_tokens > 0) {
+    return config.max_new_tokens;
   }
-  return config.max_new_tokens > 0 ? config.max_new_tokens : longest;
+  std::int64_t longest = 0;
+  if (!task.labels.empty()) {
+    for (const auto& [label, tokens] : task.labels) {
+      longest = std::max<std::int64_t>(longest, std::ssize(tokens));
+    }
+    return longest + 2;
+  }
+  for (const CorpusDocument& document : documents) {
+    const Continuation chat = chats.last_response(document);
+    longest = std::max<std::int64_t>(longest, std::ssize(chat.tokens) - chat.score_from);
+  }
+  return longest * 3 / 2 + 8;
+}
+
+enum class TextFraming { kLmEval, kLoader };
+
+Example document_text_example(const CorpusDocument& document, const Tokenizer& tokenizer, const DataLoaderOptions& options,
+                              TextFraming framing, std::int64_t context) {
+  Ids tokens = document.tokens();
+  const std::string text = tokenizer.decode(tokens);
+  const bool has_bos = tokens.front() == tokenizer.bos_id();  // as a rendered chat may
+  if (framing == TextFraming::kLmEval && !has_bos) {
+    return text_example(text, std::move(tokens), tokenizer, context);
+  }
+  if (framing == TextFraming::kLoader && options.bos_id) {
+    tokens.insert(tokens.begin(), *options.bos_id);
+  }
+  if (framing == TextFraming::kLoader && options.eos_id) {
+    tokens.push_back(*options.eos_id);
+  }
+  return framed_text_example(text, tokens, context);
 }
 
 // Returns the chosen document of each pair whose responses differ.
 std::vector<CorpusDocument> distinct_pairs(const Corpora& corpora, const DataLoaderOptions& options) {
-  const std::vector<CorpusDocument> all =
-      documents_of(corpora, options.effective_split(), options.held_out_share, /*pairs=*/true);
+  const std::vector<CorpusDocument> all = documents_of(corpora, options);
   std::vector<CorpusDocument> chosen;
   for (std::size_t i = 0; i < all.size(); i += 2) {
     if (all[i].tokens() != all[i + 1].tokens()) {
@@ -150,20 +178,17 @@ Task preference_task(const Corpora& corpora, const DataLoaderOptions& options, c
     example.choices = {example.reference, rejected.reference};
     example.gold = 0;
     example.scored.push_back(std::move(rejected.scored.front()));
-    example.max_new_tokens = 0;
     return example;
   };
   return task;
 }
 
-}  // namespace
-
-Task corpus_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
-                 const ScoringConfig& config, std::vector<std::int32_t> end_tokens) {
+Task task_of_documents(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
+                       const ScoringConfig& config, std::vector<std::int32_t> end_tokens, TextFraming framing) {
   if (options.pairs) {
     return preference_task(corpora, options, tokenizer, config, std::move(end_tokens));
   }
-  const std::vector<CorpusDocument> split = documents_of(corpora, options.effective_split(), options.held_out_share);
+  const std::vector<CorpusDocument> split = documents_of(corpora, options);
   std::vector<CorpusDocument> documents;
   for (const std::int64_t i : sample_indices(std::ssize(split), config.max_examples)) {
     documents.push_back(split[i]);
@@ -173,9 +198,8 @@ Task corpus_task(const Corpora& corpora, const DataLoaderOptions& options, const
             .constrain = config.constrain,
             .end_tokens = std::move(end_tokens)};
   if (std::ranges::all_of(corpora, [](const auto& corpus) { return corpus->num_targets() == corpus->num_tokens(); })) {
-    task.example = [documents = std::move(documents), &tokenizer](std::int64_t i, std::int64_t context) {
-      const Ids tokens = documents[i].tokens();
-      Example example = text_example(tokenizer.decode(tokens), tokens, tokenizer, context);
+    task.example = [documents = std::move(documents), &tokenizer, options, framing](std::int64_t i, std::int64_t context) {
+      Example example = document_text_example(documents[i], tokenizer, options, framing, context);
       example.index = documents[i].number;
       return example;
     };
@@ -183,13 +207,26 @@ Task corpus_task(const Corpora& corpora, const DataLoaderOptions& options, const
   }
   const ChatDocuments chats(options, tokenizer);
   add_labels(task, corpora, chats, tokenizer, config);
-  task.example = [documents = std::move(documents), chats, ends = task.end_tokens, limit = response_limit(task, config)](
-                     std::int64_t i, std::int64_t /*context*/) {
+  const std::int64_t limit = response_limit(task, config, chats, documents);
+  task.example = [documents = std::move(documents), chats, ends = task.end_tokens, limit](std::int64_t i,
+                                                                                          std::int64_t /*context*/) {
     Example example = chats.example(documents[i], ends);
-    example.max_new_tokens = limit > 0 ? limit : example.max_new_tokens;
+    example.max_new_tokens = limit;
     return example;
   };
   return task;
+}
+
+}  // namespace
+
+Task corpus_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
+                 const ScoringConfig& config, std::vector<std::int32_t> end_tokens) {
+  return task_of_documents(corpora, options, tokenizer, config, std::move(end_tokens), TextFraming::kLmEval);
+}
+
+Task validation_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
+                     const ScoringConfig& config, std::vector<std::int32_t> end_tokens) {
+  return task_of_documents(corpora, options, tokenizer, config, std::move(end_tokens), TextFraming::kLoader);
 }
 
 }  // namespace rhea

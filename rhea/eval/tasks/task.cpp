@@ -62,11 +62,15 @@ std::vector<std::int64_t> sample_indices(std::int64_t size, std::int64_t most) {
 }
 
 Example text_example(std::string_view text, std::vector<std::int32_t> tokens, const Tokenizer& tokenizer, std::int64_t context) {
-  constexpr std::size_t kShownBytes = 300;
-  Example example{.question = std::string(text.substr(0, kShownBytes)), .bytes = std::ssize(text), .words = count_words(text)};
   if (const auto prefix = tokenizer.bos_id() ? tokenizer.bos_id() : tokenizer.eos_id()) {
     tokens.insert(tokens.begin(), *prefix);
   }
+  return framed_text_example(text, tokens, context);
+}
+
+Example framed_text_example(std::string_view text, const std::vector<std::int32_t>& tokens, std::int64_t context) {
+  constexpr std::size_t kShownBytes = 300;
+  Example example{.question = std::string(text.substr(0, kShownBytes)), .bytes = std::ssize(text), .words = count_words(text)};
   for (std::int64_t first = 1; first < std::ssize(tokens); first += context) {
     const std::int64_t end = std::min<std::int64_t>(first + context, std::ssize(tokens));
     const std::int64_t begin = std::max<std::int64_t>(0, end - context - 1);

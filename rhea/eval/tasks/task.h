@@ -42,8 +42,9 @@ struct Task {
   std::map<std::string, std::vector<std::int32_t>> labels = {};  // each with its tokens, up to and including an end token
   bool constrain = false;                                        // decoding to these labels
   std::vector<std::int32_t> end_tokens = {};
-  TaskConfig matching = {};    // only stop, extract, extract_last, ignore and ignore_case are read
-  bool keeps_prompts = false;  // where both do not fit the context, the response is cut instead of the prompt
+  TaskConfig matching = {};                     // only stop, extract, extract_last, ignore and ignore_case are read
+  bool keeps_prompts = false;                   // where both do not fit the context, the response is cut instead of the prompt
+  std::map<std::string, bool> own_scores = {};  // that a recipe adds to each outcome, and whether higher is better
 };
 
 // Builds a task from tokenized documents, split and framed as `options` says. A chat's last response is the reference; documents
@@ -51,6 +52,10 @@ struct Task {
 // tokenizer must outlive the task. Throws UsageError for settings that do not fit the data.
 Task corpus_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
                  const ScoringConfig& config, std::vector<std::int32_t> end_tokens);
+
+// Builds the task of a validation set. Unlike corpus_task(), it frames texts as the loader does, with exactly its BOS and EOS.
+Task validation_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
+                     const ScoringConfig& config, std::vector<std::int32_t> end_tokens);
 
 // The rest is for code that builds tasks.
 
@@ -60,6 +65,9 @@ std::vector<std::int64_t> sample_indices(std::int64_t size, std::int64_t most);
 // Makes a text's example, with lm-eval's rolling windows: every token is scored once, the first after BOS (or EOS without one).
 // Bytes and words are those of `text`.
 Example text_example(std::string_view text, std::vector<std::int32_t> tokens, const Tokenizer& tokenizer, std::int64_t context);
+
+// Does the same for tokens that are framed already: the first is not scored.
+Example framed_text_example(std::string_view text, const std::vector<std::int32_t>& tokens, std::int64_t context);
 
 // Decides between generation and labels by eval.kind and the references. Returns the labels' first examples; none for generation.
 std::map<std::string, std::int64_t> find_labels(const ScoringConfig& config, std::int64_t size,

@@ -72,4 +72,13 @@ Objective distillation_objective(const DistillationConfig& config, Model& teache
   return objective;
 }
 
+RecipeMetric teacher_kl_metric(Model& teacher) {
+  RecipeMetric metric{.name = "kl", .higher_is_better = false};  // pin_teacher() keeps the teacher the same
+  metric.score = [&teacher](Model& student, Scoring scoring) {
+    scoring.options.teacher = &teacher;
+    return scoring.run(student);
+  };
+  return metric;
+}
+
 }  // namespace rhea

@@ -3,6 +3,7 @@
 
 #include "rhea/config/recipes/distill_config.h"
 #include "rhea/eval/scores/teacher_kl.h"
+#include "rhea/finetune/selection/recipe_metric.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/train/objectives/objective.h"
 
@@ -29,5 +30,8 @@ std::int64_t teacher_bytes(const Model& teacher);
 
 // The KL divergence per target token. Its metrics are both directions. The teacher must outlive the objective.
 Objective distillation_objective(const DistillationConfig& config, Model& teacher);
+
+// Returns the held-out metric kl, which is KL(teacher, student) per token. The teacher must outlive it.
+RecipeMetric teacher_kl_metric(Model& teacher);
 
 }  // namespace rhea

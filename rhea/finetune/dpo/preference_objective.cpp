@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/process_group.h"
+#include "rhea/eval/scores/statistics.h"
 #include "rhea/finetune/dpo/pair_batch.h"
 #include "rhea/ops/device/host_copy.h"
 
@@ -149,6 +150,10 @@ Objective preference_objective(const PreferenceLossConfig& config, const Logprob
     }
   }
   return make_preference_objective(config, reference, chosen.pairs_per_token(ranks));
+}
+
+RecipeMetric reward_accuracy_metric() {
+  return {.name = "reward_accuracy", .higher_is_better = true, .tie_break = "reward_margin", .compare = add_reward_accuracy};
 }
 
 }  // namespace rhea

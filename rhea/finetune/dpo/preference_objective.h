@@ -5,6 +5,7 @@
 
 #include "rhea/config/recipes/dpo_config.h"
 #include "rhea/finetune/dpo/logprob_cache.h"
+#include "rhea/finetune/selection/recipe_metric.h"
 #include "rhea/train/objectives/objective.h"
 
 #include <span>
@@ -21,5 +22,9 @@ Objective preference_objective(const PreferenceLossConfig& config, const Logprob
 // Returns the objective of a validation set, which may be null.
 Objective preference_objective(const PreferenceLossConfig& config, const LogprobTable& reference, DataLoader* validation,
                                ProcessGroup& ranks);
+
+// Returns the held-out metric reward_accuracy: how often the chosen response has gained more than the rejected one since the
+// starting model.
+RecipeMetric reward_accuracy_metric();
 
 }  // namespace rhea

@@ -8,9 +8,8 @@
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
-#include "rhea/finetune/chat_tokens.h"
 #include "rhea/finetune/dpo/pair_batch.h"
-#include "rhea/finetune/starting_model.h"
+#include "rhea/finetune/frozen_model.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/train/run/bookkeeping.h"
 
@@ -174,7 +173,7 @@ class ReferencePass {
       computed_ += std::ssize(wanted.indices);
     }
     pending_.clear();
-    constexpr double kSecondsPerSave = 30;
+    constexpr double kSecondsPerSave = 15;
     if (monotonic_seconds() - saved_at_ > kSecondsPerSave) {
       save();
       log_info("reference log-probs: {:.0f} %", percent(std::ssize(logprobs_), total_));
@@ -224,10 +223,10 @@ LogprobTable compute_reference_logprobs(const DpoConfig& config, const Pretraine
     return {};
   }
   const double start = monotonic_seconds();
-  const auto model = load_starting_model(base, run.state.model);
-  train_tokens(*model, base, plan.trained_tokens);  // for their initialization
+  const auto model = load_frozen_model(base, run.state.model, plan.trained_tokens);
   const c10::NoGradGuard no_grad;
   SequenceKeys needed = needed_sequences(run);
+  log_info("computing the reference log-probs ({} sequences)", with_thousands(std::ssize(needed)));
   std::filesystem::path file = reference_cache_file(config, base, plan, *model);
   run.world.wait_for_all();
   ReferencePass pass(*model, run.world.group(), std::move(file), std::move(needed));

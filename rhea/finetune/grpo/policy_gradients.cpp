@@ -1,8 +1,7 @@
 #include "rhea/finetune/grpo/policy_gradients.h"
 
 #include "rhea/data/loader/batch.h"
-#include "rhea/finetune/chat_tokens.h"
-#include "rhea/finetune/starting_model.h"
+#include "rhea/finetune/frozen_model.h"
 #include "rhea/ops/cross_entropy.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/pretrained/provenance.h"
@@ -104,9 +103,10 @@ ObjectiveSums policy_loss(Model& model, Model* reference, const Microbatch& batc
   std::ranges::transform(part, advantages.mutable_data_ptr<float>(),
                          [](const Rollout* rollout) { return static_cast<float>(rollout->advantage); });
   advantages = ops::to_device(advantages, model.device());
-  at::Tensor weights = batch.labels.ne(kIgnoredLabel).to(at::kFloat);
+  const at::Tensor is_completion = batch.labels.ne(kIgnoredLabel).to(at::kFloat);
+  at::Tensor weights = is_completion;
   if (config.loss == "grpo") {
-    weights /= weights.sum(1, /*keepdim=*/true).clamp_min(1);
+    weights = is_completion / is_completion.sum(1, /*keepdim=*/true).clamp_min(1);
   }
   at::Tensor reference_logprobs;
   if (reference != nullptr) {
@@ -120,8 +120,21 @@ ObjectiveSums policy_loss(Model& model, Model* reference, const Microbatch& batc
     return {.loss = loss};
   }
   const at::Tensor difference = reference_logprobs - logprobs;
-  const at::Tensor kl = (weighted_ratio * (difference.expm1() - difference)).sum();
-  return {.loss = loss + config.beta * kl, .metrics = {kl.detach()}};
+  const at::Tensor token_kl = difference.expm1() - difference;
+  const at::Tensor penalty = (weighted_ratio * token_kl).sum();
+  return {.loss = loss + config.beta * penalty, .metrics = {(token_kl.detach() * is_completion).sum()}};
+}
+
+// Metrics are divided by the loss's items, which only dapo counts in completion tokens.
+void rescale_metrics_per_token(StepLosses& losses, std::span<const Rollout> rollouts, ProcessGroup& ranks) {
+  std::int64_t tokens = 0;
+  for (const Rollout& rollout : rollouts) {
+    tokens += std::ssize(rollout.tokens);
+  }
+  tokens = all_reduce(ranks, tokens, ReduceOp::kSum);
+  for (auto& [name, sum] : losses.metrics) {
+    sum *= static_cast<double>(losses.global_valid_labels) / static_cast<double>(tokens);
+  }
 }
 
 }  // namespace
@@ -131,9 +144,7 @@ std::unique_ptr<Model> load_reference_model(const GrpoSection& config, const Pre
   if (config.beta == 0) {
     return nullptr;
   }
-  auto reference = load_starting_model(base, policy);
-  train_tokens(*reference, base, plan.trained_tokens);  // for their initialization
-  return reference;
+  return load_frozen_model(base, policy, plan.trained_tokens);
 }
 
 StepLosses compute_policy_gradients(Model& model, Model* reference, std::span<const Rollout> rollouts, const GrpoConfig& config,
@@ -157,6 +168,9 @@ StepLosses compute_policy_gradients(Model& model, Model* reference, std::span<co
     return policy_loss(policy, reference, batch, parts[&batch - microbatches.data()], config.grpo);
   };
   StepLosses losses = compute_gradients(model, microbatches, layout, precision, objective);
+  if (reference != nullptr) {
+    rescale_metrics_per_token(losses, rollouts, *layout.ranks);
+  }
   losses.tokens = losses.computed_tokens = tokens;
   losses.activation_bytes = 0;  // of a microbatch that may be far from full
   return losses;

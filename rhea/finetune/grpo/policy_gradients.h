@@ -24,7 +24,8 @@ std::unique_ptr<Model> load_reference_model(const GrpoSection& config, const Pre
 
 // Leaves the step's gradients in the model, as compute_gradients() does. A collective; ranks may have different numbers of
 // rollouts. Microbatches are filled up to local_batch_size x seq_len computed tokens, of which a group's prompt counts once.
-// Completions without a gradient are counted, but not computed. With a reference, the metric "kl" is the mean of its term.
+// Completions without a gradient are counted, but not computed. With a reference, the metric "kl" is its term's mean per
+// completion token, whatever the loss.
 StepLosses compute_policy_gradients(Model& model, Model* reference, std::span<const Rollout> rollouts, const GrpoConfig& config,
                                     const Layout& layout, MixedPrecision& precision);
 

@@ -10,7 +10,6 @@
 #include "rhea/finetune/grpo/reward_program.h"
 #include "rhea/pretrained/pretrained.h"
 
-#include <ATen/ops/scalar_tensor.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
@@ -100,27 +99,6 @@ void score_rollouts(RunContext& run, std::span<Rollout> rollouts, const Reward& 
        checkpoint.empty()
            ? "No checkpoint was written"
            : fmt::format("Step {} is saved; to continue: rhea resume {}", run.state.progress.step, run.config.job.dump_folder));
-}
-
-Objective held_out_reward(RunContext& run, const RolloutOptions& options, const Reward& reward) {
-  RolloutOptions greedy = options;
-  greedy.group_size = 1;
-  greedy.temperature = 0;
-  const auto count_prompts = [](const Microbatch& batch) {
-    return batch.labels.ne(kIgnoredLabel).any(1).sum().item<std::int64_t>();
-  };
-  const auto evaluate = [&run, &reward, greedy](Model& model, const Microbatch& batch) {
-    gather_weights(run.layout);
-    const std::vector<Rollout> prompts = read_prompts(batch, /*first_group=*/0, run.tokenizer, greedy.end_tokens);
-    std::vector<Rollout> rollouts = complete_prompts(model, run.tokenizer, prompts, greedy, /*seed=*/0);
-    score_rollouts(run, rollouts, reward, run.state.loader.position());
-    double sum = 0;
-    for (const Rollout& rollout : rollouts) {
-      sum += rollout.reward;
-    }
-    return ObjectiveSums{.loss = at::scalar_tensor(-sum), .metrics = {at::scalar_tensor(sum)}};
-  };
-  return {.metric_names = {"reward"}, .normalizer = count_prompts, .evaluate = evaluate};
 }
 
 void RolloutLog::add(std::span<const Rollout> rollouts, StepTotals& totals) {

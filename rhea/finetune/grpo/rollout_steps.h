@@ -25,10 +25,6 @@ std::vector<Rollout> sample_rollouts(RunContext& run, std::span<const Batch> pro
 // Sets the rewards. If the reward function fails on any rank, saves a checkpoint that resumes at `position`, and throws Error.
 void score_rollouts(RunContext& run, std::span<Rollout> rollouts, const Reward& reward, const DataPosition& position);
 
-// Returns the mean reward of greedy completions as a validation objective; its loss is the negative. The arguments must outlive
-// it.
-Objective held_out_reward(RunContext& run, const RolloutOptions& options, const Reward& reward);
-
 // Summarizes rollouts, saves them if that is due, and warns when no group gives a signal.
 class RolloutLog {
  public:

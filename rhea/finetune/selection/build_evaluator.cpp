@@ -1,16 +1,16 @@
-#include "rhea/finetune/selection/build_evaluator.h"
-
+// Builds the evaluator of a fine-tune from its config.
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
-#include "rhea/finetune/selection/evaluator.h"
-#include "rhea/finetune/starting_model.h"
+#include "rhea/finetune/frozen_model.h"
+#include "rhea/finetune/selection/held_out_evaluator.h"
 #include "rhea/parallel/frozen_weights.h"
+#include "rhea/parallel/layout.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/train/memory/memory_check.h"
-#include "rhea/train/run/bookkeeping.h"
+#include "rhea/train/training_state.h"
 
 #include <algorithm>
 
@@ -18,10 +18,10 @@ namespace rhea {
 namespace {
 
 // A sharded run was planned without the unsharded model and its base, which each rank holds for the comparison.
-bool fits_unsharded(const FinetuneConfig& config, const RunContext& run) {
-  const Model& model = run.state.model;
+bool fits_unsharded(const FinetuneConfig& config, const FinetuneParts& parts) {
+  const Model& model = parts.state.model;
   const bool is_full = config.adapter.kind == "none";
-  const bool has_shards = is_full ? run.layout.is_sharded() : std::ranges::any_of(model.parameters(), is_frozen_shard);
+  const bool has_shards = is_full ? parts.layout.is_sharded() : std::ranges::any_of(model.parameters(), is_frozen_shard);
   if (!has_shards || !config.training.check_memory) {
     return true;
   }
@@ -31,37 +31,68 @@ bool fits_unsharded(const FinetuneConfig& config, const RunContext& run) {
     state_to_come += parameter.is_trained() ? 3.0 * static_cast<double>(parameter.kept().nbytes()) : 0;
   }
   const double copies = (is_full ? 2 : 1) * parameters * static_cast<double>(at::elementSize(model.compute_dtype()));
-  state_to_come = all_reduce(run.world.group(), state_to_come, ReduceOp::kMax);  // all ranks must decide alike
-  return state_to_come + copies <= free_bytes_per_rank(run.world);
+  state_to_come = all_reduce(parts.world.group(), state_to_come, ReduceOp::kMax);  // all ranks must decide alike
+  return state_to_come + copies <= free_bytes_per_rank(parts.world);
+}
+
+bool can_evaluate(const FinetuneConfig& config, const FinetuneParts& parts) {
+  if (!config.eval.enable) {
+    return false;
+  }
+  if (parts.validation == nullptr) {
+    if (config.eval.keep_best || config.eval.patience > 0) {
+      fail_usage("eval.keep_best and eval.patience need examples that the model was not trained on. Set validation.path");
+    }
+    return false;
+  }
+  if (fits_unsharded(config, parts)) {
+    return true;
+  }
+  if (config.eval.freq > 0) {
+    fail_usage("eval.freq: evaluation needs the unsharded model on each rank, which does not fit in memory. Use validation.freq");
+  }
+  log_warning("the run will not be evaluated, because the unsharded model does not fit in memory. Use rhea eval afterwards");
+  return false;
+}
+
+Task held_out_task(const EvaluatorConfig& config, const Pretrained& base, const FinetuneParts& parts, bool keeps_prompts) {
+  const DataLoaderOptions& options = parts.validation->options();
+  Task task = validation_task(parts.validation->corpora(), options, parts.tokenizer, config, base.end_tokens);
+  task.keeps_prompts = keeps_prompts;
+  check_generation_settings(task, config);
+  if (options.effective_split() == Split::kHeldOut) {
+    task.dataset += " (held out)";
+  }
+  return task;
+}
+
+// Validation by the recipe's metric takes the examples of the evaluation, unless validation.steps sets their number.
+EvaluatorConfig validation_scoring(const FinetuneConfig& config, const DataLoader& validation) {
+  EvaluatorConfig scoring = config.resolved_eval();
+  if (config.validation.steps >= 0) {
+    scoring.max_examples = std::max<std::int64_t>(1, config.validation.steps * validation.global_batch_size());
+  } else if (!scoring.enable) {
+    scoring.max_examples = 0;
+  }
+  return scoring;
 }
 
 }  // namespace
 
-std::shared_ptr<Evaluator> build_evaluator(const FinetuneConfig& config, const Pretrained& base, RunContext& run,
-                                           ExtraScores extra) {
-  if (!config.eval.enable || run.validation == nullptr) {
-    return nullptr;
+HeldOutEvaluator build_held_out_evaluator(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
+                                          RecipeMetric metric) {
+  const bool keeps_prompts = metric.keeps_prompts;
+  std::optional<Task> task;
+  if (can_evaluate(config, parts)) {
+    task = held_out_task(config.resolved_eval(), base, parts, keeps_prompts);
   }
-  if (!fits_unsharded(config, run)) {
-    if (config.eval.freq > 0) {
-      fail_usage(
-          "eval.freq: evaluation needs the unsharded model on each rank, which does not fit in memory. Use validation.freq");
-    }
-    log_warning("the run will not be evaluated, because the unsharded model does not fit in memory. Use rhea eval afterwards");
-    return nullptr;
+  HeldOutEvaluator evaluator(config, config.resolved_eval(), std::move(task), std::move(metric), parts);
+  evaluator.load_base_ = [&base, &model = parts.state.model] { return load_frozen_model(base, model); };
+  if (parts.validation != nullptr) {
+    evaluator.build_validation_task_ = [scoring = validation_scoring(config, *parts.validation), &base, parts, keeps_prompts] {
+      return held_out_task(scoring, base, parts, keeps_prompts);
+    };
   }
-  const DataLoaderOptions& options = run.validation->options();
-  Task task = corpus_task(run.validation->corpora(), options, run.tokenizer, config.eval, base.end_tokens);
-  task.keeps_prompts = extra.add_rewards != nullptr;  // as in rollouts
-  check_generation_settings(task, config.eval);
-  if (options.effective_split() == Split::kHeldOut) {
-    task.dataset += " (held out)";
-  }
-  auto evaluator = std::make_shared<Evaluator>(config.eval, std::move(task), run, std::move(extra));
-  if (options.pairs && config.eval.freq > 0) {
-    evaluator->score_reference(*load_starting_model(base, run.state.model));
-  }
-  evaluator->evaluate_if_due();  // the run may have been killed between a checkpoint and its evaluation
   return evaluator;
 }
 

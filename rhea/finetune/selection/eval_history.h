@@ -1,4 +1,4 @@
-// eval/history.jsonl: the scores of each evaluation of a training run, and which of them is the best.
+// The scores of one evaluation of a training run: a line of eval/history.jsonl, or scores.json beside the weights in best/.
 #pragma once
 
 #include "rhea/eval/scores/statistics.h"
@@ -9,40 +9,34 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 namespace rhea {
 
 struct EvalEntry {
   std::string line;  // of JSON
   std::int64_t step = 0;
-  std::string examples = {};  // a hash: scores are comparable only on the same examples
-  std::map<std::string, double> values = {};
+  std::string examples = {};                  // a hash of them
+  std::map<std::string, double> values = {};  // the finite ones
+  std::string scorer = {};                    // a hash of all that decides the scores; earlier releases recorded none
 
-  // Compares by `metric`, and by the loss where that is equal.
+  // Deprecated: use is_better().
   [[nodiscard]] bool is_better_than(const EvalEntry& other, const std::string& metric) const;
 };
 
-EvalEntry make_eval_entry(std::int64_t step, const std::string& examples, std::span<const Metric> metrics);
+// Identifies how a run scores its model. Scores compare only if they have the same.
+struct ScorerId {
+  std::string examples;
+  std::string scorer;
+};
+
+EvalEntry make_eval_entry(std::int64_t step, const ScorerId& id, std::span<const Metric> metrics);
 // Returns nothing for a line that is not an entry.
 std::optional<EvalEntry> parse_eval_entry(const std::string& line);
 
-class EvalHistory {
- public:
-  // Reads the entries up to `step` that were made on these examples. Only one rank `writes`.
-  EvalHistory(std::filesystem::path path, std::int64_t step, const std::string& examples, bool writes);
-
-  // Adds or replaces the entry of its step, and rewrites the file atomically.
-  void add(const EvalEntry& entry);
-
-  [[nodiscard]] const std::map<std::int64_t, EvalEntry>& entries() const { return entries_; }
-
-  // Counts the evaluations at multiples of `freq` since `metric` or the loss last improved. Accuracy alone is too noisy.
-  [[nodiscard]] std::int64_t evaluations_since_best(const std::string& metric, std::int64_t freq) const;
-
- private:
-  std::filesystem::path path_;
-  bool writes_;
-  std::map<std::int64_t, EvalEntry> entries_;  // by step
-};
+// Returns no entries for a file that is not there.
+std::vector<EvalEntry> read_eval_entries(const std::filesystem::path& path);
+// Replaces the file atomically.
+void write_eval_entries(const std::filesystem::path& path, std::span<const EvalEntry> entries);
 
 }  // namespace rhea

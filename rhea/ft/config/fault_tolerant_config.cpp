@@ -55,6 +55,7 @@ void FaultToleranceConfig::declare(KeyTable& keys) {
            between(0, kMost));
   keys.add("lighthouse", &lighthouse,
            "where `rhea lighthouse` runs; default: TORCHFT_LIGHTHOUSE in the environment, or http://localhost:29510");
+  keys.set_affects(Affects::kNothing);
 }
 
 void FaultTolerantConfig::declare(KeyTable& keys) {
@@ -102,12 +103,11 @@ bool configures_replica_groups(const std::filesystem::path& config) {
 }
 
 std::string shared_settings(const FaultTolerantConfig& config) {
-  constexpr std::string_view kOwn[] = {"enable", "group_size", "replica_id", "lighthouse"};
   std::string text;
   const KeyTable keys = keys_of(config);
   for (const Key& key : keys.keys()) {
-    const bool is_shared = key.section == "fault_tolerance" ? std::ranges::count(kOwn, key.name) == 0 : changes_learning(key);
-    if (is_shared && key.saved == Saved::kAsIs && key.full_name() != "training.check_memory") {
+    const bool is_own = key.section == "checkpoint" || key.section == "validation";  // each group loads and validates alone
+    if (changes_learning(key) && !is_own && key.saved == Saved::kAsIs) {
       text += fmt::format("{} = {}\n", key.full_name(), to_toml(key.field));
     }
   }

@@ -7,6 +7,7 @@
 #include "rhea/pretrained/gguf/gguf_gpt2.h"
 #include "rhea/pretrained/gguf/gguf_metadata.h"
 #include "rhea/pretrained/gguf/gguf_names.h"
+#include "rhea/pretrained/gguf/write_error.h"
 
 #include <ATen/TensorOperators.h>
 
@@ -80,9 +81,13 @@ void save_gguf_adapter(const std::filesystem::path& path, const Model& model, co
     writer.add_tensor(module.name + ".lora_a", module.down.sizes().vec(), GgmlType::kF32);
     writer.add_tensor(module.name + ".lora_b", module.up.sizes().vec(), GgmlType::kF32);
   }
-  write_whole_file(path, [&](const std::filesystem::path& unfinished) {
-    writer.write(unfinished, [&](std::size_t i) { return bytes_of(matrices[i]); });
-  });
+  try {
+    write_whole_file(path, [&](const std::filesystem::path& unfinished) {
+      writer.write(unfinished, [&](std::size_t i) { return bytes_of(matrices[i]); });
+    });
+  } catch (const Error& error) {
+    throw WriteError(error.what());
+  }
 }
 
 }  // namespace rhea

@@ -1,4 +1,5 @@
 // Builds the training and validation loaders.
+#include "rhea/config/run_config.h"
 #include "rhea/core/log.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/train/builders/dataset.h"
@@ -79,17 +80,12 @@ std::int64_t epochs(const TrainConfig& config, const Corpora& corpora, const Dat
   return epochs;
 }
 
-// Whether validation takes a share of what would be trained on.
-bool holds_out(const ValidationConfig& validation) {
-  return validation.path.empty() && validation.split.empty();
-}
-
 }  // namespace
 
 std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
                                              const BatchDimInfo& batch_dim) {
   DataLoaderOptions options = loader_options(config, dataset, batch_dim);
-  if (config.validation.enable && holds_out(config.validation)) {
+  if (holds_out_examples(config.validation)) {
     options.split = Split::kTraining;
     options.held_out_share = config.validation.share;
   }
@@ -112,7 +108,7 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   }
   DataLoaderOptions options = loader_options(config, dataset, batch_dim);
   options.local_batch_size = section.local_batch_size;
-  if (holds_out(section)) {
+  if (holds_out_examples(section)) {
     options.split = Split::kHeldOut;
     options.held_out_share = section.share;
     log_held_out(dataset.corpora, section.share, options.pairs);

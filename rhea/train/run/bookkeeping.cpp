@@ -1,7 +1,8 @@
 #include "rhea/train/run/bookkeeping.h"
 
-#include "rhea/finetune/selection/evaluator.h"
 #include "rhea/train/build.h"
+#include "rhea/train/run/held_out.h"
+#include "rhea/train/run/released_evaluator.h"
 #include "rhea/train/run_length.h"
 #include "rhea/train/sample.h"
 #include "rhea/train/validate.h"
@@ -34,10 +35,12 @@ RunContext::RunContext(RunFolder& folder, const RunParts& parts)
       log(config, world, state.model, tokenizer, checkpointer.load(state)),
       profiler(profiler_options(config), world.rank(), world.device()),
       clock(state.progress.seconds) {
+  validation = protect_held_out(config, state.loader, validation, checkpointer);
   state.progress.stopped = stop_requested_anywhere(world.group());
 }
 
 std::optional<std::vector<Batch>> begin_step(RunContext& run, LrSchedule& schedule) {
+  run.clock.start_once();
   run.profiler.begin_step(run.state.progress.step + 1);
   plan_run_length(run.state.progress, run.budget, run.state.loader.steps_left(), schedule);
   return run.state.loader.next_step();

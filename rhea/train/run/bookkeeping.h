@@ -30,21 +30,22 @@ struct RunParts {
 };
 
 struct RunContext : RunParts {
-  // Restores `state` from the folder's checkpoint, if it has one, and opens the logs. A collective.
+  // Restores `state` from the folder's checkpoint, if it has one, and opens the logs. Takes examples that were trained on earlier
+  // out of `validation`, which becomes null if none is left. A collective.
   RunContext(RunFolder& folder, const RunParts& parts);
 
   Checkpointer checkpointer;
   RunLog log;
   Profiler profiler;
   TrainingClock clock;
-  std::shared_ptr<Evaluator> evaluator;  // from build_evaluator(); null: none
+  std::shared_ptr<Evaluator> evaluator;  // deprecated, from build_evaluator(); recipes own a HeldOutEvaluator
   Objective objective;                   // of validation; cross entropy unless the recipe sets another
 };
 
 // Fits the schedule to the length of the run and returns this rank's microbatches; nothing when the epochs are over.
 std::optional<std::vector<Batch>> begin_step(RunContext& run, LrSchedule& schedule);
 
-// Counts the step, then logs, saves, validates and evaluates if they are due.
+// Counts the step, then logs, saves and validates if they are due.
 void end_step(RunContext& run, const StepLosses& losses, const StepTotals& totals, Update update, double lr);
 
 // Saves the last checkpoint unless `saves` is false, validates, and prints the summaries and the sample.

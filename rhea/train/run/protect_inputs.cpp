@@ -1,6 +1,6 @@
 #include "rhea/train/run/protect_inputs.h"
 
-#include "rhea/config/finetune_config.h"
+#include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/pretrained/result_step.h"
 
@@ -68,16 +68,16 @@ void protect_inputs(const TrainConfig& config) {
   }
   require_input_survives(config, "validation.path", config.validation.path);
   require_input_survives(config, "dataset.chat_template", config.dataset.chat_template);
-  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
-  if (finetune == nullptr) {
+  const std::string base = config.base_model();
+  if (base.empty()) {
     return;
   }
-  if (std::error_code ignored; fs::equivalent(finetune->model.path, config.job.dump_folder, ignored)) {
+  if (std::error_code ignored; fs::equivalent(base, config.job.dump_folder, ignored)) {
     fail_usage(
         "model.path and job.dump_folder are the same folder, so the run would overwrite its base model. Choose another "
         "job.dump_folder");
   }
-  require_input_survives(config, "model.path", finetune->model.path);
+  require_input_survives(config, "model.path", base);
   require_free_result_paths(config.job.dump_folder);
 }
 

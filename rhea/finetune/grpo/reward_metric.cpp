@@ -1,4 +1,4 @@
-#include "rhea/finetune/grpo/reward_evaluator.h"
+#include "rhea/finetune/grpo/reward_metric.h"
 
 #include "rhea/core/error.h"
 #include "rhea/data/loader/data_loader.h"
@@ -34,28 +34,35 @@ at::Tensor rewards_of(const Task& task, std::span<const Outcome> outcomes, RunCo
   return rewards;
 }
 
+void add_rewards(std::span<Outcome> outcomes, const at::Tensor& rewards, bool has_references) {
+  for (std::int64_t i = 0; i < std::ssize(outcomes); ++i) {
+    if (!has_references) {
+      outcomes[i].scores.clear();
+      outcomes[i].tokens = 0;
+    }
+    outcomes[i].scores["reward"] = rewards[i].item<double>();
+  }
+}
+
 }  // namespace
 
-std::shared_ptr<Evaluator> build_reward_evaluator(GrpoConfig config, const Pretrained& base, RunContext& run,
-                                                  const Reward& reward, bool has_references) {
-  EvaluatorConfig& eval = config.eval;
-  if (!has_references && (eval.kind == "labels" || (eval.metric != "auto" && eval.metric != "reward"))) {
+RecipeMetric reward_metric(const EvaluatorConfig& config, const Reward& reward, bool has_references, RunContext& run) {
+  if (!has_references && (config.kind == "labels" || (config.metric != "auto" && config.metric != "reward"))) {
     fail_usage("eval.{} needs reference answers, and the held-out prompts have none",
-               eval.kind == "labels" ? "kind=labels" : "metric=" + eval.metric);
+               config.kind == "labels" ? "kind=labels" : "metric=" + config.metric);
   }
-  eval.kind = eval.kind == "auto" ? "generation" : eval.kind;
-  eval.max_new_tokens = eval.max_new_tokens > 0 ? eval.max_new_tokens : config.grpo.max_new_tokens;
-  const auto add_rewards = [&run, &reward, has_references](const Task& task, std::span<Outcome> outcomes) {
-    const at::Tensor rewards = rewards_of(task, outcomes, run, reward);
-    for (std::int64_t i = 0; i < std::ssize(outcomes); ++i) {
-      if (!has_references) {
-        outcomes[i].scores.clear();
-        outcomes[i].tokens = 0;
-      }
-      outcomes[i].scores["reward"] = rewards[i].item<double>();
+  RecipeMetric metric{.name = "reward",
+                      .higher_is_better = true,
+                      .keys = {"grpo.rewards", "grpo.reward_weights", "grpo.regex", "grpo.reward_command", "grpo.max_new_tokens"},
+                      .keeps_prompts = true};
+  metric.score = [&run, &reward, has_references](Model& model, const Scoring& scoring) {
+    auto outcomes = scoring.run(model);
+    if (outcomes) {
+      add_rewards(*outcomes, rewards_of(scoring.task, *outcomes, run, reward), has_references);
     }
+    return outcomes;
   };
-  return build_evaluator(config, base, run, {.add_rewards = add_rewards});
+  return metric;
 }
 
 }  // namespace rhea

@@ -1,0 +1,85 @@
+#include "rhea/config/changed_settings.h"
+
+#include "rhea/config/file_readers.h"
+#include "rhea/config/run_config.h"
+#include "rhea/config/train_config.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+// Reads the values through the config's own keys, which brings those of earlier releases into today's form.
+SavedSettings saved_settings(const std::filesystem::path& path, const TrainConfig& config) {
+  SavedSettings settings = read_toml_values(path);
+  const KeyTable keys = keys_of(config);
+  for (const Key& key : keys.keys()) {
+    settings.erase(key.full_name());
+  }
+  for (const Setting& setting : settings_of(keys)) {
+    settings[setting.name] = setting.value;
+  }
+  return settings;
+}
+
+bool is_same_in_effect(const ChangedSetting& change) {
+  // Earlier releases did not save the recipe, and had no format detection.
+  const bool was_unnamed = change.name == "job.recipe" && change.old_value == R"("")";
+  const bool was_chat = change.name == "dataset.format" && change.value == R"("auto")" && change.old_value == R"("chat")";
+  return was_unnamed || was_chat || change.name == "job.dump_folder";
+}
+
+}  // namespace
+
+ChangedSettings compare_settings(const SavedSettings& saved, std::span<const Setting> now) {
+  ChangedSettings changes;
+  SavedSettings dropped = saved;
+  for (const Setting& setting : now) {
+    const auto found = saved.find(setting.name);
+    const std::string& old_value = found == saved.end() ? setting.default_value : found->second;
+    if (setting.value != old_value) {
+      changes.push_back({setting.name, setting.value, old_value, setting.affects});
+    }
+    dropped.erase(setting.name);
+  }
+  for (const auto& [name, old_value] : dropped) {
+    changes.push_back({.name = name, .value = "", .old_value = old_value});
+  }
+  return changes;
+}
+
+ChangedSettings changed_settings(const std::filesystem::path& saved, const TrainConfig& now) {
+  const auto before = now.with_defaults();
+  read_saved_config(*before, saved);
+  ChangedSettings changes = compare_settings(saved_settings(saved, *before), settings_of(now));
+  std::erase_if(changes, is_same_in_effect);
+  const bool changes_split = holds_out_examples(before->validation) != holds_out_examples(now.validation);
+  for (ChangedSetting& change : changes) {
+    if (changes_split && change.affects == Affects::kResults && change.name.starts_with("validation.")) {
+      change.affects = Affects::kTraining;
+    }
+  }
+  return changes;
+}
+
+ChangedSettings affecting(ChangedSettings changes, std::initializer_list<Affects> effects) {
+  std::erase_if(changes, [effects](const ChangedSetting& change) { return std::ranges::count(effects, change.affects) == 0; });
+  return changes;
+}
+
+std::string describe(const ChangedSettings& changes) {
+  std::string text;
+  for (const ChangedSetting& change : changes) {
+    text += text.empty() ? "" : ", ";
+    if (change.value.empty()) {
+      text += fmt::format("no {} (was {})", change.name, change.old_value);
+    } else {
+      text += fmt::format("{} = {} (was {})", change.name, change.value, change.old_value);
+    }
+  }
+  return text;
+}
+
+}  // namespace rhea

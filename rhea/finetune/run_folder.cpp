@@ -1,0 +1,92 @@
+// What a RunFolder needs to know about a fine-tune: whether it trains the same parameters, and whether its results are complete.
+#include "rhea/train/run_folder.h"
+
+#include "rhea/checkpoint/index.h"
+#include "rhea/config/finetune_config.h"
+#include "rhea/config/run_config.h"
+#include "rhea/core/error.h"
+#include "rhea/pretrained/provenance.h"
+#include "rhea/pretrained/result_step.h"
+#include "rhea/train/run/same_model.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+// The base itself is compared when the checkpoint is loaded: it may have moved.
+void require_same_adapter(const TrainConfig& config_before, const FinetuneConfig& now, const std::string& folder,
+                          std::string_view advice) {
+  const auto& before = dynamic_cast<const FinetuneConfig&>(config_before);
+  const LoraConfig &a = before.adapter, &b = now.adapter;
+  if (a.kind != b.kind || a.rank != b.rank || a.targets != b.targets || a.alpha != b.alpha ||
+      a.rank_stabilized != b.rank_stabilized || a.train_tokens != b.train_tokens || before.model.quantize != now.model.quantize) {
+    fail_usage("{} holds a run that trains something else ({}): {}", folder, changes_of_model(config_before, now, "adapter"),
+               advice);
+  }
+}
+
+// Results may have been written again since the checkpoint, so their own record counts, if they have one.
+ChangedSettings changed_result_settings(const ResultRecord& record, const fs::path& checkpoint, const FinetuneConfig& config) {
+  if (record.settings.empty()) {
+    return affecting(changed_settings(checkpoint / kConfigName, config), {Affects::kResults});
+  }
+  return affecting(compare_settings(record.settings, settings_of(config)), {Affects::kResults});
+}
+
+// Returns the results that an earlier release, which did not list them, must have written.
+std::vector<std::string> unlisted_files(const fs::path& checkpoint, const FinetuneConfig& config) {
+  std::vector<std::string> files = {config.result_name()};
+  if (config.adapter.kind != "none") {
+    files.emplace_back("adapter");
+    if (read_provenance(checkpoint).value_or(Provenance()).trained_tokens.empty()) {
+      files.emplace_back("adapter.gguf");
+    }
+  }
+  if (config.eval.enable && fs::exists(fs::path(config.job.dump_folder) / "eval" / "history.jsonl")) {
+    files.insert(files.end(), {"eval/results.json", "eval/examples.jsonl"});
+  }
+  return files;
+}
+
+bool has_complete_results(const FinetuneConfig& config, const fs::path& checkpoint, std::int64_t step) {
+  const fs::path run = config.job.dump_folder;
+  const auto record = read_result_record(run);
+  if (!record || record->step != step || record->is_being_replaced ||
+      !changed_result_settings(*record, checkpoint, config).empty()) {
+    return false;
+  }
+  const std::vector<std::string> files = record->files.empty() ? unlisted_files(checkpoint, config) : record->files;
+  return std::ranges::all_of(files, [&run](const std::string& name) { return fs::exists(run / name); });
+}
+
+// Tells whether the results are those of `step`, although the same limits would let the run continue.
+bool has_stopped_early(const FinetuneConfig& config, const fs::path& checkpoint, std::int64_t step) {
+  const auto record = read_result_record(config.job.dump_folder);
+  if (config.eval.patience == 0 || !record || record->step != step) {
+    return false;
+  }
+  const auto may_continue = [](const ChangedSetting& change) { return !change.name.starts_with("result."); };
+  return std::ranges::none_of(changed_result_settings(*record, checkpoint, config), may_continue) &&
+         affecting(changed_settings(checkpoint / kConfigName, config), {Affects::kLength}).empty();
+}
+
+RunFolder::RequireSameModel same_adapter_rule(const FinetuneConfig& config) {
+  return [&config](const TrainConfig& before, const std::string& folder, std::string_view advice) {
+    require_same_adapter(before, config, folder, advice);
+  };
+}
+
+ResultRules result_rules(const FinetuneConfig& config) {
+  return {.are_complete = std::bind_front(has_complete_results, std::cref(config)),
+          .has_stopped_early = std::bind_front(has_stopped_early, std::cref(config))};
+}
+
+}  // namespace
+
+RunFolder::RunFolder(const FinetuneConfig& config, const World& world)
+    : RunFolder(config, world, same_adapter_rule(config), result_rules(config)) {}
+
+}  // namespace rhea

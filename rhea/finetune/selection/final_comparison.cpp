@@ -1,0 +1,75 @@
+// What an evaluator reports at the end of a run: base against tuned, and whether to train further.
+#include "rhea/data/loader/data_loader.h"
+#include "rhea/distributed/world.h"
+#include "rhea/eval/scores/results.h"
+#include "rhea/finetune/selection/held_out_evaluator.h"
+#include "rhea/train/progress.h"
+#include "rhea/train/training_state.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace rhea {
+
+std::string HeldOutEvaluator::compare_with_base() {
+  if (latest_.outcomes.empty() || base_outcomes_.empty()) {
+    const std::string command = training_->checkpoint.enable
+                                    ? fmt::format("To finish: rhea resume {}", folder_.string())
+                                    : fmt::format("To score it: rhea eval {} dataset.path=FILE", folder_.string());
+    return fmt::format("\nThe model is saved, but its evaluation was interrupted. {}\n", command);
+  }
+  std::vector<Outcome> before = base_outcomes_;
+  if (metric_.compare) {
+    metric_.compare(before, base_outcomes_);
+  }
+  Results results;
+  results.add("base", *task_, std::move(before));
+  results.add("tuned", *task_, latest_.outcomes);
+  add_to_history(make_eval_entry(0, id_, results.models().front().metrics));
+  if (parts_.world.rank() == 0) {
+    results.write(folder_ / "eval", latest_.step);
+  }
+  constexpr std::int64_t kFewExamples = 30;
+  const bool has_few = task_->size < kFewExamples && task_->size != config_.max_examples && task_->kind != TaskKind::kText;
+  return results.table() +
+         (has_few ? "\nSo few examples show only large differences. For more, set validation.path, or validation.share for a new "
+                    "run.\n"
+                  : "") +
+         advice() + fmt::format("\nFor curves and examples: rhea report {}\n", folder_.string());
+}
+
+std::string HeldOutEvaluator::advice() const {
+  constexpr double kStillFalling = 0.95;
+  constexpr double kRising = 1.05;
+  const std::int64_t last_step = parts_.state.progress.step;
+  const auto distance = [last_step](const EvalEntry& entry) { return std::abs(entry.step - probe_step(last_step)); };
+  const EvalEntry& earlier = *std::ranges::min_element(history_, {}, distance);
+  const EvalEntry& last = history_.back();
+  if (!trains_on_loss() || latest_.step != last_step || earlier.step == 0 || earlier.examples != last.examples ||
+      !earlier.values.contains("loss") || !last.values.contains("loss")) {
+    return {};
+  }
+  const double before = earlier.values.at("loss");
+  const double after = last.values.at("loss");
+  const std::string change = fmt::format("from {:.3f} at step {} to {:.3f} at step {}", before, earlier.step, after, last_step);
+  if (after > kRising * before) {
+    return fmt::format(
+        "\nThe held-out loss rose {}: the model may be overfitting. Try fewer epochs, or eval.freq with eval.keep_best.", change);
+  }
+  if (after > kStillFalling * before || parts_.state.progress.stopped_early) {
+    return {};
+  }
+  const DataLoader& loader = parts_.state.loader;
+  const bool ran_all_epochs = loader.steps_left() == 0;
+  if (!ran_all_epochs && last_step != training_->training.steps) {
+    return fmt::format("\nThe held-out loss was still falling, {}. To train further, raise the limit that ended the run.",
+                       change);
+  }
+  const std::string setting = ran_all_epochs ? fmt::format("dataset.epochs={}", 2 * loader.options().epochs)
+                                             : fmt::format("training.steps={}", 2 * last_step);
+  return fmt::format("\nThe held-out loss was still falling, {}. To train further: rhea resume {} {}", change, folder_.string(),
+                     setting);
+}
+
+}  // namespace rhea

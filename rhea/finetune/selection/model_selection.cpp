@@ -1,0 +1,166 @@
+#include "rhea/finetune/selection/model_selection.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+// Returns nothing for a tie.
+std::optional<bool> wins_by(const Criterion& criterion, const EvalEntry& a, const EvalEntry& b) {
+  const auto first = a.values.find(criterion.name);
+  const auto second = b.values.find(criterion.name);
+  if (first == a.values.end() || second == b.values.end()) {
+    return first != a.values.end();
+  }
+  if (first->second == second->second) {
+    return std::nullopt;
+  }
+  return (first->second > second->second) == criterion.higher_is_better;
+}
+
+bool stays_in_history(const EvalEntry& entry, const FoundSelection& found, const ScorerId& id) {
+  if (found.scores_are_stale) {
+    return false;
+  }
+  return entry.scorer.empty() ? !found.scoring_changed : entry.scorer == id.scorer;
+}
+
+// Scores of an earlier release are kept for the curves, but never decide about weights.
+bool can_decide(const EvalEntry* entry, const ScorerId& id, const SelectionRule& rule) {
+  return entry != nullptr && entry->scorer == id.scorer && entry->values.contains(rule.metric.name);
+}
+
+// best/ has its own scores, since it may be newer than the checkpoint that the run resumes from.
+void plan_best(SavedWeights weights, const FoundSelection& found, const ScorerId& id, const SelectionRule& rule,
+               SelectionPlan& plan) {
+  const bool has_scores = weights.scores && can_decide(&*weights.scores, id, rule);
+  const bool is_abandoned = found.is_rolled_back && weights.step > found.step;
+  if (is_abandoned || (found.step == 0 && !has_scores)) {
+    plan.discarded.push_back(std::move(weights));
+    return;
+  }
+  if (!has_scores) {
+    weights.scores.reset();
+  }
+  plan.candidates.push_back(std::move(weights));
+}
+
+// Tells whether best/ holds the weights that got these scores.
+bool is_kept(const EvalEntry& entry, const FoundSelection& found) {
+  return std::ranges::any_of(found.weights,
+                             [&](const SavedWeights& weights) { return weights.scores && weights.scores->line == entry.line; });
+}
+
+void plan_checkpoint(SavedWeights weights, const FoundSelection& found, const ScorerId& id, const SelectionRule& rule,
+                     SelectionPlan& plan) {
+  const EvalEntry* evaluated = find_entry(found.history, weights.step);
+  if (weights.step > found.step || (evaluated != nullptr && is_kept(*evaluated, found))) {
+    return;
+  }
+  if (const EvalEntry* current = find_entry(plan.history, weights.step); can_decide(current, id, rule)) {
+    weights.scores = *current;
+    plan.candidates.push_back(std::move(weights));
+    return;
+  }
+  const bool has_other_scorer = evaluated != nullptr && !stays_in_history(*evaluated, found, id);
+  const bool is_reconsidered = found.settings_changed || !plan.earlier_history.empty();
+  if (has_other_scorer || (is_reconsidered && (evaluated != nullptr || weights.step == found.step))) {
+    plan.candidates.push_back(std::move(weights));
+  }
+}
+
+// best/ may also hold weights that training has abandoned since.
+bool is_of_this_history(const SavedWeights& candidate, const FoundSelection& found) {
+  if (!candidate.is_in_best) {
+    return true;
+  }
+  const auto saved = std::ranges::find(found.weights, candidate.path, &SavedWeights::path);
+  const EvalEntry* entry = find_entry(found.history, candidate.step);
+  return candidate.step <= found.step && entry != nullptr && saved->scores && saved->scores->line == entry->line;
+}
+
+}  // namespace
+
+bool is_better(const EvalEntry& a, const EvalEntry& b, const SelectionRule& rule) {
+  if (const auto wins = wins_by(rule.metric, a, b)) {
+    return *wins;
+  }
+  return wins_by(rule.tie_break, a, b).value_or(false);
+}
+
+void insert_entry(std::vector<EvalEntry>& history, const EvalEntry& entry) {
+  std::erase_if(history, [&entry](const EvalEntry& other) { return other.step == entry.step; });
+  history.insert(std::ranges::upper_bound(history, entry.step, {}, &EvalEntry::step), entry);
+}
+
+const EvalEntry* find_entry(std::span<const EvalEntry> history, std::int64_t step) {
+  const auto found = std::ranges::find(history, step, &EvalEntry::step);
+  return found == history.end() ? nullptr : &*found;
+}
+
+std::int64_t evaluations_since_best(std::span<const EvalEntry> history, const std::string& examples, const SelectionRule& rule,
+                                    std::int64_t freq) {
+  const SelectionRule by_loss{.metric = {.name = "loss", .higher_is_better = false}};
+  const EvalEntry* best = nullptr;
+  const EvalEntry* lowest = nullptr;
+  std::int64_t since = 0;
+  for (const EvalEntry& entry : history) {
+    if (entry.step == 0 || entry.step % freq != 0 || entry.examples != examples) {
+      continue;
+    }
+    ++since;
+    if (best == nullptr || is_better(entry, *best, rule)) {
+      best = &entry;
+      since = 0;
+    }
+    if (lowest == nullptr || is_better(entry, *lowest, by_loss)) {
+      lowest = &entry;
+      since = 0;
+    }
+  }
+  return since;
+}
+
+SelectionPlan plan_selection(const FoundSelection& found, const ScorerId& id, const SelectionRule& rule) {
+  SelectionPlan plan;
+  for (const EvalEntry& entry : found.history) {
+    if (found.step == 0 || entry.step > found.step) {
+      continue;  // training will pass that step again
+    }
+    if (stays_in_history(entry, found, id)) {
+      insert_entry(plan.history, entry);
+    } else {
+      plan.earlier_history.push_back(entry);
+    }
+  }
+  for (const SavedWeights& weights : found.weights) {
+    if (weights.is_in_best) {
+      plan_best(weights, found, id, rule, plan);
+    } else {
+      plan_checkpoint(weights, found, id, rule, plan);
+    }
+  }
+  return plan;
+}
+
+void add_new_scores(SelectionPlan& plan, SavedWeights& candidate, const EvalEntry& scores, const FoundSelection& found,
+                    const SelectionRule& rule) {
+  candidate.scores = scores;
+  candidate.is_rescored = true;
+  const EvalEntry* known = find_entry(plan.history, candidate.step);
+  if (is_of_this_history(candidate, found) && (known == nullptr || !known->values.contains(rule.metric.name))) {
+    insert_entry(plan.history, scores);
+  }
+}
+
+const SavedWeights* best_of(std::span<const SavedWeights> candidates, const SelectionRule& rule) {
+  const SavedWeights* best = nullptr;
+  for (const SavedWeights& candidate : candidates) {
+    if (best == nullptr || is_better(candidate.scores.value(), best->scores.value(), rule)) {
+      best = &candidate;
+    }
+  }
+  return best;
+}
+
+}  // namespace rhea

@@ -1,0 +1,63 @@
+#include "rhea/finetune/stop_tokens.h"
+
+#include "rhea/chat/answer_end.h"
+#include "rhea/chat/find_template.h"
+#include "rhea/core/log.h"
+#include "rhea/pretrained/pretrained.h"
+#include "rhea/train/build.h"
+
+#include <algorithm>
+#include <optional>
+
+namespace rhea {
+namespace {
+
+using Tokens = std::vector<std::int32_t>;
+
+bool ends_in(const TokenCorpus& corpus, std::int64_t document, const Tokens& end_tokens) {
+  Tokens tokens;
+  std::visit([&](const auto& ids) { tokens.assign(ids.begin(), ids.end()); }, corpus.tokens(document).ids());
+  const TargetSpan targets = corpus.targets(document);
+  for (std::size_t i = 0; i < tokens.size(); ++i) {
+    if (targets[static_cast<std::int64_t>(i)] && std::find(end_tokens.begin(), end_tokens.end(), tokens[i]) != end_tokens.end()) {
+      return true;
+    }
+  }
+  return false;
+}
+
+// Among the first ones.
+bool any_answer_ends(const TokenCorpus& corpus, const Tokens& end_tokens) {
+  constexpr std::int64_t kSample = 200;
+  for (std::int64_t document = 0; document < std::min(kSample, corpus.num_documents()); ++document) {
+    if (ends_in(corpus, document, end_tokens)) {
+      return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
+void learn_answer_end(Pretrained& base, const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer) {
+  const auto learn = [&base](std::optional<std::int32_t> token) {
+    if (token && std::ranges::find(base.end_tokens, *token) == base.end_tokens.end()) {
+      base.end_tokens.push_back(*token);
+    }
+  };
+  if (dataset.framing.add_eos) {
+    return learn(tokenizer.eos_id());
+  }
+  if (config.format == "preference" || config.format == "prompt" || resolve_format(config).format == "chat") {
+    const ChatTemplate chat = find_chat_template(config.chat_template, tokenizer.file(), "dataset.chat_template");
+    learn(find_answer_end(chat, tokenizer, special_token_variables(tokenizer, tokenizer.file())).token);
+  }
+  if (dataset.format != nullptr && !any_answer_ends(*dataset.corpora.front(), base.end_tokens)) {
+    log_warning(
+        "no answer in the data ends with a token that ends the model's answers. After training, the model may not know when to "
+        "stop. Choose a template whose answers end with such a token{}",
+        advise_template(tokenizer, tokenizer.file(), "dataset.chat_template"));
+  }
+}
+
+}  // namespace rhea

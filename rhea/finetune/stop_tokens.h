@@ -1,0 +1,15 @@
+// The tokens that end a fine-tuned model's responses.
+#pragma once
+
+namespace rhea {
+
+class Tokenizer;
+struct Dataset;
+struct DatasetConfig;
+struct Pretrained;
+
+// What ends the answers in the data will end those of the trained model: it joins base.end_tokens. Warns if none of these tokens
+// ends an answer in the data, because the model would never stop.
+void learn_answer_end(Pretrained& base, const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer);
+
+}  // namespace rhea

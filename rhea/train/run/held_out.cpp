@@ -1,0 +1,117 @@
+#include "rhea/train/run/held_out.h"
+
+#include "rhea/checkpoint/index.h"
+#include "rhea/checkpoint/step_folders.h"
+#include "rhea/config/run_config.h"
+#include "rhea/config/train_config.h"
+#include "rhea/core/log.h"
+#include "rhea/data/loader/data_loader.h"
+#include "rhea/train/checkpointer.h"
+#include "rhea/train/run/trained_examples.h"
+#include "rhea/train/run_folder.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+std::string dataset_name(const DatasetConfig& dataset) {
+  std::vector<std::string> paths;
+  for (const std::string& path : dataset.path) {
+    paths.push_back(fs::absolute(path).lexically_normal().string());
+  }
+  return fmt::format("{} {} {}", paths, dataset.subset, dataset.split);
+}
+
+// Returns the newest checkpoint behind a run folder, its adapter/, model/ or best/; empty for any other model.
+fs::path checkpoint_behind(const fs::path& model) {
+  if (model.empty() || !fs::exists(model)) {
+    return {};
+  }
+  if (fs::exists(model / kIndexName)) {
+    return model;
+  }
+  for (const fs::path& run : {model, fs::canonical(model).parent_path()}) {
+    if (!run_folder_of(run / kConfigName)) {
+      continue;
+    }
+    CheckpointConfig checkpoint;
+    read_saved_config(checkpoint, run / kConfigName);
+    const std::vector<std::int64_t> steps = list_complete_steps(run / checkpoint.folder);
+    if (!steps.empty()) {
+      return run / checkpoint.folder / step_folder_name(steps.back());
+    }
+  }
+  return {};
+}
+
+// A checkpoint of an earlier release has no record, so its config tells how it split this dataset, if it is the same.
+TrainedExamples trained_in(const fs::path& checkpoint, const TrainConfig& config, const DataLoader& training,
+                           bool has_same_data) {
+  if (auto recorded = read_trained_examples(checkpoint)) {
+    return std::move(*recorded);
+  }
+  DatasetConfig dataset;
+  ValidationConfig validation;
+  read_saved_config(dataset, checkpoint / kConfigName);
+  read_saved_config(validation, checkpoint / kConfigName);
+  if (!has_same_data && dataset_name(dataset) != dataset_name(config.dataset)) {
+    return {};
+  }
+  DataLoaderOptions options = training.options();
+  options.side = Split::kAll;
+  options.split = holds_out_examples(validation) ? Split::kTraining : Split::kAll;
+  options.held_out_share = validation.share;
+  return trained_examples(dataset_name(config.dataset), training.corpora(), options);
+}
+
+TrainedExamples trained_earlier(const TrainConfig& config, const DataLoader& training, const StartingPoint& start) {
+  if (!start.checkpoints.empty()) {
+    const bool continues_data = !start.model_only && std::ranges::count(start.exclude, "data") == 0;
+    return trained_in(start.checkpoints.front(), config, training, continues_data);
+  }
+  const fs::path checkpoint = checkpoint_behind(config.base_model());
+  return checkpoint.empty() ? TrainedExamples() : trained_in(checkpoint, config, training, /*has_same_data=*/false);
+}
+
+DataLoader* drop_trained(DataLoader& validation, const TrainedExamples& earlier, const TrainedExamples& now) {
+  const HeldOutSet asked{validation.corpora(), validation.options()};
+  const HeldOutSet untrained = without_trained(asked, earlier, now);
+  const std::int64_t all = asked.num_examples();
+  const std::int64_t left = untrained.num_examples();
+  if (left == all) {
+    return &validation;
+  }
+  if (left == 0) {
+    log_warning(
+        "all {} held-out examples were trained on earlier, so this run is not validated or evaluated. Set validation.path", all);
+    return nullptr;
+  }
+  log_warning(
+      "{} of the {} held-out examples were trained on earlier, so only the other {} are scored. For more, set validation.path",
+      all - left, all, left);
+  validation.reset(untrained.corpora, untrained.options);
+  return &validation;
+}
+
+}  // namespace
+
+DataLoader* protect_held_out(const TrainConfig& config, const DataLoader& training, DataLoader* validation,
+                             Checkpointer& checkpointer) {
+  TrainedExamples earlier = trained_earlier(config, training, checkpointer.start());
+  const TrainedExamples now = trained_examples(dataset_name(config.dataset), training.corpora(), training.options());
+  if (validation != nullptr && validation->options().effective_split() == Split::kHeldOut && !earlier.shares.empty()) {
+    validation = drop_trained(*validation, earlier, now);
+  }
+  earlier.add(now);
+  for (auto& [name, contents] : trained_examples_files(earlier)) {
+    checkpointer.add_file(name, std::move(contents));
+  }
+  return validation;
+}
+
+}  // namespace rhea

@@ -1,0 +1,103 @@
+#include "rhea/train/run/set_aside.h"
+
+#include "rhea/checkpoint/step_folders.h"
+#include "rhea/config/run_config.h"
+#include "rhea/config/train_config.h"
+#include "rhea/core/files.h"
+#include "rhea/core/log.h"
+#include "rhea/pretrained/result_step.h"
+#include "rhea/train/run/protect_inputs.h"
+#include "rhea/train/run_folder.h"
+
+namespace rhea {
+
+namespace fs = std::filesystem;
+
+fs::path unused_name(const fs::path& folder, std::string_view name) {
+  for (int number = 1;; ++number) {
+    fs::path path = folder / fmt::format("{}-{}", name, number);
+    if (!fs::exists(path)) {
+      return path;
+    }
+  }
+}
+
+// Else a later start would take them for the newest.
+void RunFolder::set_aside_steps(std::int64_t step) const {
+  std::vector<std::int64_t> later = list_complete_steps(checkpoints_);
+  std::erase_if(later, [&](std::int64_t other) { return other <= step || other > newest_; });
+  if (later.empty()) {
+    return;
+  }
+  const fs::path aside = unused_name(checkpoints_, "left");
+  make_folder(aside);
+  if (fs::exists(folder_ / "metrics.jsonl")) {
+    fs::copy_file(folder_ / "metrics.jsonl", aside / "metrics.jsonl");
+  }
+  for (const std::int64_t other : later) {
+    fs::rename(checkpoints_ / step_folder_name(other), aside / step_folder_name(other));
+    if (fs::exists(keep_marker(checkpoints_ / step_folder_name(other)))) {
+      log_warning("keep {}: it is the base model of a fine-tune, whose adapter_config.json has to name this new path",
+                  (aside / step_folder_name(other)).string());
+    }
+  }
+  sync_folder(checkpoints_);
+  log_info("the run continues from step {}: what it had written after that is now in {}, and can be deleted", step,
+           aside.string());
+}
+
+// The same run may begin again after it died before its first checkpoint; its lines of a few steps are worth nothing.
+void RunFolder::set_aside_run() const {
+  const fs::path config = folder_ / "config.toml";
+  const bool has_earlier_files = fs::exists(config)
+                                     ? read_file(config) != run_config_text(config_) || fs::exists(folder_ / kResultName)
+                                     : fs::exists(folder_ / "tokenizer");
+  if (!has_earlier_files) {
+    return;
+  }
+  const fs::path aside = unused_name(folder_, "earlier");
+  make_folder(aside);
+  for (const std::string& name :
+       {std::string("config.toml"), std::string("metrics.jsonl"), std::string("tokenizer"), std::string("adapter"),
+        std::string("adapter.gguf"), std::string("model"), std::string(kResultName), std::string("eval"), std::string("best"),
+        std::string("completions"), std::string(kRecipeSourceName), config_.metrics.save_tb_folder,
+        config_.profiling.save_traces_folder}) {
+    if (name.empty() || !fs::exists(folder_ / name)) {
+      continue;
+    }
+    if ((name == "eval" && !fs::exists(folder_ / name / "history.jsonl")) ||
+        (name == "best" && list_steps(folder_ / name).empty())) {
+      continue;  // the user's own
+    }
+    if (!fs::exists(aside / "config.toml") && name != "config.toml" && name != "tokenizer") {
+      continue;  // without a config.toml, no run wrote it
+    }
+    if (name == kRecipeSourceName) {
+      fs::copy(folder_ / name, aside / name);  // it may be the file that this run was compiled from
+    } else if (lies_within(config_.tokenizer.path, folder_ / name) ||
+               lies_within(config_.dataset.chat_template, folder_ / name)) {
+      fs::copy(folder_ / name, aside / name, fs::copy_options::recursive);
+    } else {
+      fs::rename(folder_ / name, aside / name);
+    }
+  }
+  log_info("{} held files that this run would overwrite: they are now in {}", folder_.string(), aside.string());
+}
+
+void RunFolder::keep_recipe_source(std::int64_t step) const {
+  const std::string& source = config_.job.invocation.source;
+  const fs::path copy = folder_ / kRecipeSourceName;
+  if (source.empty() || (fs::exists(copy) && read_file(copy) == source)) {
+    return;
+  }
+  if (fs::exists(copy)) {
+    fs::path earlier = folder_ / fmt::format("recipe-until-step-{}.cpp", step);
+    while (fs::exists(earlier)) {
+      earlier += ".earlier";
+    }
+    fs::rename(copy, earlier);
+  }
+  write_file_atomically(copy, source);
+}
+
+}  // namespace rhea

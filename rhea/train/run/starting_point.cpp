@@ -1,0 +1,263 @@
+// Finds the checkpoint that a run starts from, and tells whether anything is left to do.
+#include "rhea/checkpoint/step_folders.h"
+#include "rhea/checkpoint/store.h"
+#include "rhea/config/finetune_recipes.h"
+#include "rhea/config/recipe_name.h"
+#include "rhea/config/run_config.h"
+#include "rhea/core/error.h"
+#include "rhea/core/files.h"
+#include "rhea/core/log.h"
+#include "rhea/core/stop_signal.h"
+#include "rhea/pretrained/provenance.h"
+#include "rhea/pretrained/result_step.h"
+#include "rhea/train/build.h"
+#include "rhea/train/run/set_aside.h"
+#include "rhea/train/run/verify_checkpoints.h"
+#include "rhea/train/run_folder.h"
+#include "rhea/train/training_state.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+bool contains(const std::vector<std::string>& names, std::string_view name) {
+  return std::find(names.begin(), names.end(), name) != names.end();
+}
+
+// The fine-tuning recipes can read each other's checkpoints, but must not resume them.
+void require_same_recipe(const fs::path& checkpoint, const TrainConfig& now) {
+  const auto recipe_named = [](const std::string& name) { return find_finetune_recipe(name.empty() ? "finetune" : name); };
+  const FinetuneRecipe *saved = recipe_named(declared_recipe(checkpoint / "config.toml")), *asked = recipe_named(now.job.recipe);
+  if (saved != nullptr && asked != nullptr && saved != asked) {
+    fail_usage("{0} holds a run of the {1} recipe. Choose another job.dump_folder; to start from its result, add model.path={0}",
+               now.job.dump_folder, saved->name);
+  }
+}
+
+// Returns whether a finished run is checked against the content of its base model and data before it counts as done.
+bool compares_inputs(const TrainConfig& config, const fs::path& checkpoint) {
+  return fs::exists(checkpoint / kProvenanceName) && config.checkpoint.exclude_from_loading.empty() &&
+         !read_checkpoint_index(checkpoint).optimizer.empty();
+}
+
+void warn_of_changed_source(const fs::path& checkpoint, const TrainConfig& config) {
+  const fs::path saved = checkpoint / kRecipeSourceName;
+  if (fs::exists(saved) && read_file(saved) != config.job.invocation.source) {
+    log_warning("the recipe's source has changed since this run was last trained, with {}", saved.string());
+  }
+}
+
+ChangedSettings training_changes(const fs::path& checkpoint, const TrainConfig& config, bool inputs_may_move) {
+  ChangedSettings changes = affecting(changed_settings(checkpoint / "config.toml", config), {Affects::kTraining});
+  if (inputs_may_move) {
+    std::erase_if(changes,
+                  [](const ChangedSetting& change) { return change.name == "model.path" || change.name == "dataset.path"; });
+  }
+  return changes;
+}
+
+// Only the last checkpoint of a complete run can lack the optimizer.
+bool has_only_weights(const fs::path& checkpoint) {
+  return read_checkpoint_index(checkpoint).optimizer.empty();
+}
+
+}  // namespace
+
+// Of an earlier run, which may be that of another recipe.
+std::unique_ptr<TrainConfig> RunFolder::read_config(const fs::path& config_toml) const {
+  auto config = config_.with_defaults();
+  try {
+    read_saved_config(*config, config_toml);
+  } catch (const UsageError& error) {
+    fail_usage("{} holds the run of another recipe. Choose another job.dump_folder for this one ({})", folder_.string(),
+               error.what());
+  }
+  return config;
+}
+
+std::unique_ptr<TrainConfig> RunFolder::read_initial_config(const fs::path& checkpoint) const {
+  auto config = config_.with_defaults();
+  try {
+    read_saved_config(*config, checkpoint / "config.toml");
+  } catch (const UsageError& error) {
+    fail_usage("checkpoint.initial_load_path = {} holds the run of another recipe, which this one cannot load ({})",
+               config_.checkpoint.initial_load_path, error.what());
+  }
+  return config;
+}
+
+StartingPoint RunFolder::find_start(const VerifiedSteps& verified) const {
+  const bool is_new = verified.intact.empty() && verified.problems.empty();
+  if (is_new && config_.checkpoint.load_step >= 0) {
+    fail_usage("checkpoint.load_step = {}: {} holds no checkpoint", config_.checkpoint.load_step, checkpoints_.string());
+  }
+  if (is_new) {
+    require_no_other_checkpoints();
+    return find_initial_start();
+  }
+  if (!config_.checkpoint.enable) {
+    fail_usage(
+        "{} already holds a run with checkpoints, which cannot continue with checkpoint.enable=false. Choose another "
+        "job.dump_folder",
+        folder_.string());
+  }
+  if (verified.intact.empty()) {
+    fail_usage("{}: no complete checkpoint found: {}", checkpoints_.string(), fmt::join(verified.problems, "; "));
+  }
+  return find_own_start(verified.intact);
+}
+
+// Of a run with another checkpoint.folder. In the same one, another process may be writing the first checkpoint at this moment:
+// not every run has a folder for itself.
+void RunFolder::require_no_other_checkpoints() const {
+  const fs::path config = folder_ / "config.toml";
+  if (!fs::exists(config)) {
+    return;
+  }
+  const std::string name = read_config(config)->checkpoint.folder;
+  if (name != config_.checkpoint.folder && !list_steps(folder_ / name).empty()) {
+    fail_usage(
+        "{} already holds a run, whose checkpoints are in its folder {}. To continue that run, set checkpoint.folder={}; for a "
+        "new run, choose "
+        "another job.dump_folder",
+        folder_.string(), name, name);
+  }
+}
+
+StartingPoint RunFolder::find_own_start(const std::vector<std::int64_t>& steps) const {
+  const auto path_of = [this](std::int64_t step) { return checkpoints_ / step_folder_name(step); };
+  const fs::path newest = path_of(steps.front());
+  require_same_model_(*read_config(newest / "config.toml"), folder_.string(), "choose another job.dump_folder");
+  require_same_recipe(newest, config_);
+  warn_of_changed_source(newest, config_);
+  const bool is_done = !request_.empty() && request_of(read_checkpoint_index(newest).values_json) == request_;
+  const bool goes_back = config_.checkpoint.load_step >= 0 && !is_done;
+
+  StartingPoint start;
+  start.resumes = true;
+  start.exclude = is_done ? std::vector<std::string>() : config_.checkpoint.exclude_from_loading;
+  if (goes_back) {
+    if (std::find(steps.begin(), steps.end(), config_.checkpoint.load_step) == steps.end()) {
+      const std::vector<std::int64_t> all = list_complete_steps(checkpoints_);
+      fail_usage("checkpoint.load_step = {}: {} has no complete checkpoint of that step; there are: {}",
+                 config_.checkpoint.load_step, checkpoints_.string(), fmt::join(all.rbegin(), all.rend(), ", "));
+    }
+    start.checkpoints = {path_of(config_.checkpoint.load_step)};
+  } else {
+    select_newest(steps, start);
+  }
+  if (is_done && config_.checkpoint.load_step >= 0) {
+    log_info(
+        "checkpoint.load_step and exclude_from_loading were already applied: the run continues from there. To start another run "
+        "from that step: checkpoint.initial_load_path={} checkpoint.initial_load_model_only=false job.dump_folder=NAME",
+        path_of(config_.checkpoint.load_step).string());
+  }
+  const auto saved = read_config(start.checkpoints.front() / "config.toml");
+  if (saved->optimizer.name != config_.optimizer.name && !contains(start.exclude, "optimizer")) {
+    fail_usage(
+        "{} was trained with optimizer.name={}, not {}. Continue it with `rhea resume`, choose another job.dump_folder, or "
+        "switch "
+        "with checkpoint.exclude_from_loading=optimizer",
+        folder_.string(), saved->optimizer.name, config_.optimizer.name);
+  }
+  start.changes = changed_settings(start.checkpoints.front() / "config.toml", config_);
+  if (!start.changes.empty()) {
+    log_info("the run continues with other settings: {}", describe(start.changes));
+  }
+  if (!contains(start.exclude, "tokenizer")) {
+    start.tokenizer = tokenizer_of_checkpoint(start.checkpoints.front());
+  }
+  return start;
+}
+
+StartingPoint RunFolder::find_initial_start() const {
+  StartingPoint start;
+  const std::string& path = config_.checkpoint.initial_load_path;
+  if (path.empty()) {
+    return start;
+  }
+  const fs::path checkpoint = resolve_checkpoint(path, config_.checkpoint.folder);
+  require_same_model_(*read_initial_config(checkpoint), path, "choose that model, or leave out checkpoint.initial_load_path");
+  start.checkpoints = {checkpoint};
+  start.model_only = config_.checkpoint.initial_load_model_only;
+  start.exclude = config_.checkpoint.exclude_from_loading;
+  if (!contains(start.exclude, "tokenizer")) {
+    start.tokenizer = tokenizer_of_checkpoint(checkpoint);
+  }
+  return start;
+}
+
+void RunFolder::select_newest(const std::vector<std::int64_t>& steps, StartingPoint& start) const {
+  const fs::path newest = checkpoints_ / step_folder_name(steps.front());
+  // Otherwise Checkpointer::load() calls it, once the inputs are verified.
+  if (!compares_inputs(config_, newest) || !training_changes(newest, config_, /*inputs_may_move=*/true).empty()) {
+    stop_if_complete(newest);
+  }
+  if (has_only_weights(newest) && !config_.result_name().empty()) {
+    const ChangedSettings changes = changed_settings(newest / "config.toml", config_);
+    const bool may_train =
+        std::ranges::any_of(changes, [](const ChangedSetting& change) { return change.affects != Affects::kNothing; });
+    if (!may_train || !reason_to_end(newest).empty()) {
+      start.exclude.emplace_back("optimizer");  // at most the results are left to write
+    }
+  }
+  const bool needs_optimizer = !contains(start.exclude, "optimizer");
+  for (const std::int64_t step : steps) {
+    if (const fs::path checkpoint = checkpoints_ / step_folder_name(step); !needs_optimizer || !has_only_weights(checkpoint)) {
+      start.checkpoints = {checkpoint};
+      return;
+    }
+  }
+  fail_usage(
+      "{} holds only the weights (checkpoint.last_save_model_only): to train them further, add "
+      "checkpoint.exclude_from_loading=optimizer",
+      newest.string());
+}
+
+// Returns the limit that the run has reached with this checkpoint, if any.
+std::string RunFolder::reason_to_end(const fs::path& checkpoint) const {
+  Progress progress = progress_of(read_checkpoint_index(checkpoint).values_json);
+  progress.stopped_early = results_.has_stopped_early && results_.has_stopped_early(checkpoint, progress.step);
+  return reason_to_stop(progress, build_budget(config_.training));
+}
+
+bool RunFolder::has_results(const fs::path& checkpoint) const {
+  const std::int64_t step = read_checkpoint_index(checkpoint).step;
+  if (results_.are_complete) {
+    return results_.are_complete(checkpoint, step);
+  }
+  const std::string result = config_.result_name();
+  return result.empty() || (fs::exists(folder_ / result) && read_result_step(folder_) == step);
+}
+
+void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_over) const {
+  const std::string reason = epochs_are_over ? "the end of dataset.epochs" : reason_to_end(checkpoint);
+  if (reason.empty()) {
+    return;
+  }
+  const bool lacks_results = !has_results(checkpoint);  // it was stopped right before the end, or something else is wanted now
+  const ChangedSettings different = training_changes(checkpoint, config_, lacks_results || compares_inputs(config_, checkpoint));
+  if (!different.empty()) {
+    fail_usage(
+        "{} holds a finished run of {} steps with other settings ({}). For a new run, choose another folder "
+        "(job.dump_folder={}). To train the finished model further, raise {}",
+        folder_.string(), read_checkpoint_index(checkpoint).step, describe(different),
+        unused_name(folder_.parent_path(), folder_.filename().string()).string(),
+        epochs_are_over ? "dataset.epochs" : "training.steps");
+  }
+  const bool has_moved_inputs = !training_changes(checkpoint, config_, /*inputs_may_move=*/false).empty();
+  if (lacks_results || has_moved_inputs) {
+    return;  // the results are written again
+  }
+  throw Stopped(
+      fmt::format("nothing to do: {} holds this run, which has reached {}. Change that setting to train further, or choose "
+                  "another job.dump_folder for a new run",
+                  folder_.string(), reason));
+}
+
+}  // namespace rhea

@@ -1,0 +1,124 @@
+#include "rhea/train/run/trained_examples.h"
+
+#include "rhea/core/files.h"
+#include "rhea/core/hash.h"
+#include "rhea/core/json_view.h"
+#include "rhea/data/loader/split.h"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <span>
+
+namespace rhea {
+namespace {
+
+constexpr const char* kSharesName = "held_out.json";
+constexpr const char* kHashesName = "trained_examples.xxh64";
+
+// Hashing reads the corpus at every start, and each checkpoint holds 8 bytes per document.
+bool is_small_enough_to_hash(const Corpora& corpora) {
+  constexpr std::int64_t kMaxTokens = 100'000'000;
+  constexpr std::int64_t kMaxDocuments = 1'000'000;
+  std::int64_t tokens = 0;
+  std::int64_t documents = 0;
+  for (const auto& corpus : corpora) {
+    tokens += corpus->num_tokens();
+    documents += corpus->num_documents();
+  }
+  return tokens <= kMaxTokens && documents <= kMaxDocuments;
+}
+
+std::vector<std::uint64_t> split_hashes(const Corpora& corpora, const DataLoaderOptions& options) {
+  std::vector<std::uint64_t> hashes;
+  for (const auto& corpus : corpora) {
+    const CorpusSplit split(corpus, options);
+    for (std::int64_t document = 0; document < corpus->num_documents(); ++document) {
+      if (split.contains(document)) {
+        hashes.push_back(document_hash(*corpus, document));
+      }
+    }
+  }
+  return hashes;
+}
+
+void sort_unique(std::vector<std::uint64_t>& hashes) {
+  std::ranges::sort(hashes);
+  hashes.erase(std::unique(hashes.begin(), hashes.end()), hashes.end());
+}
+
+}  // namespace
+
+void TrainedExamples::add(const TrainedExamples& other) {
+  for (const auto& [dataset, share] : other.shares) {
+    double& smallest = shares.try_emplace(dataset, share).first->second;
+    smallest = std::min(smallest, share);
+  }
+  hashes.insert(hashes.end(), other.hashes.begin(), other.hashes.end());
+  sort_unique(hashes);
+}
+
+TrainedExamples trained_examples(const std::string& name, const Corpora& corpora, const DataLoaderOptions& options) {
+  std::string identity = name;
+  for (const auto& corpus : corpora) {
+    identity += fmt::format(" {}", corpus->num_documents());
+  }
+  TrainedExamples examples;
+  const bool holds_out = options.effective_split() == Split::kTraining;
+  examples.shares[fmt::format("{:016x}", xxh64(identity))] = holds_out ? options.held_out_share : 0;
+  if (is_small_enough_to_hash(corpora)) {
+    examples.hashes = split_hashes(corpora, options);
+    sort_unique(examples.hashes);
+  }
+  return examples;
+}
+
+std::int64_t HeldOutSet::num_examples() const {
+  std::int64_t documents = 0;
+  for (const auto& corpus : corpora) {
+    documents += CorpusSplit(corpus, options).num_documents();
+  }
+  return options.pairs ? documents / 2 : documents;
+}
+
+HeldOutSet without_trained(HeldOutSet set, const TrainedExamples& earlier, const TrainedExamples& now) {
+  DataLoaderOptions& options = set.options;
+  for (const auto& [dataset, share] : earlier.shares) {
+    if (now.shares.contains(dataset)) {
+      options.held_out_share = std::min(options.held_out_share, share);
+    }
+  }
+  if (options.held_out_share == 0) {
+    return {};
+  }
+  for (const std::uint64_t hash : split_hashes(set.corpora, options)) {
+    if (std::ranges::binary_search(earlier.hashes, hash) && !std::ranges::binary_search(now.hashes, hash)) {
+      options.excluded.insert(hash);
+    }
+  }
+  std::erase_if(set.corpora, [&options](const auto& corpus) { return CorpusSplit(corpus, options).num_documents() == 0; });
+  return set;
+}
+
+std::map<std::string, std::string> trained_examples_files(const TrainedExamples& examples) {
+  const nlohmann::json json = {{"shares", examples.shares}};
+  const std::string bytes(reinterpret_cast<const char*>(examples.hashes.data()), std::span(examples.hashes).size_bytes());
+  return {{kSharesName, json.dump() + "\n"}, {kHashesName, bytes}};
+}
+
+std::optional<TrainedExamples> read_trained_examples(const std::filesystem::path& checkpoint) {
+  if (!std::filesystem::exists(checkpoint / kSharesName)) {
+    return std::nullopt;
+  }
+  TrainedExamples examples;
+  const JsonFile file(checkpoint / kSharesName);
+  for (const auto& [dataset, share] : file.top()["shares"].fields()) {
+    examples.shares.emplace(dataset, share.number());
+  }
+  const std::string bytes = read_file(checkpoint / kHashesName);
+  examples.hashes.resize(bytes.size() / sizeof(std::uint64_t));
+  std::copy_n(bytes.data(), std::span(examples.hashes).size_bytes(), reinterpret_cast<char*>(examples.hashes.data()));
+  return examples;
+}
+
+}  // namespace rhea
