@@ -7,7 +7,7 @@
 #include "rhea/models/build_model.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/optim/optimizer.h"
-#include "rhea/pretrained/config_json.h"
+#include "rhea/pretrained/hf/config_json.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/randint.h>

@@ -3,9 +3,9 @@
 #include "rhea/core/log.h"
 #include "rhea/hub/hub_name.h"
 #include "rhea/peft/adapter_folder.h"
-#include "rhea/pretrained/families/value_head_order.h"
-#include "rhea/pretrained/hf_folder.h"
-#include "rhea/pretrained/tensor_names.h"
+#include "rhea/pretrained/gguf/value_head_order.h"
+#include "rhea/pretrained/hf/hf_folder.h"
+#include "rhea/pretrained/hf/tensor_names.h"
 
 #include <map>
 #include <string>

@@ -10,10 +10,10 @@
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/hub/hub.h"
-#include "rhea/pretrained/config_json.h"
 #include "rhea/pretrained/end_tokens.h"
 #include "rhea/pretrained/gguf/gguf_model.h"
-#include "rhea/pretrained/hf_folder.h"
+#include "rhea/pretrained/hf/config_json.h"
+#include "rhea/pretrained/hf/hf_folder.h"
 #include "rhea/pretrained/run_checkpoint.h"
 #include "rhea/tokenizers/tokenizer.h"
 

@@ -11,7 +11,7 @@
 #include "rhea/optim/optimizer.h"
 #include "rhea/peft/lora.h"
 #include "rhea/pretrained/adapter.h"
-#include "rhea/pretrained/tensor_names.h"
+#include "rhea/pretrained/hf/tensor_names.h"
 #include "rhea/train/gradients.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/program.h"

@@ -2,7 +2,7 @@
 // model_type and keys to those that all decoders have. read_config() and write_config() choose among them.
 #pragma once
 
-#include "rhea/pretrained/decoder_config.h"
+#include "rhea/pretrained/hf/decoder_config.h"
 
 #include <nlohmann/json_fwd.hpp>
 

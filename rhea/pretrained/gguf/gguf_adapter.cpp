@@ -3,10 +3,10 @@
 #include "rhea/core/gguf_writer.h"
 #include "rhea/core/log.h"
 #include "rhea/pretrained/adapter.h"
-#include "rhea/pretrained/families/value_head_order.h"
 #include "rhea/pretrained/gguf/gguf_gpt2.h"
 #include "rhea/pretrained/gguf/gguf_metadata.h"
 #include "rhea/pretrained/gguf/gguf_names.h"
+#include "rhea/pretrained/gguf/value_head_order.h"
 #include "rhea/pretrained/gguf/write_error.h"
 
 #include <ATen/TensorOperators.h>

@@ -1,8 +1,8 @@
 #include "rhea/pretrained/gguf/gguf_metadata.h"
 
-#include "rhea/pretrained/decoder_config.h"
 #include "rhea/pretrained/gguf/gguf_families.h"
-#include "rhea/pretrained/hf_folder.h"
+#include "rhea/pretrained/hf/decoder_config.h"
+#include "rhea/pretrained/hf/hf_folder.h"
 
 #include <algorithm>
 #include <cmath>

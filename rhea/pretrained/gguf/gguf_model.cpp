@@ -1,12 +1,12 @@
 #include "rhea/pretrained/gguf/gguf_model.h"
 
 #include "rhea/core/gguf.h"
-#include "rhea/pretrained/decoder_config.h"
 #include "rhea/pretrained/gguf/gguf_families.h"
 #include "rhea/pretrained/gguf/gguf_gpt2.h"
 #include "rhea/pretrained/gguf/gguf_keys.h"
 #include "rhea/pretrained/gguf/gguf_rope.h"
 #include "rhea/pretrained/gguf/gguf_weights.h"
+#include "rhea/pretrained/hf/decoder_config.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
 #include "rhea/tokenizers/gguf/missing_metadata.h"
 

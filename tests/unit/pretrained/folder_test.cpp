@@ -4,8 +4,8 @@
 #include "rhea/checkpoint/store.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/pretrained/hf/tensor_names.h"
 #include "rhea/pretrained/pretrained.h"
-#include "rhea/pretrained/tensor_names.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "rhea/models/decoder.h"
-#include "rhea/pretrained/config_keys.h"
-#include "rhea/pretrained/rope_json.h"
+#include "rhea/pretrained/hf/config_keys.h"
+#include "rhea/pretrained/hf/rope_json.h"
 
 #include <algorithm>
 #include <cstddef>

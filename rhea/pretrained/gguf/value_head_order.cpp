@@ -1,4 +1,4 @@
-#include "rhea/pretrained/families/value_head_order.h"
+#include "rhea/pretrained/gguf/value_head_order.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>

@@ -1,6 +1,6 @@
-#include "rhea/pretrained/rope_json.h"
+#include "rhea/pretrained/hf/rope_json.h"
 
-#include "rhea/pretrained/config_keys.h"
+#include "rhea/pretrained/hf/config_keys.h"
 
 #include <nlohmann/json.hpp>
 

@@ -1,7 +1,7 @@
-#include "rhea/pretrained/config_json.h"
+#include "rhea/pretrained/hf/config_json.h"
 
-#include "rhea/pretrained/decoder_config.h"
 #include "rhea/pretrained/families/families.h"
+#include "rhea/pretrained/hf/decoder_config.h"
 
 #include <fmt/ranges.h>
 

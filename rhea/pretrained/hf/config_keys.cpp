@@ -1,4 +1,4 @@
-#include "rhea/pretrained/config_keys.h"
+#include "rhea/pretrained/hf/config_keys.h"
 
 #include <algorithm>
 #include <cmath>

@@ -1,4 +1,4 @@
-#include "rhea/pretrained/hf_folder.h"
+#include "rhea/pretrained/hf/hf_folder.h"
 
 #include "rhea/checkpoint/mapped_stack.h"
 #include "rhea/checkpoint/safetensors.h"
@@ -6,9 +6,9 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/json_view.h"
-#include "rhea/pretrained/config_json.h"
 #include "rhea/pretrained/end_tokens.h"
-#include "rhea/pretrained/tensor_names.h"
+#include "rhea/pretrained/hf/config_json.h"
+#include "rhea/pretrained/hf/tensor_names.h"
 
 #include <ATen/ops/equal.h>
 #include <ATen/ops/from_blob.h>

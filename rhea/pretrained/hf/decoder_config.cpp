@@ -1,4 +1,4 @@
-#include "rhea/pretrained/decoder_config.h"
+#include "rhea/pretrained/hf/decoder_config.h"
 
 namespace rhea {
 

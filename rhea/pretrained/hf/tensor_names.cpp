@@ -1,4 +1,4 @@
-#include "rhea/pretrained/tensor_names.h"
+#include "rhea/pretrained/hf/tensor_names.h"
 
 #include "rhea/pretrained/families/families.h"
 

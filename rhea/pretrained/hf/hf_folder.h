@@ -1,8 +1,8 @@
 // A model as the Hugging Face hub has it: config.json, *.safetensors, tokenizer, generation_config.json.
 #pragma once
 
+#include "rhea/pretrained/hf/tensor_names.h"
 #include "rhea/pretrained/pretrained.h"
-#include "rhea/pretrained/tensor_names.h"
 
 #include <filesystem>
 

@@ -1,9 +1,9 @@
 // DecoderArgs and Gpt2Args -> config.json. Keys are those of transformers 4, which 5 reads as well; where 4 has none, both are
 // written.
 #include "rhea/core/error.h"
-#include "rhea/pretrained/config_json.h"
-#include "rhea/pretrained/decoder_config.h"
 #include "rhea/pretrained/families/families.h"
+#include "rhea/pretrained/hf/config_json.h"
+#include "rhea/pretrained/hf/decoder_config.h"
 
 #include <nlohmann/json.hpp>
 
