@@ -1,5 +1,6 @@
 #include "rhea/pretrained/adapter.h"
 
+#include "rhea/checkpoint/safetensors.h"
 #include "rhea/core/log.h"
 #include "rhea/hub/hub_name.h"
 #include "rhea/peft/adapter_folder.h"
@@ -7,7 +8,9 @@
 #include "rhea/pretrained/hf/hf_folder.h"
 #include "rhea/pretrained/hf/tensor_names.h"
 
+#include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include "rhea/checkpoint/index.h"
@@ -33,13 +36,11 @@ void name_base(const std::string& base, AdapterConfig& config) {
   }
 }
 
-}  // namespace
-
-ModuleNames transformers_names(const Model& model, const Pretrained& source) {
+ModuleNames module_names(const Model& model, const Pretrained& source, const Family& family) {
   const auto* decoder = std::get_if<DecoderArgs>(&source.args);
   const bool changes_heads = decoder != nullptr && decoder->rope_layout != ops::RopeLayout::kHalves;
   std::map<std::string, ModulePart> places;
-  for (const TensorRule& rule : tensor_rules(model, fusion_of(source))) {
+  for (const TensorRule& rule : tensor_rules(model, family.hf)) {
     if (rule.ours.ends_with(kWeight) && rule.theirs.ends_with(kWeight)) {
       const IndexOrder order =
           decoder != nullptr ? value_head_order(rule.ours, decoder->delta_net, /*to_tiled=*/false) : IndexOrder();
@@ -51,6 +52,38 @@ ModuleNames transformers_names(const Model& model, const Pretrained& source) {
     }
   }
   return [places = std::move(places)](const std::string& layer) { return places.at(layer); };
+}
+
+bool has_modules_of(const SafetensorsFile& adapter, const Model& model, const Family& family) {
+  std::set<std::string> known;
+  for (const TensorRule& rule : tensor_rules(model, family.hf)) {
+    known.insert(fmt::format("base_model.model.{}.lora_A.weight", rule.theirs.substr(0, rule.theirs.rfind('.'))));
+  }
+  return std::ranges::all_of(adapter.entries(), [&known](const auto& entry) {
+    return !entry.first.ends_with(".lora_A.weight") || known.contains(entry.first);
+  });
+}
+
+// An adapter for a GGUF file may have the names of any family that computes the same: earlier releases gave Phi-3 Llama's.
+const Family& family_of_adapter(const Model& model, const Pretrained& source) {
+  const Family& usual = hf_family(source);
+  const fs::path weights = source.adapter / "adapter_model.safetensors";
+  if (!source.config.empty() || !fs::exists(weights)) {
+    return usual;
+  }
+  const SafetensorsFile adapter(weights);
+  for (const Family* family : export_candidates(source.args, usual.model_type)) {
+    if (has_modules_of(adapter, model, *family)) {
+      return *family;
+    }
+  }
+  return usual;
+}
+
+}  // namespace
+
+ModuleNames transformers_names(const Model& model, const Pretrained& source) {
+  return module_names(model, source, hf_family(source));
 }
 
 std::unique_ptr<Model> load_model(const Pretrained& source, at::ScalarType dtype, at::Device device, std::int64_t context) {
@@ -74,7 +107,7 @@ void load_adapter(Model& model, const Pretrained& source) {
   if (const auto provenance = read_provenance(source.adapter)) {
     require_recorded_base(*provenance, source.adapter, source.base, weights_fingerprint(source, /*with_adapter=*/false));
   }
-  load_adapter(model, source.adapter, transformers_names(model, source));
+  load_adapter(model, source.adapter, module_names(model, source, family_of_adapter(model, source)));
 }
 
 void save_adapter(const fs::path& folder, const Model& model, const Pretrained& source, double dropout) {
@@ -89,7 +122,7 @@ void save_adapter(const fs::path& folder, const Model& model, const Pretrained& 
     };
   }
   AdapterConfig config{.dropout = dropout,
-                       .has_transposed_weights = std::holds_alternative<Gpt2Args>(source.args),
+                       .has_transposed_weights = hf_family(source).hf.transposes_linears,
                        .has_other_layers = source.sees_images};
   const bool is_pinned_on_hub = !source.pinned_base.empty() && !fs::exists(source.pinned_base);
   name_base(is_pinned_on_hub ? source.pinned_base : source.base, config);

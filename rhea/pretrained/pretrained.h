@@ -55,6 +55,7 @@ struct Pretrained {
   std::string chat_date = {};          // dataset.chat_date of the fine-tune; empty: unknown
   std::string pinned_base = {};        // `base` as a name whose weights do not move: one checkpoint, or a hub commit
   std::string quantization = {};       // "q4_0" or "q8_0": load_weights() quantizes the linear layers; empty: as stored
+  std::string family = {};             // its model_type, such as "qwen3"; empty: exports take the first family that fits `args`
 };
 
 // Whether a text for the model begins with BOS: for a run as in training, else as transformers has it.

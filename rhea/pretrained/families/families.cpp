@@ -1,56 +1,40 @@
-#include "rhea/pretrained/families/families.h"
+// The table of model families. A row names the function, in a file of this folder, that describes the family.
+#include "rhea/pretrained/family.h"
 
-#include <nlohmann/json.hpp>
-
-#include <algorithm>
-#include <string>
+// The first row whose `matches` or `gguf.claims` accepts a model wins, so a family precedes the simpler ones that it extends.
+// clang-format off
+#define RHEA_FAMILIES(ROW) \
+  ROW(gpt2_family) \
+  ROW(mixtral_family) \
+  ROW(olmoe_family) \
+  ROW(qwen3_moe_family) \
+  ROW(qwen3_5_family) \
+  ROW(lfm2_family) \
+  ROW(gemma4_family) \
+  ROW(ministral3_family) \
+  ROW(granite_family) \
+  ROW(granite4_family) \
+  ROW(gemma3_family) \
+  ROW(olmo3_family) \
+  ROW(olmo2_family) \
+  ROW(qwen3_family) \
+  ROW(phi3_family) \
+  ROW(smollm3_family) \
+  ROW(qwen2_family) \
+  ROW(ministral_family) \
+  ROW(mistral_family) \
+  ROW(llama_family)
+// clang-format on
 
 namespace rhea {
 
-DecoderFamily decoder_family(const DecoderArgs& args) {
-  if (args.moe.experts > 0) {
-    if (args.qk_norm == QkNorm::kNone) {
-      return DecoderFamily::kMixtral;
-    }
-    return args.qk_norm == QkNorm::kWhole ? DecoderFamily::kOlmoe : DecoderFamily::kQwen3Moe;
-  }
-  if (args.attention_gate) {
-    return DecoderFamily::kQwen35;
-  }
-  if (args.conv_taps > 0) {
-    return DecoderFamily::kLfm2;
-  }
-  if (args.value_norm) {
-    return DecoderFamily::kGemma4;
-  }
-  if (args.query_temperature.period > 0) {
-    return DecoderFamily::kMinistral3;
-  }
-  const bool is_scaled =
-      args.residual_scale != 1 || args.logits_divisor != 1 || args.embedding_scale != 1 || args.attention_scale != 0;
-  return is_scaled && !args.norm_after ? DecoderFamily::kGranite : DecoderFamily::kOther;
-}
+#define RHEA_DECLARE_FAMILY(function) Family function();
+RHEA_FAMILIES(RHEA_DECLARE_FAMILY)
 
-void write_model_type(const char* model_type, const char* class_prefix, nlohmann::ordered_json& config) {
-  config["architectures"] = nlohmann::ordered_json::array({std::string(class_prefix) + "ForCausalLM"});
-  config["model_type"] = model_type;
-}
-
-ops::RopeOptions first_rope(const DecoderArgs& args) {
-  for (const LayerKind& kind : args.kinds) {
-    if (kind.rope) {
-      return *kind.rope;
-    }
-  }
-  return {};
-}
-
-nlohmann::ordered_json write_layer_types(const DecoderArgs& args, const char* other) {
-  auto types = nlohmann::ordered_json::array();
-  for (std::int64_t i = 0; i < args.layers; ++i) {
-    types.push_back(args.kind(i).mixer == Mixer::kAttention && args.kind(i).window == 0 ? "full_attention" : other);
-  }
-  return types;
+std::span<const Family> all_families() {
+#define RHEA_DESCRIBE_FAMILY(function) function(),
+  static const std::vector<Family> families = {RHEA_FAMILIES(RHEA_DESCRIBE_FAMILY)};
+  return families;
 }
 
 }  // namespace rhea

@@ -1,14 +1,27 @@
 // Dense Gemma 4: per-layer embeddings, shared keys and values, and larger heads in the layers without a window.
 #include "rhea/core/text.h"
-#include "rhea/pretrained/families/families.h"
+#include "rhea/pretrained/gguf/gguf_decoder.h"
+#include "rhea/pretrained/hf/decoder_config.h"
 
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 namespace rhea {
 namespace {
+
+constexpr DecoderDefaults kGemma4Defaults = {.vocab_size = 262144,
+                                             .dim = 2304,
+                                             .hidden_dim = 9216,
+                                             .layers = 30,
+                                             .heads = 8,
+                                             .kv_heads = 4,
+                                             .head_dim = 256,
+                                             .positions = 131072,
+                                             .theta = 1e6,
+                                             .tied = true};
 
 // Proportional RoPE leaves the slower pairs of a head unrotated. As in GGUF files, their frequencies are divided by this.
 constexpr double kUnrotated = 1e30F;
@@ -100,8 +113,6 @@ void read_gemma4_layers(DecoderConfig& config) {
   });
 }
 
-}  // namespace
-
 void set_gemma4_constants(DecoderArgs& args) {
   args.norm_after = true;
   args.qk_norm = QkNorm::kEachHead;
@@ -130,7 +141,8 @@ void read_gemma4(DecoderConfig& config) {
 }
 
 void write_gemma4(const DecoderArgs& args, nlohmann::ordered_json& config) {
-  write_model_type("gemma4_text", "Gemma4", config);
+  config.erase("hidden_act");
+  config["hidden_activation"] = activation_name(args);
   config["attention_bias"] = args.qkv_bias;
   config["layer_types"] = write_layer_types(args, "sliding_attention");
   config["final_logit_softcapping"] = args.logit_softcap > 0 ? nlohmann::ordered_json(args.logit_softcap) : nullptr;
@@ -152,6 +164,120 @@ void write_gemma4(const DecoderArgs& args, nlohmann::ordered_json& config) {
     }
   }
   config["num_kv_shared_layers"] = shared;
+}
+
+TensorNames gemma4_names() {
+  return hf_decoder_names({
+      {"ffn_norm", "pre_feedforward_layernorm"},
+      {"per_layer_embeddings.weight", "model.embed_tokens_per_layer.weight"},
+      {"per_layer_model_projection.weight", "model.per_layer_model_projection.weight"},
+      {"per_layer_norm.weight", "model.per_layer_projection_norm.weight"},
+      {"per_layer.gate", "per_layer_input_gate"},
+      {"per_layer.projection", "per_layer_projection"},
+      {"per_layer.norm", "post_per_layer_input_norm"},
+      {"output_scale.weight", "layer_scalar"},
+  });
+}
+
+// Published files have key and value weights also for the layers that read another layer's.
+bool is_in_layer_that_shares_kv(std::string_view name, std::string_view layers, const DecoderArgs& args) {
+  const std::optional<std::int64_t> layer = layer_in_name(name, layers);
+  return layer && *layer < args.layers && args.kind(*layer).shares_kv;
+}
+
+bool is_unused_by_gemma4(std::string_view name, const ModelArgs& args) {
+  if (name.ends_with(".k_proj.weight") || name.ends_with(".v_proj.weight") || name.ends_with(".k_norm.weight")) {
+    if (is_in_layer_that_shares_kv(name, "model.layers.", decoder_args(args))) {
+      return true;
+    }
+  }
+  return name.starts_with("model.audio_tower.") || name.starts_with("model.embed_vision.") ||
+         name.starts_with("model.embed_audio.");
+}
+
+// The common keys describe the layers without a window, and DecoderArgs the first layer.
+void read_gguf_gemma4(GgufKeys& keys, DecoderArgs& args) {
+  ignore_encoders(keys);
+  set_gemma4_constants(args);
+  args.logit_softcap = keys.positive("final_logit_softcapping", 0);
+  args.per_layer_dim = keys.count("embedding_length_per_layer_input", 0, 0);
+  const std::int64_t full_head_dim = std::exchange(args.head_dim, keys.count("attention.key_length_swa", args.head_dim));
+  keys.expect("attention.value_length_swa", static_cast<double>(args.head_dim));
+  keys.expect("rope.dimension_count_swa", static_cast<double>(args.head_dim));
+  ops::RopeOptions full_rope = first_rope(args);
+  if (auto* factors = std::get_if<ops::FactorScaling>(&full_rope.scaling)) {
+    factors->original_max_position = 0;
+  }
+  const LayerKind full{.rope = full_rope, .head_dim = full_head_dim == args.head_dim ? 0 : full_head_dim};
+  const LayerKind windowed{.window = keys.count("attention.sliding_window"),
+                           .rope = ops::RopeOptions{.theta = keys.positive("rope.freq_base_swa", 10000.0)}};
+  const std::vector<bool> has_window = layer_flags(keys.required("attention.sliding_window_pattern"), args.layers);
+  const std::vector<std::int64_t> kv_heads = keys.per_layer("attention.head_count_kv", args.layers);
+  const std::vector<std::int64_t> hidden_dims = keys.per_layer("feed_forward_length", args.layers);
+  const std::int64_t first_shared = args.layers - keys.count("attention.shared_kv_layers", 0, 0);
+  set_layer_kinds(args, [&](std::size_t i) {
+    LayerKind kind = has_window[i] ? windowed : full;
+    kind.kv_heads = kv_heads[i] == args.kv_heads ? 0 : kv_heads[i];
+    kind.hidden_dim = hidden_dims[i] == args.hidden_dim ? 0 : hidden_dims[i];
+    kind.shares_kv = static_cast<std::int64_t>(i) >= first_shared;
+    kind.values_from_keys = !kind.shares_kv && !keys.file().tensors().contains(fmt::format("blk.{}.attn_v.weight", i));
+    return kind;
+  });
+}
+
+void add_gemma4(const ArchitectureWriter& out, const DecoderArgs& args) {
+  std::vector<bool> has_window;
+  std::int64_t shared = 0;
+  for (std::int64_t i = 0; i < args.layers; ++i) {
+    has_window.push_back(args.kind(i).window > 0);
+    shared += args.kind(i).shares_kv ? 1 : 0;
+  }
+  out.add("attention.sliding_window_pattern", has_window);
+  out.count("attention.shared_kv_layers", shared);
+  out.count("embedding_length_per_layer_input", args.per_layer_dim);
+  for (const char* name : {"attention.key_length_swa", "attention.value_length_swa", "rope.dimension_count_swa"}) {
+    out.count(name, args.head_dim);
+  }
+  if (args.logit_softcap > 0) {
+    out.add("final_logit_softcapping", args.logit_softcap);
+  }
+}
+
+TensorNames gguf_gemma4_names() {
+  return gguf_decoder_names({
+      {"per_layer_embeddings", "per_layer_token_embd"},
+      {"per_layer_model_projection", "per_layer_model_proj"},
+      {"per_layer_norm", "per_layer_proj_norm"},
+      {"per_layer.gate", "inp_gate"},
+      {"per_layer.projection", "proj"},
+      {"per_layer.norm", "post_norm"},
+      {"output_scale", "layer_output_scale"},
+  });
+}
+
+bool is_unused_by_gguf_gemma4(std::string_view name, const ModelArgs& args) {
+  const bool is_key_or_value = name.find(".attn_k") != std::string_view::npos || name.find(".attn_v") != std::string_view::npos;
+  return is_key_or_value && is_in_layer_that_shares_kv(name, "blk.", decoder_args(args));
+}
+
+}  // namespace
+
+Family gemma4_family() {
+  return {.model_type = "gemma4_text",
+          .hf = {.class_name = "Gemma4ForCausalLM",
+                 .read = decoder_from_config(read_gemma4, kGemma4Defaults),
+                 .write = decoder_to_config(write_gemma4),
+                 .names = gemma4_names(),
+                 .is_unused = is_unused_by_gemma4,
+                 .multimodal_type = "gemma4"},
+          .gguf = {.architecture = "gemma4",
+                   .read = decoder_from_gguf(read_gguf_gemma4, {.has_sizes_per_layer = true}),
+                   .write = decoder_to_gguf(add_gemma4, /*has_two_ropes=*/true),
+                   .names = gguf_gemma4_names(),
+                   .is_unused = is_unused_by_gguf_gemma4,
+                   .lists_merges = true,
+                   .ignores_adapter_of = "per_layer_model_proj.weight"},
+          .matches = decoder_with([](const DecoderArgs& args) { return args.value_norm; })};
 }
 
 }  // namespace rhea

@@ -1,5 +1,6 @@
 // IBM Granite: Llama with four multipliers. Granite 4 is supported where it has neither Mamba layers nor experts.
-#include "rhea/pretrained/families/families.h"
+#include "rhea/pretrained/gguf/gguf_decoder.h"
+#include "rhea/pretrained/hf/decoder_config.h"
 
 #include <nlohmann/json.hpp>
 
@@ -8,11 +9,12 @@
 namespace rhea {
 namespace {
 
+constexpr DecoderDefaults kGraniteDefaults = {
+    .vocab_size = 32000, .dim = 4096, .hidden_dim = 11008, .layers = 32, .heads = 32, .positions = 2048};
+
 double default_attention_scale(const DecoderArgs& args) {
   return 1 / std::sqrt(static_cast<double>(args.head_dim));
 }
-
-}  // namespace
 
 void read_granite(DecoderConfig& config) {
   DecoderArgs& args = config.args;
@@ -47,13 +49,70 @@ void read_granite_hybrid(DecoderConfig& config) {
 }
 
 void write_granite(const DecoderArgs& args, nlohmann::ordered_json& config) {
-  write_model_type("granite", "Granite", config);
   config["attention_bias"] = args.qkv_bias;
   config["mlp_bias"] = args.feed_forward_bias;
   config["embedding_multiplier"] = args.embedding_scale;
   config["residual_multiplier"] = args.residual_scale;
   config["logits_scaling"] = args.logits_divisor;
   config["attention_multiplier"] = args.attention_scale == 0 ? default_attention_scale(args) : args.attention_scale;
+  write_rope(args, config);
+}
+
+void read_gguf_granite(GgufKeys& keys, DecoderArgs& args) {
+  args.attention_scale = keys.positive("attention.scale", 0);
+  args.embedding_scale = keys.positive("embedding_scale", 1);
+  args.residual_scale = keys.positive("residual_scale", 1);
+  args.logits_divisor = keys.positive("logit_scale", 1);
+  if (static_cast<float>(args.attention_scale) == static_cast<float>(1 / std::sqrt(static_cast<double>(args.head_dim)))) {
+    args.attention_scale = 0;
+  }
+  // llama.cpp uses this key to switch off RoPE.
+  if (const GgufValue* has_rope = keys.find("rope.scaling.finetuned"); has_rope != nullptr && !has_rope->boolean()) {
+    has_rope->refuse("Granite models without RoPE are not supported");
+  }
+  keys.ignore("ssm.");  // the dense Granite 4 has the hybrid's settings
+  keys.ignore("expert_shared_feed_forward_length");
+}
+
+void add_granite(const ArchitectureWriter& out, const DecoderArgs& args) {
+  out.add("attention.scale",
+          args.attention_scale == 0 ? 1 / std::sqrt(static_cast<double>(args.head_dim)) : args.attention_scale);
+  out.add("embedding_scale", args.embedding_scale);
+  out.add("residual_scale", args.residual_scale);
+  out.add("logit_scale", args.logits_divisor);
+}
+
+bool has_multipliers(const DecoderArgs& args) {
+  const bool is_scaled =
+      args.residual_scale != 1 || args.logits_divisor != 1 || args.embedding_scale != 1 || args.attention_scale != 0;
+  return is_scaled && !args.norm_after;
+}
+
+}  // namespace
+
+Family granite_family() {
+  return {.model_type = "granite",
+          .hf = {.class_name = "GraniteForCausalLM",
+                 .read = decoder_from_config(read_granite, kGraniteDefaults),
+                 .write = decoder_to_config(write_granite)},
+          .gguf = {.architecture = "granite",
+                   .read = decoder_from_gguf(read_gguf_granite),
+                   .write = decoder_to_gguf(add_granite),
+                   .rope_layout = ops::RopeLayout::kNeighbours},
+          .matches = decoder_with(has_multipliers)};
+}
+
+// Without its config.json, such a model is written and read as "granite".
+Family granite4_family() {
+  Family family = granite_family();
+  family.model_type = "granitemoehybrid";
+  family.hf = {.read = decoder_from_config(read_granite_hybrid, kGraniteDefaults),
+               .names = hf_decoder_names({{"feed_forward.w1", "shared_mlp.input_linear"},
+                                          {"feed_forward.w2", "shared_mlp.output_linear"},
+                                          {"feed_forward.w3", "shared_mlp.input_linear"}})};
+  family.gguf.read = nullptr;
+  family.matches = nullptr;
+  return family;
 }
 
 }  // namespace rhea

@@ -1,5 +1,6 @@
 // Liquid AI's LFM2 and LFM2.5: gated short convolutions, with attention in some layers.
-#include "rhea/pretrained/families/families.h"
+#include "rhea/pretrained/gguf/gguf_decoder.h"
+#include "rhea/pretrained/hf/decoder_config.h"
 
 #include <nlohmann/json.hpp>
 
@@ -8,6 +9,17 @@
 
 namespace rhea {
 namespace {
+
+constexpr DecoderDefaults kLfm2Defaults = {.vocab_size = 65536,
+                                           .dim = 2560,
+                                           .hidden_dim = 12288,
+                                           .layers = 32,
+                                           .heads = 32,
+                                           .kv_heads = 8,
+                                           .positions = 128000,
+                                           .norm_eps = 1e-5,
+                                           .theta = 1e6,
+                                           .tied = true};
 
 std::int64_t lfm2_hidden_dim(ConfigKeys& keys, std::int64_t intermediate_size) {
   const std::int64_t size = keys.count("block_ff_dim", intermediate_size), multiple = keys.count("block_multiple_of", 256);
@@ -35,8 +47,6 @@ std::vector<bool> convolution_layers(DecoderConfig& config) {
   return config.layers_of_type("conv", [&](std::int64_t i) { return listed && !attention.contains(i); });
 }
 
-}  // namespace
-
 void read_lfm2(DecoderConfig& config) {
   DecoderArgs& args = config.args;
   ConfigKeys& keys = config.keys;
@@ -60,13 +70,66 @@ void read_lfm2(DecoderConfig& config) {
 }
 
 void write_lfm2(const DecoderArgs& args, nlohmann::ordered_json& config) {
-  write_model_type("lfm2", "Lfm2", config);
   config.erase("rms_norm_eps");
   config["norm_eps"] = args.norm_eps;
   config["block_auto_adjust_ff_dim"] = false;
   config["conv_L_cache"] = args.conv_taps;
   config["conv_bias"] = false;
   config["layer_types"] = write_layer_types(args, "conv");
+  write_rope(args, config);
+}
+
+TensorNames lfm2_names() {
+  return hf_decoder_names({
+      {"norm.weight", "model.embedding_norm.weight"},
+      {"attention_norm", "operator_norm"},
+      {"attention.wo", "self_attn.out_proj"},
+      {"attention.q_norm", "self_attn.q_layernorm"},
+      {"attention.k_norm", "self_attn.k_layernorm"},
+      {"ffn_norm", "ffn_norm"},
+      {"feed_forward.w1", "feed_forward.w1"},
+      {"feed_forward.w2", "feed_forward.w2"},
+      {"feed_forward.w3", "feed_forward.w3"},
+      {"short_conv.in_proj", "conv.in_proj"},
+      {"short_conv.conv", "conv.conv"},
+      {"short_conv.out_proj", "conv.out_proj"},
+  });
+}
+
+void read_gguf_lfm2(GgufKeys& keys, DecoderArgs& args) {
+  args.qk_norm = QkNorm::kEachHead;
+  args.conv_taps = keys.count("shortconv.l_cache");
+  const std::vector<std::int64_t> kv_heads = keys.per_layer("attention.head_count_kv", args.layers);
+  const LayerKind attention = args.kinds[0], conv{.rope = std::nullopt, .mixer = Mixer::kShortConv};
+  set_layer_kinds(args, [&](std::size_t i) { return kv_heads[i] == 0 ? conv : attention; });
+}
+
+void add_lfm2(const ArchitectureWriter& out, const DecoderArgs& args) {
+  out.count("shortconv.l_cache", args.conv_taps);
+}
+
+TensorNames gguf_lfm2_names() {
+  return gguf_decoder_names({
+      {"norm", "token_embd_norm"},
+      {"short_conv.in_proj", "shortconv.in_proj"},
+      {"short_conv.conv", "shortconv.conv"},
+      {"short_conv.out_proj", "shortconv.out_proj"},
+  });
+}
+
+}  // namespace
+
+Family lfm2_family() {
+  return {.model_type = "lfm2",
+          .hf = {.class_name = "Lfm2ForCausalLM",
+                 .read = decoder_from_config(read_lfm2, kLfm2Defaults),
+                 .write = decoder_to_config(write_lfm2),
+                 .names = lfm2_names()},
+          .gguf = {.architecture = "lfm2",
+                   .read = decoder_from_gguf(read_gguf_lfm2, {.has_sizes_per_layer = true}),
+                   .write = decoder_to_gguf(add_lfm2),
+                   .names = gguf_lfm2_names()},
+          .matches = decoder_with([](const DecoderArgs& args) { return args.conv_taps > 0; })};
 }
 
 }  // namespace rhea

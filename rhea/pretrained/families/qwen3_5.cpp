@@ -1,9 +1,21 @@
 // Dense Qwen3.5 and Qwen3.6: gated delta nets, with gated attention in some layers.
-#include "rhea/pretrained/families/families.h"
+#include "rhea/pretrained/gguf/gguf_decoder.h"
+#include "rhea/pretrained/hf/decoder_config.h"
 
 #include <nlohmann/json.hpp>
 
 namespace rhea {
+namespace {
+
+constexpr DecoderDefaults kQwen35Defaults = {.vocab_size = 248320,
+                                             .dim = 4096,
+                                             .hidden_dim = 12288,
+                                             .layers = 32,
+                                             .heads = 16,
+                                             .kv_heads = 4,
+                                             .head_dim = 256,
+                                             .positions = 32768,
+                                             .rotated_part = 0.25};
 
 void set_qwen3_5_constants(DecoderArgs& args) {
   args.norm_offset = 1;
@@ -15,6 +27,7 @@ void read_qwen3_5(DecoderConfig& config) {
   DecoderArgs& args = config.args;
   ConfigKeys& keys = config.keys;
   set_qwen3_5_constants(args);
+  config.allows_partial_rope = true;
   config.read_attention_bias();
   args.conv_taps = keys.count("linear_conv_kernel_dim", 4);
   args.delta_net = {.key_heads = keys.count("linear_num_key_heads", 16),
@@ -34,7 +47,6 @@ void read_qwen3_5(DecoderConfig& config) {
 }
 
 void write_qwen3_5(const DecoderArgs& args, nlohmann::ordered_json& config) {
-  write_model_type("qwen3_5_text", "Qwen3_5", config);
   const ops::RopeOptions rope = first_rope(args);
   const std::int64_t rotated = rope.rotated > 0 ? rope.rotated : args.head_dim, pairs = rotated / 2;
   config["rope_parameters"] = write_rope_parameters(rope);
@@ -48,6 +60,111 @@ void write_qwen3_5(const DecoderArgs& args, nlohmann::ordered_json& config) {
   config["linear_num_value_heads"] = args.delta_net.value_heads;
   config["linear_key_head_dim"] = args.delta_net.key_dim;
   config["linear_value_head_dim"] = args.delta_net.value_dim;
+}
+
+TensorNames qwen3_5_names() {
+  return hf_decoder_names({
+      {"delta_net.in_proj_qkv", "linear_attn.in_proj_qkv"},
+      {"delta_net.in_proj_z", "linear_attn.in_proj_z"},
+      {"delta_net.in_proj_b", "linear_attn.in_proj_b"},
+      {"delta_net.in_proj_a", "linear_attn.in_proj_a"},
+      {"delta_net.conv", "linear_attn.conv1d"},
+      {"delta_net.head_gain", "linear_attn.norm"},
+      {"delta_net.out_proj", "linear_attn.out_proj"},
+      {"delta_net.dt.bias", "linear_attn.dt_bias"},
+      {"delta_net.log_rate.weight", "linear_attn.A_log"},
+  });
+}
+
+void read_gguf_qwen35(GgufKeys& keys, DecoderArgs& args) {
+  ignore_encoders(keys);
+  set_qwen3_5_constants(args);
+  args.conv_taps = keys.count("ssm.conv_kernel");
+  ops::DeltaHeads& heads = args.delta_net;
+  heads = {.key_heads = keys.count("ssm.group_count"),
+           .value_heads = keys.count("ssm.time_step_rank"),
+           .key_dim = keys.count("ssm.state_size")};
+  heads.value_dim = keys.count("ssm.inner_size") / heads.value_heads;
+  const GgufValue* reordered = keys.find("ssm.v_head_reordered");
+  heads.tiled = heads.key_heads != heads.value_heads && (reordered == nullptr || reordered->boolean());
+  for (const char* prefix : {"rope.dimension_sections", "rope.mrope_", "mrope_sections"}) {
+    keys.ignore(prefix);
+  }
+  const GgufValue* listed = keys.find("attention.recurrent_layers");
+  const std::vector<bool> is_listed = listed == nullptr ? std::vector<bool>() : layer_flags(*listed, args.layers);
+  const auto interval = static_cast<std::size_t>(keys.count("full_attention_interval", 4));
+  // The last blocks may be for multi-token prediction, which generation does not need.
+  if (const std::int64_t extra = keys.count("nextn_predict_layers", 0, 0); extra < args.layers) {
+    args.layers -= extra;
+  } else {
+    keys.required("nextn_predict_layers").refuse("expected fewer than the {} blocks", args.layers);
+  }
+  const LayerKind attention = args.kinds[0], linear{.rope = std::nullopt, .mixer = Mixer::kDeltaNet};
+  set_layer_kinds(
+      args, [&](std::size_t i) { return (listed != nullptr ? is_listed[i] : (i + 1) % interval != 0) ? linear : attention; });
+}
+
+void add_qwen35(const ArchitectureWriter& out, const DecoderArgs& args) {
+  const ops::DeltaHeads& heads = args.delta_net;
+  if (heads.key_dim != heads.value_dim) {
+    fail("llama.cpp needs gated delta nets whose keys and values have the same size, not {} and {}", heads.key_dim,
+         heads.value_dim);
+  }
+  out.count("ssm.conv_kernel", args.conv_taps);
+  out.count("ssm.group_count", heads.key_heads);
+  out.count("ssm.time_step_rank", heads.value_heads);
+  out.count("ssm.state_size", heads.key_dim);
+  out.count("ssm.inner_size", heads.value_width());
+  std::int64_t interval = 1;
+  while (interval <= args.layers && args.kind(interval - 1).mixer != Mixer::kAttention) {
+    ++interval;
+  }
+  out.count("full_attention_interval", interval);
+  const std::int64_t rotated = first_rope(args).rotated;
+  const auto pairs = static_cast<std::int32_t>((rotated > 0 ? rotated : args.head_dim) / 2);
+  out.add("rope.dimension_sections", std::vector<std::int32_t>{(pairs + 2) / 3, (pairs + 1) / 3, pairs / 3, 0});
+}
+
+TensorNames gguf_qwen35_names() {
+  return gguf_decoder_names({
+      {"ffn_norm", "post_attention_norm"},
+      {"delta_net.in_proj_qkv", "attn_qkv"},
+      {"delta_net.in_proj_z", "attn_gate"},
+      {"delta_net.in_proj_b", "ssm_beta"},
+      {"delta_net.in_proj_a", "ssm_alpha"},
+      {"delta_net.conv", "ssm_conv1d"},
+      {"delta_net.dt", "ssm_dt"},
+      {"delta_net.log_rate.weight", "ssm_a"},
+      {"delta_net.head_gain", "ssm_norm"},
+      {"delta_net.out_proj", "ssm_out"},
+  });
+}
+
+bool is_qwen3_5_encoder(std::string_view name, const ModelArgs& /*args*/) {
+  return name.starts_with("model.visual.");
+}
+
+// Multi-token prediction has blocks after the layers.
+bool is_after_last_layer(std::string_view name, const ModelArgs& args) {
+  return layer_in_name(name, "blk.").value_or(0) >= decoder_args(args).layers;
+}
+
+}  // namespace
+
+Family qwen3_5_family() {
+  return {.model_type = "qwen3_5_text",
+          .hf = {.class_name = "Qwen3_5ForCausalLM",
+                 .read = decoder_from_config(read_qwen3_5, kQwen35Defaults),
+                 .write = decoder_to_config(write_qwen3_5),
+                 .names = qwen3_5_names(),
+                 .is_unused = is_qwen3_5_encoder,
+                 .multimodal_type = "qwen3_5"},
+          .gguf = {.architecture = "qwen35",
+                   .read = decoder_from_gguf(read_gguf_qwen35, {.has_sizes_per_layer = true}),
+                   .write = decoder_to_gguf(add_qwen35),
+                   .names = gguf_qwen35_names(),
+                   .is_unused = is_after_last_layer},
+          .matches = decoder_with([](const DecoderArgs& args) { return args.attention_gate; })};
 }
 
 }  // namespace rhea

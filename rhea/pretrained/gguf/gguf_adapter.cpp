@@ -3,9 +3,7 @@
 #include "rhea/core/gguf_writer.h"
 #include "rhea/core/log.h"
 #include "rhea/pretrained/adapter.h"
-#include "rhea/pretrained/gguf/gguf_gpt2.h"
-#include "rhea/pretrained/gguf/gguf_metadata.h"
-#include "rhea/pretrained/gguf/gguf_names.h"
+#include "rhea/pretrained/gguf/gguf_family.h"
 #include "rhea/pretrained/gguf/value_head_order.h"
 #include "rhea/pretrained/gguf/write_error.h"
 
@@ -18,31 +16,27 @@
 namespace rhea {
 namespace {
 
-// llama.cpp wants the adapter to have that of its base. Some models could be one of two.
-std::string architecture_of(const Pretrained& source, const DecoderArgs& args) {
-  if (is_gguf(source.tokenizer)) {
-    return std::string(GgufFile(source.tokenizer)["general.architecture"].string());
-  }
-  return std::string(exported_architecture(source, args));
-}
-
-ModulePart name_of_gpt2(const std::string& layer) {
-  return {.module = name_in_gguf(layer + ".weight")};
-}
-
-ModuleNames gguf_names(const std::string& architecture, const DecoderArgs& args) {
-  const ops::RopeLayout layout = rope_layout_of(architecture);
-  const std::int64_t head_dim = layout == args.rope_layout ? 0 : args.head_dim;
-  return [=](const std::string& layer) {
-    const std::string name = name_in_gguf(layer + ".weight");
+ModulePart gguf_part(const std::string& layer, const GgufFormat& format, const ModelArgs& args) {
+  ModulePart part{.module = name_in_gguf(layer + ".weight", format)};
+  if (const auto* decoder = std::get_if<DecoderArgs>(&args)) {
     const bool is_rotated = layer.ends_with("attention.wq") || layer.ends_with("attention.wk");
-    const IndexOrder order = value_head_order(layer, args.delta_net, /*to_tiled=*/true);
-    return ModulePart{.module = architecture == "phi3" ? whole_in_phi3(name) : name,
-                      .head_dim = is_rotated ? head_dim : 0,
-                      .layout = layout,
-                      .order = order.index,
-                      .order_dim = order.dim};
-  };
+    const IndexOrder order = value_head_order(layer, decoder->delta_net, /*to_tiled=*/true);
+    part.head_dim = is_rotated && format.rope_layout != decoder->rope_layout ? decoder->head_dim : 0;
+    part.layout = format.rope_layout;
+    part.order = order.index;
+    part.order_dim = order.dim;
+  }
+  return part;
+}
+
+// llama.cpp wants the adapter to have the architecture of its base, and a GGUF base need not have the one that Rhea would write.
+std::pair<std::string, const GgufFormat&> format_of_base(const Pretrained& source) {
+  if (is_gguf(source.tokenizer)) {
+    const GgufFile base(source.tokenizer);
+    return {std::string(base["general.architecture"].string()), family_of_gguf(base).gguf};
+  }
+  const GgufFormat& format = gguf_family(source, source.args).gguf;
+  return {std::string(format.architecture), format};
 }
 
 std::string bytes_of(const at::Tensor& matrix) {
@@ -53,10 +47,9 @@ std::string bytes_of(const at::Tensor& matrix) {
 }  // namespace
 
 void save_gguf_adapter(const std::filesystem::path& path, const Model& model, const Pretrained& source) {
-  const auto* decoder = std::get_if<DecoderArgs>(&source.args);
-  const std::string architecture = decoder != nullptr ? architecture_of(source, *decoder) : kGpt2Architecture;
-  const std::vector<AdapterModule> modules =
-      adapter_modules(model, decoder != nullptr ? gguf_names(architecture, *decoder) : name_of_gpt2);
+  const auto [architecture, format] = format_of_base(source);
+  const std::vector<AdapterModule> modules = adapter_modules(
+      model, [&source, &format = format](const std::string& layer) { return gguf_part(layer, format, source.args); });
   if (modules.empty()) {
     fail("the model has no adapter that could be saved to {}", path.string());
   }
@@ -72,7 +65,7 @@ void save_gguf_adapter(const std::filesystem::path& path, const Model& model, co
   writer.add("adapter.lora.alpha", alpha);
   std::vector<at::Tensor> matrices;
   for (const AdapterModule& module : modules) {
-    if (module.name.starts_with("per_layer_model_proj.")) {
+    if (module.name == format.ignores_adapter_of) {
       log_warning("{}: llama.cpp ignores the adapter of {}. Export the merged model instead", path.string(), module.name);
     }
     const double factor = module.scale * static_cast<double>(module.down.size(0)) / alpha;

@@ -1,8 +1,6 @@
 #include "rhea/pretrained/gguf/gguf_metadata.h"
 
-#include "rhea/pretrained/gguf/gguf_families.h"
-#include "rhea/pretrained/hf/decoder_config.h"
-#include "rhea/pretrained/hf/hf_folder.h"
+#include "rhea/pretrained/layer_kinds.h"
 
 #include <algorithm>
 #include <cmath>
@@ -16,10 +14,6 @@ namespace {
 const LayerKind& main_kind(const DecoderArgs& args) {
   const auto found = std::ranges::find_if(args.kinds, [](const LayerKind& kind) { return kind.rope && kind.window == 0; });
   return found == args.kinds.end() ? args.kinds.front() : *found;
-}
-
-std::int64_t largest_window(const DecoderArgs& args) {
-  return std::ranges::max(args.kinds, {}, &LayerKind::window).window;
 }
 
 std::vector<float> to_floats(const std::vector<double>& numbers) {
@@ -40,38 +34,38 @@ std::vector<float> llama3_factors(const ops::Llama3Scaling& scaling, const ops::
   return factors;
 }
 
-void add_rope_scaling(GgufWriter& writer, const std::string& prefix, const ops::RopeOptions& rope) {
+void add_rope_scaling(const ArchitectureWriter& out, const ops::RopeOptions& rope) {
   const auto add = [&](std::string_view type, double factor, std::int64_t original) {
-    writer.add(prefix + "rope.scaling.type", type);
-    writer.add(prefix + "rope.scaling.factor", factor);
+    out.add("rope.scaling.type", type);
+    out.add("rope.scaling.factor", factor);
     if (original > 0) {
-      writer.add(prefix + "rope.scaling.original_context_length", static_cast<std::uint32_t>(original));
+      out.add("rope.scaling.original_context_length", static_cast<std::uint32_t>(original));
     }
   };
   if (const auto* linear = std::get_if<ops::LinearScaling>(&rope.scaling)) {
     add("linear", linear->factor, 0);
   } else if (const auto* yarn = std::get_if<ops::YarnScaling>(&rope.scaling)) {
     add("yarn", yarn->factor, yarn->original_max_position);
-    writer.add(prefix + "rope.scaling.yarn_beta_fast", yarn->beta_fast);
-    writer.add(prefix + "rope.scaling.yarn_beta_slow", yarn->beta_slow);
+    out.add("rope.scaling.yarn_beta_fast", yarn->beta_fast);
+    out.add("rope.scaling.yarn_beta_slow", yarn->beta_slow);
   } else if (const auto* factors = std::get_if<ops::FactorScaling>(&rope.scaling);
              factors != nullptr && factors->short_factors != factors->long_factors) {
-    writer.add(prefix + "rope.scaling.original_context_length", static_cast<std::uint32_t>(factors->original_max_position));
-    writer.add(prefix + "rope.scaling.attn_factor", rope.magnitude);
+    out.add("rope.scaling.original_context_length", static_cast<std::uint32_t>(factors->original_max_position));
+    out.add("rope.scaling.attn_factor", rope.magnitude);
   }
 }
 
 // Adds one number, or a list where the layers differ.
 template <class SizeOf>
-void add_per_layer(GgufWriter& writer, const std::string& key, const DecoderArgs& args, const SizeOf& size_of) {
+void add_per_layer(const ArchitectureWriter& out, std::string_view key, const DecoderArgs& args, const SizeOf& size_of) {
   std::vector<std::int32_t> sizes(args.layers);
   for (std::int64_t i = 0; i < args.layers; ++i) {
     sizes[i] = static_cast<std::int32_t>(size_of(args.kind(i)));
   }
   if (std::ranges::count(sizes, sizes.front()) == args.layers) {
-    writer.add(key, static_cast<std::uint32_t>(sizes.front()));
+    out.add(key, static_cast<std::uint32_t>(sizes.front()));
   } else {
-    writer.add(key, sizes);
+    out.add(key, sizes);
   }
 }
 
@@ -117,49 +111,12 @@ DecoderArgs as_stored(DecoderArgs args) {
   return args;
 }
 
+Gpt2Args as_stored(Gpt2Args args) {
+  args.norm_eps = static_cast<float>(args.norm_eps);
+  return args;
+}
+
 }  // namespace
-
-std::string_view architecture_of(const DecoderArgs& args) {
-  if (const std::string_view architecture = family_architecture(args); !architecture.empty()) {
-    return architecture;
-  }
-  const auto& rope = main_kind(args).rope;
-  const auto* factors = rope ? std::get_if<ops::FactorScaling>(&rope->scaling) : nullptr;
-  if (args.norm_offset != 0) {
-    return "gemma3";
-  }
-  if (args.norm_after) {
-    return "olmo2";
-  }
-  if (args.qk_norm != QkNorm::kNone) {
-    return "qwen3";
-  }
-  if (std::ranges::any_of(args.kinds, [](const LayerKind& kind) { return !kind.rope; })) {
-    return "smollm3";
-  }
-  if ((rope && rope->rotated != 0) || (factors != nullptr && factors->short_factors != factors->long_factors)) {
-    return "phi3";
-  }
-  return args.qkv_bias && !args.attention_out_bias ? "qwen2" : "llama";
-}
-
-std::string_view exported_architecture(const Pretrained& source, const DecoderArgs& args) {
-  const std::string_view architecture = architecture_of(args);
-  if (architecture != "llama") {
-    return architecture;
-  }
-  const bool is_fused =
-      source.config.empty()
-          ? source.weights && source.weights->name_in_file("layers.0.attention.wq.weight").find("qkv") != std::string::npos
-          : fusion_of(source) == Fusion::kPhi3;
-  return is_fused ? "phi3" : architecture;
-}
-
-ops::RopeLayout rope_layout_of(std::string_view architecture) {
-  const bool pairs_neighbours =
-      architecture == "llama" || architecture == "smollm3" || architecture == "granite" || architecture == "mistral3";
-  return pairs_neighbours ? ops::RopeLayout::kNeighbours : ops::RopeLayout::kHalves;
-}
 
 std::map<std::string, std::vector<float>> rope_factors(const DecoderArgs& args) {
   const auto& rope = main_kind(args).rope;
@@ -179,45 +136,37 @@ std::map<std::string, std::vector<float>> rope_factors(const DecoderArgs& args) 
   return {};
 }
 
-void add_architecture(GgufWriter& writer, const DecoderArgs& args) {
-  add_architecture(writer, args, architecture_of(args));
-}
-
-void add_architecture(GgufWriter& writer, const DecoderArgs& args, std::string_view architecture) {
-  const std::string prefix = fmt::format("{}.", architecture);
-  writer.add("general.architecture", architecture);
-  const auto count = [&](std::string_view name, std::int64_t number) {
-    writer.add(prefix + std::string(name), static_cast<std::uint32_t>(number));
-  };
-  count("vocab_size", args.vocab_size);
-  count("context_length", args.max_seq_len);
-  count("embedding_length", args.dim);
-  count("block_count", args.layers);
-  add_per_layer(writer, prefix + "feed_forward_length", args, [&](const LayerKind& kind) { return args.hidden_dim_of(kind); });
-  count("attention.head_count", args.heads);
-  add_per_layer(writer, prefix + "attention.head_count_kv", args,
+void add_decoder_settings(const ArchitectureWriter& out, const DecoderArgs& args, bool has_two_ropes) {
+  out.count("vocab_size", args.vocab_size);
+  out.count("context_length", args.max_seq_len);
+  out.count("embedding_length", args.dim);
+  out.count("block_count", args.layers);
+  add_per_layer(out, "feed_forward_length", args, [&](const LayerKind& kind) { return args.hidden_dim_of(kind); });
+  out.count("attention.head_count", args.heads);
+  add_per_layer(out, "attention.head_count_kv", args,
                 [&](const LayerKind& kind) { return kind.mixer == Mixer::kShortConv ? 0 : args.kv_heads_of(kind); });
   const std::int64_t head_dim = args.head_dim_of(main_kind(args));
-  count("attention.key_length", head_dim);
-  count("attention.value_length", head_dim);
-  writer.add(prefix + "attention.layer_norm_rms_epsilon", args.norm_eps);
+  out.count("attention.key_length", head_dim);
+  out.count("attention.value_length", head_dim);
+  out.add("attention.layer_norm_rms_epsilon", args.norm_eps);
   if (const std::int64_t window = largest_window(args); window > 0) {
-    count("attention.sliding_window", window);
+    out.count("attention.sliding_window", window);
   }
-  if (architecture == "gemma3" || architecture == "gemma4") {
+  if (has_two_ropes) {
     const auto windowed = std::ranges::find_if(args.kinds, [](const LayerKind& kind) { return kind.rope && kind.window > 0; });
-    writer.add(prefix + "rope.freq_base_swa", (windowed == args.kinds.end() ? main_kind(args) : *windowed).rope->theta);
+    const LayerKind& kind = windowed == args.kinds.end() ? main_kind(args) : *windowed;
+    out.add("rope.freq_base_swa", kind.rope.value_or(ops::RopeOptions()).theta);
   }
   if (const auto& rope = main_kind(args).rope) {
-    count("rope.dimension_count", rope->rotated > 0 ? rope->rotated : head_dim);
-    writer.add(prefix + "rope.freq_base", rope->theta);
-    add_rope_scaling(writer, prefix, *rope);
+    out.count("rope.dimension_count", rope->rotated > 0 ? rope->rotated : head_dim);
+    out.add("rope.freq_base", rope->theta);
+    add_rope_scaling(out, *rope);
   }
-  add_family_settings(writer, args, architecture);
 }
 
-bool is_same_model(DecoderArgs written, DecoderArgs read) {
-  return as_stored(std::move(written)) == as_stored(std::move(read));
+bool is_same_model(const ModelArgs& written, const ModelArgs& read) {
+  const auto stored = [](const auto& args) { return ModelArgs(as_stored(args)); };
+  return std::visit(stored, written) == std::visit(stored, read);
 }
 
 }  // namespace rhea

@@ -2,8 +2,9 @@
 #pragma once
 
 #include "rhea/core/gguf_writer.h"
-#include "rhea/models/decoder.h"
-#include "rhea/models/gpt2.h"
+#include "rhea/models/build_model.h"
+
+#include <fmt/format.h>
 
 #include <map>
 #include <string>
@@ -12,27 +13,25 @@
 
 namespace rhea {
 
-struct Pretrained;
+// Adds keys under the architecture's prefix.
+struct ArchitectureWriter {
+  GgufWriter* writer;
+  std::string_view architecture;
 
-// llama.cpp's name for models of this kind.
-std::string_view architecture_of(const DecoderArgs& args);
+  template <class Value>
+  void add(std::string_view name, const Value& value) const {
+    writer->add(fmt::format("{}.{}", architecture, name), value);
+  }
+  void count(std::string_view name, std::int64_t number) const { add(name, static_cast<std::uint32_t>(number)); }
+};
 
-// Returns the name that llama.cpp's converter gives `source`. Phi-3 and Phi-4 compute what a Llama does, but are "phi3".
-std::string_view exported_architecture(const Pretrained& source, const DecoderArgs& args);
-
-// How llama.cpp pairs the numbers of a head that are rotated.
-ops::RopeLayout rope_layout_of(std::string_view architecture);
+// Adds the settings that all decoders have. `has_two_ropes`: also the RoPE base of the layers with a window.
+void add_decoder_settings(const ArchitectureWriter& out, const DecoderArgs& args, bool has_two_ropes);
 
 // By what the frequency of each pair is divided, under the names of tensors; empty for most models.
 std::map<std::string, std::vector<float>> rope_factors(const DecoderArgs& args);
 
-// general.architecture and all settings that belong to it.
-void add_architecture(GgufWriter& writer, const DecoderArgs& args);
-void add_architecture(GgufWriter& writer, const DecoderArgs& args, std::string_view architecture);
-void add_architecture(GgufWriter& writer, const Gpt2Args& args);
-
 // Whether a file that says `read` holds a model that computes what `written` says. Numbers in files have the precision of fp32.
-bool is_same_model(DecoderArgs written, DecoderArgs read);
-bool is_same_model(Gpt2Args written, Gpt2Args read);
+bool is_same_model(const ModelArgs& written, const ModelArgs& read);
 
 }  // namespace rhea

@@ -1,8 +1,5 @@
 #include "rhea/pretrained/gguf/gguf_weights.h"
 
-#include "rhea/core/text.h"
-#include "rhea/pretrained/gguf/gguf_names.h"
-
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/empty.h>
 #include <ATen/ops/from_blob.h>
@@ -27,12 +24,14 @@ at::ScalarType dtype_of(GgmlType type) {
 }
 
 // Of a tensor that several of our parameters share, the rows of each of them, under the name that the file would have for it.
-std::vector<std::pair<std::string, std::int64_t>> shares(const std::string& name, std::int64_t rows, const DecoderArgs& args) {
+// llama.cpp's converter may fuse them in any family.
+std::vector<std::pair<std::string, std::int64_t>> shares(const std::string& name, std::int64_t rows, const DecoderArgs& args,
+                                                         const TensorNames& names) {
   const std::int64_t q = args.heads * args.head_dim, kv = args.kv_heads * args.head_dim, hidden = args.hidden_dim;
   const auto renamed = [&](std::string_view part, std::string_view other) {
     return std::string(name).replace(name.find(part), part.size(), other);
   };
-  if (name.find(".attn_qkv.") != std::string::npos && !args.has_mixer(Mixer::kDeltaNet) && rows == q + 2 * kv) {
+  if (name.find(".attn_qkv.") != std::string::npos && names.ours(name).empty() && rows == q + 2 * kv) {
     return {{renamed("attn_qkv", "attn_q"), q}, {renamed("attn_qkv", "attn_k"), kv}, {renamed("attn_qkv", "attn_v"), kv}};
   }
   const bool has_one_width = std::ranges::all_of(args.kinds, [](const LayerKind& kind) { return kind.hidden_dim == 0; });
@@ -42,45 +41,31 @@ std::vector<std::pair<std::string, std::int64_t>> shares(const std::string& name
   return {{name, rows}};
 }
 
-// Multi-token prediction has blocks after the layers. Layers that read another's keys and values may still have projections.
-bool is_unused(std::string_view name, const DecoderArgs& args) {
-  if (!name.starts_with("blk.")) {
-    return name.starts_with("mtp.") || name.starts_with("a.");
-  }
-  const auto layer = parse_number<std::int64_t>(name.substr(4, name.find('.', 4) - 4)).value_or(-1);
-  if (layer < 0 || layer >= args.layers) {
-    return layer >= 0 && args.has_mixer(Mixer::kDeltaNet);
-  }
-  return args.kind(layer).shares_kv &&
-         (name.find(".attn_k") != std::string_view::npos || name.find(".attn_v") != std::string_view::npos);
+// DecoderArgs know the RoPE factors. Ollama keeps the image and audio encoders and multi-token prediction in the same file.
+bool is_other_part(std::string_view name) {
+  return name.starts_with("rope_") || name.starts_with("v.") || name.starts_with("mm.") || name.starts_with("a.") ||
+         name.starts_with("mtp.");
 }
 
 class GgufWeights : public WeightSource {
  public:
-  GgufWeights(std::shared_ptr<const GgufFile> file, const DecoderArgs& args)
-      : file_(std::move(file)), norm_offset_(args.norm_offset), architecture_((*file_)["general.architecture"].string()) {
+  GgufWeights(std::shared_ptr<const GgufFile> file, const GgufFormat& format, const ModelArgs& args)
+      : file_(std::move(file)), names_(format.names) {
+    const auto* decoder = std::get_if<DecoderArgs>(&args);
+    norm_offset_ = decoder != nullptr ? decoder->norm_offset : 0;
     for (const auto& [name, tensor] : file_->tensors()) {
-      if (name.starts_with("rope_")) {
-        continue;  // what the rotation is divided by: DecoderArgs know it
-      }
-      if (name.starts_with("v.") || name.starts_with("mm.")) {
-        continue;  // the image encoder, which Ollama keeps in the same file
-      }
-      if (is_unused(name, args)) {
+      if (is_other_part(name) || (format.is_unused != nullptr && format.is_unused(name, args))) {
         continue;
       }
-      std::int64_t row = 0;
-      for (const auto& [part, rows] : shares(name, tensor.shape[0], args)) {
-        parts_.emplace(name_from_gguf(part, /*is_gpt2=*/false, architecture_).value_or(part), Part{name, &tensor, row, rows});
-        row += rows;
+      std::vector<std::pair<std::string, std::int64_t>> parts = {{std::string(name), tensor.shape[0]}};
+      if (decoder != nullptr) {
+        parts = shares(name, tensor.shape[0], *decoder, names_);
       }
-    }
-  }
-
-  GgufWeights(std::shared_ptr<const GgufFile> file, const Gpt2Args& /*args*/) : file_(std::move(file)) {
-    for (const auto& [name, tensor] : file_->tensors()) {
-      if (name != "output.weight") {  // the table again: read_gpt2() has compared them
-        parts_.emplace(name_from_gguf(name, /*is_gpt2=*/true).value_or(name), Part{name, &tensor, 0, tensor.shape[0]});
+      std::int64_t row = 0;
+      for (const auto& [part, rows] : parts) {
+        const std::string ours = names_.ours(part);
+        parts_.emplace(ours.empty() ? part : ours, Part{name, &tensor, row, rows});
+        row += rows;
       }
     }
   }
@@ -117,7 +102,7 @@ class GgufWeights : public WeightSource {
 
   std::string name_in_file(const std::string& name) const override {
     const auto found = parts_.find(name);
-    return found == parts_.end() ? name_in_gguf(name, architecture_) : found->second.name;
+    return found == parts_.end() ? names_.theirs(name) : found->second.name;
   }
 
  private:
@@ -139,14 +124,15 @@ class GgufWeights : public WeightSource {
 
   std::shared_ptr<const GgufFile> file_;
   double norm_offset_ = 0;  // llama.cpp's files have it in the weights
-  std::string_view architecture_;
+  TensorNames names_;
   std::map<std::string, Part> parts_;  // by the names of Rhea's parameters
 };
 
 }  // namespace
 
-std::shared_ptr<const WeightSource> gguf_weights(std::shared_ptr<const GgufFile> file, const ModelArgs& args) {
-  return std::visit([&](const auto& of_family) { return std::make_shared<GgufWeights>(std::move(file), of_family); }, args);
+std::shared_ptr<const WeightSource> gguf_weights(std::shared_ptr<const GgufFile> file, const GgufFormat& format,
+                                                 const ModelArgs& args) {
+  return std::make_shared<GgufWeights>(std::move(file), format, args);
 }
 
 }  // namespace rhea

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/core/gguf.h"
+#include "rhea/pretrained/family.h"
 #include "rhea/pretrained/pretrained.h"
 
 #include <memory>
@@ -9,6 +10,7 @@
 namespace rhea {
 
 // Matrices that are one in the file (q, k and v; w1 and w3) become several.
-std::shared_ptr<const WeightSource> gguf_weights(std::shared_ptr<const GgufFile> file, const ModelArgs& args);
+std::shared_ptr<const WeightSource> gguf_weights(std::shared_ptr<const GgufFile> file, const GgufFormat& format,
+                                                 const ModelArgs& args);
 
 }  // namespace rhea

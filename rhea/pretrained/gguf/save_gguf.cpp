@@ -4,10 +4,11 @@
 #include "rhea/core/log.h"
 #include "rhea/ops/quantize.h"
 #include "rhea/pretrained/gguf/export_prompt.h"
+#include "rhea/pretrained/gguf/gguf_family.h"
 #include "rhea/pretrained/gguf/gguf_metadata.h"
 #include "rhea/pretrained/gguf/gguf_model.h"
-#include "rhea/pretrained/gguf/gguf_names.h"
 #include "rhea/pretrained/gguf/value_head_order.h"
+#include "rhea/pretrained/hf/hf_folder.h"
 #include "rhea/pretrained/hf/tensor_names.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/tokenizers/gguf/add_tokenizer.h"
@@ -50,20 +51,14 @@ std::uint32_t file_type(GgmlType type) {
 
 // Vectors stay exact, and learned positions, convolutions and routers. Of 4 bits the embedding table and the head suffer most,
 // and rows that are not whole blocks cannot be quantised.
-GgmlType type_of(const Parameter& parameter, GgmlType type) {
-  if (parameter.shape.size() == 1 || parameter.name == "wpe.weight" || parameter.name.ends_with(".conv.weight") ||
+GgmlType type_of(const Parameter& parameter, const std::string& name, GgmlType type) {
+  if (parameter.shape.size() == 1 || name == "position_embd.weight" || parameter.name.ends_with(".conv.weight") ||
       parameter.name.ends_with(".router.weight")) {
     return GgmlType::kF32;
   }
-  const bool is_table =
-      parameter.name.ends_with("_embeddings.weight") || parameter.name == "output.weight" || parameter.name == "wte.weight";
+  const bool is_table = name.ends_with("token_embd.weight") || name == "output.weight";
   const GgmlType wanted = is_table && type == GgmlType::kQ4_0 ? GgmlType::kQ8_0 : type;
   return parameter.shape.back() % ggml_block(wanted).elements == 0 ? wanted : GgmlType::kF16;
-}
-
-bool is_rotated(std::string_view name) {
-  return name.find(".attention.wq.") != std::string_view::npos || name.find(".attention.wk.") != std::string_view::npos ||
-         name.find(".attention.q_norm.") != std::string_view::npos || name.find(".attention.k_norm.") != std::string_view::npos;
 }
 
 at::Tensor values_of(const Parameter& parameter) {
@@ -90,11 +85,10 @@ at::Tensor values_of(const Parameter& parameter, const DecoderArgs& args, ops::R
              : values;
 }
 
-// Puts what phi3 has in one matrix below each other.
+// Puts the parameters that have the same name in the file below each other.
 std::vector<GgufTarget> fused(std::vector<GgufTarget> targets) {
   std::vector<GgufTarget> result;
   for (GgufTarget& target : targets) {
-    target.name = whole_in_phi3(std::move(target.name));
     const auto before = std::ranges::find(result, target.name, &GgufTarget::name);
     if (before == result.end()) {
       result.push_back(std::move(target));
@@ -106,29 +100,28 @@ std::vector<GgufTarget> fused(std::vector<GgufTarget> targets) {
   return result;
 }
 
-std::vector<GgufTarget> targets_of(const Model& model, const DecoderArgs& args, std::string_view architecture, GgmlType type) {
-  const ops::RopeLayout layout = rope_layout_of(architecture);
-  std::vector<GgufTarget> targets;
-  for (const Parameter& parameter : model.parameters()) {
-    const bool is_conv = parameter.name.ends_with(".conv.weight");
-    targets.push_back({name_in_gguf(parameter.name, architecture),
-                       is_conv ? std::vector{parameter.shape[0], parameter.shape[2]} : parameter.shape, type_of(parameter, type),
-                       [&parameter, &args, layout] { return values_of(parameter, args, layout); }});
+GgufTarget target_of(const Parameter& parameter, const ModelArgs& args, const GgufFormat& format, GgmlType type) {
+  const std::string name = name_in_gguf(parameter.name, format);
+  GgufTarget target{name, parameter.shape, type_of(parameter, name, type), [&parameter] { return values_of(parameter); }};
+  if (const auto* decoder = std::get_if<DecoderArgs>(&args)) {
+    target.values = [&parameter, decoder, layout = format.rope_layout] { return values_of(parameter, *decoder, layout); };
   }
-  if (architecture == "phi3") {
-    targets = fused(std::move(targets));
+  if (parameter.name.ends_with(".conv.weight")) {
+    target.shape = {parameter.shape[0], parameter.shape[2]};
   }
-  for (const auto& [name, factors] : rope_factors(args)) {
-    targets.push_back({name, {std::ssize(factors)}, GgmlType::kF32, [factors = factors] { return at::tensor(factors); }});
-  }
-  return targets;
+  return target;
 }
 
-std::vector<GgufTarget> targets_of(const Model& model, const Gpt2Args& /*args*/, GgmlType type) {
+std::vector<GgufTarget> targets_of(const Model& model, const ModelArgs& args, const GgufFormat& format, GgmlType type) {
   std::vector<GgufTarget> targets;
   for (const Parameter& parameter : model.parameters()) {
-    targets.push_back(
-        {name_in_gguf(parameter.name), parameter.shape, type_of(parameter, type), [&parameter] { return values_of(parameter); }});
+    targets.push_back(target_of(parameter, args, format, type));
+  }
+  targets = fused(std::move(targets));
+  if (const auto* decoder = std::get_if<DecoderArgs>(&args)) {
+    for (const auto& [name, factors] : rope_factors(*decoder)) {
+      targets.push_back({name, {std::ssize(factors)}, GgmlType::kF32, [factors = factors] { return at::tensor(factors); }});
+    }
   }
   return targets;
 }
@@ -147,16 +140,14 @@ void add_sampling(GgufWriter& writer, const GenerationDefaults& generation) {
 }
 
 void add_metadata(GgufWriter& writer, const Pretrained& source, const ExportPrompt& prompt, const ModelArgs& args,
-                  GgmlType type) {
+                  const GgufFormat& format, GgmlType type) {
   writer.add("general.type", "model");
   writer.add("general.file_type", file_type(type));
   writer.add("general.quantization_version", 2U);
   add_sampling(writer, sampling_defaults(source));
   const std::int64_t vocab_size = std::visit([](const auto& each) { return each.vocab_size; }, args);
-  const auto* decoder = std::get_if<DecoderArgs>(&args);
-  const bool is_gemma4 = decoder != nullptr && architecture_of(*decoder) == "gemma4";
   add_tokenizer(writer, source.tokenizer, vocab_size, prompt.stop_tokens, prompt.adds_bos,
-                fs::path(source.name).filename().string(), prompt.starts_with_special_token, is_gemma4);
+                fs::path(source.name).filename().string(), prompt.starts_with_special_token, format.lists_merges);
   if (prompt.chat && !is_gguf(find_tokenizer_file(source.tokenizer))) {
     writer.add("tokenizer.chat_template", with_training_defaults(*prompt.chat, source).source());
   }
@@ -173,10 +164,10 @@ void warn_of_window(const std::string& name, const DecoderArgs& args) {
 }
 
 // Whoever reads the file must get this very model.
-template <class Args>
-bool holds(const fs::path& path, const Args& args) {
+bool holds(const fs::path& path, const ModelArgs& args) {
   try {
-    return is_same_model(args, std::get<Args>(open_gguf(path).args));
+    const GgufFile file(path);
+    return is_same_model(args, read_gguf_args(file, family_of_gguf(file)));
   } catch (const Error&) {  // a setting that this architecture does not have
     return false;
   }
@@ -193,16 +184,11 @@ ModelArgs exported_args(const Model& model, const Pretrained& source) {
 }
 
 // Adds the architecture's metadata and returns its tensors. `model` and `args` must outlive them.
-std::vector<GgufTarget> add_model(GgufWriter& writer, const Model& model, const ModelArgs& args, const Pretrained& source,
+std::vector<GgufTarget> add_model(GgufWriter& writer, const Model& model, const ModelArgs& args, const GgufFormat& format,
                                   GgmlType type) {
-  if (const auto* gpt2 = std::get_if<Gpt2Args>(&args)) {
-    add_architecture(writer, *gpt2);
-    return targets_of(model, *gpt2, type);
-  }
-  const auto& decoder = std::get<DecoderArgs>(args);
-  const std::string_view architecture = exported_architecture(source, decoder);
-  add_architecture(writer, decoder, architecture);
-  return targets_of(model, decoder, architecture, type);
+  writer.add("general.architecture", format.architecture);
+  format.write({.writer = &writer, .architecture = format.architecture}, args);
+  return targets_of(model, args, format, type);
 }
 
 void write_and_read_back(const fs::path& path, GgufWriter& writer, const std::vector<GgufTarget>& targets, const ModelArgs& args,
@@ -211,7 +197,7 @@ void write_and_read_back(const fs::path& path, GgufWriter& writer, const std::ve
     writer.add_tensor(target.name, target.shape, target.type);
   }
   writer.write(path, [&](std::size_t i) { return bytes_of(targets[i]); });
-  if (!std::visit([&](const auto& each) { return holds(path, each); }, args)) {
+  if (!holds(path, args)) {
     fail(
         "{}: llama.cpp has no model that computes the same, so this one cannot be written as GGUF (docs/models.md lists what "
         "each family needs)",
@@ -230,7 +216,48 @@ void drop_weights(std::vector<GgufTarget>& targets) {
   }
 }
 
+// Throws Error if a file in this format, written to memory without weights, does not describe the model.
+void write_trial(const ModelArgs& args, const GgufFormat& format, const std::string& name) {
+  const auto model = build_model(args);
+  GgufWriter writer;
+  std::vector<GgufTarget> targets = add_model(writer, *model, args, format, GgmlType::kF32);
+  drop_weights(targets);
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(fdopen(memfd_create("gguf", MFD_CLOEXEC), "r"), std::fclose);
+  if (!file) {
+    fail("cannot create an in-memory file for a trial export");
+  }
+  write_and_read_back(fmt::format("/proc/self/fd/{}", fileno(file.get())), writer, targets, args, name);
+}
+
+// Rhea reads either kind of RoPE factors in any family, but llama.cpp does not.
+bool loads_rope_factors(const GgufFormat& format, const ModelArgs& args) {
+  const auto* decoder = std::get_if<DecoderArgs>(&args);
+  const std::size_t lists = decoder != nullptr ? rope_factors(*decoder).size() : 0;
+  return lists == 0 || (lists == 2) == format.has_long_rope;
+}
+
+bool can_hold(const GgufFormat& format, const ModelArgs& args) {
+  try {
+    write_trial(args, format, "trial");
+  } catch (const Error&) {
+    return false;
+  }
+  return loads_rope_factors(format, args);
+}
+
 }  // namespace
+
+const Family& gguf_family(const Pretrained& source, const ModelArgs& args) {
+  const std::string stored = source.config.empty() ? source.family : std::string(hf_family(source).model_type);
+  std::vector<const Family*> candidates = export_candidates(args, stored);
+  std::erase_if(candidates, [](const Family* family) { return !family->gguf.write; });
+  for (const Family* family : candidates) {
+    if (can_hold(family->gguf, args)) {
+      return *family;
+    }
+  }
+  return *candidates.front();
+}
 
 void save_gguf(const fs::path& path, const Model& model, const Pretrained& source, GgmlType type) {
   if (!ops::can_quantize(type)) {
@@ -238,9 +265,10 @@ void save_gguf(const fs::path& path, const Model& model, const Pretrained& sourc
                ggml_block(type).name);
   }
   const ModelArgs args = exported_args(model, source);
+  const GgufFormat& format = gguf_family(source, args).gguf;
   GgufWriter writer;
-  const std::vector<GgufTarget> targets = add_model(writer, model, args, source, type);
-  add_metadata(writer, source, export_prompt(source), args, type);
+  const std::vector<GgufTarget> targets = add_model(writer, model, args, format, type);
+  add_metadata(writer, source, export_prompt(source), args, format, type);
   write_whole_file(path,
                    [&](const fs::path& unfinished) { write_and_read_back(unfinished, writer, targets, args, source.name); });
   if (const auto* decoder = std::get_if<DecoderArgs>(&args)) {
@@ -249,17 +277,10 @@ void save_gguf(const fs::path& path, const Model& model, const Pretrained& sourc
 }
 
 void check_gguf_export(const Pretrained& source, const ExportPrompt& prompt) {
-  const auto model = build_model(source);
-  const ModelArgs args = exported_args(*model, source);
+  const GgufFormat& format = gguf_family(source, source.args).gguf;
   GgufWriter writer;
-  std::vector<GgufTarget> targets = add_model(writer, *model, args, source, GgmlType::kF32);
-  add_metadata(writer, source, prompt, args, GgmlType::kF32);
-  drop_weights(targets);
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(fdopen(memfd_create("gguf", MFD_CLOEXEC), "r"), std::fclose);
-  if (!file) {
-    fail("cannot create an in-memory file for a trial export");
-  }
-  write_and_read_back(fmt::format("/proc/self/fd/{}", fileno(file.get())), writer, targets, args, source.name);
+  add_metadata(writer, source, prompt, source.args, format, GgmlType::kF32);
+  write_trial(source.args, format, source.name);
 }
 
 }  // namespace rhea

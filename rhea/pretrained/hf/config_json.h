@@ -2,7 +2,7 @@
 #pragma once
 
 #include "rhea/core/json_view.h"
-#include "rhea/models/build_model.h"
+#include "rhea/pretrained/family.h"
 
 #include <cstdint>
 #include <string>
@@ -15,11 +15,15 @@ namespace rhea {
 // Rhea does not know: nothing that changes the model's results is passed over.
 ModelArgs read_config(const JsonView& config);
 
-// What a Hugging Face folder has taken off the norms' weights of such a model; GGUF files have not.
-double published_norm_offset(const DecoderArgs& args);
+// Returns the family that model_type names; for a multimodal model, that of its text_config. Throws Error if there is none.
+const Family& family_of_config(const JsonView& config);
 
-// The text of a config.json for a model that came from elsewhere. `dtype`: "bfloat16" and the like. Throws Error if no published
-// family computes what this model does.
-std::string write_config(const ModelArgs& args, std::string_view dtype, const std::vector<std::int32_t>& end_tokens);
+// Returns the first of export_candidates() whose config.json can describe this model; null if there is none.
+const Family* describing_family(const ModelArgs& args, std::string_view stored);
+
+// The text of a config.json for a model that came from elsewhere. `dtype`: "bfloat16" and the like. `family`: Pretrained::family.
+// Throws Error if no published family computes what this model does.
+std::string write_config(const ModelArgs& args, std::string_view dtype, const std::vector<std::int32_t>& end_tokens,
+                         std::string_view family = {});
 
 }  // namespace rhea

@@ -9,7 +9,23 @@ namespace {
 
 constexpr std::int64_t kLargestCount = std::int64_t{1} << 24;  // more than any model has; products of two fit
 
+constexpr std::string_view kHarmless =
+    " architectures attention_dropout attn_pdrop auto_map begin_suppress_tokens bos_token_id cache_implementation "
+    "chunk_size_feed_forward decoder_start_token_id diversity_penalty do_sample dtype early_stopping embd_pdrop "
+    "eos_token_id finetuning_task gradient_checkpointing id2label initializer_factor initializer_range is_decoder "
+    "is_llama_config label2id length_penalty max_length max_window_layers min_length model_name model_type n_ctx "
+    "no_repeat_ngram_size num_beams num_labels num_return_sequences output_attentions output_hidden_states "
+    "output_past output_scores pad_token_id prefix pretraining_tp problem_type reorder_and_upcast_attn "
+    "repetition_penalty resid_pdrop return_dict return_dict_in_generate sep_token_id suppress_tokens "
+    "task_specific_params temperature tokenizer_class top_k top_p torch_dtype torchscript transformers.js_config "
+    "transformers_version typical_p use_bfloat16 use_cache ";
+
 }  // namespace
+
+bool is_harmless_key(std::string_view name) {
+  return name.starts_with('_') || name.starts_with("unsloth") || name.starts_with("summary_") ||
+         (name.find(' ') == std::string_view::npos && kHarmless.find(fmt::format(" {} ", name)) != std::string_view::npos);
+}
 
 std::optional<JsonView> ConfigKeys::find(std::string_view name) {
   known_.emplace(name);

@@ -41,4 +41,7 @@ class ConfigKeys {
   std::set<std::string, std::less<>> known_;
 };
 
+// Tells whether a key of config.json concerns training, generation or other heads, or is a note of those who wrote the file.
+bool is_harmless_key(std::string_view name);
+
 }  // namespace rhea

@@ -1,5 +1,9 @@
 #include "rhea/pretrained/hf/decoder_config.h"
 
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+
 namespace rhea {
 
 DecoderConfig::DecoderConfig(const JsonView& config, const DecoderDefaults& defaults) : keys(config), defaults_(defaults) {
@@ -15,6 +19,12 @@ DecoderConfig::DecoderConfig(const JsonView& config, const DecoderDefaults& defa
   args.norm_eps = keys.positive("rms_norm_eps", defaults.norm_eps);
   args.tied = keys.boolean("tie_word_embeddings", defaults.tied);
   args.rope_layout = ops::RopeLayout::kHalves;
+}
+
+void DecoderConfig::expect_no_bias() {
+  for (const char* name : {"attention_bias", "mlp_bias", "lm_head_bias"}) {
+    keys.expect(name, "false");
+  }
 }
 
 RopeDefaults DecoderConfig::rope_defaults(double theta) {
@@ -58,6 +68,110 @@ std::vector<bool> DecoderConfig::layer_types(std::string_view other) {
     types->refuse("expected one for each of the {} layers, found {}", args.layers, has_type.size());
   }
   return has_type;
+}
+
+ConfigReader decoder_from_config(void (*read)(DecoderConfig&), const DecoderDefaults& defaults) {
+  return [read, defaults](const JsonView& config) {
+    DecoderConfig decoder(config, defaults);
+    read(decoder);
+    const std::string activation = fmt::format("\"{}\"", activation_name(decoder.args));
+    decoder.keys.expect("hidden_act", activation);
+    decoder.keys.expect("hidden_activation", activation);
+    decoder.keys.refuse_others(is_harmless_key);
+    const bool rotates_parts =
+        std::ranges::any_of(decoder.args.kinds, [](const auto& kind) { return kind.rope && kind.rope->rotated; });
+    if (rotates_parts && !decoder.allows_partial_rope) {
+      config.refuse("partial_rotary_factor: models of type \"{}\" rotate whole heads", config["model_type"].string());
+    }
+    return decoder.args;
+  };
+}
+
+ConfigWriter decoder_to_config(void (*write)(const DecoderArgs&, nlohmann::ordered_json&)) {
+  return [write](const ModelArgs& model, nlohmann::ordered_json& config) {
+    const DecoderArgs& args = decoder_args(model);
+    config["vocab_size"] = args.vocab_size;
+    config["hidden_size"] = args.dim;
+    config["intermediate_size"] = args.hidden_dim;
+    config["num_hidden_layers"] = args.layers;
+    config["num_attention_heads"] = args.heads;
+    config["num_key_value_heads"] = args.kv_heads;
+    config["head_dim"] = args.head_dim;
+    config["max_position_embeddings"] = args.max_seq_len;
+    config["rms_norm_eps"] = args.norm_eps;
+    config["tie_word_embeddings"] = args.tied;
+    config["hidden_act"] = activation_name(args);
+    write(args, config);
+  };
+}
+
+const char* activation_name(const DecoderArgs& args) {
+  return args.gate == Gate::kSilu ? "silu" : "gelu_pytorch_tanh";
+}
+
+void write_window(const DecoderArgs& args, nlohmann::ordered_json& config) {
+  config["sliding_window"] = nullptr;
+  if (const std::int64_t window = largest_window(args); window > 0) {
+    config["sliding_window"] = window;
+  }
+}
+
+nlohmann::ordered_json write_layer_types(const DecoderArgs& args, const char* other) {
+  auto types = nlohmann::ordered_json::array();
+  for (std::int64_t i = 0; i < args.layers; ++i) {
+    types.push_back(args.kind(i).mixer == Mixer::kAttention && args.kind(i).window == 0 ? "full_attention" : other);
+  }
+  return types;
+}
+
+void write_rope(const DecoderArgs& args, nlohmann::ordered_json& config) {
+  const auto with_rope = std::ranges::find_if(args.kinds, [](const LayerKind& kind) { return kind.rope.has_value(); });
+  if (with_rope == args.kinds.end()) {
+    return;
+  }
+  const ops::RopeOptions& rope = *with_rope->rope;
+  config["rope_theta"] = rope.theta;
+  config["rope_scaling"] = write_rope_scaling(rope);
+  if (rope.rotated > 0) {
+    config["partial_rotary_factor"] = static_cast<double>(rope.rotated) / static_cast<double>(args.head_dim);
+  }
+  if (const auto* scaling = std::get_if<ops::FactorScaling>(&rope.scaling)) {
+    config["original_max_position_embeddings"] = scaling->original_max_position;
+  }
+}
+
+void write_two_ropes(const DecoderArgs& args, nlohmann::ordered_json& config, const char* windowed_theta) {
+  for (const LayerKind& kind : args.kinds) {
+    const ops::RopeOptions rope = kind.rope.value_or(ops::RopeOptions());
+    if (kind.window == 0) {
+      config["rope_theta"] = rope.theta;
+      config["rope_scaling"] = write_rope_scaling(rope);
+    } else if (windowed_theta != nullptr) {
+      config[windowed_theta] = rope.theta;
+    }
+    config["rope_parameters"][kind.window > 0 ? "sliding_attention" : "full_attention"] = write_rope_parameters(rope);
+  }
+}
+
+// As in transformers, the load-balancing loss is on only with output_router_logits.
+MoeArgs read_experts(ConfigKeys& keys, const MoeArgs& defaults) {
+  const auto coefficient = keys.find("router_aux_loss_coef");
+  if (coefficient && coefficient->number() < 0) {
+    coefficient->refuse("expected 0 or more");
+  }
+  const double balance = coefficient ? coefficient->number() : defaults.balance_coefficient;
+  return {.experts = keys.count("num_experts", keys.count("num_local_experts", defaults.experts)),
+          .top_k = keys.count("num_experts_per_tok", defaults.top_k),
+          .normalize = defaults.normalize || keys.boolean("norm_topk_prob", false),
+          .balance_coefficient = keys.boolean("output_router_logits", false) ? balance : 0};
+}
+
+void write_experts(const DecoderArgs& args, const char* count, nlohmann::ordered_json& config) {
+  config[count] = args.moe.experts;
+  config["num_experts_per_tok"] = args.moe.top_k;
+  if (const std::int64_t window = args.kinds.front().window; window > 0) {
+    config["sliding_window"] = window;
+  }
 }
 
 }  // namespace rhea

@@ -1,23 +1,22 @@
 // What the families of decoders have in common in their config.json.
 #pragma once
 
-#include "rhea/models/decoder.h"
+#include "rhea/pretrained/family.h"
 #include "rhea/pretrained/hf/config_keys.h"
 #include "rhea/pretrained/hf/rope_json.h"
+#include "rhea/pretrained/layer_kinds.h"
 
-#include <algorithm>
-#include <cstddef>
 #include <cstdint>
-#include <utility>
+#include <string_view>
 #include <vector>
 
 namespace rhea {
 
-// Where config.json does not say.
+// Where config.json does not say: the defaults of the family's configuration class in transformers.
 struct DecoderDefaults {
   std::int64_t vocab_size, dim, hidden_dim, layers, heads;
-  std::int64_t kv_heads;  // 0: heads
-  std::int64_t head_dim;  // 0: dim / heads
+  std::int64_t kv_heads = 0;  // 0: heads
+  std::int64_t head_dim = 0;  // 0: dim / heads
   std::int64_t positions;
   double norm_eps = 1e-6;
   double theta = 10000;
@@ -26,23 +25,6 @@ struct DecoderDefaults {
   double rotated_part = 1;
 };
 
-// Gives each layer its kind: kind_of(index). Kinds are in the order of the layers, each once.
-template <class KindOf>
-void set_layer_kinds(DecoderArgs& args, const KindOf& kind_of) {
-  std::vector<LayerKind> kinds;
-  std::vector<std::size_t> kind_of_layer;
-  for (std::int64_t i = 0; i < args.layers; ++i) {
-    const LayerKind kind = kind_of(static_cast<std::size_t>(i));
-    const auto found = std::find(kinds.begin(), kinds.end(), kind);
-    kind_of_layer.push_back(static_cast<std::size_t>(found - kinds.begin()));
-    if (found == kinds.end()) {
-      kinds.push_back(kind);
-    }
-  }
-  args.kind_of_layer = kinds.size() > 1 ? std::move(kind_of_layer) : std::vector<std::size_t>();
-  args.kinds = std::move(kinds);
-}
-
 class DecoderConfig {
  public:
   DecoderConfig(const JsonView& config, const DecoderDefaults& defaults);
@@ -50,8 +32,10 @@ class DecoderConfig {
   ConfigKeys keys;
   DecoderArgs args;                               // with all sizes
   std::vector<std::string_view> other_rope_keys;  // in "rope_parameters", which the family reads itself or does not need
+  bool allows_partial_rope = false;               // whether transformers applies partial_rotary_factor to this family
 
   void read_attention_bias() { args.qkv_bias = args.attention_out_bias = keys.boolean("attention_bias", false); }
+  void expect_no_bias();
 
   double theta() { return keys.positive("rope_theta", defaults_.theta); }
   // Positions of all layers alike.
@@ -84,5 +68,32 @@ class DecoderConfig {
 
   const DecoderDefaults& defaults_;
 };
+
+// Returns a reader of the sizes that all decoders have. `read` then completes DecoderConfig::args, and keys that neither has
+// asked for are rejected.
+ConfigReader decoder_from_config(void (*read)(DecoderConfig&), const DecoderDefaults& defaults);
+
+// Returns a writer of those sizes, to which `write` adds the family's keys.
+ConfigWriter decoder_to_config(void (*write)(const DecoderArgs&, nlohmann::ordered_json&));
+
+// Returns the value of "hidden_act".
+const char* activation_name(const DecoderArgs& args);
+
+// Sets "sliding_window"; null if no layer has one.
+void write_window(const DecoderArgs& args, nlohmann::ordered_json& config);
+
+// Returns layer_types: `other` for layers that are recurrent or have a window.
+nlohmann::ordered_json write_layer_types(const DecoderArgs& args, const char* other);
+
+// Writes one RoPE for all layers.
+void write_rope(const DecoderArgs& args, nlohmann::ordered_json& config);
+
+// Writes one RoPE for the layers with a window and one for the others. `windowed_theta`: the key under which transformers 4 reads
+// the base of the first, if it has one.
+void write_two_ropes(const DecoderArgs& args, nlohmann::ordered_json& config, const char* windowed_theta = nullptr);
+
+// Read and write a mixture of experts with a softmax router and no shared expert. `count`: the key for the number of experts.
+MoeArgs read_experts(ConfigKeys& keys, const MoeArgs& defaults);
+void write_experts(const DecoderArgs& args, const char* count, nlohmann::ordered_json& config);
 
 }  // namespace rhea

@@ -49,7 +49,7 @@ std::set<std::string> file_names(const fs::path& folder) {
 // The tensors of all files, by the names that they have in common.
 class TensorFiles {
  public:
-  explicit TensorFiles(const fs::path& folder) {
+  TensorFiles(const fs::path& folder, const HfFormat& format, const ModelArgs& args) {
     for (const std::string& name : file_names(folder)) {
       files_.push_back(std::make_unique<SafetensorsFile>(folder / name));
       const auto& entries = files_.back()->entries();
@@ -57,8 +57,10 @@ class TensorFiles {
         descriptors_.emplace(files_.back().get(), open_for_reading(folder / name));
       }
       for (const auto& [tensor, entry] : entries) {
-        if (!is_needless(common_name(tensor))) {
-          places_[common_name(tensor)] = {files_.back().get(), tensor};
+        const std::string common = common_name(tensor, format);
+        const bool is_unused = format.is_unused != nullptr && format.is_unused(common, args);
+        if (!is_unused && !is_needless(common)) {
+          places_[common] = {files_.back().get(), tensor};
         }
       }
     }
@@ -84,13 +86,6 @@ class TensorFiles {
   std::map<std::string, std::pair<const SafetensorsFile*, std::string>> places_;
 };
 
-Fusion fusion_in(const TensorFiles& files) {
-  if (files.has("model.layers.0.self_attn.qkv_proj.weight")) {
-    return Fusion::kPhi3;
-  }
-  return files.has("model.layers.0.shared_mlp.input_linear.weight") ? Fusion::kGranite4 : Fusion::kNone;
-}
-
 // Returns the tensors that a parameter is read from. A corrupt number of experts yields at most one more than the files have.
 std::vector<std::string> names_for(const TensorRule& rule, const TensorFiles& files) {
   if (!rule.is_stacked) {
@@ -105,8 +100,8 @@ std::vector<std::string> names_for(const TensorRule& rule, const TensorFiles& fi
 
 class HfWeights : public WeightSource {
  public:
-  HfWeights(TensorFiles files, const Model& model) : files_(std::move(files)) {
-    for (TensorRule& rule : tensor_rules(model, fusion_in(files_))) {
+  HfWeights(TensorFiles files, const Model& model, const HfFormat& format) : files_(std::move(files)) {
+    for (TensorRule& rule : tensor_rules(model, format)) {
       std::string name = rule.ours;
       rules_.emplace(std::move(name), std::move(rule));
     }
@@ -182,28 +177,6 @@ void settle_head(ModelArgs& args, TensorFiles& files) {
   }
 }
 
-// Published files have key and value weights also for the layers that read another layer's.
-void drop_unused_projections(const ModelArgs& args, TensorFiles& files) {
-  const auto* decoder = std::get_if<DecoderArgs>(&args);
-  for (std::int64_t i = 0; decoder != nullptr && i < decoder->layers; ++i) {
-    if (decoder->kind(i).shares_kv) {
-      for (const char* name : {"k_proj", "v_proj", "k_norm"}) {
-        files.forget(fmt::format("model.layers.{}.self_attn.{}.weight", i, name));
-      }
-    }
-  }
-}
-
-std::string model_type_of(const Pretrained& source) {
-  if (!source.config.empty()) {
-    return std::string(JsonFile(source.config).top()["model_type"].string());
-  }
-  const std::string name = "config.json";
-  std::string text = write_config(source.args, "float32", {});
-  JsonParser parser;
-  return std::string(parser.parse(name, text)["model_type"].string());
-}
-
 }  // namespace
 
 Pretrained open_hf_folder(const fs::path& folder) {
@@ -213,20 +186,26 @@ Pretrained open_hf_folder(const fs::path& folder) {
   if (!source.sees_images) {
     source.config = folder / "config.json";
   }
-  TensorFiles files(folder);
+  const Family& family = family_of_config(config.top());
+  source.family = family.model_type;
+  TensorFiles files(folder, family.hf, source.args);
   settle_head(source.args, files);
-  drop_unused_projections(source.args, files);
-  source.weights = std::make_shared<HfWeights>(std::move(files), *build_model(source.args));
+  source.weights = std::make_shared<HfWeights>(std::move(files), *build_model(source.args), family.hf);
   read_end_tokens(folder, source);
   return source;
 }
 
-Fusion fusion_of(const Pretrained& source) {
-  const std::string type = model_type_of(source);
-  if (type == "phi3") {
-    return Fusion::kPhi3;
+const Family& hf_family(const Pretrained& source) {
+  if (!source.config.empty()) {
+    return family_of_config(JsonFile(source.config).top());
   }
-  return type == "granitemoehybrid" ? Fusion::kGranite4 : Fusion::kNone;
+  if (const Family* describing = describing_family(source.args, source.family)) {
+    return *describing;
+  }
+  if (source.family.empty()) {
+    fail("transformers has no model that computes the same, so this one cannot be written as a Hugging Face folder");
+  }
+  return *find_family(source.family);  // its names hold even where a GGUF file's rounded settings fit no config.json
 }
 
 }  // namespace rhea

@@ -14,7 +14,7 @@ Pretrained open_hf_folder(const std::filesystem::path& folder);
 // Writes the model's tokenizer, chat template and generation_config.json into a folder.
 void write_tokenizer(const std::filesystem::path& folder, const Pretrained& source);
 
-// Returns which matrices a Hugging Face folder of this model holds as one.
-Fusion fusion_of(const Pretrained& source);
+// Returns the family that a Hugging Face folder of this model has, and whose names its PEFT adapters use.
+const Family& hf_family(const Pretrained& source);
 
 }  // namespace rhea

@@ -55,7 +55,7 @@ std::string dtype_name(at::ScalarType dtype) {
 
 std::string config_text(const Pretrained& source, std::string_view dtype) {
   if (source.config.empty()) {
-    return write_config(source.args, dtype, source.end_tokens);
+    return write_config(source.args, dtype, source.end_tokens, source.family);
   }
   Json config = Json::parse(read_file(source.config, kMaxTextBytes));
   config[config.contains("dtype") ? "dtype" : "torch_dtype"] = dtype;
@@ -74,9 +74,9 @@ struct Target {
   std::optional<std::int64_t> expert = {};  // it is this slice of a stacked parameter
 };
 
-std::vector<Target> targets_of(const Model& model, Fusion fusion, std::int64_t element_bytes) {
+std::vector<Target> targets_of(const Model& model, const HfFormat& format, std::int64_t element_bytes) {
   std::vector<Target> targets;
-  const std::vector<TensorRule> rules = tensor_rules(model, fusion);
+  const std::vector<TensorRule> rules = tensor_rules(model, format);
   for (std::size_t i = 0; i < rules.size(); ++i) {
     const Parameter& parameter = model.parameters()[i];
     if (rules[i].theirs.empty()) {
@@ -102,11 +102,12 @@ std::vector<Target> targets_of(const Model& model, Fusion fusion, std::int64_t e
   return targets;
 }
 
-at::Tensor published(const Parameter& parameter, const TensorRule& rule, const Pretrained& source, at::ScalarType dtype) {
+at::Tensor published(const Parameter& parameter, const TensorRule& rule, const Pretrained& source, const HfFormat& format,
+                     at::ScalarType dtype) {
   const auto* decoder = std::get_if<DecoderArgs>(&source.args);
   at::Tensor values = parameter.weight().unpacked(dtype).detach();
   if (decoder != nullptr && parameter.name.find("norm") != std::string::npos) {
-    const double excess = published_norm_offset(*decoder) - decoder->norm_offset;
+    const double excess = format.norm_offset.value_or(decoder->norm_offset) - decoder->norm_offset;
     values = excess == 0 ? values : values - excess;
   }
   values = values.to(dtype);
@@ -120,20 +121,21 @@ at::Tensor published(const Parameter& parameter, const TensorRule& rule, const P
   return rule.transposed ? values.t() : values;
 }
 
-at::Tensor published(const Target& target, const Pretrained& source, at::ScalarType dtype) {
+at::Tensor published(const Target& target, const Pretrained& source, const HfFormat& format, at::ScalarType dtype) {
   if (target.expert) {
     const Parameter& stacked = *target.parts.front().first;
     return ops::Weight(stacked.tensor.detach()[*target.expert], stacked.blocks).unpacked(dtype).to(dtype);
   }
   std::vector<at::Tensor> parts;
   for (const auto& [parameter, rule] : target.parts) {
-    parts.push_back(published(*parameter, rule, source, dtype));
+    parts.push_back(published(*parameter, rule, source, format, dtype));
   }
   return parts.size() == 1 ? parts.front() : at::cat(parts);
 }
 
 // One shard's tensors at a time are in memory in their new form.
-void write_weights(const fs::path& folder, const std::vector<Target>& targets, const Pretrained& source, at::ScalarType dtype) {
+void write_weights(const fs::path& folder, const std::vector<Target>& targets, const Pretrained& source, const HfFormat& format,
+                   at::ScalarType dtype) {
   std::vector<std::vector<const Target*>> shards(1);
   std::uint64_t bytes = 0, total = 0;
   for (const Target& target : targets) {
@@ -151,7 +153,7 @@ void write_weights(const fs::path& folder, const std::vector<Target>& targets, c
                                                 : fmt::format("model-{:05}-of-{:05}.safetensors", i + 1, shards.size());
     std::vector<NamedTensor> tensors;
     for (const Target* target : shards[i]) {
-      tensors.push_back({target->name, published(*target, source, dtype)});
+      tensors.push_back({target->name, published(*target, source, format, dtype)});
       index["weight_map"][target->name] = name;
     }
     write_safetensors(folder / name, std::move(tensors));
@@ -221,7 +223,8 @@ void write_tokenizer(const fs::path& folder, const Pretrained& source) {
 void save_pretrained(const fs::path& folder, const Model& model, const Pretrained& source, at::ScalarType dtype) {
   refuse_other_files(folder);
   const std::string config = config_text(source, dtype_name(dtype));
-  const std::vector<Target> targets = targets_of(model, fusion_of(source), static_cast<std::int64_t>(c10::elementSize(dtype)));
+  const HfFormat& format = hf_family(source).hf;
+  const std::vector<Target> targets = targets_of(model, format, static_cast<std::int64_t>(c10::elementSize(dtype)));
   write_folder(folder, [&](const fs::path& unfinished) {
     write_file(unfinished / "config.json", config);
     write_tokenizer(unfinished, source);
@@ -229,7 +232,7 @@ void save_pretrained(const fs::path& folder, const Model& model, const Pretraine
       write_file(unfinished / kProvenanceName,
                  provenance_json({.system_prompt = source.system_prompt, .chat_date = source.chat_date}));
     }
-    write_weights(unfinished, targets, source, dtype);
+    write_weights(unfinished, targets, source, format, dtype);
   });
 }
 

@@ -3,6 +3,7 @@
 
 #include "rhea/models/model.h"
 #include "rhea/ops/rotary_embedding.h"
+#include "rhea/pretrained/family.h"
 
 #include <ATen/core/Tensor.h>
 
@@ -26,18 +27,18 @@ struct TensorRule {
   std::string name_of_expert(std::int64_t expert) const;
 };
 
-// Which of Rhea's matrices a folder holds as one. kPhi3: q, k and v, and also w1 and w3. kGranite4: w1 and w3.
-enum class Fusion { kNone, kPhi3, kGranite4 };
-
 // One for each parameter, in the model's order.
-std::vector<TensorRule> tensor_rules(const Model& model, Fusion fusion);
+std::vector<TensorRule> tensor_rules(const Model& model, const HfFormat& format);
+
+// Tells whether the rows of a parameter are the numbers of heads that are rotated.
+bool is_rotated(std::string_view name);
 
 // Our part of their tensor, without a copy where it is not transposed. A tensor of another shape than expected comes back whole.
 at::Tensor part_of(const at::Tensor& theirs, const TensorRule& rule);
 
 // The name without what depends on the class that a model was saved from: "layers.0..." and "language_model.model.layers.0..."
 // are "model.layers.0...".
-std::string common_name(std::string_view in_file);
+std::string common_name(std::string_view in_file, const HfFormat& format);
 
 // Tensors that can be computed, and the parts of a model that see images.
 bool is_needless(std::string_view common_name);

@@ -1,0 +1,45 @@
+// Llama 2 to 3.2, and the many models that are published as one, such as SmolLM2.
+#include "rhea/pretrained/gguf/gguf_decoder.h"
+#include "rhea/pretrained/hf/decoder_config.h"
+
+#include <nlohmann/json.hpp>
+
+namespace rhea {
+namespace {
+
+constexpr DecoderDefaults kLlamaDefaults = {
+    .vocab_size = 32000, .dim = 4096, .hidden_dim = 11008, .layers = 32, .heads = 32, .positions = 2048};
+
+void read_llama(DecoderConfig& config) {
+  config.read_attention_bias();
+  config.args.feed_forward_bias = config.keys.boolean("mlp_bias", false);
+  config.keys.expect("rope_interleaved", "false");
+  config.args.kinds = {{.rope = config.rope()}};
+}
+
+void write_llama(const DecoderArgs& args, nlohmann::ordered_json& config) {
+  config["attention_bias"] = args.qkv_bias;
+  config["mlp_bias"] = args.feed_forward_bias;
+  write_rope(args, config);
+}
+
+void read_gguf_llama(GgufKeys& keys, DecoderArgs& args) {
+  args.attention_scale = keys.positive("attention.scale", 0);
+  read_gguf_window(keys, args);
+}
+
+}  // namespace
+
+Family llama_family() {
+  return {.model_type = "llama",
+          .hf = {.class_name = "LlamaForCausalLM",
+                 .read = decoder_from_config(read_llama, kLlamaDefaults),
+                 .write = decoder_to_config(write_llama)},
+          .gguf = {.architecture = "llama",
+                   .read = decoder_from_gguf(read_gguf_llama),
+                   .write = decoder_to_gguf(),
+                   .rope_layout = ops::RopeLayout::kNeighbours},
+          .matches = decoder_with([](const DecoderArgs&) { return true; })};
+}
+
+}  // namespace rhea

@@ -1,0 +1,44 @@
+#include "rhea/pretrained/family.h"
+
+#include "rhea/core/error.h"
+
+#include <algorithm>
+
+namespace rhea {
+
+const Family* find_family(std::string_view model_type) {
+  const std::span<const Family> families = all_families();
+  const auto found = std::ranges::find(families, model_type, &Family::model_type);
+  return found == families.end() ? nullptr : &*found;
+}
+
+std::vector<const Family*> export_candidates(const ModelArgs& args, std::string_view stored) {
+  std::vector<const Family*> candidates;
+  if (const Family* family = find_family(stored)) {
+    candidates.push_back(family);
+  } else if (!stored.empty()) {
+    fail_usage("there is no model family {:?}; expected a model_type of docs/models.md", stored);
+  }
+  for (const Family& family : all_families()) {
+    if (family.model_type != stored && family.matches && family.matches(args)) {
+      candidates.push_back(&family);
+    }
+  }
+  return candidates;
+}
+
+ModelTest decoder_with(bool (*test)(const DecoderArgs&)) {
+  return [test](const ModelArgs& args) {
+    const auto* decoder = std::get_if<DecoderArgs>(&args);
+    return decoder != nullptr && test(*decoder);
+  };
+}
+
+const DecoderArgs& decoder_args(const ModelArgs& args) {
+  if (!std::holds_alternative<DecoderArgs>(args)) {
+    fail("this model is not a Decoder");
+  }
+  return std::get<DecoderArgs>(args);
+}
+
+}  // namespace rhea

@@ -1,0 +1,49 @@
+// What the families of decoders have in common in the settings of their GGUF files.
+#pragma once
+
+#include "rhea/pretrained/family.h"
+#include "rhea/pretrained/gguf/gguf_keys.h"
+#include "rhea/pretrained/gguf/gguf_metadata.h"
+#include "rhea/pretrained/layer_kinds.h"
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <vector>
+
+namespace rhea {
+
+struct GgufDecoderOptions {
+  bool has_sizes_per_layer = false;     // key-value heads and MLP widths may differ; DecoderArgs get those of the first layer
+  std::optional<double> norm_eps = {};  // where the file has none; unset: that is an error
+};
+
+// Returns a reader of what all decoders have: sizes, biases, and one kind of layer with the file's RoPE. `read` completes that.
+GgufSettingsReader decoder_from_gguf(void (*read)(GgufKeys&, DecoderArgs&) = nullptr, const GgufDecoderOptions& options = {});
+
+// Returns a writer of the sizes, the window and the RoPE, to which `add` adds the family's settings. `has_two_ropes`: llama.cpp
+// reads a RoPE base of its own for the layers with a window.
+GgufSettingsWriter decoder_to_gguf(void (*add)(const ArchitectureWriter&, const DecoderArgs&) = nullptr,
+                                   bool has_two_ropes = false);
+
+bool has_gguf_window(GgufKeys& keys);
+
+// Reads one sliding window for all layers.
+void read_gguf_window(GgufKeys& keys, DecoderArgs& args);
+
+// Reads a sliding window for the layers that the file lists, else for all but every `period`-th. `windowed_rope` returns their
+// RoPE, given that of the others.
+void read_gguf_windows(GgufKeys& keys, DecoderArgs& args, std::int64_t period,
+                       const std::function<ops::RopeOptions(ops::RopeOptions)>& windowed_rope);
+
+// Read and write a mixture of experts. `normalize` is MoeArgs::normalize, which files do not store.
+void read_gguf_experts(GgufKeys& keys, DecoderArgs& args, bool normalize);
+void add_experts(const ArchitectureWriter& out, const DecoderArgs& args);
+
+// Accepts the image and audio encoders that Ollama keeps in the same file.
+void ignore_encoders(GgufKeys& keys);
+
+// Throws Error unless the list has one flag for each layer.
+std::vector<bool> layer_flags(const GgufValue& listed, std::int64_t layers);
+
+}  // namespace rhea

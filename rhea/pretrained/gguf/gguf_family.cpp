@@ -1,0 +1,71 @@
+#include "rhea/pretrained/gguf/gguf_family.h"
+
+#include "rhea/core/error.h"
+#include "rhea/pretrained/gguf/gguf_keys.h"
+
+#include <fmt/ranges.h>
+
+#include <set>
+
+namespace rhea {
+namespace {
+
+// llama.cpp's defaults for settings of other families, with which they do nothing.
+void expect_nothing_else(GgufKeys& keys) {
+  const auto expect_unless_read = [&keys](const char* name, double value) {
+    if (!keys.was_read(name)) {
+      keys.expect(name, value);
+    }
+  };
+  for (const char* name :
+       {"expert_count", "expert_used_count", "attn_logit_softcapping", "attention.max_alibi_bias", "attention.clamp_kqv"}) {
+    expect_unless_read(name, 0);
+  }
+  expect_unless_read("final_logit_softcapping", 0);
+  for (const char* name : {"logit_scale", "residual_scale", "embedding_scale"}) {
+    expect_unless_read(name, 1);
+  }
+  keys.refuse_others();
+}
+
+}  // namespace
+
+const Family& family_of_gguf(const GgufFile& file) {
+  GgufKeys keys(file);
+  std::set<std::string_view> supported;
+  for (const Family& family : all_families()) {
+    const GgufFormat& format = family.gguf;
+    if (!format.read) {
+      continue;
+    }
+    if (format.claims != nullptr ? format.claims(keys) : format.architecture == keys.architecture()) {
+      return family;
+    }
+    supported.insert(format.architecture);
+  }
+  file["general.architecture"].refuse("models of the architecture {:?} are not supported; supported are {}", keys.architecture(),
+                                      fmt::join(supported, ", "));
+}
+
+ModelArgs read_gguf_args(const GgufFile& file, const Family& family) {
+  GgufKeys keys(file);
+  ModelArgs args = family.gguf.read(keys);
+  expect_nothing_else(keys);
+  if (auto* decoder = std::get_if<DecoderArgs>(&args)) {
+    decoder->rope_layout = family.gguf.rope_layout;
+  }
+  return args;
+}
+
+std::string name_in_gguf(std::string_view parameter, const GgufFormat& format) {
+  std::string name = TensorNames{.layers = format.names.layers, .parts = format.fused}.theirs(parameter);
+  if (name.empty()) {
+    name = format.names.theirs(parameter);
+  }
+  if (name.empty()) {
+    fail("llama.cpp has no name for the parameter {}", parameter);
+  }
+  return name;
+}
+
+}  // namespace rhea

@@ -1,0 +1,46 @@
+// Sets and summarizes the kinds of a decoder's layers, for config.json and GGUF alike.
+#pragma once
+
+#include "rhea/models/decoder_args.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+namespace rhea {
+
+// Gives each layer its kind: kind_of(index). Kinds are in the order of the layers, each once.
+template <class KindOf>
+void set_layer_kinds(DecoderArgs& args, const KindOf& kind_of) {
+  std::vector<LayerKind> kinds;
+  std::vector<std::size_t> kind_of_layer;
+  for (std::int64_t i = 0; i < args.layers; ++i) {
+    const LayerKind kind = kind_of(static_cast<std::size_t>(i));
+    const auto found = std::find(kinds.begin(), kinds.end(), kind);
+    kind_of_layer.push_back(static_cast<std::size_t>(found - kinds.begin()));
+    if (found == kinds.end()) {
+      kinds.push_back(kind);
+    }
+  }
+  args.kind_of_layer = kinds.size() > 1 ? std::move(kind_of_layer) : std::vector<std::size_t>();
+  args.kinds = std::move(kinds);
+}
+
+// Returns the RoPE of the first layer that has one.
+inline ops::RopeOptions first_rope(const DecoderArgs& args) {
+  for (const LayerKind& kind : args.kinds) {
+    if (kind.rope) {
+      return *kind.rope;
+    }
+  }
+  return {};
+}
+
+// Returns 0 if no layer has a window.
+inline std::int64_t largest_window(const DecoderArgs& args) {
+  return std::ranges::max(args.kinds, {}, &LayerKind::window).window;
+}
+
+}  // namespace rhea
