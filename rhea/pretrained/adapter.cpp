@@ -7,6 +7,7 @@
 #include "rhea/pretrained/gguf/value_head_order.h"
 #include "rhea/pretrained/hf/hf_folder.h"
 #include "rhea/pretrained/hf/tensor_names.h"
+#include "rhea/pretrained/long_rope.h"
 
 #include <algorithm>
 #include <map>
@@ -88,6 +89,7 @@ ModuleNames transformers_names(const Model& model, const Pretrained& source) {
 
 std::unique_ptr<Model> load_model(const Pretrained& source, at::ScalarType dtype, at::Device device, std::int64_t context) {
   auto model = build_model(source, context);
+  warn_of_long_context(source, context);
   model->set_compute_dtype(dtype);
   if (!source.quantization.empty()) {
     log_info("quantizing the base model to {}, as in fine-tuning", source.quantization);
@@ -131,7 +133,8 @@ void save_adapter(const fs::path& folder, const Model& model, const Pretrained& 
                               .base_fingerprint = source.weights ? weights_fingerprint(source, /*with_adapter=*/false) : "",
                               .system_prompt = source.system_prompt,
                               .chat_date = source.chat_date,
-                              .quantization = source.quantization};
+                              .quantization = source.quantization,
+                              .rope_factors = source.rope_factors};
   save_adapter(folder, model, names, config, [&](const fs::path& unfinished) {
     write_tokenizer(unfinished, source);
     write_file(unfinished / kProvenanceName, provenance_json(provenance));

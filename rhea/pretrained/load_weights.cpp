@@ -1,4 +1,5 @@
 #include "rhea/core/error.h"
+#include "rhea/pretrained/long_rope.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/pretrained/quantize_on_load.h"
 
@@ -38,16 +39,12 @@ std::vector<std::int64_t> shape_of(const ops::Weight& weight) {
   return shape;
 }
 
-// The longest text that leaves the positions of short texts as they are.
-std::int64_t usual_length(const DecoderArgs& args) {
-  std::int64_t length = args.max_seq_len;
-  for (const auto& kind : args.kinds) {
-    const auto* factors = kind.rope ? std::get_if<ops::FactorScaling>(&kind.rope->scaling) : nullptr;
-    if (factors != nullptr && factors->short_factors != factors->long_factors) {
-      length = std::min(length, factors->original_max_position);
-    }
+// Returns all positions, except that only an explicit context selects the long LongRoPE factors or outruns the short ones.
+std::int64_t usual_length(const Pretrained& source, std::int64_t longest) {
+  if (source.rope_factors == RopeFactors::kLong) {
+    return longest;
   }
-  return length;
+  return std::min(longest, long_rope_limit(source.args).value_or(longest));
 }
 
 // Matrices as they are, vectors in fp32: they are small, and sums with them are made in fp32.
@@ -60,7 +57,7 @@ void set_frozen(Parameter& parameter, const ops::Weight& weight, at::Device devi
 }  // namespace
 
 std::unique_ptr<Model> build_model(const Pretrained& source, std::int64_t max_seq_len) {
-  ModelArgs args = source.args;
+  ModelArgs args = with_rope_factors(source.args, source.rope_factors);
   const std::int64_t longest = std::visit([](const auto& model) { return model.max_seq_len; }, args);
   if (max_seq_len > longest) {
     fail_usage("{} reads at most {} tokens at a time, not {}: lower training.seq_len, or chat.context in a chat", source.name,
@@ -68,7 +65,7 @@ std::unique_ptr<Model> build_model(const Pretrained& source, std::int64_t max_se
   }
   // GPT-2 has a parameter for each position.
   if (auto* decoder = std::get_if<DecoderArgs>(&args)) {
-    decoder->max_seq_len = max_seq_len > 0 ? max_seq_len : usual_length(*decoder);
+    decoder->max_seq_len = max_seq_len > 0 ? max_seq_len : usual_length(source, longest);
   }
   return build_model(args);
 }

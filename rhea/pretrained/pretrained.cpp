@@ -14,6 +14,7 @@
 #include "rhea/pretrained/gguf/gguf_model.h"
 #include "rhea/pretrained/hf/config_json.h"
 #include "rhea/pretrained/hf/hf_folder.h"
+#include "rhea/pretrained/long_rope.h"
 #include "rhea/pretrained/run_checkpoint.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -82,6 +83,7 @@ Pretrained with_provenance(Pretrained source, const fs::path& folder) {
   if (const auto provenance = read_provenance(folder)) {
     apply_provenance(*provenance, source);
   }
+  adopt_rope_factors(folder, source);
   return source;
 }
 

@@ -38,6 +38,9 @@ struct GenerationDefaults {
   double min_p = 0;
 };
 
+// LongRoPE (Phi-3 and Phi-4 mini) has one list of factors for short texts and one for long texts. A model uses one list for all.
+enum class RopeFactors { kByContext, kShort, kLong };
+
 struct Pretrained {
   std::string name = {};  // as it was asked for
   std::string base = {};  // the same without the adapter
@@ -56,6 +59,7 @@ struct Pretrained {
   std::string pinned_base = {};        // `base` as a name whose weights do not move: one checkpoint, or a hub commit
   std::string quantization = {};       // "q4_0" or "q8_0": load_weights() quantizes the linear layers; empty: as stored
   std::string family = {};             // its model_type, such as "qwen3"; empty: exports take the first family that fits `args`
+  RopeFactors rope_factors = RopeFactors::kByContext;  // those that a fine-tune was trained with
 };
 
 // Whether a text for the model begins with BOS: for a run as in training, else as transformers has it.
@@ -67,8 +71,8 @@ Pretrained open_pretrained(const std::string& model);
 // The shape alone: of a model on the hub only its config.json is downloaded.
 ModelArgs read_model_args(const std::string& model);
 
-// Shapes only. max_seq_len: positions that will be needed; 0: all that the model has. Some models (LongRoPE: Phi-3 and Phi-4
-// mini) see long texts with other positions than short ones, and this number decides for all texts: for them, 0 means short ones.
+// Shapes only. max_seq_len: positions that will be needed; 0: all that the model has. With LongRoPE, this number chooses the
+// factors unless source.rope_factors does, and 0 means as many positions as the chosen factors, or else the short ones, are for.
 std::unique_ptr<Model> build_model(const Pretrained& source, std::int64_t max_seq_len = 0);
 
 // Gives every parameter its values, frozen: 16-bit and quantised matrices are the mapped file itself. train_weights(model) makes

@@ -25,6 +25,17 @@ std::vector<std::int32_t> read_token_list(const JsonView& json, std::string_view
   return ids;
 }
 
+RopeFactors read_rope_factors(const JsonView& json) {
+  if (!json.has("rope_factors")) {
+    return RopeFactors::kByContext;
+  }
+  const JsonView value = json["rope_factors"];
+  if (value.string() != "short" && value.string() != "long") {
+    value.refuse("expected \"short\" or \"long\", found {:?}", value.string());
+  }
+  return value.string() == "long" ? RopeFactors::kLong : RopeFactors::kShort;
+}
+
 }  // namespace
 
 std::string provenance_json(const Provenance& provenance) {
@@ -43,6 +54,9 @@ std::string provenance_json(const Provenance& provenance) {
   add("trained_tokens", provenance.trained_tokens);
   add("data_fingerprint", provenance.data_fingerprint);
   add("quantization", provenance.quantization);
+  if (provenance.rope_factors != RopeFactors::kByContext) {
+    json["rope_factors"] = provenance.rope_factors == RopeFactors::kLong ? "long" : "short";
+  }
   return json.dump(2) + "\n";
 }
 
@@ -60,7 +74,8 @@ std::optional<Provenance> read_provenance(const fs::path& folder) {
                     .stop_tokens = read_token_list(file.top(), "stop_tokens"),
                     .trained_tokens = read_token_list(file.top(), "trained_tokens"),
                     .data_fingerprint = text("data_fingerprint"),
-                    .quantization = text("quantization")};
+                    .quantization = text("quantization"),
+                    .rope_factors = read_rope_factors(file.top())};
 }
 
 void apply_provenance(const Provenance& provenance, Pretrained& source) {

@@ -20,9 +20,10 @@ struct Provenance {
   std::string system_prompt = {};
   std::string chat_date = {};
   std::vector<std::int32_t> stop_tokens = {};
-  std::vector<std::int32_t> trained_tokens = {};  // whose embedding and head rows the run added to the adapter
-  std::string data_fingerprint = {};              // of the training tokens
-  std::string quantization = {};                  // that the base was given on load
+  std::vector<std::int32_t> trained_tokens = {};       // whose embedding and head rows the run added to the adapter
+  std::string data_fingerprint = {};                   // of the training tokens
+  std::string quantization = {};                       // that the base was given on load
+  RopeFactors rope_factors = RopeFactors::kByContext;  // "short" or "long"; absent without LongRoPE
 };
 
 std::string provenance_json(const Provenance& provenance);

@@ -45,7 +45,10 @@ CASES = {
     "olmo3": dict(model_type="olmo3", sliding_window=12,
                   rope_parameters=dict(full_attention=dict(YARN), sliding_attention=dict(rope_type="default", rope_theta=500000.0))),
     "phi3": dict(model_type="phi3", sliding_window=12),
-    "phi4": dict(model_type="phi3", head_dim=16, tie_word_embeddings=True, original_max_position_embeddings=256, rope_parameters=dict(LONG)),
+    "phi4": dict(model_type="phi3", head_dim=16, tie_word_embeddings=True, original_max_position_embeddings=256, rope_parameters=dict(LONG),
+                 trained_with="short"),
+    "phi4_tuned_long": dict(model_type="phi3", head_dim=16, original_max_position_embeddings=256, rope_parameters=dict(LONG),
+                            trained_with="long"),
     "phi4_long": dict(model_type="phi3", head_dim=16, original_max_position_embeddings=32, rope_parameters=dict(LONG)),
     "smollm3": dict(model_type="smollm3"),
     "gpt2": dict(model_type="gpt2"),
@@ -53,7 +56,7 @@ CASES = {
 
 
 def make_config(case):
-    options = {k: v for k, v in CASES[case].items() if k not in ("in_parts", "dtype")}
+    options = {k: v for k, v in CASES[case].items() if k not in ("in_parts", "dtype", "trained_with")}
     kind = options.pop("model_type")
     if kind == "gpt2":
         return AutoConfig.for_model("gpt2", vocab_size=256, n_embd=64, n_layer=4, n_head=4, n_positions=512, bos_token_id=None,
@@ -120,23 +123,33 @@ def greedy(model, prompt):
                               pad_token_id=0)
 
 
+def with_long_factors(folder):
+    """The model of a folder with LongRoPE's long factors for texts of any length."""
+    config = AutoConfig.from_pretrained(folder)
+    config.rope_parameters["short_factor"] = config.rope_parameters["long_factor"]
+    return AutoModelForCausalLM.from_pretrained(folder, config=config, dtype=torch.float32).eval()
+
+
 def prepare(folder, case):
     """Writes the model and what the runner is to read; returns what it should compute."""
     model = make_model(case).to(CASES[case].get("dtype", torch.float32))
     model.save_pretrained(folder, max_shard_size="100KB" if CASES[case].get("in_parts") else "1GB")
     if "dtype" in CASES[case]:
         model = AutoModelForCausalLM.from_pretrained(folder, dtype=torch.float32).eval()
+    if "trained_with" in CASES[case]:
+        with open(f"{folder}/rhea.json", "w") as file:
+            json.dump({"rope_factors": CASES[case]["trained_with"]}, file)
+    if case in ("phi4_long", "phi4_tuned_long"):  # the context selects them for the first, and the fine-tune for the second
+        model = with_long_factors(folder)
     tokens = torch.randint(256, (1, SEQ))
     starts = torch.zeros(1, SEQ, dtype=torch.int32)
     for start in DOCUMENTS:
         starts[0, start:] = start
-    longest = 144 if case == "phi4" else 512  # longrope: the longest text decides which factors hold
     save_file({"tokens": tokens, "starts": starts, "prompt": tokens[:, :40].clone()}, f"{folder}/inputs.safetensors",
-              metadata={"max_seq_len": str(longest)})
+              metadata={"max_seq_len": str(SIZES["max_position_embeddings"])})
     ends = DOCUMENTS[1:] + (SEQ,)
     expected = {"logits": logits_of(model, tokens), "greedy": greedy(model, tokens[:, :40])}
-    if case != "phi4_long":  # a short document alone has other factors there
-        expected["packed"] = torch.cat([logits_of(model, tokens[:, a:b]) for a, b in zip(DOCUMENTS, ends)], 1)
+    expected["packed"] = torch.cat([logits_of(model, tokens[:, a:b]) for a, b in zip(DOCUMENTS, ends)], 1)
     older = folder + "_4"
     shutil.copytree(folder, older)
     with open(f"{folder}/config.json") as file:

@@ -34,6 +34,16 @@ std::vector<float> llama3_factors(const ops::Llama3Scaling& scaling, const ops::
   return factors;
 }
 
+// Returns the factors if a file holds them as LongRoPE's two lists; null if there are none, or if rope_freqs says it all.
+const ops::FactorScaling* long_rope_factors(const ops::RopeOptions& rope) {
+  const auto* factors = std::get_if<ops::FactorScaling>(&rope.scaling);
+  if (factors == nullptr) {
+    return nullptr;
+  }
+  const bool is_plain = factors->short_factors == factors->long_factors && rope.magnitude == 1 && rope.rotated == 0;
+  return is_plain ? nullptr : factors;
+}
+
 void add_rope_scaling(const ArchitectureWriter& out, const ops::RopeOptions& rope) {
   const auto add = [&](std::string_view type, double factor, std::int64_t original) {
     out.add("rope.scaling.type", type);
@@ -48,8 +58,7 @@ void add_rope_scaling(const ArchitectureWriter& out, const ops::RopeOptions& rop
     add("yarn", yarn->factor, yarn->original_max_position);
     out.add("rope.scaling.yarn_beta_fast", yarn->beta_fast);
     out.add("rope.scaling.yarn_beta_slow", yarn->beta_slow);
-  } else if (const auto* factors = std::get_if<ops::FactorScaling>(&rope.scaling);
-             factors != nullptr && factors->short_factors != factors->long_factors) {
+  } else if (const auto* factors = long_rope_factors(rope)) {
     out.add("rope.scaling.original_context_length", static_cast<std::uint32_t>(factors->original_max_position));
     out.add("rope.scaling.attn_factor", rope.magnitude);
   }
@@ -127,7 +136,7 @@ std::map<std::string, std::vector<float>> rope_factors(const DecoderArgs& args) 
     return {{"rope_freqs.weight", llama3_factors(*llama3, *rope, args.head_dim)}};
   }
   if (const auto* factors = std::get_if<ops::FactorScaling>(&rope->scaling)) {
-    if (factors->short_factors == factors->long_factors) {
+    if (long_rope_factors(*rope) == nullptr) {
       return {{"rope_freqs.weight", to_floats(factors->long_factors)}};
     }
     return {{"rope_factors_long.weight", to_floats(factors->long_factors)},

@@ -11,6 +11,7 @@
 #include "rhea/pretrained/hf/hf_folder.h"
 #include "rhea/pretrained/hf/tensor_names.h"
 #include "rhea/pretrained/inference_defaults.h"
+#include "rhea/pretrained/long_rope.h"
 #include "rhea/tokenizers/gguf/add_tokenizer.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -163,6 +164,16 @@ void warn_of_window(const std::string& name, const DecoderArgs& args) {
   }
 }
 
+void warn_of_short_factors(const Pretrained& source) {
+  const std::optional<std::int64_t> limit = long_rope_limit(source.args);
+  if (limit && source.rope_factors == RopeFactors::kShort) {
+    log_warning(
+        "{0} was fine-tuned with the short LongRoPE factors, which a GGUF model gets only with a context of at most {1} tokens: "
+        "use -c {1} in llama.cpp and num_ctx {1} in Ollama",
+        source.name, *limit);
+  }
+}
+
 // Whoever reads the file must get this very model.
 bool holds(const fs::path& path, const ModelArgs& args) {
   try {
@@ -180,7 +191,10 @@ ModelArgs exported_args(const Model& model, const Pretrained& source) {
   }
   DecoderArgs args = decoder->args();
   args.max_seq_len = std::get<DecoderArgs>(source.args).max_seq_len;  // the model may have been built for shorter texts
-  return args;
+  if (source.rope_factors != RopeFactors::kByContext) {
+    args.kinds = decoder_args(source.args).kinds;  // and with only one list of factors
+  }
+  return with_exported_rope_factors(std::move(args), source);
 }
 
 // Adds the architecture's metadata and returns its tensors. `model` and `args` must outlive them.
@@ -274,13 +288,15 @@ void save_gguf(const fs::path& path, const Model& model, const Pretrained& sourc
   if (const auto* decoder = std::get_if<DecoderArgs>(&args)) {
     warn_of_window(source.name, *decoder);
   }
+  warn_of_short_factors(source);
 }
 
 void check_gguf_export(const Pretrained& source, const ExportPrompt& prompt) {
-  const GgufFormat& format = gguf_family(source, source.args).gguf;
+  const ModelArgs args = with_exported_rope_factors(source.args, source);
+  const GgufFormat& format = gguf_family(source, args).gguf;
   GgufWriter writer;
-  add_metadata(writer, source, prompt, source.args, format, GgmlType::kF32);
-  write_trial(source.args, format, source.name);
+  add_metadata(writer, source, prompt, args, format, GgmlType::kF32);
+  write_trial(args, format, source.name);
 }
 
 }  // namespace rhea

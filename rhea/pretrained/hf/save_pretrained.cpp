@@ -8,6 +8,7 @@
 #include "rhea/pretrained/hf/config_json.h"
 #include "rhea/pretrained/hf/hf_folder.h"
 #include "rhea/pretrained/hf/tensor_names.h"
+#include "rhea/pretrained/long_rope.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -53,12 +54,27 @@ std::string dtype_name(at::ScalarType dtype) {
   }
 }
 
+// Does to a published config.json what with_exported_rope_factors() does to the arguments.
+void replace_short_factors(Json& object) {
+  if (object.contains("short_factor") && object.contains("long_factor")) {
+    object["short_factor"] = object["long_factor"];
+  }
+  for (Json& value : object) {
+    if (value.is_object()) {
+      replace_short_factors(value);
+    }
+  }
+}
+
 std::string config_text(const Pretrained& source, std::string_view dtype) {
   if (source.config.empty()) {
-    return write_config(source.args, dtype, source.end_tokens, source.family);
+    return write_config(with_exported_rope_factors(source.args, source), dtype, source.end_tokens, source.family);
   }
   Json config = Json::parse(read_file(source.config, kMaxTextBytes));
   config[config.contains("dtype") ? "dtype" : "torch_dtype"] = dtype;
+  if (source.rope_factors == RopeFactors::kLong) {
+    replace_short_factors(config);
+  }
   config.erase("auto_map");  // names Python files, which are not written
   if (const auto* decoder = std::get_if<DecoderArgs>(&source.args)) {
     config["tie_word_embeddings"] = decoder->tied;
@@ -228,9 +244,10 @@ void save_pretrained(const fs::path& folder, const Model& model, const Pretraine
   write_folder(folder, [&](const fs::path& unfinished) {
     write_file(unfinished / "config.json", config);
     write_tokenizer(unfinished, source);
-    if (!source.system_prompt.empty() || !source.chat_date.empty()) {
-      write_file(unfinished / kProvenanceName,
-                 provenance_json({.system_prompt = source.system_prompt, .chat_date = source.chat_date}));
+    if (!source.system_prompt.empty() || !source.chat_date.empty() || source.rope_factors != RopeFactors::kByContext) {
+      write_file(unfinished / kProvenanceName, provenance_json({.system_prompt = source.system_prompt,
+                                                                .chat_date = source.chat_date,
+                                                                .rope_factors = source.rope_factors}));
     }
     write_weights(unfinished, targets, source, format, dtype);
   });
