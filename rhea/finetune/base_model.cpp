@@ -13,6 +13,7 @@
 #include "rhea/finetune/stop_tokens.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/gguf/export_check.h"
+#include "rhea/pretrained/long_rope.h"
 #include "rhea/pretrained/quantize_on_load.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/build.h"
@@ -76,7 +77,8 @@ Provenance identify_base(const std::string& name, const Pretrained& base) {
           .base_fingerprint = weights_fingerprint(base, /*with_adapter=*/true),
           .system_prompt = base.system_prompt,
           .chat_date = base.chat_date,
-          .stop_tokens = base.end_tokens};
+          .stop_tokens = base.end_tokens,
+          .rope_factors = base.rope_factors};
 }
 
 Pretrained open_new_base(const fs::path& name) {
@@ -135,6 +137,10 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
   if (dataset.format != nullptr) {
     base.system_prompt = common_system_prompt(config.dataset).value_or("");
   }
+  if (!folder.start().checkpoints.empty()) {
+    adopt_rope_factors(folder.start().checkpoints.front(), base);
+  }
+  choose_rope_factors(base, config.training.seq_len);
   if (const auto reason = why_not_exportable(base, config.dataset.chat_template)) {
     log_warning("{}", *reason);
   }

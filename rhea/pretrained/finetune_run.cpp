@@ -9,6 +9,7 @@
 #include "rhea/peft/lora.h"
 #include "rhea/peft/trainable_tokens.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/long_rope.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/pretrained/run_checkpoint.h"
@@ -50,6 +51,7 @@ Pretrained open_finetune_checkpoint(const fs::path& checkpoint) {
   }
   source.tokenizer = tokenizer_of_checkpoint(checkpoint);
   apply_provenance(read_provenance(checkpoint).value_or(Provenance{.chat_date = config.dataset.chat_date}), source);
+  adopt_rope_factors(checkpoint, source);
   return source;
 }
 
