@@ -205,7 +205,7 @@ const Family& hf_family(const Pretrained& source) {
   if (source.family.empty()) {
     fail("transformers has no model that computes the same, so this one cannot be written as a Hugging Face folder");
   }
-  return *find_family(source.family);  // its names hold even where a GGUF file's rounded settings fit no config.json
+  return *find_family(source.family);  // adapters need only its names
 }
 
 }  // namespace rhea

@@ -30,6 +30,18 @@ ModelArgs as_published(ModelArgs args, const Family& family) {
   return args;
 }
 
+// config.json implies LongRoPE's magnitude, which a GGUF file stores in fp32.
+ModelArgs with_rounded_magnitudes(ModelArgs args) {
+  if (auto* decoder = std::get_if<DecoderArgs>(&args)) {
+    for (LayerKind& kind : decoder->kinds) {
+      if (kind.rope) {
+        kind.rope->magnitude = static_cast<float>(kind.rope->magnitude);
+      }
+    }
+  }
+  return args;
+}
+
 // Whoever reads the config.json must get this very model.
 bool describes(const Family& family, const ModelArgs& args) {
   if (!family.hf.write) {
@@ -39,7 +51,8 @@ bool describes(const Family& family, const ModelArgs& args) {
     const std::string name = "config.json";
     std::string text = config_of(args, family).dump();
     JsonParser parser;
-    return family.hf.read(parser.parse(name, text)) == as_published(args, family);
+    const ModelArgs read = family.hf.read(parser.parse(name, text));
+    return with_rounded_magnitudes(read) == with_rounded_magnitudes(as_published(args, family));
   } catch (const Error&) {  // a setting that this family does not have
     return false;
   }
