@@ -51,7 +51,7 @@ void ChatConfig::declare(KeyTable& keys) {
   keys.add("thinking", &thinking, "let the model think before it answers, if it can");
   keys.add("context", &context,
            "how many tokens of the conversation the model sees; a longer one loses its oldest turns; 0: as many as the model can "
-           "(Phi-3 and Phi-4 mini: as many as keep short texts exact)",
+           "(Phi-3 and Phi-4 mini: see LongRoPE in docs/models.md)",
            at_least(0));
 }
 
