@@ -7,7 +7,6 @@
 
 #include <rhea/finetune/distill/teacher.h>
 #include <rhea/recipe.h>
-#include <rhea/train/objectives/objective_dropout.h>
 
 using namespace rhea;
 

@@ -7,7 +7,6 @@
 #include <rhea/finetune/dpo/preference_objective.h>
 #include <rhea/finetune/dpo/reference.h>
 #include <rhea/recipe.h>
-#include <rhea/train/objectives/objective_dropout.h>
 
 using namespace rhea;
 

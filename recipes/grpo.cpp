@@ -54,7 +54,7 @@ void grpo(const GrpoConfig& config) {
   const FinetuneParts parts{world, layout, *tokenizer, state, run.validation, run.checkpointer, run.log};
   const RecipeMetric metric = reward_metric(config.eval, reward, has_references, run);
   HeldOutEvaluator evaluator = build_held_out_evaluator(config, base, parts, metric);
-  run.validation = nullptr;  // prompts have no loss: the evaluator validates by reward
+  run.validation = nullptr;  // prompts have no loss, so only the evaluator keeps them, and validates by reward
   evaluator.resume();
   progress.stopped_early = evaluator.is_out_of_patience();
 

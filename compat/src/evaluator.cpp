@@ -40,14 +40,17 @@ RecipeMetric metric_of(ExtraScores extra, bool has_pairs) {
 
 std::shared_ptr<HeldOutEvaluator> evaluator_on(EvaluatorConfig config, Task task, RunContext& run, ExtraScores extra) {
   RecipeMetric metric = metric_of(std::move(extra), task.kind == TaskKind::kPreference);
-  return std::make_shared<HeldOutEvaluator>(run.config, std::move(config), std::move(task), std::move(metric), parts_of(run));
+  return std::make_shared<HeldOutEvaluator>(run.config, EvaluatorSetup{std::move(config), std::move(task), std::move(metric)},
+                                            parts_of(run));
 }
 
-std::shared_ptr<Evaluator> resumed(HeldOutEvaluator evaluator, RunContext& run) {
-  if (!evaluator.task()) {
+// Takes run.config, because the caller's config need not outlive the evaluator.
+std::shared_ptr<Evaluator> resumed(EvaluatorSetup setup, RunContext& run) {
+  if (!setup.task) {
     return nullptr;
   }
-  auto forwarder = std::make_shared<Evaluator>(std::make_shared<HeldOutEvaluator>(std::move(evaluator)), run);
+  auto forwarder =
+      std::make_shared<Evaluator>(std::make_shared<HeldOutEvaluator>(run.config, std::move(setup), parts_of(run)), run);
   forwarder->evaluate_if_due();
   return forwarder;
 }
@@ -60,9 +63,10 @@ Evaluator::Evaluator(EvaluatorConfig config, Task task, RunContext& run)
 Evaluator::Evaluator(EvaluatorConfig config, Task task, RunContext& run, ExtraScores extra)
     : Evaluator(evaluator_on(std::move(config), std::move(task), run, std::move(extra)), run) {}
 
+// It resumes at its first use, which follows score_reference().
 Evaluator::Evaluator(std::shared_ptr<HeldOutEvaluator> evaluator, RunContext& run) : evaluator_(std::move(evaluator)) {
-  evaluator_->resume();
   evaluate_if_due_ = [evaluator = evaluator_, &progress = run.state.progress] {
+    evaluator->resume();
     evaluator->evaluate_if_due();
     progress.stopped_early = evaluator->is_out_of_patience();
   };
@@ -73,6 +77,7 @@ void Evaluator::score_reference(Model& base) {
 }
 
 bool Evaluator::select_result() {
+  evaluator_->resume();
   evaluator_->evaluate_last_step();
   evaluator_->restore_best();
   return !evaluator_->was_interrupted();
@@ -86,19 +91,18 @@ std::string Evaluator::compare_with(Model& base) {
 std::shared_ptr<Evaluator> build_evaluator(const FinetuneConfig& config, const Pretrained& base, RunContext& run,
                                            ExtraScores extra) {
   const bool has_pairs = run.validation != nullptr && run.validation->options().pairs;
-  return resumed(build_held_out_evaluator(config, base, parts_of(run), metric_of(std::move(extra), has_pairs)), run);
+  return resumed(evaluator_setup(config, base, parts_of(run), metric_of(std::move(extra), has_pairs)), run);
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the released signature
 std::shared_ptr<Evaluator> build_reward_evaluator(GrpoConfig config, const Pretrained& base, RunContext& run,
                                                   const Reward& reward, bool has_references) {
-  return resumed(build_held_out_evaluator(config, base, parts_of(run), reward_metric(config.eval, reward, has_references, run)),
-                 run);
+  return resumed(evaluator_setup(config, base, parts_of(run), reward_metric(config.eval, reward, has_references, run)), run);
 }
 
 void write_results(RunContext& run, const FinetuneConfig& config, const Pretrained& base) {
   if (!run.evaluator) {
-    HeldOutEvaluator none(config, config.eval, std::nullopt, {}, parts_of(run));
+    HeldOutEvaluator none(config, {.config = config.eval}, parts_of(run));
     write_results(config, base, parts_of(run), none);
     return;
   }

@@ -82,4 +82,16 @@ std::string describe(const ChangedSettings& changes) {
   return text;
 }
 
+std::string changes_of_model(const TrainConfig& before, const TrainConfig& now, std::string_view otherwise) {
+  SavedSettings saved;
+  for (const Setting& setting : settings_of(before)) {
+    saved[setting.name] = setting.value;
+  }
+  ChangedSettings changes = compare_settings(saved, settings_of(now));
+  std::erase_if(changes, [](const ChangedSetting& change) {
+    return !change.name.starts_with("model.") && !change.name.starts_with("adapter.");
+  });
+  return changes.empty() ? std::string(otherwise) : describe(changes);
+}
+
 }  // namespace rhea

@@ -36,4 +36,7 @@ ChangedSettings affecting(ChangedSettings changes, std::initializer_list<Affects
 // Returns "optimizer.lr = 0.0003 (was 0.0008), training.steps = 8 (was 6)".
 std::string describe(const ChangedSettings& changes);
 
+// Describes the keys of [model] and [adapter] that differ, or returns `otherwise` if none does.
+std::string changes_of_model(const TrainConfig& before, const TrainConfig& now, std::string_view otherwise);
+
 }  // namespace rhea

@@ -6,9 +6,11 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/finetune/selection/selection_files.h"
 #include "rhea/models/model.h"
 #include "rhea/peft/lora.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/gguf/write_error.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/pretrained/result_step.h"
@@ -56,23 +58,35 @@ void mark_as_being_replaced(const std::filesystem::path& run) {
   }
 }
 
-void warn_of_dependent_adapters(const FinetuneConfig& config, std::int64_t step) {
-  const std::filesystem::path folder = config.job.dump_folder;
-  const std::int64_t before = read_result_step(folder).value_or(step);
-  if (before == step || config.adapter.kind != "none") {
+bool has_same_weights(const ResultRecord& a, const ResultRecord& b) {
+  const auto weights_step = [](const ResultRecord& record) { return record.best_step > 0 ? record.best_step : record.step; };
+  return weights_step(a) == weights_step(b);
+}
+
+// Keeps the scores of other weights from standing beside results that are not evaluated. The history has them too.
+void set_aside_scores(const std::filesystem::path& run, const ResultRecord& now) {
+  const auto before = read_result_record(run);
+  if (!before || has_same_weights(*before, now) || !std::filesystem::exists(run / kHistoryName)) {
     return;
   }
-  std::vector<std::filesystem::path> sources = {folder / config.checkpoint.folder / step_folder_name(before)};
-  for (const std::int64_t best : list_steps(folder / "best")) {
-    sources.push_back(folder / "best" / step_folder_name(best));
+  for (const std::string name : {kEvalResultsName, kEvalExamplesName}) {
+    if (std::filesystem::exists(run / name) && std::ranges::count(now.files, name) == 0) {
+      std::filesystem::rename(run / name, run / (name + ".earlier"));
+    }
   }
-  const auto checkpoint =
-      std::ranges::find_if(sources, [](const auto& path) { return std::filesystem::exists(keep_marker(path)); });
-  if (checkpoint != sources.end()) {
+}
+
+void warn_of_dependent_adapters(const FinetuneConfig& config, const ResultRecord& now) {
+  const auto before = read_result_record(config.job.dump_folder);
+  if (!before || config.adapter.kind != "none" || has_same_weights(*before, now)) {
+    return;
+  }
+  const std::filesystem::path checkpoint = weights_of_result(config.job.dump_folder, config);
+  if (std::filesystem::exists(keep_marker(checkpoint))) {
     log_warning(
         "another run started from the model/ that is being replaced. Rhea keeps opening it with {0}, but PEFT would apply its "
         "adapter to the new weights. To restore that base: rhea export {0} FOLDER",
-        checkpoint->string());
+        checkpoint.string());
   }
 }
 
@@ -117,14 +131,13 @@ void make_trainable(Model& model, const LoraConfig& config, std::uint64_t seed) 
 }
 
 void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained& base, std::int64_t step) {
-  save_finetuned(config, model, base, step, {});
+  save_results(config, model, base, {.step = step});
 }
 
-void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained& base, std::int64_t step,
-                    std::vector<std::string> later_files) {
+void save_results(const FinetuneConfig& config, Model& model, const Pretrained& base, ResultRecord record) {
   const std::filesystem::path folder = config.job.dump_folder;
   mark_as_being_replaced(folder);
-  ResultRecord record{.step = step, .files = std::move(later_files)};
+  set_aside_scores(folder, record);
   Pretrained tuned = base;
   tuned.tokenizer = folder / "tokenizer";  // with the chat template of the training
   const bool has_adapter = config.adapter.kind != "none";
@@ -143,7 +156,7 @@ void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained
   const bool has_model = std::filesystem::exists(folder / "model");
   const bool writes_model = !has_adapter || config.result.merged_model || (has_model && wrote_merged_model(folder));
   if (writes_model) {
-    warn_of_dependent_adapters(config, step);
+    warn_of_dependent_adapters(config, record);
     const at::ScalarType dtype = result_dtype(config, model);
     merge_lora(model, dtype);
     save_pretrained(folder / "model", model, tuned, dtype);

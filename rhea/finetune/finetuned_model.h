@@ -2,8 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
-#include <vector>
 
 namespace rhea {
 
@@ -11,6 +9,7 @@ class Model;
 struct LoraConfig;
 struct FinetuneConfig;
 struct Pretrained;
+struct ResultRecord;
 
 // Adds an adapter beside the frozen weights, or makes all weights trainable (adapter.kind=none).
 void make_trainable(Model& model, const LoraConfig& config, std::uint64_t seed);
@@ -19,8 +18,9 @@ void make_trainable(Model& model, const LoraConfig& config, std::uint64_t seed);
 // adapter.gguf (llama.cpp, Ollama); model/ (a Hugging Face folder) where all weights were trained or result.merged_model is set.
 // `step`: that the run has reached.
 void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained& base, std::int64_t step);
-// `later_files` are results that the caller writes afterwards. A resumed run writes all results again while one is missing.
-void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained& base, std::int64_t step,
-                    std::vector<std::string> later_files);
+
+// Does the same, and completes `record` for result.json. The caller lists in it the results that it writes afterwards: a resumed
+// run writes all results again while one is missing.
+void save_results(const FinetuneConfig& config, Model& model, const Pretrained& base, ResultRecord record);
 
 }  // namespace rhea

@@ -12,6 +12,7 @@
 #include "rhea/parallel/full_weights.h"
 #include "rhea/parallel/layout.h"
 #include "rhea/pretrained/pretrained.h"
+#include "rhea/pretrained/result_step.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/training_state.h"
 
@@ -96,11 +97,13 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
   const auto gathered = gather_for_saving(config, base, parts, evaluates);
   Model& model = gathered ? *gathered : parts.state.model;
   if (parts.world.rank() == 0) {
-    std::vector<std::string> later_files;
+    const Progress& progress = parts.state.progress;
+    ResultRecord record{
+        .step = progress.step, .best_step = evaluator.restored_step(), .has_stopped_early = progress.stopped_early};
     if (evaluates) {
-      later_files = {kEvalResultsName, kEvalExamplesName};
+      record.files = {kEvalResultsName, kEvalExamplesName};
     }
-    save_finetuned(config, model, base, parts.state.progress.step, std::move(later_files));
+    save_results(config, model, base, std::move(record));
   }
   if (evaluates) {
     parts.world.group().barrier();  // saving takes rank 0 long

@@ -7,7 +7,6 @@
 #include "rhea/core/error.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/result_step.h"
-#include "rhea/train/run/same_model.h"
 
 #include <algorithm>
 
@@ -58,19 +57,26 @@ bool has_complete_results(const FinetuneConfig& config, const fs::path& checkpoi
       !changed_result_settings(*record, checkpoint, config).empty()) {
     return false;
   }
-  const std::vector<std::string> files = record->files.empty() ? unlisted_files(checkpoint, config) : record->files;
+  const std::vector<std::string> files = record->is_of_earlier_release() ? unlisted_files(checkpoint, config) : record->files;
   return std::ranges::all_of(files, [&run](const std::string& name) { return fs::exists(run / name); });
 }
 
-// Tells whether the results are those of `step`, although the same limits would let the run continue.
+bool may_renew_patience(const ChangedSetting& change) {
+  return !change.name.starts_with("result.") && change.name != "eval.batch_size" && change.name != "eval.keep_best";
+}
+
 bool has_stopped_early(const FinetuneConfig& config, const fs::path& checkpoint, std::int64_t step) {
   const auto record = read_result_record(config.job.dump_folder);
   if (config.eval.patience == 0 || !record || record->step != step) {
     return false;
   }
-  const auto may_continue = [](const ChangedSetting& change) { return !change.name.starts_with("result."); };
-  return std::ranges::none_of(changed_result_settings(*record, checkpoint, config), may_continue) &&
-         affecting(changed_settings(checkpoint / kConfigName, config), {Affects::kLength}).empty();
+  if (std::ranges::any_of(changed_result_settings(*record, checkpoint, config), may_renew_patience)) {
+    return false;
+  }
+  if (record->is_of_earlier_release()) {  // it has results at a step that the same limits would let it pass
+    return affecting(changed_settings(checkpoint / kConfigName, config), {Affects::kLength}).empty();
+  }
+  return record->has_stopped_early;
 }
 
 RunFolder::RequireSameModel same_adapter_rule(const FinetuneConfig& config) {

@@ -1,4 +1,4 @@
-// Parses a fine-tuning config with the LoRA defaults that depend on the base model (config/finetune_defaults.cpp).
+// Parses a fine-tuning config with the LoRA defaults that depend on the base model (config/recipes/finetune_defaults.cpp).
 #pragma once
 
 #include "rhea/config/finetune_config.h"

@@ -113,6 +113,18 @@ std::string saved_dtype(const fs::path& model) {
   return std::string(config.top().string("dtype", config.top().string("torch_dtype", "")));
 }
 
+fs::path weights_of_result(const fs::path& run, const FinetuneConfig& config) {
+  ResultRecord record = read_result_record(run).value_or(ResultRecord());
+  if (record.is_of_earlier_release() && (config.eval.keep_best || config.eval.patience > 0)) {
+    const std::vector<std::int64_t> best = list_complete_steps(run / "best");
+    record.best_step = best.empty() ? 0 : best.back();
+  }
+  if (record.best_step > 0) {
+    return run / "best" / step_folder_name(record.best_step);
+  }
+  return run / config.checkpoint.folder / step_folder_name(record.step);
+}
+
 Pretrained open_finetune_run(const fs::path& path, bool as_base) {
   const FinetuneConfig config = read_finetune_config(path);
   warn_of_prompt_template(config.dataset);
@@ -137,9 +149,7 @@ Pretrained open_finetune_run(const fs::path& path, bool as_base) {
   if (has_adapter || newest != result_step || (!as_base && saved_dtype(result) == "float32")) {
     return source;
   }
-  const std::vector<std::int64_t> best = list_complete_steps(path / "best");
-  const bool is_from_best = (config.eval.keep_best || config.eval.patience > 0) && !best.empty();
-  return open_master_weights(is_from_best ? path / "best" / step_folder_name(best.back()) : checkpoint, std::move(source));
+  return open_master_weights(weights_of_result(path, config), std::move(source));
 }
 
 void load_checkpoint_adapter(Model& model, const fs::path& checkpoint) {

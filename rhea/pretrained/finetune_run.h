@@ -19,6 +19,9 @@ FinetuneConfig read_finetune_config(const std::filesystem::path& folder);
 // Opens the model that the run of this checkpoint started from. `name` is its model.path.
 Pretrained open_starting_model(const std::filesystem::path& checkpoint, const std::string& name);
 
+// Returns the checkpoint that the results of a run were written from. It may be gone.
+std::filesystem::path weights_of_result(const std::filesystem::path& run, const FinetuneConfig& config);
+
 // Opens a checkpoint, or a run's newest weights in the highest precision that it holds. `as_base` prefers the checkpoint
 // even to an fp32 model/, which further training would overwrite.
 Pretrained open_finetune_run(const std::filesystem::path& path, bool as_base = false);

@@ -11,6 +11,12 @@ namespace rhea {
 
 void write_result_record(const std::filesystem::path& run, const ResultRecord& record) {
   nlohmann::ordered_json json = {{"step", record.step}};
+  if (record.best_step > 0) {
+    json["best_step"] = record.best_step;
+  }
+  if (record.has_stopped_early) {
+    json["stopped_early"] = true;
+  }
   if (record.has_merged_model) {
     json["merged_model"] = true;
   }
@@ -29,8 +35,12 @@ std::optional<ResultRecord> read_result_record(const std::filesystem::path& run)
   const JsonFile file(run / kResultName);
   const JsonView& json = file.top();
   ResultRecord record{.step = json["step"].integer(0, std::numeric_limits<std::int64_t>::max()),
+                      .has_stopped_early = json.boolean("stopped_early", false),
                       .has_merged_model = json.boolean("merged_model", false),
                       .is_being_replaced = json.boolean("being_replaced", false)};
+  if (json.has("best_step")) {
+    record.best_step = json["best_step"].integer(0, std::numeric_limits<std::int64_t>::max());
+  }
   if (json.has("files")) {
     for (const JsonView& name : json["files"].items()) {
       record.files.emplace_back(name.string());

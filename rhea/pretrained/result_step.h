@@ -16,10 +16,14 @@ inline constexpr const char* kBaseAdapterName = "base_adapter";  // the copy of 
 // The contents of result.json.
 struct ResultRecord {
   std::int64_t step = 0;
+  std::int64_t best_step = 0;  // the weights are those of best/step-N; 0: those of `step`
+  bool has_stopped_early = false;
   bool has_merged_model = false;
   bool is_being_replaced = false;
   std::vector<std::string> files = {};               // of all results, relative to the run; earlier releases listed none
   std::map<std::string, std::string> settings = {};  // that shaped them, as TOML; earlier releases recorded none
+
+  [[nodiscard]] bool is_of_earlier_release() const { return files.empty(); }
 };
 
 // To be written when the weights of the result are there.

@@ -12,11 +12,11 @@
 #include "rhea/models/model.h"
 #include "rhea/parallel/layout.h"
 #include "rhea/parallel/sharded_optimizer.h"
+#include "rhea/pretrained/tokenizer_files.h"
 #include "rhea/tokenizers/tokenizer.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/run/disk_space.h"
 #include "rhea/train/run_folder.h"
-#include "rhea/train/tokenizer_files.h"
 
 #include <ATen/ops/aminmax.h>
 
@@ -190,8 +190,9 @@ void Checkpointer::save_weights(const TrainingState& state, const fs::path& fold
       .save(state.progress.step, snapshot);
   world_.group().barrier();
   for (const std::int64_t step : list_steps(folder)) {
-    if (world_.rank() == 0 && step > state.progress.step) {  // from before a resume
-      fs::remove_all(folder / step_folder_name(step));
+    const fs::path later = folder / step_folder_name(step);
+    if (world_.rank() == 0 && step > state.progress.step && !fs::exists(keep_marker(later))) {  // from before a resume
+      fs::remove_all(later);
     }
   }
 }

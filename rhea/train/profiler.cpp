@@ -3,8 +3,8 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/metrics/work_table.h"
 #include "rhea/ops/peak_speed.h"
-#include "rhea/train/work_table.h"
 
 #include <c10/core/impl/VirtualGuardImpl.h>
 #include <torch/csrc/autograd/profiler_kineto.h>

@@ -92,6 +92,8 @@ class RunFolder {
   std::string reason_to_end(const std::filesystem::path& checkpoint) const;
   bool has_results(const std::filesystem::path& checkpoint) const;
   void keep_recipe_source(std::int64_t step) const;
+  // Returns folder/NAME-1, or the next number that is free.
+  static std::filesystem::path unused_name(const std::filesystem::path& folder, std::string_view name);
   void set_aside_steps(std::int64_t step) const;
   void set_aside_run() const;
 

@@ -14,19 +14,20 @@
 #include "rhea/models/model.h"
 #include "rhea/ops/peak_speed.h"
 #include "rhea/parallel/frozen_weights.h"
+#include "rhea/pretrained/tokenizer_files.h"
 #include "rhea/tokenizers/tokenizer.h"
 #include "rhea/train/build.h"
 #include "rhea/train/memory/device_memory.h"
 #include "rhea/train/memory/finetune_plan.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/step.h"
-#include "rhea/train/tokenizer_files.h"
 #include "rhea/train/validate.h"
 
 #include <unistd.h>
 
 #include <cmath>
 #include <cstdio>
+#include <exception>
 #include <utility>
 
 namespace rhea {
@@ -81,6 +82,27 @@ void warn_of_idle_frozen_weights(const std::string& mode, const Model& model) {
 
 }  // namespace
 
+class RunLog::ConfigRollback {
+ public:
+  explicit ConfigRollback(fs::path path) : path_(std::move(path)), text_(read_file(path_)) {}
+  ConfigRollback(const ConfigRollback&) = delete;
+  ConfigRollback& operator=(const ConfigRollback&) = delete;
+  ~ConfigRollback() {
+    if (std::uncaught_exceptions() == 0) {
+      return;
+    }
+    try {
+      write_file_atomically(path_, text_);
+    } catch (const Error& error) {
+      log_warning("{}", error.what());
+    }
+  }
+
+ private:
+  fs::path path_;
+  std::string text_;
+};
+
 RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model, const Tokenizer& tokenizer,
                std::optional<std::int64_t> resumed_step)
     : config_(config),
@@ -94,6 +116,9 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
   if (world.rank() == 0) {
     require_writable_folder(config.job.dump_folder, "job.dump_folder");
     const fs::path folder = config.job.dump_folder;
+    if (resumed_step && fs::exists(folder / "config.toml")) {
+      config_rollback_ = std::make_shared<ConfigRollback>(folder / "config.toml");
+    }
     write_file_atomically(folder / "config.toml", run_config_text(config));
     for (const auto& [name, contents] : tokenizer_files(tokenizer.file(), config.dataset.chat_template)) {
       write_file_atomically(folder / "tokenizer" / name, contents);
@@ -135,6 +160,7 @@ void RunLog::update_peak(double reached) {
 }
 
 void RunLog::count_step(const Progress& progress, const Budget& budget, const StepLosses& losses, double data_wait_seconds) {
+  config_rollback_.reset();
   log_activations(losses.activation_bytes);
   meter_.add_step(losses.computed_tokens, data_wait_seconds);
   meter_.add_flops(losses.flops);
@@ -204,6 +230,7 @@ void RunLog::log(const Progress& progress, const ValidationResult& validation) {
 }
 
 void RunLog::finish(const Progress& progress, const Budget& budget, const std::string& last_checkpoint) {
+  config_rollback_.reset();
   logger_.reset();
   if (world_.rank() != 0) {
     return;

@@ -67,6 +67,9 @@ class RunLog {
   std::unique_ptr<Logger> logger_;
   ThroughputMeter meter_;
   std::optional<double> validation_loss_;
+  // Puts back the config.toml of a resumed run whose new settings are rejected before its first step.
+  class ConfigRollback;
+  std::shared_ptr<ConfigRollback> config_rollback_;
 };
 
 }  // namespace rhea

@@ -54,7 +54,7 @@ def each_header_provides_its_declarations(folder):
     libraries = pathlib.Path(folder, "libraries.h")
     libraries.write_text("".join(f"#include <{name}>\n" for name in LIBRARY_HEADERS))
     subprocess.run([*command, "-x", "c++-header", libraries], check=True)
-    sections = re.findall(r"SECTION == (\d+).*\n#include <(.+)>", source.read_text())
+    sections = re.findall(r"SECTION == (\d+).*\n#include <(.+)>", "".join(part.read_text() for part in API.glob("*.inc")))
     require(len(sections) >= 127, f"found only {len(sections)} sections in {source}")
     failures = []
     for number, header in sections:

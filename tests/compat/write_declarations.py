@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Prints a C++ program that names the public declarations of a release, to be frozen as COMMIT/api/declarations.cpp.
+"""Writes a C++ program that names the public declarations of a release, with a file per module, to be frozen as COMMIT/api/.
 
-    write_declarations.py RELEASE_CHECKOUT HEADER... > declarations.cpp
+    write_declarations.py RELEASE_CHECKOUT FOLDER HEADER...
 
 HEADER is a public header, such as core/log.h. The checkout must be built, and this script needs `pip install libclang`.
 The program has one section per header. It names what the header declares, and the types of internal headers that those
@@ -38,7 +38,7 @@ T* construct(Arguments... arguments) { return new T(std::forward<Arguments>(argu
 #define VALID(...) static_assert(!std::is_void_v<std::add_pointer_t<decltype(__VA_ARGS__)>>)
 #define JOIN(a, b) a##b
 #define UNIQUE(line) JOIN(check_, line)
-#define LINKS(...) [[gnu::used]] static inline const auto UNIQUE(__LINE__) = __VA_ARGS__
+#define LINKS(...) [[gnu::used]] static inline const auto UNIQUE(__COUNTER__) = __VA_ARGS__
 
 int main() {}
 """
@@ -220,7 +220,7 @@ def check(cursor, owner=None):
     elif kind == CursorKind.ENUM_DECL:
         yield from (f"VALID({name}::{each.spelling});" for each in cursor.get_children() if each.kind.is_declaration())
     elif kind in TEMPLATES and owner:
-        yield f"struct UNIQUE(__LINE__) : {owner} {{ using {name}; }};"
+        yield f"struct UNIQUE(__COUNTER__) : {owner} {{ using {name}; }};"
     elif kind in TEMPLATES:
         yield f"namespace by_name {{ using {name}; }}"
 
@@ -252,19 +252,26 @@ def included_headers(header, paths):
     return set(found)
 
 
-def main(checkout, headers):
-    print(PREAMBLE)
+def section_text(number, header, declarations):
+    is_available = " && __has_include(<arrow/type_fwd.h>)" if header == ARROW_HEADER else ""
+    lines = [f"#if (!defined(SECTION) || SECTION == {number}){is_available}", f"#include <rhea/{header}>"]
+    namespaces = {}
+    for cursor in declarations:
+        if cursor.semantic_parent.kind == CursorKind.NAMESPACE:
+            namespaces.setdefault(qualified(cursor.semantic_parent), []).extend(check(cursor))
+    for namespace, checks in namespaces.items():
+        lines += [f"namespace {namespace} {{", *checks, "}"]
+    return "\n".join([*lines, "#endif\n"])
+
+
+def main(checkout, folder, headers):
+    modules = {}
     for number, (header, declarations) in enumerate(sections(parse(checkout, headers), headers).items()):
-        is_available = " && __has_include(<arrow/type_fwd.h>)" if header == ARROW_HEADER else ""
-        print(f"#if (!defined(SECTION) || SECTION == {number}){is_available}\n#include <rhea/{header}>")
-        namespaces = {}
-        for cursor in declarations:
-            if cursor.semantic_parent.kind == CursorKind.NAMESPACE:
-                namespaces.setdefault(qualified(cursor.semantic_parent), []).extend(check(cursor))
-        for namespace, lines in namespaces.items():
-            print(f"namespace {namespace} {{", *lines, "}", sep="\n")
-        print("#endif\n")
+        modules.setdefault(header.split("/")[0].removesuffix(".h"), []).append(section_text(number, header, declarations))
+    for module, texts in modules.items():
+        (folder / f"{module}.inc").write_text("\n".join(texts))
+    (folder / "declarations.cpp").write_text(PREAMBLE + "\n" + "".join(f'#include "{module}.inc"\n' for module in modules))
 
 
 if __name__ == "__main__":
-    main(pathlib.Path(sys.argv[1]).resolve(), sys.argv[2:])
+    main(pathlib.Path(sys.argv[1]).resolve(), pathlib.Path(sys.argv[2]), sys.argv[3:])

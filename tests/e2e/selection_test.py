@@ -8,7 +8,7 @@ import sys
 
 import grpo_setup
 from program import losses, require, rhea, run_tests, tensors
-from tiny_base import finetune, prepare, read_lines
+from tiny_base import exported, finetune, prepare, read_lines, require_error, same_weights
 
 # At this rate, a few steps undo all that the model has learned.
 RUIN = ["optimizer.lr=1", "training.steps=24"]
@@ -148,6 +148,53 @@ def a_changed_metric_selects_by_the_new_one(folder):
     require(tensors(run / "adapter") == last, "adapter/ does not hold the more accurate weights")
 
 
+def the_best_by_an_earlier_metric_wins_again(folder):
+    root, long_label = prepare_answers(folder), "not by a wide margin"
+    write_answers(root / "long.csv", [long_label] * 24)
+    write_answers(root / "test.csv", ["yes", "yes", long_label] * 3, question="Was {} fine?")
+    run = train_one_label_then_the_other(root, "eval.keep_best=true", "eval.metric=loss", run="run")
+    by_loss = tensors(run / "adapter")
+    rhea("resume", run, "eval.metric=accuracy")
+    require(tensors(run / "adapter") != by_loss and not (run / "checkpoint/step-24").exists(), "step 24 was to lose")
+    rhea("resume", run, "eval.metric=loss")
+    require(tensors(run / "adapter") == by_loss, f"step {reported(run, 'loss')[0]} replaced the best by loss")
+    require(sorted(path.name for path in (run / "best").iterdir()) == ["step-24", "step-48.earlier"], "best/ has copies")
+
+
+def weights_that_another_run_started_from_stay(folder):
+    root = prepare_answers(folder)
+    full = ["adapter.kind=none", *KEEP_BEST]
+    run = train(root, *full, "optimizer.lr=1e-3", "training.steps=4")
+    rhea("resume", run, "optimizer.lr=1", "training.steps=8")
+    child = train(root, f"model.path={run}", "training.steps=1", run="child")
+    before = exported(root, child)
+    rhea("resume", run, "checkpoint.load_step=4", "optimizer.lr=3e-3", "training.steps=12")
+    rhea("resume", run, "training.steps=16")
+    require(reported(run, "loss")[0] > 4 and (run / "best/step-4.keep").exists(), "the base of the child was to lose")
+    require(same_weights(exported(root, child), before), "the child has lost its base")
+
+
+def a_rejected_resume_changes_nothing(folder):
+    run = train(prepare_answers(folder), *KEEP_BEST)
+    before = (run / "config.toml").read_text()
+    require_error(rhea("resume", run, "eval.metric=accuracy", check=False), "eval.metric")
+    require((run / "config.toml").read_text() == before and "nothing to do" in rhea("resume", run).stderr, "the setting stayed")
+    other_data = [f"dataset.path={folder}/test.csv", "checkpoint.exclude_from_loading=data", "eval.freq=3"]
+    require_error(rhea("resume", run, *other_data, check=False), "other settings (dataset.path")
+
+
+def a_run_that_stopped_early_needs_more_patience(folder):
+    run = train(prepare_answers(folder), "eval.freq=4")
+    rhea("resume", run, *RUIN, "eval.patience=1")
+    require_error(rhea("resume", run, "optimizer.lr=1e-3", "training.steps=99", check=False), "raise eval.patience")
+
+
+def scores_of_other_weights_are_set_aside(folder):
+    run = train(prepare_answers(folder), "eval.kind=auto")
+    rhea("resume", run, "training.steps=16", "eval.enable=false")
+    require(not (run / "eval/results.json").exists() and (run / "eval/results.json.earlier").exists(), "they describe step 12")
+
+
 def without_keep_best_the_last_step_is_written(folder):
     root = prepare_answers(folder)
     for name, options in (("run", KEEP_BEST), ("last", [])):
@@ -202,6 +249,19 @@ def rewards_of_another_scorer_do_not_count(folder):
         require_history_set_aside(run, lines)
 
 
+def an_edited_reward_program_selects_the_weights(folder):
+    """No key changes. With or without best/, the rewards of the first program must not win."""
+    root = grpo_setup.prepare(folder)
+    script = root / "reward.sh"
+    program = ["grpo.rewards=program", "grpo.regex=", f"grpo.reward_command=sh {script}"]
+    for name, first in (("kept", "eval.keep_best=true"), ("not_kept", "eval.keep_best=false")):
+        script.write_text("while read -r line; do echo 1; done")
+        run = train_for_reward(root, *program, first, run=name)
+        script.write_text("while read -r line; do echo 0.25; done")
+        rhea("resume", run, "training.steps=10", "eval.keep_best=true")
+        require(history(run, "reward") == {5: 0.25, 10: 0.25}, f"{name}: stale rewards remain: {history(run, 'reward')}")
+
+
 if __name__ == "__main__":
     TESTS = [
         the_resumed_weights_compete_for_the_best,
@@ -209,7 +269,13 @@ if __name__ == "__main__":
         the_best_weights_are_scored_again_on_other_examples,
         unchanged_settings_keep_the_history,
         a_changed_metric_selects_by_the_new_one,
+        the_best_by_an_earlier_metric_wins_again,
+        weights_that_another_run_started_from_stay,
+        a_rejected_resume_changes_nothing,
+        a_run_that_stopped_early_needs_more_patience,
+        scores_of_other_weights_are_set_aside,
         without_keep_best_the_last_step_is_written,
+        an_edited_reward_program_selects_the_weights,
         a_corrected_reward_selects_the_weights,
         rewards_of_another_scorer_do_not_count,
     ]

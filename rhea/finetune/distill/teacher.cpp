@@ -73,7 +73,8 @@ Objective distillation_objective(const DistillationConfig& config, Model& teache
 }
 
 RecipeMetric teacher_kl_metric(Model& teacher) {
-  RecipeMetric metric{.name = "kl", .higher_is_better = false};  // pin_teacher() keeps the teacher the same
+  RecipeMetric metric{
+      .name = "kl", .higher_is_better = false, .is_fixed_by_keys = true};  // pin_teacher() keeps the teacher the same
   metric.score = [&teacher](Model& student, Scoring scoring) {
     scoring.options.teacher = &teacher;
     return scoring.run(student);

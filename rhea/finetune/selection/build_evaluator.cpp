@@ -79,21 +79,25 @@ EvaluatorConfig validation_scoring(const FinetuneConfig& config, const DataLoade
 
 }  // namespace
 
-HeldOutEvaluator build_held_out_evaluator(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
-                                          RecipeMetric metric) {
+EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
+                               RecipeMetric metric) {
   const bool keeps_prompts = metric.keeps_prompts;
-  std::optional<Task> task;
+  EvaluatorSetup setup{.config = config.resolved_eval(), .metric = std::move(metric)};
   if (can_evaluate(config, parts)) {
-    task = held_out_task(config.resolved_eval(), base, parts, keeps_prompts);
+    setup.task = held_out_task(setup.config, base, parts, keeps_prompts);
   }
-  HeldOutEvaluator evaluator(config, config.resolved_eval(), std::move(task), std::move(metric), parts);
-  evaluator.load_base_ = [&base, &model = parts.state.model] { return load_frozen_model(base, model); };
+  setup.load_base = [&base, &model = parts.state.model] { return load_frozen_model(base, model); };
   if (parts.validation != nullptr) {
-    evaluator.build_validation_task_ = [scoring = validation_scoring(config, *parts.validation), &base, parts, keeps_prompts] {
+    setup.validation_task = [scoring = validation_scoring(config, *parts.validation), &base, parts, keeps_prompts] {
       return held_out_task(scoring, base, parts, keeps_prompts);
     };
   }
-  return evaluator;
+  return setup;
+}
+
+HeldOutEvaluator build_held_out_evaluator(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
+                                          RecipeMetric metric) {
+  return {config, evaluator_setup(config, base, parts, std::move(metric)), parts};
 }
 
 }  // namespace rhea

@@ -58,12 +58,13 @@ SelectionRule selection_rule(const std::string& asked, TaskKind kind, const Reci
 
 }  // namespace
 
-HeldOutEvaluator::HeldOutEvaluator(const TrainConfig& training, EvaluatorConfig config, std::optional<Task> task,
-                                   RecipeMetric metric, const FinetuneParts& parts)
+HeldOutEvaluator::HeldOutEvaluator(const TrainConfig& training, EvaluatorSetup setup, const FinetuneParts& parts)
     : training_(&training),
-      config_(std::move(config)),
-      task_(std::move(task)),
-      metric_(std::move(metric)),
+      config_(std::move(setup.config)),
+      task_(std::move(setup.task)),
+      build_validation_task_(std::move(setup.validation_task)),
+      load_base_(std::move(setup.load_base)),
+      metric_(std::move(setup.metric)),
       parts_(parts),
       folder_(training.job.dump_folder) {
   config_.keep_best = config_.keep_best || config_.patience > 0;  // the last weights of a run that stopped early are not its best

@@ -32,16 +32,28 @@ namespace rhea {
 struct FinetuneConfig;
 struct Pretrained;
 
+// What an evaluator scores, and how.
+struct EvaluatorSetup {
+  EvaluatorConfig config;
+  std::optional<Task> task = {};  // without one, nothing is evaluated
+  RecipeMetric metric = {};
+  std::function<std::unique_ptr<Model>()> load_base = {};  // for RecipeMetric::compare; empty: the caller calls score_base()
+  std::function<Task()> validation_task = {};              // for validate_if_due(); empty: there is no validation set
+};
+
+// Returns the setup for the validation set of a fine-tune. It has no task without one, with eval.enable=false, or if the
+// unsharded model would not fit in memory. `base` must outlive it. A collective.
+EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
+                               RecipeMetric metric);
+
 // All non-const member functions are collectives.
 class HeldOutEvaluator {
  public:
-  // Without a task, nothing is evaluated. `training` must outlive the evaluator. Throws UsageError if neither the task nor the
-  // recipe has config.metric.
-  HeldOutEvaluator(const TrainConfig& training, EvaluatorConfig config, std::optional<Task> task, RecipeMetric metric,
-                   const FinetuneParts& parts);
+  // `training` must outlive the evaluator. Throws UsageError if neither the task nor the recipe has the metric that is asked for.
+  HeldOutEvaluator(const TrainConfig& training, EvaluatorSetup setup, const FinetuneParts& parts);
 
   // Takes up the history and the best weights of a run that resumes, and makes up for an evaluation that a kill prevented. If the
-  // scorer has changed, the saved weights are scored again. The model is as before afterwards.
+  // scorer has changed, the saved weights are scored again. The model is as before afterwards. A second call does nothing.
   void resume();
 
   // Evaluates if the step is due, and saves the weights to best/ if they are the best so far and are to be kept.
@@ -70,13 +82,13 @@ class HeldOutEvaluator {
   [[nodiscard]] const std::optional<Task>& task() const { return task_; }
   // Tells whether a signal has cut the evaluations at the end short.
   [[nodiscard]] bool was_interrupted() const { return was_interrupted_; }
+  // Returns the step whose weights restore_best() has loaded; 0: the model has the last ones.
+  [[nodiscard]] std::int64_t restored_step() const { return has_other_weights_ ? latest_.step : 0; }
   // Return the outcomes of the selected weights and of the base; none before they are scored.
   [[nodiscard]] std::span<const Outcome> outcomes() const { return latest_.outcomes; }
   [[nodiscard]] std::span<const Outcome> base_outcomes() const { return base_outcomes_; }
 
  private:
-  friend HeldOutEvaluator build_held_out_evaluator(const FinetuneConfig&, const Pretrained&, const FinetuneParts&, RecipeMetric);
-
   struct Evaluation {
     std::int64_t step = -1;
     std::vector<Outcome> outcomes = {};  // none: a signal came
@@ -97,20 +109,20 @@ class HeldOutEvaluator {
   // resume_selection.cpp
   [[nodiscard]] FoundSelection find_selection() const;
   std::optional<EvalEntry> score_saved(const SavedWeights& weights);
-  bool verify_best(FoundSelection& found);
+  bool verify_scores(FoundSelection& found);
   bool score_candidates(SelectionPlan& plan, const FoundSelection& found);
   void adopt_history(const SelectionPlan& plan);
   void adopt_best(const SelectionPlan& plan);
   bool resume_selection();
-  void set_aside(const SavedWeights& weights) const;
+  void set_aside(const SavedWeights& weights, const std::string& suffix) const;
   void warn_of_lost_best() const;
 
   const TrainConfig* training_;
   EvaluatorConfig config_;
   std::optional<Task> task_;
-  std::function<Task()> build_validation_task_;  // for validate(); empty: there is no validation set
+  std::function<Task()> build_validation_task_;
   std::optional<Task> validation_task_;
-  std::function<std::unique_ptr<Model>()> load_base_;  // for RecipeMetric::compare; empty: the caller calls score_base()
+  std::function<std::unique_ptr<Model>()> load_base_;
   RecipeMetric metric_;
   FinetuneParts parts_;
   std::filesystem::path folder_;  // of the run
@@ -121,11 +133,11 @@ class HeldOutEvaluator {
   Evaluation latest_;              // the last complete one of the weights in the model
   std::vector<Outcome> base_outcomes_;
   bool has_other_weights_ = false;  // the model's are not those of the run's step
+  bool has_resumed_ = false;
   bool was_interrupted_ = false;
 };
 
-// Returns an evaluator on the validation set. It has no task without one, with eval.enable=false, or if the unsharded model would
-// not fit in memory. `base` must outlive it. A collective.
+// Returns the evaluator for evaluator_setup(). `config` must outlive it too.
 HeldOutEvaluator build_held_out_evaluator(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
                                           RecipeMetric metric = {});
 

@@ -26,14 +26,18 @@ bool stays_in_history(const EvalEntry& entry, const FoundSelection& found, const
 }
 
 // Scores of an earlier release are kept for the curves, but never decide about weights.
-bool can_decide(const EvalEntry* entry, const ScorerId& id, const SelectionRule& rule) {
-  return entry != nullptr && entry->scorer == id.scorer && entry->values.contains(rule.metric.name);
+bool can_decide(const EvalEntry* entry, const FoundSelection& found, const ScorerId& id, const SelectionRule& rule) {
+  return entry != nullptr && !found.scores_are_stale && entry->scorer == id.scorer && entry->values.contains(rule.metric.name);
+}
+
+bool is_reconsidered(const FoundSelection& found, const SelectionPlan& plan) {
+  return found.settings_changed || found.scores_are_stale || !plan.earlier_history.empty();
 }
 
 // best/ has its own scores, since it may be newer than the checkpoint that the run resumes from.
 void plan_best(SavedWeights weights, const FoundSelection& found, const ScorerId& id, const SelectionRule& rule,
                SelectionPlan& plan) {
-  const bool has_scores = weights.scores && can_decide(&*weights.scores, id, rule);
+  const bool has_scores = weights.scores && can_decide(&*weights.scores, found, id, rule);
   const bool is_abandoned = found.is_rolled_back && weights.step > found.step;
   if (is_abandoned || (found.step == 0 && !has_scores)) {
     plan.discarded.push_back(std::move(weights));
@@ -42,7 +46,10 @@ void plan_best(SavedWeights weights, const FoundSelection& found, const ScorerId
   if (!has_scores) {
     weights.scores.reset();
   }
-  plan.candidates.push_back(std::move(weights));
+  // A former best without scores has lost under this scorer already, unless that is new.
+  if (has_scores || weights.place == SavedWeights::Place::kBest || is_reconsidered(found, plan)) {
+    plan.candidates.push_back(std::move(weights));
+  }
 }
 
 // Tells whether best/ holds the weights that got these scores.
@@ -51,27 +58,29 @@ bool is_kept(const EvalEntry& entry, const FoundSelection& found) {
                              [&](const SavedWeights& weights) { return weights.scores && weights.scores->line == entry.line; });
 }
 
+// A checkpoint competes
+//   with its scores         if the history has them from this scorer,
+//   after a new evaluation  if it has other scores, or is the restored one, and the settings or the scorer are new,
+//   not at all              otherwise, or if best/ has the same weights.
 void plan_checkpoint(SavedWeights weights, const FoundSelection& found, const ScorerId& id, const SelectionRule& rule,
                      SelectionPlan& plan) {
   const EvalEntry* evaluated = find_entry(found.history, weights.step);
   if (weights.step > found.step || (evaluated != nullptr && is_kept(*evaluated, found))) {
     return;
   }
-  if (const EvalEntry* current = find_entry(plan.history, weights.step); can_decide(current, id, rule)) {
+  if (const EvalEntry* current = find_entry(plan.history, weights.step); can_decide(current, found, id, rule)) {
     weights.scores = *current;
     plan.candidates.push_back(std::move(weights));
     return;
   }
-  const bool has_other_scorer = evaluated != nullptr && !stays_in_history(*evaluated, found, id);
-  const bool is_reconsidered = found.settings_changed || !plan.earlier_history.empty();
-  if (has_other_scorer || (is_reconsidered && (evaluated != nullptr || weights.step == found.step))) {
+  if (is_reconsidered(found, plan) && (evaluated != nullptr || weights.step == found.step)) {
     plan.candidates.push_back(std::move(weights));
   }
 }
 
 // best/ may also hold weights that training has abandoned since.
 bool is_of_this_history(const SavedWeights& candidate, const FoundSelection& found) {
-  if (!candidate.is_in_best) {
+  if (candidate.place == SavedWeights::Place::kCheckpoint) {
     return true;
   }
   const auto saved = std::ranges::find(found.weights, candidate.path, &SavedWeights::path);
@@ -134,7 +143,7 @@ SelectionPlan plan_selection(const FoundSelection& found, const ScorerId& id, co
     }
   }
   for (const SavedWeights& weights : found.weights) {
-    if (weights.is_in_best) {
+    if (weights.place != SavedWeights::Place::kCheckpoint) {
       plan_best(weights, found, id, rule, plan);
     } else {
       plan_checkpoint(weights, found, id, rule, plan);

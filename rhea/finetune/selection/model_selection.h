@@ -43,10 +43,15 @@ inline std::int64_t probe_step(std::int64_t last_step) {
 
 // Weights on disk.
 struct SavedWeights {
+  enum class Place : std::uint8_t {
+    kCheckpoint,
+    kBest,        // best/step-N
+    kFormerBest,  // best/step-N.earlier: lost under other settings, and may win again
+  };
   std::int64_t step = 0;
   std::filesystem::path path = {};
   std::optional<EvalEntry> scores = {};
-  bool is_in_best = false;   // else it is a checkpoint
+  Place place = Place::kCheckpoint;
   bool is_rescored = false;  // `scores` are newer than any that are saved with the weights
 };
 
@@ -65,7 +70,7 @@ struct SelectionPlan {
   std::vector<EvalEntry> history = {};
   std::vector<EvalEntry> earlier_history = {};  // of another scorer
   std::vector<SavedWeights> candidates = {};    // for the best weights; those without scores must be evaluated first
-  std::vector<SavedWeights> discarded = {};     // of best/
+  std::vector<SavedWeights> discarded = {};     // of best/, which never compete again
 };
 
 // Decides which scores still hold, and which saved weights compete for the best. With unchanged settings it adds no evaluation to

@@ -32,6 +32,8 @@ struct RecipeMetric {
   std::string tie_break = {};  // a further score of the same direction; empty: the loss
   // Identifies the metric: the config keys that its scores depend on. If one changes, a resumed run scores its weights again.
   std::vector<std::string> keys = {};
+  // False: the scores can change without any key, as those of a program do, so a resumed run verifies them.
+  bool is_fixed_by_keys = false;
   bool keeps_prompts = false;  // as in Task
 
   // Runs the task and adds the score `name` to each outcome. A collective; returns nothing if a signal came. Empty: only runs it.

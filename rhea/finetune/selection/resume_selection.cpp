@@ -15,6 +15,7 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <utility>
 
 namespace rhea {
 namespace {
@@ -34,6 +35,75 @@ bool is_same_score(const EvalEntry& a, const EvalEntry& b, const std::string& na
     return true;
   }
   return std::abs(a.values.at(name) - b.values.at(name)) <= kTolerance * std::abs(a.values.at(name));
+}
+
+constexpr const char* kFormerSuffix = ".earlier";
+constexpr const char* kAbandonedSuffix = ".abandoned";
+
+std::optional<EvalEntry> scores_beside(const fs::path& weights) {
+  const std::vector<EvalEntry> scores = read_eval_entries(weights / kBestScoresName);
+  return scores.empty() ? std::nullopt : std::optional(scores.front());
+}
+
+std::vector<SavedWeights> weights_in_best(const fs::path& folder) {
+  std::vector<SavedWeights> found;
+  for (const std::int64_t step : list_complete_steps(folder)) {
+    const fs::path path = folder / step_folder_name(step);
+    found.push_back({.step = step, .path = path, .scores = scores_beside(path), .place = SavedWeights::Place::kBest});
+  }
+  for (const std::string& name : names_in(folder)) {
+    const auto scores = name.ends_with(kFormerSuffix) ? scores_beside(folder / name) : std::nullopt;
+    if (scores && !scores->scorer.empty()) {  // an earlier release gave that suffix to abandoned weights too
+      found.push_back({.step = scores->step, .path = folder / name, .scores = scores, .place = SavedWeights::Place::kFormerBest});
+    }
+  }
+  return found;
+}
+
+// Returns the weights that could win by their recorded scores: those in best/step-N, and the best of the others.
+std::vector<SavedWeights> favorites(const FoundSelection& found, const ScorerId& id, const SelectionRule& rule) {
+  std::vector<SavedWeights> kept;
+  std::vector<SavedWeights> others;
+  for (const SavedWeights& weights : found.weights) {
+    const bool seems_current = weights.scores && (weights.scores->scorer == id.scorer || weights.scores->scorer.empty());
+    if (weights.place == SavedWeights::Place::kBest && seems_current) {
+      kept.push_back(weights);
+    }
+  }
+  for (const SavedWeights& candidate : plan_selection(found, id, rule).candidates) {
+    if (candidate.place != SavedWeights::Place::kBest && candidate.scores) {
+      others.push_back(candidate);
+    }
+  }
+  if (const SavedWeights* best = best_of(others, rule)) {
+    kept.push_back(*best);
+  }
+  return kept;
+}
+
+// A recipe that resumes its evaluator late has trained since the checkpoint.
+std::vector<at::Tensor> copy_unless_saved(const TrainingState& state, const StartingPoint& start) {
+  std::vector<at::Tensor> copies;
+  if (!start.resumes || step_of(start.checkpoints.front().filename().string()) == state.progress.step) {
+    return copies;
+  }
+  const Snapshot snapshot = gather(state, {}, /*model_only=*/true);
+  for (const auto& [name, tensor] : snapshot.model) {
+    copies.push_back(tensor.to(at::kCPU, tensor.scalar_type(), /*non_blocking=*/false, /*copy=*/true));
+  }
+  return copies;
+}
+
+void put_back(const TrainingState& state, const StartingPoint& start, std::span<const at::Tensor> copies) {
+  if (copies.empty()) {
+    restore_model(state, start.checkpoints.front());
+    return;
+  }
+  std::size_t i = 0;
+  const Snapshot snapshot = gather(state, {}, /*model_only=*/true);
+  for (const auto& [name, tensor] : snapshot.model) {
+    tensor.copy_(copies[i++]);
+  }
 }
 
 void append_entries(const fs::path& path, std::span<const EvalEntry> entries) {
@@ -59,17 +129,15 @@ FoundSelection HeldOutEvaluator::find_selection() const {
   if (task_->kind != TaskKind::kText && std::ranges::any_of(found.history, has_other_examples)) {
     found.scoring_changed = true;
   }
+  for (EvalEntry& entry : found.history) {
+    if (entry.scorer.empty() && config_.max_new_tokens == 0) {
+      entry.values.erase("token_f1");  // an earlier release cut each response at its reference's length
+    }
+  }
   if (!config_.keep_best) {
     return found;
   }
-  for (const std::int64_t step : list_complete_steps(folder_ / kBestName)) {
-    const fs::path path = folder_ / kBestName / step_folder_name(step);
-    const std::vector<EvalEntry> scores = read_eval_entries(path / kBestScoresName);
-    SavedWeights& weights = found.weights.emplace_back(SavedWeights{.step = step, .path = path, .is_in_best = true});
-    if (!scores.empty()) {
-      weights.scores = scores.front();
-    }
-  }
+  found.weights = weights_in_best(folder_ / kBestName);
   const fs::path checkpoints = folder_ / training_->checkpoint.folder;
   for (const std::int64_t step : list_complete_steps(checkpoints)) {
     found.weights.push_back({.step = step, .path = checkpoints / step_folder_name(step)});
@@ -88,24 +156,24 @@ std::optional<EvalEntry> HeldOutEvaluator::score_saved(const SavedWeights& weigh
   return entry_of(evaluation);
 }
 
-// A recipe's scorer can change without any key, in its source or in a program that it calls. Scoring the best weights again shows
-// it. Returns false if a signal came.
-bool HeldOutEvaluator::verify_best(FoundSelection& found) {
-  if (!metric_.score || found.step == 0) {
+// A recipe's scorer can change without any key, in its source or in a program that it calls. Scoring weights again shows it.
+// Returns false if a signal came.
+bool HeldOutEvaluator::verify_scores(FoundSelection& found) {
+  if (!metric_.score || metric_.is_fixed_by_keys) {
     return true;
   }
-  for (SavedWeights& weights : found.weights) {
-    const bool seems_current = weights.scores && (weights.scores->scorer == id_.scorer || weights.scores->scorer.empty());
-    if (!seems_current) {
-      continue;
-    }
+  if (found.step == 0) {
+    found.scores_are_stale = true;  // no checkpoint could bring the model back, and training will reach those weights again
+    return true;
+  }
+  for (const SavedWeights& weights : favorites(found, id_, rule_)) {
     const auto scores = score_saved(weights);
     if (!scores) {
       return false;
     }
-    if (!is_same_score(*weights.scores, *scores, metric_.name)) {
+    if (!is_same_score(weights.scores.value(), *scores, metric_.name)) {
       found.scores_are_stale = true;
-      weights.scores->scorer = "stale";
+      break;
     }
   }
   return true;
@@ -142,36 +210,40 @@ void HeldOutEvaluator::adopt_history(const SelectionPlan& plan) {
 void HeldOutEvaluator::adopt_best(const SelectionPlan& plan) {
   const SavedWeights* winner = best_of(plan.candidates, rule_);
   for (const SavedWeights& candidate : plan.candidates) {
-    if (candidate.is_in_best && &candidate != winner) {
-      set_aside(candidate);
+    if (candidate.place == SavedWeights::Place::kBest && &candidate != winner) {
+      set_aside(candidate, kFormerSuffix);
     }
   }
   for (const SavedWeights& weights : plan.discarded) {
-    set_aside(weights);
+    set_aside(weights, kAbandonedSuffix);
   }
   parts_.world.wait_for_all();
   if (winner == nullptr) {
     return;
   }
-  if (winner->is_in_best && !winner->is_rescored) {
+  if (winner->place == SavedWeights::Place::kBest && !winner->is_rescored) {
     best_ = winner->scores;
     return;
   }
   load_weights(winner->path);
   parts_.world.wait_for_all();  // every rank has read the files before they are replaced
   keep_as_best(winner->scores.value());
+  if (winner->place == SavedWeights::Place::kFormerBest && parts_.world.rank() == 0) {
+    fs::remove_all(winner->path);
+  }
 }
 
-void HeldOutEvaluator::set_aside(const SavedWeights& weights) const {
-  if (parts_.world.rank() != 0) {
+// Leaves weights in place that another run has started from.
+void HeldOutEvaluator::set_aside(const SavedWeights& weights, const std::string& suffix) const {
+  if (parts_.world.rank() != 0 || fs::exists(keep_marker(weights.path))) {
     return;
   }
-  fs::path aside = weights.path;
+  fs::path aside = weights.path.string() + suffix;
   while (fs::exists(aside)) {
-    aside += ".earlier";
+    aside += suffix;
   }
   fs::rename(weights.path, aside);
-  log_warning("step {} is no longer the best of this run; its weights are now in {}", weights.step, aside.string());
+  log_info("step {} is no longer the best of this run; its weights are now in {}", weights.step, aside.string());
 }
 
 void HeldOutEvaluator::warn_of_lost_best() const {
@@ -197,7 +269,7 @@ bool HeldOutEvaluator::resume_selection() {
     }
   }
   FoundSelection found = find_selection();
-  if (!verify_best(found)) {
+  if (!verify_scores(found)) {
     return false;
   }
   SelectionPlan plan = plan_selection(found, id_, rule_);
@@ -212,13 +284,15 @@ bool HeldOutEvaluator::resume_selection() {
 
 void HeldOutEvaluator::resume() {
   Progress& progress = parts_.state.progress;
-  if (!task_ || progress.stopped) {
+  if (!task_ || progress.stopped || std::exchange(has_resumed_, true)) {
     return;
   }
   const double start = monotonic_seconds();
+  const std::vector<at::Tensor> own_weights = copy_unless_saved(parts_.state, parts_.checkpointer.start());
   progress.stopped = !resume_selection();
   if (has_other_weights_) {
-    load_weights(parts_.checkpointer.start().checkpoints.front());
+    put_back(parts_.state, parts_.checkpointer.start(), own_weights);
+    gather_weights(parts_.layout);
     has_other_weights_ = false;
   }
   parts_.log.exclude(monotonic_seconds() - start);

@@ -8,6 +8,7 @@
 // Because everything is a sum, the loss, the gradients and the metrics do not depend on how the batch is split.
 #pragma once
 
+#include "rhea/peft/dropout.h"
 #include "rhea/train/microbatch.h"
 
 #include <ATen/core/Tensor.h>
@@ -34,6 +35,13 @@ struct Objective {
     return ObjectiveSums{.loss = model.loss_sum(batch.inputs, batch.labels)};
   };
 };
+
+// Applies adapter.dropout (peft/dropout.h).
+// The dropout ends with the last copy of the result, so pass it to compute_gradients() as a temporary.
+inline Objective with_dropout(Objective objective, Model& model, double probability, std::uint64_t seed, std::int64_t step) {
+  objective.evaluate = with_dropout(std::move(objective.evaluate), model, probability, seed, step);
+  return objective;
+}
 
 using NamedMetrics = std::vector<std::pair<std::string, double>>;
 

@@ -86,8 +86,7 @@ void check_disk_space(const TrainConfig& config, const TrainingState& state, con
   if (free < needed) {
     log_warning(
         "the run may not fit on the disk: its checkpoints and results take about {:.1f} MiB more, and {} has {:.1f} MiB free. "
-        "Free "
-        "some space, lower checkpoint.keep_latest_k, or choose another job.dump_folder",
+        "Free some space, lower checkpoint.keep_latest_k, or choose another job.dump_folder",
         needed / kBytesPerMib, config.job.dump_folder, free / kBytesPerMib);
   }
 }

@@ -6,8 +6,8 @@
 #include "rhea/config/train_config.h"
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
+#include "rhea/data/loader/trained_examples.h"
 #include "rhea/train/checkpointer.h"
-#include "rhea/train/run/trained_examples.h"
 #include "rhea/train/run_folder.h"
 
 #include <fmt/ranges.h>

@@ -1,6 +1,4 @@
-#include "rhea/train/run/same_model.h"
-
-#include "rhea/config/run_config.h"
+// Rejects a folder that holds the pre-training run of another model.
 #include "rhea/core/error.h"
 #include "rhea/train/build.h"
 #include "rhea/train/run_folder.h"
@@ -35,18 +33,6 @@ void require_same_pretrained(const TrainConfig& config_before, const PretrainCon
 }
 
 }  // namespace
-
-std::string changes_of_model(const TrainConfig& before, const TrainConfig& now, std::string_view otherwise) {
-  SavedSettings saved;
-  for (const Setting& setting : settings_of(before)) {
-    saved[setting.name] = setting.value;
-  }
-  ChangedSettings changes = compare_settings(saved, settings_of(now));
-  std::erase_if(changes, [](const ChangedSetting& change) {
-    return !change.name.starts_with("model.") && !change.name.starts_with("adapter.");
-  });
-  return changes.empty() ? std::string(otherwise) : describe(changes);
-}
 
 RunFolder::RunFolder(const PretrainConfig& config, const World& world)
     : RunFolder(config, world, [&config](const TrainConfig& before, const std::string& folder, std::string_view advice) {

@@ -1,5 +1,4 @@
-#include "rhea/train/run/set_aside.h"
-
+// Moves the files that a run would overwrite out of its way.
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/train_config.h"
@@ -13,7 +12,7 @@ namespace rhea {
 
 namespace fs = std::filesystem;
 
-fs::path unused_name(const fs::path& folder, std::string_view name) {
+fs::path RunFolder::unused_name(const fs::path& folder, std::string_view name) {
   for (int number = 1;; ++number) {
     fs::path path = folder / fmt::format("{}-{}", name, number);
     if (!fs::exists(path)) {

@@ -11,7 +11,6 @@
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/build.h"
-#include "rhea/train/run/set_aside.h"
 #include "rhea/train/run/verify_checkpoints.h"
 #include "rhea/train/run_folder.h"
 #include "rhea/train/training_state.h"
@@ -52,13 +51,32 @@ void warn_of_changed_source(const fs::path& checkpoint, const TrainConfig& confi
   }
 }
 
+// An input may move only while its content is compared, which checkpoint.exclude_from_loading=data turns off for the dataset.
 ChangedSettings training_changes(const fs::path& checkpoint, const TrainConfig& config, bool inputs_may_move) {
+  const bool compares_data = !contains(config.checkpoint.exclude_from_loading, "data");
   ChangedSettings changes = affecting(changed_settings(checkpoint / "config.toml", config), {Affects::kTraining});
-  if (inputs_may_move) {
-    std::erase_if(changes,
-                  [](const ChangedSetting& change) { return change.name == "model.path" || change.name == "dataset.path"; });
-  }
+  std::erase_if(changes, [&](const ChangedSetting& change) {
+    return inputs_may_move && (change.name == "model.path" || (change.name == "dataset.path" && compares_data));
+  });
   return changes;
+}
+
+// Tells whether a run that has ended may train further with these settings. Other [eval] keys can renew its patience.
+bool may_train_again(const fs::path& checkpoint, const TrainConfig& config) {
+  const ChangedSettings changes = changed_settings(checkpoint / "config.toml", config);
+  const auto record = read_result_record(config.job.dump_folder);
+  const bool has_reached_a_limit = record && !record->is_of_earlier_release() && !record->has_stopped_early;
+  return std::ranges::any_of(changes, [&](const ChangedSetting& change) {
+    if (change.affects == Affects::kResults) {
+      return !has_reached_a_limit && !change.name.starts_with("result.");
+    }
+    return change.affects != Affects::kNothing;
+  });
+}
+
+// Returns the key that would let a run continue beyond this reason to stop.
+std::string limit_of(const std::string& reason) {
+  return reason.starts_with("the end of") ? "dataset.epochs" : reason.substr(0, reason.find(' '));
 }
 
 // Only the last checkpoint of a complete run can lack the optimizer.
@@ -198,13 +216,9 @@ void RunFolder::select_newest(const std::vector<std::int64_t>& steps, StartingPo
   if (!compares_inputs(config_, newest) || !training_changes(newest, config_, /*inputs_may_move=*/true).empty()) {
     stop_if_complete(newest);
   }
-  if (has_only_weights(newest) && !config_.result_name().empty()) {
-    const ChangedSettings changes = changed_settings(newest / "config.toml", config_);
-    const bool may_train =
-        std::ranges::any_of(changes, [](const ChangedSetting& change) { return change.affects != Affects::kNothing; });
-    if (!may_train || !reason_to_end(newest).empty()) {
-      start.exclude.emplace_back("optimizer");  // at most the results are left to write
-    }
+  const bool is_complete = has_only_weights(newest) && (!may_train_again(newest, config_) || !reason_to_end(newest).empty());
+  if (is_complete && !config_.result_name().empty()) {
+    start.exclude.emplace_back("optimizer");  // at most the results are left to write
   }
   const bool needs_optimizer = !contains(start.exclude, "optimizer");
   for (const std::int64_t step : steps) {
@@ -247,8 +261,7 @@ void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_ove
         "{} holds a finished run of {} steps with other settings ({}). For a new run, choose another folder "
         "(job.dump_folder={}). To train the finished model further, raise {}",
         folder_.string(), read_checkpoint_index(checkpoint).step, describe(different),
-        unused_name(folder_.parent_path(), folder_.filename().string()).string(),
-        epochs_are_over ? "dataset.epochs" : "training.steps");
+        unused_name(folder_.parent_path(), folder_.filename().string()).string(), limit_of(reason));
   }
   const bool has_moved_inputs = !training_changes(checkpoint, config_, /*inputs_may_move=*/false).empty();
   if (lacks_results || has_moved_inputs) {

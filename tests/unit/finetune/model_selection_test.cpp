@@ -13,6 +13,7 @@ namespace rhea {
 namespace {
 
 using Weights = std::uint64_t;
+using Place = SavedWeights::Place;
 
 struct Settings {
   int scorer = 0;
@@ -75,7 +76,12 @@ class SimulatedRun {
     }
     history_ = plan.history;
     if (const SavedWeights* winner = best_of(plan.candidates, settings.rule())) {
-      best_ = Best{weights_of(*winner), winner->scores.value()};
+      const Best new_best{weights_of(*winner), winner->scores.value()};
+      if (best_ && winner->place != Place::kBest) {
+        former_.emplace(std::to_string(former_count_++) + ".earlier", *best_);
+      }
+      former_.erase(winner->path);
+      best_ = new_best;
     } else if (settings.keeps_best) {
       best_.reset();
     }
@@ -116,7 +122,10 @@ class SimulatedRun {
       return found;
     }
     if (best_) {
-      found.weights.push_back({.step = best_->scores.step, .path = "best", .scores = best_->scores, .is_in_best = true});
+      found.weights.push_back({.step = best_->scores.step, .path = "best", .scores = best_->scores, .place = Place::kBest});
+    }
+    for (const auto& [path, former] : former_) {
+      found.weights.push_back({.step = former.scores.step, .path = path, .scores = former.scores, .place = Place::kFormerBest});
     }
     for (const auto& [step, weights] : checkpoints_) {
       found.weights.push_back({.step = step, .path = std::to_string(step)});
@@ -132,6 +141,9 @@ class SimulatedRun {
     if (best_) {
       rivals.push_back(best_->weights);
     }
+    for (const auto& [path, former] : former_) {
+      rivals.push_back(former.weights);
+    }
     for (const auto& [step, weights] : checkpoints_) {
       if (find_entry(history_, step) != nullptr || (step == step_ && found.settings_changed)) {
         rivals.push_back(weights);
@@ -141,7 +153,10 @@ class SimulatedRun {
   }
 
   [[nodiscard]] Weights weights_of(const SavedWeights& saved) const {
-    return saved.is_in_best ? best_.value().weights : checkpoints_.at(saved.step);
+    if (saved.place == Place::kFormerBest) {
+      return former_.at(saved.path).weights;
+    }
+    return saved.place == Place::kBest ? best_.value().weights : checkpoints_.at(saved.step);
   }
 
   void save() {
@@ -173,6 +188,8 @@ class SimulatedRun {
   Weights weights_ = 1;
   std::map<std::int64_t, Weights> checkpoints_;
   std::optional<Best> best_;
+  std::map<std::string, Best> former_;
+  int former_count_ = 0;
   std::vector<EvalEntry> history_;
 };
 
@@ -265,7 +282,7 @@ TEST(ModelSelection, AScoreThatIsNotFiniteLoses) {
 
 TEST(ModelSelection, ScoresOfAnEarlierReleaseStayButDoNotDecide) {
   const EvalEntry old = entry_with(2, 1, 1, /*scorer=*/"");
-  FoundSelection found{.step = 4, .history = {old}, .weights = {{.step = 2, .scores = old, .is_in_best = true}}};
+  FoundSelection found{.step = 4, .history = {old}, .weights = {{.step = 2, .scores = old, .place = Place::kBest}}};
   const SelectionPlan unchanged = plan_selection(found, kNow, kByAccuracy);
   EXPECT_EQ(lines_of(unchanged.history), std::vector{old.line});
   ASSERT_EQ(unchanged.candidates.size(), 1U);
@@ -276,7 +293,7 @@ TEST(ModelSelection, ScoresOfAnEarlierReleaseStayButDoNotDecide) {
 
 TEST(ModelSelection, ARollbackAbandonsLaterWeights) {
   const EvalEntry later = entry_with(6, 1, 1);
-  FoundSelection found{.step = 4, .history = {later}, .weights = {{.step = 6, .scores = later, .is_in_best = true}}};
+  FoundSelection found{.step = 4, .history = {later}, .weights = {{.step = 6, .scores = later, .place = Place::kBest}}};
   EXPECT_EQ(plan_selection(found, kNow, kByAccuracy).candidates.size(), 1U) << "after a kill, they still compete";
   found.is_rolled_back = true;
   const SelectionPlan plan = plan_selection(found, kNow, kByAccuracy);

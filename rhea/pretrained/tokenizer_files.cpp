@@ -1,4 +1,4 @@
-#include "rhea/train/tokenizer_files.h"
+#include "rhea/pretrained/tokenizer_files.h"
 
 #include "rhea/chat/find_template.h"
 #include "rhea/core/files.h"

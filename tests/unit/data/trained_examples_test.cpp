@@ -1,7 +1,7 @@
 // Over random histories of changing the split and the data, no example that was trained on is ever held out.
-#include "rhea/train/run/trained_examples.h"
+#include "rhea/data/loader/trained_examples.h"
 
-#include "../data/fixtures.h"
+#include "fixtures.h"
 #include "rhea/data/loader/data_loader.h"
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "rhea/train/work_table.h"
+#include "rhea/metrics/work_table.h"
 
 #include "rhea/models/build_model.h"
 #include "rhea/models/model.h"

@@ -1,11 +1,11 @@
-#include "rhea/train/run/trained_examples.h"
+#include "rhea/data/loader/trained_examples.h"
 
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/json_view.h"
 #include "rhea/data/loader/split.h"
 
-#include <nlohmann/json.hpp>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <span>
@@ -101,9 +101,13 @@ HeldOutSet without_trained(HeldOutSet set, const TrainedExamples& earlier, const
 }
 
 std::map<std::string, std::string> trained_examples_files(const TrainedExamples& examples) {
-  const nlohmann::json json = {{"shares", examples.shares}};
+  std::vector<std::string> members;
+  for (const auto& [dataset, share] : examples.shares) {
+    members.push_back(fmt::format("{:?}: {}", dataset, share));
+  }
+  const std::string json = fmt::format("{{\"shares\": {{{}}}}}\n", fmt::join(members, ", "));
   const std::string bytes(reinterpret_cast<const char*>(examples.hashes.data()), std::span(examples.hashes).size_bytes());
-  return {{kSharesName, json.dump() + "\n"}, {kHashesName, bytes}};
+  return {{kSharesName, json}, {kHashesName, bytes}};
 }
 
 std::optional<TrainedExamples> read_trained_examples(const std::filesystem::path& checkpoint) {

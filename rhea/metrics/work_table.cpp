@@ -1,4 +1,4 @@
-#include "rhea/train/work_table.h"
+#include "rhea/metrics/work_table.h"
 
 #include <fmt/format.h>
 
