@@ -241,7 +241,9 @@ void RunLog::finish(const Progress& progress, const Budget& budget, const std::s
                                            : "reached " + reason;
   log_info("training ended after step {}: {}, {} tokens in {:.1f} s", progress.step, why, with_thousands(progress.tokens),
            progress.seconds);
-  if (resumed_step_ == progress.step && !progress.stopped) {
+  if (resumed_step_ == progress.step && !progress.stopped && !config_.result_name().empty()) {
+    log_info("the run had ended already, so nothing was trained now; its results are written again");
+  } else if (resumed_step_ == progress.step && !progress.stopped) {
     log_warning("the run had ended already, so nothing was trained now. For a new run, choose another job.dump_folder");
   }
   const bool trained = progress.skipped_steps < progress.step;

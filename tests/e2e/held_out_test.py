@@ -1,8 +1,11 @@
 """Validation and evaluation never call an example held out that the weights were trained on."""
 
 import json
+import re
 import shutil
 import sys
+
+import xxhash
 
 from program import metrics, require, rhea, run_tests
 from tiny_base import finetune, prepare, read_lines, require_error, settings, warnings_of, write_chats
@@ -30,6 +33,14 @@ def evaluated(run):
 def validated_tokens(run):
     """Returns step -> tokens."""
     return {line["step"]: line["validation_tokens"] for line in metrics(run) if "validation_tokens" in line}
+
+
+def remove_from_checkpoint(checkpoint, name):
+    """Also takes the file out of the index, whose first line is the checksum of the rest."""
+    (checkpoint / name).unlink()
+    rest = (checkpoint / "index.json").read_text().split("\n", 1)[1]
+    rest = re.sub(rf'"{re.escape(name)}": .*\n', "", rest)
+    (checkpoint / "index.json").write_text(f'{{"checksum": "{xxhash.xxh64_hexdigest(rest.encode())}",\n{rest}')
 
 
 def require_only(prompts, run, result):
@@ -116,6 +127,29 @@ def other_data_is_held_out_in_full(folder):
         require(evaluated(root / name) == evaluated(root / "fresh") and not warnings_of(result, "trained on"), result.stderr)
 
 
+def a_run_without_a_record_is_read_from_its_config(folder):
+    """Earlier releases recorded no examples. The new file has the old ones in other places."""
+    root = prepare_chats(folder)
+    train(root, "first", "validation.share=0.1")
+    unseen = evaluated(root / "first")
+    first = shutil.copytree(root / "first/checkpoint" / f"step-{EPOCH}", root / "old/checkpoint" / f"step-{EPOCH}").parents[1]
+    remove_from_checkpoint(first / "checkpoint" / f"step-{EPOCH}", "held_out.json")
+    (root / "reversed.jsonl").write_text("".join(reversed((root / "chats.jsonl").read_text().splitlines(keepends=True))))
+    start = f"checkpoint.initial_load_path={first}/checkpoint/step-{EPOCH}"
+    result = train(root, "run", start, f"dataset.path={root}/reversed.jsonl", "validation.share=0.5", "training.steps=1")
+    require(set(evaluated(root / "run")) <= set(unseen) and warnings_of(result, "trained on"), result.stderr)
+
+
+def a_named_validation_set_is_checked_too(folder):
+    root = prepare_chats(folder)
+    write_chats(root / "other.jsonl", question="Was {} fine?")
+    write_chats(root / "test.jsonl", count=62)
+    train(root, "first", "validation.enable=false")
+    data = [f"dataset.path={root}/other.jsonl", f"validation.path={root}/test.jsonl", "training.steps=1"]
+    result = train(root, "run", f"model.path={root}/first", *data)
+    require(warnings_of(result, "60 of 62 validation examples were trained on"), result.stderr)
+
+
 def a_larger_share_adds_no_trained_pairs(folder):
     root = prepare(folder)
     pairs = [{"prompt": f"Is {i} fine?", "chosen": "Yes.", "rejected": "No."} for i in range(40)]
@@ -136,6 +170,8 @@ if __name__ == "__main__":
         a_new_run_inherits_what_was_trained_on,
         a_new_run_inherits_that_nothing_is_left,
         other_data_is_held_out_in_full,
+        a_run_without_a_record_is_read_from_its_config,
+        a_named_validation_set_is_checked_too,
         a_larger_share_adds_no_trained_pairs,
     ]
     run_tests(TESTS, sys.argv[1:])

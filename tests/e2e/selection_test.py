@@ -189,6 +189,25 @@ def a_run_that_stopped_early_needs_more_patience(folder):
     require_error(rhea("resume", run, "optimizer.lr=1e-3", "training.steps=99", check=False), "raise eval.patience")
 
 
+def training_past_an_early_stop_keeps_the_best(folder):
+    run = train(prepare_answers(folder), "eval.freq=4")
+    adapter = tensors(run / "adapter")
+    rhea("resume", run, *RUIN, "eval.patience=1")
+    rhea("resume", run, "eval.patience=0")
+    require(max(losses(run)) == 24 and tensors(run / "adapter") == adapter, f"step {reported(run, 'loss')[0]} replaced the best")
+
+
+def the_only_copy_of_the_best_weights_is_not_replaced(folder):
+    run = train(prepare_answers(folder), *KEEP_BEST)
+    rhea("resume", run, *RUIN)
+    adapter = tensors(run / "adapter")
+    shutil.rmtree(run / "best")
+    require_error(rhea("resume", run, "training.steps=28", check=False), "missing or damaged")
+    require(tensors(run / "adapter") == adapter, "worse weights replaced the best")
+    (run / "adapter").rename(run / "saved")
+    require("no longer on disk" in rhea("resume", run, "training.steps=28").stderr, "the loss of the best weights is not named")
+
+
 def scores_of_other_weights_are_set_aside(folder):
     run = train(prepare_answers(folder), "eval.kind=auto")
     rhea("resume", run, "training.steps=16", "eval.enable=false")
@@ -253,7 +272,7 @@ def an_edited_reward_program_selects_the_weights(folder):
     """No key changes. With or without best/, the rewards of the first program must not win."""
     root = grpo_setup.prepare(folder)
     script = root / "reward.sh"
-    program = ["grpo.rewards=program", "grpo.regex=", f"grpo.reward_command=sh {script}"]
+    program = ["grpo.rewards=program", "grpo.regex=", "grpo.reward_command=sh reward.sh", f"grpo.reward_directory={root}"]
     for name, first in (("kept", "eval.keep_best=true"), ("not_kept", "eval.keep_best=false")):
         script.write_text("while read -r line; do echo 1; done")
         run = train_for_reward(root, *program, first, run=name)
@@ -273,6 +292,8 @@ if __name__ == "__main__":
         weights_that_another_run_started_from_stay,
         a_rejected_resume_changes_nothing,
         a_run_that_stopped_early_needs_more_patience,
+        training_past_an_early_stop_keeps_the_best,
+        the_only_copy_of_the_best_weights_is_not_replaced,
         scores_of_other_weights_are_set_aside,
         without_keep_best_the_last_step_is_written,
         an_edited_reward_program_selects_the_weights,

@@ -50,6 +50,13 @@ bool began_at_lora_rate(const std::optional<FinetuneConfig>& saved) {
   return saved && saved->adapter.kind == "none" && saved->optimizer.lr == FinetuneDefaults().lora_lr;
 }
 
+// A run's config.toml gives every key, whether the user has chosen it or not.
+bool is_asked_for(const KeyTable& keys, std::string_view name) {
+  return std::ranges::any_of(keys.keys(), [name](const Key& key) {
+    return key.is_given && key.full_name() == name && key.origin.find("config.toml:") == std::string::npos;
+  });
+}
+
 // A change to the default settings for which the help shows the resulting defaults.
 struct HelpCase {
   std::int64_t hidden_size = 576;
@@ -90,6 +97,10 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
   std::string& precision = config.training.mixed_precision_param;
   if (saved && precision == "auto" && !keys.is_given("training.mixed_precision_param")) {
     precision = saved->training.mixed_precision_param;  // earlier releases defaulted to bfloat16
+  }
+  if (saved && saved->eval.patience > 0 && config.eval.patience == 0 && config.eval.freq > 0 &&
+      !is_asked_for(keys, "eval.keep_best")) {
+    config.eval.keep_best = true;  // which patience has implied
   }
   const bool selects = config.eval.keep_best || config.eval.patience > 0;
   if (saved && !selects && config.eval.metric == saved->eval.metric) {

@@ -36,6 +36,8 @@ void GrpoSection::declare(KeyTable& keys) {
   keys.add("regex", &regex, "the pattern of the regex reward, in PCRE2's syntax");
   keys.add("reward_command", &reward_command,
            "shell command of the program reward: reads one JSON object per completion, and prints one number for each");
+  keys.add("reward_directory", &reward_directory, "working directory of reward_command; a resumed run keeps it, if it exists", {},
+           Saved::kAbsolutePath);
   keys.add("reward_timeout_seconds", &reward_timeout_seconds,
            "longest wait for the next line of reward_command, after which the run saves and stops", between(0.001, 1e6));
   keys.add("group_size", &group_size, "completions per prompt; larger groups find rare successes, and take longer",
@@ -53,7 +55,7 @@ void GrpoSection::declare(KeyTable& keys) {
            between(1, 65536));
   keys.add("save_completions_freq", &save_completions_freq,
            "write the completions and rewards of every n-th step to completions/; 0: never", at_least(0));
-  keys.set_affects(Affects::kNothing, {"reward_timeout_seconds", "save_completions_freq"});
+  keys.set_affects(Affects::kNothing, {"reward_directory", "reward_timeout_seconds", "save_completions_freq"});
 }
 
 GrpoConfig::GrpoConfig() {

@@ -24,6 +24,7 @@ struct GrpoSection {
   bool scale_rewards = true;
   std::int64_t rollout_batch_size = 64;
   std::int64_t save_completions_freq = 0;
+  std::string reward_directory = ".";
   void declare(KeyTable& keys);
 };
 

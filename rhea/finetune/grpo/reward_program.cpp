@@ -4,6 +4,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
+#include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
 
 #include <fcntl.h>
@@ -15,6 +16,7 @@
 #include <cerrno>
 #include <chrono>
 #include <csignal>
+#include <filesystem>
 #include <system_error>
 #include <thread>
 #include <utility>
@@ -59,6 +61,19 @@ int spawn_shell(std::string command, const Descriptor& input, const Descriptor& 
   return process;
 }
 
+// A run may have moved to a machine without that directory.
+std::string in_directory(const std::string& directory, const std::string& command) {
+  if (!std::filesystem::is_directory(directory)) {
+    log_warning("grpo.reward_directory = {} is not a directory, so grpo.reward_command starts in the current one", directory);
+    return command;
+  }
+  std::string quoted;
+  for (const char c : directory) {
+    quoted += c == '\'' ? std::string(R"('\'')") : std::string(1, c);
+  }
+  return fmt::format("CDPATH= cd -- '{}' || exit\n{}", quoted, command);
+}
+
 }  // namespace
 
 std::string rollout_json_members(const Rollout& rollout) {
@@ -67,11 +82,11 @@ std::string rollout_json_members(const Rollout& rollout) {
                      json_string(rollout.reference), rollout.is_truncated);
 }
 
-RewardProgram::RewardProgram(std::string command, double timeout_seconds)
+RewardProgram::RewardProgram(std::string command, double timeout_seconds, const std::string& directory)
     : command_(std::move(command)), timeout_seconds_(timeout_seconds) {
   survive_broken_connections();
   Pipe requests = open_pipe(), answers = open_pipe();
-  process_ = spawn_shell(command_, requests.reader, answers.writer, /*group=*/0);
+  process_ = spawn_shell(in_directory(directory, command_), requests.reader, answers.writer, /*group=*/0);
   Pipe lifeline = open_pipe();
   watchdog_ = spawn_shell("trap '' HUP INT TERM; read -r line; kill -s KILL 0", lifeline.reader, lifeline.reader, process_);
   lifeline_ = std::move(lifeline.writer);

@@ -20,7 +20,7 @@ std::string rollout_json_members(const Rollout& rollout);
 class RewardProgram {
  public:
   // Starts `command` with /bin/sh, in its own process group: Ctrl-C must not end it before the step is saved.
-  RewardProgram(std::string command, double timeout_seconds);
+  RewardProgram(std::string command, double timeout_seconds, const std::string& directory = ".");
   RewardProgram(const RewardProgram&) = delete;
   RewardProgram& operator=(const RewardProgram&) = delete;
   // Closes the program's input, and kills its group if it has not exited a second later.

@@ -77,7 +77,8 @@ Reward named_reward(const std::string& name, const GrpoSection& config) {
         [pattern = Regex(config.regex)](const Rollout& rollout) { return pattern.find(rollout.completion, 0) ? 1.0 : 0.0; });
   }
   if (name == "program") {
-    const auto program = std::make_shared<RewardProgram>(config.reward_command, config.reward_timeout_seconds);
+    const auto program =
+        std::make_shared<RewardProgram>(config.reward_command, config.reward_timeout_seconds, config.reward_directory);
     return {.score = [program](std::span<const Rollout> rollouts) { return program->score(rollouts); }};
   }
   if (name == "json") {

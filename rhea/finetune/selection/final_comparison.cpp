@@ -33,8 +33,8 @@ std::string HeldOutEvaluator::compare_with_base() {
   constexpr std::int64_t kFewExamples = 30;
   const bool has_few = task_->size < kFewExamples && task_->size != config_.max_examples && task_->kind != TaskKind::kText;
   return results.table() +
-         (has_few ? "\nSo few examples show only large differences. For more, set validation.path, or validation.share for a new "
-                    "run.\n"
+         (has_few ? "\nSo few examples show only large differences. For more, run rhea eval on a test file, or raise "
+                    "validation.share in a new run.\n"
                   : "") +
          advice() + fmt::format("\nFor curves and examples: rhea report {}\n", folder_.string());
 }

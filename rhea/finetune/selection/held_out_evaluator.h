@@ -111,6 +111,7 @@ class HeldOutEvaluator {
   std::optional<EvalEntry> score_saved(const SavedWeights& weights);
   bool verify_scores(FoundSelection& found);
   bool score_candidates(SelectionPlan& plan, const FoundSelection& found);
+  void require_copy_of_results(const SelectionPlan& plan) const;
   void adopt_history(const SelectionPlan& plan);
   void adopt_best(const SelectionPlan& plan);
   bool resume_selection();

@@ -2,12 +2,14 @@
 // scores and writes.
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/core/clock.h"
+#include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/selection/held_out_evaluator.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/models/model.h"
+#include "rhea/pretrained/result_step.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/run_folder.h"
 #include "rhea/train/run_log.h"
@@ -38,6 +40,7 @@ bool is_same_score(const EvalEntry& a, const EvalEntry& b, const std::string& na
 }
 
 constexpr const char* kFormerSuffix = ".earlier";
+constexpr const char* kFormerMarker = "former_best";  // an earlier release gave that suffix to abandoned weights too
 constexpr const char* kAbandonedSuffix = ".abandoned";
 
 std::optional<EvalEntry> scores_beside(const fs::path& weights) {
@@ -53,7 +56,7 @@ std::vector<SavedWeights> weights_in_best(const fs::path& folder) {
   }
   for (const std::string& name : names_in(folder)) {
     const auto scores = name.ends_with(kFormerSuffix) ? scores_beside(folder / name) : std::nullopt;
-    if (scores && !scores->scorer.empty()) {  // an earlier release gave that suffix to abandoned weights too
+    if (scores && fs::exists(folder / name / kFormerMarker)) {
       found.push_back({.step = scores->step, .path = folder / name, .scores = scores, .place = SavedWeights::Place::kFormerBest});
     }
   }
@@ -194,6 +197,27 @@ bool HeldOutEvaluator::score_candidates(SelectionPlan& plan, const FoundSelectio
   return true;
 }
 
+// If best/ was deleted or damaged, the results may be the only copy of the best weights.
+void HeldOutEvaluator::require_copy_of_results(const SelectionPlan& plan) const {
+  const auto record = read_result_record(folder_);
+  const fs::path result = folder_ / training_->result_name();
+  if (!config_.keep_best || !record || record->is_of_earlier_release() || !fs::exists(result)) {
+    return;
+  }
+  const std::int64_t step = record->best_step > 0 ? record->best_step : record->step;
+  const EvalEntry* written = find_entry(plan.history, step);
+  if (written == nullptr || std::ranges::count(plan.candidates, step, &SavedWeights::step) > 0) {
+    return;
+  }
+  const SavedWeights* winner = best_of(plan.candidates, rule_);
+  if (winner == nullptr || is_better(*written, winner->scores.value(), rule_)) {
+    fail_usage(
+        "{} holds step {}, the best by {}, but {} is missing or damaged. Move {} elsewhere before you resume, or it would be "
+        "replaced by worse weights",
+        result.string(), step, rule_.metric.name, (folder_ / kBestName / step_folder_name(step)).string(), result.string());
+  }
+}
+
 void HeldOutEvaluator::adopt_history(const SelectionPlan& plan) {
   history_ = plan.history;
   if (parts_.world.rank() != 0 || (history_.empty() && !fs::exists(folder_ / kHistoryName))) {
@@ -242,6 +266,9 @@ void HeldOutEvaluator::set_aside(const SavedWeights& weights, const std::string&
   while (fs::exists(aside)) {
     aside += suffix;
   }
+  if (suffix == kFormerSuffix) {
+    write_file(weights.path / kFormerMarker, "");
+  }
   fs::rename(weights.path, aside);
   log_info("step {} is no longer the best of this run; its weights are now in {}", weights.step, aside.string());
 }
@@ -255,8 +282,8 @@ void HeldOutEvaluator::warn_of_lost_best() const {
     }
   }
   if (best != &*best_) {
-    log_warning("step {} had a better {} than step {}, but the settings of that time did not keep its weights", best->step,
-                rule_.metric.name, best_->step);
+    log_warning("step {} had a better {} than step {}, but its weights are no longer on disk", best->step, rule_.metric.name,
+                best_->step);
   }
 }
 
@@ -276,6 +303,7 @@ bool HeldOutEvaluator::resume_selection() {
   if (!score_candidates(plan, found)) {
     return false;
   }
+  require_copy_of_results(plan);
   parts_.world.wait_for_all();  // every rank has read the files before rank 0 changes them
   adopt_history(plan);
   adopt_best(plan);

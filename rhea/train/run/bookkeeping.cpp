@@ -35,7 +35,7 @@ RunContext::RunContext(RunFolder& folder, const RunParts& parts)
       log(config, world, state.model, tokenizer, checkpointer.load(state)),
       profiler(profiler_options(config), world.rank(), world.device()),
       clock(state.progress.seconds) {
-  validation = protect_held_out(config, state.loader, validation, checkpointer);
+  validation = protect_held_out(config, tokenizer, state.loader, validation, checkpointer);
   state.progress.stopped = stop_requested_anywhere(world.group());
 }
 

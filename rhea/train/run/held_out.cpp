@@ -4,9 +4,11 @@
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/train_config.h"
+#include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/trained_examples.h"
+#include "rhea/train/build.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/run_folder.h"
 
@@ -49,9 +51,28 @@ fs::path checkpoint_behind(const fs::path& model) {
   return {};
 }
 
-// A checkpoint of an earlier release has no record, so its config tells how it split this dataset, if it is the same.
-TrainedExamples trained_in(const fs::path& checkpoint, const TrainConfig& config, const DataLoader& training,
-                           bool has_same_data) {
+// The run's own data, and the tokenizer that reads the data of an earlier run.
+struct RunData {
+  const TrainConfig& config;
+  const Tokenizer& tokenizer;
+  const DataLoader& training;
+};
+
+// Returns no corpora if the dataset is gone, or too large to tokenize for this alone.
+Corpora reopen_dataset(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
+  constexpr std::uintmax_t kMaxBytes = 256 << 20;
+  const auto is_small_file = [](const std::string& path) {
+    return fs::is_regular_file(path) && fs::file_size(path) <= kMaxBytes;
+  };
+  try {
+    return std::ranges::all_of(dataset.path, is_small_file) ? build_dataset(dataset, tokenizer).corpora : Corpora();
+  } catch (const Error&) {
+    return {};
+  }
+}
+
+// A checkpoint of an earlier release has no record, so its config has to tell what it was trained on.
+TrainedExamples trained_in(const fs::path& checkpoint, const RunData& run, bool has_same_data) {
   if (auto recorded = read_trained_examples(checkpoint)) {
     return std::move(*recorded);
   }
@@ -59,23 +80,35 @@ TrainedExamples trained_in(const fs::path& checkpoint, const TrainConfig& config
   ValidationConfig validation;
   read_saved_config(dataset, checkpoint / kConfigName);
   read_saved_config(validation, checkpoint / kConfigName);
-  if (!has_same_data && dataset_name(dataset) != dataset_name(config.dataset)) {
-    return {};
-  }
-  DataLoaderOptions options = training.options();
-  options.side = Split::kAll;
+  DataLoaderOptions options;
+  options.pairs = dataset.format.starts_with("preference") && dataset.overlong != "split" && dataset.packing != "concat";
   options.split = holds_out_examples(validation) ? Split::kTraining : Split::kAll;
   options.held_out_share = validation.share;
-  return trained_examples(dataset_name(config.dataset), training.corpora(), options);
+  const std::string name = dataset_name(run.config.dataset);
+  if (has_same_data || dataset_name(dataset) == name) {
+    options.pairs = run.training.options().pairs;
+    return trained_examples(name, run.training.corpora(), options);
+  }
+  if (!holds_out_examples(run.config.validation)) {
+    return {};
+  }
+  dataset.cache_folder = run.config.dataset.cache_folder;
+  const Corpora corpora = reopen_dataset(dataset, run.tokenizer);
+  if (corpora.empty()) {
+    log_warning("{} does not record its examples, so Rhea cannot check that the held-out ones are not among them",
+                checkpoint.string());
+    return {};
+  }
+  return trained_examples(dataset_name(dataset), corpora, options);
 }
 
-TrainedExamples trained_earlier(const TrainConfig& config, const DataLoader& training, const StartingPoint& start) {
+TrainedExamples trained_earlier(const RunData& run, const StartingPoint& start) {
   if (!start.checkpoints.empty()) {
     const bool continues_data = !start.model_only && std::ranges::count(start.exclude, "data") == 0;
-    return trained_in(start.checkpoints.front(), config, training, continues_data);
+    return trained_in(start.checkpoints.front(), run, continues_data);
   }
-  const fs::path checkpoint = checkpoint_behind(config.base_model());
-  return checkpoint.empty() ? TrainedExamples() : trained_in(checkpoint, config, training, /*has_same_data=*/false);
+  const fs::path checkpoint = checkpoint_behind(run.config.base_model());
+  return checkpoint.empty() ? TrainedExamples() : trained_in(checkpoint, run, /*has_same_data=*/false);
 }
 
 DataLoader* drop_trained(DataLoader& validation, const TrainedExamples& earlier, const TrainedExamples& now) {
@@ -98,14 +131,30 @@ DataLoader* drop_trained(DataLoader& validation, const TrainedExamples& earlier,
   return &validation;
 }
 
+// A validation set that the user has named stays as it is. build_validation_loader() has warned of what is in this run's data.
+void warn_of_trained(const DataLoader& validation, const TrainedExamples& earlier, const TrainedExamples& now) {
+  const TrainedExamples named = trained_examples("", validation.corpora(), validation.options());
+  const auto count = std::ranges::count_if(named.hashes, [&](std::uint64_t hash) {
+    return std::ranges::binary_search(earlier.hashes, hash) && !std::ranges::binary_search(now.hashes, hash);
+  });
+  if (count > 0) {
+    log_warning("{} of {} validation examples were trained on earlier, so their scores are too optimistic", count,
+                named.hashes.size());
+  }
+}
+
 }  // namespace
 
-DataLoader* protect_held_out(const TrainConfig& config, const DataLoader& training, DataLoader* validation,
-                             Checkpointer& checkpointer) {
-  TrainedExamples earlier = trained_earlier(config, training, checkpointer.start());
+DataLoader* protect_held_out(const TrainConfig& config, const Tokenizer& tokenizer, const DataLoader& training,
+                             DataLoader* validation, Checkpointer& checkpointer) {
+  TrainedExamples earlier = trained_earlier({config, tokenizer, training}, checkpointer.start());
   const TrainedExamples now = trained_examples(dataset_name(config.dataset), training.corpora(), training.options());
-  if (validation != nullptr && validation->options().effective_split() == Split::kHeldOut && !earlier.shares.empty()) {
-    validation = drop_trained(*validation, earlier, now);
+  if (validation != nullptr && !earlier.shares.empty()) {
+    if (validation->options().effective_split() == Split::kHeldOut) {
+      validation = drop_trained(*validation, earlier, now);
+    } else {
+      warn_of_trained(*validation, earlier, now);
+    }
   }
   earlier.add(now);
   for (auto& [name, contents] : trained_examples_files(earlier)) {
