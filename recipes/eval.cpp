@@ -1,6 +1,7 @@
 // Scores models on a dataset and compares them.
 //
 //   rhea eval outputs/mine dataset.path=test.jsonl
+//   rhea eval outputs/a outputs/b                  (on the examples that both held out)
 //   rhea eval MODEL_A MODEL_B --config eval/arc_easy
 //
 // The data decides the metrics: perplexity for text, exact match and token F1 for chats, accuracy for labels, multiple choice and
@@ -12,6 +13,7 @@
 #include <rhea/distributed/world.h>
 #include <rhea/eval/candidates.h>
 #include <rhea/eval/scores/results.h>
+#include <rhea/finetune/grpo/run_reward.h>
 #include <rhea/pretrained/adapter.h>
 #include <rhea/train/program.h>
 
@@ -27,6 +29,7 @@ void evaluate(const EvalConfig& config) {
   const auto folder = world.rank() == 0 ? make_results_folder(config) : "";
   const at::ScalarType dtype = config.eval.dtype == "bfloat16" ? at::kBFloat16 : at::kFloat;
   const auto teacher = load_eval_teacher(config, candidates, dtype, world.device());  // null without eval.teacher
+  const auto reward = world.rank() == 0 ? build_run_reward(config, candidates.front().task) : std::nullopt;  // of a GRPO run
 
   Results results;
   for (const auto& [name, source, tokenizer, task] : candidates) {
@@ -35,6 +38,9 @@ void evaluate(const EvalConfig& config) {
                              {.batch_size = config.eval.batch_size, .title = name, .teacher = teacher.get()});
     if (!outcomes) {
       fail("the evaluation of {} was interrupted", name);
+    }
+    if (reward) {
+      add_reward_scores(*reward, task, *tokenizer, *outcomes);
     }
     results.add(name, task, std::move(*outcomes));
   }

@@ -1,6 +1,7 @@
 #include "rhea/config/eval_config.h"
 
 #include "rhea/config/parse.h"
+#include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 
 #include <algorithm>
@@ -59,6 +60,26 @@ void check_task(const EvalConfig& config) {
                          "a run without [task] templates");
 }
 
+// Without dataset.path, runs are scored on the examples that they held out, read as they read them.
+void check_held_out_evaluation(const EvalConfig& config) {
+  const auto is_run = [](const std::string& model) {
+    return run_folder_of(std::filesystem::path(model) / "config.toml").has_value();
+  };
+  if (std::ranges::none_of(config.eval.models, is_run)) {
+    fail_usage("dataset.path is not set: name the examples (dataset.path=test.csv), or a standard task (--config eval/arc_easy)");
+  }
+  EvalConfig given = config;
+  EvalConfig defaults;
+  const KeyTable keys = key_table_of(given);
+  const KeyTable default_keys = key_table_of(defaults);
+  for (std::size_t i = 0; i < keys.keys().size(); ++i) {
+    const Key& key = keys.keys()[i];
+    const bool says_how_to_read = key.section != "eval" && key.name != "cache_folder";
+    require_no_effect_lost(says_how_to_read && to_toml(key.field) != default_keys.keys()[i].default_value, key.full_name(),
+                           "dataset.path");
+  }
+}
+
 }  // namespace
 
 void ScoringConfig::declare_keys(KeyTable& keys) {
@@ -98,6 +119,10 @@ void EvalSection::declare(KeyTable& keys) {
            "required: runs, adapters, Hugging Face folders, GGUF files or hub names; the first is the baseline");
   keys.add("with_base", &with_base, "compare a single fine-tuned model with its base model");
   keys.add("teacher", &teacher, "also measure each model's KL divergence from this one, which needs the same tokenizer");
+  keys.add("reward", &reward,
+           "also score all models by the rewards of the first GRPO run among them; auto: unless that would start its "
+           "grpo.reward_command",
+           one_of({"auto", "true", "false"}));
   declare_keys(keys);
   keys.add("output", &output, "folder for results.json and examples.jsonl; empty: a new folder outputs/eval-N");
   keys.add("context", &context, "the most tokens that the model sees at once, and the window for texts; 0: the model's own limit",
@@ -142,7 +167,8 @@ void check(const EvalConfig& config) {
     fail_usage("eval.models is not set: name a model, as in rhea eval outputs/mine dataset.path=test.jsonl");
   }
   if (config.dataset.path.empty()) {
-    fail_usage("dataset.path is not set: name the examples (dataset.path=test.csv), or a standard task (--config eval/arc_easy)");
+    check_held_out_evaluation(config);
+    return;
   }
   check_dataset(config.dataset);
   check_task(config);

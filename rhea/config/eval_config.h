@@ -4,6 +4,7 @@
 #include "rhea/config/train_config.h"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -39,6 +40,7 @@ struct EvalSection : ScoringConfig {
   std::string dtype = "float32";
   std::string device = "auto";
   std::string teacher = {};
+  std::string reward = "auto";
   void declare(KeyTable& keys);
 };
 
@@ -61,6 +63,7 @@ struct EvalConfig {
   EvalSection eval;
   DatasetConfig dataset;  // only the keys that say what to read are declared
   TaskConfig task;
+  std::optional<ValidationConfig> held_out = {};  // not a key: only the split that a run held out of `dataset` is scored
   void declare(KeyTable& keys);
 };
 

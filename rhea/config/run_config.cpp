@@ -77,6 +77,9 @@ std::string to_toml(const KeyTable& keys) {
 }
 
 void read_saved_keys(KeyTable& keys, const fs::path& path) {
+  if (keys.has_key("validation.split_by")) {  // earlier releases had only this split, and no key for it
+    *std::get<std::string*>(keys.require_key("validation", "split_by", "").field) = "position";
+  }
   keys.allow_other_keys();
   read_config_file(keys, path);
   for (const std::string& name : read_config_names(path)) {

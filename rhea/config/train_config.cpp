@@ -278,12 +278,15 @@ void ValidationConfig::declare(KeyTable& keys) {
   keys.add("share", &share,
            "fraction of the documents to hold out; a larger fraction measures more accurately but leaves less to train on",
            {.least = 0, .most = 0.5, .above_least = true});
+  keys.add("split_by", &split_by,
+           "prompt: examples with the same prompt are held out together, or not at all; position: each example by itself",
+           one_of({"prompt", "position"}));
   keys.add("freq", &freq, "steps between validations", at_least(1));
   keys.add("steps", &steps, "batches per rank; -1: the whole set", at_least(-1));
   keys.add("local_batch_size", &local_batch_size, "sequences per batch", between(1, 1 << 20));
   keys.set_affects(Affects::kNothing);
   keys.set_affects(Affects::kResults, {"enable", "path", "split"});
-  keys.set_affects(Affects::kTraining, {"share"});
+  keys.set_affects(Affects::kTraining, {"share", "split_by"});
 }
 
 void MetricsConfig::declare(KeyTable& keys) {

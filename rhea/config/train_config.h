@@ -155,6 +155,7 @@ struct ValidationConfig {
   std::int64_t freq = 100;
   std::int64_t steps = -1;
   std::int64_t local_batch_size = 8;
+  std::string split_by = "position";
   void declare(KeyTable& keys);
 };
 

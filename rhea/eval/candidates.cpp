@@ -8,6 +8,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/teacher_kl.h"
 #include "rhea/eval/tasks/detect_choices.h"
 #include "rhea/eval/tasks/template_task.h"
@@ -70,12 +71,22 @@ void warn_of_other_prompts(const DatasetConfig& dataset, const Pretrained& sourc
   }
 }
 
+// Frames the examples as the run did, so that the scores are those of its own evaluation.
+Task held_out_task(const Dataset& dataset, DataLoaderOptions options, const Tokenizer& tokenizer, const ScoringConfig& config,
+                   const std::vector<std::int32_t>& end_tokens) {
+  options.bos_id = dataset.framing.add_bos ? tokenizer.bos_id() : std::nullopt;
+  options.eos_id = dataset.framing.add_eos ? tokenizer.eos_id() : std::nullopt;
+  Task task = validation_task(dataset.corpora, options, tokenizer, config, end_tokens);
+  task.dataset += " (held out)";
+  return task;
+}
+
 Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const Tokenizer& tokenizer) {
   if (config.task.few_shot > 0 || config.task.chat || !config.task.description.empty()) {
     fail_usage("task.few_shot, task.chat and task.description need task.prompt and task.answer");
   }
   const std::string format = resolve_format(config.dataset).format;
-  DataLoaderOptions options;
+  DataLoaderOptions options = config.held_out ? held_out_options(*config.held_out) : DataLoaderOptions();
   options.pairs = format.starts_with("preference");
   DatasetConfig data = config.dataset;
   data.train_on = options.pairs ? "last" : data.train_on;
@@ -91,8 +102,10 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
     options.eos_id = tokenizer.eos_id();
     add_answer_end({.token = options.eos_id, .text = {}}, end_tokens, matching);
   }
-  Task task = corpus_task(dataset.corpora, options, tokenizer, config.eval, end_tokens);
+  Task task = config.held_out ? held_out_task(dataset, options, tokenizer, config.eval, end_tokens)
+                              : corpus_task(dataset.corpora, options, tokenizer, config.eval, end_tokens);
   task.matching = std::move(matching);
+  task.keeps_prompts = format == "prompt";  // as in rollouts
   return task;
 }
 
@@ -131,21 +144,12 @@ void adopt_prompt_format(const fs::path& run, DatasetConfig adopted, EvalConfig&
   adopted.format = "prompt";
   common_system_prompt(adopted);  // throws for other columns
   config.dataset = std::move(adopted);
-  const auto trained = finetune_recipe_of(run / kConfigName)->make_config();
-  read_saved_config(*trained, run / kConfigName);
-  if (config.eval.max_new_tokens == 0) {
-    config.eval.max_new_tokens = trained->resolved_eval().max_new_tokens;
-  }
   log_info("reading the data as prompts with reference answers, as {} did", run.string());
 }
 
 // Reads the data as a fine-tuning run did, unless the user says how or the columns differ.
 void adopt_run_settings(const fs::path& run, EvalConfig& config) {
   const DatasetConfig trained = read_finetune_config(run).dataset, defaults = EvalConfig().dataset;
-  const auto is_evaluated = [&config](const std::string& path) { return lies_within(config.dataset.path.front(), path); };
-  if (std::ranges::any_of(trained.path, is_evaluated) && config.dataset.split == trained.split) {
-    log_warning("{} was trained on {}, so its scores there are too optimistic", run.string(), config.dataset.path.front());
-  }
   DatasetConfig adopted = config.dataset;
   if (adopted.format != defaults.format || !adopted.column_map.empty() || adopted.prompt_template != defaults.prompt_template ||
       adopted.text_key != defaults.text_key || !adopted.document_start.empty() ||
@@ -219,6 +223,75 @@ std::vector<EvalConfig> config_of_each_model(EvalConfig config) {
   return configs;
 }
 
+// Responses to a run's prompts may be much longer than their references. All models get that run's limit, to be comparable.
+void adopt_scoring_of_prompts(std::vector<EvalConfig>& configs) {
+  const std::vector<std::string>& models = configs.front().eval.models;
+  for (std::size_t i = 0; i < models.size(); ++i) {
+    if (configs[i].dataset.format != "prompt" || !is_finetune_run(models[i])) {
+      continue;
+    }
+    const fs::path saved = fs::path(models[i]) / kConfigName;
+    const auto trained = finetune_recipe_of(saved)->make_config();
+    read_saved_config(*trained, saved);
+    const EvaluatorConfig scoring = trained->resolved_eval();
+    for (EvalConfig& config : configs) {
+      if (config.eval.kind == "auto" && !config.eval.constrain) {
+        config.eval.kind = scoring.kind;
+      }
+      if (config.eval.max_new_tokens == 0) {
+        config.eval.max_new_tokens = scoring.max_new_tokens;
+      }
+    }
+    return;
+  }
+}
+
+std::optional<std::vector<bool>> trained_examples_of(const Candidate& candidate, const EvalConfig& config) {
+  const BuildTask build = [&candidate](EvalConfig of_run) {
+    of_run.eval.kind = "generation";  // nothing is scored, so labels need not be found
+    return build_corpus_task(of_run, candidate.source, *candidate.tokenizer);
+  };
+  return find_trained_examples(candidate.name, candidate.task, build, config.dataset.cache_folder);
+}
+
+void warn_of_trained_examples(const Candidate& candidate, const EvalConfig& config) {
+  if (const auto is_trained = trained_examples_of(candidate, config)) {
+    if (const auto count = std::ranges::count(*is_trained, true); count > 0) {
+      log_warning("{} was trained on {} of these {} examples, so its scores are too optimistic", candidate.name, count,
+                  candidate.task.size);
+    }
+    return;
+  }
+  if (!is_finetune_run(candidate.name)) {
+    return;
+  }
+  const DatasetConfig trained = read_finetune_config(candidate.name).dataset;
+  const auto is_evaluated = [&config](const std::string& path) { return lies_within(config.dataset.path.front(), path); };
+  if (std::ranges::any_of(trained.path, is_evaluated) && config.dataset.split == trained.split) {
+    log_warning("{} was trained on {}, so its scores there are too optimistic", candidate.name, config.dataset.path.front());
+  }
+}
+
+// Keeps the examples that all runs have held out.
+void drop_trained_examples(std::vector<Candidate>& candidates, const EvalConfig& config) {
+  std::vector<bool> is_trained(candidates.front().task.size);
+  for (const Candidate& candidate : candidates) {
+    if (const auto own = trained_examples_of(candidate, config)) {
+      std::ranges::transform(is_trained, *own, is_trained.begin(), std::logical_or<>());
+    }
+  }
+  const auto count = std::ranges::count(is_trained, true);
+  if (count == std::ssize(is_trained)) {
+    fail_usage("these runs have no held-out example in common that none was trained on. Name some with dataset.path");
+  }
+  if (count > 0) {
+    log_info("{} of {} held-out examples are left out, because one of the runs was trained on them", count, is_trained.size());
+  }
+  for (Candidate& candidate : candidates) {
+    candidate.task = without_examples(std::move(candidate.task), is_trained);
+  }
+}
+
 void require_same_references(const Candidate& a, const Candidate& b) {
   constexpr std::int64_t kContext = 1024;
   for (std::int64_t i = 0; i < a.task.size; ++i) {
@@ -239,7 +312,8 @@ Task build_task(const EvalConfig& config, const Pretrained& source, const Tokeni
 }
 
 std::vector<Candidate> build_candidates(const EvalConfig& config) {
-  const std::vector<EvalConfig> configs = config_of_each_model(config);
+  std::vector<EvalConfig> configs = config.dataset.path.empty() ? on_validation_sets(config) : config_of_each_model(config);
+  adopt_scoring_of_prompts(configs);
   std::vector<Candidate> candidates;
   for (const std::string& name : config.eval.models) {
     const EvalConfig& detected = configs[candidates.size()];
@@ -254,6 +328,13 @@ std::vector<Candidate> build_candidates(const EvalConfig& config) {
     }
     if (detected.dataset.column_map != configs.front().dataset.column_map) {
       require_same_references(candidates.front(), candidate);
+    }
+  }
+  if (configs.front().held_out) {
+    drop_trained_examples(candidates, configs.front());
+  } else {
+    for (const Candidate& candidate : candidates) {
+      warn_of_trained_examples(candidate, configs.front());
     }
   }
   if (auto base = config.eval.with_base && candidates.size() == 1 ? open_base_model(candidates.front().source) : std::nullopt) {

@@ -102,6 +102,9 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
       !is_asked_for(keys, "eval.keep_best")) {
     config.eval.keep_best = true;  // which patience has implied
   }
+  if (saved && !keys.is_given("validation.split_by")) {
+    config.validation.split_by = saved->validation.split_by;
+  }
   const bool selects = config.eval.keep_best || config.eval.patience > 0;
   if (saved && !selects && config.eval.metric == saved->eval.metric) {
     config.eval.metric = EvaluatorConfig().metric;  // selection is turned off, and its saved metric with it

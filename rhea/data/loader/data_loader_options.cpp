@@ -1,6 +1,7 @@
 #include "rhea/data/loader/data_loader_options.h"
 
 #include "rhea/core/error.h"
+#include "rhea/data/loader/prompts.h"
 
 #include <fmt/ranges.h>
 
@@ -22,9 +23,13 @@ std::string describe_packing(const DataLoaderOptions& options) {
 }
 
 std::string describe_rows(const TokenCorpus& corpus, const DataLoaderOptions& options) {
-  const auto split = options.effective_split() == Split::kAll        ? std::string("all")
-                     : options.effective_split() == Split::kTraining ? fmt::format("all but {} held out", options.held_out_share)
-                                                                     : fmt::format("{} held out", options.held_out_share);
+  auto split = options.effective_split() == Split::kAll        ? std::string("all")
+               : options.effective_split() == Split::kTraining ? fmt::format("all but {} held out", options.held_out_share)
+                                                               : fmt::format("{} held out", options.held_out_share);
+  const bool may_group = options.splits_by_prompt && options.effective_split() != Split::kAll;
+  if (may_group && !first_with_same_prompt(corpus, options.pairs ? 2 : 1).empty()) {
+    split += " by prompt";
+  }
   const auto token = [](std::optional<std::int32_t> id) { return id ? std::to_string(*id) : std::string("none"); };
   const bool masked = corpus.num_targets() < corpus.num_tokens();
   return fmt::format("{} documents, {} tokens{} (hash {:016x}), documents: {}, {}, BOS {}, EOS {}{}", corpus.num_documents(),

@@ -48,6 +48,7 @@ struct DataLoaderOptions {
   bool share_prefixes = false;            // passed on to each Batch
   bool pairs = false;                     // documents 2i and 2i + 1 share a split and a row: preference_pairs.h
   std::set<std::uint64_t> excluded = {};  // document_hash() of documents that Split::kHeldOut leaves out
+  bool splits_by_prompt = false;          // documents with the same prompt share a split: prompts.h
 
   Split effective_split() const { return split == Split::kAll ? side : split; }
 };

@@ -22,4 +22,7 @@ std::string show_example(const FramedDocuments& documents, const Tokenizer& toke
 // Counts the validation examples that have exactly the tokens of a training example.
 std::int64_t count_leaked_examples(std::span<const CorpusSplit> training, std::span<const CorpusSplit> validation);
 
+// Counts the validation examples that have the prompt of a training example.
+std::int64_t count_leaked_prompts(std::span<const CorpusSplit> training, std::span<const CorpusSplit> validation);
+
 }  // namespace rhea

@@ -3,15 +3,25 @@
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/random.h"
+#include "rhea/data/loader/prompts.h"
 
 namespace rhea {
+namespace {
+
+DataLoaderOptions split_options(Split split, double held_out_share, bool pairs) {
+  DataLoaderOptions options;
+  options.split = split;
+  options.held_out_share = held_out_share;
+  options.pairs = pairs;
+  return options;
+}
+
+}  // namespace
 
 CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, Split split, double held_out_share, bool pairs)
-    : corpus_(std::move(corpus)),
-      split_(split),
-      share_(held_out_share),
-      key_(stream_key(0, "held-out documents")),
-      item_size_(pairs ? 2 : 1) {
+    : CorpusSplit(std::move(corpus), split_options(split, held_out_share, pairs)) {}
+
+void CorpusSplit::divide() {
   if (corpus_->num_documents() % item_size_ != 0) {
     fail_usage("{}: {} documents cannot be preference pairs", corpus_->name(), corpus_->num_documents());
   }
@@ -36,7 +46,15 @@ CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, Split split,
 }
 
 CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, const DataLoaderOptions& options)
-    : CorpusSplit(std::move(corpus), options.effective_split(), options.held_out_share, options.pairs) {
+    : corpus_(std::move(corpus)),
+      split_(options.effective_split()),
+      share_(options.held_out_share),
+      key_(stream_key(0, "held-out documents")),
+      item_size_(options.pairs ? 2 : 1) {
+  if (options.splits_by_prompt && split_ != Split::kAll) {
+    first_with_prompt_ = first_with_same_prompt(*corpus_, item_size_);
+  }
+  divide();
   if (split_ == Split::kHeldOut && !options.excluded.empty()) {
     exclude(options.excluded);
   }
@@ -59,7 +77,7 @@ void CorpusSplit::exclude(const std::set<std::uint64_t>& hashes) {
 // A few documents, and a small share of them: one is better than none.
 void CorpusSplit::hold_out_one() {
   const std::int64_t count = corpus_->num_documents() / item_size_;
-  const auto draw = [this](std::int64_t document) { return uniform(key_, static_cast<std::uint64_t>(document)); };
+  const auto draw = [this](std::int64_t item) { return uniform(key_, static_cast<std::uint64_t>(deciding_item(item))); };
   std::int64_t least = 0;
   for (std::int64_t i = 0; i < count; ++i) {
     if (draw(i) < share_) {
@@ -75,7 +93,8 @@ bool CorpusSplit::contains(std::int64_t document) const {
     return true;
   }
   const std::int64_t item = document / item_size_;
-  const bool is_held_out = item == only_held_out_ || uniform(key_, static_cast<std::uint64_t>(item)) < share_;
+  const std::int64_t deciding = deciding_item(item);
+  const bool is_held_out = deciding == only_held_out_ || uniform(key_, static_cast<std::uint64_t>(deciding)) < share_;
   return is_held_out == (split_ == Split::kHeldOut) && !excluded_items_.contains(item);
 }
 

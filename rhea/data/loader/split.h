@@ -16,15 +16,21 @@ class CorpusSplit {
   // Takes the split that a loader with these options reads.
   CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, const DataLoaderOptions& options);
 
-  // A hash of the document's number decides: the same for every seed, number of ranks and machine.
+  // A hash of the document's number decides, or of that of the first document with its prompt: the same for every seed, number of
+  // ranks and machine.
   bool contains(std::int64_t document) const;
+
+  // Tells whether any example follows an earlier one with the same prompt.
+  bool groups_prompts() const { return !first_with_prompt_.empty(); }
 
   const TokenCorpus& corpus() const { return *corpus_; }
   std::int64_t num_documents() const { return num_documents_; }  // of this split
   std::int64_t num_tokens() const { return num_tokens_; }
 
  private:
+  void divide();
   void hold_out_one();
+  std::int64_t deciding_item(std::int64_t item) const { return groups_prompts() ? first_with_prompt_[item] : item; }
   void exclude(const std::set<std::uint64_t>& hashes);
 
   std::shared_ptr<const TokenCorpus> corpus_;
@@ -35,6 +41,7 @@ class CorpusSplit {
   std::int64_t only_held_out_ = -1;  // where the share is less than a document
   std::int64_t num_documents_ = 0, num_tokens_ = 0;
   std::set<std::int64_t> excluded_items_;
+  std::vector<std::int64_t> first_with_prompt_;  // of each item; empty: itself
 };
 
 // Identifies a document by its tokens.

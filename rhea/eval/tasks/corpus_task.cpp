@@ -66,6 +66,7 @@ class ChatDocuments {
     Example example{.index = document.number,
                     .reference = response_text(*tokenizer_, response(document, end_tokens), end_tokens),
                     .prompt = {chat.tokens.begin(), chat.tokens.begin() + chat.score_from}};
+    example.document_hash = document_hash(*document.corpus, document.number);
     example.question = last_user_message(*tokenizer_, example.prompt);
     example.scored.push_back(std::move(chat));
     return example;
@@ -201,6 +202,7 @@ Task task_of_documents(const Corpora& corpora, const DataLoaderOptions& options,
     task.example = [documents = std::move(documents), &tokenizer, options, framing](std::int64_t i, std::int64_t context) {
       Example example = document_text_example(documents[i], tokenizer, options, framing, context);
       example.index = documents[i].number;
+      example.document_hash = document_hash(*documents[i].corpus, documents[i].number);
       return example;
     };
     return task;

@@ -90,4 +90,18 @@ std::vector<std::int64_t> FewShotSampler::next(const std::function<bool(std::int
   return drawn;
 }
 
+std::vector<std::int64_t> FewShotSampler::next_from_other(const std::function<bool(std::int64_t)>& is_same) {
+  std::vector<std::int64_t> drawn = sample(pool_, count_);
+  std::erase_if(drawn, is_same);
+  for (std::int64_t other = 0; std::ssize(drawn) < count_; ++other) {
+    if (other == pool_) {
+      fail_usage("task.few_shot = {}: there are too few other examples to draw from", count_);
+    }
+    if (!is_same(other) && std::ranges::count(drawn, other) == 0) {
+      drawn.push_back(other);
+    }
+  }
+  return drawn;
+}
+
 }  // namespace rhea

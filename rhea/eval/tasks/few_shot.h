@@ -17,6 +17,10 @@ class FewShotSampler {
   // UsageError if the pool is too small.
   std::vector<std::int64_t> next(const std::function<bool(std::int64_t)>& is_same = {});
 
+  // Returns the next draw from another dataset than the evaluated one. Examples that are the same nevertheless are replaced with
+  // the first ones that are not, which leaves later draws as they are.
+  std::vector<std::int64_t> next_from_other(const std::function<bool(std::int64_t)>& is_same);
+
  private:
   std::int64_t below(std::int64_t limit);
   std::vector<std::int64_t> sample(std::int64_t pool, std::int64_t count);

@@ -31,6 +31,7 @@ struct Example {
   std::vector<std::int32_t> prompt = {};  // to generate from, if max_new_tokens > 0
   std::int64_t max_new_tokens = 0;
   std::int64_t bytes = 0, words = 0;  // of a text
+  std::uint64_t document_hash = 0;    // of its tokenized document; 0: it is made from templates
 };
 
 struct Task {

@@ -49,6 +49,11 @@ Continuation encode_pair(const Prompter& prompter, const std::string& context, c
   return {.tokens = std::move(tokens), .score_from = score_from};
 }
 
+// A prompt such as "Which is right?" asks something else with other choices.
+bool is_same_question(const TaskRecord& a, const TaskRecord& b) {
+  return trimmed(a.prompt) == trimmed(b.prompt) && std::ranges::is_permutation(a.choices, b.choices);
+}
+
 class TemplateExamples {
  public:
   TemplateExamples(const EvalConfig& config, Prompter prompter)
@@ -86,8 +91,8 @@ class TemplateExamples {
     other_pool_ = is_own_pool ? std::vector<TaskRecord>() : read_task_records(source, task);
     FewShotSampler sampler(std::ssize(pool()), task.few_shot, task.sampler == "random");
     for (const std::int64_t index : indices_) {
-      const auto is_same = [&](std::int64_t shot) { return records_[shot] == records_[index]; };
-      shots_.push_back(is_own_pool ? sampler.next(is_same) : sampler.next());
+      const auto is_same = [&](std::int64_t shot) { return is_same_question(pool()[shot], records_[index]); };
+      shots_.push_back(is_own_pool ? sampler.next(is_same) : sampler.next_from_other(is_same));
     }
   }
 

@@ -16,14 +16,7 @@ at::Tensor rewards_of(const Task& task, std::span<const Outcome> outcomes, RunCo
   ProcessGroup& ranks = *run.layout.ranks;
   std::vector<Rollout> own;
   for (std::int64_t i = ranks.rank(); i < std::ssize(outcomes); i += ranks.size()) {
-    const Outcome& outcome = outcomes[i];
-    own.push_back({.group = i,
-                   .prompt_tokens = task.example(i, run.config.training.seq_len).prompt,
-                   .prompt = outcome.question,
-                   .reference = outcome.reference,
-                   .tokens = outcome.generated,
-                   .is_truncated = outcome.is_cut_off});
-    decode_completion(own.back(), run.tokenizer, task.end_tokens);
+    own.push_back(rollout_of(task, i, outcomes[i], run.tokenizer, run.config.training.seq_len));
   }
   score_rollouts(run, own, reward, run.state.loader.position());
   at::Tensor rewards = at::zeros({std::ssize(outcomes)}, at::kDouble);
@@ -36,15 +29,30 @@ at::Tensor rewards_of(const Task& task, std::span<const Outcome> outcomes, RunCo
 
 void add_rewards(std::span<Outcome> outcomes, const at::Tensor& rewards, bool has_references) {
   for (std::int64_t i = 0; i < std::ssize(outcomes); ++i) {
-    if (!has_references) {
-      outcomes[i].scores.clear();
-      outcomes[i].tokens = 0;
-    }
-    outcomes[i].scores["reward"] = rewards[i].item<double>();
+    set_reward(outcomes[i], rewards[i].item<double>(), has_references);
   }
 }
 
 }  // namespace
+
+Rollout rollout_of(const Task& task, std::int64_t i, const Outcome& outcome, const Tokenizer& tokenizer, std::int64_t context) {
+  Rollout rollout{.group = i,
+                  .prompt_tokens = task.example(i, context).prompt,
+                  .prompt = outcome.question,
+                  .reference = outcome.reference,
+                  .tokens = outcome.generated,
+                  .is_truncated = outcome.is_cut_off};
+  decode_completion(rollout, tokenizer, task.end_tokens);
+  return rollout;
+}
+
+void set_reward(Outcome& outcome, double reward, bool has_references) {
+  if (!has_references) {
+    outcome.scores.clear();
+    outcome.tokens = 0;
+  }
+  outcome.scores["reward"] = reward;
+}
 
 RecipeMetric reward_metric(const EvaluatorConfig& config, const Reward& reward, bool has_references, RunContext& run) {
   if (!has_references && (config.kind == "labels" || (config.metric != "auto" && config.metric != "reward"))) {

@@ -13,4 +13,10 @@ struct RunContext;
 // `reward` must outlive the metric.
 RecipeMetric reward_metric(const EvaluatorConfig& config, const Reward& reward, bool has_references, RunContext& run);
 
+// Returns the rollout that a reward sees of example i of a task.
+Rollout rollout_of(const Task& task, std::int64_t i, const Outcome& outcome, const Tokenizer& tokenizer, std::int64_t context);
+
+// Sets the score "reward". Without references, it replaces all other scores.
+void set_reward(Outcome& outcome, double reward, bool has_references);
+
 }  // namespace rhea

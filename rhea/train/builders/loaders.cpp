@@ -39,6 +39,7 @@ DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& datas
   options.packing = packing(config.dataset);
   options.overlong = overlong(config.dataset, dataset);
   options.weights = config.dataset.weights;
+  options.splits_by_prompt = config.validation.split_by == "prompt";
   options.share_prefixes = config.training.share_prefixes;
   options.pairs = config.dataset.format.starts_with("preference") && options.overlong != Overlong::kSplit;
   return options;
@@ -111,7 +112,7 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   if (holds_out_examples(section)) {
     options.split = Split::kHeldOut;
     options.held_out_share = section.share;
-    log_held_out(dataset.corpora, section.share, options.pairs);
+    log_held_out(dataset.corpora, options);
     warn_of_leakage(dataset.corpora, dataset.corpora, options);
     return build_validation_loader(dataset.corpora, tokenizer, dataset.framing, options);
   }

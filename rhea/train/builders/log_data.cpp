@@ -25,7 +25,8 @@ void log_truncation(const FramedDocuments& documents, const DataLoaderOptions& o
 }  // namespace
 
 // Of a small data set, where each document counts.
-void log_held_out(const Corpora& corpora, double share, bool pairs) {
+void log_held_out(const Corpora& corpora, const DataLoaderOptions& options) {
+  const bool pairs = options.pairs;
   constexpr std::int64_t kMany = 10'000;
   std::int64_t held_out = 0, all = 0;
   for (const auto& corpus : corpora) {
@@ -33,7 +34,7 @@ void log_held_out(const Corpora& corpora, double share, bool pairs) {
     if (all > kMany) {
       return;
     }
-    held_out += CorpusSplit(corpus, Split::kHeldOut, share, pairs).num_documents();
+    held_out += CorpusSplit(corpus, options).num_documents();
   }
   const std::int64_t size = pairs ? 2 : 1;
   log_info("{} of {} {} {} kept for validation, not trained on (validation.share)", with_thousands(held_out / size),
@@ -63,19 +64,28 @@ void warn_of_leakage(const Corpora& training, const Corpora& validation, const D
   if (log_rank() != 0 || std::ranges::any_of(training, [](const auto& corpus) { return corpus->num_tokens() > kMostTokens; })) {
     return;
   }
+  DataLoaderOptions training_options = options;
+  training_options.split = options.split == Split::kHeldOut ? Split::kTraining : Split::kAll;
   std::vector<CorpusSplit> trained, validated;
   std::int64_t examples = 0;
   for (const auto& corpus : training) {
-    trained.emplace_back(corpus, options.split == Split::kHeldOut ? Split::kTraining : Split::kAll, options.held_out_share,
-                         options.pairs);
+    trained.emplace_back(corpus, training_options);
   }
   for (const auto& corpus : validation) {
-    examples += validated.emplace_back(corpus, options.split, options.held_out_share, options.pairs).num_documents();
+    examples += validated.emplace_back(corpus, options).num_documents();
   }
-  if (const std::int64_t leaked = count_leaked_examples(trained, validated); leaked > 0) {
+  const std::int64_t duplicates = count_leaked_examples(trained, validated);
+  if (duplicates > 0) {
     log_warning(
         "{} of {} validation examples are exact duplicates of training examples, so the validation loss is too optimistic",
-        with_thousands(leaked), with_thousands(examples));
+        with_thousands(duplicates), with_thousands(examples));
+  }
+  if (const std::int64_t prompts = count_leaked_prompts(trained, validated); prompts > duplicates) {
+    const std::int64_t size = options.pairs ? 2 : 1;
+    log_warning(
+        "{} of {} validation {} have a prompt that is also trained on, so their scores do not show how the model does on new "
+        "prompts",
+        with_thousands(prompts / size), with_thousands(examples / size), options.pairs ? "pairs" : "examples");
   }
 }
 

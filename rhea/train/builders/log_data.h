@@ -6,13 +6,13 @@
 namespace rhea {
 
 // Logs how many documents are held out, unless the dataset is large.
-void log_held_out(const Corpora& corpora, double share, bool pairs);
+void log_held_out(const Corpora& corpora, const DataLoaderOptions& options);
 
 // Logs an example with its loss mask, and the fraction of truncated targets.
 void log_training_data(const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
                        DataLoaderOptions options);
 
-// Warns of validation examples that are also training examples.
+// Warns of validation examples that are also training examples, or have the prompt of one.
 void warn_of_leakage(const Corpora& training, const Corpora& validation, const DataLoaderOptions& options);
 
 }  // namespace rhea

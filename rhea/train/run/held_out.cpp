@@ -29,28 +29,6 @@ std::string dataset_name(const DatasetConfig& dataset) {
   return fmt::format("{} {} {}", paths, dataset.subset, dataset.split);
 }
 
-// Returns the newest checkpoint behind a run folder, its adapter/, model/ or best/; empty for any other model.
-fs::path checkpoint_behind(const fs::path& model) {
-  if (model.empty() || !fs::exists(model)) {
-    return {};
-  }
-  if (fs::exists(model / kIndexName)) {
-    return model;
-  }
-  for (const fs::path& run : {model, fs::canonical(model).parent_path()}) {
-    if (!run_folder_of(run / kConfigName)) {
-      continue;
-    }
-    CheckpointConfig checkpoint;
-    read_saved_config(checkpoint, run / kConfigName);
-    const std::vector<std::int64_t> steps = list_complete_steps(run / checkpoint.folder);
-    if (!steps.empty()) {
-      return run / checkpoint.folder / step_folder_name(steps.back());
-    }
-  }
-  return {};
-}
-
 // The run's own data, and the tokenizer that reads the data of an earlier run.
 struct RunData {
   const TrainConfig& config;
@@ -84,6 +62,7 @@ TrainedExamples trained_in(const fs::path& checkpoint, const RunData& run, bool 
   options.pairs = dataset.format.starts_with("preference") && dataset.overlong != "split" && dataset.packing != "concat";
   options.split = holds_out_examples(validation) ? Split::kTraining : Split::kAll;
   options.held_out_share = validation.share;
+  options.splits_by_prompt = validation.split_by == "prompt";
   const std::string name = dataset_name(run.config.dataset);
   if (has_same_data || dataset_name(dataset) == name) {
     options.pairs = run.training.options().pairs;
@@ -144,6 +123,27 @@ void warn_of_trained(const DataLoader& validation, const TrainedExamples& earlie
 }
 
 }  // namespace
+
+fs::path checkpoint_behind(const fs::path& model) {
+  if (model.empty() || !fs::exists(model)) {
+    return {};
+  }
+  if (fs::exists(model / kIndexName)) {
+    return model;
+  }
+  for (const fs::path& run : {model, fs::canonical(model).parent_path()}) {
+    if (!run_folder_of(run / kConfigName)) {
+      continue;
+    }
+    CheckpointConfig checkpoint;
+    read_saved_config(checkpoint, run / kConfigName);
+    const std::vector<std::int64_t> steps = list_complete_steps(run / checkpoint.folder);
+    if (!steps.empty()) {
+      return run / checkpoint.folder / step_folder_name(steps.back());
+    }
+  }
+  return {};
+}
 
 DataLoader* protect_held_out(const TrainConfig& config, const Tokenizer& tokenizer, const DataLoader& training,
                              DataLoader* validation, Checkpointer& checkpointer) {

@@ -1,12 +1,17 @@
 // Keeps the validation set of a run free of examples that its model was trained on earlier.
 #pragma once
 
+#include <filesystem>
+
 namespace rhea {
 
 class Checkpointer;
 class DataLoader;
 class Tokenizer;
 struct TrainConfig;
+
+// Returns the newest checkpoint behind a run folder, its adapter/, model/ or best/; empty for any other model.
+std::filesystem::path checkpoint_behind(const std::filesystem::path& model);
 
 // Takes those examples out of a held-out `validation` loader, with a warning, and has every checkpoint record what was trained
 // on. Returns `validation`, or null if no example is left. Call it after Checkpointer::load().

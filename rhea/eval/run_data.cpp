@@ -1,0 +1,175 @@
+#include "rhea/eval/run_data.h"
+
+#include "rhea/checkpoint/index.h"
+#include "rhea/config/run_config.h"
+#include "rhea/core/error.h"
+#include "rhea/core/hash.h"
+#include "rhea/core/text.h"
+#include "rhea/data/loader/trained_examples.h"
+#include "rhea/train/run/held_out.h"
+
+#include <algorithm>
+#include <unordered_set>
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::int64_t kAnyContext = 1 << 20;
+
+struct RunData {
+  DatasetConfig dataset;
+  ValidationConfig validation;
+};
+
+RunData read_run_data(const fs::path& folder) {
+  RunData data;
+  read_saved_config(data.dataset, folder / kConfigName);
+  read_saved_config(data.validation, folder / kConfigName);
+  return data;
+}
+
+EvalConfig on_validation_set(EvalConfig config, const std::string& run) {
+  const RunData data = read_run_data(run);
+  if (!data.validation.enable) {
+    fail_usage("{} has no held-out examples, because it was trained with validation.enable=false. Name some with dataset.path",
+               run);
+  }
+  const std::string cache_folder = config.dataset.cache_folder;
+  config.dataset = data.dataset;
+  config.dataset.cache_folder = cache_folder;
+  if (holds_out_examples(data.validation)) {
+    config.held_out = data.validation;
+    return config;
+  }
+  if (!data.validation.path.empty()) {
+    config.dataset.path = {data.validation.path};
+  }
+  config.dataset.weights.clear();
+  config.dataset.split = data.validation.split;
+  return config;
+}
+
+std::uint64_t text_hash(const Example& example) {
+  return xxh64(fmt::format("{}\n{}\n{}", trimmed(example.question), trimmed(example.reference), example.bytes));
+}
+
+// Reading a corpus of pre-training size again would take longer than the evaluation.
+bool is_small_and_local(const DatasetConfig& dataset) {
+  constexpr std::uintmax_t kMaxBytes = 256 << 20;
+  std::uintmax_t bytes = 0;
+  for (const std::string& path : dataset.path) {
+    if (fs::is_regular_file(path)) {
+      bytes += fs::file_size(path);
+    } else if (fs::is_directory(path)) {
+      for (const fs::directory_entry& entry : fs::recursive_directory_iterator(path)) {
+        bytes += entry.is_regular_file() ? entry.file_size() : 0;
+      }
+    } else {
+      return false;
+    }
+  }
+  return bytes <= kMaxBytes;
+}
+
+// Returns the text of what the run's config says it was trained on. With a record, examples that the file has gained since do not
+// count.
+std::optional<std::unordered_set<std::uint64_t>> trained_texts(const fs::path& checkpoint,
+                                                               const std::optional<TrainedExamples>& record,
+                                                               const BuildTask& build_task, const std::string& cache_folder) {
+  const RunData data = read_run_data(checkpoint);
+  if (!is_small_and_local(data.dataset)) {
+    return std::nullopt;
+  }
+  EvalConfig config;
+  config.dataset = data.dataset;
+  config.dataset.cache_folder = cache_folder;
+  std::unordered_set<std::uint64_t> texts;
+  try {
+    const Task all = build_task(config);
+    std::unordered_set<std::uint64_t> held_out;
+    if (!record && holds_out_examples(data.validation)) {
+      config.held_out = data.validation;
+      const Task task = build_task(config);
+      for (std::int64_t i = 0; i < task.size; ++i) {
+        held_out.insert(task.example(i, kAnyContext).index);
+      }
+    }
+    for (std::int64_t i = 0; i < all.size; ++i) {
+      const Example example = all.example(i, kAnyContext);
+      if (record ? std::ranges::binary_search(record->hashes, example.document_hash) : !held_out.contains(example.index)) {
+        texts.insert(text_hash(example));
+      }
+    }
+  } catch (const Error&) {
+    return std::nullopt;  // the files are no longer what the run read
+  }
+  return texts;
+}
+
+}  // namespace
+
+std::vector<EvalConfig> on_validation_sets(const EvalConfig& config) {
+  const std::vector<std::string>& models = config.eval.models;
+  const auto is_run = [](const std::string& model) { return run_folder_of(fs::path(model) / kConfigName).has_value(); };
+  const std::string& first_run = *std::ranges::find_if(models, is_run);
+  const EvalConfig first = on_validation_set(config, first_run);
+  std::vector<EvalConfig> configs;
+  for (const std::string& model : models) {
+    EvalConfig& own = configs.emplace_back(is_run(model) ? on_validation_set(config, model) : first);
+    if (own.dataset.path != first.dataset.path || own.dataset.split != first.dataset.split ||
+        own.held_out.has_value() != first.held_out.has_value()) {
+      fail_usage("{} and {} were validated on different data. Name the examples for both with dataset.path", first_run, model);
+    }
+    own.held_out = first.held_out;  // examples that another run was trained on are left out later
+  }
+  return configs;
+}
+
+DataLoaderOptions held_out_options(const ValidationConfig& validation) {
+  DataLoaderOptions options;
+  options.split = Split::kHeldOut;
+  options.held_out_share = validation.share;
+  options.splits_by_prompt = validation.split_by == "prompt";
+  return options;
+}
+
+std::optional<std::vector<bool>> find_trained_examples(const fs::path& model, const Task& task, const BuildTask& build_task,
+                                                       const std::string& cache_folder) {
+  const fs::path checkpoint = checkpoint_behind(model);
+  if (checkpoint.empty()) {
+    return std::nullopt;
+  }
+  std::optional<TrainedExamples> record = read_trained_examples(checkpoint);
+  if (record && record->hashes.empty()) {
+    record.reset();
+  }
+  const auto texts = trained_texts(checkpoint, record, build_task, cache_folder);
+  if (!record && !texts) {
+    return std::nullopt;
+  }
+  std::vector<bool> is_trained;
+  for (std::int64_t i = 0; i < task.size; ++i) {
+    const Example example = task.example(i, kAnyContext);
+    const bool has_same_tokens = record && std::ranges::binary_search(record->hashes, example.document_hash);
+    is_trained.push_back(has_same_tokens || (texts && texts->contains(text_hash(example))));
+  }
+  return is_trained;
+}
+
+Task without_examples(Task task, const std::vector<bool>& is_left_out) {
+  std::vector<std::int64_t> kept;
+  for (std::int64_t i = 0; i < task.size; ++i) {
+    if (!is_left_out.at(i)) {
+      kept.push_back(i);
+    }
+  }
+  task.size = std::ssize(kept);
+  task.example = [kept = std::move(kept), all = std::move(task.example)](std::int64_t i, std::int64_t context) {
+    return all(kept[i], context);
+  };
+  return task;
+}
+
+}  // namespace rhea

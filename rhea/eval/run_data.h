@@ -1,0 +1,33 @@
+// The data that a run was trained and validated on, as `rhea eval` sees it.
+#pragma once
+
+#include "rhea/config/eval_config.h"
+#include "rhea/eval/tasks/task.h"
+
+#include <filesystem>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace rhea {
+
+// Returns `config` for each of its models with the validation set of a run in place of a dataset: the model's own, or else that
+// of the first run. Throws UsageError if a run has none, or if the runs' data differ.
+std::vector<EvalConfig> on_validation_sets(const EvalConfig& config);
+
+// Returns the options of a loader for the held-out split of a run's dataset.
+DataLoaderOptions held_out_options(const ValidationConfig& validation);
+
+// Builds the task of the examples that `config` names.
+using BuildTask = std::function<Task(const EvalConfig& config)>;
+
+// Tells for each example whether `model` was trained on it. It goes by the tokens that the model's run has recorded, and by the
+// text of the run's dataset while that is there. Returns nothing if the model has no run that could tell.
+std::optional<std::vector<bool>> find_trained_examples(const std::filesystem::path& model, const Task& task,
+                                                       const BuildTask& build_task, const std::string& cache_folder);
+
+// Returns the task without the examples that are marked.
+Task without_examples(Task task, const std::vector<bool>& is_left_out);
+
+}  // namespace rhea

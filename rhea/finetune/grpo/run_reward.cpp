@@ -1,0 +1,76 @@
+#include "rhea/finetune/grpo/run_reward.h"
+
+#include "rhea/checkpoint/index.h"
+#include "rhea/config/recipe_name.h"
+#include "rhea/config/run_config.h"
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/finetune/grpo/reward_metric.h"
+#include "rhea/finetune/grpo/rollout_steps.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+constexpr std::int64_t kWholePrompt = 1 << 20;
+
+bool is_grpo_run(const std::string& model) {
+  const std::filesystem::path config = std::filesystem::path(model) / kConfigName;
+  return std::filesystem::exists(config) && declared_recipe(config) == "grpo";
+}
+
+// Returns why the run's reward is not applied unless it is asked for, if there is a reason.
+std::string reason_to_ask(const std::filesystem::path& run, const GrpoSection& grpo) {
+  if (!grpo.reward_command.empty()) {
+    return fmt::format("its reward is the command {:?}", grpo.reward_command);
+  }
+  if (std::filesystem::exists(run / kRecipeSourceName)) {
+    return "its own recipe may have had another reward than grpo.rewards";
+  }
+  return {};
+}
+
+}  // namespace
+
+std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& task) {
+  const auto run = std::ranges::find_if(config.eval.models, is_grpo_run);
+  const bool applies = run != config.eval.models.end() && (task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels);
+  if (!applies && config.eval.reward == "true") {
+    fail_usage("eval.reward=true needs a GRPO run among the models, and a task that generates responses");
+  }
+  if (!applies || config.eval.reward == "false") {
+    return std::nullopt;
+  }
+  GrpoSection grpo;
+  read_saved_config(grpo, std::filesystem::path(*run) / kConfigName);
+  if (const std::string reason = reason_to_ask(*run, grpo); config.eval.reward == "auto" && !reason.empty()) {
+    log_info("{} is not scored by its reward, because {}. To apply it, add eval.reward=true", *run, reason);
+    return std::nullopt;
+  }
+  Reward reward = build_reward(grpo);
+  try {
+    check_references(task, reward);
+  } catch (const UsageError& error) {
+    if (config.eval.reward == "true") {
+      throw;
+    }
+    log_warning("{} is not scored by its reward: {}", *run, error.what());
+    return std::nullopt;
+  }
+  return reward;
+}
+
+void add_reward_scores(const Reward& reward, const Task& task, const Tokenizer& tokenizer, std::span<Outcome> outcomes) {
+  std::vector<Rollout> rollouts;
+  for (std::int64_t i = 0; i < std::ssize(outcomes); ++i) {
+    rollouts.push_back(rollout_of(task, i, outcomes[i], tokenizer, kWholePrompt));
+  }
+  const std::vector<double> rewards = reward.score(rollouts);
+  const bool has_references = std::ranges::any_of(outcomes, [](const Outcome& outcome) { return !outcome.reference.empty(); });
+  for (std::size_t i = 0; i < outcomes.size(); ++i) {
+    set_reward(outcomes[i], rewards.at(i), has_references);
+  }
+}
+
+}  // namespace rhea

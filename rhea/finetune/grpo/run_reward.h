@@ -1,0 +1,20 @@
+// Scores models in `rhea eval` by the rewards that a GRPO run was trained with.
+#pragma once
+
+#include "rhea/config/eval_config.h"
+#include "rhea/eval/scores/run_task.h"
+#include "rhea/finetune/grpo/rewards.h"
+
+#include <optional>
+#include <span>
+
+namespace rhea {
+
+// Returns the reward of the first GRPO run among eval.models, as eval.reward asks, if the task generates responses. Throws
+// UsageError for a reference that the reward cannot use, or if eval.reward=true finds none.
+std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& task);
+
+// Adds the score "reward" to each outcome of the task.
+void add_reward_scores(const Reward& reward, const Task& task, const Tokenizer& tokenizer, std::span<Outcome> outcomes);
+
+}  // namespace rhea
