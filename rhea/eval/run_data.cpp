@@ -55,9 +55,9 @@ std::uint64_t text_hash(const Example& example) {
   return xxh64(fmt::format("{}\n{}\n{}", trimmed(example.question), trimmed(example.reference), example.bytes));
 }
 
-// Reading a corpus of pre-training size again would take longer than the evaluation.
+// Reading a large dataset again would take longer than the evaluation.
 bool is_small_and_local(const DatasetConfig& dataset) {
-  constexpr std::uintmax_t kMaxBytes = 256 << 20;
+  constexpr std::uintmax_t kMaxBytes = 32 << 20;
   std::uintmax_t bytes = 0;
   for (const std::string& path : dataset.path) {
     if (fs::is_regular_file(path)) {
