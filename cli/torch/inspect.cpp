@@ -1,4 +1,5 @@
 // rhea-inspect ROWS TOKENS [arguments of a recipe]: a data set as the model will see it. `rhea data inspect` starts it.
+#include "cli/torch/check_examples.h"
 #include "cli/torch/model_tokenizer.h"
 #include "cli/training_config.h"
 
@@ -8,7 +9,9 @@
 #include <rhea/core/log.h>
 #include <rhea/core/printable.h>
 #include <rhea/data/loader/inspect.h>
+#include <rhea/models/model.h>
 #include <rhea/train/build.h>
+#include <rhea/train/builders/dataset.h>
 #include <rhea/train/program.h>
 
 #include <fmt/ranges.h>
@@ -29,7 +32,8 @@ struct Data {
 void print_statistics(const TrainConfig& config, const Data& data) {
   constexpr int kBarWidth = 40;
   const CorpusStatistics statistics = survey(data.dataset.corpora, data.tokenizer->unknown_id());
-  fmt::print("data        {}, format {}\n", fmt::join(config.dataset.path, ", "), resolve_format(config.dataset).format);
+  fmt::print("data        {}, format {}\n", fmt::join(config.dataset.path, ", "),
+             mixes_chats_and_text(config.dataset) ? "chat and text" : resolve_format(config.dataset).format);
   fmt::print("tokenizer   {}, vocabulary size {}\n", data.tokenizer->file(), with_thousands(data.tokenizer->vocab_size()));
   fmt::print("documents   {}\n", with_thousands(statistics.documents));
   fmt::print("tokens      {}; {} ({:.2f} %) to train on, {} unknown\n", with_thousands(statistics.tokens),
@@ -96,15 +100,20 @@ void inspect(TrainConfig& config, std::unique_ptr<Tokenizer> tokenizer, std::int
   Data data{.tokenizer = std::move(tokenizer), .dataset = {}};
   data.dataset = build_dataset(config.dataset, *data.tokenizer);
   print_statistics(config, data);
-  if (config.dataset.format.starts_with("preference")) {
-    if (config.job.recipe == "dpo") {
-      const auto loader = build_dataloader(config, data.dataset, *data.tokenizer, {.size = 1, .rank = 0});
-      fmt::print("packing     {}\n", loader->packing_summary());
-    }
+  const bool has_pairs = config.dataset.format.starts_with("preference");
+  if (has_pairs && config.job.recipe != "dpo") {
     return print_pairs(data, count, options);
   }
-  const auto loader = build_dataloader(config, data.dataset, *data.tokenizer, {.size = 1, .rank = 0});
-  build_validation_loader(config, data.dataset, *data.tokenizer, {.size = 1, .rank = 0});  // for its errors and warnings
+  if (const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config)) {
+    Pretrained source{.name = finetune->model.path};
+    source.args = read_model_args(finetune->model.path);
+    require_embeddings(data.dataset, *data.tokenizer, *build_model(source, config.training.seq_len));
+  }
+  const auto loader = cli::check_examples(config, data.dataset, *data.tokenizer, /*ranks=*/1);
+  if (has_pairs) {
+    fmt::print("packing     {}\n", loader->packing_summary());
+    return print_pairs(data, count, options);
+  }
   print_rows(*data.tokenizer, *loader, count, options);
 }
 

@@ -1,5 +1,6 @@
 // rhea-validate RANKS RANKS_HERE GIB --config FILE ..., started by `rhea validate`: the size and cost of a configuration,
 // computed from shapes alone.
+#include "cli/torch/check_examples.h"
 #include "cli/torch/model_tokenizer.h"
 #include "cli/training_config.h"
 
@@ -79,12 +80,10 @@ void print_data(const TrainConfig& config, const DataPlan& data) {
                  : "the run trains a tokenizer");
 }
 
-// Builds the loaders as a run does, so that both report the same errors and warnings.
 void check_examples(const TrainConfig& config, const Tokenizer& tokenizer, const Model& model, int ranks) {
   const Dataset dataset = build_dataset(config.dataset, tokenizer);
   require_embeddings(dataset, tokenizer, model);
-  build_dataloader(config, dataset, tokenizer, {.size = ranks, .rank = 0});
-  build_validation_loader(config, dataset, tokenizer, {.size = ranks, .rank = 0});
+  cli::check_examples(config, dataset, tokenizer, ranks);
 }
 
 void validate(PretrainConfig& config, const Plan& plan) {

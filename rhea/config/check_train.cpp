@@ -92,7 +92,7 @@ void check_format(const DatasetConfig& dataset, bool has_tokenizer) {
     }
   };
   const bool is_text = dataset.format == "text", is_instruct = dataset.format == "instruct";
-  const bool is_chat = !is_text && !is_instruct && dataset.format != "preference_text";
+  const bool is_chat = !is_text && !is_instruct && !dataset.format.starts_with("preference_text");
   refuse_unused(!is_text && dataset.text_key != defaults.text_key, "text_key", "text");
   refuse_unused(!is_text && !dataset.document_start.empty(), "document_start", "text");
   refuse_unused(is_text && !dataset.column_map.empty(), "column_map", "instruct, chat or preference");

@@ -31,10 +31,7 @@ void require_no_effect_lost(bool is_lost, std::string_view keys, std::string_vie
 
 void check_task(const EvalConfig& config) {
   const TaskConfig& task = config.task;
-  if (task.prompt.empty() != task.answer.empty() || (!task.choices.empty() && task.prompt.empty())) {
-    fail_usage("a task needs both task.prompt and task.answer, as in task.prompt='Q: {{{{ q }}}} A:' task.answer='{{{{ a }}}}'");
-  }
-  if (!task.text.empty() && !task.prompt.empty()) {
+  if (!task.text.empty() && (!task.prompt.empty() || !task.answer.empty() || !task.choices.empty())) {
     fail_usage("task.text scores documents and task.prompt scores answers: give only one of them");
   }
   for (const std::string& source : {task.prompt, task.answer, task.text}) {
@@ -53,11 +50,10 @@ void check_task(const EvalConfig& config) {
   require_no_effect_lost(task.few_shot == 0 && (!task.few_shot_path.empty() || !task.few_shot_split.empty()),
                          "task.few_shot_path or few_shot_split", "task.few_shot");
   const DatasetConfig &dataset = config.dataset, defaults = EvalConfig().dataset;
-  const bool has_format = dataset.format != defaults.format || !dataset.column_map.empty() || !dataset.document_start.empty() ||
+  const bool has_format = dataset.format != defaults.format || !dataset.document_start.empty() ||
                           dataset.prompt_template != defaults.prompt_template || dataset.text_key != defaults.text_key;
   require_no_effect_lost(has_format && !(task.prompt + task.text).empty(),
-                         "dataset.format, column_map, prompt_template, text_key or document_start",
-                         "a run without [task] templates");
+                         "dataset.format, prompt_template, text_key or document_start", "a run without [task] templates");
 }
 
 // Without dataset.path, runs are scored on the examples that they held out, read as they read them.

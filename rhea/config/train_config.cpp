@@ -44,18 +44,21 @@ void DatasetConfig::declare(KeyTable& keys) {
   keys.add("split", &split, "which split of a Hugging Face dataset to train on; empty: train, if the dataset has splits");
   keys.add(
       "format", &format,
-      "auto: detect chat or text from the first record; text: plain text; chat: OpenAI messages, ShareGPT, Alpaca, "
+      "auto: detect chat or text from the first record of each path; text: plain text; chat: OpenAI messages, ShareGPT, Alpaca, "
       "prompt/completion or question/answer, rendered with the chat template; instruct: prompt_template and a response, "
       "without the chat template; preference: chosen and rejected conversations, for rhea dpo; preference_text: the same as "
-      "plain text, without the chat template; prompt: as chat, but the response is an optional reference answer, for rhea grpo",
-      one_of({"text", "instruct", "chat", "preference", "preference_text", "prompt", "auto"}));
+      "plain text, without the chat template; prompt: as chat, but the response is an optional reference answer, for rhea grpo; "
+      "preference_v1, preference_text_v1: pairs as earlier releases read them, to resume their runs",
+      one_of({"text", "instruct", "chat", "preference", "preference_text", "prompt", "auto", "preference_v1",
+              "preference_text_v1"}));
   keys.add("text_key", &text_key, "format=text: the field that holds the text");
   keys.add("document_start", &document_start,
            "a regular expression: a new document starts at each match in a text file; empty: each file is one document");
   keys.add("column_map", &column_map,
            "FIELD=COLUMN pairs, as in prompt=text,response=category. Fields of auto and chat: messages, prompt, input, response, "
            "system, history, tools; of instruct: output and the variables of prompt_template; of preference: prompt, chosen, "
-           "rejected");
+           "rejected, input, system, history, tools; of multiple choice: question, choices, answer, context. A column may be "
+           "nested: reward_model.ground_truth, output.0");
   keys.add(
       "prompt_template", &prompt_template,
       "format=instruct: how to write the prompt. alpaca (from the fields instruction and input), a Jinja template such as {{ "

@@ -17,6 +17,7 @@
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/shared_weights.h"
 #include "rhea/train/build.h"
+#include "rhea/train/builders/dataset.h"
 #include "rhea/train/run/protect_inputs.h"
 
 #include <algorithm>
@@ -88,7 +89,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   const std::string format = resolve_format(config.dataset).format;
   DataLoaderOptions options = config.held_out ? held_out_options(*config.held_out) : DataLoaderOptions();
   options.pairs = format.starts_with("preference");
-  DatasetConfig data = config.dataset;
+  DatasetConfig data = with_answer_lists(config.dataset);
   data.train_on = options.pairs ? "last" : data.train_on;
   const Dataset dataset = build_dataset(data, tokenizer);
   std::vector<std::int32_t> end_tokens = source.end_tokens;
@@ -97,7 +98,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
     const ChatTemplate chat = find_chat_template(config.dataset.chat_template, tokenizer.file(), "dataset.chat_template");
     add_answer_end(find_answer_end(chat, tokenizer, special_token_variables(tokenizer, tokenizer.file())), end_tokens, matching);
     warn_of_other_prompts(config.dataset, source);
-  } else if (format == "instruct" || format == "preference_text") {
+  } else if (format == "instruct" || format.starts_with("preference_text")) {
     options.bos_id = dataset.framing.add_bos ? tokenizer.bos_id() : std::nullopt;
     options.eos_id = tokenizer.eos_id();
     add_answer_end({.token = options.eos_id, .text = {}}, end_tokens, matching);

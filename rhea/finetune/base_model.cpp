@@ -96,13 +96,20 @@ void restore_portable_name(Pretrained& base, const fs::path& name) {
   }
 }
 
+std::string earlier_pairs_advice(const std::string& format) {
+  if (format != "preference" && format != "preference_text") {
+    return {};
+  }
+  return fmt::format(". If the data is the same and an earlier release of Rhea began the run, add dataset.format={}_v1", format);
+}
+
 void require_same_data(const FinetuneConfig& config, const Provenance& recorded, const Provenance& now) {
   const bool restarts_data = std::ranges::count(config.checkpoint.exclude_from_loading, "data") > 0;
   if (!restarts_data && !recorded.data_fingerprint.empty() && recorded.data_fingerprint != now.data_fingerprint) {
     fail_usage(
         "the data or its template has changed since the run in {} was trained. For a new run, choose another job.dump_folder; to "
-        "continue this one on the new data, add checkpoint.exclude_from_loading=data",
-        config.job.dump_folder);
+        "continue this one on the new data, add checkpoint.exclude_from_loading=data{}",
+        config.job.dump_folder, earlier_pairs_advice(config.dataset.format));
   }
 }
 

@@ -48,7 +48,7 @@ void learn_answer_end(Pretrained& base, const DatasetConfig& config, const Datas
   if (dataset.framing.add_eos) {
     return learn(tokenizer.eos_id());
   }
-  if (config.format == "preference" || config.format == "prompt" || resolve_format(config).format == "chat") {
+  if (uses_chat_template(resolve_format(config))) {
     const ChatTemplate chat = find_chat_template(config.chat_template, tokenizer.file(), "dataset.chat_template");
     learn(find_answer_end(chat, tokenizer, special_token_variables(tokenizer, tokenizer.file())).token);
   }

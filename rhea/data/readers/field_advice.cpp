@@ -1,5 +1,7 @@
 #include "rhea/data/readers/field_advice.h"
 
+#include "rhea/data/readers/field_names.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -66,16 +68,15 @@ std::string text_field_advice(std::span<const std::string> fields, const SourceO
 
 std::string layout_advice(const JsonView& row) {
   const std::vector<std::string_view> names = row.names();
-  if (names.size() != 1) {
-    return "";
+  const bool may_enclose = !has_known_field_name(std::vector<std::string>(names.begin(), names.end()));
+  for (const std::string_view name : names) {
+    const std::vector<JsonView> rows = row[name].is_array() ? row[name].items() : std::vector<JsonView>();
+    if (may_enclose && !rows.empty() && rows.front().is_object()) {
+      return fmt::format(". \"{}\" is an array of objects: if these are the records, write this array alone into the .json file",
+                         name);
+    }
   }
-  const std::string_view name = names.front();
-  const std::vector<JsonView> rows = row[name].is_array() ? row[name].items() : std::vector<JsonView>();
-  if (!rows.empty() && rows.front().is_object() && name != "messages" && name != "conversations") {
-    return fmt::format(". \"{}\" is an array of objects: if these are the records, write this array alone into the .json file",
-                       name);
-  }
-  return separator_advice(name);
+  return names.size() == 1 ? separator_advice(names.front()) : "";
 }
 
 std::string separator_advice(std::string_view name) {

@@ -12,6 +12,27 @@ bool names_any(std::span<const std::string> cells, std::span<const std::string_v
   return std::ranges::any_of(cells, [&](const std::string& cell) { return is_one_of_fields(cell, names); });
 }
 
+// A negative index counts from the end.
+std::optional<JsonView> find_element(const JsonView& list, std::string_view written) {
+  const std::vector<JsonView> items = list.items();
+  const auto index = parse_number<std::int64_t>(written);
+  if (!index || *index < -std::ssize(items) || *index >= std::ssize(items)) {
+    return std::nullopt;
+  }
+  return items[static_cast<std::size_t>(*index < 0 ? *index + std::ssize(items) : *index)];
+}
+
+std::optional<JsonView> find_child(const JsonView& parent, std::string_view name) {
+  if (parent.is_null()) {
+    return parent;
+  }
+  if (parent.is_array()) {
+    return find_element(parent, name);
+  }
+  const auto field = parent.is_object() ? match_field(parent, name) : std::nullopt;
+  return field ? parent.find(*field) : std::nullopt;
+}
+
 }  // namespace
 
 std::string canonical_field_name(std::string_view name) {
@@ -40,6 +61,29 @@ std::optional<std::string_view> match_field(const JsonView& record, std::string_
     found = std::ranges::find(names, canonical_field_name(name), canonical_field_name);
   }
   return found == names.end() ? std::nullopt : std::optional(*found);
+}
+
+std::optional<JsonView> find_field(const JsonView& record, std::string_view path) {
+  std::optional<JsonView> value = record;
+  while (value && !path.empty()) {
+    if (auto whole = find_child(*value, path)) {
+      return whole;
+    }
+    const std::size_t end = std::min(path.find_first_of(".[]"), path.size());
+    value = find_child(*value, path.substr(0, end));
+    path.remove_prefix(std::min(path.find_first_not_of(".[]", end), path.size()));
+    if (path.empty()) {
+      return value;
+    }
+  }
+  return std::nullopt;
+}
+
+std::string_view root_field(const JsonView& record, std::string_view path) {
+  if (const auto whole = match_field(record, path)) {
+    return *whole;
+  }
+  return match_field(record, path.substr(0, path.find_first_of(".["))).value_or("");
 }
 
 bool is_chat_header(std::span<const std::string> cells) {

@@ -1,4 +1,4 @@
-// Files of JSON objects: one a line (JSONL), or one array of them.
+// Files of JSON objects: one a line (JSONL), indented ones in a row, or one array of them.
 #include "rhea/core/error.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/record_formats.h"
@@ -9,6 +9,13 @@ namespace rhea {
 namespace {
 
 constexpr std::size_t kLargestRow = std::size_t{1} << 30;
+
+// A record may be a bare list of messages.
+bool begins_message_list(std::string_view text) {
+  const std::string_view first = trimmed(text.substr(1));
+  const bool has_speaker = first.find("\"role\"") != std::string_view::npos || first.find("\"from\"") != std::string_view::npos;
+  return text.starts_with('[') && first.starts_with('{') && has_speaker;
+}
 
 class JsonLinesReader : public RecordReader {
  public:
@@ -68,7 +75,7 @@ class JsonLinesReader : public RecordReader {
   // Of a pretty-printed object the first line has only the beginning, and an array belongs in a .json file.
   void check_first(std::string_view line) const {
     const char first = line[line.find_first_not_of(kSpaces)];
-    if (first == '[') {
+    if (first == '[' && !begins_message_list(trimmed(line))) {
       fail("{}: expected one JSON object per line, found an array. If the file is an array of objects, rename it to .json",
            place());
     }
@@ -122,6 +129,54 @@ class ObjectEnd {
   bool in_string_ = false, escaped_ = false;
 };
 
+// `input` stands before the opening bracket. False if the file ends before the closing one.
+bool read_object(InputBuffer& input, std::string& json, const std::string& place) {
+  constexpr int kDeepest = 1024;
+  ObjectEnd end;
+  json.clear();
+  do {
+    if (!input.refill()) {
+      return false;
+    }
+    const std::string_view rest = input.rest();
+    const std::size_t used = end.find(rest);
+    json += rest.substr(0, used);
+    input.use(used);
+    if (json.size() > kLargestRow || end.depth() > kDeepest) {
+      fail("{}: this record is larger than {} bytes, or nested more than {} levels deep", place, kLargestRow, kDeepest);
+    }
+  } while (end.depth() > 0);
+  return true;
+}
+
+// What jq and json.dump(indent=2) write.
+class IndentedObjectsReader : public RecordReader {
+ public:
+  IndentedObjectsReader(std::string path, InputBuffer input) : path_(std::move(path)), input_(std::move(input)) {}
+
+  bool next(std::string& json) override {
+    if (!input_.skip_space()) {
+      return false;
+    }
+    ++object_;
+    if (input_.rest().front() != '{') {
+      fail("{}: not valid JSON: expected an object, found '{}'. Write one object per line, or one array of objects", place(),
+           input_.rest().front());
+    }
+    if (!read_object(input_, json, place())) {
+      fail("{}: not valid JSON: the file ends inside this object", place());
+    }
+    return true;
+  }
+
+  std::string place() const override { return fmt::format("{}: object {}", path_, object_); }
+
+ private:
+  std::string path_;
+  InputBuffer input_;
+  std::uint64_t object_ = 0;  // counted from 1
+};
+
 class JsonArrayReader : public RecordReader {
  public:
   // `input` stands before the opening bracket.
@@ -134,7 +189,12 @@ class JsonArrayReader : public RecordReader {
       }
       return false;
     }
-    read_object(json);
+    if (!read_object(input_, json, place())) {
+      fail_cut();
+    }
+    if (json.starts_with('[') && !begins_message_list(json)) {
+      fail("{}: expected a JSON object, found '['", place());
+    }
     return true;
   }
 
@@ -169,28 +229,10 @@ class JsonArrayReader : public RecordReader {
       c = peek();
     }
     ++element_;
-    if (c != '{') {
+    if (c != '{' && c != '[') {
       fail("{}: expected a JSON object, found '{}'", place(), c);
     }
     return true;
-  }
-
-  void read_object(std::string& json) {
-    constexpr int kDeepest = 1024;
-    ObjectEnd end;
-    json.clear();
-    do {
-      if (!input_.refill()) {
-        fail_cut();
-      }
-      const std::string_view rest = input_.rest();
-      const std::size_t used = end.find(rest);
-      json += rest.substr(0, used);
-      input_.use(used);
-      if (json.size() > kLargestRow || end.depth() > kDeepest) {
-        fail("{}: this record is larger than {} bytes, or nested more than {} levels deep", place(), kLargestRow, kDeepest);
-      }
-    } while (end.depth() > 0);
   }
 
   [[noreturn]] void fail_cut() const { fail("{}: the file ends inside the array: it was cut short", place()); }
@@ -201,13 +243,28 @@ class JsonArrayReader : public RecordReader {
   bool ended_ = false;
 };
 
+bool has_lines_of_messages(std::string_view beginning) {
+  const std::size_t end = ObjectEnd().find(beginning);
+  const std::string_view first = beginning.substr(0, end);
+  return begins_message_list(first) && first.find('\n') == std::string_view::npos &&
+         trimmed(beginning.substr(end)).starts_with('[');
+}
+
+bool begins_indented_object(std::string_view beginning) {
+  const std::string_view line = trimmed(beginning.substr(0, beginning.find('\n')));
+  const bool is_whole_line = beginning.find('\n') != std::string_view::npos;
+  return is_whole_line && line.starts_with('{') && (line.ends_with('{') || line.ends_with('['));
+}
+
 }  // namespace
 
 std::unique_ptr<RecordReader> open_json(std::string path, InputBuffer input, bool may_be_array) {
-  const std::string_view beginning = input.refill() ? input.rest() : std::string_view();
-  const std::size_t first = beginning.find_first_not_of(kSpaces);
-  if (may_be_array && first != std::string_view::npos && beginning[first] == '[') {
+  const std::string_view beginning = trimmed(input.refill() ? input.rest() : std::string_view());
+  if (may_be_array && beginning.starts_with('[') && !has_lines_of_messages(beginning)) {
     return std::make_unique<JsonArrayReader>(std::move(path), std::move(input));
+  }
+  if (may_be_array && begins_indented_object(beginning)) {
+    return std::make_unique<IndentedObjectsReader>(std::move(path), std::move(input));
   }
   return std::make_unique<JsonLinesReader>(std::move(path), std::move(input));
 }

@@ -20,8 +20,12 @@ std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::stri
 // Converts records that are not UTF-8 from Windows-1252, with a warning. Throws Error for other and mixed encodings.
 std::unique_ptr<RecordReader> with_windows_1252_fallback(std::unique_ptr<RecordReader> records);
 
-// JSONL, whose lines come as they are, without the blank ones; or one array of objects.
+// JSONL, whose lines come as they are, without the blank ones; indented objects, one after the other; or one array of objects.
 std::unique_ptr<RecordReader> open_json(std::string path, InputBuffer input, bool may_be_array);
+
+// Reads what other programs write as records: Python's NaN is null, and a list of messages is {"messages": LIST}. With
+// `may_be_wrapped`, a single object such as {"version": 1, "data": [...]} stands for the records in its array.
+std::unique_ptr<RecordReader> with_json_variants(std::unique_ptr<RecordReader> records, bool may_be_wrapped);
 
 // Parquet and Arrow, read by librhea_arrow.so (rhea/arrow), which is loaded for the first such file. It lies beside the program,
 // in ../lib of it, or beside librhea.so, and is built where the pyarrow wheel is (tools/setup.sh). `column` as in open_records().

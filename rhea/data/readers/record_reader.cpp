@@ -17,7 +17,8 @@ std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::st
   if (file.kind == SourceKind::kCsv || file.kind == SourceKind::kTsv) {
     return open_csv(file.path.string(), std::move(input), file.kind == SourceKind::kCsv ? ',' : '\t');
   }
-  return with_windows_1252_fallback(open_json(file.path.string(), std::move(input), /*may_be_array=*/true));
+  auto records = with_windows_1252_fallback(open_json(file.path.string(), std::move(input), /*may_be_array=*/true));
+  return with_json_variants(std::move(records), /*may_be_wrapped=*/file.kind == SourceKind::kJson);
 }
 
 }  // namespace rhea

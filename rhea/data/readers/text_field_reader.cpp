@@ -109,7 +109,7 @@ class TextFieldReader : public DocumentReader {
     if (!row.is_object()) {
       fail("{}: expected a JSON object with the field \"{}\"", row.file(), field_);
     }
-    const auto text = row.find(match_field(row, field_).value_or(field_));
+    const auto text = find_field(row, field_);
     if (!text) {
       const std::string layout = layout_advice(row);
       const std::vector<std::string_view> names = row.names();

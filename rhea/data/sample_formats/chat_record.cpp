@@ -6,6 +6,7 @@
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/column_advice.h"
+#include "rhea/data/sample_formats/gemini_record.h"
 #include "rhea/data/sample_formats/record_fields.h"
 
 #include <algorithm>
@@ -18,6 +19,14 @@ const std::vector<std::string> kMappableChatFields = {"messages", "conversations
                                                       "question", "answer",        "completion"};
 constexpr std::string_view kMappedPromptNames[] = {"prompt", "instruction", "question"};
 
+// Returns the record's spelling of a field, or a path into it as it is; empty if it has neither.
+std::string_view own_path(const JsonView& record, std::string_view path) {
+  if (const auto field = match_field(record, path)) {
+    return *field;
+  }
+  return path.find_first_of(".[") != std::string_view::npos && find_field(record, path) ? path : "";
+}
+
 // Sets an unset field of the schema to the first of `names` that the record has and the schema does not use yet.
 void claim_field(const JsonView& record, const ChatSchema& schema, std::string_view& field,
                  std::span<const std::string_view> names) {
@@ -25,44 +34,58 @@ void claim_field(const JsonView& record, const ChatSchema& schema, std::string_v
     if (!field.empty()) {
       return;
     }
-    if (const auto found = match_field(record, name); found && !schema.uses(*found)) {
-      field = *found;
+    if (const std::string_view found = own_path(record, name); !found.empty() && !schema.uses(found)) {
+      field = found;
     }
   }
 }
 
-std::string cell_defect(std::string_view what, std::string_view text) {
-  if (trimmed(text).empty()) {
-    return fmt::format("the {} is empty", what);
+// Of several right answers, the first is trained on.
+std::string response_cell(const JsonView& record, std::string_view field, std::set<std::string>& warnings) {
+  const auto value = find_field(record, field);
+  if (!value || !value->is_array()) {
+    return field_text(record, field);
   }
-  return is_spreadsheet_error(text) ? fmt::format("the {} is the spreadsheet error {}", what, trimmed(text)) : "";
+  const std::vector<std::string> answers = text_list(*value);
+  if (answers.size() > 1) {
+    warnings.emplace("the response is a list of texts, of which only the first is trained on");
+  }
+  if (!answers.empty()) {
+    return answers.front();
+  }
+  return value->items().empty() ? "" : field_text(record, field);
 }
 
 ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, bool reads_prompts) {
-  std::string prompt = field_text(record, schema.prompt);
-  const std::string input = field_text(record, schema.input), response = field_text(record, schema.response);
-  if (!trimmed(input).empty()) {
-    prompt += (prompt.empty() ? "" : "\n\n") + input;
-  }
+  ChatRecord chat;
+  const std::string input = field_text(record, schema.input);
+  const std::string prompt = with_input(field_text(record, schema.prompt), input);
+  const std::string response = reads_prompts ? "" : response_cell(record, schema.response, chat.warnings);
   for (const std::string& defect : {reads_prompts ? "" : cell_defect("response", response), cell_defect("prompt", prompt)}) {
     if (!defect.empty()) {
       return {.defect = defect};
     }
   }
-  ChatRecord chat;
   check_input(input, chat.warnings);
+  if (!transcript_turns(prompt).empty()) {
+    chat.warnings.emplace("the prompt is a Human:/Assistant: transcript, but is read as one user message. Write it as messages");
+  }
   if (!field_text(record, schema.history).empty()) {
-    append_history(record[schema.history], chat.messages);
+    append_history(field_at(record, schema.history), chat.messages);
   }
   const std::size_t history = chat.messages.size();
-  append_turn(record[schema.prompt], "user", prompt, chat.messages);
+  append_turn(field_at(record, schema.prompt), "user", prompt, chat.messages);
   for (jinja::Value& message : std::span(chat.messages).subspan(history)) {
     message = with_field(message, "weight", 0);  // responses inside a prompt are context
   }
-  if (!reads_prompts) {
-    append_turn(record[schema.response], "assistant", response, chat.messages);
-  } else if (is_assistant(chat.messages.back())) {
-    return {.defect = "the prompt ends with an assistant message, and prefilled responses are not supported"};
+  if (reads_prompts) {
+    if (is_assistant(chat.messages.back())) {
+      return {.defect = "the prompt ends with an assistant message, and prefilled responses are not supported"};
+    }
+  } else if (const JsonView field = field_at(record, schema.response); text_list(field).empty()) {
+    append_turn(field, "assistant", response, chat.messages);
+  } else {
+    chat.messages.push_back(make_message("assistant", response));
   }
   return chat;
 }
@@ -77,9 +100,44 @@ void append_reference(const JsonView& record, const ChatSchema& schema, std::vec
     messages.pop_back();
   }
   if (has_key_text(reference, "role")) {
-    append_turn(record[schema.response], "assistant", reference, messages);
+    append_turn(field_at(record, schema.response), "assistant", reference, messages);
   } else {
     messages.push_back(make_message("assistant", reference));
+  }
+}
+
+std::vector<std::string> fields_outside(const JsonView& record, const ChatSchema& schema) {
+  std::set<std::string_view> roots;
+  for (const std::string_view path :
+       {schema.messages, schema.prompt, schema.input, schema.response, schema.history, schema.system, schema.tools}) {
+    if (path.find_first_of(".[") != std::string_view::npos) {
+      roots.insert(root_field(record, path));
+    }
+  }
+  std::vector<std::string> names;
+  for (const auto& [name, value] : record.fields()) {
+    if (!schema.uses(name) && !roots.contains(name) && !value.is_null()) {
+      names.emplace_back(name);
+    }
+  }
+  return names;
+}
+
+// Warns of unused fields that change what the record means.
+void check_unused_fields(const JsonView& record, const ChatSchema& schema, bool reads_prompts, ChatRecord& chat) {
+  if (reads_prompts) {
+    if (std::string advice = reference_advice(record, schema.response); !advice.empty()) {
+      chat.warnings.insert(std::move(advice));
+    }
+    return;
+  }
+  for (const std::string& name : chat.unused_fields) {
+    if (is_one_of_fields(name, kPreferenceLabelNames) && preference_label(record) == false) {
+      chat.warnings.insert(fmt::format(
+          "{:?} is false, so these look like unpaired preferences (KTO) and the response is marked as bad, but it is trained on. "
+          "Remove such records",
+          name));
+    }
   }
 }
 
@@ -98,12 +156,21 @@ std::string_view ChatRecordReader::mapped_field(const JsonView& record, std::spa
     if (std::ranges::find(names, name) == names.end()) {
       continue;
     }
-    if (const auto field = match_field(record, column)) {
-      return *field;
+    if (const std::string_view field = own_path(record, column); !field.empty()) {
+      return field;
     }
     (void)columns_.require(record, name);  // throws, with advice
   }
   return {};
+}
+
+ChatSchema ChatRecordReader::messages_schema(const JsonView& record, const ChatSchema& found) const {
+  ChatSchema schema{
+      .messages = found.messages, .response = reads_prompts_ ? found.response : "", .system = found.system, .tools = found.tools};
+  if (is_gemini_chat(field_at(record, schema.messages))) {
+    claim_field(record, schema, schema.system, kGeminiSystemNames);
+  }
+  return schema;
 }
 
 std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) const {
@@ -126,10 +193,7 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
     claim_field(record, schema, schema.response, kResponseNames);
   }
   if (!schema.messages.empty()) {
-    return ChatSchema{.messages = schema.messages,
-                      .response = reads_prompts_ ? schema.response : "",
-                      .system = schema.system,
-                      .tools = schema.tools};
+    return messages_schema(record, schema);
   }
   if (columns_.column_of("input") != "input") {
     claim(schema.input, {columns_.column_of("input")});
@@ -137,12 +201,14 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
   claim_field(record, schema, schema.prompt, kPromptNames);
   claim_field(record, schema, schema.response, kResponseNames);
   if (schema.prompt.empty() || (schema.response.empty() && !reads_prompts_)) {
-    return std::nullopt;
+    claim(schema.messages, {"contents"});
+    const bool is_gemini = !schema.messages.empty() && is_gemini_chat(record[schema.messages]);
+    return is_gemini ? std::optional(messages_schema(record, schema)) : std::nullopt;
   }
-  claim(schema.input, {"input", "context"});
+  claim_field(record, schema, schema.input, kInputNames);
   claim(schema.history, {columns_.column_of("history")});
-  claim(schema.system, {"system_prompt"});
-  if (record[schema.prompt].is_array()) {
+  claim_field(record, schema, schema.system, std::span(kSystemNames).subspan(1));
+  if (field_at(record, schema.prompt).is_array()) {
     schema.input = {};
   }
   return schema;
@@ -158,31 +224,31 @@ ChatSchema ChatRecordReader::require_schema(const JsonView& record) const {
 
 ChatRecord ChatRecordReader::read(const JsonView& record) const {
   const ChatSchema schema = require_schema(record);
-  JsonParser parser;
   ChatRecord chat = schema.messages.empty() ? read_exchange(record, schema, reads_prompts_)
-                                            : ChatRecord{.messages = read_messages(parsed_cell(record[schema.messages], parser))};
+                                            : ChatRecord{.messages = read_conversation(field_at(record, schema.messages))};
   if (!chat.defect.empty()) {
     return chat;
   }
   if (reads_prompts_) {
     append_reference(record, schema, chat.messages);
   }
-  if (const std::string_view system = schema.system.empty() ? "" : record.string(schema.system, ""); !system.empty()) {
+  if (const std::string system = system_text(record, schema.system); !system.empty()) {
     chat.messages.insert(chat.messages.begin(), make_message("system", system));
   }
-  if (!schema.tools.empty() && record.has(schema.tools)) {
-    chat.tools = read_tools(record[schema.tools]);
+  if (const auto tools = find_field(record, schema.tools); tools && !tools->is_null()) {
+    const bool is_gemini = !schema.messages.empty() && is_gemini_chat(field_at(record, schema.messages));
+    chat.tools = is_gemini ? with_gemini_functions(read_tools(*tools)) : read_tools(*tools);
   }
-  for (const auto& [name, value] : record.fields()) {
-    if (!schema.uses(name) && !value.is_null()) {
-      chat.unused_fields.emplace_back(name);
-    }
-  }
+  chat.unused_fields = fields_outside(record, schema);
+  check_unused_fields(record, schema, reads_prompts_, chat);
   return chat;
 }
 
 std::string describe_schema(const ChatSchema& schema) {
   if (!schema.messages.empty()) {
+    if (canonical_field_name(schema.messages) == "contents") {
+      return fmt::format("Gemini (field {:?})", schema.messages);
+    }
     const bool is_sharegpt = canonical_field_name(schema.messages) == "conversations";
     return fmt::format("{} (field {:?})", is_sharegpt ? "ShareGPT" : "OpenAI messages", schema.messages);
   }

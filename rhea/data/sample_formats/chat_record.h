@@ -1,4 +1,4 @@
-// Reads a conversation from a record in any of the supported schemas: OpenAI messages, ShareGPT, Alpaca (with system and
+// Reads a conversation from a record in any of the supported schemas: OpenAI messages, ShareGPT, Gemini, Alpaca (with system and
 // history), prompt/completion and question/answer.
 #pragma once
 
@@ -9,11 +9,11 @@
 
 namespace rhea {
 
-// The record's name for each field that is read; empty if it has none. Valid as long as the record.
+// The record's name or path for each field that is read; empty if it has none. Valid as long as the record and its reader.
 struct ChatSchema {
   std::string_view messages = {}, prompt = {}, input = {}, response = {}, history = {}, system = {}, tools = {};
 
-  bool uses(std::string_view field) const;
+  bool uses(std::string_view field) const;  // as a whole
 };
 
 struct ChatRecord {
@@ -41,6 +41,8 @@ class ChatRecordReader {
 
  private:
   std::string_view mapped_field(const JsonView& record, std::span<const std::string_view> names) const;
+
+  [[nodiscard]] ChatSchema messages_schema(const JsonView& record, const ChatSchema& found) const;
 
   ColumnMap columns_;
   bool reads_prompts_;

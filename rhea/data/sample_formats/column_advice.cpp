@@ -1,8 +1,10 @@
 #include "rhea/data/sample_formats/column_advice.h"
 
 #include "rhea/chat/normalize/normalize_message.h"
+#include "rhea/core/lower_case.h"
 #include "rhea/data/readers/field_advice.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/sample_formats/record_fields.h"
 
 #include <fmt/ranges.h>
 
@@ -61,7 +63,9 @@ std::string map_entry(std::string_view name, std::string_view column) {
 }
 
 std::string shell_setting(std::string_view key, std::string_view value) {
-  const auto is_safe = [](unsigned char c) { return std::isalnum(c) != 0 || c == '_' || c == '=' || c == ',' || c == '-'; };
+  const auto is_safe = [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '_' || c == '=' || c == ',' || c == '-' || c == '.';
+  };
   std::string escaped;
   for (const char c : value) {
     escaped += c == '\'' ? "'\\''" : std::string(1, c);
@@ -96,7 +100,94 @@ std::string pair_advice(std::vector<std::string_view> columns) {
                      shell_setting("dataset.column_map", map_entry("prompt", prompt) + "," + map_entry("response", response)));
 }
 
+// Returns the path of the text in a nested response: "answers.text" for SQuAD. Empty if there is none.
+std::string nested_text_path(const JsonView& field, const std::string& path) {
+  if (field.is_string() || !text_list(field).empty()) {
+    return path;
+  }
+  if (field.is_array()) {
+    return field.items().empty() ? "" : nested_text_path(field.items().front(), path + ".0");
+  }
+  for (const std::string_view name : {"text", "value", "content", "answer"}) {
+    if (field.is_object() && field.has(name)) {
+      return nested_text_path(field[name], fmt::format("{}.{}", path, name));
+    }
+  }
+  return {};
+}
+
+std::string nested_response_advice(const JsonView& record, std::string_view name) {
+  const std::string path = nested_text_path(record[name], std::string(name));
+  const bool has_prompt = std::ranges::any_of(kPromptNames, [&](auto prompt) { return match_field(record, prompt).has_value(); });
+  if (path.empty() || !has_prompt) {
+    return fmt::format(". The response in {:?} is nested: dataset.column_map takes paths, such as answers.text or output.0",
+                       name);
+  }
+  return fmt::format(". The response in {:?} is nested: add {}", name,
+                     shell_setting("dataset.column_map", map_entry("response", path)));
+}
+
+// Returns the first field whose name has one of the words, and none of the others.
+std::string_view field_with_word(const JsonView& record, std::span<const std::string_view> words,
+                                 std::span<const std::string_view> others) {
+  for (const std::string_view name : record.names()) {
+    const std::vector<std::string> own = singular_words(name);
+    const auto has = [&](std::span<const std::string_view> any) { return std::ranges::find_first_of(own, any) != own.end(); };
+    if (has(words) && !has(others) && !is_metadata_field(name)) {
+      return name;
+    }
+  }
+  return {};
+}
+
 }  // namespace
+
+std::string preference_advice(const JsonView& record) {
+  constexpr auto kBetter =
+      std::to_array<std::string_view>({"chosen", "preferred", "better", "good", "winner", "accepted", "positive"});
+  constexpr auto kWorse =
+      std::to_array<std::string_view>({"rejected", "dispreferred", "non", "worse", "bad", "loser", "negative"});
+  const std::string_view better = field_with_word(record, kBetter, kWorse);
+  const std::string_view worse = field_with_word(record, kWorse, {});
+  if (better.empty() || worse.empty()) {
+    return {};
+  }
+  return fmt::format(". To prefer {:?} to {:?}, add {}", better, worse,
+                     shell_setting("dataset.column_map", map_entry("chosen", better) + "," + map_entry("rejected", worse)));
+}
+
+std::string reference_advice(const JsonView& record, std::string_view field) {
+  std::vector<std::string> paths = {"reward_model.ground_truth",
+                                    "ground_truth",
+                                    "reference",
+                                    "target",
+                                    "gold",
+                                    "label",
+                                    "answers.text",
+                                    "answers",
+                                    "final_answer",
+                                    "expected_answer"};
+  if (!field.empty()) {
+    paths = {fmt::format("{}.ground_truth", field)};
+  }
+  for (const std::string& path : paths) {
+    if (const auto value = find_field(record, path); value && !value->is_null()) {
+      return fmt::format("the reference answer is {}. To use {:?}, add {}", field.empty() ? "missing" : "a whole object",
+                         value->key(), shell_setting("dataset.column_map", map_entry("answer", value->key())));
+    }
+  }
+  return {};
+}
+
+std::optional<bool> preference_label(const JsonView& record) {
+  for (const std::string_view name : kPreferenceLabelNames) {
+    const std::string text = lower_case(field_text(record, name));
+    if (text == "true" || text == "false") {
+      return text == "true";
+    }
+  }
+  return std::nullopt;
+}
 
 bool is_metadata_field(std::string_view name) {
   constexpr std::string_view kMetadata[] = {"id",       "uuid", "idx",       "index",   "no",    "nr",     "unnamed",  "url",
@@ -117,6 +208,9 @@ std::string column_map_advice(const JsonView& record) {
     return ". These are preference pairs. To train on the chosen responses, add dataset.column_map=response=chosen; to train on "
            "the pairs, use rhea dpo";
   }
+  if (match_field(record, "preferred_output") && match_field(record, "non_preferred_output")) {
+    return ". These are preference pairs: use rhea dpo";
+  }
   std::vector<std::string_view> columns;
   for (const auto& [name, field] : record.fields()) {
     if (name != "rejected" && holds_messages(field)) {
@@ -124,7 +218,7 @@ std::string column_map_advice(const JsonView& record) {
                          shell_setting("dataset.column_map", map_entry("messages", name)));
     }
     if ((field.is_array() || field.is_object()) && response_score(name) == 2) {
-      return fmt::format(". The response in {:?} is nested: copy its text into a field named \"answer\"", name);
+      return nested_response_advice(record, name);
     }
     if (!field.is_array() && !field.is_object() && !is_metadata_field(name) && name != "system" && name != "rejected") {
       columns.push_back(name);

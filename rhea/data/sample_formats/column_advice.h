@@ -3,11 +3,24 @@
 
 #include "rhea/core/json_view.h"
 
+#include <array>
+
 namespace rhea {
 
 // Returns sentences to append to an error, beginning with ". ". Where possible they end with a dataset.column_map, quoted for the
 // shell.
 std::string column_map_advice(const JsonView& record);
+
+// Returns the same for a record without a chosen and a rejected response, or nothing if no names suggest them.
+std::string preference_advice(const JsonView& record);
+
+// Returns a warning if a prompt's reference answer seems to be elsewhere than in `field`, which may be empty. Else nothing.
+std::string reference_advice(const JsonView& record, std::string_view field);
+
+// Unpaired preferences (KTO) mark each response as good or bad.
+inline constexpr auto kPreferenceLabelNames = std::to_array<std::string_view>({"label", "kto_tag"});
+// Returns that mark, if the record has one that is true or false.
+std::optional<bool> preference_label(const JsonView& record);
 
 // Tells whether the name is that of an id, a date, a URL or the like.
 bool is_metadata_field(std::string_view name);

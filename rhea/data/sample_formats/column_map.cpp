@@ -42,15 +42,15 @@ std::string_view ColumnMap::column_of(std::string_view name) const {
 }
 
 std::optional<JsonView> ColumnMap::find(const JsonView& row, std::string_view name) const {
-  const auto column = match_field(row, column_of(name));
-  return column && row.has(*column) ? std::optional(row[*column]) : std::nullopt;
+  auto value = find_field(row, column_of(name));
+  return value && !value->is_null() ? value : std::nullopt;
 }
 
 JsonView ColumnMap::require(const JsonView& row, std::string_view name) const {
   if (const auto found = find(row, name)) {
     return *found;
   }
-  if (match_field(row, column_of(name))) {
+  if (find_field(row, column_of(name))) {
     fail("{}: the field \"{}\" is null. Remove such records, or fill them in", row.file(), column_of(name));
   }
   fail("{}: the record has no field \"{}\"; it has {}{}", row.file(), column_of(name), list_fields(row), advice(row, name));
@@ -61,6 +61,16 @@ std::string ColumnMap::advice(const JsonView& row, std::string_view name) const 
     if (column != known && (column == name || known == name) && row.has(known)) {
       return fmt::format(". dataset.column_map={}={} is the wrong way round; write {}={}", known, column, column, known);
     }
+  }
+  if (const std::string_view root = root_field(row, column_of(name)); !root.empty()) {
+    const JsonView parent = row[root];
+    if (parent.is_object()) {
+      return fmt::format(". {:?} has {}", root, list_fields(parent));
+    }
+    if (parent.is_array()) {
+      return fmt::format(". {:?} has {} elements, which count from 0", root, parent.items().size());
+    }
+    return fmt::format(". {:?} is neither an object nor a list", root);
   }
   if (std::string layout = layout_advice(row); !layout.empty()) {
     return layout;

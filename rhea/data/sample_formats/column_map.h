@@ -14,8 +14,8 @@ namespace rhea {
 
 class ColumnMap {
  public:
-  // Each entry is "name=column". Throws UsageError for another form, for a name that is there twice, and for one that is not
-  // among the names that the format reads; none: it reads all.
+  // Each entry is "name=column", where a column is a path for find_field(). Throws UsageError for another form, for a name that
+  // is there twice, and for one that is not among the names that the format reads; none: it reads all.
   explicit ColumnMap(const std::vector<std::string>& entries, std::span<const std::string> known = {});
 
   std::string_view column_of(std::string_view name) const;  // the name itself if it has no entry

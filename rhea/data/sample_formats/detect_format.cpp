@@ -8,26 +8,13 @@
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/pair_record.h"
+#include "rhea/data/sample_formats/record_fields.h"
 
 #include <algorithm>
 #include <functional>
 
 namespace rhea {
 namespace {
-
-// Stops when `visit` returns false.
-void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
-  JsonParser parser;
-  for (const SourceFile& file : files) {
-    const auto records = is_records(file.kind) ? open_records(file) : nullptr;
-    for (std::string json; records != nullptr && records->next(json);) {
-      const std::string place = records->place();
-      if (!visit(parser.parse(place, json))) {
-        return;
-      }
-    }
-  }
-}
 
 // Any other field beside "text" could be the label that the user wants the model to predict.
 bool is_plain_text_record(const JsonView& record) {
@@ -54,7 +41,7 @@ void reject_records_named_as_text(const SourceFile& file) {
   }
 }
 
-std::string system_text(const jinja::Value& message) {
+std::string system_content(const jinja::Value& message) {
   return string_field(message, "role") == "system" ? content_text(message) : "";
 }
 
@@ -75,6 +62,19 @@ std::optional<std::string> common_system_message(std::span<const SourceFile> fil
 
 }  // namespace
 
+void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
+  JsonParser parser;
+  for (const SourceFile& file : files) {
+    const auto records = is_records(file.kind) ? open_records(file) : nullptr;
+    for (std::string json; records != nullptr && records->next(json);) {
+      const std::string place = records->place();
+      if (!visit(parser.parse(place, json))) {
+        return;
+      }
+    }
+  }
+}
+
 DetectedFormat detect_format(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
   if (!files.empty() && files.front().kind == SourceKind::kText) {
     reject_records_named_as_text(files.front());
@@ -92,11 +92,59 @@ DetectedFormat detect_format(std::span<const SourceFile> files, const std::vecto
   return detected;
 }
 
+bool holds_text(std::span<const SourceFile> files, const std::vector<std::string>& column_map, std::string_view text_field,
+                bool prefers_text) {
+  if (!is_records(files.front().kind)) {
+    if (!prefers_text && files.front().kind == SourceKind::kText) {
+      reject_records_named_as_text(files.front());
+    }
+    return true;
+  }
+  const ColumnMap columns(column_map);
+  bool is_text = prefers_text;
+  visit_records(files, [&](const JsonView& record) {
+    const auto is_there = [&](const auto& entry) { return find_field(record, entry.second).has_value(); };
+    const bool is_mapped = !column_map.empty() && std::ranges::all_of(columns.entries(), is_there);
+    is_text = find_field(record, text_field) && !is_mapped && (prefers_text || is_plain_text_record(record));
+    return false;
+  });
+  return is_text;
+}
+
+bool has_answer_lists(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
+  const ChatRecordReader reader(column_map);
+  bool has_list = false;
+  visit_records(files, [&](const JsonView& record) {
+    const auto response = find_field(record, reader.require_schema(record).response);
+    has_list = response && !text_list(*response).empty();
+    return !has_list;
+  });
+  return has_list;
+}
+
+void reject_unpaired_preferences(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
+  const ColumnMap columns(column_map);
+  std::int64_t marked = 0;
+  std::int64_t bad = 0;
+  visit_records(files, [&](const JsonView& record) {
+    const auto label = find_pair_fields(record, columns) ? std::nullopt : preference_label(record);
+    marked += label ? 1 : 0;
+    bad += label == false ? 1 : 0;
+    return label.has_value();
+  });
+  if (marked > 0 && column_map.empty()) {
+    fail_usage(
+        "{}: these are unpaired preferences (KTO): single responses, {} of {} marked as bad. DPO needs a chosen and a rejected "
+        "response in each record. Pair those that share a prompt, or use rhea finetune on the good ones alone",
+        files.front().path.string(), bad, marked);
+  }
+}
+
 bool has_preference_fields(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
   const ColumnMap columns(column_map);
   bool has_both = false;
   visit_records(files, [&](const JsonView& record) {
-    has_both = record.is_object() && columns.find(record, "chosen") && columns.find(record, "rejected");
+    has_both = record.is_object() && find_pair_fields(record, columns);
     return false;
   });
   return has_both;
@@ -107,15 +155,18 @@ std::optional<std::string> find_common_system_prompt(std::span<const SourceFile>
   const ChatRecordReader reader(column_map, reads_prompts);
   return common_system_message(files, [&](const JsonView& record) {
     const ChatRecord chat = reader.read(record);
-    return chat.messages.empty() ? std::nullopt : std::optional(system_text(chat.messages[0]));
+    return chat.messages.empty() ? std::nullopt : std::optional(system_content(chat.messages[0]));
   });
 }
 
 std::optional<std::string> find_common_system_prompt_of_pairs(std::span<const SourceFile> files,
-                                                              const std::vector<std::string>& column_map) {
+                                                              const std::vector<std::string>& column_map,
+                                                              std::string_view format) {
   const ColumnMap columns = pair_columns(column_map);
-  return common_system_message(files,
-                               [&](const JsonView& record) { return system_text(read_pair(record, columns).chats[0][0]); });
+  return common_system_message(files, [&](const JsonView& record) {
+    const PairRecord pair = read_pair(record, columns, pair_rules(format));
+    return pair.defect.empty() ? std::optional(system_content(pair.chats[0][0])) : std::nullopt;
+  });
 }
 
 }  // namespace rhea

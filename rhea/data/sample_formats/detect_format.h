@@ -1,11 +1,16 @@
 // What can be learned about a dataset from its records, without a tokenizer.
 #pragma once
 
+#include "rhea/core/json_view.h"
 #include "rhea/data/files/find_sources.h"
 
+#include <functional>
 #include <span>
 
 namespace rhea {
+
+// Calls `visit` with each record, until it returns false. Files of text are skipped.
+void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit);
 
 struct DetectedFormat {
   std::string name;         // "chat" or "text", a value of dataset.format
@@ -15,15 +20,27 @@ struct DetectedFormat {
 // Decides by the first record. Throws UsageError that proposes a column map if its fields match no schema.
 DetectedFormat detect_format(std::span<const SourceFile> files, const std::vector<std::string>& column_map);
 
-// Tells whether the first record has the fields chosen and rejected.
+// Tells whether one path of several is plain text: text files, or records whose first has `text_field` and is not a chat. With
+// `prefers_text`, that field decides alone.
+bool holds_text(std::span<const SourceFile> files, const std::vector<std::string>& column_map, std::string_view text_field,
+                bool prefers_text);
+
+// Tells whether the response of any record is a list of texts.
+bool has_answer_lists(std::span<const SourceFile> files, const std::vector<std::string>& column_map);
+
+// Throws UsageError if the records are not pairs, but single responses that are marked as good or bad.
+void reject_unpaired_preferences(std::span<const SourceFile> files, const std::vector<std::string>& column_map);
+
+// Tells whether the first record has a chosen and a rejected response.
 bool has_preference_fields(std::span<const SourceFile> files, const std::vector<std::string>& column_map);
 
 // Returns the system message with which every conversation begins. Stops reading at the first conversation that differs.
 std::optional<std::string> find_common_system_prompt(std::span<const SourceFile> files,
                                                      const std::vector<std::string>& column_map, bool reads_prompts = false);
 
-// Returns the same for preference pairs.
+// Returns the same for preference pairs in this dataset.format.
 std::optional<std::string> find_common_system_prompt_of_pairs(std::span<const SourceFile> files,
-                                                              const std::vector<std::string>& column_map);
+                                                              const std::vector<std::string>& column_map,
+                                                              std::string_view format = "preference");
 
 }  // namespace rhea

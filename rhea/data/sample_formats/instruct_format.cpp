@@ -1,16 +1,15 @@
 // Prompts and answers: a template makes the prompt of a row's fields, and the field "output" is the answer.
 #include "rhea/chat/chat_template.h"
-#include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/content_checks.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/sample_formats/template_variables.h"
 
 #include <fmt/ranges.h>
 #include <algorithm>
-#include <cctype>
 
 namespace rhea {
 namespace {
@@ -43,22 +42,6 @@ ChatTemplate read_prompt_template(const std::string& asked) {
   return {is_file ? asked : "dataset.prompt_template", source};
 }
 
-// Returns the words between braces, which include every variable that the template reads.
-std::set<std::string> names_in_tags(std::string_view source) {
-  std::set<std::string> names;
-  std::string word;
-  int depth = 0;
-  for (const char c : source) {
-    if (depth > 0 && (std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_')) {
-      word += c;
-      continue;
-    }
-    names.insert(std::exchange(word, {}));
-    depth = std::max(0, depth + (c == '{' ? 1 : 0) - (c == '}' ? 1 : 0));
-  }
-  return names;
-}
-
 class InstructFormat : public SampleFormat {
  public:
   InstructFormat(const FormatOptions& options, ChatTemplate prompt)
@@ -72,20 +55,7 @@ class InstructFormat : public SampleFormat {
   }
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
-    std::vector<std::pair<std::string, jinja::Value>> variables;
-    for (const std::string_view name : row.names()) {
-      if (row.has(name)) {  // null counts as missing
-        variables.emplace_back(name, to_jinja(row[name]));
-        if (const std::string canonical = canonical_field_name(name); !row.find(canonical)) {
-          variables.emplace_back(canonical, to_jinja(row[name]));
-        }
-      }
-    }
-    for (const auto& [name, column] : columns_.entries()) {
-      if (const auto value = columns_.find(row, name)) {
-        variables.emplace_back(name, to_jinja(*value));
-      }
-    }
+    const TemplateVariables variables = template_variables(row, columns_);
     const std::string_view output = columns_.require(row, "output").string();
     Sample sample;
     try {
@@ -112,7 +82,7 @@ class InstructFormat : public SampleFormat {
  private:
   bool uses_field(const JsonView& row, std::string_view field) const {
     const auto is_read = [&](const std::string& name) { return variables_.contains(name); };
-    const auto maps_it = [&](const auto& entry) { return is_read(entry.first) && match_field(row, entry.second) == field; };
+    const auto maps_it = [&](const auto& entry) { return is_read(entry.first) && root_field(row, entry.second) == field; };
     return is_read(std::string(field)) || is_read(canonical_field_name(field)) ||
            std::ranges::any_of(columns_.entries(), maps_it);
   }

@@ -1,50 +1,100 @@
 #include "rhea/data/sample_formats/pair_record.h"
 
 #include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/content_checks.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/sample_formats/column_advice.h"
+#include "rhea/data/sample_formats/gemini_record.h"
 #include "rhea/data/sample_formats/record_fields.h"
 
-#include <set>
+#include <algorithm>
 
 namespace rhea {
 namespace {
 
+using PairChat = std::vector<jinja::Value>;
+using PairPaths = std::array<std::string_view, 2>;
+
+constexpr PairPaths kSideNames = {"chosen", "rejected"};
+constexpr auto kPairLayouts = std::to_array<PairPaths>({
+    {"preferred_output", "non_preferred_output"},  // OpenAI
+    {"chosen_response", "rejected_response"},      // Axolotl
+    {"messages", "rejected_response"},             // ms-swift
+    {"messages", "rejected_messages"},
+    {"response", "rejected_response"},
+});
+constexpr auto kVersion1PromptNames =
+    std::to_array<std::string_view>({"prompt", "messages", "conversations", "instruction", "question", "input"});
+
 // The fields of one record, and which of them have been read.
 class PairFields {
  public:
-  PairFields(const JsonView& record, const ColumnMap& columns) : record_(&record), columns_(&columns) {}
+  PairFields(const JsonView& record, const ColumnMap& columns, PairRules rules)
+      : record_(&record), columns_(&columns), is_current_(rules == PairRules::kCurrent) {}
 
-  // Returns the record's name for a field, once; empty if it is missing, null or taken.
-  std::string_view take(std::string_view name) {
-    const auto field = match_field(*record_, columns_->column_of(name));
-    return field && record_->has(*field) && taken_.insert(*field).second ? *field : "";
+  // Returns the path of the first of the fields that is there, not null and not taken yet; empty if there is none.
+  std::string_view take(std::span<const std::string_view> names) {
+    for (const std::string_view name : names) {
+      const std::string_view path = columns_->column_of(name);
+      const auto value = find_field(*record_, path);
+      if (value && !value->is_null() && taken_.insert(value->key()).second) {
+        roots_.insert(root_field(*record_, path));
+        return path;
+      }
+    }
+    return {};
+  }
+  std::string_view take(std::string_view name) { return take(std::array{name}); }
+
+  PairPaths take_responses() {
+    const auto paths = find_pair_fields(*record_, *columns_);
+    if (!paths) {
+      refuse_record();
+    }
+    for (const std::string_view path : *paths) {
+      taken_.insert(field_at(*record_, path).key());
+      roots_.insert(root_field(*record_, path));
+    }
+    return *paths;
   }
 
-  std::vector<jinja::Value> chat_ending_with(const char* name) {
-    const JsonView field = columns_->require(*record_, name);
-    std::vector<jinja::Value> messages;
-    take(name);
-    append(field, "assistant", field_text(*record_, match_field(*record_, columns_->column_of(name)).value_or("")), messages);
-    if (!is_assistant(messages.front())) {
-      return messages;
+  // A prompt whose cell is null is found too, so that the record is skipped like one whose cell is empty.
+  std::string_view take_prompt() {
+    if (!is_current_) {
+      return take(kVersion1PromptNames);
     }
-    prompt_ = prompt_.empty() ? read_prompt() : prompt_;
-    if (prompt_.empty()) {
-      field.refuse(
-          "there is no prompt before this answer. Add a field \"prompt\", or put the whole chat into \"{}\". For plain texts "
-          "that include the prompt, use dataset.format=preference_text",
-          name);
+    std::vector<std::string_view> names = {"prompt", "input.messages"};
+    names.insert(names.end(), kMessagesNames.begin(), kMessagesNames.end());
+    names.insert(names.end(), kPromptNames.begin(), kPromptNames.end());
+    for (const std::string_view name : names) {
+      if (name != "input" && columns_->column_of(name) != name) {
+        return take_mapped(name);
+      }
     }
-    messages.insert(messages.begin(), prompt_.begin(), prompt_.end());
-    return messages;
+    if (const std::string_view path = take(names); !path.empty()) {
+      return path;
+    }
+    const auto is_null = [this](std::string_view name) { return match_field(*record_, name) && !columns_->find(*record_, name); };
+    const auto null = std::ranges::find_if(names, is_null);
+    return null == names.end() ? "" : *null;
+  }
+
+  std::string take_input() { return field_text(*record_, is_current_ ? take(kInputNames) : take("input")); }
+
+  std::string take_system() {
+    if (!is_current_) {
+      return system_text(*record_, take("system"));
+    }
+    const std::string_view path = take(kSystemNames);
+    return system_text(*record_, path.empty() ? take(kGeminiSystemNames) : path);
   }
 
   [[nodiscard]] std::vector<std::string> unused() const {
     std::vector<std::string> names;
     for (const auto& [name, value] : record_->fields()) {
-      if (!taken_.contains(name) && !value.is_null()) {
+      if (!roots_.contains(name) && !value.is_null()) {
         names.emplace_back(name);
       }
     }
@@ -52,62 +102,218 @@ class PairFields {
   }
 
  private:
-  static void append(const JsonView& field, std::string_view role, const std::string& text, std::vector<jinja::Value>& messages) {
-    if (field.is_object()) {
-      messages.push_back(read_message(field));
-    } else {
-      append_turn(field, role, text, messages);
+  std::string_view take_mapped(std::string_view name) {
+    if (!find_field(*record_, columns_->column_of(name))) {
+      (void)columns_->require(*record_, name);  // throws, with advice
     }
+    take(name);
+    return columns_->column_of(name);
   }
 
-  std::vector<jinja::Value> read_prompt() {
-    std::string_view prompt;
-    for (const char* name : {"prompt", "messages", "conversations", "instruction", "question", "input"}) {
-      prompt = prompt.empty() ? take(name) : prompt;
+  [[noreturn]] void refuse_record() const {
+    if (const std::string advice = columns_->entries().empty() ? preference_advice(*record_) : ""; !advice.empty()) {
+      fail("{}: found no \"chosen\" and \"rejected\" among the fields {}{}", record_->file(), list_fields(*record_), advice);
     }
-    std::vector<jinja::Value> messages;
-    if (prompt.empty()) {
-      return messages;
-    }
-    if (const std::string_view history = take("history"); !field_text(*record_, history).empty()) {
-      append_history((*record_)[history], messages);
-    }
-    const JsonView field = (*record_)[prompt];
-    std::string text = field_text(*record_, prompt);
-    const std::string input = field.is_array() || field.is_object() ? "" : field_text(*record_, take("input"));
-    text += trimmed(input).empty() ? "" : (text.empty() ? "" : "\n\n") + input;
-    append(field, "user", text, messages);
-    return messages;
+    (void)columns_->require(*record_, "chosen");
+    (void)columns_->require(*record_, "rejected");
+    record_->refuse("expected a chosen and a rejected response");
   }
 
   const JsonView* record_;
   const ColumnMap* columns_;
-  std::set<std::string_view> taken_;
-  std::vector<jinja::Value> prompt_;
+  bool is_current_;
+  std::set<std::string> taken_;       // paths, in the record's spelling
+  std::set<std::string_view> roots_;  // the fields in which they begin
 };
+
+std::string response_defect(const JsonView& record, const PairPaths& paths) {
+  for (std::size_t side = 0; side < paths.size(); ++side) {
+    const std::string text = field_text(record, paths.at(side));
+    if (std::string defect = cell_defect(fmt::format("{} response", kSideNames.at(side)), text); !defect.empty()) {
+      return defect;
+    }
+  }
+  return {};
+}
+
+void append_pair_field(const JsonView& field, std::string_view role, const std::string& text, PairChat& messages) {
+  if (is_gemini_message(field)) {
+    std::ranges::move(read_gemini_message(field), std::back_inserter(messages));
+  } else if (field.is_object()) {
+    messages.push_back(read_message(field));
+  } else {
+    append_turn(field, role, text, messages);
+  }
+}
+
+class PairReader {
+ public:
+  PairReader(const JsonView& record, const ColumnMap& columns, PairRules rules)
+      : record_(&record), fields_(record, columns, rules), is_current_(rules == PairRules::kCurrent) {}
+
+  PairRecord read() && {
+    const PairPaths paths = fields_.take_responses();
+    pair_.defect = is_current_ ? response_defect(*record_, paths) : "";
+    if (pair_.defect.empty()) {
+      read_chats(paths);
+    }
+    if (!pair_.defect.empty()) {
+      return {.defect = pair_.defect};
+    }
+    add_system_prompt();
+    constexpr auto kToolsNames = std::to_array<std::string_view>({"tools", "input.tools"});
+    if (const std::string_view tools = fields_.take(kToolsNames); !tools.empty()) {
+      pair_.tools = read_tools(field_at(*record_, tools));
+    }
+    pair_.unused_fields = fields_.unused();
+    return std::move(pair_);
+  }
+
+ private:
+  void read_chats(const PairPaths& paths) {
+    for (std::size_t side = 0; side < paths.size(); ++side) {
+      const std::string_view path = paths.at(side);
+      append_pair_field(field_at(*record_, path), "assistant", field_text(*record_, path), pair_.chats.at(side));
+    }
+    const auto is_response = [](const PairChat& chat) { return is_assistant(chat.front()); };
+    if (std::ranges::none_of(pair_.chats, is_response)) {
+      return;
+    }
+    const PairChat& chosen = pair_.chats.front();
+    const bool shares_prompt = is_current_ && !is_response(chosen) && is_assistant(chosen.back());
+    const PairChat prompt = shares_prompt ? PairChat(chosen.begin(), chosen.end() - 1) : read_prompt(paths.front());
+    for (PairChat& chat : pair_.chats) {
+      if (is_response(chat)) {
+        chat.insert(chat.begin(), prompt.begin(), prompt.end());
+      }
+    }
+  }
+
+  PairChat read_prompt(std::string_view chosen) {
+    const std::string_view path = fields_.take_prompt();
+    if (path.empty()) {
+      field_at(*record_, chosen)
+          .refuse(
+              "there is no prompt before this answer. Add a field \"prompt\", or put the whole chat into \"{}\". For plain texts "
+              "that include the prompt, use dataset.format=preference_text",
+              chosen);
+    }
+    PairChat messages;
+    if (const std::string_view history = fields_.take("history"); !field_text(*record_, history).empty()) {
+      append_history(field_at(*record_, history), messages);
+    }
+    const JsonView field = field_at(*record_, path);
+    const std::string input = field.is_array() || field.is_object() ? "" : fields_.take_input();
+    const std::string text = with_input(field_text(*record_, path), input);
+    if (!is_current_) {
+      append_pair_field(field, "user", text, messages);
+      return messages;
+    }
+    pair_.defect = cell_defect("prompt", text);
+    check_input(input, pair_.warnings);
+    if (!append_transcript(text, messages)) {
+      const auto enclosed = field.is_object() ? field.find("messages") : std::nullopt;
+      append_pair_field(enclosed.value_or(field), "user", text, messages);
+    }
+    drop_repeated_response(messages);
+    return messages;
+  }
+
+  // The responses to a transcript begin with the space that follows "Assistant:".
+  bool append_transcript(const std::string& text, PairChat& messages) {
+    const PairChat turns = transcript_turns(text);
+    if (turns.empty()) {
+      return false;
+    }
+    messages.insert(messages.end(), turns.begin(), turns.end());
+    for (PairChat& chat : pair_.chats) {
+      chat.front() = with_field(chat.front(), "content", trimmed(content_text(chat.front())));
+    }
+    return true;
+  }
+
+  // Datasets that also serve supervised fine-tuning keep a response at the end of their messages.
+  void drop_repeated_response(PairChat& prompt) {
+    if (!is_assistant(prompt.back())) {
+      return;
+    }
+    const std::string last = content_text(prompt.back());
+    const auto repeats = [&](const PairChat& chat) { return trimmed(content_text(chat.back())) == trimmed(last); };
+    if (prompt.size() > 1 && std::ranges::any_of(pair_.chats, repeats)) {
+      prompt.pop_back();
+    } else {
+      pair_.warnings.emplace("the prompt ends with an assistant message, so both responses follow that one");
+    }
+  }
+
+  void add_system_prompt() {
+    const auto has_own = [](const PairChat& chat) { return string_field(chat.front(), "role") == "system"; };
+    const std::string system = std::ranges::all_of(pair_.chats, has_own) ? "" : fields_.take_system();
+    for (PairChat& chat : pair_.chats) {
+      if (!system.empty() && !has_own(chat)) {
+        chat.insert(chat.begin(), make_message("system", system));
+      }
+    }
+  }
+
+  const JsonView* record_;
+  PairFields fields_;
+  bool is_current_;
+  PairRecord pair_;
+};
+
+std::string plain_cell(const JsonView& record, std::string_view path) {
+  if (const auto value = find_field(record, path); value && (value->is_array() || value->is_object())) {
+    value->refuse("expected a string. For messages, use dataset.format=preference");
+  }
+  return field_text(record, path);
+}
 
 }  // namespace
 
-ColumnMap pair_columns(const std::vector<std::string>& column_map) {
-  return ColumnMap(column_map, std::vector<std::string>{"prompt", "messages", "conversations", "chosen", "rejected", "tools",
-                                                        "system", "input", "history"});
+PairRules pair_rules(std::string_view format) {
+  return format.ends_with("_v1") ? PairRules::kVersion1 : PairRules::kCurrent;
 }
 
-PairRecord read_pair(const JsonView& record, const ColumnMap& columns) {
-  PairFields fields(record, columns);
-  PairRecord pair{.chats = {fields.chat_ending_with("chosen"), fields.chat_ending_with("rejected")}};
-  for (std::vector<jinja::Value>& chat : pair.chats) {
-    if (string_field(chat.front(), "role") == "system") {
-      continue;
-    }
-    const auto field = columns.find(record, "system");
-    if (field && !field->string().empty()) {
-      chat.insert(chat.begin(), make_message("system", field->string()));
-    }
-    fields.take("system");
+ColumnMap pair_columns(const std::vector<std::string>& column_map) {
+  return ColumnMap(column_map, std::vector<std::string>{"prompt", "messages", "conversations", "instruction", "question",
+                                                        "chosen", "rejected", "tools", "system", "input", "history"});
+}
+
+std::optional<PairPaths> find_pair_fields(const JsonView& record, const ColumnMap& columns) {
+  const auto has_both = [&](const PairPaths& paths) { return find_field(record, paths[0]) && find_field(record, paths[1]); };
+  const PairPaths named = {columns.column_of("chosen"), columns.column_of("rejected")};
+  if (has_both(named)) {
+    return named;
   }
-  if (const std::string_view tools = fields.take("tools"); !tools.empty()) {
-    pair.tools = read_tools(record[tools]);
+  if (named != kSideNames) {
+    return std::nullopt;
+  }
+  if (const auto* layout = std::ranges::find_if(kPairLayouts, has_both); layout != kPairLayouts.end()) {
+    return *layout;
+  }
+  const auto ranked = find_field(record, "output");  // earlier versions of LLaMA-Factory
+  const bool is_ranked = ranked && text_list(*ranked).size() == 2;
+  return is_ranked ? std::optional(PairPaths{"output[0]", "output[1]"}) : std::nullopt;
+}
+
+PairRecord read_pair(const JsonView& record, const ColumnMap& columns, PairRules rules) {
+  return PairReader(record, columns, rules).read();
+}
+
+TextPair read_text_pair(const JsonView& record, const ColumnMap& columns, PairRules rules) {
+  const bool is_current = rules == PairRules::kCurrent;
+  PairFields fields(record, columns, rules);
+  const PairPaths paths = fields.take_responses();
+  TextPair pair{.responses = {plain_cell(record, paths[0]), plain_cell(record, paths[1])}};
+  if (const std::string_view prompt = is_current ? fields.take_prompt() : fields.take("prompt"); !prompt.empty()) {
+    pair.prompt = with_input(plain_cell(record, prompt), is_current ? fields.take_input() : "");
+  }
+  if (is_current) {
+    pair.defect = response_defect(record, paths);
+  }
+  if (is_current && pair.defect.empty() && pair.prompt) {
+    pair.defect = cell_defect("prompt", *pair.prompt);
   }
   pair.unused_fields = fields.unused();
   return pair;

@@ -4,6 +4,7 @@
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/data/sample_formats/pair_record.h"
 #include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/tokenizers/text/unicode.h"
 
 #include <fmt/ranges.h>
 
@@ -16,26 +17,38 @@ std::string_view text_before_targets(const Sample& sample) {
   return std::string_view(sample.text).substr(0, sample.targets && !sample.targets->empty() ? sample.targets->front().begin : 0);
 }
 
+Sample skipped_pair(const std::string& defect) {
+  return {.text = "", .warnings = {"skipped, because " + defect}};
+}
+
 class PreferenceFormat : public SampleFormat {
  public:
   PreferenceFormat(const FormatOptions& options, ChatRenderer renderer)
-      : SampleFormat(fmt::format("preference pairs, columns {}, {}", fmt::join(options.column_map, " "), renderer.describe())),
+      : SampleFormat(
+            fmt::format("{} pairs, columns {}, {}", options.name, fmt::join(options.column_map, " "), renderer.describe())),
         columns_(pair_columns(options.column_map)),
+        rules_(pair_rules(options.name)),
         renderer_(std::move(renderer)) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
-    PairRecord pair = read_pair(row, columns_);
+    PairRecord pair = read_pair(row, columns_, rules_);
+    if (!pair.defect.empty()) {
+      samples.push_back(skipped_pair(pair.defect));
+      return;
+    }
     Sample chosen = renderer_.render(std::move(pair.chats[0]), pair.tools, row.file());
     Sample rejected = renderer_.render(std::move(pair.chats[1]), pair.tools, row.file());
     if (text_before_targets(chosen) != text_before_targets(rejected)) {
       chosen.warnings.emplace("the chosen and the rejected chat already differ before the response that is scored");
     }
+    chosen.warnings.merge(pair.warnings);
     chosen.unused_fields = std::move(pair.unused_fields);
     samples.insert(samples.end(), {std::move(chosen), std::move(rejected)});
   }
 
  private:
   ColumnMap columns_;
+  PairRules rules_;
   ChatRenderer renderer_;
 };
 
@@ -48,27 +61,47 @@ std::size_t implicit_prompt_size(std::string_view chosen, std::string_view rejec
   return common > 0 && chosen[common - 1] == ' ' ? common - 1 : common;
 }
 
+// A text that is the beginning of the other one differs only by its EOS, which is a target only after another target. So the
+// responses then begin with its last word.
+std::size_t before_last_word(std::string_view text) {
+  const std::size_t space = text.rfind(' ');
+  if (space != std::string_view::npos) {
+    return space;
+  }
+  return text.size() - last_character(text).bytes.size();
+}
+
 class PreferenceTextFormat : public SampleFormat {
  public:
   explicit PreferenceTextFormat(const FormatOptions& options)
-      : SampleFormat(fmt::format("preference text, columns {}, train on {}", fmt::join(options.column_map, " "),
+      : SampleFormat(fmt::format("{}, columns {}, train on {}", options.name, fmt::join(options.column_map, " "),
                                  name_of(options.train_on))),
-        columns_(options.column_map, std::vector<std::string>{"prompt", "chosen", "rejected"}),
+        columns_(options.column_map, std::vector<std::string>{"prompt", "input", "chosen", "rejected"}),
+        rules_(pair_rules(options.name)),
         trains_on_prompt_(options.train_on == TrainOn::kAll) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
-    const auto field = columns_.find(row, "prompt");
-    const std::string prompt(field ? field->string() : "");
-    const std::string chosen = prompt + std::string(columns_.require(row, "chosen").string());
-    const std::string rejected = prompt + std::string(columns_.require(row, "rejected").string());
-    const std::size_t begin = field ? prompt.size() : implicit_prompt_size(chosen, rejected);
+    TextPair pair = read_text_pair(row, columns_, rules_);
+    if (!pair.defect.empty()) {
+      samples.push_back(skipped_pair(pair.defect));
+      return;
+    }
+    const std::string prompt = pair.prompt.value_or("");
+    const std::string chosen = prompt + pair.responses[0];
+    const std::string rejected = prompt + pair.responses[1];
+    std::size_t begin = pair.prompt ? prompt.size() : implicit_prompt_size(chosen, rejected);
+    if (rules_ == PairRules::kCurrent && begin == std::min(chosen.size(), rejected.size())) {
+      begin = before_last_word(std::string_view(chosen).substr(0, begin));
+    }
     for (const std::string& text : {chosen, rejected}) {
       samples.push_back({.text = text, .targets = std::vector{TextSpan{trains_on_prompt_ ? 0 : begin, text.size()}}});
     }
+    samples.back().unused_fields = std::move(pair.unused_fields);
   }
 
  private:
   ColumnMap columns_;
+  PairRules rules_;
   bool trains_on_prompt_;
 };
 

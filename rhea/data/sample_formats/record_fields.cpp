@@ -1,8 +1,13 @@
 #include "rhea/data/sample_formats/record_fields.h"
 
 #include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/content_checks.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/text.h"
+#include "rhea/data/readers/field_names.h"
+#include "rhea/data/sample_formats/gemini_record.h"
+
+#include <algorithm>
 
 namespace rhea {
 
@@ -10,12 +15,88 @@ JsonView parsed_cell(const JsonView& cell, JsonParser& parser) {
   return cell.is_string() && trimmed(cell.string()).starts_with('[') ? parser.parse(cell) : cell;
 }
 
-std::string field_text(const JsonView& record, std::string_view field) {
-  if (field.empty() || !record.has(field)) {
+JsonView field_at(const JsonView& record, std::string_view path) {
+  auto value = find_field(record, path);
+  if (!value) {
+    record.refuse("{:?} is missing", path);
+  }
+  return *std::move(value);
+}
+
+std::string field_text(const JsonView& record, std::string_view path) {
+  const auto value = find_field(record, path);
+  if (!value || value->is_null()) {
     return {};
   }
-  const JsonView value = record[field];
-  return value.is_string() ? std::string(value.string()) : jinja::to_json(to_jinja(value), {});
+  return value->is_string() ? std::string(value->string()) : jinja::to_json(to_jinja(*value), {});
+}
+
+std::string cell_defect(std::string_view what, std::string_view text) {
+  if (trimmed(text).empty()) {
+    return fmt::format("the {} is empty", what);
+  }
+  return is_spreadsheet_error(text) ? fmt::format("the {} is the spreadsheet error {}", what, trimmed(text)) : "";
+}
+
+std::string with_input(std::string prompt, std::string_view input) {
+  if (!trimmed(input).empty()) {
+    prompt += prompt.empty() ? "" : "\n\n";
+    prompt += input;
+  }
+  return prompt;
+}
+
+std::vector<std::string> text_list(const JsonView& field) {
+  std::vector<std::string> texts;
+  for (const JsonView& item : field.is_array() ? field.items() : std::vector<JsonView>()) {
+    if (!item.is_string()) {
+      return {};
+    }
+    texts.emplace_back(item.string());
+  }
+  return texts;
+}
+
+std::string system_text(const JsonView& record, std::string_view path) {
+  const auto value = find_field(record, path);
+  if (!value || value->is_null()) {
+    return {};
+  }
+  return is_gemini_message(*value) ? content_text(read_gemini_message(*value).back()) : std::string(value->string());
+}
+
+std::vector<jinja::Value> read_conversation(const JsonView& field) {
+  JsonParser parser;
+  const JsonView list = parsed_cell(field, parser);
+  if (!is_gemini_chat(list)) {
+    return read_messages(list);
+  }
+  std::vector<jinja::Value> messages;
+  for (const JsonView& message : list.items()) {
+    std::ranges::move(read_gemini_message(message), std::back_inserter(messages));
+  }
+  return messages;
+}
+
+std::vector<jinja::Value> transcript_turns(std::string_view prompt) {
+  constexpr std::string_view kHuman = "\nHuman:";
+  constexpr std::string_view kAssistant = "\nAssistant:";
+  prompt = trimmed(prompt);
+  if (!prompt.starts_with(kHuman.substr(1)) || !prompt.ends_with(kAssistant)) {
+    return {};
+  }
+  prompt.remove_prefix(kHuman.size() - 1);
+  std::vector<jinja::Value> turns;
+  for (bool is_human = true; !prompt.empty(); is_human = !is_human) {
+    const std::string_view next = is_human ? kAssistant : kHuman;
+    const std::size_t end = prompt.find(next);
+    if (end == std::string_view::npos) {
+      return {};
+    }
+    turns.push_back(make_message(is_human ? "user" : "assistant", trimmed(prompt.substr(0, end))));
+    prompt.remove_prefix(end + next.size());
+  }
+  return turns;
 }
 
 void append_history(const JsonView& cell, std::vector<jinja::Value>& messages) {
@@ -39,10 +120,9 @@ bool has_key_text(const std::string& text, std::string_view key) {
 }
 
 void append_turn(const JsonView& field, std::string_view role, const std::string& text, std::vector<jinja::Value>& messages) {
-  JsonParser parser;
   const bool is_list =
       field.is_array() || (trimmed(text).starts_with("[{") && has_key_text(text, "role") && has_key_text(text, "content"));
-  const auto added = is_list ? read_messages(parsed_cell(field, parser)) : std::vector{make_message(role, text)};
+  const auto added = is_list ? read_conversation(field) : std::vector{make_message(role, text)};
   messages.insert(messages.end(), added.begin(), added.end());
 }
 

@@ -13,8 +13,29 @@ namespace rhea {
 // In a CSV file, a cell holds the text of a JSON array.
 JsonView parsed_cell(const JsonView& cell, JsonParser& parser);
 
+// Returns the value at a path (find_field). Throws Error if it is missing.
+JsonView field_at(const JsonView& record, std::string_view path);
+
 // Numbers, booleans and objects are written as JSON. Empty if the field is missing or null.
-std::string field_text(const JsonView& record, std::string_view field);
+std::string field_text(const JsonView& record, std::string_view path);
+
+// Returns why a record with this prompt or response is skipped: "the WHAT is empty". Empty if it is not.
+std::string cell_defect(std::string_view what, std::string_view text);
+
+// Returns the prompt followed by Alpaca's input, if that is not blank.
+std::string with_input(std::string prompt, std::string_view input);
+
+// Returns the texts of a list that has nothing else, such as alternative answers. Empty for any other value.
+std::vector<std::string> text_list(const JsonView& field);
+
+// Returns a system prompt, which is a text or Gemini's parts. Empty if the field is missing or null.
+std::string system_text(const JsonView& record, std::string_view path);
+
+// Reads a list of messages in the form of OpenAI, ShareGPT or Gemini, or the JSON text of one.
+std::vector<jinja::Value> read_conversation(const JsonView& field);
+
+// Returns the turns of "Human: ... Assistant: ... Human: ... Assistant:", a prompt of Anthropic's HH-RLHF. Empty for other text.
+std::vector<jinja::Value> transcript_turns(std::string_view prompt);
 
 // Reads [prompt, response] pairs, or messages.
 void append_history(const JsonView& cell, std::vector<jinja::Value>& messages);

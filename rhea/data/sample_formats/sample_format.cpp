@@ -13,7 +13,7 @@ std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& opt
   if (options.name == "instruct") {
     return build_instruct_format(options);
   }
-  if (options.name == "preference_text") {
+  if (options.name.starts_with("preference_text")) {
     return build_preference_text_format(options);
   }
   ChatRenderer renderer({options.train_on, options.chat_template, options.chat_date, options.name == "prompt"}, tokenizer,
@@ -21,7 +21,7 @@ std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& opt
   if (options.name == "chat" || options.name == "prompt") {
     return build_chat_format(options, std::move(renderer));
   }
-  if (options.name == "preference") {
+  if (options.name == "preference" || options.name == "preference_v1") {
     return build_preference_format(options, std::move(renderer));
   }
   fail_usage("dataset.format = \"{}\": expected text, instruct, chat, prompt or preference", options.name);

@@ -142,8 +142,8 @@ class Encoding {
     std::vector<Sample> samples;
     options_.format->add_samples(view, samples);
     std::size_t begin = encoded.ids.size(), document = encoded.ends.size();
+    note_warnings(samples, row.place);
     for (const Sample& sample : samples) {
-      note_warnings(sample, row.place);
       const MaskResult result = encode_sample(tokenizer_, sample, encoded.ids, encoded.targets);
       if (result != MaskResult::kExact) {
         encoded.ids.resize(begin);
@@ -172,14 +172,20 @@ class Encoding {
     finding.count += count;
   }
 
-  void note_warnings(const Sample& sample, const std::string& place) {
+  // The two samples of a pair are one example.
+  void note_warnings(const std::vector<Sample>& samples, const std::string& place) {
+    Sample example{.text = ""};
+    for (const Sample& sample : samples) {
+      example.warnings.insert(sample.warnings.begin(), sample.warnings.end());
+      example.unused_fields.insert(example.unused_fields.end(), sample.unused_fields.begin(), sample.unused_fields.end());
+    }
     constexpr std::size_t kMostFields = 32, kLongestName = 80;
     const std::lock_guard lock(write_mutex_);
     ++examples_;
-    for (const std::string& warning : sample.warnings) {
+    for (const std::string& warning : example.warnings) {
       ++example_warnings_.try_emplace(warning, Finding{.example = place}).first->second.count;
     }
-    for (const std::string& field : sample.unused_fields) {
+    for (const std::string& field : example.unused_fields) {
       if (unused_fields_.size() < kMostFields) {
         unused_fields_.insert(shortened(field, kLongestName));
       }
@@ -308,12 +314,25 @@ class Encoding {
     if (ends_document && begin < end && encoded.ids[end - 1] == options_.eos_id) {
       --end;
     }
+    if (begins_document_ && begin < end) {
+      append_framing(options_.bos_id);
+    }
+    const bool is_empty = begins_document_ && begin == end;
     begins_document_ = ends_document;
     const std::span<const std::uint8_t> targets = encoded.targets;
     writer_.append(std::span(encoded.ids).subspan(begin, end - begin),
                    targets.empty() ? targets : targets.subspan(begin, end - begin));
+    if (ends_document && !is_empty) {
+      append_framing(options_.eos_id);
+    }
     if (ends_document) {
       writer_.end_document();
+    }
+  }
+
+  void append_framing(std::optional<std::int32_t> id) {
+    if (options_.stores_framing && id) {
+      writer_.append(std::span(&*id, 1), {});
     }
   }
 

@@ -13,6 +13,7 @@ struct EncodingOptions {
   const SampleFormat* format = nullptr;  // makes samples of the documents, which are rows then
   // Left out where a document begins or ends with it: it will be put there again.
   std::optional<std::int32_t> bos_id = {}, eos_id = {};
+  bool stores_framing = false;  // writes them around each text instead
 };
 
 // Reads the documents to their end and writes their ids in order, which do not depend on the number of threads. Memory: about a

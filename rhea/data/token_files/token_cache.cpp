@@ -7,6 +7,7 @@
 #include "rhea/data/token_files/encode_corpus.h"
 #include "rhea/data/token_files/llmc_shard.h"
 #include "rhea/data/token_files/megatron.h"
+#include "rhea/data/token_files/mixed_corpus.h"
 #include "rhea/data/token_files/shard_record.h"
 
 #include <fmt/ranges.h>
@@ -28,7 +29,7 @@ std::string name_of(const SourceOptions& options) {
 }
 
 // Increase it whenever the same records can give different tokens or warnings.
-constexpr int kRecordReadingVersion = 3;
+constexpr int kRecordReadingVersion = 4;
 
 // Everything that the documents depend on.
 std::string describe(std::span<const SourceFile> files, const SourceOptions& options) {
@@ -74,7 +75,7 @@ std::unique_ptr<const TokenFile> try_open(const fs::path& path, std::uint64_t ke
 }
 
 void write_cache(const fs::path& path, std::uint64_t key, std::span<const SourceFile> files, const SourceOptions& options,
-                 const Tokenizer& tokenizer, int threads) {
+                 const Tokenizer& tokenizer, int threads, bool stores_framing) {
   const auto start = std::chrono::steady_clock::now();
   const fs::path unfinished = fs::path(path) += kUnfinishedSuffix;
   const int machine_threads = static_cast<int>(std::max(1U, std::thread::hardware_concurrency()));
@@ -85,7 +86,8 @@ void write_cache(const fs::path& path, std::uint64_t key, std::span<const Source
                                               {.threads = threads > 0 ? threads : machine_threads,
                                                .format = options.format.get(),
                                                .bos_id = options.bos_id,
-                                               .eos_id = options.eos_id});
+                                               .eos_id = options.eos_id,
+                                               .stores_framing = stores_framing});
   writer.close(report);
   write_file_atomically(warnings_of(path), fmt::format("{}", fmt::join(report.warnings, "\n")));
   fs::rename(unfinished, path);
@@ -95,8 +97,10 @@ void write_cache(const fs::path& path, std::uint64_t key, std::span<const Source
 }
 
 std::unique_ptr<const TokenFile> open_or_make(std::span<const SourceFile> files, const SourceOptions& options,
-                                              const Tokenizer& tokenizer, const fs::path& folder, int threads) {
-  const std::uint64_t key = hash_name(fmt::format("{}tokenizer={:x}", describe(files, options), tokenizer.hash()));
+                                              const Tokenizer& tokenizer, const fs::path& folder, int threads,
+                                              bool stores_framing = false) {
+  const std::uint64_t key =
+      hash_name(fmt::format("{}tokenizer={:x}{}", describe(files, options), tokenizer.hash(), stores_framing ? " framed" : ""));
   const fs::path path = folder / fmt::format("{:016x}.tokens", key);
   prepare_cache(folder);
   // Of several processes (ranks) one makes the file, and the others find it when they get the lock.
@@ -104,7 +108,7 @@ std::unique_ptr<const TokenFile> open_or_make(std::span<const SourceFile> files,
   if (auto file = try_open(path, key)) {
     return file;
   }
-  write_cache(path, key, files, options, tokenizer, threads);
+  write_cache(path, key, files, options, tokenizer, threads, stores_framing);
   return std::make_unique<const TokenFile>(path, key);
 }
 
@@ -139,6 +143,22 @@ std::shared_ptr<const TokenCorpus> open_corpus(const SourceOptions& options, con
     files.push_back(open_or_make(sources, options, tokenizer, cache_folder, threads));
   }
   return std::make_shared<TokenCorpus>(name_of(options), tokenizer.vocab_size(), std::move(files));
+}
+
+std::shared_ptr<const TokenCorpus> open_mixed_corpus(std::span<const SourceOptions> parts, const Tokenizer& tokenizer,
+                                                     const fs::path& cache_folder) {
+  std::vector<std::string> names;
+  std::vector<std::unique_ptr<const TokenFile>> files;
+  for (const SourceOptions& part : parts) {
+    const std::vector<SourceFile> sources = find_sources(part);
+    if (sources.front().kind == SourceKind::kTokenShard) {
+      fail_usage("{}: tokens cannot be mixed with chats. Name the text that they were made of", name_of(part));
+    }
+    names.push_back(name_of(part));
+    files.push_back(
+        open_or_make(sources, part, tokenizer, cache_folder, /*threads=*/0, /*stores_framing=*/part.format == nullptr));
+  }
+  return std::make_shared<TokenCorpus>(fmt::to_string(fmt::join(names, ", ")), tokenizer.vocab_size(), std::move(files));
 }
 
 std::string train_tokenizer(DocumentReader& documents, const BpeTrainOptions& options) {

@@ -17,6 +17,7 @@ struct CorpusDocument {
   std::shared_ptr<const TokenCorpus> corpus;
   std::int64_t number = 0;
 
+  [[nodiscard]] bool is_text() const { return corpus->targets(number)[0]; }
   [[nodiscard]] Ids tokens() const {
     return std::visit([](const auto& ids) { return Ids(ids.begin(), ids.end()); }, corpus->tokens(number).ids());
   }
@@ -86,6 +87,9 @@ std::vector<CorpusDocument> documents_of(const Corpora& corpora, const DataLoade
         documents.push_back({.corpus = corpus, .number = number});
       }
     }
+  }
+  if (!options.pairs && !std::ranges::all_of(documents, &CorpusDocument::is_text)) {
+    std::erase_if(documents, std::mem_fn(&CorpusDocument::is_text));  // of chats and texts, only the chats have responses
   }
   return documents;
 }
@@ -198,7 +202,7 @@ Task task_of_documents(const Corpora& corpora, const DataLoaderOptions& options,
             .size = std::ssize(documents),
             .constrain = config.constrain,
             .end_tokens = std::move(end_tokens)};
-  if (std::ranges::all_of(corpora, [](const auto& corpus) { return corpus->num_targets() == corpus->num_tokens(); })) {
+  if (std::ranges::all_of(split, &CorpusDocument::is_text)) {
     task.example = [documents = std::move(documents), &tokenizer, options, framing](std::int64_t i, std::int64_t context) {
       Example example = document_text_example(documents[i], tokenizer, options, framing, context);
       example.index = documents[i].number;

@@ -2,85 +2,217 @@
 
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
-#include "rhea/data/readers/record_reader.h"
+#include "rhea/core/text.h"
+#include "rhea/data/readers/field_names.h"
+#include "rhea/data/sample_formats/column_map.h"
+#include "rhea/data/sample_formats/detect_format.h"
 
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <cctype>
 
 namespace rhea {
 namespace {
 
+constexpr int kMostChoiceColumns = 26;
+constexpr auto kQuestionNames =
+    std::to_array<std::string_view>({"query", "question", "prompt", "instruction", "problem", "input"});
+constexpr auto kPassageNames = std::to_array<std::string_view>({"context", "passage"});
+constexpr auto kChoicesNames = std::to_array<std::string_view>({"choices", "options"});
+constexpr auto kGoldNames = std::to_array<std::string_view>(
+    {"gold", "answerKey", "answer_key", "answer", "label", "correct_answer", "correct", "answer_idx", "answer_index", "target"});
+
 // Takes a record's fields by their usual names, and knows which are left.
 class FieldPicker {
  public:
-  explicit FieldPicker(const JsonView& record) : left_(record.names()) {}
+  FieldPicker(const JsonView& record, const ColumnMap& columns) : record_(&record), columns_(&columns), left_(record.names()) {}
 
-  std::string take(std::initializer_list<std::string_view> names) {
-    const auto* found = std::ranges::find_if(names, [this](std::string_view name) { return std::erase(left_, name) > 0; });
-    return found == names.end() ? "" : std::string(*found);
+  // Returns the variable that templates have for the first of the fields; empty if there is none. A mapped one comes first.
+  std::string take(std::span<const std::string_view> names) {
+    for (const std::string_view name : names) {
+      if (columns_->column_of(name) != name) {
+        std::erase(left_, root_field(*record_, columns_->column_of(name)));
+        return std::string(name);
+      }
+    }
+    for (const std::string_view name : names) {
+      if (const auto field = match_field(*record_, name); field && std::erase(left_, *field) > 0) {
+        const auto is_plain = [](unsigned char c) { return std::isalnum(c) != 0 || c == '_'; };
+        return std::ranges::all_of(*field, is_plain) ? std::string(*field) : canonical_field_name(*field);
+      }
+    }
+    return {};
   }
+  std::string take(std::string_view name) { return take(std::array{name}); }
+
+  [[nodiscard]] std::optional<JsonView> value(std::string_view variable) const { return columns_->find(*record_, variable); }
   [[nodiscard]] const std::vector<std::string_view>& left() const { return left_; }
 
  private:
+  const JsonView* record_;
+  const ColumnMap* columns_;
   std::vector<std::string_view> left_;
 };
 
-std::vector<std::string> choice_templates(const JsonView& record, FieldPicker& fields) {
-  if (const std::string name = fields.take({"choices", "options"}); !name.empty()) {
-    return {record[name].is_object() ? name + ".text" : name};
+// Returns the variables of the columns A, B, ..., option_a, ..., or choice1, ...; none unless there are two.
+std::vector<std::string> take_choice_columns(FieldPicker& fields) {
+  constexpr auto kSeries = std::to_array<std::string_view>(
+      {"A", "option_A", "optionA", "choice_A", "choiceA", "answer_A", "opA", "option_1", "option1", "choice_1", "choice1"});
+  for (const std::string_view first : kSeries) {
+    const std::string_view prefix = first.substr(0, first.size() - 1);
+    FieldPicker rest = fields;
+    std::vector<std::string> columns;
+    for (int i = 0; i < kMostChoiceColumns; ++i) {
+      const std::string suffix = first.ends_with('1') ? std::to_string(i + 1) : std::string(1, static_cast<char>('A' + i));
+      std::string column = rest.take(std::string(prefix) + suffix);
+      if (column.empty()) {
+        break;
+      }
+      columns.push_back(std::move(column));
+    }
+    if (columns.size() > 1) {
+      fields = rest;
+      return columns;
+    }
   }
-  std::vector<std::string> columns;
-  for (std::string letter = "A"; !fields.take({letter}).empty(); ++letter.front()) {
-    columns.push_back(fmt::format("{{{{ {} }}}}", letter));
-  }
-  return columns.size() > 1 ? columns : std::vector<std::string>();
+  return {};
 }
 
-TaskConfig with_choices_of(const JsonView& record, TaskConfig task) {
-  FieldPicker fields(record);
-  task.choices = record.has("messages") ? std::vector<std::string>() : choice_templates(record, fields);
+// The variables that hold the parts of a question.
+struct ChoiceLayout {
+  std::string list = {};  // an expression; or there are columns
+  std::vector<std::string> columns = {};
+  std::string question = {};
+  std::string passage = {};
+  std::string answer = {};
+  bool has_labels = false;  // beside the texts of the list, as in ARC
+  std::vector<std::string> unused = {};
+};
+
+// Columns a and b may as well be the operands of a sum, so only capitals decide alone.
+bool has_choices(const ChoiceLayout& layout, const FieldPicker& fields) {
+  if (!layout.list.empty() || layout.columns.empty() || layout.columns.front() == "A") {
+    return !layout.list.empty() || !layout.columns.empty();
+  }
+  const auto answer = fields.value(layout.answer);
+  if (layout.question.empty() || !answer) {
+    return false;
+  }
+  const bool is_number = !answer->is_string() || parse_number<double>(trimmed(answer->string())).has_value();
+  return layout.columns.front() != "a" || layout.columns.size() > 3 || !is_number;
+}
+
+std::optional<ChoiceLayout> find_choice_layout(const JsonView& record, const ColumnMap& columns, bool is_known) {
+  if (!record.is_object() || record.has("messages")) {
+    return std::nullopt;
+  }
+  FieldPicker fields(record, columns);
+  ChoiceLayout layout{
+      .question = fields.take(kQuestionNames), .passage = fields.take(kPassageNames), .answer = fields.take(kGoldNames)};
+  layout.list = fields.take(kChoicesNames);
+  if (layout.list.empty()) {
+    layout.columns = take_choice_columns(fields);
+  } else if (const auto list = fields.value(layout.list); list && list->is_object() && list->has("text")) {
+    layout.has_labels = list->has("label");
+    layout.list += ".text";
+  }
+  if (!is_known && !has_choices(layout, fields)) {
+    return std::nullopt;
+  }
+  for (const std::string_view name : {"id", "answer_idx", "answer_index"}) {
+    fields.take(name);
+  }
+  layout.unused.assign(fields.left().begin(), fields.left().end());
+  return layout;
+}
+
+// The first record decides. A later one may have more columns of choices.
+std::optional<ChoiceLayout> detect_choice_layout(const DatasetConfig& dataset, const TaskConfig& task) {
+  const ColumnMap columns(dataset.column_map);
+  const auto files = find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset});
+  if (!is_records(files.front().kind)) {
+    return std::nullopt;
+  }
+  std::optional<ChoiceLayout> layout;
+  visit_records(files, [&](const JsonView& record) {
+    const auto own = find_choice_layout(record, columns, layout || !task.choices.empty());
+    if (own && !layout) {
+      const bool lacks_question = own->question.empty() && task.prompt.empty();
+      if (lacks_question || (own->answer.empty() && task.answer.empty())) {
+        fail_usage(
+            "{0}: this looks like multiple choice, but has no field {1}. Name it with dataset.column_map={1}=COLUMN, or use "
+            "task.prompt, task.choices and task.answer; the record has {2}",
+            record.file(), lacks_question ? "question" : "answer", list_fields(record));
+      }
+      layout = own;
+    } else if (own && own->columns.size() > layout->columns.size()) {
+      layout->columns = own->columns;
+    }
+    return layout && !layout->columns.empty();
+  });
+  return layout;
+}
+
+std::string question_template(const ChoiceLayout& layout) {
+  const std::string passage =
+      layout.passage.empty() ? "" : fmt::format("{{% if {0} %}}{{{{ {0} ~ '\\n' }}}}{{% endif %}}", layout.passage);
+  return passage + fmt::format("{{% if not ({0} ~ '').startswith('Question:') %}}Question: {{% endif %}}{{{{ {0} }}}}\nAnswer:",
+                               layout.question);
+}
+
+std::vector<std::string> choice_templates(const ChoiceLayout& layout) {
+  if (!layout.list.empty()) {
+    return {layout.list};
+  }
+  std::vector<std::string> templates(layout.columns.size());
+  std::ranges::transform(layout.columns, templates.begin(),
+                         [](const std::string& column) { return fmt::format("{{{{ {} | default('') }}}}", column); });
+  return templates;
+}
+
+void complete_task(const ChoiceLayout& layout, TaskConfig& task) {
+  const bool is_all_detected = task.prompt.empty() && task.answer.empty() && task.choices.empty();
+  log_info("detected multiple choice (question: {:?}, answer: {:?})", layout.question, layout.answer);
+  if (is_all_detected && !layout.unused.empty()) {
+    log_warning("the prompts leave out the fields {}. To use them, set task.prompt", fmt::join(layout.unused, ", "));
+  }
+  if (task.prompt.empty()) {
+    task.prompt = question_template(layout);
+  }
   if (task.choices.empty()) {
-    return task;
+    task.choices = choice_templates(layout);
   }
-  const std::string question = fields.take({"query", "question", "Question", "prompt"}),
-                    passage = fields.take({"context", "passage"});
-  const std::string answer = fields.take({"gold", "answerKey", "answer", "Answer", "label"});
-  if (question.empty() || answer.empty()) {
-    fail_usage(
-        "{}: this looks like multiple choice, but has no field {}. Name the fields with task.prompt, task.choices and "
-        "task.answer; the record has {}",
-        record.file(), question.empty() ? "question" : "answer", list_fields(record));
+  if (task.answer.empty() && layout.has_labels) {
+    task.answer = fmt::format("{{{{ {}.label.index({}) }}}}", layout.list.substr(0, layout.list.find('.')), layout.answer);
+  } else if (task.answer.empty()) {
+    task.answer = fmt::format("{{{{ {} }}}}", layout.answer);
   }
-  task.prompt = passage.empty() ? "" : fmt::format("{{% if {0} %}}{{{{ {0} ~ '\\n' }}}}{{% endif %}}", passage);
-  task.prompt += fmt::format("{{% if not {0}.startswith('Question:') %}}Question: {{% endif %}}{{{{ {0} }}}}\nAnswer:", question);
-  const bool has_labels = task.choices.front() == "choices.text" && record["choices"].has("label");
-  task.answer = fmt::format(fmt::runtime(has_labels ? "{{{{ choices.label.index({}) }}}}" : "{{{{ {} }}}}"), answer);
-  log_info("detected multiple choice (question: {:?}, answer: {:?})", question, answer);
-  fields.take({"id"});
-  if (!fields.left().empty()) {
-    log_warning("the prompts leave out the fields {}. To use them, set task.prompt, task.choices and task.answer",
-                fmt::join(fields.left(), ", "));
-  }
-  return task;
+}
+
+// A map that names a response or messages asks for a chat.
+bool maps_a_chat(const DatasetConfig& dataset) {
+  constexpr auto kChatOnly = std::to_array<std::string_view>({"messages", "conversations", "response", "output", "completion"});
+  const ColumnMap columns(dataset.column_map);
+  return std::ranges::any_of(kChatOnly, [&](std::string_view name) { return columns.column_of(name) != name; });
 }
 
 }  // namespace
 
 TaskConfig with_detected_choices(const DatasetConfig& dataset, TaskConfig task) {
-  if (!(task.prompt + task.text).empty() || dataset.format != "auto" || !dataset.column_map.empty()) {
+  if (!task.text.empty() || (!task.prompt.empty() && !task.answer.empty())) {
     return task;
   }
-  const SourceFile file = find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset}).front();
-  const auto reader = is_records(file.kind) ? open_records(file) : nullptr;
-  std::string json;
-  if (reader == nullptr || !reader->next(json)) {
-    return task;
+  if (dataset.format == "auto" && !maps_a_chat(dataset)) {
+    if (const auto layout = detect_choice_layout(dataset, task)) {
+      complete_task(*layout, task);
+      return task;
+    }
   }
-  const std::string place = reader->place();
-  JsonParser parser;
-  const JsonView record = parser.parse(place, json);
-  return record.is_object() ? with_choices_of(record, std::move(task)) : task;
+  if (!task.prompt.empty() || !task.answer.empty() || !task.choices.empty()) {
+    fail_usage("a task needs both task.prompt and task.answer, as in task.prompt='Q: {{{{ q }}}} A:' task.answer='{{{{ a }}}}'");
+  }
+  return task;
 }
 
 }  // namespace rhea

@@ -5,8 +5,9 @@
 
 namespace rhea {
 
-// Returns `task`, with templates filled in if it has none and the first record has choices: a list `choices` or `options`, ARC's
-// `choices.text`, or the columns A, B, ... Throws UsageError if it cannot tell their question and answer.
+// Returns `task`. If it lacks a prompt or an answer and the records have choices, the templates that it lacks are filled in.
+// Choices are a list or an object `choices` or `options`, ARC's `choices.text`, or columns such as A, B, ... or option_1,
+// option_2, ... Throws UsageError if it cannot tell their question and answer, and for a task that stays incomplete.
 TaskConfig with_detected_choices(const DatasetConfig& dataset, TaskConfig task);
 
 }  // namespace rhea

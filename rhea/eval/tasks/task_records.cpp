@@ -1,151 +1,240 @@
 #include "rhea/eval/tasks/task_records.h"
 
 #include "rhea/chat/chat_template.h"
-#include "rhea/chat/messages.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
+#include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_reader.h"
+#include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/sample_formats/template_variables.h"
+#include "rhea/eval/tasks/gold_choices.h"
 
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
 
 namespace rhea {
 namespace {
-
-using RecordFields = std::vector<std::pair<std::string, jinja::Value>>;
 
 ChatTemplate field_template(const char* key, const std::string& source) {
   return {key, source + "\n"};  // Jinja drops one final line break
 }
 
-std::int64_t index_of_text(const TaskRecord& record) {
-  const auto found =
-      std::ranges::find(record.choices, trimmed(record.answer), [](const std::string& choice) { return trimmed(choice); });
-  return found == record.choices.end() ? -1 : found - record.choices.begin();
+// Returns X for the template "{{ X }}", and nothing for any other.
+std::string only_expression(std::string_view source) {
+  source = trimmed(source);
+  if (!source.starts_with("{{") || source.find("}}") != source.size() - 2) {
+    return {};
+  }
+  return std::string(trimmed(source.substr(2, source.size() - 4), " -"));
 }
 
-// Returns -1 unless the answer is an index from 0, a choice's text or a capital letter.
-std::int64_t gold_index(const TaskRecord& record) {
-  const std::string_view answer = trimmed(record.answer);
-  std::int64_t index = index_of_text(record);
-  if (const auto number = parse_number<std::int64_t>(answer.substr(0, answer.size() - (answer.ends_with(".0") ? 2 : 0)))) {
-    index = *number;
-  } else if (index < 0 && answer.size() == 1) {
-    index = answer.front() - 'A';
-  }
-  return index >= 0 && index < std::ssize(record.choices) ? index : -1;
-}
-
-// An answer of "2" may be an index or a choice's text. It is the text only if every answer in the dataset is one.
-void resolve_answers(std::vector<TaskRecord>& records, const std::vector<std::string>& places, bool computes_index) {
-  const bool are_texts =
-      !computes_index && std::ranges::all_of(records, [](const TaskRecord& record) { return index_of_text(record) >= 0; });
-  const auto is_valid = [](const TaskRecord& record) { return gold_index(record) >= 0; };
-  const auto differs = [](const TaskRecord& record) { return gold_index(record) != index_of_text(record); };
-  if (are_texts && std::ranges::all_of(records, is_valid) && std::ranges::any_of(records, differs)) {
-    log_warning(
-        "the answers could be indices, but are read as the texts of choices. For indices: task.answer='{{{{ choices[answer] "
-        "}}}}'");
-  }
-  for (std::size_t i = 0; i < records.size(); ++i) {
-    TaskRecord& record = records[i];
-    record.gold = are_texts ? index_of_text(record) : gold_index(record);
-    if (record.gold < 0) {
-      fail(
-          "{}: the answer {:?} is not an index from 0 or a letter of its {} choices, and not all answers are a choice's text. If "
-          "they count from 1: task.answer='{{{{ answer - 1 }}}}'",
-          places[i], record.answer, record.choices.size());
+// All cells of a table are texts, also those that a template calculates with.
+TemplateVariables with_integers(TemplateVariables variables) {
+  for (auto& [name, value] : variables) {
+    std::string_view text = value.is_string() ? trimmed(*value.string()) : "";
+    text.remove_suffix(text.ends_with(".0") ? 2 : 0);
+    if (const auto number = parse_number<std::int64_t>(text)) {
+      value = *number;
     }
-    record.answer = record.choices[record.gold];
   }
-  constexpr std::size_t kEnoughToTell = 10;
-  if (!are_texts && records.size() >= kEnoughToTell && std::ranges::count(records, 0, &TaskRecord::gold) == 0) {
-    log_warning("the first choice is never the answer. Indices must count from 0");
+  return variables;
+}
+
+std::string choice_text(const JsonView& choice) {
+  if (choice.is_null()) {
+    return {};
+  }
+  if (choice.is_object() && choice.has("text")) {
+    return field_text(choice, "text");
+  }
+  return choice.is_string() ? std::string(choice.string()) : choice.to_json();
+}
+
+// Reads a list of texts or of {"label": ..., "text": ...}, or an object whose keys are the labels.
+void read_choice_list(const JsonView& list, std::vector<std::string>& choices, std::vector<std::string>& labels) {
+  if (list.is_object()) {
+    for (const auto& [label, choice] : list.fields()) {
+      labels.emplace_back(label);
+      choices.push_back(choice_text(choice));
+    }
+    return;
+  }
+  for (const JsonView& choice : list.items()) {
+    choices.push_back(choice_text(choice));
+    if (choice.is_object() && choice.has("label")) {
+      labels.push_back(field_text(choice, "label"));
+    }
   }
 }
 
 class RecordTemplates {
  public:
-  explicit RecordTemplates(const TaskConfig& task)
-      : description_(field_template("task.description", task.description)),
+  RecordTemplates(const DatasetConfig& dataset, const TaskConfig& task)
+      : columns_(dataset.column_map),
+        description_(field_template("task.description", task.description)),
         prompt_(task.text.empty() ? field_template("task.prompt", task.prompt) : field_template("task.text", task.text)),
-        answer_(field_template("task.answer", task.answer)) {
+        answer_(field_template("task.answer", task.answer)),
+        prompt_names_(names_in_tags(task.prompt)),
+        answer_names_(names_in_tags(task.answer)) {
     for (const std::string& choice : task.choices) {
       const bool is_list = task.choices.size() == 1;
       choices_.push_back(
           field_template("task.choices", is_list ? fmt::format("{{{{ ({}) | tojson }}}}", trimmed(choice, "{} ")) : choice));
     }
+    if (const std::string expression = only_expression(task.answer); !expression.empty() && task.choices.empty()) {
+      answer_json_ = field_template("task.answer", fmt::format("{{{{ ({}) | tojson }}}}", expression));
+    }
   }
 
-  [[nodiscard]] TaskRecord render(const JsonView& row) const {
-    RecordFields fields;
-    for (const auto& [name, value] : row.fields()) {
-      if (!value.is_null()) {
-        fields.emplace_back(name, to_jinja(value));
+  // Returns why the record is skipped; empty if it is not.
+  [[nodiscard]] std::string defect(const JsonView& row) const {
+    for (const auto& [name, column] : columns_.entries()) {
+      if (!find_field(row, column)) {
+        (void)columns_.require(row, name);  // throws, with advice
       }
     }
-    return {.description = description_.render_prompt(fields),
-            .prompt = prompt_.render_prompt(fields),
-            .answer = answer_.render_prompt(fields),
-            .choices = render_choices(fields)};
+    const std::string defect = cells_defect(row, "prompt", prompt_names_);
+    return defect.empty() ? cells_defect(row, "answer", answer_names_) : defect;
+  }
+
+  [[nodiscard]] TaskRecord render(const JsonView& row, ChoiceSource& source) const {
+    const TemplateVariables fields = template_variables(row, columns_);
+    TaskRecord record{.description = description_.render_prompt(fields),
+                      .prompt = prompt_.render_prompt(fields),
+                      .answer = render_answer(fields),
+                      .choices = render_choices(fields, source.labels)};
+    keep_answer_list(fields, record);
+    return record;
   }
 
  private:
-  [[nodiscard]] std::vector<std::string> render_choices(const RecordFields& fields) const {
+  // A record has a defect if all the fields that a template names have one.
+  [[nodiscard]] std::string cells_defect(const JsonView& row, std::string_view what, const std::set<std::string>& names) const {
+    std::string defect;
+    for (const std::string& name : names) {
+      if (!find_field(row, columns_.column_of(name))) {
+        continue;
+      }
+      defect = cell_defect(what, field_text(row, columns_.column_of(name)));
+      if (defect.empty()) {
+        break;
+      }
+    }
+    return defect;
+  }
+
+  [[nodiscard]] std::string render_answer(const TemplateVariables& fields) const {
+    try {
+      return answer_.render_prompt(fields);
+    } catch (const Error&) {
+      return answer_.render_prompt(with_integers(fields));
+    }
+  }
+
+  // Jinja prints a list as Python does.
+  void keep_answer_list(const TemplateVariables& fields, TaskRecord& record) const {
+    if (!answer_json_ || !trimmed(record.answer).starts_with('[')) {
+      return;
+    }
+    const std::string key = "task.answer";
+    std::string json = answer_json_->render_prompt(fields);
+    JsonParser parser;
+    const JsonView list = parser.parse(key, json);
+    if (const std::vector<std::string> answers = text_list(list); !answers.empty()) {
+      record.answer = record.answer.substr(0, record.answer.find('[')) + answers.front();
+      record.answer_list = list.to_json();
+    }
+  }
+
+  [[nodiscard]] std::vector<std::string> render_choices(const TemplateVariables& fields, std::vector<std::string>& labels) const {
     std::vector<std::string> choices(choices_.size());
     std::ranges::transform(choices_, choices.begin(), [&](const ChatTemplate& choice) { return choice.render_prompt(fields); });
     if (choices.size() == 1) {
       const std::string key = "task.choices";
       std::string json = std::move(choices.front());
       choices.clear();
-      JsonParser parser, cell_parser;
+      JsonParser parser;
+      JsonParser cell_parser;
       const JsonView list = parser.parse(key, json);
-      for (const JsonView& item : (list.is_string() ? cell_parser.parse(list) : list).items()) {  // a CSV cell holds it as text
-        choices.push_back(item.is_string() ? std::string(item.string()) : item.to_json());
-      }
-    }
-    if (std::ranges::any_of(choices, &std::string::empty)) {
-      fail("task.choices: a choice is empty");
+      read_choice_list(list.is_string() ? cell_parser.parse(list) : list, choices, labels);  // a CSV cell holds it as text
     }
     return choices;
   }
 
+  ColumnMap columns_;
   ChatTemplate description_, prompt_, answer_;
+  std::optional<ChatTemplate> answer_json_;
   std::vector<ChatTemplate> choices_;
+  std::set<std::string> prompt_names_, answer_names_;
 };
 
-}  // namespace
+class TaskRecordReader {
+ public:
+  TaskRecordReader(const DatasetConfig& dataset, const TaskConfig& task) : templates_(dataset, task) {}
 
-std::vector<TaskRecord> read_task_records(const DatasetConfig& dataset, const TaskConfig& task) {
-  const RecordTemplates templates(task);
-  std::vector<TaskRecord> records;
-  std::vector<std::string> places;
-  JsonParser parser;
-  for (const SourceFile& file : find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset})) {
+  void read(const SourceFile& file) {
     if (!is_records(file.kind)) {
       fail_usage("{}: the templates of [task] need records with fields, such as JSONL, CSV or Parquet", file.path.string());
     }
     const auto reader = open_records(file);
+    JsonParser parser;
     for (std::string json; reader->next(json);) {
       const std::string place = reader->place();
-      const JsonView row = parser.parse(place, json);
-      try {
-        records.push_back(templates.render(row));
-        places.push_back(place);
-      } catch (const Error& error) {
-        fail("{}: {}; the record has {}", place, error.what(), list_fields(row));
-      }
+      add(parser.parse(place, json));
     }
     for (const std::string& warning : reader->warnings()) {
       log_warning("{}", warning);
     }
   }
+
+  std::vector<TaskRecord> finish(const TaskConfig& task) && {
+    for (const auto& [finding, places] : findings_) {
+      log_warning("{} of {} examples: {} (see {})", places.size(), rows_, finding, places.front());
+    }
+    if (!task.choices.empty()) {
+      const std::string expression = only_expression(task.answer);
+      resolve_gold_choices(records_, sources_, expression.empty() ? "answer" : expression);
+    }
+    return std::move(records_);
+  }
+
+ private:
+  void add(const JsonView& row) {
+    ++rows_;
+    if (const std::string defect = templates_.defect(row); !defect.empty()) {
+      findings_["skipped, because " + defect].push_back(row.file());
+      return;
+    }
+    try {
+      records_.push_back(templates_.render(row, sources_.emplace_back(ChoiceSource{.place = row.file()})));
+    } catch (const Error& error) {
+      fail("{}: {}; the record has {}", row.file(), error.what(), list_fields(row));
+    }
+    const auto is_filled = [](const std::string& choice) { return !trimmed(choice).empty(); };
+    if (!std::ranges::is_partitioned(records_.back().choices, is_filled)) {
+      findings_["a choice is empty, although a later one is not, and is left out"].push_back(row.file());
+    }
+  }
+
+  RecordTemplates templates_;
+  std::vector<TaskRecord> records_;
+  std::vector<ChoiceSource> sources_;
+  std::map<std::string, std::vector<std::string>> findings_;  // with their places
+  std::int64_t rows_ = 0;
+};
+
+}  // namespace
+
+std::vector<TaskRecord> read_task_records(const DatasetConfig& dataset, const TaskConfig& task) {
+  TaskRecordReader reader(dataset, task);
+  for (const SourceFile& file : find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset})) {
+    reader.read(file);
+  }
+  std::vector<TaskRecord> records = std::move(reader).finish(task);
   if (records.empty()) {
     fail_usage("{}: there are no records", fmt::join(dataset.path, ", "));
-  }
-  if (!task.choices.empty()) {
-    resolve_answers(records, places, /*computes_index=*/task.answer.find(".index(") != std::string::npos);
   }
   return records;
 }

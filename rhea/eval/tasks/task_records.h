@@ -13,10 +13,12 @@ struct TaskRecord {
   std::string description = {}, prompt = {}, answer = {};  // a text's document is its prompt
   std::vector<std::string> choices = {};
   std::int64_t gold = -1;
+  std::string answer_list = {};  // the JSON text of several right answers, of which `answer` is the first
   bool operator==(const TaskRecord&) const = default;
 };
 
-// Reads all records. Throws Error naming the record that a template does not fit.
+// Reads all records, but skips with a warning those whose prompt or answer comes from empty cells alone. Throws Error naming the
+// record that a template does not fit.
 std::vector<TaskRecord> read_task_records(const DatasetConfig& dataset, const TaskConfig& task);
 
 }  // namespace rhea

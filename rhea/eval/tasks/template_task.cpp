@@ -135,6 +135,9 @@ class TemplateExamples {
                     .reference = std::string(trimmed(record.answer)),
                     .choices = record.choices,
                     .gold = record.gold};
+    if (!record.answer_list.empty() && kind == TaskKind::kGeneration) {
+      example.reference = record.answer_list;
+    }
     for (const std::string& choice : record.choices) {
       example.scored.push_back(encode_pair(prompter_, text, delimiter() + choice));
     }
@@ -158,7 +161,9 @@ class TemplateExamples {
 // After a plain prompt, a label ends with a line break, as in the few-shot examples.
 void add_template_labels(Task& task, const TemplateExamples& examples, const EvalConfig& config, const Prompter& prompter) {
   const bool extracts = !(config.task.extract + config.task.extract_last).empty();
-  if (extracts && config.eval.kind == "auto") {
+  const auto has_list = [](const TaskRecord& record) { return !record.answer_list.empty(); };
+  const bool has_lists = !config.eval.constrain && std::ranges::any_of(examples.records(), has_list);
+  if ((extracts || has_lists) && config.eval.kind == "auto") {
     return;
   }
   const auto reference = [&examples](std::int64_t i) { return std::string(trimmed(examples.records()[i].answer)); };

@@ -5,9 +5,13 @@
 #include "rhea/core/printable.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/token_files/mixed_corpus.h"
 #include "rhea/data/token_files/token_cache.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
+#include <functional>
 #include <numeric>
 
 namespace rhea {
@@ -26,6 +30,41 @@ std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, c
   options.chat_template = dataset.chat_template;
   options.chat_date = dataset.chat_date;
   return build_sample_format(options, tokenizer, tokenizer.file());
+}
+
+// The paths of a mixture of chats and plain text.
+struct MixedPaths {
+  std::vector<std::string> chats;
+  std::vector<std::string> texts;
+};
+
+// Returns nothing if all paths have one format. After a path of text, a text field makes records text, whatever else they have.
+std::optional<MixedPaths> find_mixed_paths(const DatasetConfig& dataset) {
+  const DatasetConfig defaults;
+  if (dataset.format != "auto" || dataset.path.size() < 2 || dataset.prompt_template != defaults.prompt_template) {
+    return std::nullopt;
+  }
+  MixedPaths paths;
+  bool prefers_text = dataset.text_key != defaults.text_key || !dataset.document_start.empty();
+  for (const std::string& path : dataset.path) {
+    const bool is_text =
+        holds_text(find_sources(source_options(dataset, {path})), dataset.column_map, dataset.text_key, prefers_text);
+    std::vector<std::string>& list = is_text ? paths.texts : paths.chats;
+    list.push_back(path);
+    prefers_text = prefers_text || paths.chats.empty();
+  }
+  return paths.chats.empty() || paths.texts.empty() ? std::nullopt : std::optional(paths);
+}
+
+// Returns the config without the paths and the settings of a mixture's plain text.
+DatasetConfig without_texts(DatasetConfig dataset) {
+  if (const auto mixed = find_mixed_paths(dataset)) {
+    dataset.path = mixed->chats;
+    dataset.weights.clear();
+    dataset.text_key = DatasetConfig().text_key;
+    dataset.document_start.clear();
+  }
+  return dataset;
 }
 
 // A setting that only one format reads decides without a look at the data.
@@ -55,11 +94,8 @@ FramingOptions framing(const DatasetConfig& dataset, const Tokenizer& tokenizer)
 }
 
 // All paths together, or each on its own where they have weights.
-Corpora open_corpora(const DatasetConfig& dataset, const Tokenizer& tokenizer,
-                     const std::shared_ptr<const SampleFormat>& format) {
-  const auto open = [&](const std::vector<std::string>& paths) {
-    return open_corpus(framed_sources(dataset, paths, tokenizer, format), tokenizer, dataset.cache_folder);
-  };
+Corpora open_corpora(const DatasetConfig& dataset,
+                     const std::function<Corpora::value_type(const std::vector<std::string>&)>& open) {
   if (dataset.weights.empty()) {
     return {open(dataset.path)};
   }
@@ -76,7 +112,40 @@ Corpora open_corpora(const DatasetConfig& dataset, const Tokenizer& tokenizer,
   return corpora;
 }
 
+Dataset build_mixed_dataset(const DatasetConfig& config, const MixedPaths& mixed, const Tokenizer& tokenizer) {
+  const DatasetConfig chats = resolve_format(config);
+  log_info("detected dataset formats: chats in {}; plain text in {}", fmt::join(mixed.chats, ", "), fmt::join(mixed.texts, ", "));
+  DatasetConfig texts = config;
+  texts.format = "text";
+  const auto format = build_format(chats, tokenizer);
+  const auto open = [&](const std::vector<std::string>& paths) {
+    std::vector<SourceOptions> parts;
+    for (const std::string& path : paths) {
+      const bool is_text = std::ranges::count(mixed.texts, path) > 0;
+      parts.push_back(is_text ? framed_sources(texts, {path}, tokenizer, nullptr)
+                              : framed_sources(chats, {path}, tokenizer, format));
+      parts.back().subset_must_apply = false;
+    }
+    std::ranges::stable_partition(parts, [](const SourceOptions& part) { return part.format != nullptr; });
+    return open_mixed_corpus(parts, tokenizer, config.cache_folder);
+  };
+  return {.corpora = open_corpora(config, open), .framing = framing(chats, tokenizer), .format = format};
+}
+
 }  // namespace
+
+bool mixes_chats_and_text(const DatasetConfig& dataset) {
+  return find_mixed_paths(dataset).has_value();
+}
+
+DatasetConfig with_answer_lists(DatasetConfig dataset) {
+  if (resolve_format(dataset).format == "chat" && !mixes_chats_and_text(dataset) &&
+      has_answer_lists(find_sources(source_options(dataset, dataset.path)), dataset.column_map)) {
+    log_info("some responses are lists of texts, of which any is right");
+    dataset.format = "prompt";
+  }
+  return dataset;
+}
 
 SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std::string>& paths,
                              std::shared_ptr<const SampleFormat> format) {
@@ -102,6 +171,9 @@ SourceOptions framed_sources(const DatasetConfig& dataset, const std::vector<std
 }
 
 Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer) {
+  if (const auto mixed = find_mixed_paths(config)) {
+    return build_mixed_dataset(config, *mixed, tokenizer);
+  }
   if (config.format == "auto") {
     const DetectedFormat detected = detect_dataset_format(config);
     log_info("detected dataset format: {}", detected.description);
@@ -111,15 +183,26 @@ Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer) {
     log_warning("dataset.add_bos and dataset.add_eos have no effect with chats: the chat template places these tokens");
   }
   const auto format = build_format(config, tokenizer);
-  return {.corpora = open_corpora(config, tokenizer, format), .framing = framing(config, tokenizer), .format = format};
+  if (config.format.starts_with("preference")) {
+    reject_unpaired_preferences(find_sources(source_options(config, config.path)), config.column_map);
+  }
+  const auto open = [&](const std::vector<std::string>& paths) {
+    return open_corpus(framed_sources(config, paths, tokenizer, format), tokenizer, config.cache_folder);
+  };
+  return {.corpora = open_corpora(config, open), .framing = framing(config, tokenizer), .format = format};
 }
 
 DatasetConfig resolve_format(const DatasetConfig& config) {
-  return config.format == "auto" ? with_format(config, detect_dataset_format(config)) : config;
+  if (config.format != "auto") {
+    return config;
+  }
+  const DatasetConfig records = without_texts(config);
+  return with_format(records, detect_dataset_format(records));
 }
 
 bool uses_chat_template(const DatasetConfig& config) {
-  return config.format == "chat" || config.format == "preference" || config.format == "prompt";
+  return config.format == "chat" || config.format == "preference" || config.format == "preference_v1" ||
+         config.format == "prompt";
 }
 
 bool has_preference_pairs(const DatasetConfig& config) {
@@ -127,14 +210,15 @@ bool has_preference_pairs(const DatasetConfig& config) {
 }
 
 std::optional<std::string> common_system_prompt(const DatasetConfig& config) {
-  if (config.format == "preference") {
-    return find_common_system_prompt_of_pairs(find_sources(source_options(config, config.path)), config.column_map);
-  }
-  if (const std::string format = resolve_format(config).format; format != "chat" && format != "prompt") {
+  const DatasetConfig resolved = resolve_format(config);
+  if (!uses_chat_template(resolved)) {
     return std::nullopt;
   }
-  return find_common_system_prompt(find_sources(source_options(config, config.path)), config.column_map,
-                                   config.format == "prompt");
+  const std::vector<SourceFile> files = find_sources(source_options(config, resolved.path));
+  if (config.format.starts_with("preference")) {
+    return find_common_system_prompt_of_pairs(files, config.column_map, config.format);
+  }
+  return find_common_system_prompt(files, config.column_map, config.format == "prompt");
 }
 
 void require_embeddings(const Dataset& dataset, const Tokenizer& tokenizer, const Model& model) {

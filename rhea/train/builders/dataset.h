@@ -6,6 +6,13 @@
 
 namespace rhea {
 
+// Tells whether dataset.format=auto finds chats in some paths and plain text in others. resolve_format() then describes the chats
+// alone.
+bool mixes_chats_and_text(const DatasetConfig& dataset);
+
+// For evaluation: if responses are lists of right answers, returns a format that keeps each list, as its JSON text.
+DatasetConfig with_answer_lists(DatasetConfig dataset);
+
 SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std::string>& paths,
                              std::shared_ptr<const SampleFormat> format = nullptr);
 

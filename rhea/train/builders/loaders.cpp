@@ -19,7 +19,8 @@ Packing packing(const DatasetConfig& dataset) {
 
 Overlong overlong(const DatasetConfig& dataset, const Dataset& data) {
   if (dataset.overlong == "auto") {
-    const bool is_text = dataset.format == "auto" ? data.format == nullptr : dataset.format == "text";
+    const bool is_text =
+        dataset.format == "auto" ? data.format == nullptr || mixes_chats_and_text(dataset) : dataset.format == "text";
     return is_text || packing(dataset) == Packing::kConcat ? Overlong::kSplit : Overlong::kTruncate;
   }
   return dataset.overlong == "truncate" ? Overlong::kTruncate : dataset.overlong == "drop" ? Overlong::kDrop : Overlong::kSplit;

@@ -1,0 +1,42 @@
+// The checks that a run makes on its data before the first step, for `rhea validate` and `rhea data inspect`.
+#pragma once
+
+#include <rhea/config/recipes/grpo_config.h>
+#include <rhea/finetune/grpo/rewards.h>
+#include <rhea/finetune/grpo/rollout_steps.h>
+#include <rhea/finetune/stop_tokens.h>
+#include <rhea/pretrained/pretrained.h>
+#include <rhea/train/build.h>
+
+namespace rhea::cli {
+
+// A reward program accepts any reference, so it is not started.
+inline Reward reward_without_program(GrpoSection config) {
+  std::erase(config.rewards, "program");
+  config.reward_weights.clear();
+  return build_reward(config);
+}
+
+// Builds the loaders as a run does, so that both report the same errors and warnings. Returns the one for training.
+inline std::unique_ptr<DataLoader> check_examples(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
+                                                  int ranks) {
+  const auto* grpo = dynamic_cast<const GrpoConfig*>(&config);
+  auto loader = build_dataloader(config, dataset, tokenizer, {.size = ranks, .rank = 0});
+  const auto validation = build_validation_loader(config, dataset, tokenizer, {.size = ranks, .rank = 0});
+  if (grpo == nullptr) {
+    return loader;
+  }
+  Pretrained base;
+  if (const auto eos = tokenizer.eos_id()) {
+    base.end_tokens = {*eos};
+  }
+  learn_answer_end(base, config.dataset, dataset, tokenizer);
+  const Reward reward = reward_without_program(grpo->grpo);
+  check_references(*loader, reward, tokenizer, base);
+  if (validation != nullptr) {
+    check_references(*validation, reward, tokenizer, base);
+  }
+  return loader;
+}
+
+}  // namespace rhea::cli

@@ -1,0 +1,20 @@
+// A record's fields as the variables of a Jinja template: dataset.prompt_template, or those of [task].
+#pragma once
+
+#include "rhea/chat/jinja/value.h"
+#include "rhea/data/sample_formats/column_map.h"
+
+#include <set>
+
+namespace rhea {
+
+using TemplateVariables = std::vector<std::pair<std::string, jinja::Value>>;  // a later one of the same name wins
+
+// Each field goes by its own name, by its canonical one ("Option A" is option_a), and by those of the column map. Null counts as
+// missing.
+TemplateVariables template_variables(const JsonView& record, const ColumnMap& columns);
+
+// Returns the words between braces, which include every variable that the template reads.
+std::set<std::string> names_in_tags(std::string_view source);
+
+}  // namespace rhea
