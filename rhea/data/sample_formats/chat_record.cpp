@@ -40,6 +40,13 @@ void claim_field(const JsonView& record, const ChatSchema& schema, std::string_v
   }
 }
 
+// Preference datasets hold either a whole chat or only its response in "chosen", so messages=chosen serves for both.
+bool is_plain_response(const JsonView& record, std::string_view path) {
+  const auto value = canonical_field_name(path) == "chosen" ? find_field(record, path) : std::nullopt;
+  return value && value->is_string() && !has_key_text(std::string(value->string()), "role") &&
+         !has_key_text(std::string(value->string()), "from");
+}
+
 // Of several right answers, the first is trained on.
 std::string response_cell(const JsonView& record, std::string_view field, std::set<std::string>& warnings) {
   const auto value = find_field(record, field);
@@ -177,6 +184,9 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
   ChatSchema schema{.messages = mapped_field(record, kMessagesNames),
                     .prompt = mapped_field(record, kMappedPromptNames),
                     .response = mapped_field(record, kResponseNames)};
+  if (schema.response.empty() && is_plain_response(record, schema.messages)) {
+    std::swap(schema.response, schema.messages);
+  }
   const auto claim = [&](std::string_view& field, std::initializer_list<std::string_view> names) {
     claim_field(record, schema, field, names);
   };

@@ -37,11 +37,10 @@ std::string message_of(const Folder& folder, const std::string& path) {
   return test::message_of([&] { rows_of(folder, path); });
 }
 
-TEST(Records, AnObjectOverSeveralLinesIsNoJsonLines) {
+TEST(Records, AnObjectOverSeveralLinesMustEnd) {
   const Folder folder;
   EXPECT_THAT_SAYS(message_of(folder, folder.write("a.json", "\n{\n  \"data\": [\n")),
-                   "a.json:2: not valid JSON: the object does not end on this line. Write one object per line, "
-                   "or an array of objects in a .json file");
+                   "a.json: object 1: not valid JSON: the file ends inside this object");
   EXPECT_EQ(rows_of(folder, folder.write("b.json", "{\"data\": []}\n")), (Rows{{"b.json:1", "{\"data\": []}"}}));
 }
 
