@@ -2,6 +2,7 @@
 #pragma once
 
 #include <rhea/config/recipes/grpo_config.h>
+#include <rhea/eval/tasks/task.h>
 #include <rhea/finetune/grpo/rewards.h>
 #include <rhea/finetune/grpo/rollout_steps.h>
 #include <rhea/finetune/stop_tokens.h>
@@ -20,10 +21,10 @@ inline Reward reward_without_program(GrpoSection config) {
 // Builds the loaders as a run does, so that both report the same errors and warnings. Returns the one for training.
 inline std::unique_ptr<DataLoader> check_examples(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
                                                   int ranks) {
-  const auto* grpo = dynamic_cast<const GrpoConfig*>(&config);
   auto loader = build_dataloader(config, dataset, tokenizer, {.size = ranks, .rank = 0});
   const auto validation = build_validation_loader(config, dataset, tokenizer, {.size = ranks, .rank = 0});
-  if (grpo == nullptr) {
+  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
+  if (finetune == nullptr) {
     return loader;
   }
   Pretrained base;
@@ -31,10 +32,16 @@ inline std::unique_ptr<DataLoader> check_examples(const TrainConfig& config, con
     base.end_tokens = {*eos};
   }
   learn_answer_end(base, config.dataset, dataset, tokenizer);
-  const Reward reward = reward_without_program(grpo->grpo);
-  check_references(*loader, reward, tokenizer, base);
-  if (validation != nullptr) {
-    check_references(*validation, reward, tokenizer, base);
+  if (const auto* grpo = dynamic_cast<const GrpoConfig*>(&config)) {
+    const Reward reward = reward_without_program(grpo->grpo);
+    check_references(*loader, reward, tokenizer, base);
+    if (validation != nullptr) {
+      check_references(*validation, reward, tokenizer, base);
+    }
+  }
+  if (const EvaluatorConfig scoring = finetune->resolved_eval(); scoring.enable && validation != nullptr) {
+    const Task task = validation_task(validation->corpora(), validation->options(), tokenizer, scoring, base.end_tokens);
+    check_generation_settings(task, scoring);
   }
   return loader;
 }

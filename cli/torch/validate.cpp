@@ -9,12 +9,14 @@
 #include <rhea/config/pretrain_config.h>
 #include <rhea/core/error.h>
 #include <rhea/core/printable.h>
+#include <rhea/data/readers/document_reader.h>
 #include <rhea/finetune/distill/teacher.h>
 #include <rhea/finetune/finetuned_model.h>
 #include <rhea/ft/config/fault_tolerant_config.h>
 #include <rhea/models/model.h>
 #include <rhea/pretrained/pretrained.h>
 #include <rhea/train/build.h>
+#include <rhea/train/builders/dataset.h>
 #include <rhea/train/memory/layout_plans.h>
 #include <rhea/train/memory/memory_check.h>
 #include <rhea/train/memory/memory_plan.h>
@@ -86,6 +88,16 @@ void check_examples(const TrainConfig& config, const Tokenizer& tokenizer, const
   cli::check_examples(config, dataset, tokenizer, ranks);
 }
 
+// A corpus for pre-training may take hours to read.
+void check_first_document(const DatasetConfig& dataset) {
+  const SourceOptions options = source_options(dataset, dataset.path);
+  const std::vector<SourceFile> files = find_sources(options);
+  if (is_records(files.front().kind)) {
+    DocumentPart first;
+    open_documents(files, options)->next(first);
+  }
+}
+
 void validate(PretrainConfig& config, const Plan& plan) {
   const int ranks = plan.ranks;
   const DataPlan data = config.dataset.path.empty() ? DataPlan() : plan_data(config);
@@ -113,6 +125,8 @@ void validate(PretrainConfig& config, const Plan& plan) {
   print_data(config, data);
   if (!config.dataset.path.empty() && resolve_format(config.dataset).format != "text") {
     check_examples(config, *cli::tokenizer_of_run(config), *model, batch_parts);
+  } else if (!config.dataset.path.empty()) {
+    check_first_document(config.dataset);
   }
   check_memory(config, plan.place(device));
   fmt::print("valid\n");

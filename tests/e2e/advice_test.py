@@ -11,7 +11,7 @@ from program import require, run_tests
 from record_files import assistant, run, scores, user, write
 
 KEY = r"(?:dataset|task|training|checkpoint)\.\w+="
-SETTING = rf"(?:'{KEY}[^']*'|{KEY}(?:'[^']*'|[^\s;)]*[^\s;).,:]))"
+SETTING = rf"(?:'{KEY}[^']*'(?:\\''[^']*')*|{KEY}(?:'[^']*'|[^\s;)]*[^\s;).,:]))"
 CHAT = [user("Tea?"), assistant("Yes.")]
 TRAINED = "\u203aYes."
 
@@ -54,7 +54,7 @@ def advice_on_chats(folder):
 
 def advice_on_pairs_and_prompts(folder):
     ranked = write(folder, "a.csv", "prompt,Bad answer,Good answer\nTea?,No.,Yes.\n")
-    follow(folder, ["job.recipe=dpo", ranked], {"To prefer": "-- chosen: 31 tokens"})
+    follow(folder, ["job.recipe=dpo", ranked], {"To prefer": "\u203aYes.<|im_end|>\n\n-- rejected"})
     texts = write(folder, "b.jsonl", [{"chosen": "Tea? Yes.", "rejected": "Tea? No."}])
     follow(folder, ["job.recipe=dpo", texts], {"include the prompt": "Tea?\u203a Yes."})
     grpo = ["job.recipe=grpo", "grpo.rewards=number", "grpo.max_new_tokens=8"]

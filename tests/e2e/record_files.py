@@ -45,4 +45,4 @@ def chatml(*messages):
 def shown_documents(output):
     """Returns the texts that `data inspect` printed, without the marks of the loss mask."""
     parts = re.split(r"^-- .*\n", re.sub(r"^(pair|row) \d+$", "", output, flags=re.MULTILINE), flags=re.MULTILINE)[1:]
-    return [re.sub("[\u2039\u203a]", "", part).strip() for part in parts if "<|im_end|>" in part or "padding" not in part]
+    return [re.sub("[\u2039\u203a]", "", part).strip() for part in parts if part.strip()]

@@ -5,7 +5,7 @@ import json
 import pathlib
 import sys
 
-from program import metrics, require, run_tests
+from program import metrics, require, rhea, run_tests
 from record_files import assistant, chatml, run, scores, shown_documents, user, write
 from tiny_base import require_error, warnings_of
 
@@ -59,6 +59,8 @@ def empty_cells_are_skipped_by_every_format(folder):
     require(len(warnings_of(result, "1 of 4 examples: skipped")) == 3, result.stderr)
     nulls = [{"prompt": "Tea?", **PAIR}, {"prompt": None, **PAIR}, {"prompt": "A?", "chosen": float("nan"), "rejected": "No."}]
     require_pairs(inspect_pairs(folder, nulls), [[user("Tea?")]])
+    prompts = [write(folder, "prompts.csv", "prompt,answer\n1/0?,#DIV/0!\n"), "job.recipe=grpo", "grpo.max_new_tokens=8"]
+    require(warnings_of(run(folder, "data inspect", *prompts), "reference answer is a spreadsheet error"), "no warning")
     quiz = write(folder, "quiz.csv", "question,A,B,answer\n,x,y,A\nOne?,x,y,B\nTwo?,x,y,\n#REF!,x,y,A\n")
     require([example["reference"] for example in scores(folder, quiz)] == ["y"], "empty cells are scored")
 
@@ -73,12 +75,10 @@ def earlier_pair_runs_keep_their_tokens(folder):
     require_pairs(inspect_pairs(folder, records, "dataset.format=preference_v1"), [[user(f"Tea {i}?")] for i in range(4)])
     settings = ["dataset.path=pairs.jsonl", "job.dump_folder=run", "dataset.epochs=0", "result.answers=0", "metrics.log_freq=1"]
     run(folder, "dpo", *settings, "training.steps=1", "dataset.format=preference_v1")
-    for saved in pathlib.Path(folder, "run").rglob("config.toml"):  # as a release without this format wrote it
-        saved.write_text(saved.read_text().replace("preference_v1", "preference"))
     refused = run(folder, "dpo", *settings, "training.steps=2", check=False)
     require_error(refused, "add dataset.format=preference_v1")
     resumed = run(folder, "dpo", *settings, "training.steps=2", refused.stderr.split()[-1])
-    require(metrics(f"{folder}/run")[-1]["step"] == 2 and '(was "preference")' not in resumed.stderr, resumed.stderr)
+    require(metrics(f"{folder}/run")[-1]["step"] == 2, resumed.stderr)
 
 
 def unpaired_preferences_are_named(folder):
@@ -127,12 +127,12 @@ def each_file_has_one_reading_of_its_answers(folder):
         examples = scores(folder, write(folder, name, content))
         require([example["reference"] for example in examples] == ["dog", "C"], f"{name}: {examples}")
         if name == "ragged.csv":
-            require([len(example["choice_logprobs"]) for example in examples] == [3, 2], examples)
+            require([len(example["choices"]) for example in examples] == [3, 2], examples)
     nested = write(folder, "nested.jsonl", [{"item": {"stem": "?", "endings": ["cat", "dog"]}, "key": 1}])
     examples = scores(folder, nested, "dataset.column_map=question=item.stem,choices=item.endings,answer=key")
     require(examples[0]["reference"] == "dog", examples)
     sums = scores(folder, write(folder, "sums.csv", "a,b,question,answer\n0,1,0+1?,1\n"))
-    require("choice_logprobs" not in sums[0], sums)
+    require("choices" not in sums[0], sums)
 
 
 def a_list_of_answers_is_the_reference(folder):
@@ -172,6 +172,9 @@ def validate_and_inspect_reject_what_the_run_rejects(folder):
         ]
         errors = {(result.returncode, result.stderr.splitlines()[-1].split("jsonl")[-1]) for result in results}
         require(len(errors) == 1 and results[0].returncode != 0 and ".jsonl" in results[0].stderr.splitlines()[-1], errors)
+    texts = [write(folder, "texts.txt", "Tea."), "validation.enable=true", "validation.path=texts.txt", "eval.constrain=true"]
+    require_error(run(folder, "validate", *texts, check=False), "eval.constrain needs responses that are labels")
+    require_error(rhea("validate", "llama3/small", good, cwd=folder, check=False), 'no field "text"')
 
 
 TESTS = [

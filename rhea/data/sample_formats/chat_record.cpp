@@ -130,11 +130,14 @@ std::vector<std::string> fields_outside(const JsonView& record, const ChatSchema
   return names;
 }
 
-// Warns of unused fields that change what the record means.
-void check_unused_fields(const JsonView& record, const ChatSchema& schema, bool reads_prompts, ChatRecord& chat) {
+// Warns of fields that seem to mean something else than what they are read as.
+void check_meaning(const JsonView& record, const ChatSchema& schema, bool reads_prompts, ChatRecord& chat) {
   if (reads_prompts) {
     if (std::string advice = reference_advice(record, schema.response); !advice.empty()) {
       chat.warnings.insert(std::move(advice));
+    }
+    if (is_spreadsheet_error(field_text(record, schema.response))) {
+      chat.warnings.emplace("the reference answer is a spreadsheet error, but rewards compare with it. Correct or remove it");
     }
     return;
   }
@@ -250,7 +253,7 @@ ChatRecord ChatRecordReader::read(const JsonView& record) const {
     chat.tools = is_gemini ? with_gemini_functions(read_tools(*tools)) : read_tools(*tools);
   }
   chat.unused_fields = fields_outside(record, schema);
-  check_unused_fields(record, schema, reads_prompts_, chat);
+  check_meaning(record, schema, reads_prompts_, chat);
   return chat;
 }
 

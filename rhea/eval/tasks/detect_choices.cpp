@@ -190,9 +190,10 @@ void complete_task(const ChoiceLayout& layout, TaskConfig& task) {
   }
 }
 
-// A map that names a response or messages asks for a chat.
+// A map that names a field of chats asks for them.
 bool maps_a_chat(const DatasetConfig& dataset) {
-  constexpr auto kChatOnly = std::to_array<std::string_view>({"messages", "conversations", "response", "output", "completion"});
+  constexpr auto kChatOnly = std::to_array<std::string_view>(
+      {"messages", "conversations", "response", "output", "completion", "input", "system", "history", "tools"});
   const ColumnMap columns(dataset.column_map);
   return std::ranges::any_of(kChatOnly, [&](std::string_view name) { return columns.column_of(name) != name; });
 }
