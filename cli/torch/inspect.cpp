@@ -107,7 +107,7 @@ void inspect(TrainConfig& config, std::unique_ptr<Tokenizer> tokenizer, std::int
   if (const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config)) {
     Pretrained source{.name = finetune->model.path};
     source.args = read_model_args(finetune->model.path);
-    require_embeddings(data.dataset, *data.tokenizer, *build_model(source, /*seq_len=*/1));  // only its vocabulary counts
+    require_embeddings(data.dataset, *data.tokenizer, *build_model(source, /*max_seq_len=*/1));  // only its vocabulary counts
   }
   const auto loader = cli::check_examples(config, data.dataset, *data.tokenizer, /*ranks=*/1);
   if (has_pairs) {

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Pastes the settings that an error or a warning about data or evaluation advises into a shell, and checks that they work."""
 
+import json
 import pathlib
 import re
 import shlex
@@ -9,6 +10,7 @@ import sys
 
 from program import require, run_tests
 from record_files import assistant, run, scores, user, write
+from tiny_base import make_base
 
 KEY = r"(?:dataset|task|training|checkpoint)\.\w+="
 SETTING = rf"(?:'{KEY}[^']*'(?:\\''[^']*')*|{KEY}(?:'[^']*'|[^\s;)]*[^\s;).,:]))"
@@ -75,6 +77,18 @@ def advice_on_sequences(folder):
     follow(folder, [chat, "dataset.chat_template=odd.jinja"], {"dataset.train_on=last, ": "Yes."})
 
 
+def advice_on_framing(folder):
+    text = write(folder, "a.txt", "Notes.")
+    tokenizer = make_base(f"{folder}/bare") / "tokenizer.json"
+    tokenizer.write_text(tokenizer.read_text().replace("<|endoftext|>", "<|a|>").replace("<|im_end|>", "<|b|>"))
+    tokenizer.with_name("tokenizer_config.json").unlink()
+    config = json.loads(tokenizer.with_name("config.json").read_text())
+    tokenizer.with_name("config.json").write_text(json.dumps({**config, "bos_token_id": None, "eos_token_id": None}))
+    settings = [text, "model.path=./bare"]
+    follow(folder, [*settings, "dataset.add_bos=true", "dataset.add_eos=false"], {"has no BOS token": "otes."})
+    follow(folder, settings, {"has no EOS token": "otes."})
+
+
 def advice_on_changed_data(folder):
     settings = ["job.dump_folder=run", "dataset.epochs=0", "result.answers=0"]
     run(folder, "finetune", write(folder, "a.jsonl", [{"messages": CHAT}]), *settings, "training.steps=1")
@@ -99,7 +113,14 @@ def advice_on_evaluation(folder):
     follow(folder, [*short, *task, "dataset.chat_template=chatml"], {"would have no effect": "exact_match"}, "eval")
 
 
-TESTS = [advice_on_chats, advice_on_pairs_and_prompts, advice_on_sequences, advice_on_changed_data, advice_on_evaluation]
+TESTS = [
+    advice_on_chats,
+    advice_on_pairs_and_prompts,
+    advice_on_sequences,
+    advice_on_framing,
+    advice_on_changed_data,
+    advice_on_evaluation,
+]
 
 if __name__ == "__main__":
     run_tests(TESTS, sys.argv[1:])

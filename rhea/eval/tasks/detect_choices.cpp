@@ -72,7 +72,7 @@ std::vector<std::string> take_choice_columns(FieldPicker& fields) {
       columns.push_back(std::move(column));
     }
     if (columns.size() > 1) {
-      fields = rest;
+      fields = std::move(rest);
       return columns;
     }
   }
