@@ -28,6 +28,8 @@ void ServeConfig::declare(KeyTable& keys) {
            between(1, 1024));
   keys.add("max_requests", &max_requests, "requests that may run or wait at once; further ones get status 429", between(1, 512));
   keys.add("max_body_mib", &max_body_mib, "the largest request body; larger ones get status 413", between(1, 1024));
+  keys.add("max_receive_seconds", &max_receive_seconds,
+           "the time in which a request's headers and body must arrive; slower ones get status 408", between(1, 3600));
   keys.add("cache_mib", &cache_mib, "KV cache of all models together; less preempts sequences sooner and limits the context",
            between(1, 1 << 24));
 }

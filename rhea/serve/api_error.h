@@ -4,9 +4,13 @@
 
 #include <exception>
 #include <string>
+#include <string_view>
 #include <utility>
 
 namespace rhea::serve {
+
+// The file name in the errors of a request's JsonView.
+inline constexpr std::string_view kRequestSource = "request";
 
 // A failed request, with the HTTP status and the fields of OpenAI's error object.
 class ApiError : public Error {

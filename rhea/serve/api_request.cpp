@@ -1,8 +1,10 @@
 #include "rhea/serve/api_request.h"
 
 #include "rhea/chat/messages.h"
+#include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/serve/parameters.h"
+#include "rhea/serve/request_messages.h"
 
 #include <algorithm>
 #include <limits>
@@ -14,6 +16,36 @@ using Tokens = std::vector<std::int32_t>;
 
 constexpr std::int64_t kMaxSequences = 256, kMaxTopLogprobs = 20, kMaxLogprobs = 1'000'000, kDefaultTextTokens = 16;
 constexpr std::size_t kMaxStops = 32, kMaxStopBytes = 256, kMaxGuidedChoices = 1024;
+constexpr std::size_t kMaxSequenceBytes = std::size_t{80} << 20U;  // guided_choice alone can reach 70
+
+void reject_long_text(std::string_view field, const ServedModel& model, std::string_view text) {
+  if (exceeds_context(model, text)) {
+    reject_parameter(field,
+                     fmt::format("the prompt of {} bytes has more tokens than the maximum context length, which is {}",
+                                 text.size(), model.context),
+                     "context_length_exceeded");
+  }
+}
+
+void warn_of_dropped_tools(const ServedModel& model, std::string_view prompt, const std::vector<std::string>& names) {
+  if (!names.empty() && prompt.find(names.back()) == std::string_view::npos) {
+    log_warning("{}: the chat template ignores the request's tools, so the model cannot call them", model.name);
+  }
+}
+
+void limit_sequences(std::int64_t count) {
+  if (count > kMaxSequences) {
+    reject_parameter("prompt", fmt::format("the number of prompts times n may be at most {}", kMaxSequences));
+  }
+}
+
+std::size_t bytes_of_sequence(const Request& sequence) {
+  std::size_t bytes = std::span(sequence.prompt).size_bytes() + std::span(sequence.logit_bias).size_bytes();
+  for (const Tokens& choice : sequence.choices) {
+    bytes += sizeof(Tokens) + std::span(choice).size_bytes();
+  }
+  return bytes;
+}
 
 std::vector<std::string> read_stop_strings(const JsonView& stop) {
   std::vector<std::string> strings;
@@ -81,11 +113,14 @@ Tokens read_chat_prompt(const JsonView& body, const ServedModel& model, OutputOp
   }
   output.tool_names = read_tool_names(body);
   const jinja::Value tools = output.tool_names.empty() ? jinja::Value() : read_tools(body["tools"]);
-  const std::string text = model.chat->render(read_messages(body["messages"]), tools, read_template_options(body));
+  const auto render = [&](const auto& messages) { return model.chat->render(messages, tools, read_template_options(body)); };
+  const std::string text = render_messages(read_request_messages(body["messages"], model.chat->source()), render);
   output.in_reasoning = trimmed(text).ends_with("<think>") && !body.has("guided_choice");
   if (output.in_reasoning && body.has("reasoning_effort")) {
     reject_parameter("reasoning_effort", "this model's chat template always asks for reasoning", "unsupported_value");
   }
+  reject_long_text("messages", model, text);
+  warn_of_dropped_tools(model, text, output.tool_names);
   return encode_text(model, text, /*with_bos=*/false);
 }
 
@@ -93,10 +128,14 @@ Tokens read_chat_prompt(const JsonView& body, const ServedModel& model, OutputOp
 std::vector<Tokens> read_text_prompts(const JsonView& prompt, const ServedModel& model) {
   std::vector<JsonView> items = prompt.is_string() ? std::vector{prompt} : prompt.items();
   if (items.empty() || !(items.front().is_string() || items.front().is_array())) {
-    items = {prompt};
+    items = std::vector{prompt};  // frees the views of the ids
   }
+  limit_sequences(std::ssize(items));
   std::vector<Tokens> prompts;
   for (const JsonView& item : items) {
+    if (item.is_string()) {
+      reject_long_text("prompt", model, item.string());
+    }
     prompts.push_back(item.is_string() ? encode_text(model, item.string(), model.adds_bos) : read_token_ids(item, model));
     if (item.is_string() && prompts.back().empty()) {  // as in rhea generate
       prompts.back().push_back(model.tokenizer->eos_id().value_or(0));
@@ -164,6 +203,10 @@ void add_sequences(ApiRequest& request, Request sequence, Tokens prompt) {
   sequence.prompt = std::move(prompt);
   sequence.max_new_tokens = std::min(sequence.max_new_tokens, context - length + 1);  // the last token is not fed back
   sequence.score_from = request.output.echo && request.output.logprobs && length > 1 ? 1 : 0;
+  if (sequence_bytes(request) + static_cast<std::size_t>(request.samples) * bytes_of_sequence(sequence) > kMaxSequenceBytes) {
+    reject_parameter(
+        "n", fmt::format("the request's sequences would take more than {} MiB; ask for fewer at once", kMaxSequenceBytes >> 20U));
+  }
   for (std::int64_t sample = 0; sample < request.samples; ++sample, ++sequence.sampling.seed) {
     request.sequences.push_back(sequence);
   }
@@ -181,6 +224,14 @@ void limit_logprobs(const ApiRequest& request) {
 }
 
 }  // namespace
+
+std::size_t sequence_bytes(const ApiRequest& request) {
+  std::size_t bytes = 0;
+  for (const Request& sequence : request.sequences) {
+    bytes += bytes_of_sequence(sequence);
+  }
+  return bytes;
+}
 
 std::vector<std::int32_t> read_token_ids(const JsonView& list, const ServedModel& model) {
   Tokens ids;
@@ -200,9 +251,7 @@ ApiRequest parse_request(Endpoint endpoint, const JsonView& body, std::span<cons
                      .samples = body.has("n") ? body["n"].integer(1, kMaxSequences) : 1};
   std::vector<Tokens> prompts =
       is_chat ? std::vector<Tokens>{read_chat_prompt(body, model, request.output)} : read_text_prompts(body["prompt"], model);
-  if (std::ssize(prompts) * request.samples > kMaxSequences) {
-    reject_parameter("prompt", fmt::format("the number of prompts times n may be at most {}", kMaxSequences));
-  }
+  limit_sequences(std::ssize(prompts) * request.samples);
   const Request common = read_common(body, model, request.output, is_chat ? default_chat_tokens : kDefaultTextTokens);
   for (Tokens& prompt : prompts) {
     add_sequences(request, common, std::move(prompt));

@@ -38,6 +38,9 @@ struct ApiRequest {
 ApiRequest parse_request(Endpoint endpoint, const JsonView& body, std::span<const ServedModel> models,
                          std::int64_t default_chat_tokens);
 
+// Returns the memory that the sequences hold; each has its own copy of the prompt and the parameters.
+std::size_t sequence_bytes(const ApiRequest& request);
+
 std::vector<std::int32_t> read_token_ids(const JsonView& list, const ServedModel& model);
 
 }  // namespace rhea::serve

@@ -85,24 +85,38 @@ void EngineLoop::run(const std::function<bool()>& should_stop) {
   }
 }
 
-std::shared_ptr<Job> EngineLoop::submit(const ServedModel& model, std::vector<Request> requests) {
-  const auto job = std::make_shared<Job>(*model.engine, std::move(requests));
+EngineLoop::Place EngineLoop::admit() {
   const std::scoped_lock lock(mutex_);
-  if (is_closed_) {
-    throw shutdown_error();
-  }
+  require_open();
   if (held_jobs_ >= max_jobs_) {
     throw ApiError(429, fmt::format("{} requests are in progress (serve.max_requests); try again later", max_jobs_),
                    "rate_limit_exceeded");
   }
-  new_jobs_.push_back(job);
   ++held_jobs_;
+  return {this, [](EngineLoop* loop) { --loop->held_jobs_; }};
+}
+
+std::shared_ptr<Job> EngineLoop::submit(const ServedModel& model, std::vector<Request> requests, Place place) {
+  const auto job = std::make_shared<Job>(*model.engine, std::move(requests));
+  const std::scoped_lock lock(mutex_);
+  require_open();
+  new_jobs_.push_back(job);
   submitted_.notify_one();
   // The engine's callbacks point to the job, so the loop keeps it alive until it has cancelled the sequences.
-  return {job.get(), [this, job](Job* released) {
+  return {job.get(), [job, place = std::move(place)](Job* released) mutable {
             released->abandon();
-            --held_jobs_;
+            place.reset();
           }};
+}
+
+std::shared_ptr<Job> EngineLoop::submit(const ServedModel& model, std::vector<Request> requests) {
+  return submit(model, std::move(requests), admit());
+}
+
+void EngineLoop::require_open() const {
+  if (is_closed_) {
+    throw shutdown_error();
+  }
 }
 
 void EngineLoop::close() {

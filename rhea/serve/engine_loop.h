@@ -60,6 +60,9 @@ class Job {
 
 class EngineLoop {
  public:
+  // Counts as one of max_jobs while it is held.
+  using Place = std::shared_ptr<void>;
+
   // The models must outlive the loop.
   EngineLoop(std::span<const ServedModel> models, std::int64_t max_jobs) : models_(models), max_jobs_(max_jobs) {}
 
@@ -68,8 +71,14 @@ class EngineLoop {
 
   // Any thread may call the members below.
 
-  // Throws ApiError if max_jobs are in progress (429) or after close() (503). Releasing the job cancels what is left of it.
+  // Throws ApiError if max_jobs are in progress (429) or after close() (503).
+  Place admit();
+  // Throws ApiError after close() (503). Releasing the job cancels what is left of it, and frees the place.
+  std::shared_ptr<Job> submit(const ServedModel& model, std::vector<Request> requests, Place place);
+  // Admits and submits.
   std::shared_ptr<Job> submit(const ServedModel& model, std::vector<Request> requests);
+  // Throws ApiError after close() (503).
+  void require_open() const;
   // Fails all current and future jobs.
   void close();
 
@@ -83,11 +92,11 @@ class EngineLoop {
   std::span<const ServedModel> models_;
   std::int64_t max_jobs_;
   std::atomic<std::int64_t> held_jobs_ = 0, sequences_ = 0;
+  std::atomic<bool> is_closed_ = false;
 
   std::mutex mutex_;  // guards the members below
   std::condition_variable submitted_;
   std::list<std::shared_ptr<Job>> new_jobs_, started_jobs_;
-  bool is_closed_ = false;
 };
 
 }  // namespace rhea::serve

@@ -4,6 +4,8 @@
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/text.h"
+#include "rhea/serve/http/connection_threads.h"
+#include "rhea/serve/peer_socket.h"
 #include "rhea/serve/routes.h"
 
 #include <httplib.h>
@@ -12,19 +14,36 @@
 
 #include <chrono>
 #include <thread>
+#include <utility>
 
 namespace rhea::serve {
+namespace {
+
+// Beyond serve.max_requests: for requests that are still arriving, /health and status 429.
+constexpr std::size_t kSpareConnections = 256;
+
+// Runs each task on the accepting thread, so connections that the server has no room for wait in the kernel's backlog.
+class InlineTaskQueue : public httplib::TaskQueue {
+ public:
+  using Result = decltype(std::declval<httplib::TaskQueue&>().enqueue(nullptr));  // void in cpp-httplib 0.11, later bool
+
+  Result enqueue(std::function<void()> task) override {
+    task();
+    return static_cast<Result>(true);
+  }
+  void shutdown() override {}
+};
+
+}  // namespace
 
 class HttpServer::Listener : private httplib::Server {
  public:
   Listener(const ServeConfig& config, std::span<const ServedModel> models, EngineLoop& engines)
-      : routes_(config, models, engines) {
-    // A request holds a thread until it ends. The spare threads answer /v1/models and 429 while the queue is full.
-    constexpr std::int64_t kSpareThreads = 16;
-    new_task_queue = [threads = config.max_requests + kSpareThreads] { return new httplib::ThreadPool(threads); };
-    set_keep_alive_max_count(1);  // idle connections would hold threads, and an unread body would be taken for a request
-    set_keep_alive_timeout(2);    // seconds that a new connection may stay silent
-    set_write_timeout(std::chrono::seconds(10));
+      : routes_(config, models, engines),
+        receive_time_(config.max_receive_seconds),
+        connections_(static_cast<std::size_t>(config.max_requests) + kSpareConnections,
+                     [this](Connection& connection) { answer(connection); }) {
+    new_task_queue = [] { return new InlineTaskQueue(); };
     set_tcp_nodelay(true);
     set_socket_options([](int socket) {  // the default, SO_REUSEPORT, would let two servers share a port unnoticed
       const int enabled = 1;
@@ -61,7 +80,29 @@ class HttpServer::Listener : private httplib::Server {
   [[nodiscard]] bool has_key() const { return routes_.access().has_key(); }
 
  private:
+  bool process_and_close_socket(int socket) override {
+    connections_.start(std::make_unique<Connection>(Descriptor(socket), receive_time_));
+    return true;
+  }
+
+  // Serves one request: idle connections would hold threads, and an unread body would be taken for the next request.
+  template <class Stream>
+  void answer(Stream& stream) {
+    const auto ignore_ranges = [](httplib::Request& request) { request.ranges.clear(); };  // each would copy the response
+    bool is_closed = false;
+    if constexpr (requires { this->process_request(stream, true, is_closed, ignore_ranges); }) {
+      this->process_request(stream, /*close_connection=*/true, is_closed, ignore_ranges);
+    } else {  // cpp-httplib 0.18
+      const SocketAddress remote = remote_address_of(stream.socket());
+      const SocketAddress local = local_address_of(stream.socket());
+      this->process_request(stream, remote.host, remote.port, local.host, local.port, /*close_connection=*/true, is_closed,
+                            ignore_ranges);
+    }
+  }
+
   Routes routes_;
+  std::chrono::seconds receive_time_;
+  ConnectionThreads connections_;
   std::thread thread_;
 };
 

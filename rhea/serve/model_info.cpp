@@ -58,7 +58,16 @@ std::string tokenize(std::span<const ServedModel> models, const JsonView& body) 
 
 std::string detokenize(std::span<const ServedModel> models, const JsonView& body) {
   const ServedModel& model = find_tokenizer_owner(models, body.string("model", ""));
-  return serialize({{"prompt", model.tokenizer->decode(read_token_ids(body["tokens"], model))}});
+  constexpr std::size_t kMaxTextBytes = std::size_t{16} << 20U;
+  const std::vector<std::int32_t> ids = read_token_ids(body["tokens"], model);
+  std::size_t bytes = 0;
+  for (const std::int32_t id : ids) {
+    bytes += model.tokenizer->token(id).size();
+  }
+  if (bytes > kMaxTextBytes) {
+    reject_parameter("tokens", fmt::format("the tokens have more than {} MiB of text; send fewer at once", kMaxTextBytes >> 20U));
+  }
+  return serialize({{"prompt", model.tokenizer->decode(ids)}});
 }
 
 }  // namespace rhea::serve

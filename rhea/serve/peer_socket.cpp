@@ -1,5 +1,7 @@
 #include "rhea/serve/peer_socket.h"
 
+#include "rhea/core/text.h"
+
 #include <netdb.h>
 #include <poll.h>
 #include <sys/select.h>
@@ -10,11 +12,7 @@
 namespace rhea::serve {
 namespace {
 
-struct SocketAddress {
-  std::string host, port;
-};
-
-// `query` is getsockname or getpeername. Returns empty strings for anything but a connected IP socket.
+// `query` is getsockname or getpeername.
 SocketAddress address_of(int descriptor, int (*query)(int, sockaddr*, socklen_t*)) {
   sockaddr_storage storage{};
   socklen_t size = sizeof(storage);
@@ -25,16 +23,23 @@ SocketAddress address_of(int descriptor, int (*query)(int, sockaddr*, socklen_t*
       getnameinfo(address, size, host.data(), host.size(), port.data(), port.size(), NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
     return {};
   }
-  return {host.data(), port.data()};
+  return {host.data(), parse_number<int>(port.data()).value_or(-1)};
 }
 
 }  // namespace
 
+SocketAddress local_address_of(int descriptor) {
+  return address_of(descriptor, getsockname);
+}
+
+SocketAddress remote_address_of(int descriptor) {
+  return address_of(descriptor, getpeername);
+}
+
 PeerSocket::PeerSocket(int local_port, const std::string& remote_address, int remote_port) {
-  for (int descriptor = 0; descriptor < FD_SETSIZE; ++descriptor) {  // cpp-httplib serves no higher descriptor
-    const SocketAddress remote = address_of(descriptor, getpeername);
-    if (remote.port == std::to_string(remote_port) && remote.host == remote_address &&
-        address_of(descriptor, getsockname).port == std::to_string(local_port)) {
+  for (int descriptor = 0; descriptor < FD_SETSIZE; ++descriptor) {  // the limit on connections keeps them below
+    const SocketAddress remote = remote_address_of(descriptor);
+    if (remote.port == remote_port && remote.host == remote_address && local_address_of(descriptor).port == local_port) {
       descriptor_ = descriptor;
       return;
     }

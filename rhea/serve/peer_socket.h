@@ -6,6 +6,14 @@
 
 namespace rhea::serve {
 
+struct SocketAddress {
+  std::string host;  // numeric; empty for anything but a connected IP socket
+  int port = -1;
+};
+
+SocketAddress local_address_of(int descriptor);
+SocketAddress remote_address_of(int descriptor);
+
 class PeerSocket {
  public:
   // The connection must stay open on our side for the lifetime of this object.

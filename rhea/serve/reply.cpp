@@ -12,7 +12,7 @@ std::string server_sent_event(std::string_view data) {
 
 }  // namespace
 
-Reply::Reply(ApiRequest request, EngineLoop& engines)
+Reply::Reply(ApiRequest request, EngineLoop& engines, EngineLoop::Place place)
     : model_name_(request.model->name),
       options_(std::move(request.output)),
       samples_(request.samples),
@@ -21,7 +21,7 @@ Reply::Reply(ApiRequest request, EngineLoop& engines)
     prompt_usage_.prompt_tokens += choices_.size() % samples_ == 0 ? std::ssize(sequence.prompt) : 0;
     choices_.emplace_back(*request.model, options_, sequence);
   }
-  job_ = engines.submit(*request.model, std::move(request.sequences));
+  job_ = engines.submit(*request.model, std::move(request.sequences), std::move(place));
 }
 
 std::string Reply::collect(const IsConnected& is_connected) {

@@ -17,8 +17,8 @@ class Reply {
  public:
   using IsConnected = std::function<bool()>;
 
-  // Throws ApiError if the queue is full.
-  Reply(ApiRequest request, EngineLoop& engines);
+  // Throws ApiError if the server is shutting down.
+  Reply(ApiRequest request, EngineLoop& engines, EngineLoop::Place place);
 
   [[nodiscard]] bool is_streamed() const { return options_.stream; }
 

@@ -103,6 +103,9 @@ Json message_json(const Delta& delta, bool is_chunk, bool has_role) {
   } else if (has_role || !delta.content.empty()) {
     message["content"] = delta.content;
   }
+  if (!is_chunk) {
+    message["refusal"] = nullptr;
+  }
   if (!delta.reasoning.empty()) {
     message["reasoning_content"] = delta.reasoning;
   }

@@ -1,13 +1,15 @@
 #include "rhea/serve/routes.h"
 
+#include "rhea/core/utf8.h"
 #include "rhea/serve/api_error.h"
 #include "rhea/serve/model_info.h"
 #include "rhea/serve/peer_socket.h"
 #include "rhea/serve/reply.h"
 
+#include <algorithm>
 #include <array>
 #include <ctime>
-#include <optional>
+#include <utility>
 
 namespace rhea::serve {
 namespace {
@@ -35,13 +37,21 @@ constexpr std::array kPageFiles = {
     },
 };
 
+constexpr std::size_t kMinMemoryBudget = std::size_t{128} << 20U;
+constexpr std::size_t kBodiesInMemoryBudget = 32;
+
 // With a charset, cpp-httplib does not compress the body: its Brotli setting takes seconds per megabyte.
+constexpr const char* kJsonType = "application/json; charset=utf-8";
+
 void set_json(httplib::Response& response, const std::string& json) {
-  response.set_content(json, "application/json; charset=utf-8");
+  response.set_content(json, kJsonType);
 }
 
 void set_error(httplib::Response& response, const ApiError& error) {
   response.status = error.http_status();
+  if (error.http_status() == 429) {
+    response.set_header("Retry-After", "1");
+  }
   set_json(response, error.json());
 }
 
@@ -65,27 +75,13 @@ bool serve_page_file(const std::string& path, httplib::Response& response) {
       "unknown_url");
 }
 
-// Reads past the limit and discards that part, because a client that is still sending would miss the error response. The limit
-// applies to the decoded bytes, so it covers chunked and compressed bodies too.
-std::string read_body(const httplib::Request& request, const httplib::ContentReader& reader, std::size_t limit) {
-  constexpr std::size_t kMaxDiscardedBytes = std::size_t{64} << 20U;
-  if (request.is_multipart_form_data() || !(request.has_header("Content-Length") || request.has_header("Transfer-Encoding"))) {
-    throw ApiError(400, "expected a JSON body");
+// The view lives as long as the parser.
+JsonView parse_body(JsonParser& parser, std::string& text) {
+  static const std::string source_name(kRequestSource);
+  if (const std::size_t valid = valid_utf8_prefix(text); valid < text.size()) {
+    throw ApiError(400, fmt::format("the body is not UTF-8: byte {} is invalid", valid));
   }
-  std::string body;
-  std::size_t received = 0;
-  const bool is_complete = reader([&](const char* data, std::size_t size) {
-    received += size;
-    body.append(data, received <= limit ? size : 0);
-    return received <= limit + kMaxDiscardedBytes;
-  });
-  if (received > limit) {
-    throw ApiError(413, fmt::format("the body is larger than {} MiB (serve.max_body_mib)", limit >> 20U), "request_too_large");
-  }
-  if (!is_complete) {
-    throw ApiError(400, "the body is incomplete or its encoding is invalid");
-  }
-  return body;
+  return parser.parse(source_name, text);
 }
 
 }  // namespace
@@ -96,7 +92,8 @@ Routes::Routes(const ServeConfig& config, std::span<const ServedModel> models, E
       access_(config),
       max_body_bytes_(static_cast<std::size_t>(config.max_body_mib) << 20U),
       default_chat_tokens_(config.max_new_tokens),
-      started_(std::time(nullptr)) {}
+      started_(std::time(nullptr)),
+      memory_(std::max(kMinMemoryBudget, kBodiesInMemoryBudget * max_body_bytes_)) {}
 
 void Routes::install(httplib::Server& server) const {
   using Result = httplib::Server::HandlerResponse;
@@ -169,40 +166,86 @@ void Routes::handle_get(const httplib::Request& request, httplib::Response& resp
 
 void Routes::handle_post(const httplib::Request& request, httplib::Response& response,
                          const httplib::ContentReader& reader) const {
-  std::string text = read_body(request, reader, max_body_bytes_);
   check_site(request, response);
   access_.check_key(request.get_header_value("Authorization"));
-  const std::string source_name = "request";
-  JsonParser parser;
-  const auto body = [&] { return parser.parse(source_name, text); };
-  if (request.path == "/v1/chat/completions") {
-    complete(parse_request(Endpoint::kChat, body(), models_, default_chat_tokens_), request, response);
-  } else if (request.path == "/v1/completions") {
-    complete(parse_request(Endpoint::kText, body(), models_, default_chat_tokens_), request, response);
-  } else if (request.path == "/tokenize") {
-    set_json(response, tokenize(models_, body()));
-  } else if (request.path == "/detokenize") {
-    set_json(response, detokenize(models_, body()));
+  if (request.path == "/v1/chat/completions" || request.path == "/v1/completions") {
+    complete(read_body(request, reader), request, response);
+  } else if (request.path == "/tokenize" || request.path == "/detokenize") {
+    use_tokenizer(read_body(request, reader), request, response);
   } else {
     reject_route(request);
   }
 }
 
-void Routes::complete(ApiRequest parsed, const httplib::Request& request, httplib::Response& response) const {
+// The limits apply to the decoded bytes, so they cover chunked and compressed bodies too. Only bytes that have arrived count, so
+// slow senders keep nobody out.
+Routes::Body Routes::read_body(const httplib::Request& request, const httplib::ContentReader& reader) const {
+  if (request.is_multipart_form_data() || !(request.has_header("Content-Length") || request.has_header("Transfer-Encoding"))) {
+    throw ApiError(400, "expected a JSON body");
+  }
+  Body body{.text = {}, .memory = std::make_shared<MemoryLease>(memory_)};
+  const bool is_complete = reader([&](const char* data, std::size_t size) {
+    if (body.text.size() + size > max_body_bytes_) {
+      throw ApiError(413, fmt::format("the body is larger than {} MiB (serve.max_body_mib)", max_body_bytes_ >> 20U),
+                     "request_too_large");
+    }
+    body.memory->hold_body(body.text.size() + size);
+    body.text.append(data, size);
+    return true;
+  });
+  if (!is_complete) {
+    throw ApiError(400, "the body is incomplete or its encoding is invalid");
+  }
+  return body;
+}
+
+// Parsing and tokenizing can take 75 times the size of a body, so requests take turns at it.
+std::unique_lock<std::mutex> Routes::wait_for_turn() const {
+  std::unique_lock turn(turn_);
+  engines_.require_open();
+  return turn;
+}
+
+ApiRequest Routes::parse_completion(Endpoint endpoint, std::string text) const {
+  const auto turn = text.size() > MemoryLease::kSmallBytes ? wait_for_turn() : std::unique_lock<std::mutex>();
+  JsonParser parser;
+  return parse_request(endpoint, parse_body(parser, text), models_, default_chat_tokens_);
+}
+
+// These requests need no engine, so they take no place in its queue.
+void Routes::use_tokenizer(Body body, const httplib::Request& request, httplib::Response& response) const {
+  const auto turn = wait_for_turn();
+  JsonParser parser;
+  const JsonView fields = parse_body(parser, body.text);
+  const auto json =
+      std::make_shared<const std::string>(request.path == "/tokenize" ? tokenize(models_, fields) : detokenize(models_, fields));
+  body.memory->hold_result(json->size());
+  response.set_content_provider(json->size(), kJsonType,
+                                [json, memory = body.memory](std::size_t offset, std::size_t size, httplib::DataSink& sink) {
+                                  return sink.write(&(*json)[offset], size);
+                                });
+}
+
+void Routes::complete(Body body, const httplib::Request& request, httplib::Response& response) const {
+  EngineLoop::Place place = engines_.admit();
+  const Endpoint endpoint = request.path == "/v1/completions" ? Endpoint::kText : Endpoint::kChat;
+  ApiRequest parsed = parse_completion(endpoint, std::move(body.text));
+  body.memory->hold_result(sequence_bytes(parsed));
   const PeerSocket peer(request.local_port, request.remote_addr, request.remote_port);
-  const auto reply = std::make_shared<Reply>(std::move(parsed), engines_);
+  const auto reply = std::make_shared<Reply>(std::move(parsed), engines_, std::move(place));
   if (!reply->is_streamed()) {
     set_json(response, reply->collect([&] { return peer.is_connected(); }));
     return;
   }
   response.set_header("X-Accel-Buffering", "no");  // for nginx
-  response.set_chunked_content_provider("text/event-stream", [reply, peer](std::size_t /*offset*/, httplib::DataSink& sink) {
+  const auto send_events = [reply, peer, memory = body.memory](std::size_t /*offset*/, httplib::DataSink& sink) {
     bool is_writable = true;
     reply->stream([&] { return is_writable && peer.is_connected(); },
                   [&](const std::string& events) { is_writable = sink.write(events.data(), events.size()); });
     sink.done();
     return true;
-  });
+  };
+  response.set_chunked_content_provider("text/event-stream", send_events);
 }
 
 }  // namespace rhea::serve

@@ -5,9 +5,12 @@
 #include "rhea/serve/access_policy.h"
 #include "rhea/serve/api_request.h"
 #include "rhea/serve/engine_loop.h"
+#include "rhea/serve/http/request_memory.h"
 
 #include <httplib.h>
 
+#include <memory>
+#include <mutex>
 #include <span>
 #include <string>
 
@@ -23,11 +26,20 @@ class Routes {
   [[nodiscard]] const AccessPolicy& access() const { return access_; }
 
  private:
+  struct Body {
+    std::string text;
+    std::shared_ptr<MemoryLease> memory;
+  };
+
+  [[nodiscard]] Body read_body(const httplib::Request& request, const httplib::ContentReader& reader) const;
   void check_site(const httplib::Request& request, httplib::Response& response) const;
   void handle_without_body(const httplib::Request& request, httplib::Response& response) const;
   void handle_get(const httplib::Request& request, httplib::Response& response) const;
   void handle_post(const httplib::Request& request, httplib::Response& response, const httplib::ContentReader& reader) const;
-  void complete(ApiRequest parsed, const httplib::Request& request, httplib::Response& response) const;
+  [[nodiscard]] std::unique_lock<std::mutex> wait_for_turn() const;
+  [[nodiscard]] ApiRequest parse_completion(Endpoint endpoint, std::string text) const;
+  void complete(Body body, const httplib::Request& request, httplib::Response& response) const;
+  void use_tokenizer(Body body, const httplib::Request& request, httplib::Response& response) const;
 
   std::span<const ServedModel> models_;
   EngineLoop& engines_;
@@ -35,6 +47,8 @@ class Routes {
   std::size_t max_body_bytes_;
   std::int64_t default_chat_tokens_;
   std::int64_t started_;
+  mutable MemoryBudget memory_;
+  mutable std::mutex turn_;
 };
 
 }  // namespace rhea::serve

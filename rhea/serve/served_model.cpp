@@ -1,5 +1,6 @@
 #include "rhea/serve/served_model.h"
 
+#include "rhea/core/utf8.h"
 #include "rhea/serve/api_error.h"
 
 #include <fmt/ranges.h>
@@ -28,6 +29,21 @@ std::vector<std::int32_t> encode_text(const ServedModel& model, std::string_view
     ids.insert(ids.begin(), *bos);
   }
   return ids;
+}
+
+bool exceeds_context(const ServedModel& model, std::string_view text) {
+  constexpr std::size_t kPieceBytes = 32 << 10;
+  constexpr std::int64_t kTokensPerCut = 64;  // more than a cut through a word or a special token adds
+  std::int64_t tokens = 0;
+  while (text.size() > kPieceBytes && tokens <= model.context) {
+    std::size_t size = kPieceBytes;
+    while (size < text.size() && continues_character(text[size])) {
+      ++size;
+    }
+    tokens += std::ssize(encode_text(model, text.substr(0, size), /*with_bos=*/false)) - kTokensPerCut;
+    text.remove_prefix(size);
+  }
+  return tokens > model.context;
 }
 
 }  // namespace rhea::serve

@@ -35,4 +35,8 @@ const ServedModel& find_model(std::span<const ServedModel> models, std::string_v
 // Encodes a text prompt, in which special tokens may be written out.
 std::vector<std::int32_t> encode_text(const ServedModel& model, std::string_view text, bool with_bos);
 
+// Tells whether the text is sure to have more tokens than the model's context. Tokenizes little more than the context holds, in
+// pieces, so neither time nor memory grows with the text.
+bool exceeds_context(const ServedModel& model, std::string_view text);
+
 }  // namespace rhea::serve

@@ -37,9 +37,9 @@ class Server:
         self.port = int(re.search(r"http://127\.0\.0\.1:(\d+)/", log.read_text())[1])
         self.url = f"http://127.0.0.1:{self.port}"
 
-    def exchange(self, method, path, body=None, headers=None):
+    def exchange(self, method, path, body=None, headers=None, timeout=120):
         """Returns the response and its bytes. A dict is sent as JSON, and an iterator in chunks."""
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=120)) as connection:
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=timeout)) as connection:
             connection.request(method, path, json.dumps(body) if isinstance(body, dict) else body, headers or {})
             response = connection.getresponse()
             return response, response.read()

@@ -1,5 +1,6 @@
 rhea_scalable_test(serve.api e2e/serve_api_test.py)
 rhea_scalable_test(serve.limits e2e/serve_limits_test.py)
+rhea_scalable_test(serve.load e2e/serve_load_test.py)
 rhea_script_test(serve.page e2e/serve_page_test.py)
 rhea_script_test(serve.lm_eval parity/serve_lm_eval_test.py)
 rhea_script_test(long.serve.lm_eval parity/serve_lm_eval_test.py HuggingFaceTB/SmolLM2-135M-Instruct)

@@ -116,7 +116,7 @@ Value split_parts(Value message, std::vector<Value>& results) {
     } else if (text.is_string() && (type.empty() || type.ends_with("text") || type == "refusal")) {
       texts.push_back(make_text_part(*text.string()));
     } else {
-      jinja::refuse("a content part of type {:?} has no text; only text can be trained on", type);
+      jinja::refuse("a content part of type {:?} has no text; only text is supported", type);
     }
   }
   if (!calls.empty()) {
