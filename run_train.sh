@@ -6,11 +6,11 @@
 #   CONFIG_FILE=configs/llama3/debugmodel.toml NPROC=2 ./run_train.sh dataset.path=my_texts/
 #   RECIPE=finetune ./run_train.sh                                     teaches SmolLM2 to answer like a dictionary
 #
-# Environment: RECIPE (pretrain), CONFIG_FILE (that recipe's first run, or a file), NPROC (1), LOG_RANK (0), and what
-# tools/setup.sh takes.
+# Environment: RECIPE (the config's job.recipe), CONFIG_FILE (the recipe's first run, or a file), NPROC or torchtitan's NGPU (1),
+# LOG_RANK (0), and what tools/setup.sh takes.
 set -euo pipefail
 tree=$(cd "$(dirname "$0")" && pwd)
-recipe=${RECIPE:-pretrain}
+recipe=${RECIPE:-}
 # Typed twice at once, only one of them sets up and builds.
 mkdir -p "$tree/build"
 exec 9>"$tree/build/setup.lock"
@@ -29,4 +29,4 @@ export LOG_RANK="${LOG_RANK:-0}"
 config=("${first_run[@]}")
 [ -z "${CONFIG_FILE:-}" ] || config=(--config "$CONFIG_FILE")
 [[ " $* " != *" --config"* ]] || config=() # it was typed
-exec "$tree/build/bin/rhea" run "$recipe" --nproc "${NPROC:-1}" "${config[@]}" "$@"
+exec "$tree/build/bin/rhea" run ${recipe:+"$recipe"} --nproc "${NPROC:-${NGPU:-1}}" "${config[@]}" "$@"

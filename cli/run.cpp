@@ -143,6 +143,40 @@ int launch_again(const LaunchOptions& options, int restarts) {
   }
 }
 
+bool configures_fault_tolerance(const std::string& argument) {
+  return argument.starts_with("fault_tolerance.") || argument.starts_with("--fault_tolerance.");
+}
+
+// Without RECIPE, the config names it. As in torchtitan, a fault_tolerance setting makes any pre-training config a replica.
+void infer_recipe(Arguments& arguments) {
+  const bool is_setting = arguments[0].find('=') != std::string::npos && !std::filesystem::exists(arguments[0]);
+  if (!arguments[0].starts_with('-') && !is_setting) {
+    return;
+  }
+  Arguments rest = arguments;
+  const std::string config = take_option(rest, "--config", "");
+  if (config.empty()) {
+    return;
+  }
+  std::string recipe = recipe_of_config(find_config(config));
+  if (recipe == "pretrain" && std::ranges::any_of(arguments, configures_fault_tolerance)) {
+    recipe = "pretrain_fault_tolerant";
+  }
+  arguments.insert(arguments.begin(), recipe);
+}
+
+// Returns false if it has printed the help.
+bool check_settings(const Recipe& recipe, const Arguments& arguments) {
+  try {
+    return recipe.check(arguments);
+  } catch (const UsageError& error) {
+    if (std::string_view(error.what()).find("no section \"fault_tolerance\"") == std::string_view::npos) {
+      throw;
+    }
+    fail_usage("{}\nOnly pre-training can be fault tolerant, with: rhea run pretrain_fault_tolerant", error.what());
+  }
+}
+
 int pretrain(Arguments& arguments) {
   arguments.insert(arguments.begin(), "pretrain");
   return run(arguments);
@@ -162,10 +196,7 @@ int run(Arguments& arguments) {
     print(kUsage);
     return arguments.empty() ? kExitUsage : kExitDone;
   }
-  if (arguments[0].starts_with("--config")) {
-    Arguments rest = arguments;
-    arguments.insert(arguments.begin(), recipe_of_config(find_config(take_option(rest, "--config", ""))));
-  }
+  infer_recipe(arguments);
   const std::string recipe = arguments[0];
   arguments.erase(arguments.begin());
   const Recipe* builtin = find_recipe(recipe);
@@ -175,7 +206,7 @@ int run(Arguments& arguments) {
   }
   if (builtin != nullptr) {
     refuse_config_without_option(arguments);
-    if (!builtin->check(arguments)) {
+    if (!check_settings(*builtin, arguments)) {
       return kExitDone;  // it has printed the help
     }
   }

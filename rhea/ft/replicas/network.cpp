@@ -59,10 +59,17 @@ std::string Network::store_address() const {
 }
 
 std::optional<ft::Quorum> Network::ask(const ft::Member& member, const std::function<bool()>& gives_up) const {
-  return lighthouse_->ask(member, [&, asked = ft::Clock::now(), is_told = false]() mutable {
-    if (!is_told && ft::Clock::now() - asked > std::chrono::seconds(3)) {
-      is_told = true;
-      log_info("waiting for other replica groups, or for `rhea lighthouse` to run at {}", lighthouse_address_);
+  std::optional<bool> was_connected;  // at the last message
+  return lighthouse_->ask(member, [&, asked = ft::Clock::now()] {
+    const bool is_connected = lighthouse_->is_connected();
+    if (was_connected != is_connected && ft::Clock::now() - asked > std::chrono::seconds(3)) {
+      was_connected = is_connected;
+      if (is_connected) {
+        log_info("waiting for other replica groups: the lighthouse at {} has no quorum yet (see its --min_replicas)",
+                 lighthouse_address_);
+      } else {
+        log_info("waiting for `rhea lighthouse` to run at {}", lighthouse_address_);
+      }
     }
     return gives_up();
   });

@@ -22,6 +22,8 @@ class LighthouseClient {
   // Whether the members of this quorum should ask for the next one: somebody waits to join them, or the lighthouse is torchft's,
   // which does not tell. `step`: that this group has reached, for people.
   virtual bool must_ask_again(std::int64_t quorum_id, std::int64_t step) = 0;
+  // Whether the last heartbeat, which ask() starts, has reached the lighthouse.
+  virtual bool is_connected() = 0;
 };
 
 // Serves the files of a folder's complete checkpoints: GET /step-N lists them with their sizes, GET /step-N/FILE is one. For

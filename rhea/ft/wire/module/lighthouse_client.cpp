@@ -63,6 +63,11 @@ class Client final : public LighthouseClient {
     return !told_ || (told_->somebody_waits() && (told_->quorum_id() == quorum_id || told_->quorum_id() == 0));
   }
 
+  bool is_connected() override {
+    const std::lock_guard lock(mutex_);
+    return is_connected_;
+  }
+
  private:
   // False: it failed, or was given up.
   bool call(const torchft::LighthouseQuorumRequest& request, torchft::LighthouseQuorumResponse& response,
@@ -104,6 +109,7 @@ class Client final : public LighthouseClient {
         std::_Exit(kExitFailed);
       }
       lock.lock();
+      is_connected_ = arrived;
       if (arrived) {
         told_ = response.has_quorum_id() ? std::optional(response) : std::nullopt;
       }
@@ -114,6 +120,7 @@ class Client final : public LighthouseClient {
   std::mutex mutex_;
   std::condition_variable changed_;
   bool ends_ = false;
+  bool is_connected_ = false;
   std::int64_t step_ = 0;
   std::optional<torchft::LighthouseHeartbeatResponse> told_;  // by a lighthouse that does; stays when it is away
   std::thread heart_;
