@@ -24,6 +24,9 @@
 #include "rhea/train/step.h"
 #include "rhea/train/validate.h"
 
+// at::NoGradGuard. Operators such as `tensor * 0.5` need <ATen/TensorOperators.h>, which more than doubles the compile time.
+#include <ATen/core/grad_mode.h>
+
 // What recipes of earlier releases use.
 #include "rhea/train/evaluation/build_evaluator.h"
 #include "rhea/train/run/finetune_results.h"
