@@ -1,4 +1,5 @@
 // rhea-export, started by `rhea export`: any model as a GGUF file or a Hugging Face folder.
+#include <rhea/checkpoint/write_folder.h>
 #include <rhea/core/error.h>
 #include <rhea/core/files.h>
 #include <rhea/core/log.h>
@@ -11,6 +12,7 @@
 #include <algorithm>
 #include <cctype>
 #include <filesystem>
+#include <optional>
 
 using namespace rhea;
 
@@ -24,7 +26,7 @@ GgmlType gguf_type(const std::string& name) {
       return type;
     }
   }
-  fail_usage("--type {}: expected F32, F16, BF16, Q8_0 or Q4_0", name);
+  fail_usage("--type {}: expected F32, F16, BF16, Q8_0 or Q4_0; llama-quantize makes other types from F16", name);
 }
 
 at::ScalarType folder_type(const std::string& name) {
@@ -46,13 +48,18 @@ void require_new_path(const fs::path& destination) {
   }
 }
 
-void write_modelfile(const fs::path& gguf, const Pretrained& source, const ExportPrompt& prompt) {
+struct Modelfile {
+  fs::path path;
+  std::string text;
+};
+
+std::optional<Modelfile> plan_modelfile(const fs::path& gguf, const Pretrained& source, const ExportPrompt& prompt) {
   std::string text;
   try {
     text = export_modelfile(source, prompt, "./" + gguf.filename().string());
   } catch (const Error& error) {
     log_warning("no .Modelfile for Ollama was written: {}", error.what());
-    return;
+    return std::nullopt;
   }
   // An existing Modelfile may have been edited by hand, or belong to an earlier model.
   const fs::path usual = fs::path(gguf).replace_extension(".Modelfile");
@@ -63,7 +70,37 @@ void write_modelfile(const fs::path& gguf, const Pretrained& source, const Expor
   if (path != usual) {
     log_warning("{} stays as it is; the Modelfile of this export is {}", usual.string(), path.string());
   }
-  write_file_atomically(path, text);
+  return Modelfile{.path = path, .text = text};
+}
+
+void move_into_place(const fs::path& staged, const fs::path& path) {
+  std::error_code error;
+  fs::rename(staged, path, error);
+  if (error) {
+    fail("cannot write {}: {}", path.string(), error.message());
+  }
+}
+
+// Writes both files or neither. The GGUF file appears last, because its presence is what makes a retry fail.
+void write_gguf_files(const fs::path& gguf, const std::optional<Modelfile>& modelfile,
+                      const std::function<void(const fs::path&)>& write_gguf) {
+  const fs::path staging = begin_folder(gguf);
+  const fs::path staged_gguf = staging / "model.gguf";
+  write_or_remove(staging, [&] {
+    write_gguf(staged_gguf);
+    if (!modelfile || fs::exists(modelfile->path)) {  // an existing one has the same text
+      move_into_place(staged_gguf, gguf);
+      return;
+    }
+    write_file(staging / "Modelfile", modelfile->text);
+    move_into_place(staging / "Modelfile", modelfile->path);
+    write_or_remove(modelfile->path, [&] { move_into_place(staged_gguf, gguf); });
+  });
+  fs::remove(staging);
+  sync_folder(staging.parent_path());
+}
+
+void log_ollama_command(const fs::path& gguf, const fs::path& path) {
   std::string name = gguf.stem().string();
   std::ranges::replace_if(name, [](unsigned char c) { return std::isalnum(c) == 0 && c != '.' && c != '_'; }, '-');
   const bool needs_quotes = path.string().find_first_of(" ()&;'") != std::string::npos;
@@ -90,10 +127,13 @@ void export_model(const std::string& name, const fs::path& destination, const st
     log_info("written: {}, a Hugging Face folder", destination.string());
     return;
   }
-  save_gguf(destination, *model, source, in_file);
+  const std::optional<Modelfile> modelfile = plan_modelfile(destination, source, prompt);
+  write_gguf_files(destination, modelfile, [&](const fs::path& staged) { save_gguf(staged, *model, source, in_file); });
   log_info("written: {}. To run it: rhea chat {}, or llama-cli -m {}", destination.string(), destination.string(),
            destination.string());
-  write_modelfile(destination, source, prompt);
+  if (modelfile) {
+    log_ollama_command(destination, modelfile->path);
+  }
 }
 
 }  // namespace
