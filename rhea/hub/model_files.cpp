@@ -110,6 +110,12 @@ Files choose_model_files(const HubName& name, const Files& files) {
   if (weights.empty()) {
     return with_all_parts(name, choose_gguf(name, files), files);
   }
+  if (std::ranges::find(files, "hf_quant_config.json", &RepositoryFile::path) != files.end()) {  // config.json may not say so
+    fail(
+        "{}: weights that NVIDIA's Model Optimizer has quantized (hf_quant_config.json) are not supported; use the original "
+        "model, or a GGUF file",
+        name.text);
+  }
   // The small ones first: what is wrong with them shows early.
   Files chosen = select(files, is_description);
   chosen.insert(chosen.end(), weights.begin(), weights.end());

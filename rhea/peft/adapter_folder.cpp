@@ -11,9 +11,11 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <set>
 #include <string_view>
 #include "rhea/core/log.h"
 #include "rhea/peft/trainable_tokens.h"
+#include "rhea/tokenizers/text/regex.h"
 
 namespace rhea {
 namespace {
@@ -25,6 +27,7 @@ constexpr std::string_view kConfigName = "adapter_config.json", kWeightsName = "
 constexpr std::string_view kPrefix = "base_model.model.", kDownWeight = ".lora_A.weight", kUpWeight = ".lora_B.weight";
 constexpr std::string_view kMagnitudeTensor = ".lora_magnitude_vector";
 constexpr std::string_view kTokenTensor = ".token_adapter.trainable_tokens_delta";  // holds the rows, despite its name
+constexpr std::string_view kTextPart = "language_model.";  // "model.language_model.layers.0": the class also sees images
 
 // What does not change the result, given the tensors, or is read below.
 constexpr std::array<std::string_view, 26> kKnownSettings = {"alpha_pattern",
@@ -81,30 +84,82 @@ void check(const JsonView& config) {
   }
 }
 
-// "layers.0.self_attn.q_proj" and "q_proj" match model.layers.0.self_attn.q_proj.
-bool matches(std::string_view module, std::string_view key) {
-  return module == key || (module.ends_with(key) && module[module.size() - key.size() - 1] == '.');
-}
-
-double alpha_of(const JsonView& config, std::string_view module) {
-  if (config.has("alpha_pattern")) {
+// Gives each module its alpha as PEFT's get_pattern_key() does: that of the first key of alpha_pattern which, as a regular
+// expression, matches the name or its last parts.
+class Alphas {
+ public:
+  explicit Alphas(const JsonView& config) : default_(config.has("lora_alpha") ? config["lora_alpha"].number() : kPeftAlpha) {
+    if (!config.has("alpha_pattern")) {
+      return;
+    }
     for (const auto& [key, alpha] : config["alpha_pattern"].fields()) {
-      if (key.find_first_of("\\*+?|()[]{}^$") != std::string_view::npos) {
-        alpha.refuse("expected the name of a layer or the end of it, found a regular expression");
-      }
-      if (matches(module, key)) {
-        return alpha.number();
-      }
+      patterns_.emplace_back(compile(key, alpha), alpha.number());
     }
   }
-  return config.has("lora_alpha") ? config["lora_alpha"].number() : 8;  // PEFT's default
+
+  [[nodiscard]] double of(std::string_view module) const {
+    const auto found =
+        std::ranges::find_if(patterns_, [&](const auto& entry) { return entry.first.find(module, 0).has_value(); });
+    return found == patterns_.end() ? default_ : found->second;
+  }
+
+ private:
+  static constexpr double kPeftAlpha = 8;
+
+  static Regex compile(std::string_view key, const JsonView& place) {
+    try {
+      return Regex(fmt::format(R"(^(.*\.)?({})$)", key));
+    } catch (const Error& error) {
+      place.refuse("{}", error.what());
+    }
+  }
+
+  double default_;
+  std::vector<std::pair<Regex, double>> patterns_;
+};
+
+// Returns the module of a LoRA tensor, and nothing for other tensors.
+std::string_view module_of_tensor(std::string_view name) {
+  const std::size_t end = name.rfind(".lora_");
+  if (!name.starts_with(kPrefix) || end == std::string_view::npos || end < kPrefix.size()) {
+    return {};
+  }
+  return name.substr(kPrefix.size(), end - kPrefix.size());
 }
 
-std::vector<AdapterModule> read_modules(const fs::path& path, bool is_dora) {
+// Rhea runs only the text part of a multimodal model.
+std::set<std::string_view> unused_modules(const SafetensorsFile& file, const fs::path& path, const ModuleTest& is_unused) {
+  std::set<std::string_view> unused;
+  bool has_others = false;
+  for (const auto& [name, entry] : file.entries()) {
+    const std::string_view module = module_of_tensor(name);
+    if (!module.empty() && is_unused(module)) {
+      unused.insert(module);
+    } else {
+      has_others = true;
+    }
+  }
+  if (unused.empty()) {
+    return unused;
+  }
+  if (!has_others) {
+    fail("{}: the adapter has only layers outside the text model, such as {}, and Rhea loads only the text model", path.string(),
+         *unused.begin());
+  }
+  log_warning("{}: skipped {} layers that the text model does not use, such as {}", path.string(), unused.size(),
+              *unused.begin());
+  return unused;
+}
+
+std::vector<AdapterModule> read_modules(const fs::path& path, bool is_dora, const ModuleTest& is_unused) {
   const SafetensorsFile file(path);
+  const std::set<std::string_view> unused = unused_modules(file, path, is_unused);
   std::vector<AdapterModule> modules;
   std::size_t matrices = 0;
   for (const auto& [name, entry] : file.entries()) {
+    if (unused.contains(module_of_tensor(name))) {
+      continue;
+    }
     if (name.ends_with(kTokenTensor) || (is_dora && name.ends_with(kMagnitudeTensor))) {
       continue;
     }
@@ -178,6 +233,13 @@ void write_setting(ordered_json& json, const char* name, const char* pattern_nam
   }
 }
 
+std::string without_text_part(std::string module) {
+  if (const std::size_t at = module.find(kTextPart); at != std::string::npos) {
+    module.erase(at, kTextPart.size());
+  }
+  return module;
+}
+
 // The scale is written as alpha / r whatever the adapter was trained with: llama.cpp's converter and others read use_rslora as
 // false.
 ordered_json to_json(const AdapterConfig& config, const std::vector<AdapterModule>& modules,
@@ -201,6 +263,10 @@ ordered_json to_json(const AdapterConfig& config, const std::vector<AdapterModul
                {"fan_in_fan_out", config.has_transposed_weights}});
   if (modules.front().magnitude.defined()) {
     json["use_dora"] = true;
+  }
+  if (!config.base_class.empty()) {  // PEFT reads auto_mapping only if there is no task type
+    json["task_type"] = nullptr;
+    json["auto_mapping"] = {{"base_model_class", config.base_class}, {"parent_library", "transformers"}};
   }
   return json;
 }
@@ -265,17 +331,6 @@ void append_token_rows(const Model& model, const ModuleNames& names, std::vector
   }
 }
 
-// Rhea runs only the text part of a multimodal model.
-void skip_vision_modules(std::vector<AdapterModule>& modules, const fs::path& path) {
-  const auto skipped = std::erase_if(modules, [](const AdapterModule& module) {
-    return module.name.find("vision_tower.") != std::string::npos ||
-           module.name.find("multi_modal_projector") != std::string::npos;
-  });
-  if (skipped > 0) {
-    log_warning("{}: skipped {} layers of the vision encoder; only the text model is loaded", path.string(), skipped);
-  }
-}
-
 void require_replaceable(const fs::path& folder) {
   if (fs::exists(folder) && !is_adapter_folder(folder) && !(fs::is_directory(folder) && fs::is_empty(folder))) {
     fail_usage("{}: there is something else already; name another folder for the adapter", folder.string());
@@ -290,6 +345,13 @@ bool is_adapter_folder(const fs::path& folder) {
 }
 
 void load_adapter(Model& model, const fs::path& folder, const ModuleNames& names) {
+  load_adapter(model, folder, names, [](std::string_view module) {
+    return module.find("vision_tower.") != std::string_view::npos ||
+           module.find("multi_modal_projector") != std::string_view::npos;
+  });
+}
+
+void load_adapter(Model& model, const fs::path& folder, const ModuleNames& names, const ModuleTest& is_unused) {
   const JsonFile file(folder / kConfigName);
   const JsonView& config = file.top();
   check(config);
@@ -300,16 +362,13 @@ void load_adapter(Model& model, const fs::path& folder, const ModuleNames& names
         "writes {}",
         folder.string(), kWeightsName);
   }
-  std::vector<AdapterModule> modules = read_modules(weights, config.boolean("use_dora", false));
-  skip_vision_modules(modules, weights);
+  std::vector<AdapterModule> modules = read_modules(weights, config.boolean("use_dora", false), is_unused);
   const bool is_stabilized = config.boolean("use_rslora", false);
-  constexpr std::string_view kBesideImages = "language_model.";  // "model.language_model.layers.0": the class also sees images
+  const Alphas alphas(config);
   for (AdapterModule& module : modules) {
     const auto rank = static_cast<double>(module.down.dim() == 2 ? module.down.size(0) : 1);
-    module.scale = alpha_of(config, module.name) / (is_stabilized ? std::sqrt(rank) : rank);
-    if (const std::size_t at = module.name.find(kBesideImages); at != std::string::npos) {
-      module.name.erase(at, kBesideImages.size());
-    }
+    module.scale = alphas.of(module.name) / (is_stabilized ? std::sqrt(rank) : rank);
+    module.name = without_text_part(module.name);
   }
   attach_adapter(model, modules, names, weights.string());
   load_token_rows(model, config, weights, names);

@@ -4,8 +4,10 @@
 #include "rhea/peft/adapter_modules.h"
 
 #include <filesystem>
+#include <functional>
 #include <map>
 #include <string>
+#include <string_view>
 
 namespace rhea {
 
@@ -17,6 +19,7 @@ struct AdapterConfig {
   double dropout = 0;                   // that it was trained with
   bool has_transposed_weights = false;  // the base model keeps its weights [in, out], as transformers does GPT-2's
   bool has_other_layers = false;        // the base model has more layers than Rhea's, with names that end alike
+  std::string base_class = {};          // of transformers, which loads the base; empty: AutoModelForCausalLM
 };
 
 // Whether the folder is an adapter's.
@@ -25,6 +28,10 @@ bool is_adapter_folder(const std::filesystem::path& folder);
 // Attaches the adapter to its base model, which has its weights already and is frozen. `names` are those of transformers. Throws
 // Error naming the setting of adapter_config.json that Rhea does not support, such as modules_to_save.
 void load_adapter(Model& model, const std::filesystem::path& folder, const ModuleNames& names);
+
+// The same, but skips the modules for which is_unused(name in the file) holds, such as those of an audio encoder.
+using ModuleTest = std::function<bool(std::string_view module)>;
+void load_adapter(Model& model, const std::filesystem::path& folder, const ModuleNames& names, const ModuleTest& is_unused);
 
 // Writes the folder, complete or not at all; write_more(folder) adds files to it. An earlier adapter there is replaced; any other
 // folder that holds something is refused.

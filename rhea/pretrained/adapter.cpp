@@ -109,7 +109,10 @@ void load_adapter(Model& model, const Pretrained& source) {
   if (const auto provenance = read_provenance(source.adapter)) {
     require_recorded_base(*provenance, source.adapter, source.base, weights_fingerprint(source, /*with_adapter=*/false));
   }
-  load_adapter(model, source.adapter, module_names(model, source, family_of_adapter(model, source)));
+  const Family& family = family_of_adapter(model, source);
+  load_adapter(model, source.adapter, module_names(model, source, family), [&](std::string_view module) {
+    return is_skipped(common_name(fmt::format("{}{}", module, kWeight), family.hf), family.hf, source.args);
+  });
 }
 
 void save_adapter(const fs::path& folder, const Model& model, const Pretrained& source, double dropout) {
@@ -123,9 +126,12 @@ void save_adapter(const fs::path& folder, const Model& model, const Pretrained& 
       return part;
     };
   }
-  AdapterConfig config{.dropout = dropout,
-                       .has_transposed_weights = hf_family(source).hf.transposes_linears,
-                       .has_other_layers = source.sees_images};
+  const HfFormat& format = hf_family(source).hf;
+  AdapterConfig config{
+      .dropout = dropout, .has_transposed_weights = format.transposes_linears, .has_other_layers = source.sees_images};
+  if (source.sees_images && format.multimodal_loads_as_text) {
+    config.base_class = "AutoModelForImageTextToText";
+  }
   const bool is_pinned_on_hub = !source.pinned_base.empty() && !fs::exists(source.pinned_base);
   name_base(is_pinned_on_hub ? source.pinned_base : source.base, config);
   const Provenance provenance{.base = config.base_model,

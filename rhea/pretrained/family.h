@@ -41,6 +41,7 @@ struct HfFormat {
   std::optional<double> norm_offset = {};   // that transformers adds to every norm's weight; unset: DecoderArgs::norm_offset
   std::string_view body_prefix = "model.";  // which names lack in a file that was saved without the head
   bool transposes_linears = false;          // the matrices of the layers are [in, out]
+  bool multimodal_loads_as_text = false;    // AutoModelForCausalLM gives the text-only class for a multimodal checkpoint
 };
 
 // The family in a GGUF file.

@@ -1,4 +1,6 @@
 rhea_scalable_test(export.families export/families_test.py)
 rhea_script_test(export.modelfile export/modelfile_test.py)
 rhea_script_test(export.files export/files_test.py)
+rhea_script_test(export.published export/published_test.py)
+rhea_script_test(export.peft_adapters export/peft_adapters_test.py)
 rhea_script_test(long.ollama_answers export/ollama_answers_test.py)

@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/pretrained/gguf/gguf_keys.h"
+#include "rhea/pretrained/unknown_keys.h"
 
 #include <fmt/ranges.h>
 
@@ -25,7 +26,6 @@ void expect_nothing_else(GgufKeys& keys) {
   for (const char* name : {"logit_scale", "residual_scale", "embedding_scale"}) {
     expect_unless_read(name, 1);
   }
-  keys.refuse_others();
 }
 
 }  // namespace
@@ -47,10 +47,16 @@ const Family& family_of_gguf(const GgufFile& file) {
                                       fmt::join(supported, ", "));
 }
 
-ModelArgs read_gguf_args(const GgufFile& file, const Family& family) {
+ModelArgs read_gguf_args(const GgufFile& file, const Family& family, GgufOrigin origin) {
   GgufKeys keys(file);
   ModelArgs args = family.gguf.read(keys);
   expect_nothing_else(keys);
+  if (const std::string others = fmt::format("{}", fmt::join(keys.others(), ", ")); !others.empty()) {
+    if (origin == GgufOrigin::kJustWritten) {
+      fail("{}: this family has no setting {}", file.name(), others);
+    }
+    report_unknown_keys(file.name(), others);
+  }
   if (auto* decoder = std::get_if<DecoderArgs>(&args)) {
     decoder->rope_layout = family.gguf.rope_layout;
   }

@@ -10,8 +10,10 @@ namespace rhea {
 // Throws Error for an architecture that no family has.
 const Family& family_of_gguf(const GgufFile& file);
 
-// Throws Error for a setting that the family does not have.
-ModelArgs read_gguf_args(const GgufFile& file, const Family& family);
+enum class GgufOrigin : std::uint8_t { kOutside, kJustWritten };
+
+// Throws Error for a setting that the family does not have; in a file from outside, report_unknown_keys() decides.
+ModelArgs read_gguf_args(const GgufFile& file, const Family& family, GgufOrigin origin = GgufOrigin::kOutside);
 
 // Returns the first of export_candidates() whose GGUF files can describe `args`, the arguments of `source` as they are exported.
 // If there is none, returns the first that has a GGUF architecture.

@@ -78,13 +78,15 @@ void GgufKeys::ignore(std::string_view prefix) {
   }
 }
 
-void GgufKeys::refuse_others() const {
+std::vector<std::string_view> GgufKeys::others() const {
+  std::vector<std::string_view> names;
   const std::string prefix = full_name("");
   for (const auto& [key, value] : file_.metadata()) {
     if (key.starts_with(prefix) && !known_.contains(key)) {
-      value.refuse("this setting of the model is not supported");
+      names.emplace_back(key);
     }
   }
+  return names;
 }
 
 GgufSizes read_sizes(GgufKeys& keys) {

@@ -1,4 +1,4 @@
-// The settings of a GGUF file's architecture ("llama.block_count", ...), of which none may be passed over: refuse_others() names
+// The settings of a GGUF file's architecture ("llama.block_count", ...), of which none may be passed over: others() names
 // the keys that nobody has asked for.
 #pragma once
 
@@ -38,7 +38,8 @@ class GgufKeys {
   // Accepts all keys that start with `prefix`.
   void ignore(std::string_view prefix);
 
-  void refuse_others() const;
+  // Returns the full names of the keys that nobody has asked for.
+  std::vector<std::string_view> others() const;
 
  private:
   std::string full_name(std::string_view name) const { return std::string(architecture_) + "." + std::string(name); }

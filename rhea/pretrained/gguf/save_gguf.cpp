@@ -140,6 +140,12 @@ void add_sampling(GgufWriter& writer, const GenerationDefaults& generation) {
   writer.add("general.sampling.top_k", static_cast<std::uint32_t>(*generation.top_k));
 }
 
+// Returns the last part of a path, also of "run/" and ".".
+std::string short_model_name(const std::string& name) {
+  const fs::path path = (fs::current_path() / name).lexically_normal();
+  return (path.has_filename() ? path : path.parent_path()).filename().string();
+}
+
 void add_metadata(GgufWriter& writer, const Pretrained& source, const ExportPrompt& prompt, const ModelArgs& args,
                   const GgufFormat& format, GgmlType type) {
   writer.add("general.type", "model");
@@ -147,8 +153,8 @@ void add_metadata(GgufWriter& writer, const Pretrained& source, const ExportProm
   writer.add("general.quantization_version", 2U);
   add_sampling(writer, sampling_defaults(source));
   const std::int64_t vocab_size = std::visit([](const auto& each) { return each.vocab_size; }, args);
-  add_tokenizer(writer, source.tokenizer, vocab_size, prompt.stop_tokens, prompt.adds_bos,
-                fs::path(source.name).filename().string(), prompt.starts_with_special_token, format.lists_merges);
+  add_tokenizer(writer, source.tokenizer, vocab_size, prompt.stop_tokens, prompt.adds_bos, short_model_name(source.name),
+                prompt.starts_with_special_token, format.lists_merges);
   if (prompt.chat && !is_gguf(find_tokenizer_file(source.tokenizer))) {
     writer.add("tokenizer.chat_template", with_training_defaults(*prompt.chat, source).source());
   }
@@ -178,7 +184,7 @@ void warn_of_short_factors(const Pretrained& source) {
 bool holds(const fs::path& path, const ModelArgs& args) {
   try {
     const GgufFile file(path);
-    return is_same_model(args, read_gguf_args(file, family_of_gguf(file)));
+    return is_same_model(args, read_gguf_args(file, family_of_gguf(file), GgufOrigin::kJustWritten));
   } catch (const Error&) {  // a setting that this architecture does not have
     return false;
   }

@@ -53,7 +53,9 @@ const Family* find_multimodal(std::string_view type) {
 void refuse_quantised(const JsonView& config) {
   if (const auto found = config.find("quantization_config"); found && !found->is_null()) {
     found->refuse(
-        "weights that are quantized in a Hugging Face folder are not supported; use the original model, or a GGUF file");
+        "weights that are quantized in a Hugging Face folder are not supported; use a GGUF file or the original model "
+        "(unsloth/NAME for unsloth/NAME-bnb-4bit and unsloth/NAME-unsloth-bnb-4bit), which model.quantize=q4_0 fine-tunes in 4 "
+        "bits");
   }
 }
 

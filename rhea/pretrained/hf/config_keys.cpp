@@ -1,5 +1,7 @@
 #include "rhea/pretrained/hf/config_keys.h"
 
+#include "rhea/pretrained/unknown_keys.h"
+
 #include <algorithm>
 #include <cmath>
 #include <vector>
@@ -93,11 +95,14 @@ void ConfigKeys::refuse_others(bool (*is_harmless)(std::string_view)) const {
       others.push_back(name);
     }
   }
-  if (!others.empty()) {
-    object_.refuse(
-        "Rhea does not know the setting {}, which may change what the model computes. If it does not, remove it from the file",
-        fmt::join(others, ", "));
+  if (others.empty()) {
+    return;
   }
+  const std::string keys = fmt::format("{}", fmt::join(others, ", "));
+  if (object_.file() == kTrialConfigName) {
+    object_.refuse("this family has no setting {}", keys);
+  }
+  report_unknown_keys(fmt::format("{}: {}", object_.file(), object_.key().empty() ? "top level" : object_.key()), keys);
 }
 
 }  // namespace rhea

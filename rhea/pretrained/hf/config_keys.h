@@ -13,6 +13,9 @@
 
 namespace rhea {
 
+// The file name of a config that Rhea wrote to try out a family. An unknown key in it is always an error.
+inline constexpr std::string_view kTrialConfigName = "trial config.json";
+
 class ConfigKeys {
  public:
   explicit ConfigKeys(const JsonView& object) : object_(object) {}
@@ -33,7 +36,7 @@ class ConfigKeys {
   // Accepts all keys that start with one of these.
   void ignore(const std::vector<std::string_view>& prefixes);
 
-  // Keys whose value is null say nothing.
+  // Calls report_unknown_keys(). Keys whose value is null say nothing.
   void refuse_others(bool (*is_harmless)(std::string_view) = [](std::string_view) { return false; }) const;
 
  private:

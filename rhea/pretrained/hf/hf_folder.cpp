@@ -58,8 +58,7 @@ class TensorFiles {
       }
       for (const auto& [tensor, entry] : entries) {
         const std::string common = common_name(tensor, format);
-        const bool is_unused = format.is_unused != nullptr && format.is_unused(common, args);
-        if (!is_unused && !is_needless(common)) {
+        if (!is_skipped(common, format, args)) {
           places_[common] = {files_.back().get(), tensor};
         }
       }

@@ -29,6 +29,7 @@ struct Lengths {
 void read_yarn(ConfigKeys& keys, const Lengths& lengths, ops::RopeOptions& rope) {
   const double factor = keys.positive("factor", lengths.factor);
   keys.expect("truncate", "true");
+  keys.find("attn_factor");  // vLLM's; transformers ignores it
   rope.scaling = ops::YarnScaling{.factor = factor,
                                   .beta_fast = keys.positive("beta_fast", 32),
                                   .beta_slow = keys.positive("beta_slow", 1),

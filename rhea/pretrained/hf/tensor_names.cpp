@@ -80,6 +80,10 @@ bool is_needless(std::string_view name) {
          name.find("multi_modal_projector.") != std::string_view::npos;
 }
 
+bool is_skipped(std::string_view name, const HfFormat& format, const ModelArgs& args) {
+  return is_needless(name) || (format.is_unused != nullptr && format.is_unused(name, args));
+}
+
 at::Tensor change_rope_layout(const at::Tensor& rows, std::int64_t head_dim, std::int64_t rotated, ops::RopeLayout to) {
   const at::Tensor heads = rows.unflatten(0, {-1, head_dim});
   const std::int64_t pairs = (rotated > 0 ? rotated : head_dim) / 2;

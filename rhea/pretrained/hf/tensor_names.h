@@ -43,6 +43,9 @@ std::string common_name(std::string_view in_file, const HfFormat& format);
 // Tensors that can be computed, and the parts of a model that see images.
 bool is_needless(std::string_view common_name);
 
+// Tells whether loading skips a tensor: is_needless(), or unused by this family's text model.
+bool is_skipped(std::string_view common_name, const HfFormat& format, const ModelArgs& args);
+
 // Rows [heads * head_dim, ...] of heads whose first `rotated` numbers are paired one way, reordered for the other.
 at::Tensor change_rope_layout(const at::Tensor& rows, std::int64_t head_dim, std::int64_t rotated, ops::RopeLayout to);
 

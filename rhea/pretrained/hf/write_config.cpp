@@ -1,6 +1,7 @@
 // ModelArgs -> config.json. Keys are those of transformers 4, which 5 reads as well; where 4 has none, both are written.
 #include "rhea/core/error.h"
 #include "rhea/pretrained/hf/config_json.h"
+#include "rhea/pretrained/hf/config_keys.h"
 #include "rhea/pretrained/layer_kinds.h"
 
 #include <nlohmann/json.hpp>
@@ -48,7 +49,7 @@ bool describes(const Family& family, const ModelArgs& args) {
     return false;
   }
   try {
-    const std::string name = "config.json";
+    const std::string name(kTrialConfigName);
     std::string text = config_of(args, family).dump();
     JsonParser parser;
     const ModelArgs read = family.hf.read(parser.parse(name, text));

@@ -103,6 +103,7 @@ TEST(ModelFiles, AreThoseThatRheaReads) {
                            "model-00002-of-00002.safetensors", "model.safetensors.index.json"}),
             "config.json model.safetensors.index.json model-00001-of-00002.safetensors model-00002-of-00002.safetensors");
   EXPECT_EQ(chosen("a/b", {"adapter_config.json", "adapter_model.safetensors"}), "adapter_config.json adapter_model.safetensors");
+  EXPECT_THROW(chosen("a/b", {"config.json", "hf_quant_config.json", "model.safetensors"}), Error);
 }
 
 TEST(ModelFiles, OfGgufIsOne) {

@@ -127,7 +127,7 @@ TEST_F(AdapterFolder, NamesTheSettingThatIsNotSupported) {
       {{{"init_lora_weights", "pissa"}}, "init_lora_weights"},
       {{{"peft_type", "IA3"}}, "IA3"},
       {{{"a_new_method", {{"strength", 1}}}}, "a_new_method"},
-      {{{"alpha_pattern", {{"layers\\.[01]\\.w1", 3}}}}, "regular expression"},
+      {{{"alpha_pattern", {{"layers\\.[01", 3}}}}, "regular expression"},
   };
   for (const auto& [change, part] : wrong) {
     change_config(change);

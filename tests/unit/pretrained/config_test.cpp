@@ -48,12 +48,20 @@ TEST(Config, RefusesByNameWhatItDoesNotUnderstand) {
       {R"({"model_type": "llama", "num_hidden_layers": 99999999999})", "num_hidden_layers: expected an integer from 1 to"},
       {R"({"model_type": "llama", "rope_theta": 0})", "rope_theta: expected a number above 0"},
       {R"({"model_type": "llama", "quantization_config": {"bits": 4}})", "weights that are quantized"},
+      {R"({"model_type": "llama", "quantization_config": {"load_in_4bit": true}})", "model.quantize=q4_0"},
       {R"({"model_type": "gpt2", "n_inner": 100})", "n_inner: 100 is not supported, only 3072"},
       {R"({"model_type": "lfm2", "theta": 5.0})", "differs from rope_theta"},
   };
   for (const auto& [text, message] : wrongs) {
     EXPECT_NE(refusal(text).find(message), std::string::npos) << text << "\n" << refusal(text);
   }
+}
+
+TEST(Config, AcceptsTheTrainingOptionsOfLfm25) {
+  EXPECT_TRUE(read(R"({"model_type": "lfm2"})") == read(R"({"model_type": "lfm2", "block__name_mlp": "parallel_mlp_merged",
+      "ffn_te_autocast": false, "ffn_use_quantized_params": false, "sequence_parallel_norm_across_tp": false,
+      "block_ffn_te_autocast": false, "block_ffn_use_quantized_params": false,
+      "block_sequence_parallel_norm_across_tp": false})"));
 }
 
 TEST(Config, PassesOverWhatChangesNothing) {

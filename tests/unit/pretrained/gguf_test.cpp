@@ -50,7 +50,7 @@ TEST_F(GgufModel, RefusesWhatItDoesNotUnderstand) {
   };
   EXPECT_TRUE(refusal([](GgufWriter&) {}, "mamba").starts_with("general.architecture: models of the architecture \"mamba\""));
   EXPECT_EQ(with("llama.expert_count", 8U), "llama.expert_count: 8 is not supported, only 0 is");
-  EXPECT_EQ(with("llama.new_idea", 1U), "llama.new_idea: this setting of the model is not supported");
+  EXPECT_TRUE(with("llama.new_idea", 1U).starts_with("Rhea does not know the setting llama.new_idea,"));
   EXPECT_EQ(with("llama.rope.scaling.type", "magic"), "llama.rope.scaling.type: positions scaled by \"magic\" are not supported");
   EXPECT_EQ(with("llama.rope.dimension_count", 64U),
             "llama.rope.dimension_count: cannot apply RoPE to 64 of the 16 dimensions of a head");
