@@ -1,5 +1,7 @@
 #include "rhea/core/log.h"
 
+#include "rhea/core/log_interruptions.h"
+
 #include <unistd.h>
 
 #include <cstdio>
@@ -7,6 +9,7 @@
 #include <ctime>
 #include <mutex>
 #include <string>
+#include <vector>
 
 namespace rhea {
 namespace {
@@ -14,7 +17,7 @@ namespace {
 struct LogState {
   std::mutex mutex;
   int rank = 0;
-  LogInterruption interruption;
+  std::vector<LogInterruption> interruptions;
   bool colour = wants_colour(STDERR_FILENO);
 };
 
@@ -48,7 +51,17 @@ int log_rank() {
 
 void set_log_interruption(LogInterruption interruption) {
   const std::lock_guard lock(state().mutex);
-  state().interruption = interruption;
+  state().interruptions = {interruption};
+}
+
+void add_log_interruption(LogInterruption interruption) {
+  const std::lock_guard lock(state().mutex);
+  state().interruptions.push_back(interruption);
+}
+
+void remove_log_interruption(const void* context) {
+  const std::lock_guard lock(state().mutex);
+  std::erase_if(state().interruptions, [context](const LogInterruption& each) { return each.context == context; });
 }
 
 void log_line(LogLevel level, std::string_view message) {
@@ -67,13 +80,17 @@ void log_line(LogLevel level, std::string_view message) {
   const std::string_view colour = s.colour ? style.colour : "";
   const std::string line =
       fmt::format("{}[rhea] {} {} {}{}{}\n", colour, stamp, style.name, rank, message, colour.empty() ? "" : "\033[0m");
-  if (s.interruption.before != nullptr) {
-    s.interruption.before(s.interruption.context);
+  for (const LogInterruption& interruption : s.interruptions) {
+    if (interruption.before != nullptr) {
+      interruption.before(interruption.context);
+    }
   }
   std::fwrite(line.data(), 1, line.size(), stderr);
   std::fflush(stderr);
-  if (s.interruption.after != nullptr) {
-    s.interruption.after(s.interruption.context);
+  for (const LogInterruption& interruption : s.interruptions) {
+    if (interruption.after != nullptr) {
+      interruption.after(interruption.context);
+    }
   }
 }
 

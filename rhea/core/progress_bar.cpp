@@ -1,6 +1,6 @@
 #include "rhea/core/progress_bar.h"
 
-#include "rhea/core/log.h"
+#include "rhea/core/log_interruptions.h"
 #include "rhea/core/printable.h"
 
 #include <fmt/format.h>
@@ -105,11 +105,11 @@ ProgressBar::ProgressBar(int descriptor) : descriptor_(descriptor) {
     }
     bar->mutex_.unlock();
   };
-  set_log_interruption(interruption);
+  add_log_interruption(interruption);
 }
 
 ProgressBar::~ProgressBar() {
-  set_log_interruption({});
+  remove_log_interruption(this);
   if (drawn_) {
     write_line("");
   }

@@ -38,8 +38,8 @@ class TimeLeft {
 
 class ProgressBar {
  public:
-  // Draws on `descriptor`, which is standard error for programs, where log lines go too. At most one bar at a time
-  // hears of log lines: the last one made.
+  // Draws on `descriptor`, which is standard error for programs, where log lines go too. Several bars share the line:
+  // after a log line, the last one made is seen.
   explicit ProgressBar(int descriptor);
   ProgressBar(const ProgressBar&) = delete;
   ProgressBar& operator=(const ProgressBar&) = delete;
