@@ -210,10 +210,10 @@ def wrong_input_is_rejected(folder):
     root = prepare(folder)
     write_records(root / "unnamed.jsonl", [{"prompt": "Say 1.", "truth": "1"}])
     write_records(root / "words.jsonl", [*prompts(2), {"prompt": "Say one.", "answer": "one"}])
-    write_records(root / "half.jsonl", [*prompts(2), {"prompt": "Say a half.", "answer": "1/2"}])
+    write_records(root / "half.jsonl", [*prompts(2), {"prompt": "Say half past one.", "answer": "1:30"}])
     select_by = f"validation.enable=true validation.path={root}/unnamed.jsonl eval.freq=1 eval.keep_best=true"
     for overrides, words in (
-        (f"grpo.rewards=number dataset.path={root}/half.jsonl", "only integers and decimals"),
+        (f"grpo.rewards=number dataset.path={root}/half.jsonl", "only one integer, decimal or fraction"),
         (f"grpo.rewards=exact_match dataset.path={root}/unnamed.jsonl", "dataset.column_map=answer=COLUMN"),
         (f"grpo.rewards=number dataset.path={root}/words.jsonl", 'example 3 has the answer "one"'),
         ("grpo.rewards=program", "grpo.reward_command"),

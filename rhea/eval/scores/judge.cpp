@@ -2,6 +2,7 @@
 
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
+#include "rhea/eval/matching/reference.h"
 #include "rhea/tokenizers/text/unicode.h"
 #include "rhea/tokenizers/text_stream.h"
 
@@ -45,7 +46,9 @@ void judge_pair(const Example& example, const std::vector<double>& logprobs, Out
 
 Judge::Judge(const Task& task, const Tokenizer& tokenizer) : task_(&task), tokenizer_(&tokenizer), matcher_(task.matching) {
   for (const auto& [label, tokens] : task.labels) {
-    labels_.emplace(matcher_.normalized(label), label);
+    for (const std::string& spelling : accepted_answers(label)) {
+      labels_.emplace(matcher_.normalized(spelling), label);
+    }
   }
 }
 
@@ -66,16 +69,13 @@ void Judge::judge_response(const Completion& response, Outcome& outcome) const {
   outcome.generated = std::move(ids);
 
   const auto answers = matcher_.extract(outcome.text);
-  const std::string expected = matcher_.normalized(outcome.reference);
   const auto matches = [&](const std::optional<std::string>& answer) {
-    return answer && matcher_.normalized(*answer) == expected;
+    return answer && matcher_.matches(*answer, outcome.reference);
   };
   outcome.answer = answers.front().value_or("");
   outcome.correct = matches(answers.front());
   if (task_->kind == TaskKind::kLabels) {
-    const auto label = labels_.find(matcher_.normalized(outcome.answer));
-    outcome.answer = label == labels_.end() ? fmt::format("{:?} (not a label)", elide_middle(outcome.answer, 40)) : label->second;
-    outcome.scores = {{"accuracy", outcome.correct ? 1 : 0}, {"valid_label", label == labels_.end() ? 0 : 1}};
+    judge_label(outcome);
     return;
   }
   outcome.scores["exact_match"] = outcome.correct ? 1 : 0;
@@ -83,8 +83,21 @@ void Judge::judge_response(const Completion& response, Outcome& outcome) const {
     outcome.scores["exact_match_last"] = matches(answers.back()) ? 1 : 0;
   }
   if ((task_->matching.extract + task_->matching.extract_last).empty()) {
-    outcome.scores["token_f1"] = token_f1(matcher_.normalized(outcome.text), expected);
+    outcome.scores["token_f1"] = matcher_.best_token_f1(outcome.text, outcome.reference);
+    if (is_numeric_reference(outcome.reference)) {
+      outcome.scores["number_match"] = matches_number(outcome.text, outcome.reference) ? 1 : 0;
+    }
   }
+}
+
+// Spells the reference and the answer as their labels, so that equal labels are counted together.
+void Judge::judge_label(Outcome& outcome) const {
+  if (const auto expected = labels_.find(matcher_.normalized(outcome.reference)); expected != labels_.end()) {
+    outcome.reference = expected->second;
+  }
+  const auto label = labels_.find(matcher_.normalized(outcome.answer));
+  outcome.answer = label == labels_.end() ? fmt::format("{:?} (not a label)", elide_middle(outcome.answer, 40)) : label->second;
+  outcome.scores = {{"accuracy", outcome.correct ? 1 : 0}, {"valid_label", label == labels_.end() ? 0 : 1}};
 }
 
 Outcome Judge::outcome(const Example& example, const ExampleResults& results) const {

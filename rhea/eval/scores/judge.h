@@ -28,6 +28,7 @@ class Judge {
 
  private:
   void judge_response(const Completion& response, Outcome& outcome) const;
+  void judge_label(Outcome& outcome) const;
 
   const Task* task_;
   const Tokenizer* tokenizer_;

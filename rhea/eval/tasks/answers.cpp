@@ -1,22 +1,45 @@
 #include "rhea/eval/tasks/answers.h"
 
 #include "rhea/core/text.h"
+#include "rhea/eval/matching/reference.h"
 #include "rhea/tokenizers/text/unicode.h"
 #include "rhea/tokenizers/text_stream.h"
 
 #include <algorithm>
+#include <array>
 
 namespace rhea {
 namespace {
 
-std::vector<std::string> sorted_words(std::string_view text) {
+bool is_written_without_spaces(std::int32_t code) {
+  using Range = std::pair<std::int32_t, std::int32_t>;
+  constexpr std::array<Range, 6> kScripts = {{{0x0E00, 0x109F},    // Thai, Lao, Tibetan, Myanmar
+                                              {0x1780, 0x17FF},    // Khmer
+                                              {0x3005, 0x3007},    // ideographic marks
+                                              {0x3040, 0x312F},    // hiragana, katakana, bopomofo
+                                              {0x31F0, 0x31FF},    // small katakana
+                                              {0xFF66, 0xFF9F}}};  // half-width katakana
+  const auto contains = [code](const Range& range) { return code >= range.first && code <= range.second; };
+  return is_cjk_ideograph(code) || std::ranges::any_of(kScripts, contains);
+}
+
+// Without its sign or separator, -1.5 would be the word 15. Commas between thousands do not count.
+bool is_part_of_number(std::string_view text, std::size_t at) {
+  static const Regex mark(R"(\G(?:(?<![0-9A-Za-z])-\p{Sc}?|(?<=\d)(?:[-./:]|,(?!\d{3}(?!\d))))\d)");
+  return mark.find(text, at).has_value();
+}
+
+std::vector<std::string> sorted_words(std::string_view raw) {
+  const std::string text = comparable_text(to_valid_text(raw));
   std::vector<std::string> words(1);
-  for_each_character(text, [&words](const Character& character) {
-    if (is_cjk_ideograph(character.code)) {
-      words.insert(words.end(), {std::string(character.bytes), ""});
-    } else if (is_white_space(character.code)) {
+  for_each_character(text, [&](const Character& character) {
+    if (is_white_space(character.code)) {
       words.emplace_back();
-    } else if (character.code >= 0 && !is_punctuation(character.code)) {
+    } else if (is_punctuation(character.code)) {
+      words.back() += is_part_of_number(text, character.bytes.data() - text.data()) ? character.bytes : "";
+    } else if (is_written_without_spaces(character.code)) {
+      words.insert(words.end(), {std::string(character.bytes), ""});
+    } else {
       append_lower_case(character.code, words.back());
     }
   });
@@ -120,6 +143,7 @@ std::vector<std::optional<std::string>> AnswerMatcher::extract(const std::string
 }
 
 std::string AnswerMatcher::normalized(std::string text) const {
+  text = comparable_text(text);
   for (const Regex& regex : ignore_) {
     text = regex.replace_all(text, "");
   }
@@ -129,6 +153,19 @@ std::string AnswerMatcher::normalized(std::string text) const {
   std::string lower;
   for_each_character(text, [&lower](const Character& character) { append_lower_case(character.code, lower); });
   return lower;
+}
+
+bool AnswerMatcher::matches(const std::string& answer, std::string_view reference) const {
+  const auto normalize = [this](const std::string& text) { return normalized(text); };
+  return std::ranges::count(accepted_answers(reference), normalized(answer), normalize) > 0;
+}
+
+double AnswerMatcher::best_token_f1(const std::string& answer, std::string_view reference) const {
+  double best = 0;
+  for (const std::string& accepted : accepted_answers(reference)) {
+    best = std::max(best, token_f1(normalized(answer), normalized(accepted)));
+  }
+  return best;
 }
 
 }  // namespace rhea

@@ -19,7 +19,8 @@ std::string last_user_message(const Tokenizer& tokenizer, std::span<const std::i
 std::string response_text(const Tokenizer& tokenizer, std::span<const std::int32_t> tokens,
                           std::span<const std::int32_t> end_tokens);
 
-// Returns SQuAD's F1 over words, ignoring case, punctuation and English articles. Each CJK ideograph counts as a word.
+// Returns SQuAD's F1 over words, ignoring case, English articles, and punctuation that is not part of a number. In scripts
+// without spaces, each character counts as a word.
 double token_f1(std::string_view answer, std::string_view reference);
 
 // Applies the matching keys of [task] as lm-eval's regex filter and exact_match do.
@@ -34,7 +35,14 @@ class AnswerMatcher {
   // for a pattern without a match.
   [[nodiscard]] std::vector<std::optional<std::string>> extract(const std::string& response) const;
 
+  // Returns comparable_text() without what task.ignore and task.ignore_case remove.
   [[nodiscard]] std::string normalized(std::string text) const;
+
+  // Tells whether the answer is one of the reference's accepted_answers(), after normalizing both.
+  [[nodiscard]] bool matches(const std::string& answer, std::string_view reference) const;
+
+  // Returns the highest token_f1() over the same.
+  [[nodiscard]] double best_token_f1(const std::string& answer, std::string_view reference) const;
 
  private:
   std::vector<std::string> stop_;

@@ -5,6 +5,7 @@
 #include "rhea/core/random.h"
 #include "rhea/core/text.h"
 #include "rhea/data/loader/shuffle.h"
+#include "rhea/eval/matching/reference.h"
 #include "rhea/tokenizers/text/unicode.h"
 
 #include <algorithm>
@@ -81,7 +82,7 @@ Example framed_text_example(std::string_view text, const std::vector<std::int32_
 
 std::map<std::string, std::int64_t> find_labels(const ScoringConfig& config, std::int64_t size,
                                                 const std::function<std::string(std::int64_t)>& reference) {
-  constexpr std::size_t kMostBytes = 64, kMostLabels = 2000;
+  constexpr std::size_t kMostCharacters = 64, kMostLabels = 2000;
   const bool decides = config.kind == "auto" && !config.constrain;
   if (config.kind == "generation") {
     return {};
@@ -91,8 +92,8 @@ std::map<std::string, std::int64_t> find_labels(const ScoringConfig& config, std
   for (std::int64_t i = 0; i < size; ++i) {
     const std::string label = reference(i);
     labels.try_emplace(label, i);
-    long_ones += label.size() > kMostBytes || label.find('\n') != std::string::npos ? 1 : 0;
-    if (decides && (10 * long_ones > size || labels.size() > kMostLabels)) {
+    long_ones += count_characters(comparable_text(label)) > kMostCharacters || label.find('\n') != std::string::npos ? 1 : 0;
+    if (decides && (10 * long_ones > size || labels.size() > kMostLabels || listed_answers(label).size() > 1)) {
       return {};
     }
   }

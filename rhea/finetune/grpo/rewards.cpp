@@ -2,7 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/json_view.h"
-#include "rhea/core/text.h"
+#include "rhea/eval/tasks/answers.h"
 #include "rhea/finetune/grpo/reward_program.h"
 #include "rhea/tokenizers/text/regex.h"
 
@@ -16,43 +16,42 @@ namespace {
 
 constexpr std::string_view kMapAdvice = "If its column has another name, add dataset.column_map=answer=COLUMN";
 
-// Returns digits that are equal for equal numbers: "1,250.50" gives "1250.5". Doubles would confuse long integers.
-std::optional<std::string> last_number(const Regex& pattern, std::string text) {
-  constexpr std::string_view kUnicodeMinus = "\u2212";
-  for (std::size_t at = text.find(kUnicodeMinus); at != std::string::npos; at = text.find(kUnicodeMinus, at)) {
-    text.replace(at, kUnicodeMinus.size(), "-");
+std::string check_number_reference(const std::string& reference) {
+  if (has_final_number(reference)) {
+    return {};
   }
-  std::vector<std::string> numbers = pattern.capture_all(text);
-  if (numbers.empty()) {
-    return std::nullopt;
+  if (reference.find_first_of("0123456789") == std::string::npos) {
+    return fmt::format("grpo.rewards=number needs a number as the answer. {}", kMapAdvice);
   }
-  std::string digits = std::move(numbers.back());
-  const bool is_negative = std::erase(digits, '-') > 0;
-  std::erase(digits, ',');
-  digits += digits.find('.') == std::string::npos ? "." : "";
-  digits = std::string(trimmed(digits, "0"));
-  return (is_negative && digits != "." ? "-" : "") + digits;
+  return "grpo.rewards=number reads only one integer, decimal or fraction, such as -1,250.5 or 3/4. Rewrite it, or use "
+         "grpo.rewards=exact_match";
 }
 
 Reward number_reward() {
-  const Regex pattern(R"((?:(?<![\w)])-)?(?:(?:[0-9]{1,3}(?:,[0-9]{3})+(?![0-9])|[0-9]+)(?:\.[0-9]+)?|(?<![\w.])\.[0-9]+))");
-  Reward reward = reward_from([pattern](const Rollout& rollout) {
-    return last_number(pattern, rollout.response) == last_number(pattern, rollout.reference) ? 1.0 : 0.0;
-  });
-  // Of 1/2, 3:45, 1.2E+03, 1234,5, \frac{1}{2}, 2^{10} or 2\pi only the last digits would count.
-  const Regex compound(R"((?:[0-9](?:[/:^]|[eE][+-]?|,(?![0-9]{3}(?![0-9])))[0-9]+)"
-                       R"(|(?:\\[dt]?frac|\\sqrt|\^\{)\S*[0-9]|[0-9] ?\\(?:pi|sqrt))[^0-9]*$)");
-  reward.check_reference = [pattern, compound](const std::string& reference) -> std::string {
-    if (compound.find(reference, 0)) {
-      return "grpo.rewards=number reads only integers and decimals, such as -1,250.5. Rewrite it, or use exact_match";
-    }
-    return last_number(pattern, reference) ? "" : fmt::format("grpo.rewards=number needs a number as the answer. {}", kMapAdvice);
-  };
+  Reward reward =
+      reward_from([](const Rollout& rollout) { return matches_number(rollout.response, rollout.reference) ? 1.0 : 0.0; });
+  reward.check_reference = check_number_reference;
+  reward.check_dataset = find_ambiguous_number;
   return reward;
 }
 
+std::optional<ReferenceProblem> find_worked_solution(std::span<const std::string> references) {
+  const auto found = std::ranges::find_if(references, is_worked_solution);
+  if (found == references.end()) {
+    return std::nullopt;
+  }
+  return ReferenceProblem{.index = static_cast<std::size_t>(found - references.begin()),
+                          .text =
+                              "the reward exact_match pays only for all of this text. To compare the final numbers, set "
+                              "grpo.rewards=number",
+                          .is_error = false};
+}
+
 Reward exact_match_reward() {
-  Reward reward = reward_from([](const Rollout& rollout) { return rollout.response == rollout.reference ? 1.0 : 0.0; });
+  Reward reward = reward_from([matcher = AnswerMatcher(TaskConfig())](const Rollout& rollout) {
+    return matcher.matches(rollout.response, rollout.reference) ? 1.0 : 0.0;
+  });
+  reward.check_dataset = find_worked_solution;
   reward.check_reference = [](const std::string& reference) {
     return reference.empty() ? fmt::format("grpo.rewards=exact_match needs an answer. {}", kMapAdvice) : "";
   };
@@ -85,6 +84,18 @@ Reward named_reward(const std::string& name, const GrpoSection& config) {
     return reward_from(score_json);
   }
   return name == "number" ? number_reward() : exact_match_reward();
+}
+
+// Returns an error rather than a warning.
+std::optional<ReferenceProblem> worst_problem(const std::vector<Reward>& parts, std::span<const std::string> references) {
+  std::optional<ReferenceProblem> worst;
+  for (const Reward& part : parts) {
+    const std::optional<ReferenceProblem> problem = part.check_dataset ? part.check_dataset(references) : std::nullopt;
+    if (problem && (!worst || problem->is_error)) {
+      worst = problem;
+    }
+  }
+  return worst;
 }
 
 }  // namespace
@@ -120,7 +131,8 @@ Reward build_reward(const GrpoSection& config) {
     }
     return std::string();
   };
-  return {.score = score, .check_reference = check_reference};
+  const auto check_dataset = [parts](std::span<const std::string> references) { return worst_problem(parts, references); };
+  return {.score = score, .check_reference = check_reference, .check_dataset = check_dataset};
 }
 
 void compute_advantages(std::span<Rollout> rollouts, bool scales) {

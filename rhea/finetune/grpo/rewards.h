@@ -4,6 +4,7 @@
 #pragma once
 
 #include "rhea/config/recipes/grpo_config.h"
+#include "rhea/eval/matching/reference.h"
 #include "rhea/finetune/grpo/rollouts.h"
 
 #include <functional>
@@ -19,6 +20,8 @@ struct Reward {
   std::function<std::vector<double>(std::span<const Rollout>)> score;
   // Returns what is wrong with a reference answer, or an empty string. It is asked about each at startup.
   std::function<std::string(const std::string& reference)> check_reference = [](const std::string&) { return std::string(); };
+  // Returns what only all references of a dataset together show. May be null.
+  std::function<std::optional<ReferenceProblem>(std::span<const std::string> references)> check_dataset = {};
 };
 
 Reward reward_from(std::function<double(const Rollout&)> score);

@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/core/printable.h"
 #include "rhea/core/random.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
@@ -35,6 +36,15 @@ std::string try_scoring(std::span<Rollout> rollouts, const Reward& reward) {
   return {};
 }
 
+std::optional<ReferenceProblem> find_reference_problem(std::span<const std::string> references, const Reward& reward) {
+  for (std::size_t i = 0; i < references.size(); ++i) {
+    if (std::string problem = reward.check_reference(references[i]); !problem.empty()) {
+      return ReferenceProblem{.index = i, .text = std::move(problem)};
+    }
+  }
+  return reward.check_dataset ? reward.check_dataset(references) : std::nullopt;
+}
+
 }  // namespace
 
 bool check_references(const DataLoader& loader, const Reward& reward, const Tokenizer& tokenizer, const Pretrained& base) {
@@ -43,15 +53,23 @@ bool check_references(const DataLoader& loader, const Reward& reward, const Toke
   ScoringConfig scoring;
   scoring.kind = "generation";
   const Task task = corpus_task(loader.corpora(), all, tokenizer, scoring, base.end_tokens);
-  bool has_references = false;
+  std::vector<std::string> references;
   for (std::int64_t i = 0; i < task.size; ++i) {
-    const Example example = task.example(i, all.seq_len);
-    if (const std::string problem = reward.check_reference(example.reference); !problem.empty()) {
-      fail_usage("{}: example {} has the answer {:?}, but {}", task.dataset, example.index + 1, example.reference, problem);
-    }
-    has_references = has_references || !example.reference.empty();
+    references.push_back(task.example(i, all.seq_len).reference);
   }
-  return has_references;
+  if (const std::optional<ReferenceProblem> problem = find_reference_problem(references, reward)) {
+    constexpr int kShownColumns = 120;
+    const Example example = task.example(static_cast<std::int64_t>(problem->index), all.seq_len);
+    const std::string message = fmt::format("{}: example {} has the answer {:?}, but {}", task.dataset, example.index + 1,
+                                            elide_middle(example.reference, kShownColumns), problem->text);
+    if (problem->is_error) {
+      fail_usage("{}", message);
+    }
+    if (log_rank() == 0 && loader.options().split != Split::kHeldOut) {  // that split is of the training file
+      log_warning("{}", message);
+    }
+  }
+  return std::ranges::count(references, "") < std::ssize(references);
 }
 
 RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base, const RunContext& run) {
@@ -123,8 +141,8 @@ void RolloutLog::add(std::span<const Rollout> rollouts, StepTotals& totals) {
   if (steps_without_signal_ % kWarningInterval == kFirstWarning) {
     log_warning(
         "for {} steps, all completions of each prompt got the same reward (mean {:.3g}), so there is nothing to learn from. If "
-        "the "
-        "task is not solved yet, use easier prompts or a partial reward, or raise grpo.group_size or grpo.temperature{}",
+        "the task is not solved yet, check that grpo.rewards fits the answers; then use easier prompts or a partial reward, or "
+        "raise grpo.group_size or grpo.temperature{}",
         steps_without_signal_, means[0].second, means[3].second > 0.5 ? ". Most completions reach grpo.max_new_tokens" : "");
   }
 }

@@ -13,7 +13,8 @@ namespace rhea {
 
 struct Pretrained;
 
-// Returns whether the examples have reference answers. Throws UsageError for one that the reward cannot use.
+// Returns whether the examples have reference answers. Throws UsageError for one that the reward cannot use, and warns of one
+// that suggests another reward.
 bool check_references(const DataLoader& loader, const Reward& reward, const Tokenizer& tokenizer, const Pretrained& base);
 
 // Gives the KV cache the memory that the plan has for activations: the two never exist at once.

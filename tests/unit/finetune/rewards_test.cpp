@@ -20,14 +20,13 @@ TEST(Rewards, ExactMatchTakesTheWholeResponse) {
 
 TEST(Rewards, NumberComparesTheLastNumbersByValue) {
   using Pair = std::pair<const char*, const char*>;
-  for (const auto& [response, reference] :
-       {Pair{"3 + 4 = 7.", "7"}, Pair{"$1,250.50", "5 * 250.1\n#### 1250.5"}, Pair{"It is -03", "-3.0"}, Pair{"9-4", "4"},
-        Pair{".5", "0.50"}, Pair{"-0", "0"}, Pair{"1,2,3", "3"}}) {
+  for (const auto& [response, reference] : {Pair{"3 + 4 = 7.", "7"}, Pair{"$1,250.50", "5 * 250.1\n#### 1250.5"},
+                                            Pair{"It is -03", "-3.0"}, Pair{".5", "0.50"}, Pair{"-0", "0"}}) {
     EXPECT_EQ(builtin_reward("number", response, reference), 1) << response;
   }
   for (const auto& [response, reference] :
-       {Pair{"7 or 8", "7"}, Pair{"seven", "7"}, Pair{"-3", "3"}, Pair{"5", "\u22125"}, Pair{"100", "10"}, Pair{"0.05", "0.5"},
-        Pair{"9007199254740993", "9007199254740992"}}) {
+       {Pair{"7 or 8", "7"}, Pair{"seven", "7"}, Pair{"9-4", "4"}, Pair{"1,2,3", "3"}, Pair{"-3", "3"}, Pair{"5", "\u22125"},
+        Pair{"100", "10"}, Pair{"0.05", "0.5"}, Pair{"9007199254740993", "9007199254740992"}}) {
     EXPECT_EQ(builtin_reward("number", response, reference), 0) << response;
   }
 }
@@ -36,10 +35,10 @@ TEST(Rewards, NumberRejectsReferencesThatItWouldMisread) {
   GrpoSection config;
   config.rewards = {"number"};
   const Reward reward = build_reward(config);
-  for (const char* reference : {"1/2", R"(\frac{1}{2})", R"($-\dfrac34$)", R"(3\sqrt{2})", "2^{10}", R"(2\pi)"}) {
+  for (const char* reference : {"3:45", "3, 4", R"(3\sqrt{2})", "2^{10}", R"(2\pi)"}) {
     EXPECT_NE(reward.check_reference(reference), "") << reference;
   }
-  for (const char* reference : {R"(\boxed{7})", R"(\frac{1}{2} = 0.5)", R"(90^\circ)", "1,250"}) {
+  for (const char* reference : {R"(\boxed{7})", R"(\frac{1}{2} = 0.5)", R"(90^\circ)", "1,250", "1/2", R"($-\dfrac34$)"}) {
     EXPECT_EQ(reward.check_reference(reference), "") << reference;
   }
 }
