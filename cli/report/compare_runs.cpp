@@ -42,6 +42,7 @@ Score paired_difference(const Evaluation& baseline, const Evaluation& model) {
   const auto count = static_cast<double>(model.examples.size());
   difference.value = mean;
   difference.standard_error = std::sqrt(squares / (count - 1) / count);
+  add_difference_interval(difference, *primary_score(baseline), *primary_score(model));
   return difference;
 }
 

@@ -1,5 +1,6 @@
-// Losses, evaluation scores, learning rate and throughput over steps.
+// Losses, evaluation scores, gradient norm, learning rate and throughput over steps.
 #include "cli/report/html.h"
+#include "cli/report/loss_chart.h"
 #include "cli/report/sections.h"
 #include "rhea/core/printable.h"
 
@@ -15,7 +16,10 @@ Line score_line(const Run& run, const std::string& metric) {
     if (const Score* score = find_score(entry.scores, metric); score != nullptr && score->value) {
       const double scale = score->is_fraction ? 100 : 1;
       line.points.push_back({.x = static_cast<double>(entry.step), .y = scale * *score->value});
-      line.errors.push_back(scale * score->standard_error.value_or(0));
+      const double half = 1.96 * score->standard_error.value_or(0);
+      const Interval band = score->interval.value_or(Interval{.low = *score->value - half, .high = *score->value + half});
+      line.errors.push_back(scale * (*score->value - band.low));
+      line.errors_above.push_back(scale * (band.high - *score->value));
     }
   }
   return line;
@@ -34,7 +38,8 @@ std::vector<Chart> score_charts(std::span<const Run> runs) {
   for (const Score& metric : metrics) {
     Chart& chart = charts.emplace_back(Chart{printable("evaluation: " + metric.metric + (metric.is_fraction ? " (%)" : "")), {}});
     for (const Run& run : runs) {
-      chart.lines.push_back(score_line(run, metric.metric));
+      const bool is_drawn = metric.metric == "loss" && has_evaluation_in_loss_chart(run);
+      chart.lines.push_back(is_drawn ? Line() : score_line(run, metric.metric));
     }
   }
   return charts;
@@ -54,14 +59,24 @@ std::vector<Chart> objective_charts(std::span<const Run> runs) {
   return charts;
 }
 
+Chart gradient_norm_chart(std::span<const Run> runs) {
+  Chart chart{"gradient norm", {}};
+  for (const Run& run : runs) {
+    chart.lines.push_back({.label = run.name, .points = run.curves.grad_norm});
+  }
+  return chart;
+}
+
 std::vector<Chart> all_charts(std::span<const Run> runs) {
   constexpr int kLossCharts = 2;  // run_charts() returns them first
   std::vector<RunHistory> histories;
   std::ranges::transform(runs, std::back_inserter(histories), &Run::curves);
-  std::vector<Chart> charts = run_charts(histories);
-  std::vector<Chart> scores = objective_charts(runs);
-  std::ranges::copy(score_charts(runs), std::back_inserter(scores));
-  charts.insert(charts.begin() + kLossCharts, scores.begin(), scores.end());
+  const std::vector<Chart> logged = run_charts(histories);
+  std::vector<Chart> charts = {{logged.front().title, loss_lines(runs)}};
+  std::ranges::copy(objective_charts(runs), std::back_inserter(charts));
+  std::ranges::copy(score_charts(runs), std::back_inserter(charts));
+  charts.push_back(gradient_norm_chart(runs));
+  charts.insert(charts.end(), logged.begin() + kLossCharts, logged.end());
   std::erase_if(charts, [](const Chart& chart) {
     return std::ranges::all_of(chart.lines, [](const Line& line) { return line.points.empty(); });
   });
@@ -86,7 +101,7 @@ std::string curves_section(std::span<const Run> runs) {
   const Axis steps = x_axis(charts, 6);
   std::string panels;
   for (const Chart& chart : charts) {
-    panels += element("div", "card chart", svg_panel(chart, steps));
+    panels += element("div", "card chart", svg_panel(chart, steps) + loss_key(chart, runs.size()));
   }
   return section("curves", "Curves", (runs.size() > 1 ? legend(runs) : "") + element("div", "columns", panels));
 }

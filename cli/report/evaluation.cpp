@@ -5,6 +5,7 @@
 #include "rhea/core/log.h"
 
 #include <algorithm>
+#include <cmath>
 #include <functional>
 #include <limits>
 #include <map>
@@ -55,20 +56,44 @@ void for_each_json_line(const fs::path& path, const std::function<void(const Jso
   }
 }
 
-std::vector<Score> read_scores(const JsonView& metrics) {
+SampleMean sample_mean(const Score& score) {
+  return {.value = score.value.value_or(NAN), .standard_error = score.standard_error.value_or(NAN), .examples = score.examples};
+}
+
+// Earlier releases stored no intervals, but these follow from the mean, its standard error and the number of examples.
+void read_interval(const JsonView& metric, Score& score) {
+  if (metric.has("interval")) {
+    const std::vector<JsonView> ends = metric["interval"].items();
+    if (ends.size() != 2) {
+      metric["interval"].refuse("expected two numbers");
+    }
+    score.interval = {.low = ends[0].number(), .high = ends[1].number()};
+    score.count = metric.has("count") ? std::optional(count_of(metric["count"])) : std::nullopt;
+  } else if (score.value && score.examples > 0 && (score.is_fraction || score.metric == "reward")) {
+    score.count = count_of_ones(sample_mean(score));
+    score.interval = score.is_fraction || score.count ? std::optional(proportion_interval(sample_mean(score))) : std::nullopt;
+  }
+}
+
+std::vector<Score> read_scores(const JsonView& metrics, std::int64_t examples) {
   std::vector<Score> scores;
   for (const auto& [name, metric] : metrics.fields()) {
     scores.push_back({.metric = std::string(name),
                       .value = optional_number(metric, "value"),
                       .standard_error = optional_number(metric, "stderr"),
                       .higher_is_better = metric["higher_is_better"].boolean(),
-                      .is_fraction = metric.boolean("is_fraction", false)});
+                      .is_fraction = metric.boolean("is_fraction", false),
+                      .examples = examples});
+    read_interval(metric, scores.back());
   }
   return scores;
 }
 
-ModelScores read_model(const JsonView& entry) {
-  ModelScores model{.name = std::string(entry["name"].string()), .scores = read_scores(entry["metrics"]), .confusions = {}};
+ModelScores read_model(const JsonView& entry, std::int64_t examples) {
+  ModelScores model{
+      .name = std::string(entry["name"].string()), .scores = read_scores(entry["metrics"], examples), .confusions = {}};
+  model.cut_off_responses = entry.has("cut_off_responses") ? count_of(entry["cut_off_responses"]) : 0;
+  model.truncated_prompts = entry.has("truncated_prompts") ? count_of(entry["truncated_prompts"]) : 0;
   for (const JsonView& confusion : optional_items(entry, "confusions")) {
     model.confusions.push_back({.expected = std::string(confusion["expected"].string()),
                                 .predicted = std::string(confusion["predicted"].string()),
@@ -87,7 +112,13 @@ Comparison read_comparison(const JsonView& entry, const std::vector<ModelScores>
   Score difference = *score;
   difference.value = optional_number(entry, "difference");
   difference.standard_error = optional_number(entry, "stderr");
-  return {.baseline = static_cast<std::size_t>(entry["baseline"].integer(0, std::ssize(models) - 1)),
+  const auto baseline = static_cast<std::size_t>(entry["baseline"].integer(0, std::ssize(models) - 1));
+  const Score* before = find_score(models[baseline].scores, score->metric);
+  if (before == nullptr) {
+    entry["metric"].refuse("the baseline has no such metric");
+  }
+  add_difference_interval(difference, *before, *score);
+  return {.baseline = baseline,
           .model = model,
           .difference = std::move(difference),
           .within_noise = entry.boolean("within_noise", true)};
@@ -99,7 +130,8 @@ Output read_output(const JsonView& entry, std::string_view primary) {
   return {.text = optional_text(entry, "text"),
           .correct = entry.has("correct") ? std::optional(entry["correct"].boolean()) : std::nullopt,
           .loss = logprob && tokens > 0 ? std::optional((0 - *logprob) / tokens) : std::nullopt,
-          .score = entry.has("scores") ? optional_number(entry["scores"], primary) : std::nullopt};
+          .score = entry.has("scores") ? optional_number(entry["scores"], primary) : std::nullopt,
+          .is_cut_off = entry.boolean("cut_off", false)};
 }
 
 Example read_example(const JsonView& line, const Evaluation& evaluation) {
@@ -131,7 +163,14 @@ Evaluation read_results(const JsonView& results) {
   evaluation.num_examples = count_of(results["examples"]);
   evaluation.step = results.has("step") ? std::optional(count_of(results["step"])) : std::nullopt;
   for (const JsonView& model : results["models"].items()) {
-    evaluation.models.push_back(read_model(model));
+    evaluation.models.push_back(read_model(model, evaluation.num_examples));
+  }
+  if (results.has("majority_baseline")) {
+    const JsonView majority = results["majority_baseline"];
+    evaluation.majority = {.label = std::string(majority["label"].string()),
+                           .count = count_of(majority["count"]),
+                           .accuracy = majority["accuracy"].number(),
+                           .macro_f1 = majority["macro_f1"].number()};
   }
   if (evaluation.models.empty()) {
     results["models"].refuse("expected at least one model");
@@ -143,6 +182,14 @@ Evaluation read_results(const JsonView& results) {
 }
 
 }  // namespace
+
+void add_difference_interval(Score& difference, const Score& baseline, const Score& model) {
+  difference.count.reset();
+  difference.interval.reset();
+  if (difference.value && baseline.interval && model.interval) {
+    difference.interval = difference_interval(sample_mean(difference), baseline.count && model.count);
+  }
+}
 
 const Score* find_score(const std::vector<Score>& scores, std::string_view metric) {
   const auto found = std::ranges::find(scores, metric, &Score::metric);
@@ -162,7 +209,7 @@ std::optional<Evaluation> read_evaluation(const fs::path& folder) {
 std::vector<ScoresAtStep> read_score_history(const fs::path& folder) {
   std::map<std::int64_t, std::vector<Score>> by_step;
   for_each_json_line(folder / "history.jsonl", [&](const JsonView& line) {
-    by_step.insert_or_assign(count_of(line["step"]), read_scores(line["metrics"]));
+    by_step.insert_or_assign(count_of(line["step"]), read_scores(line["metrics"], /*examples=*/0));
   });
   std::vector<ScoresAtStep> history;
   for (auto& [step, scores] : by_step) {

@@ -1,6 +1,8 @@
 // Reads the files of an evaluation: results.json, examples.jsonl and history.jsonl.
 #pragma once
 
+#include "rhea/metrics/intervals.h"
+
 #include <cstdint>
 #include <filesystem>
 #include <optional>
@@ -14,8 +16,14 @@ struct Score {
   std::string metric;
   std::optional<double> value, standard_error;
   bool higher_is_better = true;
-  bool is_fraction = false;  // shown in percent
+  bool is_fraction = false;                // shown in percent
+  std::optional<Interval> interval = {};   // 95 %, of a proportion
+  std::optional<std::int64_t> count = {};  // of the examples that scored 1, if all scored 0 or 1
+  std::int64_t examples = 0;               // 0: not known
 };
+
+// Sets the interval of the paired difference of two scores that both have one.
+void add_difference_interval(Score& difference, const Score& baseline, const Score& model);
 
 // Returns null if there is no such metric.
 const Score* find_score(const std::vector<Score>& scores, std::string_view metric);
@@ -29,6 +37,8 @@ struct ModelScores {
   std::string name;
   std::vector<Score> scores;
   std::vector<Confusion> confusions;
+  std::int64_t cut_off_responses = 0;
+  std::int64_t truncated_prompts = 0;
 };
 
 // The paired difference `model` minus `baseline`.
@@ -43,6 +53,7 @@ struct Output {
   std::optional<bool> correct;
   std::optional<double> loss;   // in nats per token
   std::optional<double> score;  // of the primary metric
+  bool is_cut_off = false;
 };
 
 struct Example {
@@ -53,6 +64,14 @@ struct Example {
   std::vector<Output> outputs;  // one per model
 };
 
+// What always answering with the commonest label would score.
+struct Majority {
+  std::string label;
+  std::int64_t count = 0;
+  double accuracy = 0;
+  double macro_f1 = 0;
+};
+
 struct Evaluation {
   std::string task, dataset, primary;
   std::int64_t num_examples = 0;
@@ -60,6 +79,7 @@ struct Evaluation {
   std::vector<ModelScores> models;  // at least one; the tuned model is last
   std::vector<Comparison> comparisons;
   std::vector<Example> examples;  // fewer than num_examples if examples.jsonl is missing or cut short
+  std::optional<Majority> majority;
 };
 
 struct ScoresAtStep {

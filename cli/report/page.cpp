@@ -37,6 +37,9 @@ summary { margin: 8px 0; color: #0b5fa5; cursor: pointer; }
 .badge { padding: 2px 9px; border-radius: 12px; background: #e9ecf0; font-size: 12px; font-weight: 600; white-space: nowrap; }
 .good { background: #dff3e8; color: var(--good); }
 .bad { background: #fbe5e3; color: var(--bad); }
+.caution { background: #fff3d6; color: #6b4a00; }
+.caveat { padding: 8px 14px; border-radius: 8px; }
+.figure .muted { font-size: 15px; }
 
 .table { overflow-x: auto; }
 table { width: 100%; border-collapse: collapse; font-variant-numeric: tabular-nums; }
@@ -44,6 +47,11 @@ th, td { padding: 7px 14px; text-align: left; vertical-align: top; }
 th { color: var(--muted); font-size: 13px; font-weight: 600; }
 td { border-top: 1px solid var(--line); }
 .numbers td + td { white-space: nowrap; }
+@media (max-width: 640px) {
+  .numbers th, .numbers td { padding: 6px 5px; font-size: 12px; }
+  .numbers td + td { white-space: normal; }
+  .numbers td + td .badge { display: table; padding: 1px 6px; white-space: normal; }
+}
 .confusions td, .settings td + td { overflow-wrap: anywhere; }
 .confusions td { font-size: 13px; }
 .confusions tr > :last-child { text-align: right; }
@@ -53,8 +61,9 @@ td { border-top: 1px solid var(--line); }
 .chart .tick { font-size: 13px; fill: var(--muted); }
 .chart .grid { stroke: var(--line); }
 .chart .axis { stroke: #9aa4b1; fill: none; }
-.legend { display: flex; flex-wrap: wrap; gap: 4px 20px; }
-.legend svg { margin-right: 6px; vertical-align: middle; }
+.legend, .key { display: flex; flex-wrap: wrap; gap: 4px 20px; }
+.key { margin: 0 0 10px; justify-content: center; font-size: 13px; }
+.legend svg, .key svg { margin-right: 6px; vertical-align: middle; }
 
 article { margin: 10px 0; padding: 10px 14px; break-inside: avoid; }
 article header { display: flex; gap: 10px; align-items: center; font-size: 13px; }

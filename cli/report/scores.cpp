@@ -1,4 +1,4 @@
-// Scores with standard errors, paired differences and confusions.
+// Scores with their uncertainty, paired differences and confusions.
 #include "cli/report/compare_runs.h"
 #include "cli/report/html.h"
 #include "cli/report/sections.h"
@@ -24,8 +24,23 @@ std::string value_html(const Score* score) {
                                            : number(*score->value, score->is_fraction) + (score->is_fraction ? "%" : "");
 }
 
+std::string signed_number(double value, bool is_fraction) {
+  return (value < 0 ? "−" : "") + number(std::abs(value), is_fraction);
+}
+
+// Returns the count and the interval of a proportion, and the standard error of any other score.
+std::string uncertainty(const Score& score) {
+  if (!score.interval) {
+    return score.standard_error ? "± " + number(*score.standard_error, score.is_fraction) : "";
+  }
+  const std::string count = score.count ? fmt::format("({}/{}) ", *score.count, score.examples) : "";
+  return fmt::format("{}[{}, {}]", count, signed_number(score.interval->low, score.is_fraction),
+                     signed_number(score.interval->high, score.is_fraction));
+}
+
 std::string error_html(const Score& score) {
-  return score.standard_error ? " " + element("span", "muted", "± " + number(*score.standard_error, score.is_fraction)) : "";
+  const std::string html = uncertainty(score);
+  return html.empty() ? "" : " " + element("span", "muted", html);
 }
 
 std::string difference_html(const Comparison& comparison) {
@@ -39,8 +54,8 @@ std::string difference_html(const Comparison& comparison) {
                               : is_better ? element("span", "badge good", "better")
                                           : element("span", "badge bad", "worse");
   return fmt::format("{}{}{}{} {}", *difference.value < 0 ? "−" : "+",
-                     number(std::abs(*difference.value), difference.is_fraction), error_html(difference),
-                     difference.is_fraction ? element("span", "muted", " points") : "", verdict);
+                     number(std::abs(*difference.value), difference.is_fraction),
+                     difference.is_fraction ? element("span", "muted", " points") : "", error_html(difference), verdict);
 }
 
 // Returns the metrics of all models, the primary one first.
@@ -103,15 +118,53 @@ std::string headline_card(std::string_view label, std::string_view figure, std::
                  element("div", "muted", text(label)) + element("div", "figure", figure) + element("div", "", remark));
 }
 
+// Returns the counts and intervals behind a headline's two figures.
+std::string intervals_html(const Score* baseline, const Score* model) {
+  if (baseline == nullptr || model == nullptr || !baseline->interval || !model->interval) {
+    return "";
+  }
+  return element("div", "muted intervals", uncertainty(*baseline) + " → " + uncertainty(*model));
+}
+
+std::string majority_html(const Evaluation& evaluation) {
+  constexpr std::size_t kLongestLabel = 120;
+  if (!evaluation.majority) {
+    return "";
+  }
+  const Majority& majority = *evaluation.majority;
+  return element("p", "majority",
+                 text(fmt::format("Majority baseline: always “{}” has accuracy {:.1f}% ({}/{}) and macro_f1 {:.1f}%.",
+                                  shortened(majority.label, kLongestLabel), 100 * majority.accuracy, majority.count,
+                                  evaluation.num_examples, 100 * majority.macro_f1)));
+}
+
+// Returns what may distort the scores.
+std::string caveats_html(const Evaluation& evaluation, const std::string& prefix) {
+  std::string html;
+  const auto add = [&](const ModelScores& model, std::int64_t count, std::string_view what) {
+    if (count > 0) {
+      html += element("p", "caveat caution",
+                      text(fmt::format("{}{}: {} of {} {}", prefix, model.name, with_thousands(count),
+                                       with_thousands(evaluation.num_examples), what)));
+    }
+  };
+  for (const ModelScores& model : evaluation.models) {
+    add(model, model.cut_off_responses, "responses were cut off at the length limit and scored as they are.");
+    add(model, model.truncated_prompts, "examples lost their beginning to fit the context.");
+  }
+  return html;
+}
+
 std::string headline_cards(const Evaluation& evaluation, const std::string& prefix) {
   const auto primary = [&](std::size_t model) { return find_score(evaluation.models[model].scores, evaluation.primary); };
   std::string cards;
   for (const Comparison& comparison : evaluation.comparisons) {
     if (comparison.difference.metric == evaluation.primary) {
-      cards += headline_card(fmt::format("{}{}: {} → {}", prefix, evaluation.primary, evaluation.models[comparison.baseline].name,
-                                         evaluation.models[comparison.model].name),
-                             value_html(primary(comparison.baseline)) + " → " + value_html(primary(comparison.model)),
-                             difference_html(comparison));
+      cards +=
+          headline_card(fmt::format("{}{}: {} → {}", prefix, evaluation.primary, evaluation.models[comparison.baseline].name,
+                                    evaluation.models[comparison.model].name),
+                        value_html(primary(comparison.baseline)) + " → " + value_html(primary(comparison.model)),
+                        intervals_html(primary(comparison.baseline), primary(comparison.model)) + difference_html(comparison));
     }
   }
   return cards.empty() ? headline_card(fmt::format("{}{}: {}", prefix, evaluation.primary, evaluation.models.back().name),
@@ -137,21 +190,27 @@ std::string score_html(const Score* score) {
 
 std::string headline(std::span<const Run> runs) {
   std::string cards;
+  std::string caveats;
   for (const Run& run : runs) {
-    cards += run.evaluation ? headline_cards(*run.evaluation, runs.size() > 1 ? run.name + " · " : "") : "";
+    if (run.evaluation) {
+      const std::string prefix = runs.size() > 1 ? run.name + " · " : "";
+      cards += headline_cards(*run.evaluation, prefix);
+      caveats += caveats_html(*run.evaluation, prefix);
+    }
   }
-  return cards.empty() ? "" : element("div", "headline", cards);
+  return cards.empty() ? "" : element("div", "headline", cards) + caveats;
 }
 
 std::string scores_section(std::span<const Run> runs) {
   std::string html = between_runs(runs);
   for (const Run& run : runs) {
     if (run.evaluation) {
-      html += run_heading(run, runs) + element("p", "muted", describe(*run.evaluation)) + score_table(*run.evaluation);
+      html += run_heading(run, runs) + element("p", "muted", describe(*run.evaluation)) + score_table(*run.evaluation) +
+              majority_html(*run.evaluation);
     }
   }
   constexpr std::string_view kLegend =
-      "± is one standard error. Differences are paired by example; “within noise” means p ≥ 0.05.";
+      "[ ] is a 95% interval, and ± one standard error. Differences are paired by example; “within noise” means p ≥ 0.05.";
   return section("scores", "Scores", html.empty() ? "" : html + element("p", "muted", kLegend));
 }
 

@@ -20,7 +20,7 @@ std::string examples_section(std::span<const Run> runs, std::size_t max_examples
 
 // Returns a heading with the run's name if there are several runs, else nothing.
 std::string run_heading(const Run& run, std::span<const Run> runs);
-// Returns "62.3% ± 3.9".
+// Returns "42.0% (21/50) [29.4, 55.8]" or "1.235 ± 0.012".
 std::string score_html(const Score* score);
 
 }  // namespace rhea::cli::report

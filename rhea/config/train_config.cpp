@@ -294,7 +294,7 @@ void ValidationConfig::declare(KeyTable& keys) {
 
 void MetricsConfig::declare(KeyTable& keys) {
   keys.section("metrics", "What is shown and logged");
-  keys.add("log_freq", &log_freq, "steps between log lines", at_least(1));
+  keys.add("log_freq", &log_freq, "steps between log lines; the files get every step of a run of up to 200 steps", at_least(1));
   keys.add("enable_tensorboard", &enable_tensorboard, "write TensorBoard files");
   keys.add("save_tb_folder", &save_tb_folder, "folder for TensorBoard files, inside job.dump_folder");
   keys.add("disable_color_printing", &disable_color_printing, "do not use colours on the console");

@@ -105,7 +105,7 @@ Axis y_axis(const Chart& chart, int wanted) {
   for (const Line& line : chart.lines) {
     for (std::size_t i = 0; i < line.errors.size(); ++i) {
       low = std::min(low, line.points[i].y - line.errors[i]);
-      high = std::max(high, line.points[i].y + line.errors[i]);
+      high = std::max(high, line.points[i].y + line.error_above(i));
     }
   }
   const double margin = 0.04 * (high - low);

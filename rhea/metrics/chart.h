@@ -1,6 +1,7 @@
 // What a chart shows, lines of points and axes with round numbers on them, and the two ways to draw it: as text and as SVG.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -14,10 +15,17 @@ struct Point {
 
 struct Line {
   std::string label;
-  std::vector<Point> points;        // all finite, in order of x
-  bool joined = true;               // false: marks without a line between them
-  std::vector<double> errors = {};  // none, or one per point; SVG shades a band that far above and below the line
+  std::vector<Point> points;              // all finite, in order of x
+  bool joined = true;                     // false: marks without a line between them
+  std::vector<double> errors = {};        // none, or one per point; SVG shades a band that far above and below the line
+  std::vector<double> errors_above = {};  // the same where the band is not symmetric
+  std::optional<std::size_t> style = {};  // in SVG, as for svg_line_sample(); by default the line's index
+
+  [[nodiscard]] double error_above(std::size_t i) const { return errors_above.empty() ? errors[i] : errors_above[i]; }
 };
+
+// Line styles run through the colours, and then through them again with each pattern of dashes.
+inline constexpr std::size_t kLineColours = 7;
 
 struct Chart {
   std::string title;

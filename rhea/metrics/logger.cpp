@@ -33,10 +33,14 @@ struct Logger::Writers {
   ProgressStatus status;
 
   template <class Metrics>
-  void log(const Metrics& metrics) {
+  void print(const Metrics& metrics) const {
     if (console) {
       log_info("{}", console_line(metrics, colour));
     }
+  }
+
+  template <class Metrics>
+  void write(const Metrics& metrics) {
     // A full disk must not end the training that the lines are about.
     try {
       if (jsonl) {
@@ -75,17 +79,25 @@ Logger::Logger(const LoggerOptions& options) : total_steps_(options.total_steps)
 Logger::~Logger() = default;
 
 void Logger::log(const StepMetrics& metrics) {
+  if (writers_) {
+    writers_->print(metrics);
+  }
+  record(metrics);
+}
+
+void Logger::record(const StepMetrics& metrics) {
   if (!writers_) {
     return;
   }
   writers_->status.loss = metrics.loss;
   writers_->status.tokens_per_second = metrics.tokens_per_second;
-  writers_->log(metrics);
+  writers_->write(metrics);
 }
 
 void Logger::log(const ValidationMetrics& metrics) {
   if (writers_) {
-    writers_->log(metrics);
+    writers_->print(metrics);
+    writers_->write(metrics);
   }
 }
 

@@ -39,6 +39,8 @@ class Logger {
   // From one thread. A file that cannot be written (a full disk) is a warning, so that training continues.
   void log(const StepMetrics& metrics);
   void log(const ValidationMetrics& metrics);
+  // Does the same without a line on the console.
+  void record(const StepMetrics& metrics);
 
   // Moves the bar: `share` of the run is done, 0 to 1. total_steps: 0 where nobody knows yet. Cheap.
   void show_progress(std::int64_t step, std::int64_t total_steps, double share);

@@ -40,6 +40,9 @@ void add_line(RunHistory& run, JsonParser& parser, std::string line) {
       (run.*curve.points).push_back({step, metrics[curve.key].number()});
     }
   }
+  if (metrics.has("grad_norm")) {
+    run.grad_norm.push_back({step, metrics["grad_norm"].number()});
+  }
   constexpr std::string_view kNamed = "train_";
   for (const auto& [key, value] : metrics.fields()) {
     if (key.starts_with(kNamed) && metrics.has(key)) {

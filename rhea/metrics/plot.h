@@ -28,6 +28,7 @@ struct RunHistory {
   std::vector<Point> loss, validation_loss, lr, tokens_per_second;
   std::size_t broken_lines = 0;
   std::map<std::string, std::vector<Point>> named = {};  // the metrics of the recipe's Objective in training
+  std::vector<Point> grad_norm = {};
 };
 
 // `run` is a run's folder or its metrics.jsonl. Skips broken lines with a warning that names file and line, but a torn last line,

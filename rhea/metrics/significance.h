@@ -12,6 +12,9 @@
 
 namespace rhea {
 
+// A standard error below this is 0 but for rounding.
+inline constexpr double kNoSpread = 1e-12;
+
 // Returns the two-sided p-value of so uneven a split of wins and losses under a fair coin.
 inline double sign_test(std::int64_t wins, std::int64_t losses) {
   const auto flips = static_cast<double>(wins + losses);

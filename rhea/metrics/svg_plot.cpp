@@ -22,8 +22,8 @@ constexpr std::size_t kPointsWithDots = 40;
 constexpr std::string_view kCentred = R"(class="tick" text-anchor="middle")";
 
 // Colours that colour-blind readers can tell apart (Okabe and Ito, "Color universal design", 2008).
-constexpr std::array<std::string_view, 7> kColours = {"#0072B2", "#D55E00", "#009E73", "#CC79A7",
-                                                      "#E69F00", "#56B4E9", "#444444"};
+constexpr std::array<std::string_view, kLineColours> kColours = {"#0072B2", "#D55E00", "#009E73", "#CC79A7",
+                                                                 "#E69F00", "#56B4E9", "#444444"};
 // The eighth run has the first colour again, dashed.
 constexpr std::array<std::string_view, 4> kDashes = {"", "6 3", "2 2", "8 3 2 3"};
 
@@ -98,13 +98,14 @@ std::string draw_error_band(const Line& line, std::size_t index, const Frame& fr
   if (line.errors.empty()) {
     return "";
   }
-  const auto corner = [&](std::size_t i, double side) {
-    return fmt::format("{:.1f},{:.1f} ", frame.px(line.points[i].x), frame.py(line.points[i].y + side * line.errors[i]));
+  const auto corner = [&](std::size_t i, double offset) {
+    return fmt::format("{:.1f},{:.1f} ", frame.px(line.points[i].x), frame.py(line.points[i].y + offset));
   };
   std::string upper, lower;
   for (std::size_t i = 0; i < line.errors.size(); ++i) {
-    upper += corner(i, 1);
-    lower += corner(line.errors.size() - 1 - i, -1);
+    const std::size_t mirrored = line.errors.size() - 1 - i;
+    upper += corner(i, line.error_above(i));
+    lower += corner(mirrored, -line.errors[mirrored]);
   }
   return fmt::format("<polygon fill=\"{}\" opacity=\"0.15\" points=\"{}{}\"/>\n", kColours[index % kColours.size()], upper,
                      lower);
@@ -136,7 +137,8 @@ std::string draw_panel(const Chart& chart, const Axis& x, double left, double to
   } else {
     text += draw_axes(frame);
     for (std::size_t i = 0; i < chart.lines.size(); ++i) {
-      text += draw_error_band(chart.lines[i], i, frame) + draw_line(chart.lines[i], i, frame);
+      const std::size_t style = chart.lines[i].style.value_or(i);
+      text += draw_error_band(chart.lines[i], style, frame) + draw_line(chart.lines[i], style, frame);
     }
   }
   return text + "</g>\n";

@@ -9,6 +9,7 @@
 #include <bit>
 #include <chrono>
 #include <ctime>
+#include <deque>
 #include <vector>
 
 namespace rhea {
@@ -82,6 +83,15 @@ std::filesystem::path new_event_file(const std::filesystem::path& folder) {
   return path;
 }
 
+std::string event_with_named(std::int64_t step, std::vector<Scalar> scalars, std::string_view prefix,
+                             const std::vector<std::pair<std::string, double>>& named) {
+  std::deque<std::string> tags;  // a Scalar only refers to its tag
+  for (const auto& [name, value] : named) {
+    scalars.push_back({tags.emplace_back(std::string(prefix) + name), value});
+  }
+  return scalar_event(wall_clock(), step, scalars);
+}
+
 }  // namespace
 
 std::string tfrecord(std::string_view message) {
@@ -133,17 +143,17 @@ void TensorboardWriter::write(const StepMetrics& m) {
   if (m.mfu >= 0.0) {
     scalars.push_back({"mfu(%)", 100.0 * m.mfu});
   }
-  file_.append(tfrecord(scalar_event(wall_clock(), m.step, scalars)));
+  file_.append(tfrecord(event_with_named(m.step, scalars, "train_metrics/", m.named)));
 }
 
 void TensorboardWriter::write(const ValidationMetrics& m) {
-  const std::array<Scalar, 4> scalars = {{
+  const std::vector<Scalar> scalars = {
       {"validation_metrics/loss", m.loss},
       {"validation_metrics/throughput(tps)", m.tokens_per_second},
       {"validation_metrics/memory/max_active(GiB)", m.memory_gib},
       {"validation_metrics/memory/max_active(%)", 100.0 * m.memory_share},
-  }};
-  file_.append(tfrecord(scalar_event(wall_clock(), m.step, scalars)));
+  };
+  file_.append(tfrecord(event_with_named(m.step, scalars, "validation_metrics/mean_", m.named)));
 }
 
 }  // namespace rhea

@@ -2,6 +2,7 @@
 //
 // A frame is length (u64), masked crc32c of the length (u32), the message, masked crc32c of the message (u32), all little
 // endian. Tags are torchtitan's, so that runs of both lie in one chart. Values are float32: the format's own scalars.
+// A recipe's own metrics are train_metrics/NAME and validation_metrics/mean_NAME.
 #pragma once
 
 #include "rhea/metrics/append_file.h"

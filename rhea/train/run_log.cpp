@@ -80,6 +80,17 @@ void warn_of_idle_frozen_weights(const std::string& mode, const Model& model) {
   }
 }
 
+bool is_printed_step(const Progress& progress, const Budget& budget, std::int64_t log_freq) {
+  return progress.step == 1 || progress.step % log_freq == 0 || progress.step == progress.planned_steps ||
+         !should_continue_training(progress, budget);
+}
+
+// A run of unknown length counts as short until it has proved otherwise.
+bool is_short_run(const Progress& progress) {
+  constexpr std::int64_t kMostSteps = 200;
+  return std::max(progress.step, progress.planned_steps) <= kMostSteps;
+}
+
 }  // namespace
 
 class RunLog::ConfigRollback {
@@ -164,6 +175,9 @@ void RunLog::count_step(const Progress& progress, const Budget& budget, const St
   log_activations(losses.activation_bytes);
   meter_.add_step(losses.computed_tokens, data_wait_seconds);
   meter_.add_flops(losses.flops);
+  if (is_short_run(progress) && !is_printed_step(progress, budget, config_.metrics.log_freq)) {
+    unprinted_step_ = progress.step;
+  }
   logger_->show_progress(progress.step, progress.planned_steps, share_done(progress, budget));
 }
 
@@ -177,8 +191,7 @@ void RunLog::log_activations(std::int64_t measured_bytes) {
 }
 
 bool RunLog::is_due(const Progress& progress, const Budget& budget) const {
-  return progress.step == 1 || progress.step % config_.metrics.log_freq == 0 || progress.step == progress.planned_steps ||
-         !should_continue_training(progress, budget);
+  return is_short_run(progress) || is_printed_step(progress, budget, config_.metrics.log_freq);
 }
 
 void RunLog::log(const Progress& progress, const StepTotals& totals, double lr) {
@@ -205,7 +218,11 @@ void RunLog::log(const Progress& progress, const StepTotals& totals, double lr) 
   metrics.seconds = progress.seconds;
   metrics.skipped_steps = progress.skipped_steps;
   metrics.named = totals.metrics;
-  logger_->log(metrics);
+  if (progress.step == unprinted_step_) {
+    logger_->record(metrics);
+  } else {
+    logger_->log(metrics);
+  }
 }
 
 void RunLog::log(const Progress& progress, const ValidationResult& validation) {

@@ -33,7 +33,8 @@ class RunLog {
   // After every step: counts its tokens and moves the progress bar. The first time it says what activations took.
   void count_step(const Progress& progress, const Budget& budget, const StepLosses& losses, double data_wait_seconds);
 
-  // True for the first step of the run, every log_freq-th, and the last one.
+  // True for the first step of the run, every log_freq-th, and the last one. In a run of up to 200 steps it is true for all,
+  // so that the curves have them; log() then prints only the former.
   bool is_due(const Progress& progress, const Budget& budget) const;
   void log(const Progress& progress, const StepTotals& totals, double lr);
   void log(const Progress& progress, const ValidationResult& validation);
@@ -70,6 +71,7 @@ class RunLog {
   // Puts back the config.toml of a resumed run whose new settings are rejected before its first step.
   class ConfigRollback;
   std::shared_ptr<ConfigRollback> config_rollback_;
+  std::int64_t unprinted_step_ = -1;  // is due only because the run is short
 };
 
 }  // namespace rhea

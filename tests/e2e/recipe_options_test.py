@@ -76,7 +76,6 @@ lr_scheduler.min_lr_factor=0.5
 {VALIDATE} validation.freq=2
 {VALIDATE} validation.steps=1
 {VALIDATE} validation.steps=1 validation.local_batch_size=1
-metrics.log_freq=4
 debug.seed=1
 checkpoint.enable=false
 checkpoint.last_save_model_only=true
@@ -220,6 +219,7 @@ def check_bookkeeping(recipe):
     recipe.tested.update(map(key_of, options))
     for option in CHANGES_STDOUT:
         recipe.expect(option, lambda result, _: result.stdout.count("\n"))
+    recipe.expect("metrics.log_freq=4", lambda result, _: result.stderr.count("grad_norm:"))
     recipe.expect("metrics.progress_bar=on", lambda result, _: "\x1b" in result.stdout + result.stderr)
     selective = f"{TRACE} activation_checkpoint.mode=selective"
     recipe.expect(selective, traced_operators)

@@ -84,9 +84,10 @@ def fine_tune(folder, page):
     page.goto(report(folder, "run", "--examples", "4")[0])
     screenshot(page, "fine_tune")
     equal(texts(page, ".figure"), ["20.0% → 80.0%"])
-    equal(rows(page, "#scores"), [["accuracy", "20.0% ± 13.3", "80.0% ± 13.3", "+60.0 ± 22.1 points better"]])
-    equal(rows(page, ".runs"), [["run", "–", "20", "0.2500", "0.3000", "accuracy 80.0% ± 13.3"]])
-    equal(texts(page, ".chart .title"), ["loss (nats per token)", "validation loss (nats per token)", "evaluation: accuracy (%)"])
+    tuned = "80.0% (8/10) [49.0, 94.3]"  # Wilson's interval, for results that store none
+    equal(rows(page, "#scores"), [["accuracy", "20.0% (2/10) [5.7, 51.0]", tuned, "+60.0 points [6.8, 93.2] better"]])
+    equal(rows(page, ".runs"), [["run", "–", "20", "0.2500", "0.3000", f"accuracy {tuned}"]])
+    equal(texts(page, ".chart .title"), ["loss (nats per token)", "evaluation: accuracy (%)"])
     equal(page.locator(".chart").last.locator("circle").count(), 3)
     equal([row[2] for row in rows(page, ".confusions")][:11], [*map(str, range(12, 2, -1)), "12"])
     equal(texts(page, "article header"), ["#8regressed", "#3still wrong", "#1fixed", "#2fixed"])
@@ -99,7 +100,7 @@ def fine_tune(folder, page):
     for step, label in ((20, "accuracy"), (10, "accuracy at step 10")):  # the last weights, or the best ones
         results.write_text(json.dumps(json.loads(results.read_text()) | {"step": step}))
         page.goto(report(folder, "run")[0])
-        equal(rows(page, ".runs")[0][-1], f"{label} 80.0% ± 13.3")
+        equal(rows(page, ".runs")[0][-1], f"{label} {tuned}")
 
 
 def several_runs(folder, page):
@@ -111,9 +112,8 @@ def several_runs(folder, page):
     screenshot(page, "several_runs")
     equal(texts(page, ".legend span"), ["a/run", "b/run", "other_data"])
     equal(texts(page, ".headline .badge"), ["better", "within noise", "worse"])
-    mean, error = mean_and_error([int(b) - int(a) for a, b in zip(first, second, strict=True)])
     noise = "within noise"  # five losses and no win: the sign test gives p = 2 / 32
-    equal(rows(page, ".between"), [["b/run − a/run", "accuracy", f"−{-100 * mean:.1f} ± {100 * error:.1f} points {noise}"]])
+    equal(rows(page, ".between"), [["b/run − a/run", "accuracy", f"−50.0 points [−77.9, −5.5] {noise}"]])
     equal(rows(page, "#settings > .table"), [["optimizer.lr", "0.001", "0.01", "0.001"], ["optimizer.momentum", "–", "0.9", "–"]])
     equal(page.locator("article:visible").count(), 0)
     page.click("#examples summary >> nth=1")
@@ -146,7 +146,7 @@ def evaluation_folders(folder, page):
     write_evaluation(scores, {"only": "0111"})
     page.goto(report(folder, scores)[0])
     equal(texts(page, "h2"), ["Scores", "Commonest confusions", "Examples"])
-    equal(texts(page, ".figure"), ["75.0% ± 25.0"])
+    equal(texts(page, ".figure"), ["75.0% (3/4) [30.1, 95.4]"])
 
     models = [{"name": name, "metrics": {"perplexity": score(value, None, False), "bits_per_byte": score(None, None, False)}}
               for name, value in (("a", 20), ("b", 12.5))]
@@ -176,7 +176,7 @@ def unfinished_runs(folder, page):
     url, warnings = report(folder, run)
     require("history.jsonl:5" in warnings, warnings)
     page.goto(url)
-    equal((texts(page, "h2"), page.locator(".chart").count()), (["Curves", "Settings"], 3))
+    equal((texts(page, "h2"), page.locator(".chart").count()), (["Curves", "Settings"], 2))
 
     (run / "eval/history.jsonl").unlink()
     (run / "metrics.jsonl").write_text('{"step":1,')
@@ -192,7 +192,7 @@ def current_and_old_runs(folder, page):
     page.goto(report(folder, "run", "gpt2_sgd", "lora", "full", "sharded", "replicas")[0])
     screenshot(page, "old_runs")
     equal([row[0] for row in rows(page, ".runs")], ["run", "gpt2_sgd", "lora", "full", "sharded", "replica-0", "replica-1"])
-    equal(page.locator(".chart").first.locator("polyline").count(), 7)
+    equal(page.locator(".chart").first.locator("polyline:not([stroke-dasharray])").count(), 7)
     require(["optimizer.name", '"AdamW"', '"SGD"'] in [row[:3] for row in rows(page, "#settings > .table")], "SGD is not listed")
 
 

@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/eval/scores/label_metrics.h"
 
 #include <nlohmann/json.hpp>
 
@@ -14,6 +15,27 @@ using ResultJson = nlohmann::ordered_json;
 
 std::string json_text(const ResultJson& json, int indent = -1) {
   return json.dump(indent, ' ', false, ResultJson::error_handler_t::replace) + "\n";
+}
+
+ResultJson interval_json(const std::optional<Interval>& interval) {
+  return interval ? ResultJson::array({interval->low, interval->high}) : ResultJson();
+}
+
+ResultJson majority_json(std::span<const Outcome> outcomes) {
+  const MajorityBaseline majority = majority_baseline(outcomes);
+  return {{"label", majority.label}, {"count", majority.count}, {"accuracy", majority.accuracy}, {"macro_f1", majority.macro_f1}};
+}
+
+// Where numbers are scored, they say what is correct: no response equals a worked solution.
+void grade_by_number(std::span<Outcome> outcomes, std::span<const Metric> metrics) {
+  const bool scores_numbers = std::ranges::count(metrics, "number_match", &Metric::name) > 0;
+  for (Outcome& outcome : outcomes) {
+    if (scores_numbers) {
+      outcome.correct = outcome.scores.at("number_match") > 0;
+    } else {
+      outcome.scores.erase("number_match");
+    }
+  }
 }
 
 ResultJson model_json(const ModelResults& model, TaskKind kind) {
@@ -47,6 +69,9 @@ ResultJson output_json(const Outcome& outcome, TaskKind kind) {
   if (!outcome.choice_logprobs.empty()) {
     json["choice_logprobs"] = outcome.choice_logprobs;
   }
+  if (outcome.is_cut_off) {
+    json["cut_off"] = true;
+  }
   json["scores"] = outcome.scores;
   return json;
 }
@@ -59,7 +84,11 @@ nlohmann::ordered_json metrics_json(std::span<const Metric> metrics) {
     json[metric.name] = {{"value", metric.value},
                          {"stderr", metric.standard_error()},
                          {"higher_is_better", metric.higher_is_better()},
-                         {"is_fraction", metric.is_fraction}};
+                         {"is_fraction", metric.is_fraction},
+                         {"interval", interval_json(metric.interval())}};
+    if (const std::optional<std::int64_t> count = metric.count()) {
+      json[metric.name]["count"] = *count;
+    }
   }
   return json;
 }
@@ -78,6 +107,7 @@ void Results::add(std::string name, const Task& task, std::vector<Outcome> outco
     baseline.metrics = compute_metrics(task, baseline.outcomes);
   }
   std::vector<Metric> metrics = compute_metrics(task, outcomes);
+  grade_by_number(outcomes, metrics);
   models_.push_back({.name = std::move(name), .outcomes = std::move(outcomes), .metrics = std::move(metrics)});
 }
 
@@ -120,6 +150,9 @@ void Results::write(const std::filesystem::path& folder, std::optional<std::int6
                      {"primary", baseline.metrics.at(0).name},
                      {"models", ResultJson::array()},
                      {"comparisons", ResultJson::array()}};
+  if (kind_ == TaskKind::kLabels) {
+    json["majority_baseline"] = majority_json(baseline.outcomes);
+  }
   if (step) {
     json["step"] = *step;
   }
@@ -133,6 +166,7 @@ void Results::write(const std::filesystem::path& folder, std::optional<std::int6
              {"metric", baseline.metrics[metric].name},
              {"difference", paired->value},
              {"stderr", paired->standard_error},
+             {"interval", interval_json(paired->interval)},
              {"within_noise", baseline.outcomes.size() > 1 ? ResultJson(paired->is_within_noise) : ResultJson()}});
       }
     }

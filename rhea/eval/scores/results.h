@@ -25,7 +25,7 @@ class Results {
 
   [[nodiscard]] const std::vector<ModelResults>& models() const { return models_; }
 
-  // Returns the scores with standard errors, the paired differences, confusions, and what may distort them.
+  // Returns the scores with their uncertainty, the paired differences, confusions, and what may distort them.
   [[nodiscard]] std::string table() const;
 
   // Writes results.json and examples.jsonl, each atomically. step: of the training run.
@@ -42,7 +42,7 @@ class Results {
   std::vector<ModelResults> models_;
 };
 
-// Returns "42.0 % ± 4.0" or "1.2345 ± 0.0123".
+// Returns "42.0 % (21/50) [29.4, 55.8]", with the 95 % interval, or "1.2345 ± 0.0123".
 std::string metric_text(const Metric& metric);
 nlohmann::ordered_json metrics_json(std::span<const Metric> metrics);
 

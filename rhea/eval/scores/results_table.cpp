@@ -1,6 +1,8 @@
 // Results as text for a terminal.
 #include "rhea/chat/terminal_text.h"
 #include "rhea/core/printable.h"
+#include "rhea/eval/matching/reference.h"
+#include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/results.h"
 #include "rhea/tokenizers/text/unicode.h"
 
@@ -32,11 +34,69 @@ std::string aligned(const TableRows& rows) {
   return text;
 }
 
-std::string with_error(const std::string& value, double error, bool is_fraction) {
-  if (std::isnan(error)) {
-    return value;
+// Returns the interval if there is one, else the standard error, else nothing.
+std::string uncertainty_text(const std::optional<Interval>& interval, double error, bool is_fraction) {
+  if (!interval) {
+    return std::isnan(error) ? "" : fmt::format("± {:.2g}", error);
   }
-  return is_fraction ? fmt::format("{} ± {:.1f}", value, 100 * error) : fmt::format("{} ± {:.2g}", value, error);
+  return is_fraction ? fmt::format("[{:.1f}, {:.1f}]", 100 * interval->low, 100 * interval->high)
+                     : fmt::format("[{:.3f}, {:.3f}]", interval->low, interval->high);
+}
+
+std::string uncertainty_text(const Metric& metric) {
+  return uncertainty_text(metric.interval(), metric.standard_error(), metric.is_fraction);
+}
+
+std::string value_text(const Metric& metric) {
+  const std::string value =
+      metric.is_fraction ? fmt::format("{:.1f} %", 100 * metric.value) : fmt::format("{:#.5g}", metric.value);
+  const std::optional<std::int64_t> count = metric.count();
+  return count ? fmt::format("{} ({}/{})", value, *count, metric.deviations.size()) : value;
+}
+
+std::string with_uncertainty(const std::string& value, const std::string& uncertainty) {
+  return uncertainty.empty() ? value : value + " " + uncertainty;
+}
+
+// Intervals go below their values, which keeps the table narrow.
+void add_model_rows(const ModelResults& model, TableRows& rows) {
+  std::vector<std::string> values = {model.name};
+  std::vector<std::string> intervals = {""};
+  for (const Metric& metric : model.metrics) {
+    const bool has_interval = metric.interval().has_value();
+    values.push_back(has_interval ? value_text(metric) : metric_text(metric));
+    intervals.push_back(has_interval ? uncertainty_text(metric) : "");
+  }
+  rows.push_back(values);
+  if (std::ranges::count(intervals, "") < std::ssize(intervals)) {
+    rows.push_back(intervals);
+  }
+}
+
+std::string majority_line(std::span<const Outcome> outcomes) {
+  const MajorityBaseline majority = majority_baseline(outcomes);
+  return fmt::format("majority baseline: always {:?} has accuracy {:.1f} % ({}/{}) and macro_f1 {:.1f} %\n",
+                     elide_middle(majority.label, 40), 100 * majority.accuracy, majority.count, outcomes.size(),
+                     100 * majority.macro_f1);
+}
+
+// Says where a reference may not be read as it was meant.
+std::string reference_lines(const ModelResults& model) {
+  std::vector<std::string> references;
+  std::ranges::transform(model.outcomes, std::back_inserter(references), &Outcome::reference);
+  std::string text;
+  const auto is_list = [](const std::string& reference) { return !listed_answers(reference).empty(); };
+  if (const auto lists = std::ranges::count_if(references, is_list); lists > 0) {
+    text += fmt::format("{} of {} references are lists: any of their strings counts as correct\n", lists, references.size());
+  }
+  if (std::ranges::count(model.metrics, "number_match", &Metric::name) == 0) {
+    return text;
+  }
+  if (const std::optional<ReferenceProblem> problem = find_ambiguous_number(references)) {
+    text += fmt::format("number_match may be wrong: example {} has the answer {:?}, but {}\n",
+                        model.outcomes[problem->index].index + 1, elide_middle(references[problem->index], 40), problem->text);
+  }
+  return text;
 }
 
 std::string caveat_lines(const ModelResults& model) {
@@ -62,9 +122,7 @@ std::string confusion_lines(const ModelResults& model) {
 }  // namespace
 
 std::string metric_text(const Metric& metric) {
-  const std::string value =
-      metric.is_fraction ? fmt::format("{:.1f} %", 100 * metric.value) : fmt::format("{:#.5g}", metric.value);
-  return with_error(value, metric.standard_error(), metric.is_fraction);
+  return with_uncertainty(value_text(metric), uncertainty_text(metric));
 }
 
 std::string Results::comparison_lines(std::size_t model) const {
@@ -80,7 +138,8 @@ std::string Results::comparison_lines(std::size_t model) const {
         metric.is_fraction ? fmt::format("{:+.1f} points", 100 * paired->value) : fmt::format("{:+.4g}", paired->value);
     const char* direction = (paired->value > 0) == metric.higher_is_better() ? "better" : "worse";
     const char* verdict = paired->is_within_noise ? "within noise" : direction;
-    rows.push_back({metric.name, with_error(value, paired->standard_error, metric.is_fraction),
+    rows.push_back({metric.name,
+                    with_uncertainty(value, uncertainty_text(paired->interval, paired->standard_error, metric.is_fraction)),
                     std::isnan(paired->standard_error) ? "one example: no test" : verdict});
   }
   return fmt::format("\n{} minus {}, paired:\n{}", models_[model].name, models_.front().name, aligned(rows));
@@ -91,16 +150,19 @@ std::string Results::table() const {
   std::ranges::transform(models_.at(0).metrics, std::back_inserter(rows.front()), &Metric::name);
   std::string comparisons, caveats;
   for (std::size_t i = 0; i < models_.size(); ++i) {
-    rows.push_back({models_[i].name});
-    std::ranges::transform(models_[i].metrics, std::back_inserter(rows.back()), metric_text);
+    add_model_rows(models_[i], rows);
     comparisons += i > 0 ? comparison_lines(i) : "";
     caveats += caveat_lines(models_[i]);
   }
+  if (kind_ == TaskKind::kGeneration || kind_ == TaskKind::kLabels) {
+    caveats += reference_lines(models_.front());
+  }
+  const std::string majority = kind_ == TaskKind::kLabels ? majority_line(models_.front().outcomes) : "";
   const std::int64_t examples = std::ssize(models_.front().outcomes);
-  return terminal_text(fmt::format("\n{}: {} example{}, scored as {} (± one standard error)\n{}{}{}{}{}", dataset_,
-                                   with_thousands(examples), examples == 1 ? "" : "s", name_of(kind_), aligned(rows), comparisons,
-                                   kind_ == TaskKind::kLabels ? confusion_lines(models_.back()) : "", caveats.empty() ? "" : "\n",
-                                   caveats));
+  return terminal_text(
+      fmt::format("\n{}: {} example{}, scored as {} ([95 % interval], ± one standard error)\n{}{}{}{}{}", dataset_,
+                  with_thousands(examples), examples == 1 ? "" : "s", name_of(kind_), aligned(rows) + majority, comparisons,
+                  kind_ == TaskKind::kLabels ? confusion_lines(models_.back()) : "", caveats.empty() ? "" : "\n", caveats));
 }
 
 }  // namespace rhea

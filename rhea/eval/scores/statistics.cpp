@@ -1,5 +1,6 @@
 #include "rhea/eval/scores/statistics.h"
 
+#include "rhea/eval/scores/label_metrics.h"
 #include "rhea/metrics/significance.h"
 
 #include <algorithm>
@@ -55,10 +56,30 @@ double standard_error_of(std::span<const double> deviations) {
   return count > 1 ? std::sqrt(squares / (count - 1) / count) : NAN;
 }
 
+SampleMean sample_mean(const Metric& metric) {
+  return {.value = metric.value, .standard_error = metric.standard_error(), .examples = std::ssize(metric.deviations)};
+}
+
+bool all_have_score(std::span<const Outcome> outcomes, const std::string& name) {
+  return std::ranges::all_of(outcomes, [&name](const Outcome& outcome) { return outcome.scores.contains(name); });
+}
+
 }  // namespace
 
 double Metric::standard_error() const {
   return standard_error_of(deviations);
+}
+
+std::optional<std::int64_t> Metric::count() const {
+  const bool may_count = is_fraction || direction.has_value() || name == "reward";  // not a margin that happens to be 0
+  return may_count && is_binary ? count_of_ones(sample_mean(*this)) : std::nullopt;
+}
+
+std::optional<Interval> Metric::interval() const {
+  if (own_interval || (!is_fraction && !count())) {
+    return own_interval;
+  }
+  return proportion_interval(sample_mean(*this));
 }
 
 void add_reward_accuracy(std::span<Outcome> outcomes, std::span<const Outcome> reference) {
@@ -76,12 +97,15 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
     return ratio_metric(name, outcomes, nats, [=](const Outcome& outcome) { return scale * static_cast<double>(outcome.*unit); });
   };
   std::vector<Metric> metrics;
-  for (const std::string name : {"reward_accuracy", "accuracy", "accuracy_norm", "acc", "acc_norm", "token_f1", "exact_match",
-                                 "exact_match_last", "valid_label"}) {
-    if (outcomes.front().scores.contains(name)) {
+  for (const std::string name : {"reward_accuracy", "accuracy", "accuracy_norm", "acc", "acc_norm", "number_match", "token_f1",
+                                 "exact_match", "exact_match_last", "valid_label"}) {
+    if (all_have_score(outcomes, name)) {
       metrics.push_back(example_mean(name, outcomes));
       metrics.back().is_fraction = true;
     }
+  }
+  if (kind == TaskKind::kLabels && all_have_score(outcomes, "valid_label")) {
+    metrics.insert(metrics.begin() + 1, macro_f1(outcomes));
   }
   if (kind == TaskKind::kText) {
     metrics = {nats_per("bits_per_byte", &Outcome::bytes, std::numbers::ln2),
@@ -99,7 +123,7 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
     metrics.insert(metrics.begin(), {token_mean("kl", outcomes), token_mean("reverse_kl", outcomes)});
   }
   for (const auto& [name, score] : outcomes.front().scores) {
-    if (std::ranges::count(metrics, name, &Metric::name) == 0) {
+    if (std::ranges::count(metrics, name, &Metric::name) == 0 && name != "number_match") {  // only some references may be numbers
       metrics.insert(metrics.begin(), example_mean(name, outcomes));
     }
   }
@@ -133,7 +157,15 @@ Difference paired_difference(const Metric& baseline, const Metric& model) {
   for (double& deviation : deviations) {
     deviation += difference.value;
   }
-  difference.is_within_noise = is_within_noise(deviations, baseline.is_binary && model.is_binary, baseline.value);
+  // The t-test would take any difference without a spread for certain, even one of two examples.
+  const bool counts_signs =
+      (baseline.is_binary && model.is_binary) || (model.own_interval && difference.standard_error < kNoSpread);
+  difference.is_within_noise = is_within_noise(deviations, counts_signs, baseline.value);
+  if (baseline.interval() && model.interval()) {
+    const SampleMean mean{
+        .value = difference.value, .standard_error = difference.standard_error, .examples = std::ssize(deviations)};
+    difference.interval = difference_interval(mean, baseline.count() && model.count());
+  }
   return difference;
 }
 

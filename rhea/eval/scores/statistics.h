@@ -1,7 +1,8 @@
-// Metrics over a task's outcomes, with standard errors, and paired differences between two models.
+// Metrics over a task's outcomes, with standard errors and intervals, and paired differences between two models.
 #pragma once
 
 #include "rhea/eval/scores/run_task.h"
+#include "rhea/metrics/intervals.h"
 
 #include <optional>
 #include <span>
@@ -17,10 +18,15 @@ struct Metric {
   bool is_binary = false;    // each example scores 0 or 1, or 0.5 for a tie
   // How far each example moves the value: its score minus the mean, or for a ratio of sums the same to first order.
   std::vector<double> deviations = {};
-  std::optional<bool> direction = {};  // true: higher is better. Without one, it is for fractions and rewards
+  std::optional<bool> direction = {};         // true: higher is better. Without one, it is for fractions and rewards
+  std::optional<Interval> own_interval = {};  // of a fraction that is not a mean over examples
 
   [[nodiscard]] bool higher_is_better() const { return direction.value_or(is_fraction || name.starts_with("reward")); }
   [[nodiscard]] double standard_error() const;  // NaN for one example
+  // Returns how many examples scored 1, for a fraction, reward or recipe's score that is 0 or 1 for each.
+  [[nodiscard]] std::optional<std::int64_t> count() const;
+  // Returns the 95 % interval of a fraction or a count.
+  [[nodiscard]] std::optional<Interval> interval() const;
 };
 
 // Adds the scores reward_accuracy and reward_margin to preference pairs. DPO's implicit reward is a response's log-prob minus
@@ -38,6 +44,7 @@ std::vector<std::string> selectable_metrics(TaskKind kind);
 struct Difference {
   double value = 0, standard_error = 0;
   bool is_within_noise = true;  // p >= 0.05, two-sided: by the exact sign test for binary scores, else by the paired t-test
+  std::optional<Interval> interval = {};  // 95 %, if both metrics have one
 };
 
 // Returns model minus baseline, of one metric on the same examples.
