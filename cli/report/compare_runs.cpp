@@ -42,7 +42,6 @@ Score paired_difference(const Evaluation& baseline, const Evaluation& model) {
   const auto count = static_cast<double>(model.examples.size());
   difference.value = mean;
   difference.standard_error = std::sqrt(squares / (count - 1) / count);
-  add_difference_interval(difference, *primary_score(baseline), *primary_score(model));
   return difference;
 }
 
@@ -76,6 +75,7 @@ std::vector<Comparison> compare_runs(std::span<const Run> runs) {
     const Score difference = paired_difference(*runs[*baseline].evaluation, evaluation);
     const bool within_noise = differ_by_noise(*runs[*baseline].evaluation, evaluation);
     comparisons.push_back({.baseline = *baseline, .model = i, .difference = difference, .within_noise = within_noise});
+    add_difference_interval(comparisons.back(), *primary_score(*runs[*baseline].evaluation), *primary_score(evaluation));
   }
   return comparisons;
 }

@@ -117,11 +117,12 @@ Comparison read_comparison(const JsonView& entry, const std::vector<ModelScores>
   if (before == nullptr) {
     entry["metric"].refuse("the baseline has no such metric");
   }
-  add_difference_interval(difference, *before, *score);
-  return {.baseline = baseline,
-          .model = model,
-          .difference = std::move(difference),
-          .within_noise = entry.boolean("within_noise", true)};
+  Comparison comparison{.baseline = baseline,
+                        .model = model,
+                        .difference = std::move(difference),
+                        .within_noise = entry.boolean("within_noise", true)};
+  add_difference_interval(comparison, *before, *score);
+  return comparison;
 }
 
 Output read_output(const JsonView& entry, std::string_view primary) {
@@ -183,11 +184,12 @@ Evaluation read_results(const JsonView& results) {
 
 }  // namespace
 
-void add_difference_interval(Score& difference, const Score& baseline, const Score& model) {
+void add_difference_interval(Comparison& comparison, const Score& baseline, const Score& model) {
+  Score& difference = comparison.difference;
   difference.count.reset();
   difference.interval.reset();
   if (difference.value && baseline.interval && model.interval) {
-    difference.interval = difference_interval(sample_mean(difference), baseline.count && model.count);
+    difference.interval = difference_interval(sample_mean(difference), baseline.count && model.count, comparison.within_noise);
   }
 }
 

@@ -22,9 +22,6 @@ struct Score {
   std::int64_t examples = 0;               // 0: not known
 };
 
-// Sets the interval of the paired difference of two scores that both have one.
-void add_difference_interval(Score& difference, const Score& baseline, const Score& model);
-
 // Returns null if there is no such metric.
 const Score* find_score(const std::vector<Score>& scores, std::string_view metric);
 
@@ -47,6 +44,9 @@ struct Comparison {
   Score difference;
   bool within_noise = true;
 };
+
+// Sets the interval of the difference, if both scores have one.
+void add_difference_interval(Comparison& comparison, const Score& baseline, const Score& model);
 
 struct Output {
   std::optional<std::string> text;

@@ -48,15 +48,15 @@ th { color: var(--muted); font-size: 13px; font-weight: 600; }
 td { border-top: 1px solid var(--line); }
 .numbers td + td { white-space: nowrap; }
 @media (max-width: 640px) {
-  .numbers th, .numbers td { padding: 6px 5px; font-size: 12px; }
-  .numbers td + td { white-space: normal; }
-  .numbers td + td .badge { display: table; padding: 1px 6px; white-space: normal; }
+  #scores th, #scores td { padding: 6px 5px; font-size: 12px; }
+  #scores td + td { white-space: normal; }
+  #scores .badge { display: table; padding: 1px 6px; white-space: normal; }
 }
 .confusions td, .settings td + td { overflow-wrap: anywhere; }
 .confusions td { font-size: 13px; }
 .confusions tr > :last-child { text-align: right; }
 
-.chart svg { display: block; width: 100%; }
+.chart > svg { display: block; width: 100%; }
 .chart .title { font-size: 15px; font-weight: 600; fill: var(--ink); }
 .chart .tick { font-size: 13px; fill: var(--muted); }
 .chart .grid { stroke: var(--line); }

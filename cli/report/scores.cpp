@@ -123,7 +123,7 @@ std::string intervals_html(const Score* baseline, const Score* model) {
   if (baseline == nullptr || model == nullptr || !baseline->interval || !model->interval) {
     return "";
   }
-  return element("div", "muted intervals", uncertainty(*baseline) + " → " + uncertainty(*model));
+  return element("div", "muted intervals", uncertainty(*baseline) + " → " + uncertainty(*model) + ", with 95% intervals");
 }
 
 std::string majority_html(const Evaluation& evaluation) {

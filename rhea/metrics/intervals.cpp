@@ -27,6 +27,11 @@ Interval adjusted_interval(const SampleMean& mean, double least, double weight) 
           .high = std::min(1.0, std::max(center + half, mean.value))};
 }
 
+Interval student_interval(const SampleMean& difference) {
+  const double half = t_quantile(difference.examples - 1) * difference.standard_error;
+  return {.low = std::max(-1.0, difference.value - half), .high = std::min(1.0, difference.value + half)};
+}
+
 }  // namespace
 
 std::optional<std::int64_t> count_of_ones(const SampleMean& mean) {
@@ -52,12 +57,13 @@ Interval proportion_interval(const SampleMean& mean) {
   return adjusted_interval(mean, 0, kNormalQuantile * kNormalQuantile / 2);
 }
 
-Interval difference_interval(const SampleMean& difference, bool of_counts) {
-  if (of_counts || difference.examples < 2 || difference.standard_error < kNoSpread) {
-    return adjusted_interval(difference, -1, 1);
+Interval difference_interval(const SampleMean& difference, bool of_counts, bool is_noise) {
+  const bool has_spread = difference.examples > 1 && difference.standard_error >= kNoSpread;
+  Interval interval = has_spread && !of_counts ? student_interval(difference) : adjusted_interval(difference, -1, 1);
+  if (is_noise) {
+    interval = {.low = std::min(interval.low, 0.0), .high = std::max(interval.high, 0.0)};
   }
-  const double half = t_quantile(difference.examples - 1) * difference.standard_error;
-  return {.low = std::max(-1.0, difference.value - half), .high = std::min(1.0, difference.value + half)};
+  return interval;
 }
 
 }  // namespace rhea

@@ -26,7 +26,7 @@ Interval wilson_interval(double successes, double trials);
 Interval proportion_interval(const SampleMean& mean);
 
 // Returns the interval of a paired difference of two proportions: Bonett and Price's if both are counts or if the examples all
-// differ alike, else Student's.
-Interval difference_interval(const SampleMean& difference, bool of_counts);
+// differ alike, else Student's. It is widened to 0 where the exact test finds only noise, as it may on a handful of examples.
+Interval difference_interval(const SampleMean& difference, bool of_counts, bool is_noise);
 
 }  // namespace rhea

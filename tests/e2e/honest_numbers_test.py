@@ -62,6 +62,8 @@ def rewards_and_metrics_agree(folder, _):
         outputs = evaluate(folder, pairs, "eval.kind=generation")[1]
         require(rewards == expected, f"{reward}: {rewards} for {outputs}")
         require([x["scores"][metric] for x in outputs] == [x["correct"] for x in outputs] == expected, outputs)
+    scores = evaluate(folder, numbers[:2] * 2)[0]["models"][0]["metrics"]
+    require((scores["accuracy"]["count"], scores["number_match"]["count"]) == (0, 2), f"numbers that are labels: {scores}")
     results = evaluate(folder, numbers + texts)[0]
     require("number_match" not in results["models"][0]["metrics"], "some references are not numbers")
 

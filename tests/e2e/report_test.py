@@ -113,7 +113,7 @@ def several_runs(folder, page):
     equal(texts(page, ".legend span"), ["a/run", "b/run", "other_data"])
     equal(texts(page, ".headline .badge"), ["better", "within noise", "worse"])
     noise = "within noise"  # five losses and no win: the sign test gives p = 2 / 32
-    equal(rows(page, ".between"), [["b/run − a/run", "accuracy", f"−50.0 points [−77.9, −5.5] {noise}"]])
+    equal(rows(page, ".between"), [["b/run − a/run", "accuracy", f"−50.0 points [−77.9, 0.0] {noise}"]])
     equal(rows(page, "#settings > .table"), [["optimizer.lr", "0.001", "0.01", "0.001"], ["optimizer.momentum", "–", "0.9", "–"]])
     equal(page.locator("article:visible").count(), 0)
     page.click("#examples summary >> nth=1")

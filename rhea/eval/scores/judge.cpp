@@ -74,6 +74,10 @@ void Judge::judge_response(const Completion& response, Outcome& outcome) const {
   };
   outcome.answer = answers.front().value_or("");
   outcome.correct = matches(answers.front());
+  const bool extracts = !(task_->matching.extract + task_->matching.extract_last).empty();
+  if (!extracts && is_numeric_reference(outcome.reference)) {
+    outcome.scores["number_match"] = matches_number(outcome.text, outcome.reference) ? 1 : 0;
+  }
   if (task_->kind == TaskKind::kLabels) {
     judge_label(outcome);
     return;
@@ -82,11 +86,8 @@ void Judge::judge_response(const Completion& response, Outcome& outcome) const {
   if (answers.size() > 1) {
     outcome.scores["exact_match_last"] = matches(answers.back()) ? 1 : 0;
   }
-  if ((task_->matching.extract + task_->matching.extract_last).empty()) {
+  if (!extracts) {
     outcome.scores["token_f1"] = matcher_.best_token_f1(outcome.text, outcome.reference);
-    if (is_numeric_reference(outcome.reference)) {
-      outcome.scores["number_match"] = matches_number(outcome.text, outcome.reference) ? 1 : 0;
-    }
   }
 }
 
@@ -97,7 +98,8 @@ void Judge::judge_label(Outcome& outcome) const {
   }
   const auto label = labels_.find(matcher_.normalized(outcome.answer));
   outcome.answer = label == labels_.end() ? fmt::format("{:?} (not a label)", elide_middle(outcome.answer, 40)) : label->second;
-  outcome.scores = {{"accuracy", outcome.correct ? 1 : 0}, {"valid_label", label == labels_.end() ? 0 : 1}};
+  outcome.scores["accuracy"] = outcome.correct ? 1 : 0;
+  outcome.scores["valid_label"] = label == labels_.end() ? 0 : 1;
 }
 
 Outcome Judge::outcome(const Example& example, const ExampleResults& results) const {

@@ -26,14 +26,14 @@ ResultJson majority_json(std::span<const Outcome> outcomes) {
   return {{"label", majority.label}, {"count", majority.count}, {"accuracy", majority.accuracy}, {"macro_f1", majority.macro_f1}};
 }
 
-// Where numbers are scored, they say what is correct: no response equals a worked solution.
+// Where numbers are scored and are not labels, they say what is correct: no response equals a worked solution.
 void grade_by_number(std::span<Outcome> outcomes, std::span<const Metric> metrics) {
   const bool scores_numbers = std::ranges::count(metrics, "number_match", &Metric::name) > 0;
   for (Outcome& outcome : outcomes) {
-    if (scores_numbers) {
-      outcome.correct = outcome.scores.at("number_match") > 0;
-    } else {
+    if (!scores_numbers) {
       outcome.scores.erase("number_match");
+    } else if (!outcome.scores.contains("accuracy")) {
+      outcome.correct = outcome.scores.at("number_match") > 0;
     }
   }
 }

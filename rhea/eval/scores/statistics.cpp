@@ -164,7 +164,7 @@ Difference paired_difference(const Metric& baseline, const Metric& model) {
   if (baseline.interval() && model.interval()) {
     const SampleMean mean{
         .value = difference.value, .standard_error = difference.standard_error, .examples = std::ssize(deviations)};
-    difference.interval = difference_interval(mean, baseline.count() && model.count());
+    difference.interval = difference_interval(mean, baseline.count() && model.count(), difference.is_within_noise);
   }
   return difference;
 }
