@@ -54,7 +54,7 @@ def grpo(folder, pairs, reward, *overrides, **options):
 
 def rewards_and_metrics_agree(folder, _):
     numbers = [("a", "-8"), ("a", "8"), ("b", "0.5"), ("b", "2"), ("c", "7500"), ("c", "500"), ("d", "2 + 2\n#### 4"), ("d", "9")]
-    texts = [("e", '["Berne","Bern"]'), ("e", '["Berne", "Bern"]'), ("f", "\u00e9"), ("f", "e")]
+    texts = [("e", '["Berne","Bern"]'), ("e", '["Berne", "Chur"]'), ("f", "\u00e9"), ("f", "e")]
     for pairs, reward, metric in ((numbers, "number", "number_match"), (texts, "exact_match", "exact_match")):
         expected = [1, 0] * (len(pairs) // 2)
         grpo(folder, pairs, reward, run=reward)
@@ -62,6 +62,8 @@ def rewards_and_metrics_agree(folder, _):
         outputs = evaluate(folder, pairs, "eval.kind=generation")[1]
         require(rewards == expected, f"{reward}: {rewards} for {outputs}")
         require([x["scores"][metric] for x in outputs] == [x["correct"] for x in outputs] == expected, outputs)
+    grpo(folder, [("e", ["Berne", "Bern"])] * 4, "exact_match", run="lists")
+    require(grpo_setup.curve(f"{folder}/lists", "validation_mean_reward") == [1], "a list in the file does not mean any of them")
     scores = evaluate(folder, numbers[:2] * 2)[0]["models"][0]["metrics"]
     require((scores["accuracy"]["count"], scores["number_match"]["count"]) == (0, 2), f"numbers that are labels: {scores}")
     results = evaluate(folder, numbers + texts)[0]

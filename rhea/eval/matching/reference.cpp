@@ -11,20 +11,6 @@
 namespace rhea {
 namespace {
 
-bool has_space_outside_strings(std::string_view json) {
-  bool in_string = false;
-  for (std::size_t i = 0; i < json.size(); ++i) {
-    if (json[i] == '\\') {
-      ++i;
-    } else if (json[i] == '"') {
-      in_string = !in_string;
-    } else if (!in_string && kSpaces.find(json[i]) != std::string_view::npos) {
-      return true;
-    }
-  }
-  return false;
-}
-
 std::vector<FinalNumber> reference_numbers(std::string_view reference) {
   std::vector<std::string> answers = listed_answers(reference);
   if (answers.empty()) {
@@ -52,7 +38,7 @@ std::string comparable_text(std::string_view text) {
 }
 
 std::vector<std::string> listed_answers(std::string_view reference) {
-  if (!reference.starts_with("[\"") || has_space_outside_strings(reference)) {
+  if (!reference.starts_with('[')) {
     return {};
   }
   const std::string name = "reference";

@@ -13,8 +13,7 @@ namespace rhea {
 // Returns the text in the form in which it is compared: NFC, with "\n" as the line end.
 std::string comparable_text(std::string_view text);
 
-// Returns the strings of a reference that is a list of answers; nothing for any other. The readers pass a list as JSON without
-// white space: ["a","b"]. A text that spells an array otherwise, as in ["a", "b"], is one answer.
+// Returns the strings of a reference that is a JSON array of strings, without the empty ones; nothing for any other reference.
 std::vector<std::string> listed_answers(std::string_view reference);
 
 // Returns the responses that are right: the listed answers, and the reference itself, which a fine-tune on it has learned.

@@ -161,9 +161,13 @@ bool AnswerMatcher::matches(const std::string& answer, std::string_view referenc
 }
 
 double AnswerMatcher::best_token_f1(const std::string& answer, std::string_view reference) const {
+  // An array as the answer claims all of its items, so it is not right for having one of them.
+  const bool is_array = !listed_answers(answer).empty() && !listed_answers(reference).empty();
   double best = 0;
   for (const std::string& accepted : accepted_answers(reference)) {
-    best = std::max(best, token_f1(normalized(answer), normalized(accepted)));
+    if (!is_array || accepted.starts_with('[')) {
+      best = std::max(best, token_f1(normalized(answer), normalized(accepted)));
+    }
   }
   return best;
 }

@@ -93,7 +93,7 @@ std::map<std::string, std::int64_t> find_labels(const ScoringConfig& config, std
     const std::string label = reference(i);
     labels.try_emplace(label, i);
     long_ones += count_characters(comparable_text(label)) > kMostCharacters || label.find('\n') != std::string::npos ? 1 : 0;
-    if (decides && (10 * long_ones > size || labels.size() > kMostLabels || listed_answers(label).size() > 1)) {
+    if (decides && (10 * long_ones > size || labels.size() > kMostLabels)) {
       return {};
     }
   }

@@ -159,7 +159,7 @@ TEST(References, AnAmbiguousNumberNeedsADecimalCommaElsewhere) {
 
 TEST(References, AListMeansAnyOfItsStrings) {
   const AnswerMatcher matcher{TaskConfig()};
-  const std::string list = R"(["Bern","Berne, \"CH\"",""])";
+  const std::string list = R"(["Bern", "Berne, \"CH\"",""])";
   EXPECT_TRUE(matcher.matches("Bern", list));
   EXPECT_TRUE(matcher.matches(R"(Berne, "CH")", list));
   EXPECT_TRUE(matcher.matches(list, list));
@@ -170,10 +170,12 @@ TEST(References, AListMeansAnyOfItsStrings) {
 
 TEST(References, AnArrayCanBeTheAnswer) {
   const AnswerMatcher matcher{TaskConfig()};
-  for (const char* array : {R"(["a", "b"])", R"(["a",1])", R"(["a","b")"}) {
+  for (const char* array : {R"(["a",1])", R"(["a","b")"}) {
     EXPECT_FALSE(matcher.matches("a", array)) << array;
     EXPECT_TRUE(matcher.matches(array, array)) << array;
   }
+  EXPECT_FALSE(matcher.matches(R"(["x"])", R"(["x", "y"])"));
+  EXPECT_DOUBLE_EQ(matcher.best_token_f1(R"(["x"])", R"(["x", "y"])"), 2.0 / 3);
   const std::string wrapped = R"(["[\"a\",\"b\"]"])";
   EXPECT_TRUE(matcher.matches(R"(["a","b"])", wrapped));
   EXPECT_FALSE(matcher.matches("a", wrapped));
