@@ -34,7 +34,6 @@ std::string parameter_lines(const ModelfileOptions& options) {
   add("temperature", options.temperature);
   add("top_p", options.top_p);
   add("min_p", options.min_p);
-  add("typical_p", 1);
   add("presence_penalty", 0);
   add("frequency_penalty", 0);
   add("repeat_penalty", options.repetition_penalty);

@@ -11,10 +11,10 @@
 namespace rhea {
 
 // Every sampling parameter is written, because Ollama's defaults (top_k 40, repeat_penalty 1.1) change the responses. Only an
-// unset temperature or top_p is left to Ollama.
+// unset temperature or top_p is left to Ollama, and typical_p: it is off by default, and Ollama rejects it from 0.34.1.
 struct ModelfileOptions {
   std::string model = {};               // a path, from the Modelfile's folder: "./model.gguf"
-  std::string adapter = {};             // the same for a GGUF adapter; empty: none
+  std::string adapter = {};             // the same for a GGUF adapter, which Ollama rejects from 0.34.1; empty: none
   std::vector<std::string> stops = {};  // the texts of the stop tokens
   std::optional<double> temperature = {}, top_p = {};
   std::int64_t top_k = 0;

@@ -40,7 +40,7 @@ bool write_gguf_adapter(const std::filesystem::path& path, const Model& model, c
     log_warning("no adapter for llama.cpp was written: {}", error.what());
     return false;
   }
-  log_info("the adapter is in {}, for llama.cpp and Ollama", path.string());
+  log_info("the adapter is in {}, for llama.cpp", path.string());
   return true;
 }
 

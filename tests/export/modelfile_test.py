@@ -80,7 +80,6 @@ def sampling_is_pinned(root, ollama):
             top_p="0.95",
             top_k="20",
             min_p="0.25",
-            typical_p="1",
             repeat_penalty="1.05",
             repeat_last_n="1024",
             presence_penalty="0",
