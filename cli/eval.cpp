@@ -6,7 +6,8 @@ namespace {
 
 constexpr std::string_view kEvalUsage =
     "usage: rhea eval MODEL [MODEL ...] [--config TASK] [--nproc N] [dataset.path=FILE] [section.key=value ...]\n\n"
-    "Scores models on a dataset, with standard errors, and compares them with the first. A single fine-tuned model is compared\n"
+    "Scores models on a dataset, with their uncertainty, and compares them with the first. A single fine-tuned model is "
+    "compared\n"
     "with its base. MODEL is the folder of a run or an adapter, a GGUF file, a Hugging Face folder, or a name on the hub.\n"
     "FILE is anything that finetune reads, or multiple-choice questions. rhea ls lists the standard tasks.\n"
     "Without FILE, runs are scored on the examples that they held out.\n\n"

@@ -3,6 +3,7 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/coverage.h"
 #include "rhea/chat/normalize/message_fields.h"
+#include "rhea/chat/thinking.h"
 #include "rhea/core/error.h"
 #include "rhea/core/utf8.h"
 
@@ -127,6 +128,9 @@ class TurnFinder {
       if (const auto rest = without_end(before, opening); begins_whole(rest)) {
         return rest->size();
       }
+    }
+    if (const auto rest = without_end(before, generation_opening(template_, input_)); begins_whole(rest)) {
+      return rest->size();
     }
     refuse(i, before);
   }

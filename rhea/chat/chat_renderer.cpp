@@ -5,75 +5,165 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/coverage.h"
 #include "rhea/chat/normalize/message_fields.h"
+#include "rhea/chat/prompt.h"
+#include "rhea/chat/prompt_settings.h"
+#include "rhea/chat/thinking.h"
 #include "rhea/core/error.h"
+#include "rhea/core/text.h"
 
 #include <algorithm>
-#include <charconv>
 
 namespace rhea {
 namespace {
 
 namespace fs = std::filesystem;
 
-std::tm parse_date(const std::string& text) {
-  std::tm date{};
-  const auto number = [&](std::size_t at, std::size_t count, int least, int most) {
-    int value = -1;
-    const char* end = text.data() + at + count;
-    if (text.size() != 10 || std::from_chars(text.data() + at, end, value).ptr != end || value < least || value > most) {
-      fail_usage("dataset.chat_date = \"{}\": expected a date like 2024-07-26", text);
-    }
-    return value;
-  };
-  date.tm_year = number(0, 4, 1900, 9999) - 1900;
-  date.tm_mon = number(5, 2, 1, 12) - 1;
-  date.tm_mday = number(8, 2, 1, 31);
-  std::tm normal = date;
-  if (text[4] != '-' || text[7] != '-' || ::timegm(&normal) == -1 || normal.tm_mday != date.tm_mday) {
-    fail_usage("dataset.chat_date = \"{}\": there is no such date; expected a date like 2024-07-26", text);
+constexpr const char* kOtherPromptWarning =
+    "the chat template renders a finished chat differently from the prompt for its last response, so the model is trained and "
+    "evaluated on another prompt than it gets in inference";
+
+ChatInput fixed_input(const ChatOptions& options, const Tokenizer& tokenizer, const fs::path& tokenizer_path) {
+  return {
+      .messages = {}, .variables = special_token_variables(tokenizer, tokenizer_path), .now = parse_chat_date(options.chat_date)};
+}
+
+ChatInput with_thinking(ChatInput input, const std::string& thinking) {
+  if (thinking == kThinkingOn || thinking == kThinkingOff) {
+    input.variables.emplace_back(kThinkingVariable, thinking == kThinkingOn);
   }
-  return normal;
+  return input;
+}
+
+// Verbatim chats keep the template's own generation prompt.
+ChatTemplate prompt_template_of(const ChatTemplate& chat, const std::string& thinking) {
+  const ChatTemplate alone(chat.name(), chat.source());
+  return with_prompt_settings(alone, {.thinking = thinking == kThinkingVerbatim ? "" : thinking}, /*tokenizer_path=*/{});
+}
+
+bool turns_thinking_off(const ChatTemplate& chat, const std::string& thinking) {
+  return thinking == kThinkingOff ||
+         (thinking == kThinkingOfTemplate && thinking_support(chat) == ThinkingSupport::kOffByDefault);
+}
+
+bool is_trained_response(const jinja::Value& message) {
+  return is_assistant(message) && !is_masked(message);
+}
+
+// Counts what is not white space, of which a template that drops an inline thought leaves some behind.
+std::ptrdiff_t visible_bytes(std::string_view text) {
+  return std::ranges::count_if(text, [](char character) { return kSpaces.find(character) == std::string_view::npos; });
+}
+
+bool begins_with_tokens(const Tokenizer& tokenizer, const std::string& text, const std::string& prompt) {
+  const std::vector<LocatedToken> of_text = tokenizer.encode_located(text);
+  const std::vector<LocatedToken> of_prompt = tokenizer.encode_located(prompt);
+  return std::ranges::mismatch(of_prompt, of_text, {}, &LocatedToken::id, &LocatedToken::id).in1 == of_prompt.end();
+}
+
+// Tells whether the assistant's header follows the response too, as in the first revisions of Llama 3.1's template.
+bool always_asks_for_response(const ProbeTurn& turn) {
+  const std::string_view tail = std::string_view(turn.prompt).substr(turn.prompt_tail);
+  return tail.find("assistant") != std::string_view::npos && turn.finished.text.ends_with(tail);
 }
 
 }  // namespace
 
 ChatRenderer::ChatRenderer(const ChatOptions& options, const Tokenizer& tokenizer, const fs::path& tokenizer_path)
-    : train_on_(options.train_on),
-      keeps_generation_prompt_(options.keeps_generation_prompt),
-      template_(find_chat_template(options.chat_template, tokenizer_path, "dataset.chat_template")),
-      chat_date_(options.chat_date),
-      checker_(tokenizer) {
-  fixed_.now = parse_date(chat_date_);
-  fixed_.variables = special_token_variables(tokenizer, tokenizer_path);
+    : ChatRenderer(options, find_chat_template(options.chat_template, tokenizer_path, "dataset.chat_template"),
+                   fixed_input(options, tokenizer, tokenizer_path), tokenizer) {}
+
+ChatRenderer::ChatRenderer(const ChatOptions& options, ChatTemplate chat, const ChatInput& fixed, const Tokenizer& tokenizer)
+    : options_(options),
+      template_(std::move(chat)),
+      prompt_template_(prompt_template_of(template_, options.thinking)),
+      fixed_(with_thinking(fixed, options.thinking)),
+      checker_(tokenizer),
+      drops_reasoning_(turns_thinking_off(template_, options.thinking)) {
+  for (auto& variable : read_template_kwargs(options.chat_template_kwargs, "dataset.chat_template_kwargs", template_)) {
+    fixed_.variables.push_back(std::move(variable));
+  }
   dialect_ = TemplateDialect(template_, fixed_);
+  if (options.thinking == kThinkingVerbatim) {
+    return;
+  }
+  opening_ = generation_opening(template_, fixed_);
+  check_template(tokenizer);
+  if (const ChatTemplate* tool_use = template_.tool_use()) {
+    ChatOptions of_tools = options;
+    of_tools.chat_template_kwargs.clear();  // fixed_ has them
+    ChatInput with_tools = fixed_;
+    with_tools.tools = jinja::Value::list({});
+    tool_renderer_ = std::make_shared<const ChatRenderer>(
+        ChatRenderer(of_tools, ChatTemplate(tool_use->name(), tool_use->source()), with_tools, tokenizer));
+  }
+}
+
+void ChatRenderer::check_template(const Tokenizer& tokenizer) {
+  const std::optional<ProbeTurn> turn = probe_turn(template_, fixed_);
+  if (!turn) {
+    return;
+  }
+  if (always_asks_for_response(*turn)) {
+    template_warnings_.emplace(
+        "the chat template ends even a finished chat with the assistant's header, which is then trained on. Use a newer revision "
+        "of the template (dataset.chat_template)");
+  }
+  const std::string prompt = prompt_of(turn->input, 1);
+  Sample sample{.text = turn->finished.text};
+  if (align_with_prompt(prompt, opening_, /*starts_turn=*/true, sample) && !begins_with_tokens(tokenizer, sample.text, prompt)) {
+    template_warnings_.emplace(
+        "the end of the chat template's generation prompt and the beginning of a response merge into one token, so the model "
+        "gets another prompt in inference than in training");
+  }
 }
 
 Sample ChatRenderer::render(std::vector<jinja::Value> messages, const jinja::Value& tools, const std::string& place) const {
+  const ChatRenderer& renderer = tool_renderer_ && !tools.is_none() ? *tool_renderer_ : *this;
   try {
-    Sample sample;
-    for (jinja::Value& message : messages) {
-      checker_.check(message, sample.warnings);
-      message = dialect_.adapt(message);
-      if (train_on_ == TrainOn::kAll && is_assistant(message) && is_masked(message)) {
-        sample.warnings.emplace("a response has weight 0, but dataset.train_on=all trains on it");
-      }
-    }
-    ChatInput input = fixed_;
-    input.messages = jinja::Value::list(std::move(messages));
-    input.tools = tools;
-    RenderedChat rendered = render_or_repair(input, sample.warnings);
-    check_coverage(template_, input, sample.warnings);
-    if (train_on_ != TrainOn::kAll) {
-      sample.targets = find_targets(input, rendered);
-    }
-    sample.text = std::move(rendered.text);
-    if (keeps_generation_prompt_ && sample.targets && !sample.targets->empty()) {
-      complete_generation_prompt(std::move(input), sample);
-    }
-    return sample;
+    return renderer.render_chat(std::move(messages), tools);
   } catch (const std::runtime_error& error) {  // an Error of the template, or a jinja::Problem of the values
     fail("{}: {}", place, error.what());
   }
+}
+
+Sample ChatRenderer::render_chat(std::vector<jinja::Value> messages, const jinja::Value& tools) const {
+  Sample sample{.text = "", .warnings = template_warnings_};
+  ChatInput input = fixed_;
+  input.messages = jinja::Value::list(prepare(std::move(messages), sample.warnings));
+  input.tools = tools;
+  RenderedChat rendered = render_or_repair(input, sample.warnings);
+  check_coverage(template_, input, sample.warnings);
+  if (options_.train_on != TrainOn::kAll) {
+    sample.targets = find_targets(input, rendered);
+  }
+  sample.text = std::move(rendered.text);
+  sample.has_reasoning = renders_reasoning(input, sample.text);
+  if (options_.thinking != kThinkingVerbatim) {
+    match_prompts(input, sample);
+  } else if (options_.keeps_generation_prompt && sample.targets && !sample.targets->empty()) {
+    complete_generation_prompt(input, sample);
+  }
+  return sample;
+}
+
+std::vector<jinja::Value> ChatRenderer::prepare(std::vector<jinja::Value> messages, std::set<std::string>& warnings) const {
+  if (!options_.system_prompt.empty() && !messages.empty() && string_field(messages.front(), "role") != "system") {
+    messages.insert(messages.begin(), make_message("system", options_.system_prompt));
+  }
+  for (jinja::Value& message : messages) {
+    if (drops_reasoning_) {
+      if (has_reasoning(message)) {
+        warnings.emplace("reasoning traces are left out, because dataset.thinking is false or the chat template drops reasoning");
+      }
+      message = without_reasoning(message);
+    }
+    checker_.check(message, warnings);
+    message = dialect_.adapt(message);
+    if (options_.train_on == TrainOn::kAll && is_assistant(message) && is_masked(message)) {
+      warnings.emplace("a response has weight 0, but dataset.train_on=all trains on it");
+    }
+  }
+  return messages;
 }
 
 RenderedChat ChatRenderer::render_or_repair(ChatInput& input, std::set<std::string>& warnings) const {
@@ -98,19 +188,60 @@ RenderedChat ChatRenderer::render_or_repair(ChatInput& input, std::set<std::stri
 
 std::vector<TextSpan> ChatRenderer::find_targets(const ChatInput& input, const RenderedChat& rendered) const {
   try {
-    return assistant_spans(template_, input, rendered, train_on_);
+    return assistant_spans(template_, input, rendered, options_.train_on);
   } catch (const Error& error) {
     fail("{}. Use {}dataset.train_on=all, or a template with {{% generation %}} marks (dataset.chat_template)", error.what(),
-         train_on_ == TrainOn::kLast ? "" : "dataset.train_on=last, ");
+         options_.train_on == TrainOn::kLast ? "" : "dataset.train_on=last, ");
   }
 }
 
-void ChatRenderer::complete_generation_prompt(ChatInput input, Sample& sample) const {
+bool ChatRenderer::renders_reasoning(ChatInput input, const std::string& text) const {
   std::vector<jinja::Value> messages = jinja::iterate(input.messages);
-  messages.pop_back();
+  if (std::ranges::none_of(messages, has_reasoning)) {
+    return false;
+  }
+  std::ranges::transform(messages, messages.begin(), without_reasoning);
   input.messages = jinja::Value::list(std::move(messages));
-  input.add_generation_prompt = true;
-  const std::string prompt = template_.render(input).text;
+  try {
+    return visible_bytes(template_.render(input).text) < visible_bytes(text);
+  } catch (const Error&) {
+    return true;  // the template demands it
+  }
+}
+
+std::string ChatRenderer::prompt_of(ChatInput input, std::size_t response) const {
+  std::vector<jinja::Value> messages = jinja::iterate(input.messages);
+  messages.resize(response);
+  input.messages = jinja::Value::list(std::move(messages));
+  try {
+    return build_prompt(prompt_template_, std::move(input));
+  } catch (const Error&) {
+    return {};  // nobody can ask for this response, such as a leading one
+  }
+}
+
+void ChatRenderer::match_prompts(const ChatInput& input, Sample& sample) const {
+  const std::vector<jinja::Value> messages = jinja::iterate(input.messages);
+  if (messages.size() < 2) {
+    return;
+  }
+  const std::size_t last = messages.size() - 1;
+  const std::string prompt = is_trained_response(messages[last]) ? prompt_of(input, last) : "";
+  const bool starts_turn = string_field(messages[last - 1], "role") == "user";
+  if (!prompt.empty() && !align_with_prompt(prompt, opening_, starts_turn, sample)) {
+    sample.warnings.emplace(kOtherPromptWarning);
+  }
+  const auto first = static_cast<std::size_t>(std::ranges::find_if(messages, is_trained_response) - messages.begin());
+  const bool trains_history = options_.train_on != TrainOn::kLast && !options_.keeps_generation_prompt;
+  if (trains_history && first > 0 && first < last && !sample.text.starts_with(prompt_of(input, first))) {
+    sample.warnings.emplace(
+        "the chat template renders earlier responses without the prompt that they get in inference, such as an empty thought. To "
+        "train only on responses that have it, set dataset.train_on=last");
+  }
+}
+
+void ChatRenderer::complete_generation_prompt(const ChatInput& input, Sample& sample) const {
+  const std::string prompt = prompt_of(input, jinja::iterate(input.messages).size() - 1);
   TextSpan& response = sample.targets->back();
   if (!prompt.starts_with(std::string_view(sample.text).substr(0, response.begin)) || sample.text.starts_with(prompt)) {
     return;
@@ -120,9 +251,19 @@ void ChatRenderer::complete_generation_prompt(ChatInput input, Sample& sample) c
 }
 
 std::string ChatRenderer::describe() const {
-  std::string text = fmt::format("train on {}, chat template {:016x}, date {}", name_of(train_on_), template_.hash(), chat_date_);
+  std::string text = fmt::format("train on {}, chat template {:016x}, date {}", name_of(options_.train_on), template_.hash(),
+                                 options_.chat_date);
   for (const auto& [name, value] : fixed_.variables) {
     text += fmt::format(", {} {}", name, value.is_string() ? *value.string() : "");
+  }
+  if (options_.thinking != kThinkingVerbatim) {
+    text += fmt::format(", thinking {}", options_.thinking);
+  }
+  if (!options_.system_prompt.empty() || !options_.chat_template_kwargs.empty()) {
+    text += fmt::format(", system prompt {:?}, variables {}", options_.system_prompt, options_.chat_template_kwargs);
+  }
+  if (tool_renderer_) {
+    text += fmt::format(", tool template {:016x}", tool_renderer_->template_.hash());
   }
   return text;
 }

@@ -6,6 +6,8 @@
 #include "rhea/chat/normalize/template_dialect.h"
 #include "rhea/chat/targets.h"
 
+#include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -17,6 +19,10 @@ struct ChatOptions {
   std::string chat_date;      // what templates take for today (strftime_now): bits do not depend on the day
   // The last response follows the whole generation prompt, also a <think> that finished turns lack. For prompts to sample from.
   bool keeps_generation_prompt = false;
+  // A mode of prompt_settings.h. With any but "verbatim", the last response follows exactly the prompt of build_prompt().
+  std::string thinking = "verbatim";
+  std::string system_prompt = {};         // for chats without a system message
+  std::string chat_template_kwargs = {};  // a JSON object
 };
 
 class ChatRenderer {
@@ -31,17 +37,28 @@ class ChatRenderer {
   std::string describe() const;
 
  private:
+  ChatRenderer(const ChatOptions& options, ChatTemplate chat, const ChatInput& fixed, const Tokenizer& tokenizer);
+
+  Sample render_chat(std::vector<jinja::Value> messages, const jinja::Value& tools) const;
+  std::vector<jinja::Value> prepare(std::vector<jinja::Value> messages, std::set<std::string>& warnings) const;
   RenderedChat render_or_repair(ChatInput& input, std::set<std::string>& warnings) const;
   std::vector<TextSpan> find_targets(const ChatInput& input, const RenderedChat& rendered) const;
-  void complete_generation_prompt(ChatInput input, Sample& sample) const;
+  bool renders_reasoning(ChatInput input, const std::string& text) const;
+  std::string prompt_of(ChatInput input, std::size_t response) const;
+  void complete_generation_prompt(const ChatInput& input, Sample& sample) const;
+  void match_prompts(const ChatInput& input, Sample& sample) const;
+  void check_template(const Tokenizer& tokenizer);
 
-  TrainOn train_on_;
-  bool keeps_generation_prompt_;
-  ChatTemplate template_;
-  ChatInput fixed_;  // all but messages and tools
-  std::string chat_date_;
+  ChatOptions options_;
+  ChatTemplate template_;         // renders finished chats
+  ChatTemplate prompt_template_;  // renders prompts: the same with the thinking mode
+  ChatInput fixed_;               // all but messages and tools
   TemplateDialect dialect_;
   MessageChecker checker_;
+  std::string opening_;  // generation_opening()
+  bool drops_reasoning_;
+  std::set<std::string> template_warnings_;
+  std::shared_ptr<const ChatRenderer> tool_renderer_;  // for chats with tools; null: this one
 };
 
 }  // namespace rhea

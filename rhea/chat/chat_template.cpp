@@ -1,10 +1,12 @@
 #include "rhea/chat/chat_template.h"
 
 #include "rhea/chat/jinja/parser.h"
+#include "rhea/chat/prompt_settings.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
 #include "rhea/core/json_view.h"
+#include "rhea/core/log.h"
 #include "rhea/core/random.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
 
@@ -55,35 +57,86 @@ Value prepared_messages(const Value& messages) {
   return Value::list(std::move(list));
 }
 
+// The templates that one file, or one folder of .jinja files, holds.
+struct StoredTemplates {
+  std::string place;
+  std::map<std::string, std::string> sources = {};  // by name
+  bool has_names = false;
+};
+
 // "chat_template" of a JSON file: a text, or a list of {"name": ..., "template": ...}.
-std::string read_from_json(const JsonView& top, std::string_view variant) {
+StoredTemplates read_from_json(const std::string& place, const JsonView& top) {
+  StoredTemplates stored{.place = place};
   if (!top.has("chat_template")) {
-    return {};
+    return stored;
   }
   const JsonView found = top["chat_template"];
   if (found.is_string()) {
-    if (!variant.empty()) {
-      found.refuse("there is one template, without a name; {:?} was asked for", variant);
+    if (!found.string().empty()) {
+      stored.sources["default"] = found.string();
     }
-    return std::string(found.string());
+    return stored;
   }
-  const std::string_view wanted = variant.empty() ? "default" : variant;
-  std::string names;
+  stored.has_names = true;
   for (const JsonView& each : found.items()) {
-    if (each["name"].string() == wanted) {
-      return std::string(each["template"].string());
-    }
-    names += fmt::format("{}{:?}", names.empty() ? "" : ", ", each["name"].string());
+    stored.sources.emplace(each["name"].string(), each["template"].string());
   }
-  found.refuse("there is no template {:?}; there are {}", wanted, names.empty() ? "none" : names);
+  return stored;
 }
 
-std::optional<ChatTemplate> find_in_gguf(const fs::path& path, std::string_view variant) {
-  const std::string name = path.string();
-  std::string config = tokenizer_config_json_of(GgufFile(path));
-  JsonParser parser;
-  const std::string source = read_from_json(parser.parse(name, config), variant);
-  return source.empty() ? std::nullopt : std::optional<ChatTemplate>(std::in_place, name, source);
+StoredTemplates read_jinja_files(const fs::path& folder) {
+  const fs::path plain = folder / "chat_template.jinja";
+  StoredTemplates stored{.place = plain.string()};
+  if (fs::exists(plain)) {
+    stored.sources["default"] = read_file(plain, kMaxFileBytes);
+  }
+  const fs::path named = folder / kNamedTemplatesFolder;
+  for (const std::string& name : fs::is_directory(named) ? names_in(named) : std::vector<std::string>()) {
+    if (name.ends_with(".jinja")) {
+      stored.sources[fs::path(name).stem().string()] = read_file(named / name, kMaxFileBytes);
+      stored.has_names = true;
+    }
+  }
+  return stored;
+}
+
+// Returns the first place that has the template `name`, in the order of transformers; else the first that has any.
+StoredTemplates find_stored_templates(const fs::path& folder, const std::string& name) {
+  if (is_gguf(folder)) {
+    const std::string place = folder.string();
+    std::string config = tokenizer_config_json_of(GgufFile(folder));
+    JsonParser parser;
+    return read_from_json(place, parser.parse(place, config));
+  }
+  StoredTemplates best = read_jinja_files(folder);
+  for (const char* file : {"chat_template.json", "tokenizer_config.json"}) {
+    const fs::path path = folder / file;
+    if (best.sources.contains(name) || !fs::exists(path)) {
+      continue;
+    }
+    StoredTemplates stored = read_from_json(path.string(), JsonFile(path).top());
+    if (stored.sources.contains(name) || (best.sources.empty() && !best.has_names)) {
+      stored.sources.merge(best.sources);
+      best = std::move(stored);
+    }
+  }
+  return best;
+}
+
+[[noreturn]] void fail_for_missing_name(const StoredTemplates& stored, const std::string& name) {
+  if (!stored.has_names) {
+    fail("{}: there is no template {:?}, only one without a name", stored.place, name);
+  }
+  std::string names;
+  for (const auto& [each, source] : stored.sources) {
+    names += fmt::format("{}{:?}", names.empty() ? "" : ", ", each);
+  }
+  fail("{}: there is no template {:?}; there are {}", stored.place, name, names.empty() ? "none" : names);
+}
+
+ChatTemplate parse_stored(const StoredTemplates& stored, const std::string& name) {
+  const std::string label = name == "default" ? stored.place : fmt::format("{} ({})", stored.place, name);
+  return {label, without_prompt_settings(stored.sources.at(name))};
 }
 
 }  // namespace
@@ -99,6 +152,10 @@ ChatTemplate::~ChatTemplate() = default;
 
 bool ChatTemplate::marks_generation() const {
   return tree_->has_generation;
+}
+
+void ChatTemplate::set_tool_use(ChatTemplate tool_use) {
+  tool_use_ = std::make_unique<const ChatTemplate>(std::move(tool_use));
 }
 
 RenderedChat ChatTemplate::render(const ChatInput& input) const {
@@ -133,27 +190,28 @@ void ChatTemplate::execute(jinja::Run& run, jinja::NamedValues variables) const 
   }
 }
 
+std::map<std::string, std::string> read_chat_templates(const fs::path& folder) {
+  return find_stored_templates(folder, "default").sources;
+}
+
 std::optional<ChatTemplate> find_chat_template(const fs::path& folder, std::string_view variant) {
-  if (is_gguf(folder)) {
-    return find_in_gguf(folder, variant);
+  const std::string name(variant.empty() ? "default" : variant);
+  const StoredTemplates stored = find_stored_templates(folder, name);
+  if (stored.sources.empty() && !stored.has_names) {
+    return std::nullopt;
   }
-  const fs::path plain = folder / "chat_template.jinja";
-  const bool has_nameless = fs::exists(plain);
-  if (variant.empty() && has_nameless) {
-    return ChatTemplate(plain.string(), read_file(plain, kMaxFileBytes));
+  if (!stored.sources.contains(name)) {
+    fail_for_missing_name(stored, name);
   }
-  for (const char* name : {"chat_template.json", "tokenizer_config.json"}) {
-    const fs::path path = folder / name;
-    if (fs::exists(path)) {
-      if (const std::string source = read_from_json(JsonFile(path).top(), variant); !source.empty()) {
-        return ChatTemplate(path.string(), source);
-      }
+  ChatTemplate chat = parse_stored(stored, name);
+  if (variant.empty() && stored.sources.contains("tool_use")) {
+    try {
+      chat.set_tool_use(parse_stored(stored, "tool_use"));
+    } catch (const Error& error) {  // chats without tools still work
+      log_warning("{}. Chats with tools get the default template instead", error.what());
     }
   }
-  if (has_nameless) {
-    fail("{}: there is no template {:?}, only one without a name", plain.string(), variant);
-  }
-  return std::nullopt;
+  return chat;
 }
 
 ChatTemplate load_chat_template(const fs::path& folder, std::string_view variant) {

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <ctime>
 #include <filesystem>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -66,18 +67,29 @@ class ChatTemplate {
   // Whether it marks what the assistant says with {% generation %}.
   bool marks_generation() const;
 
+  // The model's template named "tool_use", which transformers takes for chats with tools; null if there is none.
+  const ChatTemplate* tool_use() const { return tool_use_.get(); }
+  void set_tool_use(ChatTemplate tool_use);
+
  private:
   void execute(jinja::Run& run, jinja::NamedValues variables) const;
 
   std::string name_, source_;
   std::uint64_t hash_;
   std::unique_ptr<const jinja::SyntaxTree> tree_;
+  std::unique_ptr<const ChatTemplate> tool_use_;
 };
 
-// The template of a GGUF file, or of a model's folder: chat_template.jinja, else that of chat_template.json or
-// tokenizer_config.json. Of several named ones it is `variant`; if that is empty, "default". Throws Error if there is none.
+// The template of a GGUF file, or of a model's folder: chat_template.jinja and additional_chat_templates/NAME.jinja, else those
+// of chat_template.json or tokenizer_config.json. Of several named ones it is `variant`; if that is empty, "default" with its
+// tool_use(). The prompt settings that an export wrote into it are left out (prompt_settings.h). Throws Error if there is none.
 ChatTemplate load_chat_template(const std::filesystem::path& folder, std::string_view variant = {});
 // The same, but nothing if there is no template at all.
 std::optional<ChatTemplate> find_chat_template(const std::filesystem::path& folder, std::string_view variant = {});
+
+inline constexpr const char* kNamedTemplatesFolder = "additional_chat_templates";
+
+// Returns the sources of all templates there, as they are stored, by name. One without a name is "default".
+std::map<std::string, std::string> read_chat_templates(const std::filesystem::path& folder);
 
 }  // namespace rhea

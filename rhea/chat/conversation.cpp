@@ -1,8 +1,9 @@
 #include "rhea/chat/conversation.h"
 
 #include "rhea/chat/messages.h"
+#include "rhea/chat/prompt.h"
+#include "rhea/chat/thinking.h"
 #include "rhea/core/error.h"
-#include "rhea/core/text.h"
 
 #include <algorithm>
 #include <ctime>
@@ -12,8 +13,6 @@ namespace rhea {
 namespace {
 
 using jinja::Value;
-
-constexpr std::string_view kThought = "<think>";
 
 std::tm local_time() {
   const std::time_t now = std::time(nullptr);
@@ -35,9 +34,9 @@ std::vector<std::int32_t> encode(const Tokenizer& tokenizer, std::string_view te
 Conversation::Conversation(ChatTemplate chat_template, const Tokenizer& tokenizer, ConversationOptions options)
     : template_(std::move(chat_template)), tokenizer_(tokenizer), options_(std::move(options)) {
   if (!options_.thinking) {
-    options_.variables.emplace_back("enable_thinking", false);
+    options_.variables.emplace_back(kThinkingVariable, false);
     turns_ = {{"Hello", ""}};
-    if (trimmed(render()).ends_with(kThought)) {
+    if (ends_in_thought(render())) {
       fail_usage("chat.thinking=false: this model always thinks before it answers, because its chat template says so ({})",
                  template_.name());
     }
@@ -57,12 +56,8 @@ std::string Conversation::render() const {
       messages.push_back(make_message("assistant", turn.answer));
     }
   }
-  return template_
-      .render({.messages = Value::list(std::move(messages)),
-               .add_generation_prompt = true,
-               .variables = options_.variables,
-               .now = local_time()})
-      .text;
+  return build_prompt(template_,
+                      {.messages = Value::list(std::move(messages)), .variables = options_.variables, .now = local_time()});
 }
 
 Conversation::Prompt Conversation::ask(std::string_view question) {
@@ -79,7 +74,7 @@ Conversation::Prompt Conversation::ask(std::string_view question) {
 Conversation::Prompt Conversation::make_prompt() {
   const auto encoded = [&] {
     const std::string text = render();
-    return Prompt{.tokens = encode(tokenizer_, text), .in_thought = trimmed(text).ends_with(kThought)};
+    return Prompt{.tokens = encode(tokenizer_, text), .in_thought = ends_in_thought(text)};
   };
   const std::int64_t most = options_.context - options_.answer_room;
   Prompt prompt = encoded();

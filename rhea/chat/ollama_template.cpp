@@ -2,6 +2,7 @@
 
 #include "rhea/chat/messages.h"
 #include "rhea/chat/ollama_quoting.h"
+#include "rhea/chat/prompt.h"
 #include "rhea/core/error.h"
 #include "rhea/core/text.h"
 
@@ -69,8 +70,7 @@ struct JinjaPrompts {
     }
     ChatInput input = fixed;
     input.messages = jinja::Value::list(std::move(messages));
-    input.add_generation_prompt = true;
-    return chat.render(input).text;
+    return build_prompt(chat, std::move(input));
   }
 
   // Returns the text before and after `probe`.

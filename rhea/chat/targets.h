@@ -22,6 +22,7 @@ struct Sample {
   std::optional<std::vector<TextSpan>> targets = {};  // none: all of it
   std::set<std::string> warnings = {};                // counted over the dataset, so they must not quote the example
   std::vector<std::string> unused_fields = {};        // of the record
+  bool has_reasoning = false;                         // in its text
 };
 
 enum class MaskResult {

@@ -43,12 +43,21 @@ void ChatConfig::declare(KeyTable& keys) {
   keys.section("chat", "Talking with a model");
   declare_keys(keys);
   keys.add("system", &system,
-           "what the model is told before the first question; empty: what its chat template says, if anything");
+           "what the model is told before the first question; empty: the system prompt of its fine-tuning, else what its chat "
+           "template says");
   keys.add(
       "template", &chat_template,
       "how a chat is written for the model: a .jinja file, the name of one of the model's templates, or chatml, llama3, gemma "
       "or alpaca; empty: the model's default");
-  keys.add("thinking", &thinking, "let the model think before it answers, if it can");
+  keys.add(
+      "template_kwargs", &template_kwargs,
+      R"(variables for the chat template as a JSON object, such as {"reasoning_effort": "low"}; they override a fine-tune's)");
+  keys.add(
+      "thinking", &thinking,
+      "let the model think before it answers, if it can; unless this is given, a model thinks as in its fine-tuning, or as its "
+      "chat template says");
+  keys.set_dependent_defaults(
+      {.resolve = [this](const KeyTable& table) { forces_thinking = thinking && table.is_given("chat.thinking"); }});
   keys.add("context", &context,
            "how many tokens of the conversation the model sees; a longer one loses its oldest turns; 0: as many as the model can "
            "(Phi-3 and Phi-4 mini: see LongRoPE in docs/models.md)",

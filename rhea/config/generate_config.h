@@ -40,6 +40,8 @@ struct ChatConfig : WriterConfig {
   std::string chat_template;
   bool thinking = true;
   std::int64_t context = 0;
+  std::string template_kwargs = {};
+  bool forces_thinking = false;  // chat.thinking=true was given, which overrides the thinking mode of a fine-tune
   void declare(KeyTable& keys);
 };
 

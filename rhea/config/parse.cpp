@@ -188,6 +188,7 @@ bool parse_arguments(KeyTable& keys, const Program& program, std::span<const std
   }
   apply_overrides(keys, rest);
   settle_recipe(keys, program.name);
+  keep_verbatim_chats(keys);
   keys.resolve_defaults();
   return true;
 }

@@ -3,11 +3,13 @@
 #include "rhea/config/file_readers.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/train_config.h"
+#include "rhea/core/error.h"
 #include "rhea/core/files.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdlib>
 
 namespace rhea {
@@ -66,6 +68,27 @@ std::string text_of(const std::vector<Setting>& settings) {
   return text;
 }
 
+constexpr const char* kVerbatimChats = "verbatim";
+
+// Releases without dataset.thinking trained on chats verbatim. A saved config has every key of its release.
+bool has_verbatim_chats(const fs::path& config) {
+  if (config.filename() != "config.toml" || !fs::exists(config)) {
+    return false;
+  }
+  auto values = read_toml_values(config);
+  if (values.contains("dataset.thinking")) {
+    return values["dataset.thinking"] == to_toml(Value(std::string(kVerbatimChats)));
+  }
+  constexpr std::array<std::string_view, 4> kChatFormats = {R"("auto")", R"("chat")", R"("preference")", R"("prompt")"};
+  return values.contains("dataset.prefetch") && std::ranges::count(kChatFormats, values["dataset.format"]) > 0;
+}
+
+void set_verbatim_chats(KeyTable& keys, const fs::path& config) {
+  if (keys.has_key("dataset.thinking") && !keys.is_given("dataset.thinking") && has_verbatim_chats(config)) {
+    keys.require_key("dataset", "thinking", config.string()).set(std::string(kVerbatimChats), config.string());
+  }
+}
+
 }  // namespace
 
 std::string to_toml(const KeyTable& keys) {
@@ -88,6 +111,23 @@ void read_saved_keys(KeyTable& keys, const fs::path& path) {
     if (name != section && keys.has_section(section) && std::ranges::none_of(keys.keys(), was_read)) {
       keys.require_key(section, name.substr(section.size() + 1), path.string());  // throws
     }
+  }
+  set_verbatim_chats(keys, path);
+}
+
+void keep_verbatim_chats(KeyTable& keys) {
+  if (!keys.has_key("job.dump_folder") || !keys.has_key("checkpoint.folder")) {
+    return;
+  }
+  const fs::path run = *std::get<std::string*>(keys.require_key("job", "dump_folder", "").field);
+  const fs::path checkpoints = run / *std::get<std::string*>(keys.require_key("checkpoint", "folder", "").field);
+  try {
+    const std::vector<std::string> names = names_in(checkpoints);
+    if (!names.empty()) {  // replicas have their configs elsewhere
+      set_verbatim_chats(keys, (fs::exists(run / "config.toml") ? run : checkpoints / names.front()) / "config.toml");
+    }
+  } catch (const Error&) {
+    return;  // whoever opens the run reports what is wrong with it
   }
 }
 

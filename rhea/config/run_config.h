@@ -49,6 +49,10 @@ std::optional<std::filesystem::path> run_folder_of(const std::filesystem::path& 
 // keys that apply to a single start, which earlier versions saved, get their defaults.
 void adopt_run_folder(KeyTable& keys, const std::filesystem::path& config);
 
+// Call it after reading all settings. If job.dump_folder holds checkpoints of a run with dataset.thinking=verbatim, as all runs
+// of earlier releases are, that stays the default, so that the run resumes on the tokens that it started with.
+void keep_verbatim_chats(KeyTable& keys);
+
 // Tells whether validation takes a share of the training data.
 bool holds_out_examples(const ValidationConfig& validation);
 

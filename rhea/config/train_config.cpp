@@ -67,6 +67,15 @@ void DatasetConfig::declare(KeyTable& keys) {
            "chat and preference: a .jinja file, or the name of one of the tokenizer's templates; empty: the tokenizer's default",
            {}, Saved::kAbsolutePath);
   keys.add("chat_date", &chat_date, "today's date for chat templates; fixed, so that the same data always gives the same tokens");
+  keys.add("chat_template_kwargs", &chat_template_kwargs,
+           R"(variables for the chat template as a JSON object, such as {"reasoning_effort": "low"})");
+  keys.add("system_prompt", &system_prompt, "the system message of chats that have none; empty: the chat template's, if any");
+  keys.add(
+      "thinking", &thinking,
+      "whether prompts ask a reasoning model to think first. auto: if the data has reasoning, and in evaluation and GRPO as the "
+      "model was fine-tuned; false also leaves the data's reasoning out; template: the chat template's default; verbatim: "
+      "chats as the template renders finished ones, as in runs of earlier releases",
+      one_of({"auto", "true", "false", "template", "verbatim"}));
   keys.add("train_on", &train_on,
            "instruct, chat and preference: which tokens to learn. assistant: everything the assistant says; last: only its last "
            "message; all: the whole text",

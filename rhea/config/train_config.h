@@ -51,6 +51,9 @@ struct DatasetConfig {
   std::string cache_folder = "outputs/cache";
   std::string subset = {};
   std::int64_t small_dataset_epochs = 2;
+  std::string thinking = "auto";
+  std::string system_prompt = {};
+  std::string chat_template_kwargs = {};
   void declare(KeyTable& keys);
 };
 

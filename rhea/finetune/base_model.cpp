@@ -1,6 +1,7 @@
 #include "rhea/finetune/base_model.h"
 
 #include <algorithm>
+#include "rhea/chat/prompt_settings.h"
 #include "rhea/checkpoint/index.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/checkpoint/write_folder.h"
@@ -15,6 +16,7 @@
 #include "rhea/pretrained/gguf/export_check.h"
 #include "rhea/pretrained/long_rope.h"
 #include "rhea/pretrained/quantize_on_load.h"
+#include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/build.h"
 #include "rhea/train/run/protect_inputs.h"
@@ -50,6 +52,8 @@ std::string keep_base_adapter(const fs::path& adapter, const fs::path& run, bool
       for (const std::string& name : names_in(adapter)) {
         if (fs::is_regular_file(adapter / name)) {
           write_file(folder / name, read_file(adapter / name));
+        } else if (name == kNamedTemplatesFolder) {
+          fs::copy(adapter / name, folder / name);
         }
       }
     });
@@ -78,7 +82,9 @@ Provenance identify_base(const std::string& name, const Pretrained& base) {
           .system_prompt = base.system_prompt,
           .chat_date = base.chat_date,
           .stop_tokens = base.end_tokens,
-          .rope_factors = base.rope_factors};
+          .rope_factors = base.rope_factors,
+          .thinking = base.thinking,
+          .chat_template_kwargs = base.chat_template_kwargs};
 }
 
 Pretrained open_new_base(const fs::path& name) {
@@ -101,6 +107,27 @@ std::string earlier_pairs_advice(const std::string& format) {
     return {};
   }
   return fmt::format(". If the data is the same and an earlier release of Rhea began the run, add dataset.format={}_v1", format);
+}
+
+void record_prompt_settings(const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer, Pretrained& base) {
+  base.chat_date = config.chat_date;
+  if (base.thinking.empty()) {
+    base.thinking = kThinkingOfTemplate;
+  }
+  if (dataset.format == nullptr) {
+    return;  // plain text leaves the base's way of chatting as it is
+  }
+  base.system_prompt = common_system_prompt(config).value_or(config.system_prompt);
+  const DatasetConfig resolved = resolve_format(config);
+  if (!uses_chat_template(resolved)) {
+    return;
+  }
+  base.chat_template_kwargs = config.chat_template_kwargs;
+  base.thinking = trained_thinking(resolved, tokenizer);
+  if (base.thinking == kThinkingOn || base.thinking == kThinkingOff) {
+    log_info("thinking is {} (dataset.thinking), also by default in evaluation, chat, the server and exports",
+             base.thinking == kThinkingOn ? "on" : "off");
+  }
 }
 
 void require_same_data(const FinetuneConfig& config, const Provenance& recorded, const Provenance& now) {
@@ -140,10 +167,7 @@ Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder
 Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, Pretrained& base, const Dataset& dataset,
                          const Tokenizer& tokenizer) {
   learn_answer_end(base, config.dataset, dataset, tokenizer);
-  base.chat_date = config.dataset.chat_date;
-  if (dataset.format != nullptr) {
-    base.system_prompt = common_system_prompt(config.dataset).value_or("");
-  }
+  record_prompt_settings(config.dataset, dataset, tokenizer, base);
   if (!folder.start().checkpoints.empty()) {
     adopt_rope_factors(folder.start().checkpoints.front(), base);
   }

@@ -30,6 +30,10 @@ bool is_description(const RepositoryFile& file) {
   constexpr auto kBeginnings = std::to_array<std::string_view>(
       {"config.json", "generation_config.json", "tokenizer", "special_tokens_map.json", "added_tokens.json", "vocab",
        "merges.txt", "tekken.json", "spiece.model", "chat_template", "adapter_config.json", "model.safetensors.index.json"});
+  const std::filesystem::path path = file.path;
+  if (path.parent_path() == "additional_chat_templates" && path.extension() == ".jinja") {
+    return true;
+  }
   return file.path.find('/') == std::string::npos &&
          std::any_of(kBeginnings.begin(), kBeginnings.end(),
                      [&](std::string_view begin) { return file.path.starts_with(begin); });

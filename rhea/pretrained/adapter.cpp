@@ -140,7 +140,9 @@ void save_adapter(const fs::path& folder, const Model& model, const Pretrained& 
                               .system_prompt = source.system_prompt,
                               .chat_date = source.chat_date,
                               .quantization = source.quantization,
-                              .rope_factors = source.rope_factors};
+                              .rope_factors = source.rope_factors,
+                              .thinking = source.thinking,
+                              .chat_template_kwargs = source.chat_template_kwargs};
   save_adapter(folder, model, names, config, [&](const fs::path& unfinished) {
     write_tokenizer(unfinished, source);
     write_file(unfinished / kProvenanceName, provenance_json(provenance));

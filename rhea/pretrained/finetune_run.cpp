@@ -11,6 +11,7 @@
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/long_rope.h"
 #include "rhea/pretrained/provenance.h"
+#include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/pretrained/run_checkpoint.h"
 
@@ -51,6 +52,7 @@ Pretrained open_finetune_checkpoint(const fs::path& checkpoint) {
   }
   source.tokenizer = tokenizer_of_checkpoint(checkpoint);
   apply_provenance(read_provenance(checkpoint).value_or(Provenance{.chat_date = config.dataset.chat_date}), source);
+  infer_prompt_settings(config.dataset, source);
   adopt_rope_factors(checkpoint, source);
   return source;
 }

@@ -25,6 +25,7 @@
 #include "rhea/hub/hub_name.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/provenance.h"
+#include "rhea/pretrained/recorded_prompt.h"
 
 namespace rhea {
 namespace {
@@ -82,7 +83,10 @@ std::vector<std::string> gguf_files_in(const fs::path& folder) {
 Pretrained with_provenance(Pretrained source, const fs::path& folder) {
   if (const auto provenance = read_provenance(folder)) {
     apply_provenance(*provenance, source);
+  } else {
+    adopt_embedded_prompt_settings(source);
   }
+  infer_prompt_settings_of_result(folder, source);
   adopt_rope_factors(folder, source);
   return source;
 }

@@ -60,6 +60,8 @@ struct Pretrained {
   std::string quantization = {};       // "q4_0" or "q8_0": load_weights() quantizes the linear layers; empty: as stored
   std::string family = {};             // its model_type, such as "qwen3"; empty: exports take the first family that fits `args`
   RopeFactors rope_factors = RopeFactors::kByContext;  // those that a fine-tune was trained with
+  std::string thinking = {};                           // of the fine-tune (chat/prompt_settings.h); empty: the template's default
+  std::string chat_template_kwargs = {};               // dataset.chat_template_kwargs of the fine-tune
 };
 
 // Whether a text for the model begins with BOS: for a run as in training, else as transformers has it.

@@ -1,5 +1,6 @@
 #include "rhea/pretrained/provenance.h"
 
+#include "rhea/chat/prompt_settings.h"
 #include "rhea/checkpoint/index.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
@@ -10,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <array>
 #include <limits>
 
 namespace rhea {
@@ -36,6 +38,16 @@ RopeFactors read_rope_factors(const JsonView& json) {
   return value.string() == "long" ? RopeFactors::kLong : RopeFactors::kShort;
 }
 
+std::string read_thinking(const JsonView& json) {
+  constexpr std::array kModes = {
+      "", kThinkingOn, kThinkingOff, kThinkingOfTemplate, kThinkingVerbatim, kThinkingVerbatimWithReasoning};
+  std::string mode(json.string("thinking", ""));
+  if (std::ranges::count(kModes, mode) == 0) {
+    json["thinking"].refuse(R"(expected "true", "false", "template" or "verbatim", found {:?})", mode);
+  }
+  return mode;
+}
+
 }  // namespace
 
 std::string provenance_json(const Provenance& provenance) {
@@ -50,6 +62,8 @@ std::string provenance_json(const Provenance& provenance) {
   add("base_fingerprint", provenance.base_fingerprint);
   add("system_prompt", provenance.system_prompt);
   add("chat_date", provenance.chat_date);
+  add("thinking", provenance.thinking);
+  add("chat_template_kwargs", provenance.chat_template_kwargs);
   add("stop_tokens", provenance.stop_tokens);
   add("trained_tokens", provenance.trained_tokens);
   add("data_fingerprint", provenance.data_fingerprint);
@@ -75,12 +89,17 @@ std::optional<Provenance> read_provenance(const fs::path& folder) {
                     .trained_tokens = read_token_list(file.top(), "trained_tokens"),
                     .data_fingerprint = text("data_fingerprint"),
                     .quantization = text("quantization"),
-                    .rope_factors = read_rope_factors(file.top())};
+                    .rope_factors = read_rope_factors(file.top()),
+                    .thinking = read_thinking(file.top()),
+                    .chat_template_kwargs = text("chat_template_kwargs")};
 }
 
 void apply_provenance(const Provenance& provenance, Pretrained& source) {
   source.system_prompt = provenance.system_prompt;
   source.chat_date = provenance.chat_date;
+  const bool is_earlier_finetune = provenance.thinking.empty() && !provenance.chat_date.empty();
+  source.thinking = is_earlier_finetune ? kThinkingVerbatim : provenance.thinking;
+  source.chat_template_kwargs = provenance.chat_template_kwargs;
   source.quantization = provenance.quantization;
   if (!provenance.stop_tokens.empty()) {
     source.end_tokens = provenance.stop_tokens;

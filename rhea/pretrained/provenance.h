@@ -24,12 +24,14 @@ struct Provenance {
   std::string data_fingerprint = {};                   // of the training tokens
   std::string quantization = {};                       // that the base was given on load
   RopeFactors rope_factors = RopeFactors::kByContext;  // "short" or "long"; absent without LongRoPE
+  std::string thinking = {};                           // empty: written by a release that did not record it
+  std::string chat_template_kwargs = {};
 };
 
 std::string provenance_json(const Provenance& provenance);
 // Returns nothing for folders of other programs and of earlier releases.
 std::optional<Provenance> read_provenance(const std::filesystem::path& folder);
-// Copies the system prompt, the date and the stop tokens to `source`.
+// Copies the prompt settings and the stop tokens to `source`.
 void apply_provenance(const Provenance& provenance, Pretrained& source);
 
 // Hashes every byte of the weights, and of the adapter on top if `with_adapter`.

@@ -5,6 +5,7 @@
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
+#include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/tokenizers/tokenizer.h"
 
 #include <utility>
@@ -99,6 +100,9 @@ Pretrained open_run(const fs::path& path) {
   }
   source.weights = checkpoint_weights(checkpoint);
   source.pinned_base = fs::canonical(checkpoint).string();
+  source.system_prompt = config.dataset.system_prompt;
+  source.chat_template_kwargs = config.dataset.chat_template_kwargs;
+  infer_prompt_settings(config.dataset, source);
   return source;
 }
 

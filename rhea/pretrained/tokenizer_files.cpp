@@ -6,6 +6,8 @@
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
 #include "rhea/tokenizers/tokenizer.h"
 
+#include <nlohmann/json.hpp>
+
 namespace rhea {
 namespace {
 
@@ -19,6 +21,19 @@ std::string name_in_run(const fs::path& file) {
   return file.extension() == ".json" ? "tokenizer.json" : "tokenizer.model";
 }
 
+// A checkpoint has no subfolders, so named templates go into tokenizer_config.json, where transformers reads them too.
+void add_named_templates(const fs::path& folder, std::map<std::string, std::string>& files) {
+  std::string& text = files["tokenizer_config.json"];
+  auto config = nlohmann::ordered_json::parse(text.empty() ? "{}" : text);
+  config["chat_template"] = nlohmann::ordered_json::array();
+  for (const auto& [name, source] : read_chat_templates(folder)) {
+    config["chat_template"].push_back({{"name", name}, {"template", source}});
+  }
+  text = config.dump(2, ' ', /*ensure_ascii=*/false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
+  files.erase("chat_template.jinja");
+  files.erase("chat_template.json");
+}
+
 std::map<std::string, std::string> files_of_tokenizer(const fs::path& file) {
   if (is_gguf(file)) {
     const GgufFile gguf(file);
@@ -30,6 +45,9 @@ std::map<std::string, std::string> files_of_tokenizer(const fs::path& file) {
     if (fs::exists(file.parent_path() / name)) {
       files[name] = read_file(file.parent_path() / name);
     }
+  }
+  if (fs::is_directory(file.parent_path() / kNamedTemplatesFolder)) {
+    add_named_templates(file.parent_path(), files);
   }
   return files;
 }

@@ -28,7 +28,16 @@ GenerateOptions generate_options(const WriterConfig& config, const Pretrained& s
 }
 
 ChatTemplate build_chat_template(const ChatConfig& config, const Pretrained& source) {
-  return with_training_defaults(find_chat_template(config.chat_template, source.tokenizer, "chat.template"), source);
+  const ChatTemplate chat = find_chat_template(config.chat_template, source.tokenizer, "chat.template");
+  read_template_kwargs(config.template_kwargs, "chat.template_kwargs", chat);  // rejects what has no effect
+  const PromptSettings asked{.thinking = config.forces_thinking ? kThinkingOn : "",
+                             .chat_template_kwargs = config.template_kwargs};
+  PromptSettings settings = prompt_settings_of(source);
+  if (config.forces_thinking) {
+    settings.thinking.clear();
+  }
+  // The outer defaults take precedence.
+  return with_prompt_settings(with_prompt_settings(chat, settings, source.tokenizer), asked, source.tokenizer);
 }
 
 }  // namespace rhea

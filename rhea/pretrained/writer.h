@@ -20,7 +20,8 @@ std::unique_ptr<Model> load_writer(const WriterConfig& config, const Pretrained&
 // How it chooses tokens: as configured, else as its authors recommend. It ends where they say.
 GenerateOptions generate_options(const WriterConfig& config, const Pretrained& source, const Tokenizer& tokenizer);
 
-// Returns the template that chat.template names, else the model's own, with the system prompt and date of its fine-tuning.
+// Returns the template that chat.template names, else the model's own, with the prompt settings of its fine-tuning
+// unless the config overrides them.
 ChatTemplate build_chat_template(const ChatConfig& config, const Pretrained& source);
 
 }  // namespace rhea

@@ -113,8 +113,8 @@ Tokens read_chat_prompt(const JsonView& body, const ServedModel& model, OutputOp
   }
   output.tool_names = read_tool_names(body);
   const jinja::Value tools = output.tool_names.empty() ? jinja::Value() : read_tools(body["tools"]);
-  const auto render = [&](const auto& messages) { return model.chat->render(messages, tools, read_template_options(body)); };
-  const std::string text = render_messages(read_request_messages(body["messages"], model.chat->source()), render);
+  const std::string text =
+      model.chat->render(read_request_messages(body["messages"], model.chat->source()), tools, read_template_options(body));
   output.in_reasoning = trimmed(text).ends_with("<think>") && !body.has("guided_choice");
   if (output.in_reasoning && body.has("reasoning_effort")) {
     reject_parameter("reasoning_effort", "this model's chat template always asks for reasoning", "unsupported_value");

@@ -1,6 +1,7 @@
 #include "rhea/serve/chat_format.h"
 
 #include "rhea/chat/normalize/message_fields.h"
+#include "rhea/chat/prompt.h"
 #include "rhea/core/error.h"
 
 #include <ctime>
@@ -11,24 +12,27 @@ ChatFormat::ChatFormat(ChatTemplate chat_template, const Tokenizer& tokenizer, T
     : template_(std::move(chat_template)),
       special_tokens_(std::move(special_tokens)),
       dialect_(template_, {.messages = {}, .variables = special_tokens_}),
-      answer_end_(find_answer_end(template_, tokenizer, special_tokens_)) {}
+      tool_dialect_(dialect_),
+      answer_end_(find_answer_end(template_, tokenizer, special_tokens_)) {
+  if (const ChatTemplate* tool_use = template_.tool_use()) {
+    tool_dialect_ = TemplateDialect(*tool_use, {.messages = {}, .tools = jinja::Value::list({}), .variables = special_tokens_});
+  }
+}
 
 std::string ChatFormat::render(std::vector<jinja::Value> messages, const jinja::Value& tools,
                                const TemplateVariables& options) const {
+  const TemplateDialect& dialect = tools.is_none() ? dialect_ : tool_dialect_;
   for (jinja::Value& message : messages) {
-    if (!list_field(message, "tool_calls").empty() && !dialect_.renders_tool_calls()) {
+    if (!list_field(message, "tool_calls").empty() && !dialect.renders_tool_calls()) {
       fail("the messages contain tool calls, which this model's chat template would drop");
     }
-    message = dialect_.adapt(message);
+    message = dialect.adapt(message);
   }
-  ChatInput input{.messages = jinja::Value::list(std::move(messages)),
-                  .tools = tools,
-                  .add_generation_prompt = true,
-                  .variables = special_tokens_};
+  ChatInput input{.messages = jinja::Value::list(std::move(messages)), .tools = tools, .variables = special_tokens_};
   input.variables.insert(input.variables.end(), options.begin(), options.end());
   const std::time_t now = std::time(nullptr);
   localtime_r(&now, &input.now);
-  return template_.render(input).text;
+  return build_prompt(template_, std::move(input));
 }
 
 }  // namespace rhea::serve

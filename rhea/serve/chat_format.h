@@ -29,6 +29,7 @@ class ChatFormat {
   ChatTemplate template_;
   TemplateVariables special_tokens_;
   TemplateDialect dialect_;
+  TemplateDialect tool_dialect_;  // for requests with tools
   AnswerEnd answer_end_;
 };
 

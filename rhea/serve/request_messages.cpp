@@ -4,9 +4,7 @@
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/normalize_message.h"
 
-#include <fmt/ranges.h>
-
-#include <algorithm>
+#include <fmt/format.h>
 
 namespace rhea::serve {
 namespace {
@@ -38,22 +36,6 @@ void check_request_content(const JsonView& message) {
   }
 }
 
-bool is_system_message(const jinja::Value& message) {
-  return string_field(message, "role") == "system";
-}
-
-std::vector<jinja::Value> with_one_system_message(std::vector<jinja::Value> messages) {
-  std::vector<std::string> texts;
-  for (const jinja::Value& message : messages) {
-    if (is_system_message(message)) {
-      texts.push_back(content_text(message));
-    }
-  }
-  std::erase_if(messages, is_system_message);
-  messages.insert(messages.begin(), make_message("system", fmt::format("{}", fmt::join(texts, "\n\n"))));
-  return messages;
-}
-
 }  // namespace
 
 std::vector<jinja::Value> read_request_messages(const JsonView& list, std::string_view template_source) {
@@ -64,18 +46,6 @@ std::vector<jinja::Value> read_request_messages(const JsonView& list, std::strin
     }
   }
   return read_messages(list);
-}
-
-std::string render_messages(const std::vector<jinja::Value>& messages,
-                            const std::function<std::string(const std::vector<jinja::Value>&)>& render) {
-  try {
-    return render(messages);
-  } catch (const Error&) {
-    if (messages.empty() || std::none_of(messages.begin() + 1, messages.end(), is_system_message)) {
-      throw;
-    }
-  }
-  return render(with_one_system_message(messages));
 }
 
 }  // namespace rhea::serve

@@ -4,8 +4,6 @@
 #include "rhea/chat/jinja/value.h"
 #include "rhea/core/json_view.h"
 
-#include <functional>
-#include <string>
 #include <string_view>
 #include <vector>
 
@@ -13,9 +11,5 @@ namespace rhea::serve {
 
 // Throws Error for content of the wrong type, and for a role that neither Rhea nor the template's source knows.
 std::vector<jinja::Value> read_request_messages(const JsonView& list, std::string_view template_source);
-
-// Returns render(messages). If the template rejects them, tries again with all system messages merged into one at the start.
-std::string render_messages(const std::vector<jinja::Value>& messages,
-                            const std::function<std::string(const std::vector<jinja::Value>&)>& render);
 
 }  // namespace rhea::serve

@@ -97,6 +97,9 @@ dataset.column_map=output=nothing
 dataset.prompt_template=nothing
 dataset.chat_template=nothing
 dataset.chat_date=2001-01-01
+dataset.chat_template_kwargs=nothing
+dataset.system_prompt=nothing
+dataset.thinking=true
 dataset.train_on=last
 optimizer.loraplus_lr_ratio=4
 parallelism.data_parallel_replicate_degree=3
@@ -130,6 +133,8 @@ CHATS = "model.path=untied training.seq_len=128 validation.local_batch_size=6"
 CHANGES_CHATS = """
 training.steps=40 dataset.path=other/texts.jsonl dataset.epochs=1
 dataset.chat_template=dated.jinja dataset.chat_date=2001-01-01
+dataset.system_prompt=Hello
+dataset.chat_template=dated.jinja dataset.thinking=true
 dataset.train_on=all
 dataset.overlong=split
 dataset.format=text
@@ -356,7 +361,7 @@ def prepare_chats():
     make_base("untied", tied=False)
     pathlib.Path("length.sh").write_text('#!/bin/sh\nwhile read -r line; do echo "${#line}"; done\n')
     os.chmod("length.sh", 0o755)
-    pathlib.Path("dated.jinja").write_text("{{ strftime_now('%Y') }}" + CHATML)
+    pathlib.Path("dated.jinja").write_text("{{ strftime_now('%Y') }}{{ enable_thinking is defined }}" + CHATML)
     for path in map(pathlib.Path, ("texts.jsonl", "other/texts.jsonl", "alike.jsonl")):
         texts = [json.loads(line)["text"] for line in path.read_text().splitlines()]
         pairs = [{"prompt": text[:24], "chosen": text[-9:], "rejected": text[3 : 5 + len(text) // 4]} for text in texts]

@@ -331,8 +331,12 @@ class Parser {
   Execute generation_block() {
     tree_.has_generation = true;
     return [body = own_body("endgeneration")](Scope& scope) {
-      const std::size_t begin = scope.run.begin_generation();
       const auto inner = scope.make_child();
+      if (scope.find("ignore_generation_marks") != nullptr) {  // set by a template that only renders prompts
+        execute(body, *inner);
+        return Flow::kNext;
+      }
+      const std::size_t begin = scope.run.begin_generation();
       execute(body, *inner);
       scope.run.end_generation(begin);
       return Flow::kNext;

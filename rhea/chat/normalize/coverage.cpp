@@ -15,7 +15,6 @@ using Tracers = std::unordered_set<std::string_view>;
 
 // No letters or quotes, so that case filters and JSON escaping leave tracers intact.
 constexpr std::string_view kTracerPrefix = "@~7301:";
-constexpr std::string_view kThinkOpen = "<think>", kThinkClose = "</think>";
 enum TracerSlot : std::size_t { kContentBegin, kContentEnd, kReasoningSlot, kFirstCall };
 
 std::string tracer(std::size_t message, std::size_t slot) {
@@ -43,14 +42,6 @@ Value traced_content(const Value& message, std::size_t index) {
   return has_text_parts(message) ? Value::list({make_text_part(text)}) : Value(text);
 }
 
-bool has_reasoning(const Value& message, std::string_view content) {
-  if (const std::size_t close = content.rfind(kThinkClose); close != std::string_view::npos && is_assistant(message)) {
-    const std::string_view before = trimmed(content.substr(0, close));
-    return !before.empty() && before != kThinkOpen;
-  }
-  return std::ranges::any_of(kReasoningKeys, [&](std::string_view key) { return !string_field(message, key).empty(); });
-}
-
 void check_message_coverage(const Value& message, std::size_t index, const Tracers& found, std::set<std::string>& warnings) {
   const auto is_lost = [&](std::size_t slot) { return !found.contains(tracer(index, slot)); };
   const std::size_t calls = list_field(message, "tool_calls").size();
@@ -61,7 +52,7 @@ void check_message_coverage(const Value& message, std::size_t index, const Trace
     }
   }
   const std::string content = content_text(message);
-  if (has_reasoning(message, content) && is_lost(kReasoningSlot)) {
+  if (has_reasoning(message) && is_lost(kReasoningSlot)) {
     warnings.emplace("the chat template drops reasoning traces (all, or those of earlier turns), so they are not trained on");
   }
   if (trimmed(content).empty() || (!is_lost(kContentBegin) && !is_lost(kContentEnd))) {

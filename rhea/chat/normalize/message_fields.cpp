@@ -1,5 +1,8 @@
 #include "rhea/chat/normalize/message_fields.h"
 
+#include "rhea/chat/messages.h"
+#include "rhea/core/text.h"
+
 #include <algorithm>
 
 namespace rhea {
@@ -52,6 +55,33 @@ std::string content_text(const jinja::Value& message) {
     text += string_field(part, "text");
   }
   return text;
+}
+
+bool has_reasoning(const jinja::Value& message) {
+  const std::string content = content_text(message);
+  if (const std::size_t close = content.rfind(kThinkClose); close != std::string::npos && is_assistant(message)) {
+    const std::string_view before = trimmed(std::string_view(content).substr(0, close));
+    return !before.empty() && before != kThinkOpen;
+  }
+  return std::ranges::any_of(kReasoningKeys, [&](std::string_view key) { return !string_field(message, key).empty(); });
+}
+
+jinja::Value without_reasoning(jinja::Value message) {
+  if (!is_assistant(message)) {
+    return message;
+  }
+  for (const std::string_view key : kReasoningKeys) {
+    message = with_field(message, key, {});
+  }
+  const std::string content = content_text(message);
+  const std::size_t close = content.rfind(kThinkClose);
+  if (close == std::string::npos) {
+    return message;
+  }
+  const std::string answer =
+      content.substr(std::min(content.find_first_not_of(kSpaces, close + kThinkClose.size()), content.size()));
+  return with_field(message, "content",
+                    has_text_parts(message) ? jinja::Value::list({make_text_part(answer)}) : jinja::Value(answer));
 }
 
 bool is_masked(const jinja::Value& message) {

@@ -11,6 +11,8 @@
 namespace rhea {
 
 inline constexpr std::array<std::string_view, 3> kReasoningKeys = {"reasoning_content", "thinking", "reasoning"};
+inline constexpr std::string_view kThinkOpen = "<think>";
+inline constexpr std::string_view kThinkClose = "</think>";
 
 // Returns None if the key is missing or `object` is not a dictionary.
 jinja::Value get_field(const jinja::Value& object, std::string_view key);
@@ -26,6 +28,10 @@ jinja::Value make_text_part(std::string_view text);
 bool has_text_parts(const jinja::Value& message);
 // Returns the content as one string: parts concatenated, structured content as JSON.
 std::string content_text(const jinja::Value& message);
+
+// Tells whether the message has a reasoning trace, in one of kReasoningKeys or before </think> in a response's content.
+bool has_reasoning(const jinja::Value& message);
+jinja::Value without_reasoning(jinja::Value message);
 
 // Tells whether the message has weight 0, which excludes it from the loss.
 bool is_masked(const jinja::Value& message);

@@ -9,6 +9,7 @@
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/pair_record.h"
 #include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/sample_formats/sample_format.h"
 
 #include <algorithm>
 #include <functional>
@@ -39,6 +40,16 @@ void reject_records_named_as_text(const SourceFile& file) {
     fail_usage("{}: this file seems to hold records. Rename it to {}, or add dataset.format=text to train on it verbatim",
                file.path.string(), is_table ? ".csv" : ".jsonl");
   }
+}
+
+bool renders_reasoning(const SampleFormat& format, const JsonView& record) {
+  std::vector<Sample> samples;
+  try {
+    format.add_samples(record, samples);
+  } catch (const Error&) {
+    return false;
+  }
+  return std::ranges::any_of(samples, &Sample::has_reasoning);
 }
 
 std::string system_content(const jinja::Value& message) {
@@ -138,6 +149,20 @@ void reject_unpaired_preferences(std::span<const SourceFile> files, const std::v
         "response in each record. Pair those that share a prompt, or use rhea finetune on the good ones alone",
         files.front().path.string(), bad, marked);
   }
+}
+
+bool begins_with_reasoning(std::span<const SourceFile> files, const SampleFormat& format) {
+  constexpr std::size_t kFiles = 16;
+  constexpr int kRecordsPerFile = 500;
+  bool found = false;
+  for (std::size_t i = 0; i < std::min(files.size(), kFiles) && !found; ++i) {
+    int seen = 0;
+    visit_records(files.subspan(i, 1), [&](const JsonView& record) {
+      found = renders_reasoning(format, record);
+      return !found && ++seen < kRecordsPerFile;
+    });
+  }
+  return found;
 }
 
 bool has_preference_fields(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {

@@ -20,6 +20,9 @@ struct DetectedFormat {
 // Decides by the first record. Throws UsageError that proposes a column map if its fields match no schema.
 DetectedFormat detect_format(std::span<const SourceFile> files, const std::vector<std::string>& column_map);
 
+// Tells whether `format` renders reasoning for any of the first records of the first files. Skips records that it rejects.
+bool begins_with_reasoning(std::span<const SourceFile> files, const SampleFormat& format);
+
 // Tells whether one path of several is plain text: text files, or records whose first has `text_field` and is not a chat. With
 // `prefers_text`, that field decides alone.
 bool holds_text(std::span<const SourceFile> files, const std::vector<std::string>& column_map, std::string_view text_field,

@@ -16,8 +16,9 @@ std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& opt
   if (options.name.starts_with("preference_text")) {
     return build_preference_text_format(options);
   }
-  ChatRenderer renderer({options.train_on, options.chat_template, options.chat_date, options.name == "prompt"}, tokenizer,
-                        tokenizer_path);
+  ChatRenderer renderer({options.train_on, options.chat_template, options.chat_date, options.name == "prompt", options.thinking,
+                         options.system_prompt, options.chat_template_kwargs},
+                        tokenizer, tokenizer_path);
   if (options.name == "chat" || options.name == "prompt") {
     return build_chat_format(options, std::move(renderer));
   }

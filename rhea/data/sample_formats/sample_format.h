@@ -46,6 +46,9 @@ struct FormatOptions {
   std::vector<std::string> column_map = {};  // "output=answer": the field that is called output here is answer in the files
   std::string chat_template = {};            // the path of one, or the name of one of the tokenizer's; empty: its default
   std::string chat_date = "2024-07-26";      // what templates take for today (strftime_now): bits do not depend on the day
+  std::string thinking = "verbatim";         // a value of dataset.thinking other than auto
+  std::string system_prompt = {};            // for chats without a system message
+  std::string chat_template_kwargs = {};     // a JSON object of template variables
 };
 
 // Null for text. tokenizer_path: what the tokenizer was loaded from; its chat template lies beside it. Throws UsageError or Error

@@ -1,6 +1,7 @@
 #include "rhea/eval/tasks/template_task.h"
 
 #include "rhea/chat/messages.h"
+#include "rhea/chat/prompt.h"
 #include "rhea/core/error.h"
 #include "rhea/core/text.h"
 #include "rhea/eval/tasks/few_shot.h"
@@ -118,8 +119,7 @@ class TemplateExamples {
     messages.push_back(make_message("user", record.prompt));
     ChatInput input = prompter_.chat_input;
     input.messages = jinja::Value::list(std::move(messages));
-    input.add_generation_prompt = true;
-    return prompter_.chat->render(input).text;
+    return build_prompt(*prompter_.chat, std::move(input));
   }
 
   [[nodiscard]] Example document(const TaskRecord& record, std::int64_t context) const {

@@ -47,29 +47,34 @@ std::optional<ReferenceProblem> find_reference_problem(std::span<const std::stri
 
 }  // namespace
 
+bool check_references(const Task& task, const Reward& reward, bool warns) {
+  constexpr std::int64_t kAnyContext = 1 << 20;
+  std::vector<std::string> references;
+  for (std::int64_t i = 0; i < task.size; ++i) {
+    references.push_back(task.example(i, kAnyContext).reference);
+  }
+  if (const std::optional<ReferenceProblem> problem = find_reference_problem(references, reward)) {
+    constexpr int kShownColumns = 120;
+    const Example example = task.example(static_cast<std::int64_t>(problem->index), kAnyContext);
+    const std::string message = fmt::format("{}: example {} has the answer {:?}, but {}", task.dataset, example.index + 1,
+                                            elide_middle(example.reference, kShownColumns), problem->text);
+    if (problem->is_error) {
+      fail_usage("{}", message);
+    }
+    if (log_rank() == 0 && warns) {
+      log_warning("{}", message);
+    }
+  }
+  return std::ranges::count(references, "") < std::ssize(references);
+}
+
 bool check_references(const DataLoader& loader, const Reward& reward, const Tokenizer& tokenizer, const Pretrained& base) {
   DataLoaderOptions all = loader.options();
   all.split = Split::kAll;
   ScoringConfig scoring;
   scoring.kind = "generation";
   const Task task = corpus_task(loader.corpora(), all, tokenizer, scoring, base.end_tokens);
-  std::vector<std::string> references;
-  for (std::int64_t i = 0; i < task.size; ++i) {
-    references.push_back(task.example(i, all.seq_len).reference);
-  }
-  if (const std::optional<ReferenceProblem> problem = find_reference_problem(references, reward)) {
-    constexpr int kShownColumns = 120;
-    const Example example = task.example(static_cast<std::int64_t>(problem->index), all.seq_len);
-    const std::string message = fmt::format("{}: example {} has the answer {:?}, but {}", task.dataset, example.index + 1,
-                                            elide_middle(example.reference, kShownColumns), problem->text);
-    if (problem->is_error) {
-      fail_usage("{}", message);
-    }
-    if (log_rank() == 0 && loader.options().split != Split::kHeldOut) {  // that split is of the training file
-      log_warning("{}", message);
-    }
-  }
-  return std::ranges::count(references, "") < std::ssize(references);
+  return check_references(task, reward, /*warns=*/loader.options().split != Split::kHeldOut);  // that is of the training file
 }
 
 RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base, const RunContext& run) {

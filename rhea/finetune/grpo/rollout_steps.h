@@ -12,10 +12,14 @@
 namespace rhea {
 
 struct Pretrained;
+struct Task;
 
 // Returns whether the examples have reference answers. Throws UsageError for one that the reward cannot use, and warns of one
 // that suggests another reward.
 bool check_references(const DataLoader& loader, const Reward& reward, const Tokenizer& tokenizer, const Pretrained& base);
+
+// Does the same for the examples of a task.
+bool check_references(const Task& task, const Reward& reward, bool warns);
 
 // Gives the KV cache the memory that the plan has for activations: the two never exist at once.
 RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base, const RunContext& run);

@@ -50,7 +50,7 @@ std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& tas
   }
   Reward reward = build_reward(grpo);
   try {
-    check_references(task, reward);
+    check_references(task, reward, /*warns=*/true);
   } catch (const UsageError& error) {
     if (config.eval.reward == "true") {
       throw;

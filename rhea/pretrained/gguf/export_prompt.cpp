@@ -5,9 +5,11 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/ollama_modelfile.h"
 #include "rhea/core/gguf.h"
+#include "rhea/core/gguf_writer.h"
 #include "rhea/core/log.h"
 #include "rhea/pretrained/inference_defaults.h"
 
+#include <array>
 #include <variant>
 
 namespace rhea {
@@ -70,6 +72,16 @@ ExportPrompt export_prompt(const Pretrained& source, const std::string& chat_tem
   return prompt;
 }
 
+void add_chat_templates(GgufWriter& writer, const Pretrained& source, const ChatTemplate& chat) {
+  const ChatTemplate tuned = with_prompt_settings(chat, prompt_settings_of(source), source.tokenizer, TemplateEngine::kLlamaCpp);
+  writer.add("tokenizer.chat_template", tuned.source());
+  if (tuned.tool_use() != nullptr) {
+    constexpr std::array<std::string_view, 1> kNames = {"tool_use"};
+    writer.add("tokenizer.chat_templates", kNames);
+    writer.add("tokenizer.chat_template.tool_use", tuned.tool_use()->source());
+  }
+}
+
 std::string export_modelfile(const Pretrained& source, const ExportPrompt& prompt, const std::string& gguf) {
   const GenerationDefaults generation = sampling_defaults(source);
   // Rhea penalizes the full context. Ollama 0.24 documents -1 for that, but then applies no penalty.
@@ -84,7 +96,12 @@ std::string export_modelfile(const Pretrained& source, const ExportPrompt& promp
                                  .repetition_window = context,
                                  .system = source.system_prompt,
                                  .adds_bos = prompt.adds_bos};
-  return prompt.chat ? ollama_modelfile(*prompt.chat, prompt.input, options) : ollama_completion_modelfile(options);
+  if (!prompt.chat) {
+    return ollama_completion_modelfile(options);
+  }
+  // The options hold the system prompt, and prompt.input the date.
+  const PromptSettings settings{.thinking = source.thinking, .chat_template_kwargs = source.chat_template_kwargs};
+  return ollama_modelfile(with_prompt_settings(*prompt.chat, settings, source.tokenizer), prompt.input, options);
 }
 
 }  // namespace rhea

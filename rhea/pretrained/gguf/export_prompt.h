@@ -11,6 +11,8 @@
 
 namespace rhea {
 
+class GgufWriter;
+
 struct ExportPrompt {
   std::optional<ChatTemplate> chat;
   ChatInput input;                         // the template's variables and date
@@ -22,6 +24,9 @@ struct ExportPrompt {
 
 // Reads the tokenizer and the chat template. `chat_template` is a value of dataset.chat_template; empty: the model's own, if any.
 ExportPrompt export_prompt(const Pretrained& source, const std::string& chat_template = {});
+
+// Adds the template and its tool_use(), with the prompt settings of `source`, to the metadata of a GGUF file.
+void add_chat_templates(GgufWriter& writer, const Pretrained& source, const ChatTemplate& chat);
 
 // Returns the Modelfile for `source` exported as `gguf`, a path from the Modelfile's folder. Throws Error for a chat template
 // that cannot be converted.

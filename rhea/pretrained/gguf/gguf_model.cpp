@@ -3,6 +3,7 @@
 #include "rhea/core/gguf.h"
 #include "rhea/pretrained/gguf/gguf_family.h"
 #include "rhea/pretrained/gguf/gguf_weights.h"
+#include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
 
 #include <limits>
@@ -51,6 +52,7 @@ Pretrained open_gguf(const std::filesystem::path& path) {
   source.end_tokens = end_tokens_of(*file);
   source.generation = read_generation_defaults(*file);
   source.weights = gguf_weights(file, family.gguf, args);
+  adopt_embedded_prompt_settings(source);
   return source;
 }
 

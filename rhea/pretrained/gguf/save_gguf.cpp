@@ -156,7 +156,7 @@ void add_metadata(GgufWriter& writer, const Pretrained& source, const ExportProm
   add_tokenizer(writer, source.tokenizer, vocab_size, prompt.stop_tokens, prompt.adds_bos, short_model_name(source.name),
                 prompt.starts_with_special_token, format.lists_merges);
   if (prompt.chat && !is_gguf(find_tokenizer_file(source.tokenizer))) {
-    writer.add("tokenizer.chat_template", with_training_defaults(*prompt.chat, source).source());
+    add_chat_templates(writer, source, *prompt.chat);
   }
 }
 

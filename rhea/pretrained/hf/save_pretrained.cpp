@@ -20,6 +20,7 @@
 #include <array>
 #include <utility>
 #include "rhea/pretrained/provenance.h"
+#include "rhea/pretrained/recorded_prompt.h"
 
 namespace rhea {
 namespace {
@@ -183,7 +184,7 @@ void write_weights(const fs::path& folder, const std::vector<Target>& targets, c
 void refuse_other_files(const fs::path& folder) {
   for (const std::string& name : names_in(folder)) {
     const bool is_ours = name.ends_with(".safetensors") || name == "model.safetensors.index.json" || name == "config.json" ||
-                         name == "generation_config.json" || name == kProvenanceName ||
+                         name == "generation_config.json" || name == kProvenanceName || name == kNamedTemplatesFolder ||
                          std::ranges::find(kTokenizerFiles, name) != kTokenizerFiles.end();
     if (!is_ours) {
       fail_usage("{}: writing the model would replace this folder, including {}; choose another folder", folder.string(), name);
@@ -219,6 +220,7 @@ void write_tokenizer(const fs::path& folder, const Pretrained& source) {
     const GgufFile file(source.tokenizer);
     write_file(folder / "tokenizer.json", tokenizer_json_of(file));
     write_file(folder / "tokenizer_config.json", tokenizer_config_json_of(file));
+    write_chat_templates(folder, source);
     return;
   }
   for (const char* name : kTokenizerFiles) {
@@ -234,6 +236,7 @@ void write_tokenizer(const fs::path& folder, const Pretrained& source) {
   if (source.config.empty() && !file.empty()) {
     say_how_texts_begin(folder, source);
   }
+  write_chat_templates(folder, source);
 }
 
 void save_pretrained(const fs::path& folder, const Model& model, const Pretrained& source, at::ScalarType dtype) {
@@ -247,7 +250,9 @@ void save_pretrained(const fs::path& folder, const Model& model, const Pretraine
     if (!source.system_prompt.empty() || !source.chat_date.empty() || source.rope_factors != RopeFactors::kByContext) {
       write_file(unfinished / kProvenanceName, provenance_json({.system_prompt = source.system_prompt,
                                                                 .chat_date = source.chat_date,
-                                                                .rope_factors = source.rope_factors}));
+                                                                .rope_factors = source.rope_factors,
+                                                                .thinking = source.thinking,
+                                                                .chat_template_kwargs = source.chat_template_kwargs}));
     }
     write_weights(unfinished, targets, source, format, dtype);
   });

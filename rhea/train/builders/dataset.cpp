@@ -7,6 +7,7 @@
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/token_files/mixed_corpus.h"
 #include "rhea/data/token_files/token_cache.h"
+#include "rhea/pretrained/recorded_prompt.h"
 
 #include <fmt/ranges.h>
 
@@ -29,6 +30,9 @@ std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, c
   options.column_map = dataset.column_map;
   options.chat_template = dataset.chat_template;
   options.chat_date = dataset.chat_date;
+  options.thinking = uses_chat_template(dataset) ? choose_thinking(dataset, tokenizer) : options.thinking;
+  options.system_prompt = dataset.system_prompt;
+  options.chat_template_kwargs = dataset.chat_template_kwargs;
   return build_sample_format(options, tokenizer, tokenizer.file());
 }
 

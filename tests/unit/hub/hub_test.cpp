@@ -104,6 +104,8 @@ TEST(ModelFiles, AreThoseThatRheaReads) {
             "config.json model.safetensors.index.json model-00001-of-00002.safetensors model-00002-of-00002.safetensors");
   EXPECT_EQ(chosen("a/b", {"adapter_config.json", "adapter_model.safetensors"}), "adapter_config.json adapter_model.safetensors");
   EXPECT_THROW(chosen("a/b", {"config.json", "hf_quant_config.json", "model.safetensors"}), Error);
+  EXPECT_EQ(chosen("a/b", {"additional_chat_templates/tool_use.jinja", "additional_chat_templates/a.md", "model.safetensors"}),
+            "additional_chat_templates/tool_use.jinja model.safetensors");
 }
 
 TEST(ModelFiles, OfGgufIsOne) {

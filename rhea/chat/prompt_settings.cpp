@@ -1,0 +1,325 @@
+#include "rhea/chat/prompt_settings.h"
+
+#include "rhea/chat/assistant_spans.h"
+#include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/message_fields.h"
+#include "rhea/chat/thinking.h"
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/core/text.h"
+#include "rhea/core/utf8.h"
+#include "rhea/tokenizers/text/regex.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+
+namespace rhea {
+namespace {
+
+constexpr std::string_view kSettingsBegin = "{# Prompt settings of this fine-tune, by Rhea: ";
+constexpr std::string_view kSettingsEnd = " #}";
+// The empty expression keeps lstrip_blocks from removing spaces that end the template.
+constexpr std::string_view kEpilogueBegin =
+    "{{ '' }}{% endset %}{% if add_generation_prompt and not enable_thinking and rhea_text";
+constexpr std::string_view kEpilogueEnd = "{% else %}{{ rhea_text }}{% endif %}";
+
+// Uses only the escapes that llama.cpp's Jinja engine knows too.
+std::string jinja_string_literal(std::string_view text) {
+  std::string literal = "'";
+  for (const char character : text) {
+    switch (character) {
+      case '\n': literal += "\\n"; break;
+      case '\r': literal += "\\r"; break;
+      case '\'': literal += "\\'"; break;
+      case '\\': literal += "\\\\"; break;
+      default: literal += character;
+    }
+  }
+  return literal + "'";
+}
+
+std::string jinja_literal(const jinja::Value& value) {
+  if (value.is_string()) {
+    return jinja_string_literal(*value.string());
+  }
+  std::string items;
+  if (value.dictionary() != nullptr) {
+    for (const auto& [name, item] : value.dictionary()->items) {
+      items += fmt::format("{}{}: {}", items.empty() ? "" : ", ", jinja_string_literal(name), jinja_literal(item));
+    }
+    return "{ " + items + " }";
+  }
+  if (value.is_list_or_tuple()) {
+    for (const jinja::Value& item : value.sequence()->items) {
+      items += (items.empty() ? "" : ", ") + jinja_literal(item);
+    }
+    return "[" + items + "]";
+  }
+  return value.is_none() ? "none" : jinja::to_json(value, {});
+}
+
+bool mentions(const ChatTemplate& chat, std::string_view name) {
+  return chat.source().find(name) != std::string::npos;
+}
+
+std::string default_statement(const std::string& name, const jinja::Value& value) {
+  return "{% if " + name + " is not defined %}{% set " + name + " = " + jinja_literal(value) + " %}{% endif %}";
+}
+
+std::string system_statement(const std::string& system) {
+  if (system.empty()) {
+    return {};
+  }
+  return "{% if messages and messages[0]['role'] != 'system' %}{% set messages = [{'role': 'system', 'content': " +
+         jinja_string_literal(system) + "}] + messages %}{% endif %}";
+}
+
+// Hides strftime_now behind a macro that knows the date in each of the template's formats.
+std::string date_statements(const ChatTemplate& chat, const std::tm& date, TemplateEngine engine) {
+  constexpr std::string_view kCall = "strftime_now(";
+  static const Regex literal_call(R"(^strftime_now\(\s*("[^"\n]*"|'[^'\n]*')\s*\))");
+  const std::string_view source(chat.source().data(), valid_utf8_prefix(chat.source()));
+  std::string cases;
+  for (std::size_t at = source.find(kCall); at != std::string_view::npos; at = source.find(kCall, at + 1)) {
+    const auto found = literal_call.find(source.substr(at), 0);
+    if (!found) {
+      log_warning("{}: the format of strftime_now is not a literal, so prompts get today's date instead of the training date",
+                  chat.name());
+      return {};
+    }
+    const std::string call(source.substr(at, found->end));
+    const ChatTemplate value(chat.name(), "{{ " + call + " }}");
+    cases += (cases.empty() ? "{% if format == (" : "{% elif format == (") + call.substr(kCall.size()) + " %}{{ " +
+             jinja_string_literal(value.render({.messages = jinja::Value::list({}), .now = date}).text) + " }}";
+  }
+  std::string text = cases.empty() ? "" : "{% macro strftime_now(format) %}" + cases + "{% endif %}{% endmacro %}";
+  if (engine == TemplateEngine::kLlamaCpp && mentions(chat, "date_string")) {
+    text += "{% set date_string = not_defined %}";
+  }
+  return text;
+}
+
+// The end of the generation prompt, and what stands there in training.
+struct PromptEnding {
+  std::string generated;
+  std::string trained;
+};
+
+// Replaces the thought that the probe's prompt ends with by the finished turn's text up to `trained_end`.
+PromptEnding ending_until(const ProbeTurn& turn, std::size_t thought, std::size_t trained_end) {
+  if (thought == std::string::npos || !turn.finished.text.starts_with(std::string_view(turn.prompt).substr(0, thought))) {
+    return {};
+  }
+  return {.generated = turn.prompt.substr(thought),
+          .trained = turn.finished.text.substr(thought, std::max(thought, trained_end) - thought)};
+}
+
+// A template without a thinking switch opens a thought in any case.
+PromptEnding ending_without_thinking(const ChatTemplate& chat) {
+  const std::optional<ProbeTurn> turn = probe_turn(chat, probe_variables(false));
+  if (!turn || !ends_in_thought(turn->prompt)) {
+    return {};
+  }
+  return ending_until(*turn, turn->prompt.rfind(kThinkOpen), turn->answer);
+}
+
+// A token that spans the border, such as two line breaks, was trained on as part of the response.
+std::size_t token_border(const std::string& text, std::size_t border, const std::filesystem::path& tokenizer_path) {
+  if (border == 0 || !trimmed(std::string_view(text).substr(border - 1, 2)).empty()) {
+    return border;
+  }
+  for (const LocatedToken& token : load_tokenizer(tokenizer_path)->encode_located(text)) {
+    if (token.span.begin < border && border < token.span.end) {
+      return token.span.begin;
+    }
+  }
+  return border;
+}
+
+PromptEnding verbatim_ending(const ChatTemplate& chat, bool with_reasoning, const std::filesystem::path& tokenizer_path) {
+  const std::optional<ProbeTurn> turn = probe_turn(chat, probe_variables(std::nullopt), with_reasoning);
+  if (!turn) {
+    return {};
+  }
+  std::size_t thought = turn->prompt.find(kThinkOpen, turn->prompt_tail);
+  if (thought == std::string::npos) {
+    thought = turn->prompt.size() - generation_opening(chat, turn->input).size();
+  }
+  if (thought == turn->prompt.size()) {
+    return {};
+  }
+  try {
+    const std::vector<TextSpan> spans = assistant_spans(chat, turn->input, turn->finished);
+    const std::size_t begin = spans.empty() ? turn->answer : spans.front().begin;
+    return ending_until(*turn, thought, token_border(turn->finished.text, begin, tokenizer_path));
+  } catch (const Error&) {
+    return ending_until(*turn, thought, thought);  // such a run was trained on whole chats
+  }
+}
+
+PromptEnding trained_ending(const ChatTemplate& chat, const std::string& thinking, const std::filesystem::path& tokenizer_path) {
+  if (thinking == kThinkingOff) {
+    return ending_without_thinking(chat);
+  }
+  if (thinking.starts_with(kThinkingVerbatim)) {
+    return verbatim_ending(chat, thinking == kThinkingVerbatimWithReasoning, tokenizer_path);
+  }
+  return {};
+}
+
+std::string thinking_statement(const std::string& thinking, TemplateEngine engine) {
+  if (engine == TemplateEngine::kLlamaCpp && thinking == kThinkingOff) {
+    return "{% set enable_thinking = force_thinking is defined and force_thinking %}";
+  }
+  if (engine == TemplateEngine::kLlamaCpp && thinking.starts_with(kThinkingVerbatim)) {
+    return "{% set enable_thinking = force_thinking %}";
+  }
+  if (thinking == kThinkingOn || thinking == kThinkingOff) {
+    return default_statement(kThinkingVariable, thinking == kThinkingOn);
+  }
+  return {};
+}
+
+// Captures what the template renders, and replaces its ending. Jinja drops a final line break, so that stays last.
+std::string with_ending(std::string source, const PromptEnding& ending) {
+  const std::string generated = jinja_string_literal(ending.generated);
+  const std::string epilogue = fmt::format("{}.endswith({}) %}}{{{{ rhea_text[:-({} | length)] + {} }}}}{}", kEpilogueBegin,
+                                           generated, generated, jinja_string_literal(ending.trained), kEpilogueEnd);
+  std::size_t end = source.size();
+  if (source.ends_with('\n')) {
+    end -= source.ends_with("\r\n") ? 2 : 1;
+  }
+  return source.insert(end, epilogue);
+}
+
+std::string settings_comment(const PromptSettings& settings) {
+  const jinja::Value record = jinja::Value::dictionary({{"system_prompt", settings.system_prompt},
+                                                        {"chat_date", settings.chat_date},
+                                                        {"thinking", settings.thinking},
+                                                        {"chat_template_kwargs", settings.chat_template_kwargs}});
+  std::string json;
+  for (const char character : jinja::to_json(record, {})) {
+    json += character == '#' ? std::string("\\u0023") : std::string(1, character);  // "#}" would end the comment
+  }
+  return fmt::format("{}{}{}", kSettingsBegin, json, kSettingsEnd);
+}
+
+std::vector<std::pair<std::string, jinja::Value>> parse_kwargs(std::string json, std::string_view key) {
+  if (json.empty()) {
+    return {};
+  }
+  JsonParser parser;
+  const std::string name(key);
+  try {
+    const jinja::Value object = to_jinja(parser.parse(name, json));
+    if (object.dictionary() != nullptr) {
+      return object.dictionary()->items;
+    }
+  } catch (const Error& error) {
+    fail_usage(R"({}. Write a JSON object, as in {}='{{"reasoning_effort": "low"}}')", error.what(), key);
+  }
+  fail_usage(R"({0}: expected a JSON object, as in {0}='{{"reasoning_effort": "low"}}')", key);
+}
+
+std::string source_with_settings(const ChatTemplate& chat, const PromptSettings& settings,
+                                 const std::filesystem::path& tokenizer_path, TemplateEngine engine) {
+  std::string statements = system_statement(settings.system_prompt);
+  if (!settings.chat_date.empty()) {
+    statements += date_statements(chat, parse_chat_date(settings.chat_date), engine);
+  }
+  for (const auto& [name, value] : parse_kwargs(settings.chat_template_kwargs, "chat_template_kwargs")) {
+    statements += default_statement(name, value);
+  }
+  const PromptEnding ending = trained_ending(chat, settings.thinking, tokenizer_path);
+  const bool changes_ending = ending.generated != ending.trained;
+  if (changes_ending || mentions(chat, kThinkingVariable)) {
+    statements += thinking_statement(settings.thinking, engine);
+  }
+  if (changes_ending) {
+    statements += chat.marks_generation() ? "{% set ignore_generation_marks = true %}" : "";  // captured text has no positions
+    return settings_comment(settings) + statements + "{% set rhea_text %}\n" + with_ending(chat.source(), ending);
+  }
+  return statements.empty() ? chat.source() : settings_comment(settings) + statements + "\n" + chat.source();
+}
+
+}  // namespace
+
+ChatTemplate with_prompt_settings(const ChatTemplate& chat, const PromptSettings& settings,
+                                  const std::filesystem::path& tokenizer_path, TemplateEngine engine) {
+  ChatTemplate result(chat.name(), source_with_settings(chat, settings, tokenizer_path, engine));
+  if (chat.tool_use() != nullptr && !settings.thinking.starts_with(kThinkingVerbatim)) {
+    result.set_tool_use(with_prompt_settings(*chat.tool_use(), settings, tokenizer_path, engine));
+  }
+  return result;
+}
+
+std::optional<PromptSettings> embedded_prompt_settings(std::string_view source) {
+  if (!source.starts_with(kSettingsBegin)) {
+    return std::nullopt;
+  }
+  source.remove_prefix(kSettingsBegin.size());
+  std::string json(source.substr(0, source.find(kSettingsEnd)));
+  const std::string name = "the prompt settings in the chat template's first line";
+  JsonParser parser;
+  const JsonView record = parser.parse(name, json);
+  const auto text = [&record](std::string_view key) { return std::string(record.string(key, "")); };
+  return PromptSettings{.system_prompt = text("system_prompt"),
+                        .chat_date = text("chat_date"),
+                        .thinking = text("thinking"),
+                        .chat_template_kwargs = text("chat_template_kwargs")};
+}
+
+std::string without_prompt_settings(std::string source) {
+  if (!source.starts_with(kSettingsBegin)) {
+    return source;
+  }
+  source.erase(0, source.find('\n') + 1);
+  const std::size_t begin = source.rfind(kEpilogueBegin);
+  if (const std::size_t end = source.find(kEpilogueEnd, begin); end != std::string::npos) {
+    source.erase(begin, end + kEpilogueEnd.size() - begin);
+  }
+  return source;
+}
+
+std::vector<std::pair<std::string, jinja::Value>> read_template_kwargs(std::string json, std::string_view key,
+                                                                       const ChatTemplate& chat) {
+  constexpr std::array<std::string_view, 3> kReserved = {"messages", "tools", "add_generation_prompt"};
+  static const Regex identifier(R"(\A[A-Za-z_][A-Za-z0-9_]*\z)");
+  auto variables = parse_kwargs(std::move(json), key);
+  for (const auto& [name, value] : variables) {
+    if (name == kThinkingVariable) {
+      fail_usage("{}: {} has a key of its own. Set {}.thinking={} instead", key, name, key.substr(0, key.find('.')),
+                 value.truth());
+    }
+    if (std::ranges::count(kReserved, name) > 0 || name.ends_with("_token") || !identifier.find(name, 0)) {
+      fail_usage("{}: {:?} cannot be set", key, name);
+    }
+    if (!mentions(chat, name) && (chat.tool_use() == nullptr || !mentions(*chat.tool_use(), name))) {
+      fail_usage("{}: {:?} would have no effect, because {} never reads it", key, name, chat.name());
+    }
+  }
+  return variables;
+}
+
+std::tm parse_chat_date(const std::string& text) {
+  std::tm date{};
+  const auto number = [&](std::size_t at, std::size_t count, int least, int most) {
+    int value = -1;
+    const char* end = text.data() + at + count;
+    if (text.size() != 10 || std::from_chars(text.data() + at, end, value).ptr != end || value < least || value > most) {
+      fail_usage("dataset.chat_date = \"{}\": expected a date like 2024-07-26", text);
+    }
+    return value;
+  };
+  date.tm_year = number(0, 4, 1900, 9999) - 1900;
+  date.tm_mon = number(5, 2, 1, 12) - 1;
+  date.tm_mday = number(8, 2, 1, 31);
+  std::tm normal = date;
+  if (text[4] != '-' || text[7] != '-' || ::timegm(&normal) == -1 || normal.tm_mday != date.tm_mday) {
+    fail_usage("dataset.chat_date = \"{}\": there is no such date; expected a date like 2024-07-26", text);
+  }
+  return normal;
+}
+
+}  // namespace rhea

@@ -1,0 +1,120 @@
+// Builds the task of one model for `rhea eval`.
+#include "rhea/chat/answer_end.h"
+#include "rhea/chat/find_template.h"
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/eval/candidates.h"
+#include "rhea/eval/run_data.h"
+#include "rhea/eval/tasks/template_task.h"
+#include "rhea/pretrained/inference_defaults.h"
+#include "rhea/pretrained/recorded_prompt.h"
+#include "rhea/train/build.h"
+#include "rhea/train/builders/dataset.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+// Adds what ends a response in the chat template. Its token goes last.
+void add_answer_end(const AnswerEnd& end, std::vector<std::int32_t>& end_tokens, TaskConfig& task) {
+  if (end.token) {
+    std::erase(end_tokens, *end.token);
+    end_tokens.push_back(*end.token);
+  } else if (!end.text.empty()) {
+    task.ignore.push_back(fmt::format(R"(\s*\Q{}\E\s*$)", end.text));
+    task.stop.push_back(end.text);
+  }
+}
+
+Task build_template_task(const EvalConfig& config, const Pretrained& source, const Tokenizer& tokenizer) {
+  Prompter prompter{.tokenizer = &tokenizer, .adds_bos = begins_with_bos(source, tokenizer), .end_tokens = source.end_tokens};
+  if (!config.task.text.empty() && (config.task.chat || config.task.few_shot > 0 || !config.task.description.empty())) {
+    fail_usage("task.text scores documents alone: leave out task.chat, few_shot and description");
+  }
+  if (!config.task.chat) {
+    if (!config.dataset.chat_template.empty()) {
+      fail_usage("dataset.chat_template would have no effect: it needs task.chat=true");
+    }
+    if (config.dataset.thinking != "auto" || !(config.dataset.system_prompt + config.dataset.chat_template_kwargs).empty()) {
+      fail_usage("dataset.thinking, system_prompt and chat_template_kwargs would have no effect: they need task.chat=true");
+    }
+    return template_task(config, prompter);
+  }
+  const DatasetConfig prompted = with_recorded_prompt(config.dataset, source);
+  const ChatTemplate chat = find_chat_template(prompted.chat_template, source.tokenizer, "dataset.chat_template");
+  read_template_kwargs(prompted.chat_template_kwargs, "dataset.chat_template_kwargs", chat);  // rejects what has no effect
+  const bool is_verbatim = prompted.thinking == kThinkingVerbatim && source.thinking.starts_with(kThinkingVerbatim);
+  const PromptSettings settings{.system_prompt = prompted.system_prompt,
+                                .chat_date = prompted.chat_date,
+                                .thinking = is_verbatim ? source.thinking : prompted.thinking,
+                                .chat_template_kwargs = prompted.chat_template_kwargs};
+  prompter.chat = std::make_shared<const ChatTemplate>(with_prompt_settings(chat, settings, source.tokenizer));
+  prompter.chat_input = {.messages = {},
+                         .variables = special_token_variables(tokenizer, source.tokenizer),
+                         .now = parse_chat_date(prompted.chat_date)};
+  const AnswerEnd end = find_answer_end(*prompter.chat, tokenizer, prompter.chat_input.variables);
+  TaskConfig matching = config.task;
+  add_answer_end(end, prompter.end_tokens, matching);
+  Task task = template_task(config, prompter);
+  if (task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels) {
+    task.matching = std::move(matching);
+  }
+  return task;
+}
+
+void warn_of_other_prompts(const DatasetConfig& dataset, const Pretrained& source) {
+  if (!source.system_prompt.empty() && common_system_prompt(dataset).value_or(dataset.system_prompt) != source.system_prompt) {
+    log_warning("{} was fine-tuned with another system prompt than these examples have, which may lower its scores: {:?}",
+                source.name, source.system_prompt);
+  }
+}
+
+// Frames the examples as the run did, so that the scores are those of its own evaluation.
+Task held_out_task(const Dataset& dataset, DataLoaderOptions options, const Tokenizer& tokenizer, const ScoringConfig& config,
+                   const std::vector<std::int32_t>& end_tokens) {
+  options.bos_id = dataset.framing.add_bos ? tokenizer.bos_id() : std::nullopt;
+  options.eos_id = dataset.framing.add_eos ? tokenizer.eos_id() : std::nullopt;
+  Task task = validation_task(dataset.corpora, options, tokenizer, config, end_tokens);
+  task.dataset += " (held out)";
+  return task;
+}
+
+Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const Tokenizer& tokenizer) {
+  if (config.task.few_shot > 0 || config.task.chat || !config.task.description.empty()) {
+    fail_usage("task.few_shot, task.chat and task.description need task.prompt and task.answer");
+  }
+  const std::string format = resolve_format(config.dataset).format;
+  DataLoaderOptions options = config.held_out ? held_out_options(*config.held_out) : DataLoaderOptions();
+  options.pairs = format.starts_with("preference");
+  DatasetConfig data = with_answer_lists(config.dataset);
+  data.train_on = options.pairs ? "last" : data.train_on;
+  const Dataset dataset = build_dataset(data, tokenizer);
+  std::vector<std::int32_t> end_tokens = source.end_tokens;
+  TaskConfig matching = config.task;
+  if (format == "chat" || format == "prompt") {
+    const ChatTemplate chat = find_chat_template(config.dataset.chat_template, tokenizer.file(), "dataset.chat_template");
+    add_answer_end(find_answer_end(chat, tokenizer, special_token_variables(tokenizer, tokenizer.file())), end_tokens, matching);
+    warn_of_other_prompts(config.dataset, source);
+  } else if (format == "instruct" || format.starts_with("preference_text")) {
+    options.bos_id = dataset.framing.add_bos ? tokenizer.bos_id() : std::nullopt;
+    options.eos_id = tokenizer.eos_id();
+    add_answer_end({.token = options.eos_id, .text = {}}, end_tokens, matching);
+  }
+  Task task = config.held_out ? held_out_task(dataset, options, tokenizer, config.eval, end_tokens)
+                              : corpus_task(dataset.corpora, options, tokenizer, config.eval, end_tokens);
+  task.matching = std::move(matching);
+  task.keeps_prompts = format == "prompt";  // as in rollouts
+  return task;
+}
+
+}  // namespace
+
+Task build_task(const EvalConfig& config, const Pretrained& source, const Tokenizer& tokenizer) {
+  const bool has_templates = !(config.task.prompt + config.task.text).empty();
+  Task task = has_templates ? build_template_task(config, source, tokenizer) : build_corpus_task(config, source, tokenizer);
+  check_generation_settings(task, config.eval);
+  return task;
+}
+
+}  // namespace rhea

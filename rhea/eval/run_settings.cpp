@@ -1,0 +1,177 @@
+#include "rhea/eval/run_settings.h"
+
+#include "rhea/checkpoint/index.h"
+#include "rhea/config/finetune_recipes.h"
+#include "rhea/config/run_config.h"
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/eval/tasks/detect_choices.h"
+#include "rhea/pretrained/finetune_run.h"
+#include "rhea/pretrained/recorded_prompt.h"
+#include "rhea/train/build.h"
+#include "rhea/train/builders/dataset.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+// Records that also hold a chat, as some preference datasets do, are evaluated as chats.
+void detect_preference_pairs(EvalConfig& config) {
+  if (config.dataset.format != "auto" || !(config.task.prompt + config.task.text).empty()) {
+    return;
+  }
+  try {
+    resolve_format(config.dataset);
+  } catch (const Error&) {
+    if (!has_preference_pairs(config.dataset)) {
+      throw;
+    }
+    config.dataset.format = "preference";
+  }
+}
+
+bool holds_plain_text(const DatasetConfig& dataset) {
+  try {
+    return resolve_format(dataset).format == "text";
+  } catch (const Error&) {
+    return false;  // prompts have layouts that only their own format knows
+  }
+}
+
+// A run on prompts takes its references from other columns than chats do, and its responses may be much longer than those.
+void adopt_prompt_format(const fs::path& run, DatasetConfig adopted, EvalConfig& config) {
+  if (holds_plain_text(config.dataset) || has_preference_pairs(config.dataset)) {
+    return;
+  }
+  adopted.format = "prompt";
+  common_system_prompt(adopted);  // throws for other columns
+  config.dataset = std::move(adopted);
+  log_info("reading the data as prompts with reference answers, as {} did", run.string());
+}
+
+// Reads the data as a fine-tuning run did, unless the user says how or the columns differ.
+void adopt_run_settings(const fs::path& run, EvalConfig& config) {
+  const DatasetConfig trained = read_finetune_config(run).dataset, defaults = EvalConfig().dataset;
+  DatasetConfig adopted = config.dataset;
+  if (adopted.format != defaults.format || !adopted.column_map.empty() || adopted.prompt_template != defaults.prompt_template ||
+      adopted.text_key != defaults.text_key || !adopted.document_start.empty() ||
+      !(config.task.prompt + config.task.text).empty()) {
+    return;
+  }
+  adopted.column_map = trained.column_map;
+  try {
+    if (trained.format.starts_with("preference")) {
+      adopted.format = trained.format;
+      config.dataset = has_preference_pairs(adopted) ? adopted : config.dataset;
+      return;
+    }
+    if (trained.format == "prompt") {
+      adopt_prompt_format(run, adopted, config);
+      return;
+    }
+    if (adopted.column_map.empty() && trained.format != "instruct" && trained.prompt_template == defaults.prompt_template) {
+      return;
+    }
+    if (trained.prompt_template == defaults.prompt_template && resolve_format(adopted).format != "chat") {
+      return;
+    }
+    adopted.format = trained.format;
+    adopted.prompt_template = trained.prompt_template;
+    config.dataset = resolve_format(adopted);
+    log_info("reading the data with the format, column_map and prompt_template of {}", run.string());
+  } catch (const Error&) {
+    return;  // these are other columns, which are detected as usual
+  }
+}
+
+// Returns how a run would read the data; nothing for another model, or if it cannot.
+std::optional<EvalConfig> config_of_run(const fs::path& run, EvalConfig config) {
+  if (!is_finetune_run(run)) {
+    return std::nullopt;
+  }
+  adopt_run_settings(run, config);
+  bool is_chat = config.task.chat;
+  try {
+    detect_preference_pairs(config);
+    if ((config.task.prompt + config.task.text).empty()) {
+      is_chat = uses_chat_template(resolve_format(config.dataset));
+    }
+  } catch (const Error&) {
+    return std::nullopt;
+  }
+  if (is_chat && config.dataset.chat_date == DatasetConfig().chat_date) {
+    config.dataset.chat_date = read_finetune_config(run).dataset.chat_date;
+  }
+  return config;
+}
+
+}  // namespace
+
+bool is_finetune_run(const fs::path& folder) {
+  return fs::exists(folder / kConfigName) && configures_finetuning(folder / kConfigName);
+}
+
+// Each run gets the prompts of its own training, and other models those of the first run. Rewards subtract two models'
+// log-probs, so all read preference pairs alike.
+std::vector<EvalConfig> config_of_each_model(EvalConfig config) {
+  config.task = with_detected_choices(config.dataset, config.task);
+  std::vector<std::optional<EvalConfig>> own;
+  std::optional<EvalConfig> first, of_pairs;
+  for (const std::string& name : config.eval.models) {
+    const auto& read = own.emplace_back(config_of_run(name, config));
+    first = first ? first : read;
+    const bool has_pairs = read && read->dataset.format.starts_with("preference");
+    of_pairs = has_pairs && (!of_pairs || read_finetune_config(name).dataset.format.starts_with("preference")) ? read : of_pairs;
+  }
+  config = of_pairs.value_or(first.value_or(config));
+  detect_preference_pairs(config);
+  std::vector<EvalConfig> configs;
+  std::ranges::transform(own, std::back_inserter(configs),
+                         [&](const auto& each) { return of_pairs ? config : each.value_or(config); });
+  return configs;
+}
+
+// Responses to a run's prompts may be much longer than their references. All models get that run's limit, to be comparable.
+void adopt_scoring_of_prompts(std::vector<EvalConfig>& configs) {
+  const std::vector<std::string>& models = configs.front().eval.models;
+  for (std::size_t i = 0; i < models.size(); ++i) {
+    if (configs[i].dataset.format != "prompt" || !is_finetune_run(models[i])) {
+      continue;
+    }
+    const fs::path saved = fs::path(models[i]) / kConfigName;
+    const auto trained = finetune_recipe_of(saved)->make_config();
+    read_saved_config(*trained, saved);
+    const EvaluatorConfig scoring = trained->resolved_eval();
+    for (EvalConfig& config : configs) {
+      if (config.eval.kind == "auto" && !config.eval.constrain) {
+        config.eval.kind = scoring.kind;
+      }
+      if (config.eval.max_new_tokens == 0) {
+        config.eval.max_new_tokens = scoring.max_new_tokens;
+      }
+    }
+    return;
+  }
+}
+
+// A fine-tune gets its own prompt settings, and any other model those of the first fine-tune, as do all models on pairs.
+EvalConfig with_prompt_of_finetune(EvalConfig config, const Pretrained& own, const std::vector<Pretrained>& all) {
+  const bool has_templates = !(config.task.prompt + config.task.text).empty();
+  if (has_templates ? !config.task.chat : !uses_chat_template(resolve_format(config.dataset))) {
+    return config;
+  }
+  const auto is_finetune = [](const Pretrained& source) { return !source.thinking.empty(); };
+  const auto first = std::ranges::find_if(all, is_finetune);
+  const bool keeps_own = first == all.end() || (is_finetune(own) && !config.dataset.format.starts_with("preference"));
+  Pretrained recorded = keeps_own ? own : *first;
+  if (recorded.pinned_base != own.pinned_base) {
+    recorded.chat_template_kwargs = own.chat_template_kwargs;  // another model's template may not read them
+  }
+  config.dataset = with_recorded_prompt(config.dataset, recorded);
+  return config;
+}
+
+}  // namespace rhea
