@@ -49,7 +49,7 @@ void drop_trained_examples(std::vector<Candidate>& candidates, const EvalConfig&
   std::vector<bool> is_trained(candidates.front().task.size);
   for (const Candidate& candidate : candidates) {
     if (const auto own = trained_examples_of(candidate, config)) {
-      std::ranges::transform(is_trained, *own, is_trained.begin(), std::logical_or<>());
+      std::transform(is_trained.begin(), is_trained.end(), own->begin(), is_trained.begin(), std::logical_or<>());
     }
   }
   const auto count = std::ranges::count(is_trained, true);

@@ -158,6 +158,7 @@ def key_of(option):
 class Recipe:
     def __init__(self, name):
         self.name, self.numbers, self.tested = name, itertools.count(), {"job.dump_folder"}
+        self.tested.add("validation.split_by")  # needs repeated prompts: leakage_test.py
         self.options = """dataset.path=texts.jsonl dataset.cache_folder=cache dataset.format=text dataset.packing=concat
             dataset.overlong=split dataset.epochs=0 tokenizer.path=base training.seq_len=64 training.local_batch_size=2
             training.steps=6 training.mixed_precision_param=float32 training.max_norm=0.01 optimizer.weight_decay=0.1
