@@ -3,6 +3,7 @@
 #include "rhea/chat/find_template.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/eval/answer_lists.h"
 #include "rhea/eval/candidates.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/tasks/template_task.h"
@@ -87,7 +88,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   const std::string format = resolve_format(config.dataset).format;
   DataLoaderOptions options = config.held_out ? held_out_options(*config.held_out) : DataLoaderOptions();
   options.pairs = format.starts_with("preference");
-  DatasetConfig data = with_answer_lists(config.dataset);
+  DatasetConfig data = config.dataset;
   data.train_on = options.pairs ? "last" : data.train_on;
   const Dataset dataset = build_dataset(data, tokenizer);
   std::vector<std::int32_t> end_tokens = source.end_tokens;
@@ -105,7 +106,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
                               : corpus_task(dataset.corpora, options, tokenizer, config.eval, end_tokens);
   task.matching = std::move(matching);
   task.keeps_prompts = format == "prompt";  // as in rollouts
-  return task;
+  return with_answer_lists(std::move(task), config.dataset);
 }
 
 }  // namespace

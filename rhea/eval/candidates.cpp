@@ -27,11 +27,10 @@ std::optional<std::vector<bool>> trained_examples_of(const Candidate& candidate,
 }
 
 void warn_of_trained_examples(const Candidate& candidate, const EvalConfig& config) {
-  if (const auto is_trained = trained_examples_of(candidate, config)) {
-    if (const auto count = std::ranges::count(*is_trained, true); count > 0) {
-      log_warning("{} was trained on {} of these {} examples, so its scores are too optimistic", candidate.name, count,
-                  candidate.task.size);
-    }
+  const auto is_trained = trained_examples_of(candidate, config);
+  if (const auto count = is_trained ? std::ranges::count(*is_trained, true) : 0; count > 0) {
+    log_warning("{} was trained on {} of these {} examples, so its scores are too optimistic", candidate.name, count,
+                candidate.task.size);
     return;
   }
   if (!is_finetune_run(candidate.name)) {

@@ -1,14 +1,17 @@
 #include "rhea/eval/run_data.h"
 
 #include "rhea/checkpoint/index.h"
+#include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/text.h"
 #include "rhea/data/loader/trained_examples.h"
+#include "rhea/eval/matching/reference.h"
 #include "rhea/train/run/held_out.h"
 
 #include <algorithm>
+#include <unordered_map>
 #include <unordered_set>
 
 namespace rhea {
@@ -27,6 +30,10 @@ RunData read_run_data(const fs::path& folder) {
   RunData data;
   read_saved_config(data.dataset, folder / kConfigName);
   read_saved_config(data.validation, folder / kConfigName);
+  const bool is_of_earlier_release = !config_sets(folder / kConfigName, "validation.split_by");
+  if (is_of_earlier_release && (data.dataset.format == "preference" || data.dataset.format == "preference_text")) {
+    data.dataset.format += "_v1";  // which reads pairs as that release did
+  }
   return data;
 }
 
@@ -37,23 +44,56 @@ EvalConfig on_validation_set(EvalConfig config, const std::string& run) {
                run);
   }
   const std::string cache_folder = config.dataset.cache_folder;
-  config.dataset = data.dataset;
+  config.dataset = validation_dataset(data.dataset, data.validation);
   config.dataset.cache_folder = cache_folder;
   if (holds_out_examples(data.validation)) {
     config.held_out = data.validation;
-    return config;
   }
-  if (!data.validation.path.empty()) {
-    config.dataset.path = {data.validation.path};
-  }
-  config.dataset.weights.clear();
-  config.dataset.split = data.validation.split;
   return config;
 }
 
-std::uint64_t text_hash(const Example& example) {
-  return xxh64(fmt::format("{}\n{}\n{}", trimmed(example.question), trimmed(example.reference), example.bytes));
-}
+// The text of training examples, which recognizes them under other templates too.
+class TrainedTexts {
+ public:
+  void add(const Example& example) {
+    by_answer_[answer_of(example)][std::string(trimmed(example.question))].insert(tokens_hash(example));
+    prompts_by_question_[std::string(trimmed(example.question))].insert(tokens_hash(example));
+  }
+
+  [[nodiscard]] bool contains(const Example& example) const {
+    const auto questions = by_answer_.find(answer_of(example));
+    if (questions == by_answer_.end()) {
+      return false;
+    }
+    const bool is_from_templates = example.document_hash == 0;  // which add to the question
+    if (const auto same = questions->second.find(std::string(trimmed(example.question))); same != questions->second.end()) {
+      return is_whole_prompt(same->first) || same->second.contains(tokens_hash(example));
+    }
+    return is_from_templates && std::ranges::any_of(questions->second, [&](const auto& trained) {
+             return is_whole_prompt(trained.first) && example.question.find(trained.first) != std::string::npos;
+           });
+  }
+
+ private:
+  using Hashes = std::unordered_set<std::uint64_t>;
+
+  static std::string answer_of(const Example& example) {
+    const std::vector<std::string> listed = listed_answers(example.reference);
+    return fmt::format("{} {}", example.bytes, listed.empty() ? trimmed(example.reference) : listed.front());
+  }
+
+  static std::uint64_t tokens_hash(const Example& example) {
+    return xxh64({reinterpret_cast<const char*>(example.prompt.data()), std::span(example.prompt).size_bytes()});
+  }
+
+  // A last message such as "Urgent?" does not identify an example whose subject is in earlier messages.
+  [[nodiscard]] bool is_whole_prompt(const std::string& question) const {
+    return !question.empty() && prompts_by_question_.at(question).size() == 1;
+  }
+
+  std::unordered_map<std::string, std::unordered_map<std::string, Hashes>> by_answer_;
+  std::unordered_map<std::string, Hashes> prompts_by_question_;
+};
 
 // Reading a large dataset again would take longer than the evaluation.
 bool is_small_and_local(const DatasetConfig& dataset) {
@@ -75,9 +115,8 @@ bool is_small_and_local(const DatasetConfig& dataset) {
 
 // Returns the text of what the run's config says it was trained on. With a record, examples that the file has gained since do not
 // count.
-std::optional<std::unordered_set<std::uint64_t>> trained_texts(const fs::path& checkpoint,
-                                                               const std::optional<TrainedExamples>& record,
-                                                               const BuildTask& build_task, const std::string& cache_folder) {
+std::optional<TrainedTexts> trained_texts(const fs::path& checkpoint, const std::optional<TrainedExamples>& record,
+                                          const BuildTask& build_task, const std::string& cache_folder) {
   const RunData data = read_run_data(checkpoint);
   if (!is_small_and_local(data.dataset)) {
     return std::nullopt;
@@ -85,7 +124,7 @@ std::optional<std::unordered_set<std::uint64_t>> trained_texts(const fs::path& c
   EvalConfig config;
   config.dataset = data.dataset;
   config.dataset.cache_folder = cache_folder;
-  std::unordered_set<std::uint64_t> texts;
+  TrainedTexts texts;
   try {
     const Task all = build_task(config);
     std::unordered_set<std::uint64_t> held_out;
@@ -99,7 +138,7 @@ std::optional<std::unordered_set<std::uint64_t>> trained_texts(const fs::path& c
     for (std::int64_t i = 0; i < all.size; ++i) {
       const Example example = all.example(i, kAnyContext);
       if (record ? std::ranges::binary_search(record->hashes, example.document_hash) : !held_out.contains(example.index)) {
-        texts.insert(text_hash(example));
+        texts.add(example);
       }
     }
   } catch (const Error&) {
@@ -125,6 +164,18 @@ std::vector<EvalConfig> on_validation_sets(const EvalConfig& config) {
     own.held_out = first.held_out;  // examples that another run was trained on are left out later
   }
   return configs;
+}
+
+DatasetConfig validation_dataset(DatasetConfig dataset, const ValidationConfig& validation) {
+  if (holds_out_examples(validation)) {
+    return dataset;
+  }
+  if (!validation.path.empty()) {
+    dataset.path = {validation.path};
+  }
+  dataset.weights.clear();
+  dataset.split = validation.split;
+  return dataset;
 }
 
 DataLoaderOptions held_out_options(const ValidationConfig& validation) {
@@ -153,7 +204,7 @@ std::optional<std::vector<bool>> find_trained_examples(const fs::path& model, co
   for (std::int64_t i = 0; i < task.size; ++i) {
     const Example example = task.example(i, kAnyContext);
     const bool has_same_tokens = record && std::ranges::binary_search(record->hashes, example.document_hash);
-    is_trained.push_back(has_same_tokens || (texts && texts->contains(text_hash(example))));
+    is_trained.push_back(has_same_tokens || (texts && texts->contains(example)));
   }
   return is_trained;
 }

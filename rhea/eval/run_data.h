@@ -16,6 +16,9 @@ namespace rhea {
 // of the first run. Throws UsageError if a run has none, or if the runs' data differ.
 std::vector<EvalConfig> on_validation_sets(const EvalConfig& config);
 
+// Returns the dataset that a run takes its validation examples from.
+DatasetConfig validation_dataset(DatasetConfig dataset, const ValidationConfig& validation);
+
 // Returns the options of a loader for the held-out split of a run's dataset.
 DataLoaderOptions held_out_options(const ValidationConfig& validation);
 

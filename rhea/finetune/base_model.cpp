@@ -117,7 +117,12 @@ void record_prompt_settings(const DatasetConfig& config, const Dataset& dataset,
   if (dataset.format == nullptr) {
     return;  // plain text leaves the base's way of chatting as it is
   }
-  base.system_prompt = common_system_prompt(config).value_or(config.system_prompt);
+  const std::string earlier = std::exchange(base.system_prompt, common_system_prompt(config).value_or(config.system_prompt));
+  if (!earlier.empty() && base.system_prompt.empty()) {
+    log_warning(
+        "{} was fine-tuned with a system prompt that this run does not keep. To keep it, set dataset.system_prompt to {:?}",
+        base.name, earlier);
+  }
   const DatasetConfig resolved = resolve_format(config);
   if (!uses_chat_template(resolved)) {
     return;

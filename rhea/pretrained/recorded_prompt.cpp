@@ -68,7 +68,7 @@ bool has_reasoning_traces(const DatasetConfig& dataset, const Tokenizer& tokeniz
 
 bool was_trained_on_chats(const DatasetConfig& dataset) {
   if (dataset.format != "auto") {
-    return dataset.format != "text" && dataset.format != "instruct" && dataset.format != "preference_text";
+    return dataset.format != "text" && dataset.format != "instruct" && !dataset.format.starts_with("preference_text");
   }
   if (dataset.prompt_template != DatasetConfig().prompt_template) {
     return false;

@@ -214,7 +214,7 @@ ApiRequest Routes::parse_completion(Endpoint endpoint, std::string text) const {
 
 // These requests need no engine, so they take no place in its queue.
 void Routes::use_tokenizer(Body body, const httplib::Request& request, httplib::Response& response) const {
-  const auto turn = wait_for_turn();
+  const auto turn = body.text.size() > MemoryLease::kSmallBytes ? wait_for_turn() : std::unique_lock<std::mutex>();
   JsonParser parser;
   const JsonView fields = parse_body(parser, body.text);
   const auto json =

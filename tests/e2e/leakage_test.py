@@ -77,7 +77,7 @@ def trained_examples_are_counted_under_any_name(folder):
     rows = [f"{question},Yes.\n" for question in [*trained[:3], held_out[0], "Is this new?"]]
     (root / "copy.csv").write_text("question,answer\n" + "".join(rows))
     data = f"dataset.path={root}/copy.csv"
-    templates = ["task.prompt={{ question }}", "task.answer={{ answer }}", "eval.max_new_tokens=2"]
+    templates = ["task.prompt=Q: {{ question }}", "task.answer={{ answer }}", "eval.max_new_tokens=2"]
     for model, options in (("run", []), ("run/adapter", []), ("run", templates)):
         result = evaluate(root, root / model, data, *options)
         require(warnings_of(result, "trained on 3 of these 5"), f"{model} {options}:\n{result.stderr}")
@@ -103,6 +103,51 @@ def runs_are_compared_on_what_all_held_out(folder):
     finetune(root, "validation.enable=false", f"job.dump_folder={root}/all")
     require_error(evaluate(root, root / "a", root / "all", check=False), "validation.enable=false")
     require_error(evaluate(root, root / "a", "dataset.format=text", check=False), "dataset.path")
+
+
+def lists_of_answers_keep_the_split(folder):
+    """A skipped record shifts the places of the others."""
+    root = prepare(folder)
+    records = [{"question": f"Who is {i}?", "answer": [f"Al {i}", f"Bo {i}"] if i != 2 else ""} for i in range(30)]
+    write_records(root / "chats.jsonl", records)
+    finetune(root, "validation.share=0.3")
+    evaluate(root, root / "run")
+    require(prompts_of(root / "out") == prompts_of(root / "run/eval"), "rhea eval holds out other examples than the run")
+    for results in ("out", "run/eval"):
+        for example in read_lines(root / results / "examples.jsonl"):
+            require(json.loads(example["reference"])[1] == f"Bo {example['prompt'][7:-1]}", f"{results}: {example}")
+    trained = 29 - len(prompts_of(root / "out"))
+    result = evaluate(root, root / "run", f"dataset.path={root}/chats.jsonl")
+    require(warnings_of(result, f"trained on {trained} of these 29"), result.stderr)
+
+
+def a_response_that_is_an_array_is_not_a_list_of_answers(folder):
+    root = prepare(folder)
+    finetune(root, "training.steps=40", "optimizer.lr=1e-2", "validation.enable=false")
+    for answer, expected in ((["No.", "Yes."], 1), ('["No.", "Yes."]', 0)):
+        write_records(root / "test.jsonl", [{"question": "Is 3 fine?", "answer": answer}])
+        evaluate(root, root / "run", f"dataset.path={root}/test.jsonl", "eval.with_base=false")
+        require(read_lines(root / "out/examples.jsonl")[0]["outputs"][0]["text"] == "Yes.", "the model was to answer Yes.")
+        require(metrics_of(root / "out")[0]["exact_match"] == expected, f"{answer!r}: {metrics_of(root / 'out')}")
+
+
+def examples_that_differ_before_the_last_message_are_new(folder):
+    root = prepare(folder)
+    for name, first in (("chats", 0), ("new", 100)):
+        tickets = [{"system": f"Ticket {first + i}", "question": "Urgent?", "answer": "yes"} for i in range(30)]
+        write_records(root / f"{name}.jsonl", tickets)
+    finetune(root, "validation.share=0.3")
+    evaluate(root, root / "run")
+    require(prompts_of(root / "out") == prompts_of(root / "run/eval"), "held-out examples count as trained on")
+    require(not warnings_of(evaluate(root, root / "run", f"dataset.path={root}/new.jsonl"), "trained on"), "these are new")
+
+
+def grpo_keeps_the_system_prompt_of_its_base(folder):
+    root = grpo_setup.prepare(folder)
+    write_chats(root / "chats.jsonl")
+    finetune(root, "dataset.system_prompt=Be brief.", f"job.dump_folder={root}/sft")
+    grpo_setup.grpo(root, f"model.path={root}/sft", "training.steps=1", "training.seq_len=128")
+    require('system_prompt = "Be brief."' in (root / "run/config.toml").read_text(), "the rollouts lack the system prompt")
 
 
 def a_grpo_run_is_scored_by_its_rewards(folder):
@@ -146,6 +191,10 @@ if __name__ == "__main__":
         a_run_without_the_key_keeps_its_split,
         trained_examples_are_counted_under_any_name,
         runs_are_compared_on_what_all_held_out,
+        lists_of_answers_keep_the_split,
+        a_response_that_is_an_array_is_not_a_list_of_answers,
+        examples_that_differ_before_the_last_message_are_new,
+        grpo_keeps_the_system_prompt_of_its_base,
         a_grpo_run_is_scored_by_its_rewards,
         a_question_is_not_its_own_example,
     ]

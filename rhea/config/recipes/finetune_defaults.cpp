@@ -7,6 +7,8 @@
 #include <cmath>
 #include <map>
 
+#include "rhea/core/json_view.h"
+
 namespace rhea {
 namespace {
 
@@ -57,6 +59,28 @@ bool is_asked_for(const KeyTable& keys, std::string_view name) {
   });
 }
 
+// A run on prompts generates its own responses, so it prompts the fine-tune that it starts from as that was trained.
+void adopt_prompt_settings(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
+  if (config.dataset.format != "prompt") {
+    return;
+  }
+  DatasetConfig source = saved ? saved->dataset : config.dataset;
+  for (const char* result : {"model", "adapter", "."}) {
+    const std::filesystem::path record = std::filesystem::path(config.model.path) / result / "rhea.json";
+    if (!saved && !config.model.path.empty() && std::filesystem::exists(record)) {
+      const JsonFile file(record);
+      source.system_prompt = file.top().string("system_prompt", "");
+      source.chat_template_kwargs = file.top().string("chat_template_kwargs", "");
+    }
+  }
+  if (!keys.is_given("dataset.system_prompt")) {
+    config.dataset.system_prompt = source.system_prompt;
+  }
+  if (!keys.is_given("dataset.chat_template_kwargs")) {
+    config.dataset.chat_template_kwargs = source.chat_template_kwargs;
+  }
+}
+
 // A change to the default settings for which the help shows the resulting defaults.
 struct HelpCase {
   std::int64_t hidden_size = 576;
@@ -102,6 +126,7 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
       !is_asked_for(keys, "eval.keep_best")) {
     config.eval.keep_best = true;  // which patience has implied
   }
+  adopt_prompt_settings(config, keys, saved);
   if (saved && !keys.is_given("validation.split_by")) {
     config.validation.split_by = saved->validation.split_by;
   }

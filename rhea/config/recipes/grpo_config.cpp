@@ -29,7 +29,8 @@ void check_rewards(const GrpoSection& grpo) {
 void GrpoSection::declare(KeyTable& keys) {
   keys.section("grpo", "Rewards, sampling and the GRPO loss");
   keys.add("rewards", &rewards,
-           "rewards to add up. exact_match: the response is the reference; number: their last numbers are equal; regex: the "
+           "rewards to add up. exact_match: the response is the reference; number: their final answers are the same number; "
+           "regex: the "
            "completion has a match; json: the response is a JSON object or array; program: the answer of reward_command",
            one_of({"exact_match", "number", "regex", "json", "program"}));
   keys.add("reward_weights", &reward_weights, "one weight per reward; empty: all are 1", between(-1e9, 1e9));

@@ -122,15 +122,27 @@ bool holds_text(std::span<const SourceFile> files, const std::vector<std::string
   return is_text;
 }
 
-bool has_answer_lists(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
+std::vector<AnswerList> read_answer_lists(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
   const ChatRecordReader reader(column_map);
-  bool has_list = false;
+  std::vector<AnswerList> lists;
   visit_records(files, [&](const JsonView& record) {
-    const auto response = find_field(record, reader.require_schema(record).response);
-    has_list = response && !text_list(*response).empty();
-    return !has_list;
+    const auto schema = reader.find_schema(record);
+    if (!schema || schema->response.empty()) {
+      return false;  // texts, or chats as messages
+    }
+    const auto response = find_field(record, schema->response);
+    if (!response || text_list(*response).empty()) {
+      return true;
+    }
+    const std::vector<jinja::Value> messages = reader.read(record).messages;
+    if (messages.size() >= 2) {
+      lists.push_back({.question = content_text(messages[messages.size() - 2]),
+                       .first_answer = content_text(messages.back()),
+                       .json = response->to_json()});
+    }
+    return true;
   });
-  return has_list;
+  return lists;
 }
 
 void reject_unpaired_preferences(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {

@@ -28,8 +28,14 @@ bool begins_with_reasoning(std::span<const SourceFile> files, const SampleFormat
 bool holds_text(std::span<const SourceFile> files, const std::vector<std::string>& column_map, std::string_view text_field,
                 bool prefers_text);
 
-// Tells whether the response of any record is a list of texts.
-bool has_answer_lists(std::span<const SourceFile> files, const std::vector<std::string>& column_map);
+// A record whose response is a list of right answers. Its chat has the first of them.
+struct AnswerList {
+  std::string question;  // the last user message
+  std::string first_answer;
+  std::string json;  // of the list
+};
+
+std::vector<AnswerList> read_answer_lists(std::span<const SourceFile> files, const std::vector<std::string>& column_map);
 
 // Throws UsageError if the records are not pairs, but single responses that are marked as good or bad.
 void reject_unpaired_preferences(std::span<const SourceFile> files, const std::vector<std::string>& column_map);

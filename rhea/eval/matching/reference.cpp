@@ -1,5 +1,6 @@
 #include "rhea/eval/matching/reference.h"
 
+#include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
@@ -54,6 +55,10 @@ std::vector<std::string> listed_answers(std::string_view reference) {
   }
   std::erase(answers, "");
   return answers;
+}
+
+std::string literal_reference(const std::string& text) {
+  return listed_answers(text).empty() ? text : "[" + json_string(text) + "]";
 }
 
 std::vector<std::string> accepted_answers(std::string_view reference) {

@@ -16,6 +16,9 @@ std::string comparable_text(std::string_view text);
 // Returns the strings of a reference that is a JSON array of strings, without the empty ones; nothing for any other reference.
 std::vector<std::string> listed_answers(std::string_view reference);
 
+// Returns a reference that accepts only this text, also if that is a JSON array.
+std::string literal_reference(const std::string& text);
+
 // Returns the responses that are right: the listed answers, and the reference itself, which a fine-tune on it has learned.
 std::vector<std::string> accepted_answers(std::string_view reference);
 

@@ -46,7 +46,7 @@ void judge_pair(const Example& example, const std::vector<double>& logprobs, Out
 
 Judge::Judge(const Task& task, const Tokenizer& tokenizer) : task_(&task), tokenizer_(&tokenizer), matcher_(task.matching) {
   for (const auto& [label, tokens] : task.labels) {
-    for (const std::string& spelling : accepted_answers(label)) {
+    for (const std::string& spelling : task.has_literal_references ? std::vector{label} : accepted_answers(label)) {
       labels_.emplace(matcher_.normalized(spelling), label);
     }
   }
@@ -68,15 +68,14 @@ void Judge::judge_response(const Completion& response, Outcome& outcome) const {
   outcome.is_cut_off = response.reason == FinishReason::kLength;
   outcome.generated = std::move(ids);
 
+  const std::string reference = task_->has_literal_references ? literal_reference(outcome.reference) : outcome.reference;
   const auto answers = matcher_.extract(outcome.text);
-  const auto matches = [&](const std::optional<std::string>& answer) {
-    return answer && matcher_.matches(*answer, outcome.reference);
-  };
+  const auto matches = [&](const std::optional<std::string>& answer) { return answer && matcher_.matches(*answer, reference); };
   outcome.answer = answers.front().value_or("");
   outcome.correct = matches(answers.front());
   const bool extracts = !(task_->matching.extract + task_->matching.extract_last).empty();
-  if (!extracts && is_numeric_reference(outcome.reference)) {
-    outcome.scores["number_match"] = matches_number(outcome.text, outcome.reference) ? 1 : 0;
+  if (!extracts && is_numeric_reference(reference)) {
+    outcome.scores["number_match"] = matches_number(outcome.text, reference) ? 1 : 0;
   }
   if (task_->kind == TaskKind::kLabels) {
     judge_label(outcome);
@@ -87,7 +86,7 @@ void Judge::judge_response(const Completion& response, Outcome& outcome) const {
     outcome.scores["exact_match_last"] = matches(answers.back()) ? 1 : 0;
   }
   if (!extracts) {
-    outcome.scores["token_f1"] = matcher_.best_token_f1(outcome.text, outcome.reference);
+    outcome.scores["token_f1"] = matcher_.best_token_f1(outcome.text, reference);
   }
 }
 

@@ -97,6 +97,7 @@ void Results::add(std::string name, const Task& task, std::vector<Outcome> outco
   if (models_.empty()) {
     kind_ = task.kind;
     dataset_ = task.dataset;
+    has_literal_references_ = task.has_literal_references;
   } else if (task.kind != kind_ || outcomes.size() != models_.front().outcomes.size()) {
     fail("{} and {} were given different examples, so they cannot be compared", models_.front().name, name);
   }

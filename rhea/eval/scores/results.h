@@ -39,6 +39,7 @@ class Results {
 
   TaskKind kind_ = TaskKind::kText;
   std::string dataset_;
+  bool has_literal_references_ = false;
   std::vector<ModelResults> models_;
 };
 

@@ -81,12 +81,12 @@ std::string majority_line(std::span<const Outcome> outcomes) {
 }
 
 // Says where a reference may not be read as it was meant.
-std::string reference_lines(const ModelResults& model) {
+std::string reference_lines(const ModelResults& model, bool has_literal_references) {
   std::vector<std::string> references;
   std::ranges::transform(model.outcomes, std::back_inserter(references), &Outcome::reference);
   std::string text;
   const auto is_list = [](const std::string& reference) { return !listed_answers(reference).empty(); };
-  if (const auto lists = std::ranges::count_if(references, is_list); lists > 0) {
+  if (const auto lists = std::ranges::count_if(references, is_list); lists > 0 && !has_literal_references) {
     text += fmt::format("{} of {} references are lists: any of their strings counts as correct\n", lists, references.size());
   }
   if (std::ranges::count(model.metrics, "number_match", &Metric::name) == 0) {
@@ -155,7 +155,7 @@ std::string Results::table() const {
     caveats += caveat_lines(models_[i]);
   }
   if (kind_ == TaskKind::kGeneration || kind_ == TaskKind::kLabels) {
-    caveats += reference_lines(models_.front());
+    caveats += reference_lines(models_.front(), has_literal_references_);
   }
   const std::string majority = kind_ == TaskKind::kLabels ? majority_line(models_.front().outcomes) : "";
   const std::int64_t examples = std::ssize(models_.front().outcomes);

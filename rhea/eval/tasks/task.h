@@ -46,6 +46,7 @@ struct Task {
   TaskConfig matching = {};                     // only stop, extract, extract_last, ignore and ignore_case are read
   bool keeps_prompts = false;                   // where both do not fit the context, the response is cut instead of the prompt
   std::map<std::string, bool> own_scores = {};  // that a recipe adds to each outcome, and whether higher is better
+  bool has_literal_references = false;          // else one that is a JSON array of strings accepts any of them
 };
 
 // Builds a task from tokenized documents, split and framed as `options` says. A chat's last response is the reference; documents

@@ -161,8 +161,7 @@ class TemplateExamples {
 // After a plain prompt, a label ends with a line break, as in the few-shot examples.
 void add_template_labels(Task& task, const TemplateExamples& examples, const EvalConfig& config, const Prompter& prompter) {
   const bool extracts = !(config.task.extract + config.task.extract_last).empty();
-  const auto has_list = [](const TaskRecord& record) { return !record.answer_list.empty(); };
-  const bool has_lists = !config.eval.constrain && std::ranges::any_of(examples.records(), has_list);
+  const bool has_lists = !config.eval.constrain && !task.has_literal_references;
   if ((extracts || has_lists) && config.eval.kind == "auto") {
     return;
   }
@@ -206,6 +205,8 @@ Task template_task(const EvalConfig& config, const Prompter& prompter) {
             .constrain = config.eval.constrain,
             .end_tokens = prompter.end_tokens,
             .matching = config.task};
+  task.has_literal_references =
+      std::ranges::all_of(examples->records(), [](const TaskRecord& record) { return record.answer_list.empty(); });
   if (task.kind == TaskKind::kGeneration) {
     add_template_labels(task, *examples, config, prompter);
   }

@@ -4,6 +4,8 @@
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
+#include "rhea/eval/answer_lists.h"
+#include "rhea/eval/run_data.h"
 #include "rhea/finetune/frozen_model.h"
 #include "rhea/finetune/selection/held_out_evaluator.h"
 #include "rhea/parallel/frozen_weights.h"
@@ -84,7 +86,8 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
   const bool keeps_prompts = metric.keeps_prompts;
   EvaluatorSetup setup{.config = config.resolved_eval(), .metric = std::move(metric)};
   if (can_evaluate(config, parts)) {
-    setup.task = held_out_task(setup.config, base, parts, keeps_prompts);
+    setup.task = with_answer_lists(held_out_task(setup.config, base, parts, keeps_prompts),
+                                   validation_dataset(config.dataset, config.validation));
   }
   setup.load_base = [&base, &model = parts.state.model] { return load_frozen_model(base, model); };
   if (parts.validation != nullptr) {

@@ -142,13 +142,12 @@ bool mixes_chats_and_text(const DatasetConfig& dataset) {
   return find_mixed_paths(dataset).has_value();
 }
 
-DatasetConfig with_answer_lists(DatasetConfig dataset) {
-  if (resolve_format(dataset).format == "chat" && !mixes_chats_and_text(dataset) &&
-      has_answer_lists(find_sources(source_options(dataset, dataset.path)), dataset.column_map)) {
-    log_info("some responses are lists of texts, of which any is right");
-    dataset.format = "prompt";
+std::vector<AnswerList> answer_lists_of(const DatasetConfig& dataset) {
+  const DatasetConfig chats = resolve_format(dataset);
+  if (chats.format != "chat") {
+    return {};
   }
-  return dataset;
+  return read_answer_lists(find_sources(source_options(chats, chats.path)), chats.column_map);
 }
 
 SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std::string>& paths,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/data/files/find_sources.h"
+#include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/train/build.h"
 
 namespace rhea {
@@ -10,8 +11,8 @@ namespace rhea {
 // alone.
 bool mixes_chats_and_text(const DatasetConfig& dataset);
 
-// For evaluation: if responses are lists of right answers, returns a format that keeps each list, as its JSON text.
-DatasetConfig with_answer_lists(DatasetConfig dataset);
+// Returns the records of a chat dataset that list several right answers.
+std::vector<AnswerList> answer_lists_of(const DatasetConfig& dataset);
 
 SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std::string>& paths,
                              std::shared_ptr<const SampleFormat> format = nullptr);

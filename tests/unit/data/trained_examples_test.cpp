@@ -36,6 +36,7 @@ struct Part {
     options.local_batch_size = 1;
     options.epochs = 1;
     options.packing = Packing::kNone;
+    options.document_mask = true;
     options.split = share > 0 ? split : Split::kAll;
     options.held_out_share = share;
     return options;

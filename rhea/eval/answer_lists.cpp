@@ -1,0 +1,36 @@
+#include "rhea/eval/answer_lists.h"
+
+#include "rhea/core/text.h"
+#include "rhea/train/builders/dataset.h"
+
+#include <map>
+
+namespace rhea {
+
+Task with_answer_lists(Task task, const DatasetConfig& dataset) {
+  const bool has_responses = task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels;
+  if (!has_responses || dataset.format == "prompt") {
+    return task;  // prompts keep their references as JSON
+  }
+  std::multimap<std::string, AnswerList> by_answer;
+  for (AnswerList& list : answer_lists_of(dataset)) {
+    std::string first(trimmed(list.first_answer));
+    by_answer.emplace(std::move(first), std::move(list));
+  }
+  task.has_literal_references = by_answer.empty();
+  task.example = [by_answer = std::move(by_answer), chat = std::move(task.example)](std::int64_t i, std::int64_t context) {
+    Example example = chat(i, context);
+    std::size_t longest = 0;  // the template may add to the question
+    for (auto [entry, end] = by_answer.equal_range(example.reference); entry != end; ++entry) {
+      const std::string_view question = trimmed(entry->second.question);
+      if (question.size() > longest && example.question.find(question) != std::string::npos) {
+        longest = question.size();
+        example.reference = entry->second.json;
+      }
+    }
+    return example;
+  };
+  return task;
+}
+
+}  // namespace rhea
