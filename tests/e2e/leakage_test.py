@@ -49,6 +49,15 @@ def one_prompt_stays_on_one_side(folder):
                 require(leaked > 0 and f" {leaked} of {len(held_out)} " in said[0], f"{leaked} leak, but: {said}")
 
 
+def few_prompts_keep_the_share(folder):
+    root = prepare(folder)
+    for prompts, share in ((10, 0.2), (8, 0.125), (6, 0.5)):
+        write_records(root / "chats.jsonl", [{"question": f"Is {i // 5} fine?", "answer": f"Yes {i}."} for i in range(5 * prompts)])
+        finetune(root, f"validation.share={share}", "training.steps=1", f"job.dump_folder={root}/{prompts}")
+        held_out = prompts_of(root / f"{prompts}/eval")
+        require(len(held_out) == 5 * prompts * share, f"{len(held_out)} of {5 * prompts} are held out at {share}")
+
+
 def a_shared_instruction_is_split_by_example(folder):
     root = prepare(folder)
     write_records(root / "chats.jsonl", [{"question": "Write a poem.", "answer": f"Roses {i}."} for i in range(30)])
@@ -187,6 +196,7 @@ def a_question_is_not_its_own_example(folder):
 if __name__ == "__main__":
     TESTS = [
         one_prompt_stays_on_one_side,
+        few_prompts_keep_the_share,
         a_shared_instruction_is_split_by_example,
         a_run_without_the_key_keeps_its_split,
         trained_examples_are_counted_under_any_name,

@@ -5,6 +5,9 @@
 #include "rhea/core/random.h"
 #include "rhea/data/loader/prompts.h"
 
+#include <algorithm>
+#include <cmath>
+
 namespace rhea {
 namespace {
 
@@ -14,6 +17,29 @@ DataLoaderOptions split_options(Split split, double held_out_share, bool pairs) 
   options.held_out_share = held_out_share;
   options.pairs = pairs;
   return options;
+}
+
+// With few prompts, chance decides how many examples draw less than `share`. If that misses the share by a quarter, returns the
+// bound between two prompts' draws that comes closest to it.
+double fitted_share(const std::vector<std::int64_t>& first_with_prompt, std::uint64_t key, double share) {
+  std::vector<double> draws;
+  draws.reserve(first_with_prompt.size());
+  for (const std::int64_t item : first_with_prompt) {
+    draws.push_back(uniform(key, static_cast<std::uint64_t>(item)));
+  }
+  const double wanted = share * static_cast<double>(draws.size());
+  const auto miss = [wanted](std::int64_t count) { return std::abs(static_cast<double>(count) - wanted); };
+  if (miss(std::ranges::count_if(draws, [share](double draw) { return draw < share; })) <= wanted / 4) {
+    return share;
+  }
+  std::ranges::sort(draws);
+  std::int64_t best = 0;
+  for (std::int64_t count = 1; count < std::ssize(draws); ++count) {
+    if (draws[count - 1] < draws[count] && (best == 0 || miss(count) < miss(best))) {
+      best = count;
+    }
+  }
+  return best > 0 ? draws[best] : share;
 }
 
 }  // namespace
@@ -53,6 +79,9 @@ CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, const DataLo
       item_size_(options.pairs ? 2 : 1) {
   if (options.splits_by_prompt && split_ != Split::kAll) {
     first_with_prompt_ = first_with_same_prompt(*corpus_, item_size_);
+  }
+  if (groups_prompts() && share_ > 0 && share_ < 1) {
+    share_ = fitted_share(first_with_prompt_, key_, share_);
   }
   divide();
   if (split_ == Split::kHeldOut && !options.excluded.empty()) {

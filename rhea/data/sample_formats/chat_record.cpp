@@ -75,7 +75,8 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, bool 
   }
   check_input(input, chat.warnings);
   if (!transcript_turns(prompt).empty()) {
-    chat.warnings.emplace("the prompt is a Human:/Assistant: transcript, but is read as one user message. Write it as messages");
+    chat.warnings.emplace(
+        "the prompt is a transcript that ends in Assistant:, but is read as one user message. Write it as messages");
   }
   if (!field_text(record, schema.history).empty()) {
     append_history(field_at(record, schema.history), chat.messages);

@@ -79,16 +79,16 @@ std::vector<jinja::Value> read_conversation(const JsonView& field) {
 }
 
 std::vector<jinja::Value> transcript_turns(std::string_view prompt) {
-  constexpr std::string_view kHuman = "\nHuman:";
   constexpr std::string_view kAssistant = "\nAssistant:";
   prompt = trimmed(prompt);
-  if (!prompt.starts_with(kHuman.substr(1)) || !prompt.ends_with(kAssistant)) {
+  const std::string_view human = prompt.starts_with("User:") ? "\nUser:" : "\nHuman:";
+  if (!prompt.starts_with(human.substr(1)) || !prompt.ends_with(kAssistant)) {
     return {};
   }
-  prompt.remove_prefix(kHuman.size() - 1);
+  prompt.remove_prefix(human.size() - 1);
   std::vector<jinja::Value> turns;
   for (bool is_human = true; !prompt.empty(); is_human = !is_human) {
-    const std::string_view next = is_human ? kAssistant : kHuman;
+    const std::string_view next = is_human ? kAssistant : human;
     const std::size_t end = prompt.find(next);
     if (end == std::string_view::npos) {
       return {};

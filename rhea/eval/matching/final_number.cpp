@@ -104,7 +104,7 @@ std::optional<AnswerPart> marked_part(std::string_view text) {
   // GSM8K's mark, but not a numbered heading in Markdown: "#### 2. Add them".
   static const Regex hashes(R"(#### *+(?!\d++[.)] ++\S.*+\n)\K-?\.?\d.*+)");
   static const Regex tags(R"(<answer>\K[^<]++(?=</answer>))");
-  static const Regex phrase(R"((?im)\banswer(?: is:?|:) *+\K-?\d++(?:[.,/]\d++)*+(?= *+(?:\.\s|\.?$)))");
+  static const Regex phrase(R"((?im)\banswer(?: is:?|:) *+\K-?\d++(?:[.,/]\d++)*+(?= *+(?:\.\s|\.?$|,? *(?:because|since)\b)))");
   std::optional<AnswerPart> last = boxed_part(text);
   for (const auto& part :
        {last_part(hashes, text, Pick::kFirst), last_part(tags, text, Pick::kLast), last_part(phrase, text, Pick::kOnly)}) {

@@ -68,6 +68,9 @@ std::vector<std::string> accepted_answers(std::string_view reference) {
 }
 
 bool matches_number(std::string_view response, std::string_view reference) {
+  if (trimmed(response).starts_with("<think>") && response.find("</think>") == std::string_view::npos) {
+    return false;  // the reasoning never came to an answer
+  }
   return std::ranges::any_of(reference_numbers(reference), [response](const FinalNumber& expected) {
     const std::optional<FinalNumber> given = final_number(response, expected.value.mark == DecimalMark::kComma);
     return given && same_value(given->value, expected.value);

@@ -58,6 +58,9 @@ std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& tas
     log_warning("{} is not scored by its reward: {}", *run, error.what());
     return std::nullopt;
   }
+  if (std::ranges::count_if(config.eval.models, is_grpo_run) > 1) {
+    log_warning("all models are scored by the reward of {}, the first GRPO run", *run);
+  }
   return reward;
 }
 

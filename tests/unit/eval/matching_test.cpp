@@ -68,6 +68,7 @@ TEST(MatchesNumber, ReadsANumberWhole) {
                                          {"#### 1. Multiply\n8 * 8 = 64", "64"},
                                          {"<answer>64</answer> 2", "64"},
                                          {"The answer is 64. It took 2 steps.", "64"},
+                                         {"The answer is 64 because 8 times 8.", "64"},
                                          {"Answer: 8 rows of 8 make 64", "64"},
                                          {"8*8=<<8*8=64>>64", "64"},
                                          {"64", "8 * 8 = <<8*8=64>>64\n#### 64"},
@@ -76,6 +77,11 @@ TEST(MatchesNumber, ReadsANumberWhole) {
   for (const NumberCase& each : cases) {
     EXPECT_TRUE(matches_number(each.response, each.reference)) << each.response << " against " << each.reference;
   }
+}
+
+TEST(MatchesNumber, UnfinishedReasoningHasNoAnswer) {
+  EXPECT_FALSE(matches_number("<think>It is 42", "42"));
+  EXPECT_TRUE(matches_number("<think>Or 41?</think>42", "42"));
 }
 
 TEST(MatchesNumber, NeverTakesAFragment) {
