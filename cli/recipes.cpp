@@ -15,7 +15,7 @@ namespace rhea::cli {
 namespace {
 
 template <class MakeConfig>
-Recipe recipe_with(Program program, MakeConfig make_config) {
+Recipe recipe_with(const Program& program, MakeConfig make_config) {
   const auto with_keys = [make_config](const std::function<bool(KeyTable&)>& use) {
     const auto config = make_config();
     KeyTable keys = key_table_of(*config);
@@ -24,7 +24,7 @@ Recipe recipe_with(Program program, MakeConfig make_config) {
     }
   };
   using Config = typename decltype(make_config())::element_type;
-  return {.program = std::move(program), .trains = std::is_base_of_v<TrainConfig, Config>, .with_keys = with_keys};
+  return {.program = program, .trains = std::is_base_of_v<TrainConfig, Config>, .with_keys = with_keys};
 }
 
 template <class Config>

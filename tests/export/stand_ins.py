@@ -75,8 +75,11 @@ def write_chats(path, chats):
 
 
 def first_document(cache):
-    """Returns the tokens of the first document in the only token file there, and whether each is a target."""
-    (data,) = [data for path in pathlib.Path(cache).rglob("*") if path.is_file() and b"RHEATOKS" in (data := path.read_bytes())]
+    """Returns the tokens of the first document in the first token file there, and whether each is a target.
+
+    rhea eval writes a second one, of the run's training data."""
+    files = [path for path in pathlib.Path(cache).rglob("*") if path.is_file() and b"RHEATOKS" in path.read_bytes()]
+    data = min(files, key=lambda path: path.stat().st_mtime_ns).read_bytes()
     width, tokens, documents = struct.unpack_from("<IQQ", data, data.rindex(b"RHEATOKS") + 12)
     bounds = -(-width * tokens // 8) * 8
     (length,) = struct.unpack_from("<Q", data, bounds + 8)

@@ -357,6 +357,7 @@ def render(family, messages):
         .render(
             messages=messages,
             add_generation_prompt=True,
+            enable_thinking=False,  # the chats have no reasoning
             bos_token=family.bos,
             eos_token=family.eos,
             strftime_now=datetime.date.fromisoformat(DATE).strftime,

@@ -68,7 +68,7 @@ ExtendedConfig config_of(const std::vector<std::size_t>& chosen, const testing::
 
 TEST(ChangedSettings, AreExactlyTheKeysThatDiffer) {
   const testing::TemporaryFolder folder;
-  std::mt19937 random(1);
+  std::mt19937 random(1);  // NOLINT(*-random-generator-seed): reproducible
   std::vector<std::size_t> saved(kChoices.size());
   for (int resume = 0; resume < 25; ++resume) {
     write_file(folder / "config.toml", run_config_text(config_of(saved, folder)));
