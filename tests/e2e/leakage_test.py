@@ -52,7 +52,8 @@ def one_prompt_stays_on_one_side(folder):
 def few_prompts_keep_the_share(folder):
     root = prepare(folder)
     for prompts, share in ((10, 0.2), (8, 0.125), (6, 0.5)):
-        write_records(root / "chats.jsonl", [{"question": f"Is {i // 5} fine?", "answer": f"Yes {i}."} for i in range(5 * prompts)])
+        records = [{"question": f"Is {i // 5} fine?", "answer": f"Yes {i}."} for i in range(5 * prompts)]
+        write_records(root / "chats.jsonl", records)
         finetune(root, f"validation.share={share}", "training.steps=1", f"job.dump_folder={root}/{prompts}")
         held_out = prompts_of(root / f"{prompts}/eval")
         require(len(held_out) == 5 * prompts * share, f"{len(held_out)} of {5 * prompts} are held out at {share}")
