@@ -38,6 +38,7 @@ def pairs_of_other_trainers_load(folder):
         ({"Context": "At six.", "Question ": "Tea?", "System Prompt": "Be kind.", **PAIR}, [SYSTEM, user("Tea?\n\nAt six.")]),
         ({"messages": chat, **PAIR}, [tea]),
         ({"prompt": transcript, "chosen": " Yes.", "rejected": " No."}, [user("Hi."), assistant("Hello."), tea]),
+        ({"prompt": "User: Hi.\nAssistant: Hello.\nUser: Tea?\nAssistant:", **PAIR}, [user("Hi."), assistant("Hello."), tea]),
     ]
     result = inspect_pairs(folder, [record for record, _ in cases])
     require_pairs(result, [prompt for _, prompt in cases])

@@ -81,7 +81,7 @@ std::string majority_line(std::span<const Outcome> outcomes) {
 }
 
 std::string missing_number_line(std::span<const Outcome> outcomes) {
-  const auto lacks_number = [](const Outcome& outcome) { return !outcome.scores.contains("number_match"); };
+  const auto lacks_number = [](const Outcome& outcome) { return !is_numeric_reference(outcome.reference); };
   const auto count = std::ranges::count_if(outcomes, lacks_number);
   if (count == 0 || 2 * count > std::ssize(outcomes)) {
     return {};
