@@ -49,18 +49,19 @@ bool is_trained_response(const jinja::Value& message) {
   return is_assistant(message) && !is_masked(message);
 }
 
-// Tells whether the last response already follows the prompt, none of which is among its targets.
-bool has_targets_after(const std::string& prompt, const Sample& sample) {
-  if (!sample.targets || !sample.text.starts_with(prompt) || ends_in_thought(prompt)) {
-    return false;
-  }
-  const auto crosses = [&prompt](const TextSpan& span) { return span.begin < prompt.size() && span.end > prompt.size(); };
-  return std::ranges::none_of(*sample.targets, crosses);
-}
-
 // Counts what is not white space, of which a template that drops an inline thought leaves some behind.
 std::ptrdiff_t visible_bytes(std::string_view text) {
   return std::ranges::count_if(text, [](char character) { return kSpaces.find(character) == std::string_view::npos; });
+}
+
+// Tells whether text such as a header stands between the prompt and the targets of its response.
+bool has_header_after(const std::string& prompt, const Sample& sample) {
+  if (!sample.targets || !sample.text.starts_with(prompt) || ends_in_thought(prompt)) {
+    return false;
+  }
+  const auto first = std::ranges::find_if(*sample.targets, [&prompt](const TextSpan& span) { return span.end > prompt.size(); });
+  return first != sample.targets->end() && first->begin > prompt.size() &&
+         visible_bytes(std::string_view(sample.text).substr(prompt.size(), first->begin - prompt.size())) > 0;
 }
 
 bool begins_with_tokens(const Tokenizer& tokenizer, const std::string& text, const std::string& prompt) {
@@ -237,7 +238,7 @@ void ChatRenderer::match_prompts(const ChatInput& input, Sample& sample) const {
   const std::size_t last = messages.size() - 1;
   const std::string prompt = is_trained_response(messages[last]) ? prompt_of(input, last) : "";
   const bool starts_turn = string_field(messages[last - 1], "role") == "user";
-  const bool keeps_marks = template_.marks_generation() && has_targets_after(prompt, sample);
+  const bool keeps_marks = template_.marks_generation() && has_header_after(prompt, sample);
   if (!prompt.empty() && !keeps_marks && !align_with_prompt(prompt, opening_, starts_turn, sample)) {
     sample.warnings.emplace(kOtherPromptWarning);
   }

@@ -222,9 +222,16 @@ std::vector<std::pair<std::string, jinja::Value>> parse_kwargs(std::string json,
   fail_usage(R"({0}: expected a JSON object, as in {0}='{{"reasoning_effort": "low"}}')", key);
 }
 
+// transformers passes tools=none, but llama.cpp leaves the variable undefined and then cannot load such a template.
+std::string tools_statement(const ChatTemplate& chat, TemplateEngine engine) {
+  const bool expects_none = mentions(chat, "tools is not none") && !mentions(chat, "tools is defined");
+  return engine == TemplateEngine::kLlamaCpp && expects_none ? "{% if tools is not defined %}{% set tools = none %}{% endif %}"
+                                                             : "";
+}
+
 std::string source_with_settings(const ChatTemplate& chat, const PromptSettings& settings,
                                  const std::filesystem::path& tokenizer_path, TemplateEngine engine) {
-  std::string statements = system_statement(settings.system_prompt);
+  std::string statements = system_statement(settings.system_prompt) + tools_statement(chat, engine);
   if (!settings.chat_date.empty()) {
     statements += date_statements(chat, parse_chat_date(settings.chat_date), engine);
   }

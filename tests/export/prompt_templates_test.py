@@ -47,7 +47,7 @@ def check_against_jinja(template, messages, prompt):
 def train(name, base, messages, run):
     """Returns False if Rhea rejects the template or warns of its prompt."""
     try:
-        result = finetune(base, [messages], run, "optimizer.lr=1e-6", "training.seq_len=1024")
+        result = finetune(base, [messages], run, "optimizer.lr=1e-6", "training.seq_len=2048")
     except SystemExit as failure:
         require(name not in SUPPORTED and "chat_template" in str(failure) and not (run / "checkpoint").exists(), failure)
         return False

@@ -35,6 +35,7 @@ def write_stand_in(template, folder):
         special=" ".join(sorted(set(re.findall(MARKER, template)))),
         bos=BOS,
         eos=EOS,
+        config=tiny_models.FAMILIES["smollm2"].config | dict(max_position_embeddings=2048),  # for long preambles
     )
     tokenizer = tiny_models.write_model(family, folder)
     (folder / "chat_template.jinja").write_text(template)
