@@ -21,10 +21,13 @@ Task with_answer_lists(Task task, const DatasetConfig& dataset) {
   task.example = [by_answer = std::move(by_answer), chat = std::move(task.example)](std::int64_t i, std::int64_t context) {
     Example example = chat(i, context);
     std::size_t longest = 0;  // the template may add to the question
+    std::int64_t record = 0;
     for (auto [entry, end] = by_answer.equal_range(example.reference); entry != end; ++entry) {
       const std::string_view question = trimmed(entry->second.question);
-      if (question.size() > longest && example.question.find(question) != std::string::npos) {
+      const bool is_later_twin = longest > 0 && question.size() == longest && record < example.index;  // records may be skipped
+      if ((question.size() > longest || is_later_twin) && example.question.find(question) != std::string::npos) {
         longest = question.size();
+        record = entry->second.record;
         example.reference = entry->second.json;
       }
     }

@@ -54,7 +54,7 @@ def grpo(folder, pairs, reward, *overrides, **options):
 
 def rewards_and_metrics_agree(folder, _):
     numbers = [("a", "-8"), ("a", "8"), ("b", "0.5"), ("b", "2"), ("c", "7500"), ("c", "500"), ("d", "2 + 2\n#### 4"), ("d", "9")]
-    texts = [("e", '["Berne","Bern"]'), ("e", '["Berne", "Chur"]'), ("f", "\u00e9"), ("f", "e")]
+    texts = [("e", ["Berne", "Bern"]), ("e", ["Berne", "Chur"]), ("f", "\u00e9"), ("f", "e")]
     for pairs, reward, metric in ((numbers, "number", "number_match"), (texts, "exact_match", "exact_match")):
         expected = [1, 0] * (len(pairs) // 2)
         grpo(folder, pairs, reward, run=reward)

@@ -125,7 +125,9 @@ bool holds_text(std::span<const SourceFile> files, const std::vector<std::string
 std::vector<AnswerList> read_answer_lists(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
   const ChatRecordReader reader(column_map);
   std::vector<AnswerList> lists;
+  std::int64_t number = -1;
   visit_records(files, [&](const JsonView& record) {
+    ++number;
     const auto schema = reader.find_schema(record);
     if (!schema || schema->response.empty()) {
       return false;  // texts, or chats as messages
@@ -136,7 +138,8 @@ std::vector<AnswerList> read_answer_lists(std::span<const SourceFile> files, con
     }
     const std::vector<jinja::Value> messages = reader.read(record).messages;
     if (messages.size() >= 2) {
-      lists.push_back({.question = content_text(messages[messages.size() - 2]),
+      lists.push_back({.record = number,
+                       .question = content_text(messages[messages.size() - 2]),
                        .first_answer = content_text(messages.back()),
                        .json = response->to_json()});
     }

@@ -30,7 +30,8 @@ bool holds_text(std::span<const SourceFile> files, const std::vector<std::string
 
 // A record whose response is a list of right answers. Its chat has the first of them.
 struct AnswerList {
-  std::string question;  // the last user message
+  std::int64_t record = 0;  // counted from 0
+  std::string question;     // the last user message
   std::string first_answer;
   std::string json;  // of the list
 };
