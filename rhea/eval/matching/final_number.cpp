@@ -58,7 +58,7 @@ bool is_fragment(const NumberInText& found) {
       R"(|[\d}]_|\de\d+ ?|[-\d](?=\()|[}\]](?=\{)|[(\[] *-?[\d./]+(?:, *-?[\d./]+)*, *|\b(?:)" +
       function + R"()(?=\()|)" + command + R"( *)[({\[]* *\z)");
   static const Regex right(R"(\A(?:[)}]* *(?:\^|[-+*/×÷·⋅±] *[({]*(?:[\d\\π√]|[xyzn]\b))|\.? *(?:[π√]|)" + command +
-                           R"()|(?:[xyzi]|pi)(?![A-Za-z])|e\^|:\d|\}\{))");
+                           R"()|(?:[xyzi]|pi)(?![A-Za-z])|e\^|:\d|\}\{|(?i:[ -]?dozens?\b)))");
   static const Regex operand(R"((?:[\d)] *|-)\z)");
   static const Regex pair(R"(\A\d+,\d\d?\z)");
   const bool is_subtracted = found.number.starts_with('-') && operand.find(found.before, 0);

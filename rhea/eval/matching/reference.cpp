@@ -5,6 +5,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
 #include "rhea/eval/matching/final_number.h"
+#include "rhea/tokenizers/text/regex.h"
 #include "rhea/tokenizers/text/unicode.h"
 
 #include <algorithm>
@@ -24,6 +25,12 @@ std::vector<FinalNumber> reference_numbers(std::string_view reference) {
     }
   }
   return numbers;
+}
+
+// Accountants write -15 as (15), and some of their programs as 15-.
+bool may_hide_minus(const std::string& reference) {
+  static const Regex accounting(R"(\A\s*(?:\(\p{Sc}?\d[\d.,]*\)|\p{Sc}?\d[\d.,]*-)\s*\z)");
+  return accounting.find(reference, 0) && has_final_number(reference);
 }
 
 }  // namespace
@@ -93,6 +100,11 @@ bool is_worked_solution(std::string_view reference) {
 
 std::optional<ReferenceProblem> find_ambiguous_number(std::span<const std::string> references) {
   constexpr int kShownColumns = 40;
+  if (const auto found = std::ranges::find_if(references, may_hide_minus); found != references.end()) {
+    return ReferenceProblem{
+        .index = static_cast<std::size_t>(found - references.begin()),
+        .text = "that is ambiguous: it may be a negative number. Write the number alone, with any minus sign in front"};
+  }
   std::optional<std::size_t> ambiguous;
   std::optional<std::size_t> with_comma;
   for (std::size_t i = 0; i < references.size() && !(ambiguous && with_comma); ++i) {

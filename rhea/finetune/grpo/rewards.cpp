@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/json_view.h"
+#include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/finetune/grpo/reward_program.h"
 #include "rhea/tokenizers/text/regex.h"
@@ -16,7 +17,26 @@ namespace {
 
 constexpr std::string_view kMapAdvice = "If its column has another name, add dataset.column_map=answer=COLUMN";
 
+// Only a reward program can take the answer out of an object such as verl's.
+std::string check_wrapped_reference(const std::string& reference) {
+  if (!reference.starts_with('{') || !has_key_text(reference, "ground_truth")) {
+    return {};
+  }
+  return "only a reward program can use a whole object. Name its field with the answer, as in "
+         "dataset.column_map=answer=reward_model.ground_truth";
+}
+
 std::string check_number_reference(const std::string& reference) {
+  if (std::string problem = check_wrapped_reference(reference); !problem.empty()) {
+    return problem;
+  }
+  if (reference.starts_with("{\"") && reference.ends_with('}')) {
+    return "grpo.rewards=number cannot use a whole object. Name its field with the answer in dataset.column_map";
+  }
+  const bool is_list = reference.starts_with('[') && reference.ends_with(']') && reference.find(',') != std::string::npos;
+  if (is_list && listed_answers(reference).empty()) {
+    return R"(grpo.rewards=number needs one number, or alternatives as a list of strings, such as ["3", "4"])";
+  }
   if (has_final_number(reference)) {
     return {};
   }
@@ -53,7 +73,8 @@ Reward exact_match_reward() {
   });
   reward.check_dataset = find_worked_solution;
   reward.check_reference = [](const std::string& reference) {
-    return reference.empty() ? fmt::format("grpo.rewards=exact_match needs an answer. {}", kMapAdvice) : "";
+    return reference.empty() ? fmt::format("grpo.rewards=exact_match needs an answer. {}", kMapAdvice)
+                             : check_wrapped_reference(reference);
   };
   return reward;
 }
