@@ -8,6 +8,7 @@
 #include <rhea/core/error.h>
 #include <rhea/core/log.h>
 #include <rhea/core/printable.h>
+#include <rhea/data/loader/bos_eos_framing.h>
 #include <rhea/data/loader/inspect.h>
 #include <rhea/models/model.h>
 #include <rhea/train/build.h>
@@ -17,6 +18,7 @@
 #include <fmt/ranges.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <string>
 
@@ -70,25 +72,28 @@ void print_rows(const Tokenizer& tokenizer, DataLoader& loader, std::int64_t cou
   }
 }
 
-void print_document(const Tokenizer& tokenizer, const TokenCorpus& corpus, std::int64_t document, std::string_view name,
+void print_document(const Tokenizer& tokenizer, const FramedDocuments& documents, std::int64_t number, std::string_view name,
                     const ShowOptions& options) {
-  std::vector<std::int64_t> wide(static_cast<std::size_t>(corpus.length(document)));
-  corpus.tokens(document).copy(0, wide);
-  std::vector<std::uint8_t> targets;
-  for (std::int64_t i = 0; i < corpus.length(document); ++i) {
-    targets.push_back(corpus.targets(document)[i] ? 1 : 0);
-  }
-  fmt::print("-- {}: {} tokens\n{}\n", name, with_thousands(corpus.length(document)),
-             show_tokens(tokenizer, std::vector<std::int32_t>(wide.begin(), wide.end()), targets, options));
+  std::vector<std::int64_t> labels(static_cast<std::size_t>(documents.length(number)));
+  documents.copy(number, 0, labels);
+  const std::vector<std::int32_t> ids(labels.begin(), labels.end());
+  documents.ignore_non_targets(number, 0, labels);
+  std::vector<std::uint8_t> targets(ids.size(), 0);  // the first token is never predicted
+  std::transform(labels.begin() + 1, labels.end(), targets.begin() + 1,
+                 [](std::int64_t label) { return label != kIgnoredLabel; });
+  fmt::print("-- {}: {} tokens\n{}\n", name, with_thousands(std::ssize(ids)), show_tokens(tokenizer, ids, targets, options));
 }
 
 // With dataset.format=preference, each pair is two documents.
 void print_pairs(const Data& data, std::int64_t count, const ShowOptions& options) {
-  const TokenCorpus& corpus = *data.dataset.corpora.front();
-  for (std::int64_t pair = 0; pair < count && 2 * pair + 1 < corpus.num_documents(); ++pair) {
+  DataLoaderOptions framing;
+  framing.bos_id = data.dataset.framing.add_bos ? data.tokenizer->bos_id() : std::nullopt;
+  framing.eos_id = data.dataset.framing.add_eos ? data.tokenizer->eos_id() : std::nullopt;
+  const FramedDocuments documents(data.dataset.corpora.front(), framing);
+  for (std::int64_t pair = 0; pair < count && 2 * pair + 1 < documents.num_places(); ++pair) {
     fmt::print("\npair {}\n", pair);
-    print_document(*data.tokenizer, corpus, 2 * pair, "chosen", options);
-    print_document(*data.tokenizer, corpus, 2 * pair + 1, "rejected", options);
+    print_document(*data.tokenizer, documents, 2 * pair, "chosen", options);
+    print_document(*data.tokenizer, documents, 2 * pair + 1, "rejected", options);
   }
 }
 
@@ -107,7 +112,7 @@ void inspect(TrainConfig& config, std::unique_ptr<Tokenizer> tokenizer, std::int
   if (const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config)) {
     Pretrained source{.name = finetune->model.path};
     source.args = read_model_args(finetune->model.path);
-    require_embeddings(data.dataset, *data.tokenizer, *build_model(source, /*max_seq_len=*/1));  // only its vocabulary counts
+    require_embeddings(data.dataset, *data.tokenizer, *build_model(source, config.training.seq_len));
   }
   const auto loader = cli::check_examples(config, data.dataset, *data.tokenizer, /*ranks=*/1);
   if (has_pairs) {

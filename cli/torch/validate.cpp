@@ -8,6 +8,7 @@
 #include <rhea/config/parse.h>
 #include <rhea/config/pretrain_config.h>
 #include <rhea/core/error.h>
+#include <rhea/core/log.h>
 #include <rhea/core/printable.h>
 #include <rhea/data/readers/document_reader.h>
 #include <rhea/finetune/distill/teacher.h>
@@ -89,12 +90,24 @@ void check_examples(const TrainConfig& config, const Tokenizer& tokenizer, const
 }
 
 // A corpus for pre-training may take hours to read.
-void check_first_document(const DatasetConfig& dataset) {
+void check_first_documents(const DatasetConfig& dataset) {
+  constexpr std::size_t kMostMegabytes = 64;
   const SourceOptions options = source_options(dataset, dataset.path);
   const std::vector<SourceFile> files = find_sources(options);
-  if (is_records(files.front().kind)) {
-    DocumentPart first;
-    open_documents(files, options)->next(first);
+  if (files.front().kind == SourceKind::kTokenShard) {
+    return;
+  }
+  const auto documents = open_documents(files, options);
+  DocumentPart part;
+  for (std::size_t bytes = 0; documents->next(part);) {
+    bytes += part.text.size() + 1;
+    if (bytes > kMostMegabytes * 1'000'000) {
+      fmt::print("checked     the first {} MB of the text\n", kMostMegabytes);
+      break;
+    }
+  }
+  for (const std::string& warning : documents->warnings()) {
+    log_warning("{}", warning);
   }
 }
 
@@ -126,7 +139,7 @@ void validate(PretrainConfig& config, const Plan& plan) {
   if (!config.dataset.path.empty() && resolve_format(config.dataset).format != "text") {
     check_examples(config, *cli::tokenizer_of_run(config), *model, batch_parts);
   } else if (!config.dataset.path.empty()) {
-    check_first_document(config.dataset);
+    check_first_documents(config.dataset);
   }
   check_memory(config, plan.place(device));
   fmt::print("valid\n");
