@@ -76,6 +76,15 @@ bool always_asks_for_response(const ProbeTurn& turn) {
   return tail.find("assistant") != std::string_view::npos && turn.finished.text.ends_with(tail);
 }
 
+bool finds_last_response(const ChatTemplate& chat, const ChatInput& input, const RenderedChat& rendered) {
+  try {
+    assistant_spans(chat, input, rendered, TrainOn::kLast);
+  } catch (const Error&) {
+    return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 ChatRenderer::ChatRenderer(const ChatOptions& options, const Tokenizer& tokenizer, const fs::path& tokenizer_path)
@@ -201,7 +210,7 @@ std::vector<TextSpan> ChatRenderer::find_targets(const ChatInput& input, const R
     return assistant_spans(template_, input, rendered, options_.train_on);
   } catch (const Error& error) {
     fail("{}. Use {}dataset.train_on=all, or a template with {{% generation %}} marks (dataset.chat_template)", error.what(),
-         options_.train_on == TrainOn::kLast ? "" : "dataset.train_on=last, ");
+         finds_last_response(template_, input, rendered) ? "dataset.train_on=last, " : "");
   }
 }
 

@@ -250,7 +250,8 @@ std::vector<SourceFile> find_sources(const SourceOptions& options) {
   if (options.format != nullptr && other != files.end()) {
     fail_usage(
         "{}: dataset.format needs records with named fields, but this file has none. Use .jsonl, .json, .csv, .tsv, .parquet or "
-        ".arrow files, or dataset.format=text. To train on chats and text together, give each its own path, and leave the format "
+        ".arrow files, or dataset.format=text (not for DPO or GRPO). To train on chats and text together, give each its own "
+        "path, and leave the format "
         "to be detected",
         other->path.string());
   }

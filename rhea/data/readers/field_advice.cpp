@@ -36,9 +36,6 @@ std::string instruct_options(std::string_view question, std::string_view answer)
 }
 
 std::optional<Look> look_of(std::span<const std::string> fields) {
-  if (!first_of(fields, {"chosen"}).empty() && !first_of(fields, {"rejected"}).empty()) {
-    return Look{"preference pairs", "preference"};
-  }
   if (!first_of(fields, {"messages", "conversations"}).empty()) {
     return Look{"chats", "chat"};
   }
@@ -53,6 +50,9 @@ std::optional<Look> look_of(std::span<const std::string> fields) {
 }  // namespace
 
 std::string text_field_advice(std::span<const std::string> fields, const SourceOptionNames& options) {
+  if (!first_of(fields, {"chosen"}).empty() && !first_of(fields, {"rejected"}).empty()) {
+    return ". The records look like preference pairs: use rhea dpo";
+  }
   const auto look = look_of(fields);
   if (!look) {
     return fmt::format(". Name the field that holds the text with {}...", options.text_field);

@@ -230,7 +230,7 @@ class JsonArrayReader : public RecordReader {
     }
     ++element_;
     if (c != '{' && c != '[') {
-      fail("{}: expected a JSON object, found '{}'", place(), c);
+      fail("{}: expected a JSON object, found '{}'{}", place(), c, c == ']' ? ": remove the trailing comma" : "");
     }
     return true;
   }

@@ -18,6 +18,7 @@ const std::vector<std::string> kMappableChatFields = {"messages", "conversations
                                                       "response", "input",         "history",   "instruction", "output",
                                                       "question", "answer",        "completion"};
 constexpr std::string_view kMappedPromptNames[] = {"prompt", "instruction", "question"};
+constexpr auto kTotalRowNames = std::to_array<std::string_view>({"total", "totals", "subtotal", "grand_total"});
 
 // Returns the record's spelling of a field, or a path into it as it is; empty if it has neither.
 std::string_view own_path(const JsonView& record, std::string_view path) {
@@ -53,6 +54,12 @@ std::string response_cell(const JsonView& record, std::string_view field, std::s
   if (!value || !value->is_array()) {
     return field_text(record, field);
   }
+  if (resembles_answer_list(*value)) {
+    value->refuse(
+        "a list of alternative responses must hold only strings, as in [\"8\", \"eight\"]. If the whole list is the response, "
+        "write "
+        "it as one string");
+  }
   const std::vector<std::string> answers = text_list(*value);
   if (answers.size() > 1) {
     warnings.emplace("the response is a list of texts, of which only the first is trained on");
@@ -74,6 +81,9 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, bool 
     }
   }
   check_input(input, chat.warnings);
+  if (is_one_of_fields(prompt, kTotalRowNames)) {
+    chat.warnings.emplace("the record looks like the total row of a spreadsheet, but is read as an example. Remove it");
+  }
   if (!transcript_turns(prompt).empty()) {
     chat.warnings.emplace(
         "the prompt is a transcript that ends in Assistant:, but is read as one user message. Write it as messages");
@@ -132,9 +142,13 @@ std::vector<std::string> fields_outside(const JsonView& record, const ChatSchema
 }
 
 // Warns of fields that seem to mean something else than what they are read as.
-void check_meaning(const JsonView& record, const ChatSchema& schema, bool reads_prompts, ChatRecord& chat) {
+void check_meaning(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts,
+                   ChatRecord& chat) {
+  if (const auto response = find_field(record, schema.response); response && resembles_answer_list(*response)) {
+    chat.warnings.emplace(kLiteralListWarning);
+  }
   if (reads_prompts) {
-    if (std::string advice = reference_advice(record, schema.response); !advice.empty()) {
+    if (std::string advice = reference_advice(record, columns, schema.response); !advice.empty()) {
       chat.warnings.insert(std::move(advice));
     }
     if (is_spreadsheet_error(field_text(record, schema.response))) {
@@ -232,8 +246,12 @@ ChatSchema ChatRecordReader::require_schema(const JsonView& record) const {
   if (const auto schema = find_schema(record)) {
     return *schema;
   }
+  const std::string advice = column_map_advice(record, columns_, /*offers_text=*/!reads_prompts_ && columns_.entries().empty());
+  if (reads_prompts_ && advice.empty()) {
+    (void)columns_.require(record, "prompt");  // throws, with advice
+  }
   fail_usage("{}: found neither \"messages\" nor a prompt and a response among the fields {}{}", record.file(),
-             list_fields(record), column_map_advice(record));
+             list_fields(record), advice);
 }
 
 ChatRecord ChatRecordReader::read(const JsonView& record) const {
@@ -254,7 +272,7 @@ ChatRecord ChatRecordReader::read(const JsonView& record) const {
     chat.tools = is_gemini ? with_gemini_functions(read_tools(*tools)) : read_tools(*tools);
   }
   chat.unused_fields = fields_outside(record, schema);
-  check_meaning(record, schema, reads_prompts_, chat);
+  check_meaning(record, schema, columns_, reads_prompts_, chat);
   return chat;
 }
 

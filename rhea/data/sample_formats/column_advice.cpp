@@ -57,22 +57,6 @@ int response_score(std::string_view name) {
   return score;
 }
 
-std::string map_entry(std::string_view name, std::string_view column) {
-  const char* quote = column.find(',') == std::string_view::npos ? "" : column.find('"') == std::string_view::npos ? "\"" : "'";
-  return fmt::format("{0}{1}={2}{0}", quote, name, column);
-}
-
-std::string shell_setting(std::string_view key, std::string_view value) {
-  const auto is_safe = [](unsigned char c) {
-    return std::isalnum(c) != 0 || c == '_' || c == '=' || c == ',' || c == '-' || c == '.';
-  };
-  std::string escaped;
-  for (const char c : value) {
-    escaped += c == '\'' ? "'\\''" : std::string(1, c);
-  }
-  return fmt::format("{0}{1}={2}{0}", std::ranges::all_of(value, is_safe) ? "" : "'", key, escaped);
-}
-
 bool holds_messages(const JsonView& field) {
   const std::vector<JsonView> items = field.is_array() ? field.items() : std::vector<JsonView>();
   return !items.empty() && items[0].is_object() && (items[0].has("role") || items[0].has("from"));
@@ -86,7 +70,7 @@ bool is_single_message(const JsonView& record) {
   });
 }
 
-std::string pair_advice(std::vector<std::string_view> columns) {
+std::string pair_advice(std::vector<std::string_view> columns, const ColumnMap& map) {
   const auto is_sentence = [](std::string_view name) { return name.ends_with('?') || name.ends_with('.'); };
   const char* header_hint =
       std::ranges::any_of(columns, is_sentence) ? ". If these names are data, add a header row: question,answer" : "";
@@ -97,7 +81,7 @@ std::string pair_advice(std::vector<std::string_view> columns) {
       response_score(prompt) == response_score(response) || (columns.size() > 1 && response_score(response) <= 0);
   return fmt::format("{}. To train the model to respond to {:?} with {:?}{}, add {}", header_hint, prompt, response,
                      is_guess ? " (guessed from the column order: swap them if needed)" : "",
-                     shell_setting("dataset.column_map", map_entry("prompt", prompt) + "," + map_entry("response", response)));
+                     map.setting_with({{"prompt", std::string(prompt)}, {"response", std::string(response)}}));
 }
 
 // Returns the path of the text in a nested response: "answers.text" for SQuAD. Empty if there is none.
@@ -116,15 +100,20 @@ std::string nested_text_path(const JsonView& field, const std::string& path) {
   return {};
 }
 
-std::string nested_response_advice(const JsonView& record, std::string_view name) {
+std::string nested_response_advice(const JsonView& record, const ColumnMap& columns, std::string_view name) {
   const std::string path = nested_text_path(record[name], std::string(name));
   const bool has_prompt = std::ranges::any_of(kPromptNames, [&](auto prompt) { return match_field(record, prompt).has_value(); });
   if (path.empty() || !has_prompt) {
     return fmt::format(". The response in {:?} is nested: dataset.column_map takes paths, such as answers.text or output.0",
                        name);
   }
-  return fmt::format(". The response in {:?} is nested: add {}", name,
-                     shell_setting("dataset.column_map", map_entry("response", path)));
+  return fmt::format(". The response in {:?} is nested: add {}", name, columns.setting_with({{"response", path}}));
+}
+
+std::string plain_text_advice(const JsonView& record, std::string_view otherwise) {
+  const std::string_view text = match_field(record, "text").value_or(otherwise);
+  return fmt::format(". To train on {:?} as plain text, add dataset.format=text{}", text,
+                     text == "text" ? "" : " " + shell_setting("dataset.text_key", text));
 }
 
 // Returns the first field whose name has one of the words, and none of the others.
@@ -142,7 +131,7 @@ std::string_view field_with_word(const JsonView& record, std::span<const std::st
 
 }  // namespace
 
-std::string preference_advice(const JsonView& record) {
+std::string preference_advice(const JsonView& record, const ColumnMap& columns) {
   constexpr auto kBetter =
       std::to_array<std::string_view>({"chosen", "preferred", "better", "good", "winner", "accepted", "positive"});
   constexpr auto kWorse =
@@ -153,10 +142,10 @@ std::string preference_advice(const JsonView& record) {
     return {};
   }
   return fmt::format(". To prefer {:?} to {:?}, add {}", better, worse,
-                     shell_setting("dataset.column_map", map_entry("chosen", better) + "," + map_entry("rejected", worse)));
+                     columns.setting_with({{"chosen", std::string(better)}, {"rejected", std::string(worse)}}));
 }
 
-std::string reference_advice(const JsonView& record, std::string_view field) {
+std::string reference_advice(const JsonView& record, const ColumnMap& columns, std::string_view field) {
   std::vector<std::string> paths = {"reward_model.ground_truth",
                                     "ground_truth",
                                     "reference",
@@ -173,7 +162,7 @@ std::string reference_advice(const JsonView& record, std::string_view field) {
   for (const std::string& path : paths) {
     if (const auto value = find_field(record, path); value && !value->is_null()) {
       return fmt::format("the reference answer is {}. To use {:?}, add {}", field.empty() ? "missing" : "a whole object",
-                         value->key(), shell_setting("dataset.column_map", map_entry("answer", value->key())));
+                         value->key(), columns.setting_with({{"answer", value->key()}}));
     }
   }
   return {};
@@ -199,41 +188,40 @@ bool is_metadata_field(std::string_view name) {
          (!words.empty() && is_one_of_fields(words.back(), kMetadata) && response_score(name) != 1);
 }
 
-std::string column_map_advice(const JsonView& record) {
+std::string column_map_advice(const JsonView& record, const ColumnMap& columns, bool offers_text) {
   if (is_single_message(record)) {
     return ". The file seems to have one message per record, but a record must be a full conversation. Group the messages by "
            "conversation into JSONL lines of the form {\"messages\": [{\"role\": \"user\", \"content\": \"...\"}, ...]}";
   }
   if (record.has("chosen") && record.has("rejected") && record.has("prompt") && record["chosen"].is_string()) {
-    return ". These are preference pairs. To train on the chosen responses, add dataset.column_map=response=chosen; to train on "
-           "the pairs, use rhea dpo";
+    return fmt::format(
+        ". These are preference pairs. To train on the chosen responses, add {}; to train on the pairs, use rhea dpo",
+        columns.setting_with({{"response", "chosen"}}));
   }
   if (match_field(record, "preferred_output") && match_field(record, "non_preferred_output")) {
     return ". These are preference pairs: use rhea dpo";
   }
-  std::vector<std::string_view> columns;
+  std::vector<std::string_view> cells;
   for (const auto& [name, field] : record.fields()) {
     if (name != "rejected" && holds_messages(field)) {
       return fmt::format(". To train on the messages in {:?}, add {}", name,
-                         shell_setting("dataset.column_map", map_entry("messages", name)));
+                         columns.setting_with({{"messages", std::string(name)}}));
     }
     if ((field.is_array() || field.is_object()) && response_score(name) == 2) {
-      return nested_response_advice(record, name);
+      return nested_response_advice(record, columns, name);
     }
     if (!field.is_array() && !field.is_object() && !is_metadata_field(name) && name != "system" && name != "rejected") {
-      columns.push_back(name);
+      cells.push_back(name);
     }
   }
   if (std::string layout = layout_advice(record); !layout.empty()) {
     return layout;
   }
-  if (columns.empty()) {
+  if (cells.empty()) {
     return ". Name them with dataset.column_map=prompt=COLUMN,response=COLUMN";
   }
-  const std::string_view text = match_field(record, "text").value_or(columns.front());
-  const std::string as_text = fmt::format(". To train on {:?} as plain text, add dataset.format=text{}", text,
-                                          text == "text" ? "" : " " + shell_setting("dataset.text_key", text));
-  return as_text + (columns.size() == 1 ? "" : pair_advice(columns));
+  const std::string as_text = offers_text ? plain_text_advice(record, cells.front()) : "";
+  return as_text + (cells.size() == 1 ? "" : pair_advice(cells, columns));
 }
 
 }  // namespace rhea

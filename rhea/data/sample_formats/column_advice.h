@@ -2,20 +2,21 @@
 #pragma once
 
 #include "rhea/core/json_view.h"
+#include "rhea/data/sample_formats/column_map.h"
 
 #include <array>
 
 namespace rhea {
 
 // Returns sentences to append to an error, beginning with ". ". Where possible they end with a dataset.column_map, quoted for the
-// shell.
-std::string column_map_advice(const JsonView& record);
+// shell. `offers_text`: the record may also be read as plain text.
+std::string column_map_advice(const JsonView& record, const ColumnMap& columns, bool offers_text);
 
 // Returns the same for a record without a chosen and a rejected response, or nothing if no names suggest them.
-std::string preference_advice(const JsonView& record);
+std::string preference_advice(const JsonView& record, const ColumnMap& columns);
 
 // Returns a warning if a prompt's reference answer seems to be elsewhere than in `field`, which may be empty. Else nothing.
-std::string reference_advice(const JsonView& record, std::string_view field);
+std::string reference_advice(const JsonView& record, const ColumnMap& columns, std::string_view field);
 
 // Unpaired preferences (KTO) mark each response as good or bad.
 inline constexpr auto kPreferenceLabelNames = std::to_array<std::string_view>({"label", "kto_tag"});

@@ -5,11 +5,36 @@
 #include "rhea/data/readers/field_advice.h"
 #include "rhea/data/readers/field_names.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
+#include <cctype>
 
 namespace rhea {
+namespace {
 
-ColumnMap::ColumnMap(const std::vector<std::string>& entries, std::span<const std::string> known) {
+std::string map_entry(std::string_view name, std::string_view column) {
+  if (column.find(',') == std::string_view::npos) {
+    return fmt::format("{}={}", name, column);
+  }
+  return fmt::format("{0}{1}={2}{0}", column.find('"') == std::string_view::npos ? '"' : '\'', name, column);
+}
+
+}  // namespace
+
+std::string shell_setting(std::string_view key, std::string_view value) {
+  const auto is_safe = [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '_' || c == '=' || c == ',' || c == '-' || c == '.';
+  };
+  std::string escaped;
+  for (const char c : value) {
+    escaped += c == '\'' ? "'\\''" : std::string(1, c);
+  }
+  return fmt::format("{0}{1}={2}{0}", std::ranges::all_of(value, is_safe) ? "" : "'", key, escaped);
+}
+
+ColumnMap::ColumnMap(const std::vector<std::string>& entries, std::span<const std::string> known)
+    : known_(known.begin(), known.end()) {
   for (const std::string& entry : entries) {
     const std::size_t equals = entry.find('=');
     if (equals == std::string::npos || equals == 0 || equals + 1 == entry.size()) {
@@ -56,9 +81,23 @@ JsonView ColumnMap::require(const JsonView& row, std::string_view name) const {
   fail("{}: the record has no field \"{}\"; it has {}{}", row.file(), column_of(name), list_fields(row), advice(row, name));
 }
 
+std::string ColumnMap::setting_with(const std::vector<Entry>& changes) const {
+  std::vector<std::string> written;
+  for (const auto& [name, column] : entries_) {
+    if (std::ranges::find(changes, name, &Entry::first) == changes.end()) {
+      written.push_back(map_entry(name, column));
+    }
+  }
+  for (const auto& [name, column] : changes) {
+    written.push_back(map_entry(name, column));
+  }
+  return shell_setting("dataset.column_map", fmt::to_string(fmt::join(written, ",")));
+}
+
 std::string ColumnMap::advice(const JsonView& row, std::string_view name) const {
   for (const auto& [known, column] : entries_) {
-    if (column != known && (column == name || known == name) && row.has(known)) {
+    const bool may_swap = column != known && (known_.empty() || std::ranges::count(known_, column) > 0);
+    if (may_swap && (column == name || known == name) && row.has(known)) {
       return fmt::format(". dataset.column_map={}={} is the wrong way round; write {}={}", known, column, column, known);
     }
   }
@@ -75,7 +114,7 @@ std::string ColumnMap::advice(const JsonView& row, std::string_view name) const 
   if (std::string layout = layout_advice(row); !layout.empty()) {
     return layout;
   }
-  return fmt::format(". Name the field with dataset.column_map={}=...", name);
+  return fmt::format(". Name the field with {}", setting_with({{std::string(name), "..."}}));
 }
 
 }  // namespace rhea

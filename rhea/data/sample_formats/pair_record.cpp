@@ -73,6 +73,9 @@ class PairFields {
         return take_mapped(name);
       }
     }
+    if (const auto contents = find_field(*record_, "contents"); contents && is_gemini_chat(*contents)) {
+      names.emplace_back("contents");
+    }
     if (const std::string_view path = take(names); !path.empty()) {
       return path;
     }
@@ -111,7 +114,8 @@ class PairFields {
   }
 
   [[noreturn]] void refuse_record() const {
-    if (const std::string advice = columns_->entries().empty() ? preference_advice(*record_) : ""; !advice.empty()) {
+    const bool is_mapped = columns_->column_of("chosen") != "chosen" || columns_->column_of("rejected") != "rejected";
+    if (const std::string advice = is_mapped ? "" : preference_advice(*record_, *columns_); !advice.empty()) {
       fail("{}: found no \"chosen\" and \"rejected\" among the fields {}{}", record_->file(), list_fields(*record_), advice);
     }
     (void)columns_->require(*record_, "chosen");
@@ -262,6 +266,23 @@ class PairReader {
   PairRecord pair_;
 };
 
+// Gemini's preference tuning lists two completions with their scores.
+std::optional<PairPaths> find_scored_completions(const JsonView& record) {
+  if (!find_field(record, "completions[0].completion") || !find_field(record, "completions[0].score")) {
+    return std::nullopt;
+  }
+  const JsonView list = field_at(record, "completions");
+  const std::vector<JsonView> completions = list.items();
+  if (completions.size() != 2 || completions[0]["score"].number() == completions[1]["score"].number()) {
+    list.refuse("expected two completions with different scores");
+  }
+  PairPaths paths = {"completions[0].completion", "completions[1].completion"};
+  if (completions[0]["score"].number() < completions[1]["score"].number()) {
+    std::swap(paths[0], paths[1]);
+  }
+  return paths;
+}
+
 std::string plain_cell(const JsonView& record, std::string_view path) {
   if (const auto value = find_field(record, path); value && (value->is_array() || value->is_object())) {
     value->refuse("expected a string. For messages, use dataset.format=preference");
@@ -294,7 +315,7 @@ std::optional<PairPaths> find_pair_fields(const JsonView& record, const ColumnMa
   }
   const auto ranked = find_field(record, "output");  // earlier versions of LLaMA-Factory
   const bool is_ranked = ranked && text_list(*ranked).size() == 2;
-  return is_ranked ? std::optional(PairPaths{"output[0]", "output[1]"}) : std::nullopt;
+  return is_ranked ? std::optional(PairPaths{"output[0]", "output[1]"}) : find_scored_completions(record);
 }
 
 PairRecord read_pair(const JsonView& record, const ColumnMap& columns, PairRules rules) {

@@ -29,7 +29,7 @@ std::string name_of(const SourceOptions& options) {
 }
 
 // Increase it whenever the same records can give different tokens or warnings.
-constexpr int kRecordReadingVersion = 4;
+constexpr int kRecordReadingVersion = 5;
 
 // Everything that the documents depend on.
 std::string describe(std::span<const SourceFile> files, const SourceOptions& options) {

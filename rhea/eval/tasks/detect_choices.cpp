@@ -6,6 +6,7 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/detect_format.h"
+#include "rhea/data/sample_formats/record_fields.h"
 
 #include <fmt/ranges.h>
 
@@ -88,6 +89,8 @@ struct ChoiceLayout {
   std::string answer = {};
   bool has_labels = false;  // beside the texts of the list, as in ARC
   std::vector<std::string> unused = {};
+  bool answers_are_column_numbers = true;  // 2 for option2, in all records so far
+  bool answers_are_texts = true;
 };
 
 // Columns a and b may as well be the operands of a sum, so only capitals decide alone.
@@ -127,6 +130,24 @@ std::optional<ChoiceLayout> find_choice_layout(const JsonView& record, const Col
   return layout;
 }
 
+void note_answer(const JsonView& record, const ColumnMap& columns, ChoiceLayout& layout) {
+  const auto cell = [&](const std::string& name) { return std::string(trimmed(field_text(record, columns.column_of(name)))); };
+  const std::string answer = cell(layout.answer);
+  if (answer.empty()) {
+    return;
+  }
+  const double number = parse_number<double>(answer).value_or(0);
+  const bool is_column = number >= 1 && number <= static_cast<double>(layout.columns.size());
+  const bool is_text = std::ranges::any_of(layout.columns, [&](const std::string& column) { return cell(column) == answer; });
+  layout.answers_are_column_numbers = layout.answers_are_column_numbers && is_column;
+  layout.answers_are_texts = layout.answers_are_texts && is_text;
+}
+
+bool answers_name_numbered_columns(const ChoiceLayout& layout) {
+  const bool is_numbered = !layout.columns.empty() && layout.columns.front().ends_with('1');
+  return is_numbered && layout.answers_are_column_numbers && !layout.answers_are_texts;
+}
+
 // The first record decides. A later one may have more columns of choices.
 std::optional<ChoiceLayout> detect_choice_layout(const DatasetConfig& dataset, const TaskConfig& task) {
   const ColumnMap columns(dataset.column_map);
@@ -140,14 +161,18 @@ std::optional<ChoiceLayout> detect_choice_layout(const DatasetConfig& dataset, c
     if (own && !layout) {
       const bool lacks_question = own->question.empty() && task.prompt.empty();
       if (lacks_question || (own->answer.empty() && task.answer.empty())) {
+        const std::string missing = lacks_question ? "question" : "answer";
         fail_usage(
-            "{0}: this looks like multiple choice, but has no field {1}. Name it with dataset.column_map={1}=COLUMN, or use "
+            "{0}: this looks like multiple choice, but has no field {1}. Name it with {3}, or use "
             "task.prompt, task.choices and task.answer; the record has {2}",
-            record.file(), lacks_question ? "question" : "answer", list_fields(record));
+            record.file(), missing, list_fields(record), columns.setting_with({{missing, "COLUMN"}}));
       }
       layout = own;
     } else if (own && own->columns.size() > layout->columns.size()) {
       layout->columns = own->columns;
+    }
+    if (own) {
+      note_answer(record, columns, *layout);
     }
     return layout && !layout->columns.empty();
   });
@@ -185,6 +210,9 @@ void complete_task(const ChoiceLayout& layout, TaskConfig& task) {
   }
   if (task.answer.empty() && layout.has_labels) {
     task.answer = fmt::format("{{{{ {}.label.index({}) }}}}", layout.list.substr(0, layout.list.find('.')), layout.answer);
+  } else if (task.answer.empty() && answers_name_numbered_columns(layout)) {
+    log_info("the answers count from 1, as the columns of the choices do");
+    task.answer = fmt::format("{{{{ {} - 1 }}}}", layout.answer);
   } else if (task.answer.empty()) {
     task.answer = fmt::format("{{{{ {} }}}}", layout.answer);
   }

@@ -129,8 +129,9 @@ void resolve_gold_choices(std::span<TaskRecord> records, std::span<const ChoiceS
     }
     remove_blank_choices(record, sources[i].place);
   }
-  constexpr std::size_t kEnoughToTell = 10;
-  if (reading == &Readings::index && records.size() >= kEnoughToTell && std::ranges::count(all, 0, &Readings::index) == 0) {
+  constexpr std::size_t kEnoughToDoubtTemplate = 10;
+  const bool may_count_from_one = !computes_index(expression) || records.size() >= kEnoughToDoubtTemplate;
+  if (reading == &Readings::index && may_count_from_one && std::ranges::count(all, 0, &Readings::index) == 0) {
     log_warning("the first choice is never the answer. Indices must count from 0{}", advice);
   }
 }

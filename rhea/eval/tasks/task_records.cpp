@@ -77,14 +77,15 @@ class RecordTemplates {
         prompt_(task.text.empty() ? field_template("task.prompt", task.prompt) : field_template("task.text", task.text)),
         answer_(field_template("task.answer", task.answer)),
         prompt_names_(names_in_tags(task.prompt)),
-        answer_names_(names_in_tags(task.answer)) {
+        answer_names_(names_in_tags(task.answer)),
+        answer_field_(only_expression(task.answer)) {
     for (const std::string& choice : task.choices) {
       const bool is_list = task.choices.size() == 1;
       choices_.push_back(
           field_template("task.choices", is_list ? fmt::format("{{{{ ({}) | tojson }}}}", trimmed(choice, "{} ")) : choice));
     }
-    if (const std::string expression = only_expression(task.answer); !expression.empty() && task.choices.empty()) {
-      answer_json_ = field_template("task.answer", fmt::format("{{{{ ({}) | tojson }}}}", expression));
+    if (!answer_field_.empty() && task.choices.empty()) {
+      answer_json_ = field_template("task.answer", fmt::format("{{{{ ({}) | tojson }}}}", answer_field_));
     }
   }
 
@@ -97,6 +98,11 @@ class RecordTemplates {
     }
     const std::string defect = cells_defect(row, "prompt", prompt_names_);
     return defect.empty() ? cells_defect(row, "answer", answer_names_) : defect;
+  }
+
+  [[nodiscard]] bool has_literal_list(const JsonView& row) const {
+    const auto answer = answer_json_ ? columns_.find(row, answer_field_) : std::nullopt;
+    return answer && resembles_answer_list(*answer);
   }
 
   [[nodiscard]] TaskRecord render(const JsonView& row, ChoiceSource& source) const {
@@ -168,6 +174,7 @@ class RecordTemplates {
   std::optional<ChatTemplate> answer_json_;
   std::vector<ChatTemplate> choices_;
   std::set<std::string> prompt_names_, answer_names_;
+  std::string answer_field_;  // or another expression
 };
 
 class TaskRecordReader {
@@ -211,6 +218,9 @@ class TaskRecordReader {
       records_.push_back(templates_.render(row, sources_.emplace_back(ChoiceSource{.place = row.file()})));
     } catch (const Error& error) {
       fail("{}: {}; the record has {}", row.file(), error.what(), list_fields(row));
+    }
+    if (templates_.has_literal_list(row)) {
+      findings_[std::string(kLiteralListWarning)].push_back(row.file());
     }
     const auto is_filled = [](const std::string& choice) { return !trimmed(choice).empty(); };
     if (!std::ranges::is_partitioned(records_.back().choices, is_filled)) {

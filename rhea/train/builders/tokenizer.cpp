@@ -33,8 +33,9 @@ std::unique_ptr<Tokenizer> open_tokenizer(const TokenizerConfig& config, const s
 
 std::unique_ptr<Tokenizer> build_tokenizer(const PretrainConfig& config, const std::filesystem::path& of_model) {
   if (!of_model.empty() || !config.tokenizer.path.empty()) {
-    return open_tokenizer(config.tokenizer, of_model,
-                          ". To switch to the new one anyway, add checkpoint.exclude_from_loading=tokenizer");
+    return open_tokenizer(
+        config.tokenizer, of_model,
+        ". To switch to the new one anyway, and begin the data anew, add checkpoint.exclude_from_loading=tokenizer,data");
   }
   if (config.dataset.format == "auto" && resolve_format(config.dataset).format != "text") {
     fail_usage("the dataset is not plain text, so it needs tokenizer.path: a tokenizer can only be trained on plain text");

@@ -224,7 +224,7 @@ TEST(Documents, RowsOfAnotherFormatAreToldByTheirFields) {
                    "it has \"messages\". The records look like chats: use dataset.format=chat" + otherwise);
   EXPECT_THAT_SAYS(read(R"({"id": 1, "conversations": []})"), "The records look like chats: use dataset.format=chat" + otherwise);
   EXPECT_THAT_SAYS(read(R"({"prompt": "a", "chosen": "b", "rejected": "c"})"),
-                   "The records look like preference pairs: use dataset.format=preference" + otherwise);
+                   "The records look like preference pairs: use rhea dpo");
   EXPECT_THAT_SAYS(read(R"({"instruction": "a", "output": "b"})"),
                    "The records look like prompts and answers: use dataset.format=instruct" + otherwise);
   EXPECT_THAT_SAYS(read(R"({"question": "a", "answer": "b"})"),

@@ -286,9 +286,7 @@ TEST_F(FormatsTest, WhereChatAndBeginningPartIsShown) {
       "{% endfor %}");
   const std::string message = message_of(good_row("chat"), kChat);
   EXPECT_THAT_SAYS(message, "The text differs at byte 3: it is \"a, the last \u00e9\\n\", but \"a, more \u00e9b, the last");
-  EXPECT_THAT_SAYS(message,
-                   ". Use dataset.train_on=last, dataset.train_on=all, or a template with {% generation %} marks "
-                   "(dataset.chat_template)");
+  EXPECT_THAT_SAYS(message, ". Use dataset.train_on=all, or a template with {% generation %} marks (dataset.chat_template)");
   EXPECT_EQ(message_of(good_row("chat"), {.name = "chat", .train_on = TrainOn::kLast}).find("train_on=last"), std::string::npos);
 }
 

@@ -65,7 +65,7 @@ TEST(Records, BrokenArraysAreNamedByElement) {
   const Folder folder;
   const auto read = [&](const std::string& bytes) { return message_of(folder, folder.write("a.json", bytes)); };
   EXPECT_THAT_SAYS(read("[{\"a\": 1}, 5]"), "a.json: element 2: expected a JSON object, found '5'");
-  EXPECT_THAT_SAYS(read("[{}, ]"), "a.json: element 2: expected a JSON object, found ']'");
+  EXPECT_THAT_SAYS(read("[{}, ]"), "a.json: element 2: expected a JSON object, found ']': remove the trailing comma");
   EXPECT_THAT_SAYS(read("[{} {}]"), "a.json: element 1: expected a comma or ] after this element, found '{'");
   EXPECT_THAT_SAYS(read("[{}, {\"a\": \"]}"), "a.json: element 2: the file ends inside the array: it was cut");
   EXPECT_THAT_SAYS(read("[{}"), "a.json: element 1: the file ends inside the array: it was cut");
