@@ -291,8 +291,9 @@ void ValidationConfig::declare(KeyTable& keys) {
            "fraction of the documents to hold out; a larger fraction measures more accurately but leaves less to train on",
            {.least = 0, .most = 0.5, .above_least = true});
   keys.add("split_by", &split_by,
-           "prompt: examples with the same prompt are held out together, or not at all; position: each example by itself",
-           one_of({"prompt", "position"}));
+           "prompt_text: examples with the same prompt, apart from white space, are held out together; prompt: only those with "
+           "the same tokens before the first target; position: each example by itself",
+           one_of({"prompt_text", "prompt", "position"}));
   keys.add("freq", &freq, "steps between validations", at_least(1));
   keys.add("steps", &steps, "batches per rank; -1: the whole set", at_least(-1));
   keys.add("local_batch_size", &local_batch_size, "sequences per batch", between(1, 1 << 20));

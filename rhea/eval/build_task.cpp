@@ -91,6 +91,9 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   DatasetConfig data = config.dataset;
   data.train_on = options.pairs ? "last" : data.train_on;
   const Dataset dataset = build_dataset(data, tokenizer);
+  if (config.held_out && config.held_out->split_by == "prompt_text") {
+    options.prompt_texts = prompt_texts_of(data, dataset, tokenizer);
+  }
   std::vector<std::int32_t> end_tokens = source.end_tokens;
   TaskConfig matching = config.task;
   if (format == "chat" || format == "prompt") {

@@ -10,6 +10,7 @@
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/shared_weights.h"
+#include "rhea/train/builders/dataset.h"
 #include "rhea/train/run/protect_inputs.h"
 
 #include <algorithm>
@@ -23,7 +24,7 @@ std::optional<std::vector<bool>> trained_examples_of(const Candidate& candidate,
   const BuildTask build = [&candidate](const EvalConfig& of_run) {
     return build_task(of_run, candidate.source, *candidate.tokenizer);
   };
-  return find_trained_examples(candidate.name, candidate.task, build, config.dataset.cache_folder);
+  return find_trained_examples(candidate.name, candidate.task, *candidate.tokenizer, build, config.dataset.cache_folder);
 }
 
 void warn_of_trained_examples(const Candidate& candidate, const EvalConfig& config) {
@@ -73,6 +74,14 @@ void require_same_references(const Candidate& a, const Candidate& b) {
   }
 }
 
+void warn_of_unscored_texts(const EvalConfig& config, const Task& task) {
+  const bool has_templates = !(config.task.prompt + config.task.text).empty();
+  const bool scores_responses = task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels;
+  if (scores_responses && !has_templates && mixes_chats_and_text(config.dataset)) {
+    log_warning("only the chats of this mixture are scored. To score its plain text, name that alone in dataset.path");
+  }
+}
+
 }  // namespace
 
 std::vector<Candidate> build_candidates(const EvalConfig& config) {
@@ -97,6 +106,7 @@ std::vector<Candidate> build_candidates(const EvalConfig& config) {
       require_same_references(candidates.front(), candidate);
     }
   }
+  warn_of_unscored_texts(configs.front(), candidates.front().task);
   if (configs.front().held_out) {
     drop_trained_examples(candidates, configs.front());
   } else {

@@ -4,13 +4,14 @@
 #include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
-#include "rhea/core/hash.h"
 #include "rhea/core/text.h"
+#include "rhea/data/loader/token_hash.h"
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/train/run/held_out.h"
 
 #include <algorithm>
+#include <array>
 #include <unordered_map>
 #include <unordered_set>
 
@@ -55,9 +56,13 @@ EvalConfig on_validation_set(EvalConfig config, const std::string& run) {
 // The text of training examples, which recognizes them under other templates too.
 class TrainedTexts {
  public:
+  explicit TrainedTexts(std::int64_t vocab_size) : vocab_size_(vocab_size) {}
+
   void add(const Example& example) {
-    by_answer_[answer_of(example)][std::string(trimmed(example.question))].insert(tokens_hash(example));
-    prompts_by_question_[std::string(trimmed(example.question))].insert(tokens_hash(example));
+    const std::string question(trimmed(example.question));
+    const std::uint64_t prompt = hash_of_ids(example.prompt, vocab_size_);
+    by_answer_[answer_of(example)][question].insert(prompt);
+    prompts_by_question_[question].insert(prompt);
   }
 
   [[nodiscard]] bool contains(const Example& example) const {
@@ -67,7 +72,7 @@ class TrainedTexts {
     }
     const bool is_from_templates = example.document_hash == 0;  // which add to the question
     if (const auto same = questions->second.find(std::string(trimmed(example.question))); same != questions->second.end()) {
-      return is_whole_prompt(same->first) || same->second.contains(tokens_hash(example));
+      return is_whole_prompt(same->first) || same->second.contains(hash_of_ids(example.prompt, vocab_size_));
     }
     return is_from_templates && std::ranges::any_of(questions->second, [&](const auto& trained) {
              return is_whole_prompt(trained.first) && example.question.find(trained.first) != std::string::npos;
@@ -82,15 +87,12 @@ class TrainedTexts {
     return fmt::format("{} {}", example.bytes, listed.empty() ? trimmed(example.reference) : listed.front());
   }
 
-  static std::uint64_t tokens_hash(const Example& example) {
-    return xxh64({reinterpret_cast<const char*>(example.prompt.data()), std::span(example.prompt).size_bytes()});
-  }
-
   // A last message such as "Urgent?" does not identify an example whose subject is in earlier messages.
   [[nodiscard]] bool is_whole_prompt(const std::string& question) const {
     return !question.empty() && prompts_by_question_.at(question).size() == 1;
   }
 
+  std::int64_t vocab_size_;
   std::unordered_map<std::string, std::unordered_map<std::string, Hashes>> by_answer_;
   std::unordered_map<std::string, Hashes> prompts_by_question_;
 };
@@ -116,7 +118,7 @@ bool is_small_and_local(const DatasetConfig& dataset) {
 // Returns the text of what the run's config says it was trained on. With a record, examples that the file has gained since do not
 // count.
 std::optional<TrainedTexts> trained_texts(const fs::path& checkpoint, const std::optional<TrainedExamples>& record,
-                                          const BuildTask& build_task, const std::string& cache_folder) {
+                                          std::int64_t vocab_size, const BuildTask& build_task, const std::string& cache_folder) {
   const RunData data = read_run_data(checkpoint);
   if (!is_small_and_local(data.dataset)) {
     return std::nullopt;
@@ -124,7 +126,7 @@ std::optional<TrainedTexts> trained_texts(const fs::path& checkpoint, const std:
   EvalConfig config;
   config.dataset = data.dataset;
   config.dataset.cache_folder = cache_folder;
-  TrainedTexts texts;
+  TrainedTexts texts(vocab_size);
   try {
     const Task all = build_task(config);
     std::unordered_set<std::uint64_t> held_out;
@@ -145,6 +147,20 @@ std::optional<TrainedTexts> trained_texts(const fs::path& checkpoint, const std:
     return std::nullopt;  // the files are no longer what the run read
   }
   return texts;
+}
+
+// The texts of a mixture are stored, and so recorded, with the BOS and EOS that the run chose.
+bool has_framed_text(const TrainedExamples& record, const Example& text, const Tokenizer& tokenizer) {
+  if (text.scored.size() != 1) {
+    return false;
+  }
+  std::vector<std::int32_t> framed = text.scored.front().tokens;  // begins with BOS or EOS
+  framed.push_back(tokenizer.eos_id().value_or(0));
+  const std::span<const std::int32_t> all = framed;
+  const std::array framings = {all, all.subspan(1), all.first(all.size() - 1)};
+  return std::ranges::any_of(framings, [&](std::span<const std::int32_t> ids) {
+    return std::ranges::binary_search(record.hashes, hash_of_ids(ids, tokenizer.vocab_size()));
+  });
 }
 
 }  // namespace
@@ -182,12 +198,12 @@ DataLoaderOptions held_out_options(const ValidationConfig& validation) {
   DataLoaderOptions options;
   options.split = Split::kHeldOut;
   options.held_out_share = validation.share;
-  options.splits_by_prompt = validation.split_by == "prompt";
+  options.splits_by_prompt = validation.split_by != "position";
   return options;
 }
 
-std::optional<std::vector<bool>> find_trained_examples(const fs::path& model, const Task& task, const BuildTask& build_task,
-                                                       const std::string& cache_folder) {
+std::optional<std::vector<bool>> find_trained_examples(const fs::path& model, const Task& task, const Tokenizer& tokenizer,
+                                                       const BuildTask& build_task, const std::string& cache_folder) {
   const fs::path checkpoint = checkpoint_behind(model);
   if (checkpoint.empty()) {
     return std::nullopt;
@@ -196,7 +212,7 @@ std::optional<std::vector<bool>> find_trained_examples(const fs::path& model, co
   if (record && record->hashes.empty()) {
     record.reset();
   }
-  const auto texts = trained_texts(checkpoint, record, build_task, cache_folder);
+  const auto texts = trained_texts(checkpoint, record, tokenizer.vocab_size(), build_task, cache_folder);
   if (!record && !texts) {
     return std::nullopt;
   }
@@ -204,7 +220,8 @@ std::optional<std::vector<bool>> find_trained_examples(const fs::path& model, co
   for (std::int64_t i = 0; i < task.size; ++i) {
     const Example example = task.example(i, kAnyContext);
     const bool has_same_tokens = record && std::ranges::binary_search(record->hashes, example.document_hash);
-    is_trained.push_back(has_same_tokens || (texts && texts->contains(example)));
+    const bool is_mixed_in = record && task.kind == TaskKind::kText && has_framed_text(*record, example, tokenizer);
+    is_trained.push_back(has_same_tokens || is_mixed_in || (texts && texts->contains(example)));
   }
   return is_trained;
 }

@@ -28,7 +28,8 @@ using BuildTask = std::function<Task(const EvalConfig& config)>;
 // Tells for each example whether `model` was trained on it. It goes by the tokens that the model's run has recorded, and by the
 // text of the run's dataset while that is there. Returns nothing if the model has no run that could tell.
 std::optional<std::vector<bool>> find_trained_examples(const std::filesystem::path& model, const Task& task,
-                                                       const BuildTask& build_task, const std::string& cache_folder);
+                                                       const Tokenizer& tokenizer, const BuildTask& build_task,
+                                                       const std::string& cache_folder);
 
 // Returns the task without the examples that are marked.
 Task without_examples(Task task, const std::vector<bool>& is_left_out);

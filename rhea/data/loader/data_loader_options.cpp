@@ -27,8 +27,8 @@ std::string describe_rows(const TokenCorpus& corpus, const DataLoaderOptions& op
                : options.effective_split() == Split::kTraining ? fmt::format("all but {} held out", options.held_out_share)
                                                                : fmt::format("{} held out", options.held_out_share);
   const bool may_group = options.splits_by_prompt && options.effective_split() != Split::kAll;
-  if (may_group && !first_with_same_prompt(corpus, options.pairs ? 2 : 1).empty()) {
-    split += " by prompt";
+  if (may_group && !first_with_same_prompt(corpus, options).empty()) {
+    split += options.prompt_texts != nullptr ? " by prompt text" : " by prompt";
   }
   const auto token = [](std::optional<std::int32_t> id) { return id ? std::to_string(*id) : std::string("none"); };
   const bool masked = corpus.num_targets() < corpus.num_tokens();

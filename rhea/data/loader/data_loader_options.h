@@ -13,6 +13,8 @@
 
 namespace rhea {
 
+class PromptTexts;
+
 using Corpora = std::vector<std::shared_ptr<const TokenCorpus>>;
 
 // Which documents: a document is held out when a hash of its number says so, independent of seed and ranks.
@@ -42,13 +44,14 @@ struct DataLoaderOptions {
   std::optional<std::int32_t> bos_id;    // put before each document; none: nothing
   std::optional<std::int32_t> eos_id;    // put after each document; none: nothing
   Split split = Split::kAll;
-  double held_out_share = 0;              // of the documents, for the splits other than kAll
-  std::vector<double> weights = {};       // of the corpora, above 0, in any unit; none: one corpus after the other
-  Split side = Split::kAll;               // deprecated name of `split`
-  bool share_prefixes = false;            // passed on to each Batch
-  bool pairs = false;                     // documents 2i and 2i + 1 share a split and a row: preference_pairs.h
-  std::set<std::uint64_t> excluded = {};  // document_hash() of documents that Split::kHeldOut leaves out
-  bool splits_by_prompt = false;          // documents with the same prompt share a split: prompts.h
+  double held_out_share = 0;                             // of the documents, for the splits other than kAll
+  std::vector<double> weights = {};                      // of the corpora, above 0, in any unit; none: one corpus after the other
+  Split side = Split::kAll;                              // deprecated name of `split`
+  bool share_prefixes = false;                           // passed on to each Batch
+  bool pairs = false;                                    // documents 2i and 2i + 1 share a split and a row: preference_pairs.h
+  std::set<std::uint64_t> excluded = {};                 // document_hash() of documents that Split::kHeldOut leaves out
+  bool splits_by_prompt = false;                         // documents with the same prompt share a split: prompts.h
+  std::shared_ptr<const PromptTexts> prompt_texts = {};  // compares those prompts; null: their tokens do
 
   Split effective_split() const { return split == Split::kAll ? side : split; }
 };

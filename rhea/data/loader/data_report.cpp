@@ -2,10 +2,8 @@
 
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/inspect.h"
-#include "rhea/data/loader/prompts.h"
 
 #include <algorithm>
-#include <functional>
 #include <unordered_set>
 
 namespace rhea {
@@ -34,8 +32,6 @@ std::int64_t choose_example(const FramedDocuments& documents, std::int64_t seq_l
   return first.value_or(0);
 }
 
-using DocumentHash = std::function<std::optional<std::uint64_t>(const TokenCorpus&, std::int64_t document)>;
-
 void for_each_hash(std::span<const CorpusSplit> splits, const DocumentHash& hash_of, const auto& use) {
   for (const CorpusSplit& split : splits) {
     for (std::int64_t number = 0; number < split.corpus().num_documents(); ++number) {
@@ -44,15 +40,6 @@ void for_each_hash(std::span<const CorpusSplit> splits, const DocumentHash& hash
       }
     }
   }
-}
-
-std::int64_t count_leaked(std::span<const CorpusSplit> training, std::span<const CorpusSplit> validation,
-                          const DocumentHash& hash_of) {
-  std::unordered_multiset<std::uint64_t> unseen;
-  for_each_hash(validation, hash_of, [&](std::uint64_t hash) { unseen.insert(hash); });
-  const std::int64_t all = std::ssize(unseen);
-  for_each_hash(training, hash_of, [&](std::uint64_t hash) { unseen.erase(hash); });
-  return all - std::ssize(unseen);
 }
 
 }  // namespace
@@ -95,12 +82,13 @@ std::string show_example(const FramedDocuments& documents, const Tokenizer& toke
   return text + (rest > 0 ? "\n... and " + with_thousands(rest) + " more tokens" : "");
 }
 
-std::int64_t count_leaked_examples(std::span<const CorpusSplit> training, std::span<const CorpusSplit> validation) {
-  return count_leaked(training, validation, document_hash);
-}
-
-std::int64_t count_leaked_prompts(std::span<const CorpusSplit> training, std::span<const CorpusSplit> validation) {
-  return count_leaked(training, validation, prompt_hash);
+std::int64_t count_leaked(std::span<const CorpusSplit> training, std::span<const CorpusSplit> validation,
+                          const DocumentHash& hash_of) {
+  std::unordered_multiset<std::uint64_t> unseen;
+  for_each_hash(validation, hash_of, [&](std::uint64_t hash) { unseen.insert(hash); });
+  const std::int64_t all = std::ssize(unseen);
+  for_each_hash(training, hash_of, [&](std::uint64_t hash) { unseen.erase(hash); });
+  return all - std::ssize(unseen);
 }
 
 }  // namespace rhea

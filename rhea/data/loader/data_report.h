@@ -4,6 +4,8 @@
 #include "rhea/data/loader/bos_eos_framing.h"
 #include "rhea/tokenizers/tokenizer.h"
 
+#include <functional>
+
 namespace rhea {
 
 struct TruncationCounts {
@@ -19,10 +21,11 @@ TruncationCounts count_truncation(const FramedDocuments& documents, const DataLo
 // passages and escapes control characters.
 std::string show_example(const FramedDocuments& documents, const Tokenizer& tokenizer, std::int64_t seq_len);
 
-// Counts the validation examples that have exactly the tokens of a training example.
-std::int64_t count_leaked_examples(std::span<const CorpusSplit> training, std::span<const CorpusSplit> validation);
+// Returns what identifies a document, or nothing to leave it out.
+using DocumentHash = std::function<std::optional<std::uint64_t>(const TokenCorpus&, std::int64_t document)>;
 
-// Counts the validation examples that have the prompt of a training example.
-std::int64_t count_leaked_prompts(std::span<const CorpusSplit> training, std::span<const CorpusSplit> validation);
+// Counts the validation documents that have the hash of a training document.
+std::int64_t count_leaked(std::span<const CorpusSplit> training, std::span<const CorpusSplit> validation,
+                          const DocumentHash& hash_of);
 
 }  // namespace rhea

@@ -3,6 +3,7 @@
 #include "rhea/core/hash.h"
 
 #include <algorithm>
+#include <cctype>
 #include <numeric>
 #include <utility>
 
@@ -15,15 +16,18 @@ bool is_instruction(std::int64_t items_with_it, std::int64_t items) {
   return 2 * items_with_it > items || (items_with_it > kFewItems && kParts * items_with_it > items);
 }
 
-}  // namespace
-
-std::optional<std::uint64_t> prompt_hash(const TokenCorpus& corpus, std::int64_t document) {
+std::int64_t tokens_before_targets(const TokenCorpus& corpus, std::int64_t document) {
   const TargetSpan targets = corpus.targets(document);
   const std::int64_t tokens = corpus.length(document);
   std::int64_t length = 0;
   while (length < tokens && !targets[length]) {
     ++length;
   }
+  return length;
+}
+
+std::optional<std::uint64_t> prompt_hash(const TokenCorpus& corpus, std::int64_t document) {
+  const std::int64_t length = tokens_before_targets(corpus, document);
   if (length == 0) {
     return std::nullopt;
   }
@@ -33,14 +37,50 @@ std::optional<std::uint64_t> prompt_hash(const TokenCorpus& corpus, std::int64_t
   return std::visit(hash, corpus.tokens(document).ids());
 }
 
-std::vector<std::int64_t> first_with_same_prompt(const TokenCorpus& corpus, std::int64_t item_size) {
-  if (corpus.num_targets() == corpus.num_tokens()) {
+}  // namespace
+
+PromptTexts::PromptTexts(const Tokenizer& tokenizer, bool lacks_mask) : lacks_mask_(lacks_mask) {
+  for (std::int32_t id = 0; id < tokenizer.vocab_size(); ++id) {
+    std::string& text = visible_.emplace_back(tokenizer.decode(std::span(&id, 1), /*skip_special_tokens=*/true));
+    std::erase_if(text, [](unsigned char c) { return std::isspace(c) != 0; });
+    is_special_.push_back(tokenizer.is_special(id));
+  }
+}
+
+std::int64_t PromptTexts::tokens_before_last_text(std::span<const std::int64_t> ids) const {
+  std::int64_t length = std::ssize(ids);
+  while (length > 0 && visible_.at(ids[length - 1]).empty()) {
+    --length;
+  }
+  while (length > 0 && !is_special_.at(ids[length - 1])) {
+    --length;
+  }
+  return length;
+}
+
+std::optional<std::uint64_t> PromptTexts::hash(const TokenCorpus& corpus, std::int64_t document) const {
+  std::vector<std::int64_t> ids(lacks_mask_ ? corpus.length(document) : tokens_before_targets(corpus, document));
+  corpus.tokens(document).copy(0, ids);
+  if (lacks_mask_) {
+    ids.resize(tokens_before_last_text(ids));
+  }
+  std::string text;
+  for (const std::int64_t id : ids) {
+    text += visible_.at(id);
+  }
+  return text.empty() ? std::nullopt : std::optional(xxh64(text));
+}
+
+std::vector<std::int64_t> first_with_same_prompt(const TokenCorpus& corpus, const DataLoaderOptions& options) {
+  const PromptTexts* texts = options.prompt_texts.get();
+  if (corpus.num_targets() == corpus.num_tokens() && (texts == nullptr || !texts->lacks_mask())) {
     return {};
   }
+  const std::int64_t item_size = options.pairs ? 2 : 1;
   const std::int64_t items = corpus.num_documents() / item_size;
   std::vector<std::pair<std::uint64_t, std::int64_t>> by_prompt;
   for (std::int64_t item = 0; item < items; ++item) {
-    if (const auto hash = prompt_hash(corpus, item * item_size)) {
+    if (const auto hash = texts != nullptr ? texts->hash(corpus, item * item_size) : prompt_hash(corpus, item * item_size)) {
       by_prompt.emplace_back(*hash, item);
     }
   }

@@ -1,7 +1,8 @@
 // Finds the examples of a corpus that have the same prompt: the tokens before the first target.
 #pragma once
 
-#include "rhea/data/token_files/token_corpus.h"
+#include "rhea/data/loader/data_loader_options.h"
+#include "rhea/tokenizers/tokenizer.h"
 
 #include <cstdint>
 #include <optional>
@@ -9,13 +10,29 @@
 
 namespace rhea {
 
-// Returns nothing for a text, which has no prompt.
-std::optional<std::uint64_t> prompt_hash(const TokenCorpus& corpus, std::int64_t document);
+// Identifies prompts by their text without white space.
+class PromptTexts {
+ public:
+  // With `lacks_mask`, the documents are chats whose tokens are all targets, and the last text between special tokens counts as
+  // the response.
+  PromptTexts(const Tokenizer& tokenizer, bool lacks_mask);
 
-// Returns, for each item of `item_size` documents, the first item with the same prompt; empty if no prompt is repeated.
+  [[nodiscard]] bool lacks_mask() const { return lacks_mask_; }
+  // Returns nothing for a text, which has no prompt.
+  [[nodiscard]] std::optional<std::uint64_t> hash(const TokenCorpus& corpus, std::int64_t document) const;
+
+ private:
+  [[nodiscard]] std::int64_t tokens_before_last_text(std::span<const std::int64_t> ids) const;
+
+  std::vector<std::string> visible_;  // of each token; empty for a special one
+  std::vector<bool> is_special_;
+  bool lacks_mask_;
+};
+
+// Returns, for each item (a document or a pair), the first item with the same prompt; empty if no prompt is repeated.
 //
 // A prompt that much of the dataset has, such as "Write a poem", is an instruction rather than a question. Holding it out as a
 // whole would remove a task from training, so each of its items stands for itself.
-std::vector<std::int64_t> first_with_same_prompt(const TokenCorpus& corpus, std::int64_t item_size);
+std::vector<std::int64_t> first_with_same_prompt(const TokenCorpus& corpus, const DataLoaderOptions& options);
 
 }  // namespace rhea

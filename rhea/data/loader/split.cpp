@@ -78,7 +78,7 @@ CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, const DataLo
       key_(stream_key(0, "held-out documents")),
       item_size_(options.pairs ? 2 : 1) {
   if (options.splits_by_prompt && split_ != Split::kAll) {
-    first_with_prompt_ = first_with_same_prompt(*corpus_, item_size_);
+    first_with_prompt_ = first_with_same_prompt(*corpus_, options);
   }
   if (groups_prompts() && share_ > 0 && share_ < 1) {
     share_ = fitted_share(first_with_prompt_, key_, share_);

@@ -1,7 +1,7 @@
 #include "rhea/data/loader/token_hash.h"
 
 #include "rhea/core/hash.h"
-#include "rhea/data/token_files/token_corpus.h"
+#include "rhea/data/token_files/token_file.h"
 
 namespace rhea {
 
@@ -13,6 +13,14 @@ std::uint64_t hash_of_tokens(const Corpora& corpora) {
     for (std::int64_t i = 0; i < corpus->num_documents(); i += 1 + corpus->num_tokens() / kMostTokens) {
       std::visit(add, corpus->tokens(i).ids());
     }
+  }
+  return hash.digest();
+}
+
+std::uint64_t hash_of_ids(std::span<const std::int32_t> ids, std::int64_t vocab_size) {
+  Xxh64 hash;
+  for (const std::int32_t id : ids) {
+    hash.update(&id, cached_token_bytes(vocab_size));  // little-endian
   }
   return hash.digest();
 }

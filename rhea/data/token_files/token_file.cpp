@@ -95,7 +95,7 @@ TokenSpan TokenFile::tokens(std::int64_t document) const {
 }
 
 TokenFileWriter::TokenFileWriter(const std::filesystem::path& path, std::int64_t vocab_size, std::uint64_t key)
-    : file_(path), bytes_per_token_(vocab_size <= 65536 ? 2 : 4), key_(key) {}
+    : file_(path), bytes_per_token_(cached_token_bytes(vocab_size)), key_(key) {}
 
 void TokenFileWriter::append(std::span<const std::int32_t> ids, std::span<const std::uint8_t> targets) {
   if (!targets.empty() && targets.size() != ids.size()) {

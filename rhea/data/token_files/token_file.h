@@ -42,6 +42,10 @@ struct TokenFileTrailer {
 };
 static_assert(sizeof(TokenFileTrailer) == 96);
 
+inline std::uint32_t cached_token_bytes(std::int64_t vocab_size) {
+  return vocab_size <= 65536 ? 2 : 4;
+}
+
 inline std::uint64_t padded_to_8(std::uint64_t bytes) {
   return (bytes + 7) / 8 * 8;
 }

@@ -3,7 +3,10 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/stop_signal.h"
+#include "rhea/data/loader/prompts.h"
 #include "rhea/data/sample_formats/detect_format.h"
+#include "rhea/data/sample_formats/mixed_layouts.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/token_files/mixed_corpus.h"
 #include "rhea/data/token_files/token_cache.h"
@@ -14,6 +17,7 @@
 #include <algorithm>
 #include <functional>
 #include <numeric>
+#include <utility>
 
 namespace rhea {
 namespace {
@@ -22,7 +26,7 @@ TrainOn train_on(const DatasetConfig& dataset) {
   return dataset.train_on == "last" ? TrainOn::kLast : dataset.train_on == "all" ? TrainOn::kAll : TrainOn::kAssistant;
 }
 
-std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
+FormatOptions format_options(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
   FormatOptions options;
   options.name = dataset.format;
   options.train_on = train_on(dataset);
@@ -33,14 +37,36 @@ std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, c
   options.thinking = uses_chat_template(dataset) ? choose_thinking(dataset, tokenizer) : options.thinking;
   options.system_prompt = dataset.system_prompt;
   options.chat_template_kwargs = dataset.chat_template_kwargs;
-  return build_sample_format(options, tokenizer, tokenizer.file());
+  return options;
 }
 
-// The paths of a mixture of chats and plain text.
+std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
+  return build_sample_format(format_options(dataset, tokenizer), tokenizer, tokenizer.file());
+}
+
+std::vector<SourceFile> files_of(const DatasetConfig& dataset, const std::vector<std::string>& paths) {
+  return find_sources(source_options(dataset, paths));
+}
+
+// The paths of a mixture of formats.
 struct MixedPaths {
   std::vector<std::string> chats;
   std::vector<std::string> texts;
+  std::vector<std::string> unmapped;  // chats with the usual field names, which lack those of dataset.column_map
 };
+
+// A map that fits no path is a mistake, so it then stays in force for all.
+void separate_unmapped(const DatasetConfig& dataset, MixedPaths& paths) {
+  const auto is_mapped = [&](const std::string& path) { return begins_with_chat(files_of(dataset, {path}), dataset.column_map); };
+  if (dataset.column_map.empty() || std::ranges::none_of(paths.chats, is_mapped)) {
+    return;
+  }
+  for (const std::string& path : std::exchange(paths.chats, {})) {
+    const bool is_unmapped = !is_mapped(path) && begins_with_chat(files_of(dataset, {path}), {});
+    std::vector<std::string>& list = is_unmapped ? paths.unmapped : paths.chats;
+    list.push_back(path);
+  }
+}
 
 // Returns nothing if all paths have one format. After a path of text, a text field makes records text, whatever else they have.
 std::optional<MixedPaths> find_mixed_paths(const DatasetConfig& dataset) {
@@ -51,16 +77,21 @@ std::optional<MixedPaths> find_mixed_paths(const DatasetConfig& dataset) {
   MixedPaths paths;
   bool prefers_text = dataset.text_key != defaults.text_key || !dataset.document_start.empty();
   for (const std::string& path : dataset.path) {
-    const bool is_text =
-        holds_text(find_sources(source_options(dataset, {path})), dataset.column_map, dataset.text_key, prefers_text);
+    const bool is_text = holds_text(files_of(dataset, {path}), dataset.column_map, dataset.text_key, prefers_text);
     std::vector<std::string>& list = is_text ? paths.texts : paths.chats;
     list.push_back(path);
     prefers_text = prefers_text || paths.chats.empty();
   }
-  return paths.chats.empty() || paths.texts.empty() ? std::nullopt : std::optional(paths);
+  separate_unmapped(dataset, paths);
+  return paths.chats.empty() || paths.chats.size() == dataset.path.size() ? std::nullopt : std::optional(paths);
 }
 
-// Returns the config without the paths and the settings of a mixture's plain text.
+std::vector<SourceFile> unmapped_files(const DatasetConfig& dataset) {
+  const auto mixed = find_mixed_paths(dataset);
+  return mixed && !mixed->unmapped.empty() ? files_of(dataset, mixed->unmapped) : std::vector<SourceFile>();
+}
+
+// Returns the config without the paths and the settings of a mixture's plain text, and without its unmapped chats.
 DatasetConfig without_texts(DatasetConfig dataset) {
   if (const auto mixed = find_mixed_paths(dataset)) {
     dataset.path = mixed->chats;
@@ -69,6 +100,19 @@ DatasetConfig without_texts(DatasetConfig dataset) {
     dataset.document_start.clear();
   }
   return dataset;
+}
+
+void require_chats_in_all_paths_or_none(const DatasetConfig& dataset) {
+  const auto has_chats = [&](const std::string& path) {
+    const std::vector<SourceFile> files = files_of(dataset, {path});
+    return is_records(files.front().kind) && begins_with_chat(files, dataset.column_map);
+  };
+  if (dataset.path.size() < 2 || std::ranges::none_of(dataset.path, has_chats)) {
+    return;
+  }
+  if (const auto other = std::ranges::find_if_not(dataset.path, has_chats); other != dataset.path.end()) {
+    reject_other_columns(files_of(dataset, {*other}), dataset.column_map);
+  }
 }
 
 // A setting that only one format reads decides without a look at the data.
@@ -80,7 +124,8 @@ DetectedFormat detect_dataset_format(const DatasetConfig& dataset) {
   if (dataset.text_key != defaults.text_key || !dataset.document_start.empty()) {
     return {"text", "plain text"};
   }
-  return detect_format(find_sources(source_options(dataset, dataset.path)), dataset.column_map);
+  require_chats_in_all_paths_or_none(dataset);
+  return detect_format(files_of(dataset, dataset.path), dataset.column_map);
 }
 
 DatasetConfig with_format(DatasetConfig dataset, const DetectedFormat& format) {
@@ -116,30 +161,60 @@ Corpora open_corpora(const DatasetConfig& dataset,
   return corpora;
 }
 
+// Where chats and texts share a path, a record's own error would advise the format that the others lack.
+Corpora open_or_explain(const DatasetConfig& dataset,
+                        const std::function<Corpora::value_type(const std::vector<std::string>&)>& open) {
+  try {
+    return open_corpora(dataset, open);
+  } catch (const Stopped&) {
+    throw;
+  } catch (const Error&) {
+    if (dataset.format == "chat" || dataset.format == "text") {
+      reject_chats_among_texts(files_of(dataset, dataset.path), dataset.column_map, dataset.text_key);
+    } else if (dataset.format == "auto") {  // a mixture, whose paths may differ
+      for (const std::string& path : dataset.path) {
+        reject_chats_among_texts(files_of(dataset, {path}), dataset.column_map, dataset.text_key);
+      }
+    }
+    throw;
+  }
+}
+
 Dataset build_mixed_dataset(const DatasetConfig& config, const MixedPaths& mixed, const Tokenizer& tokenizer) {
   const DatasetConfig chats = resolve_format(config);
-  log_info("detected dataset formats: chats in {}; plain text in {}", fmt::join(mixed.chats, ", "), fmt::join(mixed.texts, ", "));
+  if (!mixed.texts.empty()) {
+    log_info("detected dataset formats: chats in {}; plain text in {}", fmt::join(mixed.chats, ", "),
+             fmt::join(mixed.texts, ", "));
+  }
+  if (!mixed.unmapped.empty()) {
+    log_info("dataset.column_map does not apply to {}, whose fields have the usual names", fmt::join(mixed.unmapped, ", "));
+  }
   DatasetConfig texts = config;
   texts.format = "text";
-  const auto format = build_format(chats, tokenizer);
+  FormatOptions options = format_options(chats, tokenizer);
+  const auto format = build_sample_format(options, tokenizer, tokenizer.file());
+  options.column_map.clear();
+  const auto unmapped = mixed.unmapped.empty() ? nullptr : build_sample_format(options, tokenizer, tokenizer.file());
   const auto open = [&](const std::vector<std::string>& paths) {
     std::vector<SourceOptions> parts;
     for (const std::string& path : paths) {
       const bool is_text = std::ranges::count(mixed.texts, path) > 0;
+      const auto& own = std::ranges::count(mixed.unmapped, path) > 0 ? unmapped : format;
       parts.push_back(is_text ? framed_sources(texts, {path}, tokenizer, nullptr)
-                              : framed_sources(chats, {path}, tokenizer, format));
+                              : framed_sources(chats, {path}, tokenizer, own));
       parts.back().subset_must_apply = false;
     }
     std::ranges::stable_partition(parts, [](const SourceOptions& part) { return part.format != nullptr; });
     return open_mixed_corpus(parts, tokenizer, config.cache_folder);
   };
-  return {.corpora = open_corpora(config, open), .framing = framing(chats, tokenizer), .format = format};
+  return {.corpora = open_or_explain(config, open), .framing = framing(chats, tokenizer), .format = format};
 }
 
 }  // namespace
 
 bool mixes_chats_and_text(const DatasetConfig& dataset) {
-  return find_mixed_paths(dataset).has_value();
+  const auto mixed = find_mixed_paths(dataset);
+  return mixed && !mixed->texts.empty();
 }
 
 std::vector<AnswerList> answer_lists_of(const DatasetConfig& dataset) {
@@ -147,7 +222,17 @@ std::vector<AnswerList> answer_lists_of(const DatasetConfig& dataset) {
   if (chats.format != "chat") {
     return {};
   }
-  return read_answer_lists(find_sources(source_options(chats, chats.path)), chats.column_map);
+  std::vector<AnswerList> lists = read_answer_lists(files_of(chats, chats.path), chats.column_map);
+  std::ranges::move(read_answer_lists(unmapped_files(dataset), {}), std::back_inserter(lists));
+  return lists;
+}
+
+std::shared_ptr<const PromptTexts> prompt_texts_of(const DatasetConfig& config, const Dataset& dataset,
+                                                   const Tokenizer& tokenizer) {
+  if (dataset.format == nullptr) {
+    return nullptr;
+  }
+  return std::make_shared<const PromptTexts>(tokenizer, /*lacks_mask=*/config.train_on == "all");
 }
 
 SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std::string>& paths,
@@ -187,12 +272,12 @@ Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer) {
   }
   const auto format = build_format(config, tokenizer);
   if (config.format.starts_with("preference")) {
-    reject_unpaired_preferences(find_sources(source_options(config, config.path)), config.column_map);
+    reject_unpaired_preferences(files_of(config, config.path), config.column_map);
   }
   const auto open = [&](const std::vector<std::string>& paths) {
     return open_corpus(framed_sources(config, paths, tokenizer, format), tokenizer, config.cache_folder);
   };
-  return {.corpora = open_corpora(config, open), .framing = framing(config, tokenizer), .format = format};
+  return {.corpora = open_or_explain(config, open), .framing = framing(config, tokenizer), .format = format};
 }
 
 DatasetConfig resolve_format(const DatasetConfig& config) {
@@ -209,7 +294,7 @@ bool uses_chat_template(const DatasetConfig& config) {
 }
 
 bool has_preference_pairs(const DatasetConfig& config) {
-  return has_preference_fields(find_sources(source_options(config, config.path)), config.column_map);
+  return has_preference_fields(files_of(config, config.path), config.column_map);
 }
 
 std::optional<std::string> common_system_prompt(const DatasetConfig& config) {
@@ -217,11 +302,13 @@ std::optional<std::string> common_system_prompt(const DatasetConfig& config) {
   if (!uses_chat_template(resolved)) {
     return std::nullopt;
   }
-  const std::vector<SourceFile> files = find_sources(source_options(config, resolved.path));
+  const std::vector<SourceFile> files = files_of(config, resolved.path);
   if (config.format.starts_with("preference")) {
     return find_common_system_prompt_of_pairs(files, config.column_map, config.format);
   }
-  return find_common_system_prompt(files, config.column_map, config.format == "prompt");
+  const auto common = find_common_system_prompt(files, config.column_map, config.format == "prompt");
+  const std::vector<SourceFile> unmapped = unmapped_files(config);
+  return unmapped.empty() || find_common_system_prompt(unmapped, {}) == common ? common : std::nullopt;
 }
 
 void require_embeddings(const Dataset& dataset, const Tokenizer& tokenizer, const Model& model) {

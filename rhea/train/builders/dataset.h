@@ -14,6 +14,10 @@ bool mixes_chats_and_text(const DatasetConfig& dataset);
 // Returns the records of a chat dataset that list several right answers.
 std::vector<AnswerList> answer_lists_of(const DatasetConfig& dataset);
 
+// Returns what compares the prompts of a dataset by their text. Null for plain text.
+std::shared_ptr<const PromptTexts> prompt_texts_of(const DatasetConfig& config, const Dataset& dataset,
+                                                   const Tokenizer& tokenizer);
+
 SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std::string>& paths,
                              std::shared_ptr<const SampleFormat> format = nullptr);
 

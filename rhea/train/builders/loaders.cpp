@@ -26,7 +26,8 @@ Overlong overlong(const DatasetConfig& dataset, const Dataset& data) {
   return dataset.overlong == "truncate" ? Overlong::kTruncate : dataset.overlong == "drop" ? Overlong::kDrop : Overlong::kSplit;
 }
 
-DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& dataset, const BatchDimInfo& batch_dim) {
+DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
+                                 const BatchDimInfo& batch_dim) {
   DataLoaderOptions options;
   options.local_batch_size = config.training.local_batch_size;
   options.microbatches = microbatches_per_step(config.training, batch_dim.size);
@@ -40,7 +41,10 @@ DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& datas
   options.packing = packing(config.dataset);
   options.overlong = overlong(config.dataset, dataset);
   options.weights = config.dataset.weights;
-  options.splits_by_prompt = config.validation.split_by == "prompt";
+  options.splits_by_prompt = config.validation.split_by != "position";
+  if (config.validation.split_by == "prompt_text" && holds_out_examples(config.validation)) {
+    options.prompt_texts = prompt_texts_of(config.dataset, dataset, tokenizer);
+  }
   options.share_prefixes = config.training.share_prefixes;
   options.pairs = config.dataset.format.starts_with("preference") && options.overlong != Overlong::kSplit;
   return options;
@@ -86,7 +90,7 @@ std::int64_t epochs(const TrainConfig& config, const Corpora& corpora, const Dat
 
 std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
                                              const BatchDimInfo& batch_dim) {
-  DataLoaderOptions options = loader_options(config, dataset, batch_dim);
+  DataLoaderOptions options = loader_options(config, dataset, tokenizer, batch_dim);
   if (holds_out_examples(config.validation)) {
     options.split = Split::kTraining;
     options.held_out_share = config.validation.share;
@@ -108,13 +112,13 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   if (!section.enable) {
     return nullptr;
   }
-  DataLoaderOptions options = loader_options(config, dataset, batch_dim);
+  DataLoaderOptions options = loader_options(config, dataset, tokenizer, batch_dim);
   options.local_batch_size = section.local_batch_size;
   if (holds_out_examples(section)) {
     options.split = Split::kHeldOut;
     options.held_out_share = section.share;
     log_held_out(dataset.corpora, options);
-    warn_of_leakage(dataset.corpora, dataset.corpora, options);
+    warn_of_leakage(config.dataset, dataset, dataset.corpora, tokenizer, options);
     return build_validation_loader(dataset.corpora, tokenizer, dataset.framing, options);
   }
   SourceOptions sources =
@@ -122,7 +126,7 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
                      tokenizer, dataset.format);
   sources.split = section.split;
   const auto own = open_corpus(sources, tokenizer, config.dataset.cache_folder);
-  warn_of_leakage(dataset.corpora, {own}, options);
+  warn_of_leakage(config.dataset, dataset, {own}, tokenizer, options);
   return build_validation_loader({own}, tokenizer, dataset.framing, options);
 }
 

@@ -3,9 +3,12 @@
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/data_report.h"
+#include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
+#include "rhea/train/builders/dataset.h"
 
 #include <algorithm>
+#include <bit>
 
 namespace rhea {
 namespace {
@@ -20,6 +23,14 @@ void log_truncation(const FramedDocuments& documents, const DataLoaderOptions& o
   log_warning("{}, because {} of {} examples are longer than {} tokens. training.seq_len={} fits all of them", fraction,
               with_thousands(counts.overlong_examples), with_thousands(documents.split().num_documents()), options.seq_len,
               counts.seq_len_needed);
+}
+
+// Identifies a pair by both of its documents, at the first.
+std::optional<std::uint64_t> hash_of_pair(const TokenCorpus& corpus, std::int64_t document) {
+  if (document % 2 != 0) {
+    return std::nullopt;
+  }
+  return document_hash(corpus, document) ^ std::rotl(document_hash(corpus, document + 1), 1);
 }
 
 }  // namespace
@@ -59,7 +70,9 @@ void log_training_data(const DatasetConfig& config, const Dataset& dataset, cons
 }
 
 // `options` are those of the validation loader.
-void warn_of_leakage(const Corpora& training, const Corpora& validation, const DataLoaderOptions& options) {
+void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const Corpora& validation, const Tokenizer& tokenizer,
+                     const DataLoaderOptions& options) {
+  const Corpora& training = dataset.corpora;
   constexpr std::int64_t kMostTokens = 250'000'000;  // a pre-training corpus would have to be read from disk at every start
   if (log_rank() != 0 || std::ranges::any_of(training, [](const auto& corpus) { return corpus->num_tokens() > kMostTokens; })) {
     return;
@@ -74,18 +87,20 @@ void warn_of_leakage(const Corpora& training, const Corpora& validation, const D
   for (const auto& corpus : validation) {
     examples += validated.emplace_back(corpus, options).num_documents();
   }
-  const std::int64_t duplicates = count_leaked_examples(trained, validated);
+  const std::int64_t size = options.pairs ? 2 : 1;
+  const std::string of_all =
+      fmt::format("of {} validation {}", with_thousands(examples / size), options.pairs ? "pairs" : "examples");
+  const std::int64_t duplicates = count_leaked(trained, validated, options.pairs ? DocumentHash(hash_of_pair) : document_hash);
   if (duplicates > 0) {
-    log_warning(
-        "{} of {} validation examples are exact duplicates of training examples, so the validation loss is too optimistic",
-        with_thousands(duplicates), with_thousands(examples));
+    log_warning("{} {} are exact duplicates of training examples, so the validation loss is too optimistic",
+                with_thousands(duplicates), of_all);
   }
-  if (const std::int64_t prompts = count_leaked_prompts(trained, validated); prompts > duplicates) {
-    const std::int64_t size = options.pairs ? 2 : 1;
-    log_warning(
-        "{} of {} validation {} have a prompt that is also trained on, so their scores do not show how the model does on new "
-        "prompts",
-        with_thousands(prompts / size), with_thousands(examples / size), options.pairs ? "pairs" : "examples");
+  const auto texts = options.prompt_texts != nullptr ? options.prompt_texts : prompt_texts_of(config, dataset, tokenizer);
+  const std::int64_t prompts =
+      texts == nullptr ? 0 : count_leaked(trained, validated, std::bind_front(&PromptTexts::hash, texts)) / size;
+  if (prompts > duplicates) {
+    log_warning("{} {} have a prompt that is also trained on, so their scores do not show how the model does on new prompts",
+                with_thousands(prompts), of_all);
   }
 }
 

@@ -13,6 +13,7 @@ void log_training_data(const DatasetConfig& config, const Dataset& dataset, cons
                        DataLoaderOptions options);
 
 // Warns of validation examples that are also training examples, or have the prompt of one.
-void warn_of_leakage(const Corpora& training, const Corpora& validation, const DataLoaderOptions& options);
+void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const Corpora& validation, const Tokenizer& tokenizer,
+                     const DataLoaderOptions& options);
 
 }  // namespace rhea

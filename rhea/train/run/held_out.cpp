@@ -62,7 +62,7 @@ TrainedExamples trained_in(const fs::path& checkpoint, const RunData& run, bool 
   options.pairs = dataset.format.starts_with("preference") && dataset.overlong != "split" && dataset.packing != "concat";
   options.split = holds_out_examples(validation) ? Split::kTraining : Split::kAll;
   options.held_out_share = validation.share;
-  options.splits_by_prompt = validation.split_by == "prompt";
+  options.splits_by_prompt = validation.split_by != "position";
   const std::string name = dataset_name(run.config.dataset);
   if (has_same_data || dataset_name(dataset) == name) {
     options.pairs = run.training.options().pairs;
