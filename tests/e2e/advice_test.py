@@ -1,36 +1,49 @@
 #!/usr/bin/env python3
-"""Pastes the settings that an error or a warning about data or evaluation advises into a shell, and checks that they work."""
+"""Pastes each setting that a message about data or evaluation advises into a shell, and checks that it works.
+
+A whole run also fails for any message in the sources that has a setting and that no case has followed.
+"""
 
 import json
 import pathlib
-import re
 import shlex
-import subprocess
 import sys
 
-from program import require, run_tests
+from advice import Advice, messages_with_settings
+from program import logged_step, require, rhea, run_tests, tiny, write_texts
 from record_files import assistant, run, scores, user, write
-from tiny_base import make_base
+from tiny_base import CHATML, make_base, require_error
+from user_data_test import write_workbook
 
-KEY = r"(?:dataset|task|training|checkpoint)\.\w+="
-SETTING = rf"(?:'{KEY}[^']*'(?:\\''[^']*')*|{KEY}(?:'[^']*'|[^\s;)]*[^\s;).,:]))"
 CHAT = [user("Tea?"), assistant("Yes.")]
+EXCHANGE = {"question": "Tea?", "answer": "Yes."}
 TRAINED = "\u203aYes."
+GRPO = ["job.recipe=grpo", "grpo.max_new_tokens=8"]
+# Messages that name a setting without advising it.
+MENTIONS = [
+    " in the same document (model.document_mask=true)",
+    "fit training.seq_len={}",
+    "it was trained with validation.enable=false",
+    "eval.kind=completion scores one answer",
+    "but dataset.train_on=all trains on it",
+    "eval.reward=true needs a GRPO run",
+    "grpo.rewards=number cannot use a whole object",
+    "grpo.rewards=number needs one number",
+]
+followed = []
 
 
-def advised(result, after):
-    """Returns the settings that follow these words in a message, split by bash."""
-    found = re.search(rf"{re.escape(after)}.*?({SETTING}(?: {SETTING})*)", result.stderr)
-    require(found, f"no advice after {after!r}:\n{result.stderr}")
-    split = subprocess.run(["bash", "-c", f"printf '%s\\0' {found[1]}"], capture_output=True, text=True, check=True)
-    return split.stdout.split("\0")[:-1]
+def advised(result, after, fill=()):
+    """Returns the settings that follow these words in a message. `fill` has values for their placeholders."""
+    followed.append(Advice(result.stderr, after))
+    return followed[-1].filled(fill)
 
 
-def follow(folder, settings, cases, command="data inspect"):
+def follow(folder, settings, cases, command="data inspect", fill=()):
     """Each case names the words before a piece of advice, and what the output has when it is followed."""
     first = run(folder, command, *settings, check=False)
     for after, expected in cases.items():
-        advice = advised(first, after)
+        advice = advised(first, after, fill)
         result = run(folder, command, *settings, *advice)
         require(
             expected in result.stdout and after not in result.stderr, f"{shlex.join(advice)}:\n{result.stdout}{result.stderr}"
@@ -48,22 +61,99 @@ def advice_on_chats(folder):
         follow(folder, [write(folder, name, [record]), "dataset.format=preference"], {"chosen answers only": "valid"}, "validate")
     follow(folder, [write(folder, "f.txt", [{"messages": CHAT}])], {"seems to hold records": '"messages"'})
     follow(folder, [write(folder, "g.txt", "Notes."), "dataset.format=chat"], {".arrow files, or": "Notes."})
-    exchange = write(folder, "h.jsonl", [{"question": "Tea?", "answer": "Yes."}])
+    exchange = write(folder, "h.jsonl", [EXCHANGE])
     follow(folder, [exchange, "dataset.format=text"], {"look like prompts and answers": TRAINED})
     follow(folder, [exchange, "dataset.format=prompt"], {"train on the responses": "valid"}, "validate")
     follow(folder, [write(folder, "i.jsonl", [{"messages": CHAT}]), "dataset.format=text"], {"look like chats": TRAINED})
 
 
-def advice_on_pairs_and_prompts(folder):
+def advice_on_columns(folder):
+    nested = write(folder, "a.jsonl", [{"in": {"q": "Tea?"}, "out": {"a": "Yes."}}])
+    follow(folder, [nested], {"Name them": TRAINED}, fill=["in.q", "out.a"])
+    body = write(folder, "b.jsonl", [{"ask": "Tea?", "body": "Yes."}])
+    follow(folder, [body, "dataset.format=text"], {"holds the text": "Yes."}, fill=["body"])
+    follow(folder, [body, "dataset.column_map=prompt=ask,response=bdy"], {"Name the field": TRAINED}, fill=["body"])
+    exchange = write(folder, "c.jsonl", [EXCHANGE])
+    follow(folder, [exchange, "dataset.format=text"], {"For plain text": "Yes."}, fill=["answer"])
+    follow(folder, [exchange, "dataset.column_map=question=ask"], {"Name the field": TRAINED}, fill=["question"])
+    swapped = run(folder, "data inspect", exchange, "dataset.column_map=answer=output", check=False)
+    followed.append(Advice(swapped.stderr, "wrong way round; write", pattern=r"\w+=\w+"))
+    require(TRAINED in run(folder, "data inspect", exchange, f"dataset.column_map={followed[-1].settings[0]}").stdout, "swap")
+    encoded = rhea("tokenize", "base", "--output", "shards", "c.jsonl", cwd=folder, check=False)
+    require(TRAINED in run(folder, "data inspect", exchange, *advised(encoded, "plain text only")).stdout, encoded.stderr)
+
+
+def advice_on_mixtures(folder):
+    write(folder, "usual.jsonl", [{"prompt": "Milk?", "response": "No."}])
+    write(folder, "own.csv", "text,category\nTea?,Yes.\n")
+    write(folder, "third.csv", "mail,topic\nRum?,Never.\n")
+    for paths in ("own.csv,usual.jsonl", "usual.jsonl,own.csv"):
+        refused = run(folder, "data inspect", f"dataset.path={paths}", check=False)
+        shown = run(folder, "data inspect", f"dataset.path={paths}", *advised(refused, "respond to")).stdout
+        require("dataset.format" not in refused.stderr and TRAINED in shown and "\u203aNo." in shown, refused.stderr + shown)
+    mapped = "dataset.column_map=prompt=text,response=category"
+    require_error(run(folder, "data inspect", "dataset.path=own.csv,third.csv", mapped, check=False), "Rename them")
+    misspelled = ["dataset.path=usual.jsonl,usual.jsonl", "dataset.column_map=response=anwser"]
+    require_error(run(folder, "data inspect", *misspelled, check=False), 'no field "anwser"')
+    for records in ([EXCHANGE, {"text": "Notes."}], [{"text": "Notes."}, EXCHANGE]):
+        refused = run(folder, "data inspect", write(folder, "both.jsonl", records), check=False)
+        require_error(refused, "keep them in separate files")
+        require("dataset.format=" not in refused.stderr, refused.stderr)
+
+
+def advice_on_files(folder):
+    for name, answer in ("old", "No."), ("new", "Yes."):
+        pathlib.Path(folder, "set", name).mkdir(parents=True)
+        write(folder, f"set/{name}/a.jsonl", [{"question": "Tea?", "answer": answer}])
+    subsets = "".join(f"- config_name: {name}\n  data_files: {name}/a.jsonl\n" for name in ("old", "new"))
+    write(folder, "set/README.md", f"---\nconfigs:\n{subsets}---\n")
+    follow(folder, ["dataset.path=./set"], {"Choose one": TRAINED}, fill=["new"])
+    sheets = {name: [["question", "answer"], ["Tea?", name]] for name in ("No.", "Yes.")}
+    follow(folder, [f"dataset.path={write_workbook(f'{folder}/a.xlsx', sheets)}"], {"Choose one": TRAINED}, fill=["Yes."])
+    settings = ["dataset.path=./set/new", "dataset.split=test"]
+    settings.remove(*advised(run(folder, "data inspect", *settings, check=False), "leave out"))
+    require(TRAINED in run(folder, "data inspect", *settings).stdout, "the folder is not read")
+
+
+def advice_on_pairs(folder):
     ranked = write(folder, "a.csv", "prompt,Bad answer,Good answer\nTea?,No.,Yes.\n")
     follow(folder, ["job.recipe=dpo", ranked], {"To prefer": "\u203aYes.<|im_end|>\n\n-- rejected"})
     texts = write(folder, "b.jsonl", [{"chosen": "Tea? Yes.", "rejected": "Tea? No."}])
     follow(folder, ["job.recipe=dpo", texts], {"include the prompt": "Tea?\u203a Yes."})
-    grpo = ["job.recipe=grpo", "grpo.rewards=number", "grpo.max_new_tokens=8"]
-    verl = write(folder, "c.jsonl", [{"prompt": [user("9+9?")], "reward_model": {"style": "rule", "ground_truth": "18"}}])
-    follow(folder, [*grpo, verl], {"answer is missing": "\u203a18<"})
-    follow(folder, [*grpo, verl, "dataset.column_map=answer=reward_model"], {"a whole object": "\u203a18<"})
-    follow(folder, [*grpo, write(folder, "d.csv", "prompt,Ground Truth\n9+9?,18\n")], {"answer is missing": "\u203a18<"})
+    chats = write(folder, "c.jsonl", [{"prompt": CHAT[:1], "chosen": CHAT[1:], "rejected": [assistant("No.")]}])
+    follow(folder, ["job.recipe=dpo", chats, "dataset.format=preference_text"], {"For messages": TRAINED})
+    own = write(folder, "d.csv", "ask,Bad answer,Good answer\nTea?,No.,Yes.\n")
+    follow(folder, ["job.recipe=dpo", own, "dataset.column_map=prompt=ask"], {"To prefer": TRAINED})
+
+
+def advice_on_rewards(folder):
+    number = [*GRPO, "grpo.rewards=number"]
+    verl = write(folder, "a.jsonl", [{"prompt": [user("9+9?")], "reward_model": {"style": "rule", "ground_truth": "18"}}])
+    follow(folder, [*number, verl], {"answer is missing": "\u203a18<"})
+    whole = [verl, "dataset.column_map=answer=reward_model"]
+    follow(folder, [*number, *whole], {"answer is a whole object": "\u203a18<", "only a reward program": "\u203a18<"})
+    require_error(run(folder, "validate", *GRPO, *whole, check=False), "only a reward program")
+    run(folder, "validate", *GRPO, *whole, "grpo.rewards=program", "grpo.reward_command=cat")
+    own = write(folder, "b.csv", "ask,Ground Truth\n9+9?,18\n")
+    follow(folder, [*number, own, "dataset.column_map=prompt=ask"], {"answer is missing": "\u203a18<"})
+    follow(
+        folder, [*GRPO, "grpo.rewards=json", write(folder, "ask.csv", "ask\nTea?\n")], {"Name the field": "Tea?"}, fill=["ask"]
+    )
+    for settings in number, GRPO:
+        follow(folder, [*settings, write(folder, "c.csv", "prompt,sum\n9+9?,18\n")], {"another name": "\u203a18<"}, fill=["sum"])
+    follow(folder, [*number, write(folder, "d.csv", "prompt,answer\nWhen?,3:45\n")], {"Rewrite it": "\u203a3:45<"})
+    follow(folder, [*GRPO, write(folder, "e.csv", "prompt,answer\n9+9?,Add. #### 18\n")], {"final numbers": "#### 18<"})
+
+
+def advice_on_a_reward_program(folder):
+    data = write(folder, "a.jsonl", [EXCHANGE])
+    write(folder, "reward.sh", "while read -r line; do echo 0.25; done\n")
+    reward = ["grpo.rewards=program", "grpo.reward_command=sh reward.sh", "grpo.max_new_tokens=2"]
+    run(folder, "grpo", data, *reward, "training.steps=1", "job.dump_folder=run", "result.answers=0")
+    command = ["eval", "run", data, "eval.output=scores"]
+    rhea(*command, *advised(rhea(*command, cwd=folder), "not scored by its reward"), cwd=folder)
+    model = json.loads(pathlib.Path(folder, "scores/results.json").read_text())["models"][-1]
+    require(model["metrics"]["reward"]["value"] == 0.25, model)
 
 
 def advice_on_sequences(folder):
@@ -72,9 +162,26 @@ def advice_on_sequences(folder):
     follow(folder, [long, "training.steps=999"], {"To train for all steps": "valid"}, "validate")
     text = write(folder, "b.txt", "Notes. " * 9)
     follow(folder, [text, "training.seq_len=16", "dataset.overlong=drop"], {"cuts or drops them": "Notes."})
-    pathlib.Path(folder, "odd.jinja").write_text("{% for m in messages %}{{ messages | length }}{{ m.content }}{% endfor %}")
-    chat = write(folder, "c.jsonl", [{"messages": CHAT * 2}])
-    follow(folder, [chat, "dataset.chat_template=odd.jinja"], {"dataset.train_on=last, ": "Yes."})
+
+
+def advice_on_templates(folder):
+    write(folder, "odd.jinja", "{% for m in messages %}{{ messages | length }}{{ m.content }}{% endfor %}")
+    chat = write(folder, "a.jsonl", [{"messages": CHAT * 2}])
+    follow(folder, [chat, "dataset.chat_template=odd.jinja"], {". Use ": "Yes."})
+    write(
+        folder,
+        "short.jinja",
+        CHATML.replace("{{ m.content }}", "{{ m.content }}{{ '!' if loop.index == 1 and loop.length < 3 }}"),
+    )
+    follow(folder, [chat, "dataset.chat_template=short.jinja"], {". Use ": TRAINED, "dataset.train_on=last, ": "Yes."})
+    thought = "<think></think>"
+    last_thinks = CHATML.replace("{{ m.content", "{% if loop.last and m.role != 'user' %}" + thought + "{% endif %}{{ m.content")
+    write(folder, "thinks.jinja", last_thinks.replace("assistant\n{% endif", f"assistant\n{thought}{{% endif"))
+    follow(folder, [chat, "dataset.chat_template=thinks.jinja"], {"only on responses that have it": thought + TRAINED})
+    call = {"role": "assistant", "content": "", "tool_calls": [{"function": {"name": "brew", "arguments": {}}}]}
+    write(folder, "tools.jinja", CHATML.replace("{{ m.content }}", "{{ m.content }}{{ m.tool_calls | default('') | tojson }}"))
+    calls = write(folder, "b.jsonl", [{"messages": [user("Tea?"), call]}])
+    follow(folder, [calls], {"does not support tools": "brew"}, fill=["tools"])
 
 
 def advice_on_framing(folder):
@@ -93,7 +200,37 @@ def advice_on_changed_data(folder):
     settings = ["job.dump_folder=run", "dataset.epochs=0", "result.answers=0"]
     run(folder, "finetune", write(folder, "a.jsonl", [{"messages": CHAT}]), *settings, "training.steps=1")
     other = write(folder, "b.jsonl", [{"messages": CHAT * 2}])
-    follow(folder, [other, *settings, "training.steps=2"], {"on the new data": ""}, "finetune")
+    follow_to_step(folder, 2, "on the new data", "finetune", other, *settings)
+
+
+def follow_to_step(folder, step, after, *arguments, start=run):
+    """Follows the advice for a run that does not resume."""
+    arguments = [*arguments, f"training.steps={step}"]
+    start(folder, *arguments, *advised(start(folder, *arguments, check=False), after))
+    require(logged_step(f"{folder}/run") == step, f"{after}: the run did not go on")
+
+
+def advice_on_earlier_pairs(folder):
+    data = write(folder, "a.jsonl", [{"prompt": "Tea?", "context": "It is five.", "chosen": "Yes.", "rejected": "No."}])
+    settings = [data, "job.dump_folder=run", "dataset.epochs=0", "result.answers=0"]
+    run(folder, "dpo", *settings, "dataset.format=preference_v1", "training.steps=1")
+    follow_to_step(folder, 2, "an earlier release", "dpo", *settings, "dataset.format=preference")
+
+
+def advice_on_changed_pretraining(folder):
+    def pretrain(folder, *settings, check=True):
+        return rhea("pretrain", *tiny(folder, tokenizer__path=f"{folder}/base"), *settings, check=check)
+
+    base = make_base(f"{folder}/base")
+    pretrain(folder, "training.steps=1")
+    follow_to_step(folder, 2, "shuffled epoch", "training.seq_len=16", start=pretrain)
+    follow_to_step(folder, 3, "beginning of the data", "training.seq_len=16", start=pretrain)
+    write_texts(folder, seed=2)
+    follow_to_step(folder, 4, "with the new data", "training.seq_len=16", start=pretrain)
+    tokenizer = json.loads((base / "tokenizer.json").read_text())
+    tokenizer["normalizer"] = {"type": "Replace", "pattern": {"String": "the"}, "content": "a"}
+    (base / "tokenizer.json").write_text(json.dumps(tokenizer))
+    follow_to_step(folder, 5, "new one anyway", "training.seq_len=16", start=pretrain)
 
 
 def advice_on_evaluation(folder):
@@ -102,25 +239,49 @@ def advice_on_evaluation(folder):
         ("one.jsonl", [{"question": "?", "choices": ["cat", "dog"], "label": 2}], "count from 1", ["dog"]),
         ("index.csv", "question,A,B,answer\n?,1,0,1\n?,1,0,0\n", "could be indices", ["0", "1"]),
         ("letter.csv", "question,A,B,answer\n?,B,A,A\n?,B,A,B\n", "could be letters", ["B", "A"]),
-        ("never.csv", "question,A,B,C,answer\n" + "?,cat,dog,hen,1\n" * 10, "never the answer", ["cat"] * 10),
+        ("never.csv", "question,A,B,C,answer\n" + "?,cat,dog,hen,1\n" * 2, "never the answer", ["cat"] * 2),
     ):
         data = write(folder, name, content)
         examples = scores(folder, data, *advised(run(folder, "eval", data, check=False), after))
         require([example["reference"] for example in examples] == references, f"{name}: {examples}")
+    unnamed = [write(folder, "own.csv", "stem,A,B,key\n?,cat,dog,B\n"), "dataset.column_map=question=stem"]
+    advice = advised(run(folder, "eval", *unnamed, check=False), "looks like multiple choice", ["key"])
+    require(scores(folder, *unnamed, *advice)[0]["reference"] == "dog", advice)
     short = [write(folder, "short.csv", "q,a\nTea?,Yes.\n"), "eval.max_new_tokens=2"]
     task = advised(run(folder, "eval", *short, "task.answer={{ a }}", check=False), "as in")
     require(scores(folder, *short, *task)[0]["prompt"] == "Q: Tea? A:", task)
-    follow(folder, [*short, *task, "dataset.chat_template=chatml"], {"would have no effect": "exact_match"}, "eval")
+    for setting in "dataset.chat_template=chatml", "dataset.system_prompt=Be brief.":
+        follow(folder, [*short, *task, setting], {"would have no effect": "exact_match"}, "eval")
+
+
+def require_all_followed():
+    messages = messages_with_settings()
+    stale = [mention for mention in MENTIONS if not any(mention in literal for literal in messages)]
+    require(not stale, f"no message has these words any more: {stale}")
+    advising = [literal for literal in messages if not any(mention in literal for mention in MENTIONS)]
+    missed = [f"{messages[literal]}: {literal}" for literal in advising if not any(each.is_from(literal) for each in followed)]
+    require(not missed, "no case follows the advice of:\n" + "\n".join(missed))
+    print(f"followed {len(followed)} pieces of advice, from all {len(advising)} messages that give some")
 
 
 TESTS = [
     advice_on_chats,
-    advice_on_pairs_and_prompts,
+    advice_on_columns,
+    advice_on_mixtures,
+    advice_on_files,
+    advice_on_pairs,
+    advice_on_rewards,
+    advice_on_a_reward_program,
     advice_on_sequences,
+    advice_on_templates,
     advice_on_framing,
     advice_on_changed_data,
+    advice_on_earlier_pairs,
+    advice_on_changed_pretraining,
     advice_on_evaluation,
 ]
 
 if __name__ == "__main__":
     run_tests(TESTS, sys.argv[1:])
+    if not sys.argv[1:]:
+        require_all_followed()

@@ -49,6 +49,47 @@ def one_prompt_stays_on_one_side(folder):
                 require(leaked > 0 and f" {leaked} of {len(held_out)} " in said[0], f"{leaked} leak, but: {said}")
 
 
+def white_space_and_masks_do_not_part_a_prompt(folder):
+    root = prepare(folder)
+    forms = ("Is {} fine?", " Is {} fine?", "Is {} fine?\n")
+    write_records(
+        root / "chats.jsonl", [{"question": form.format(i), "answer": f"Yes {form!r}."} for form in forms for i in range(15)]
+    )
+    for run, options in ("masked", []), ("all", ["dataset.train_on=all"]):
+        result = finetune(root, "validation.share=0.3", "training.steps=1", f"job.dump_folder={root}/{run}", *options)
+        evaluate(root, root / run, "eval.with_base=false")
+        held_out = [re.search(r"Is \d+", prompt)[0] for prompt in prompts_of(root / "out")]
+        require(held_out and all(held_out.count(prompt) == 3 for prompt in held_out), f"{run} splits prompts: {held_out}")
+        require(f"{len(held_out)} of 45 documents" in result.stderr and not warnings_of(result, "also trained on"), result.stderr)
+    result = finetune(root, "validation.share=0.3", "training.steps=1", "validation.split_by=prompt")
+    require(warnings_of(result, "also trained on"), result.stderr)
+    before = prompts_of(root / "run/eval")
+    rhea("resume", root / "run", "training.steps=2")
+    require(prompts_of(root / "run/eval") == before, "a run that was split by tokens holds out other examples")
+
+
+def duplicate_pairs_are_counted_as_pairs(folder):
+    root = prepare(folder)
+    pairs = [{"prompt": f"Is {i} fine?", "chosen": "Yes.", "rejected": "No."} for i in range(3)]
+    write_records(root / "pairs.jsonl", pairs)
+    write_records(root / "some.jsonl", [*pairs[:2], {**pairs[2], "rejected": "Never."}])
+    data = [f"dataset.path={root}/pairs.jsonl", f"validation.path={root}/some.jsonl"]
+    result = rhea("validate", "job.recipe=dpo", *settings(root, *data))
+    require(warnings_of(result, "2 of 3 validation pairs are exact duplicates"), result.stderr)
+
+
+def the_texts_of_a_mixture_are_accounted_for(folder):
+    root = prepare(folder)
+    notes = [{"text": f"Note {i} is short."} for i in range(5)]
+    write_records(root / "notes.jsonl", notes[:3])
+    write_records(root / "more.jsonl", notes[1:])
+    mixture = f"dataset.path={root}/chats.jsonl,{root}/notes.jsonl"
+    finetune(root, mixture, "validation.enable=false", "training.steps=1")
+    result = evaluate(root, root / "run", f"dataset.path={root}/more.jsonl")
+    require(warnings_of(result, "trained on 2 of these 4"), result.stderr)
+    require(warnings_of(evaluate(root, root / "base", mixture), "only the chats"), "the texts are left out silently")
+
+
 def few_prompts_keep_the_share(folder):
     root = prepare(folder)
     for prompts, share in ((10, 0.2), (8, 0.125), (6, 0.5)):
@@ -204,6 +245,9 @@ def a_question_is_not_its_own_example(folder):
 if __name__ == "__main__":
     TESTS = [
         one_prompt_stays_on_one_side,
+        white_space_and_masks_do_not_part_a_prompt,
+        duplicate_pairs_are_counted_as_pairs,
+        the_texts_of_a_mixture_are_accounted_for,
         few_prompts_keep_the_share,
         a_shared_instruction_is_split_by_example,
         a_run_without_the_key_keeps_its_split,

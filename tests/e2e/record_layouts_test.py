@@ -5,7 +5,7 @@ import json
 import pathlib
 import sys
 
-from program import metrics, require, rhea, run_tests
+from program import metrics, require, rhea, run_tests, tiny
 from record_files import assistant, chatml, run, scores, shown_documents, user, write
 from tiny_base import require_error, warnings_of
 
@@ -28,7 +28,16 @@ def pairs_of_other_trainers_load(folder):
     openai = {"preferred_output": [assistant("Yes.")], "non_preferred_output": [assistant("No.")]}
     sharegpt = {side: {"from": "gpt", "value": text} for side, text in PAIR.items()}
     transcript = "\n\nHuman: Hi.\n\nAssistant: Hello.\n\nHuman: Tea?\n\nAssistant:"
+    scored = [
+        {"score": int(text == "Yes."), "completion": {"role": "model", "parts": [{"text": text}]}} for text in PAIR.values()
+    ]
+    gemini = {
+        "system_instruction": {"parts": [{"text": "Be kind."}]},
+        "contents": [{"role": "user", "parts": [{"text": "Tea?"}]}],
+    }
     cases = [
+        ({**gemini, "completions": scored}, [SYSTEM, tea]),
+        ({**gemini, "completions": scored[::-1]}, [SYSTEM, tea]),
         ({"input": {"messages": [SYSTEM, tea], "tools": []}, **openai}, [SYSTEM, tea]),
         ({"messages": [SYSTEM, *chat], "rejected_response": "No."}, [SYSTEM, tea]),
         ({"messages": chat, "rejected_messages": [tea, assistant("No.")]}, [tea]),
@@ -68,7 +77,7 @@ def empty_cells_are_skipped_by_every_format(folder):
 
 def a_text_that_only_stops_earlier_is_a_pair(folder):
     result = inspect_pairs(folder, [{"chosen": "It is hot", "rejected": "It is hot and bad"}], "dataset.format=preference_text")
-    require("It is\u203a hot\n" in result.stdout and "It is\u203a hot and bad\n" in result.stdout, result.stdout)
+    require(all(f"It is\u203a {rest}<|endoftext|>\n" in result.stdout for rest in ("hot", "hot and bad")), result.stdout)
 
 
 def earlier_pair_runs_keep_their_tokens(folder):
@@ -178,6 +187,45 @@ def validate_and_inspect_reject_what_the_run_rejects(folder):
     require_error(rhea("validate", "llama3/small", good, cwd=folder, check=False), 'no field "text"')
 
 
+def what_only_resembles_a_list_of_answers_is_named(folder):
+    table = write(folder, "a.csv", "question,answer\nCapital?,\"['Lima', 'Lima, Peru']\"\n")
+    numbers = write(folder, "b.jsonl", [{"question": "Legs?", "answer": [8, "eight"]}])
+    templates = ["task.prompt={{ question }}", "task.answer={{ answer }}", "eval.max_new_tokens=2"]
+    for command, *settings in ("data inspect", table), ("eval", table, *templates), ("eval", numbers, *templates):
+        require(warnings_of(run(folder, command, *settings), "looks like a list"), f"{command} {settings} is silent")
+    require_error(run(folder, "data inspect", numbers, check=False), "must hold only strings")
+    grpo = ["job.recipe=grpo", "grpo.rewards=number", "grpo.max_new_tokens=8"]
+    require_error(run(folder, "validate", *grpo, numbers, check=False), "a list of strings")
+
+
+def spreadsheet_habits_are_not_misread(folder):
+    grpo = ["job.recipe=grpo", "grpo.rewards=number", "grpo.max_new_tokens=8"]
+    for answer in "(15)", "15-":
+        signed = write(folder, "a.csv", f"prompt,answer\n3-18?,{answer}\n")
+        require_error(run(folder, "validate", *grpo, signed, check=False), "may be a negative number")
+    summed = write(folder, "b.csv", "prompt,answer\n1+1?,2\nTotal,2\n")
+    require(warnings_of(run(folder, "validate", *grpo, summed), "total row"), "the sum is a silent example")
+
+
+def answers_count_as_numbered_columns_do(folder):
+    for rows, references in (
+        ("?,cat,dog,hen,2\n?,cat,dog,hen,1\n", ["dog", "cat"]),
+        ("?,cat,dog,hen,2\n?,cat,dog,hen,0\n", ["hen", "cat"]),
+        ("?,3,1,2,2\n?,3,1,2,1\n", ["2", "1"]),
+    ):
+        examples = scores(folder, write(folder, "a.csv", "question,option1,option2,option3,answer\n" + rows))
+        require([example["reference"] for example in examples] == references, f"{rows}: {examples}")
+
+
+def checks_without_training_see_what_the_run_sees(folder):
+    pairs = write(folder, "a.jsonl", [{"prompt": "Tea?", **PAIR}])
+    require_error(run(folder, "data inspect", "job.recipe=dpo", pairs, "training.seq_len=999", check=False), "at most 256 tokens")
+    shown = shown_documents(run(folder, "data inspect", "job.recipe=dpo", pairs, "dataset.format=preference_text").stdout)
+    require(shown == [f"<|endoftext|>Tea?{text}<|endoftext|>" for text in PAIR.values()], shown)
+    write(folder, "texts.jsonl", [{"text": "Notes."}, {"body": "More."}])
+    require_error(rhea("validate", *tiny(folder), check=False), "texts.jsonl:2")
+
+
 TESTS = [
     pairs_of_other_trainers_load,
     a_map_names_nested_fields,
@@ -190,6 +238,10 @@ TESTS = [
     a_list_of_answers_is_the_reference,
     chats_and_texts_train_together,
     validate_and_inspect_reject_what_the_run_rejects,
+    what_only_resembles_a_list_of_answers_is_named,
+    spreadsheet_habits_are_not_misread,
+    answers_count_as_numbered_columns_do,
+    checks_without_training_see_what_the_run_sees,
 ]
 
 if __name__ == "__main__":
