@@ -34,6 +34,18 @@ void check_choices(const std::vector<TokenIds>& choices, std::int64_t vocab_size
   }
 }
 
+void check_draft(const Request& request, std::int64_t context, std::int64_t vocab_size) {
+  const bool has_penalty = request.repetition_penalty != 1 || request.presence_penalty != 0 || request.frequency_penalty != 0;
+  const bool is_greedy = request.sampling.temperature == 0 && !has_penalty && request.logit_bias.empty();
+  if (!is_greedy || !request.choices.empty() || request.score_from > 0 || request.max_new_tokens == 0) {
+    fail_usage("a draft needs greedy decoding with max_new_tokens, and no penalty, logit_bias, choices or score_from");
+  }
+  if (const std::int64_t length = std::ssize(request.prompt) + std::ssize(request.draft); length > context + 1) {
+    fail_usage("the prompt and the draft have {} tokens, but the context holds {}", length, context);
+  }
+  check_ids(request.draft, vocab_size);
+}
+
 void apply_penalties(const Request& request, std::span<const std::int32_t> output, std::span<float> logits) {
   if (request.repetition_penalty != 1) {
     TokenIds seen = request.prompt;
@@ -83,6 +95,9 @@ void check_request(const Request& request, std::int64_t context, std::int64_t vo
   }
   check_ids(request.prompt, vocab_size);
   check_choices(request.choices, vocab_size);
+  if (!request.draft.empty()) {
+    check_draft(request, context, vocab_size);
+  }
   for (const auto& [token, bias] : request.logit_bias) {
     check_ids({&token, 1}, vocab_size);
   }
@@ -94,7 +109,8 @@ ScoredToken Logprobs::score(std::int64_t row, std::int32_t token, std::int64_t t
     fail("the model's output is not a number (NaN): its weights are corrupt, or training diverged");
   }
   const std::span logprobs(rows_.const_data_ptr<float>() + row * rows_.size(1), rows_.size(1));
-  ScoredToken scored{.id = token, .logprob = logprobs[token], .is_greedy = logprobs[token] == largest};
+  const bool is_greedy = logprobs[token] == largest && std::ranges::count(logprobs.first(token), largest) == 0;
+  ScoredToken scored{.id = token, .logprob = logprobs[token], .is_greedy = is_greedy};
   const auto count = std::min(static_cast<std::size_t>(top), logprobs.size());
   for (std::size_t id = 0; count > 0 && id < logprobs.size(); ++id) {
     if (scored.top.size() == count && logprobs[id] <= scored.top.back().second) {

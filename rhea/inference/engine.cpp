@@ -40,12 +40,14 @@ class Engine::Scheduler {
   struct Sequence {
     RequestId id = 0;
     Request request;
-    std::vector<std::int32_t> tokens;  // the prompt, then the output
+    std::vector<std::int32_t> tokens;  // the prompt, then the output or the unverified draft
     PrefixCache::Path slots = {};      // of the tokens that are computed, or will be in this step
     Completion completion = {};
     bool has_reported_prompt = false, was_preempted = false, is_finished = false;
+    bool has_draft = false;  // in `tokens`
 
-    [[nodiscard]] std::size_t tokens_to_compute() const { return tokens.size() - (request.max_new_tokens == 0 ? 1 : 0); }
+    [[nodiscard]] bool only_scores() const { return has_draft || request.max_new_tokens == 0; }
+    [[nodiscard]] std::size_t tokens_to_compute() const { return tokens.size() - (only_scores() ? 1 : 0); }
     [[nodiscard]] bool is_computed() const { return slots.size() == tokens_to_compute(); }
     [[nodiscard]] std::span<const std::int32_t> output() const { return std::span(tokens).subspan(request.prompt.size()); }
   };
@@ -66,8 +68,13 @@ class Engine::Scheduler {
 
   RequestId submit(Request request) {
     check_request(request, context(), vocab_size_);
+    const bool has_draft = !request.draft.empty();
+    if (has_draft && model_.shape().is_recurrent) {
+      fail_usage("a model with recurrent layers cannot verify a draft: its state does not go back to an earlier token");
+    }
     std::vector<std::int32_t> tokens = request.prompt;
-    waiting_.push_back({.id = ++last_id_, .request = std::move(request), .tokens = std::move(tokens)});
+    tokens.insert(tokens.end(), request.draft.begin(), request.draft.end());
+    waiting_.push_back({.id = ++last_id_, .request = std::move(request), .tokens = std::move(tokens), .has_draft = has_draft});
     return last_id_;
   }
 
@@ -185,11 +192,13 @@ class Engine::Scheduler {
     std::map<std::int32_t, std::vector<std::pair<ScoredToken*, std::int64_t>>> readers;  // by slot: token, top_logprobs
     for (Sequence& sequence : running_) {
       const Request& request = sequence.request;
-      std::vector<ScoredToken>& scored = sequence.completion.prompt;
-      const std::size_t end = request.score_from > 0 ? std::min(request.prompt.size(), sequence.slots.size() + 1) : 0;
+      std::vector<ScoredToken>& scored = sequence.has_draft ? sequence.completion.draft : sequence.completion.prompt;
+      const std::size_t first = sequence.has_draft ? request.prompt.size() : request.score_from;
+      const std::size_t known = sequence.has_draft ? sequence.tokens.size() : request.prompt.size();
+      const std::size_t end = first > 0 ? std::min(known, sequence.slots.size() + 1) : 0;
       scored.reserve(end);  // for the pointers
-      for (std::size_t position = request.score_from + scored.size(); position < end; ++position) {
-        scored.push_back({.id = request.prompt[position]});
+      for (std::size_t position = first + scored.size(); position < end; ++position) {
+        scored.push_back({.id = sequence.tokens[position]});
         readers[sequence.slots[position - 1]].emplace_back(&scored.back(), request.top_logprobs);
       }
     }
@@ -219,7 +228,10 @@ class Engine::Scheduler {
         sequence.request.on_prompt(sequence.completion.prompt);
       }
       sequence.is_finished = sequence.request.max_new_tokens == 0;
-      if (!sequence.is_finished) {
+      if (sequence.has_draft) {
+        accept_draft(sequence);
+      }
+      if (!sequence.is_finished && sequence.is_computed()) {
         ready.push_back(&sequence);
         slots.push_back(sequence.slots.back());
       }
@@ -231,6 +243,19 @@ class Engine::Scheduler {
     for (std::size_t i = 0; i < ready.size(); ++i) {
       append_token(*ready[i], tokens[i]);
     }
+  }
+
+  // Outputs the draft up to its first wrong token, and frees the slots of the rest.
+  void accept_draft(Sequence& sequence) {
+    sequence.has_draft = false;
+    sequence.tokens.resize(sequence.request.prompt.size());
+    for (const ScoredToken& token : sequence.completion.draft) {
+      if (!token.is_greedy || sequence.is_finished) {
+        break;
+      }
+      append_token(sequence, token);
+    }
+    prefixes_.shorten(sequence.slots, sequence.tokens.size());
   }
 
   [[nodiscard]] std::vector<ScoredToken> sample(const std::vector<Sequence*>& ready, const at::Tensor& logits) const {

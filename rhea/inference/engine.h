@@ -35,7 +35,7 @@ struct EngineOptions {
 struct ScoredToken {
   std::int32_t id = 0;
   float logprob = 0;
-  bool is_greedy = false;                                // whether it has the largest logit
+  bool is_greedy = false;                                // whether greedy decoding takes it
   std::vector<std::pair<std::int32_t, float>> top = {};  // the Request::top_logprobs likeliest tokens, in descending order
 };
 
@@ -49,8 +49,9 @@ struct Completion {
   std::vector<ScoredToken> prompt;  // the prompt's tokens from Request::score_from on
   std::vector<ScoredToken> tokens;  // generated; an end token is the last of them
   FinishReason reason = FinishReason::kLength;
-  std::int64_t cached_tokens = 0;  // prompt tokens that another request had computed
-  std::int64_t choice = -1;        // index into Request::choices
+  std::int64_t cached_tokens = 0;       // prompt tokens that another request had computed
+  std::int64_t choice = -1;             // index into Request::choices
+  std::vector<ScoredToken> draft = {};  // all of Request::draft, each token after those before it
 };
 
 struct Request {
@@ -71,6 +72,10 @@ struct Request {
   std::function<void(const std::vector<ScoredToken>&)> on_prompt = {};  // Completion::prompt, before the first on_token
   std::function<bool(const ScoredToken&)> on_token = {};                // each generated token; false ends the request
   std::function<void(Completion)> on_finish = {};                       // once, unless the request is cancelled
+
+  // The expected output, for greedy decoding without penalties, choices or score_from. It is prefilled with the prompt, and
+  // decoding starts at its first wrong token, so the output is the same as without it. Not for models with recurrent layers.
+  std::vector<std::int32_t> draft = {};
 };
 
 struct EngineStats {

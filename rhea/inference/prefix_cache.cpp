@@ -38,8 +38,8 @@ void PrefixCache::insert(Path& path, std::int32_t token) {
   path.push_back(slot);
 }
 
-void PrefixCache::release(Path& path) {
-  for (; !path.empty(); path.pop_back()) {
+void PrefixCache::shorten(Path& path, std::size_t length) {
+  for (; path.size() > length; path.pop_back()) {
     Node& node = nodes_[path.back()];
     if (--node.holders == 0) {
       node.idle = idle_.insert(idle_.end(), path.back());

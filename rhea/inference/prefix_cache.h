@@ -21,7 +21,9 @@ class PrefixCache {
   // Extends the path by a new slot, evicting an idle one if necessary. Needs available() > 0.
   void insert(Path& path, std::int32_t token);
   // Empties the path. Slots that no path holds become idle, and can still be reused.
-  void release(Path& path);
+  void release(Path& path) { shorten(path, 0); }
+  // Does the same for the slots after the first `length`.
+  void shorten(Path& path, std::size_t length);
   // Evicts the least recently used idle slots.
   void limit_idle(std::int64_t most);
 

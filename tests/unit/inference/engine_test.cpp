@@ -67,6 +67,49 @@ void expect_plain_scores(Model& model, const Request& request, const Completion&
   }
 }
 
+// Drafts are right, wrong from some token on, too short, or go on after the end.
+TEST(Engine, ADraftChangesNoOutputAndSavesTheDecodingSteps) {
+  const auto model = tiny_model("llama");
+  const Request plain{.prompt = prompt_of(45, 1), .max_new_tokens = 20};
+  Engine oracle(*model);
+  const Tokens right = ids_of(complete(oracle, {plain})[0]);
+  std::vector<Request> requests(6, plain);
+  for (Request& request : requests) {
+    request.draft = right;
+  }
+  requests[1].draft[0] = (right[0] + 1) % kTinyVocab;
+  requests[2].draft[7] = (right[7] + 1) % kTinyVocab;
+  requests[3].draft[19] = (right[19] + 1) % kTinyVocab;
+  requests[4].draft.resize(5);
+  requests[5].draft.resize(26, 1);
+  for (const EngineOptions options : {EngineOptions{}, {.step_tokens = 7}, {.step_tokens = 50, .cache_tokens = 75}}) {
+    Engine engine(*model, options);
+    const std::vector<Completion> completions = complete(engine, requests);
+    for (std::size_t i = 0; i < requests.size(); ++i) {
+      EXPECT_EQ(ids_of(completions[i]), right) << i;
+      Tokens tokens = plain.prompt;
+      tokens.insert(tokens.end(), requests[i].draft.begin(), requests[i].draft.end());
+      const at::Tensor expected = plain_logprobs(*model, tokens).narrow(0, 44, std::ssize(requests[i].draft));
+      ASSERT_EQ(completions[i].draft.size(), requests[i].draft.size());
+      for (std::int64_t k = 0; k < expected.size(0); ++k) {
+        EXPECT_NEAR(completions[i].draft[k].logprob, expected[k][requests[i].draft[k]].item<float>(), 1e-4);
+      }
+    }
+  }
+  Engine engine(*model);
+  engine.submit(requests[0]);
+  EXPECT_TRUE(engine.step());
+  EXPECT_FALSE(engine.step());
+
+  Request ending = requests[0];
+  ending.end_tokens = {right[3]};
+  const Completion ended = complete(engine, {ending})[0];
+  EXPECT_EQ(ids_of(ended), Tokens(right.begin(), std::ranges::find(right, right[3]) + 1));
+  EXPECT_EQ(ended.reason, FinishReason::kEndToken);
+  ending.sampling.temperature = 1;
+  EXPECT_THROW(engine.submit(ending), UsageError);
+}
+
 class EngineOfModel : public testing::TestWithParam<const char*> {};
 
 TEST_P(EngineOfModel, MatchesAPlainForwardPassHoweverItSchedules) {
