@@ -35,7 +35,7 @@ at::Tensor thin_product(const at::Tensor& rows, const Weight& weight, const at::
   });
   at::Tensor y = cpu::thin_gemm(rows, weight);
   if (addition != nullptr) {
-    y.add_(cpu::thin_gemm(cpu::thin_gemm(rows, addition->down), addition->up), addition->scale);
+    cpu::add_thin_low_rank(y, cpu::thin_gemm(rows, addition->down), addition->up, addition->scale);
   }
   return bias.defined() ? y.add_(bias) : y;
 }

@@ -1,6 +1,7 @@
 #include "rhea/ops/cpu/thin_gemm.h"
 
 #include "rhea/ops/cpu/instruction_sets.h"
+#include "rhea/ops/cpu/low_rank_kernel.h"
 #include "rhea/ops/cpu/quantized_kernels.h"
 #include "rhea/ops/cpu/weight_kernels.h"
 #include "rhea/ops/gradient.h"
@@ -17,18 +18,22 @@ namespace rhea::ops::cpu {
 namespace {
 
 constexpr std::int64_t kGroup = 32;
+constexpr std::int64_t kGrainProducts = 1 << 16;  // worth starting a thread for
 
 std::int64_t divide_up(std::int64_t n, std::int64_t step) {
   return (n + step - 1) / step;
 }
 
-// The packed GEMM overtakes these kernels where it multiplies in bf16, and for plain weights once packing is amortized.
+// The packed GEMM overtakes these kernels where it multiplies in bf16 or int16, and for plain weights once packing is amortized.
 std::int64_t max_rows(const at::Tensor& x, const Weight& weight) {
   if (!is_inference()) {
     return 16;
   }
   if (x.scalar_type() == at::kBFloat16 && multiplies_bfloat16()) {
     return 64;
+  }
+  if (weight.int16_matmuls && !weight.blocks) {
+    return 32;
   }
   return weight.blocks ? std::numeric_limits<std::int64_t>::max() : 512;
 }
@@ -47,7 +52,6 @@ at::Tensor padded(const at::Tensor& x) {
 template <class Multiply>
 void split_weight(const at::Tensor& x, std::int64_t out, const Multiply& multiply) {
   constexpr std::int64_t kRows = QuantizedKernels::kRowMultiple;
-  constexpr std::int64_t kGrainProducts = 1 << 16;  // worth starting a thread for
   const std::int64_t grain = divide_up(kGrainProducts, std::max<std::int64_t>(1, kRows * x.numel()));
   at::parallel_for(0, divide_up(out, kRows), grain,
                    [&](std::int64_t begin, std::int64_t end) { multiply(begin * kRows, std::min(end * kRows, out)); });
@@ -95,6 +99,24 @@ void multiply_float(const at::Tensor& x, const Weight& weight, float* y) {
 
 bool is_thin(const at::Tensor& x, const Weight& weight) {
   return x.size(0) <= max_rows(x, weight) && x.is_cpu() && x.scalar_type() != at::kDouble && weight.has_kernels();
+}
+
+void add_thin_low_rank(const at::Tensor& y, const at::Tensor& u, const at::Tensor& up, double scale) {
+  constexpr std::int64_t kBlock = LowRankUpdate::kBlockColumns;
+  const at::Tensor factor = (up.scalar_type() == at::kFloat ? up : up.to(at::kFloat)).contiguous();
+  const LowRankUpdate update{.u = u.const_data_ptr<float>(),
+                             .up = factor.const_data_ptr<float>(),
+                             .y = y.mutable_data_ptr<float>(),
+                             .rows = y.size(0),
+                             .columns = y.size(1),
+                             .rank = u.size(1),
+                             .scale = static_cast<float>(scale)};
+  const std::int64_t grain = divide_up(kGrainProducts, std::max<std::int64_t>(1, kBlock * u.numel()));
+  at::parallel_for(0, divide_up(update.columns, kBlock), grain, [&update](std::int64_t begin, std::int64_t end) {
+    for (std::int64_t block = begin; block < end; ++block) {
+      add_low_rank_block(update, block * kBlock);
+    }
+  });
 }
 
 at::Tensor thin_gemm(const at::Tensor& x, const Weight& weight) {

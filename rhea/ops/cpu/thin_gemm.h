@@ -15,4 +15,7 @@ bool is_thin(const at::Tensor& x, const Weight& weight);
 // x W^T in fp32, [m, out]. Each row is bitwise independent of the other rows, of m and of the number of threads.
 at::Tensor thin_gemm(const at::Tensor& x, const Weight& weight);
 
+// y [m, out] += scale u up^T, for results of thin_gemm() and up [out, rank]. Its rows are independent in the same way.
+void add_thin_low_rank(const at::Tensor& y, const at::Tensor& u, const at::Tensor& up, double scale);
+
 }  // namespace rhea::ops::cpu

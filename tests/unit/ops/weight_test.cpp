@@ -95,6 +95,17 @@ TEST_P(FrozenWeight, InferenceRowsAreBitwiseIndependentOfTheBatch) {
   });
 }
 
+// Covers full and partial blocks of the outputs and of the rank.
+TEST(ThinGemm, AddsAnAdapterAsFloat64Does) {
+  const at::Tensor u = random_tensor({5, 37}, 1), up = random_tensor({150, 37}, 2), before = random_tensor({5, 150}, 3);
+  const at::Tensor expected = before.to(at::kDouble).addmm(u.to(at::kDouble), up.to(at::kDouble).t(), 1, 0.25);
+  on_each_instruction_set([&] {
+    const at::Tensor y = before.clone();
+    cpu::add_thin_low_rank(y, u, up, 0.25);
+    EXPECT_LE(relative_error(y, expected), kFloatTolerance);
+  });
+}
+
 // The first forward pass of a checkpoint runs without gradients, and must not take the inference kernels.
 TEST_P(FrozenWeight, ActivationCheckpointingKeepsTheTrainingKernels) {
   const Weight weight = random_weight(GetParam(), 64, 512);
