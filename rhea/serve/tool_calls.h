@@ -1,10 +1,7 @@
-// Finds tool calls in a response while it is generated. The formats:
-//
-//   Hermes, Qwen   <tool_call>{"name": ..., "arguments": {...}}</tool_call>, repeated
-//   Llama 3        {"name": ..., "parameters": {...}} as the whole response, or after <|python_tag|>
-//   Mistral        [TOOL_CALLS][{"name": ..., "arguments": {...}}, ...] or [TOOL_CALLS]name[ARGS]{...}, repeated
+// Finds tool calls in a response while it is generated. chat/tool_calls.h lists the formats.
 #pragma once
 
+#include "rhea/chat/tool_calls.h"
 #include "rhea/serve/stop_filter.h"
 
 #include <string>
@@ -13,14 +10,8 @@
 
 namespace rhea::serve {
 
-struct ToolCall {
-  std::string name;
-  std::string arguments;  // a JSON object
-  bool operator==(const ToolCall&) const = default;
-};
-
-// Tells whether a special token belongs to one of the formats, so that decoding must keep it.
-bool is_tool_call_token(std::string_view token);
+using rhea::is_tool_call_token;
+using rhea::ToolCall;
 
 class ToolCallParser {
  public:
@@ -30,10 +21,7 @@ class ToolCallParser {
   // Returns the text that is content for certain. Holds back everything from the start of a possible call.
   std::string push(std::string_view text);
 
-  struct Rest {
-    std::string content;
-    std::vector<ToolCall> calls;
-  };
+  using Rest = ToolCallResponse;
   // Parses what was held back. If any call in it is malformed or cut off, all of it is content.
   Rest finish();
 
