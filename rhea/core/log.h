@@ -1,4 +1,5 @@
-// Log lines for people, on standard error: "[rhea] 2026-01-31 12:00:00 INFO  message".
+// Log lines for people, on standard error: "[rhea] 2026-01-31 12:00:00 INFO  message". A terminal gets "12:00:00 message",
+// with the level only of warnings and errors, wrapped to its width.
 //
 // Any thread may log; a line is written whole. Results (samples, tables, plots) go to standard output instead.
 #pragma once
@@ -16,6 +17,9 @@ enum class LogLevel { kInfo, kWarning, kError };
 bool wants_colour(int descriptor);
 
 void log_line(LogLevel level, std::string_view message);
+
+// Prints results to standard output, on a terminal wrapped as log lines are.
+void print_wrapped(std::string_view text);
 
 // Which rank this process is. Ranks other than 0 log only warnings and errors, prefixed with "rank N".
 void set_log_rank(int rank);

@@ -74,6 +74,65 @@ std::string elide_middle(std::string_view text, int width) {
   return fmt::format("{}…{}", first_columns(text, front), text.substr(first_columns(text, length - back).size()));
 }
 
+int widest_line(std::string_view text) {
+  int widest = 0;
+  int columns = 0;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == '\033') {
+      i = std::min(text.find('m', i), text.size());
+    } else if (text[i] == '\n') {
+      columns = 0;
+    } else if (!continues_character(text[i])) {
+      widest = std::max(widest, ++columns);
+    }
+  }
+  return widest;
+}
+
+namespace {
+
+// Returns the length of the next piece that is not broken, with the spaces before it. Columns, which two spaces separate, stay
+// whole if they are short.
+std::size_t unbroken_length(std::string_view line, bool starts_clause) {
+  constexpr std::size_t kShortColumn = 60;
+  const std::size_t begin = std::min(line.find_first_not_of(' '), line.size());
+  if (starts_clause && line.substr(begin).starts_with("rhea ") && line.find(". ") == std::string_view::npos) {
+    return line.size();
+  }
+  const std::size_t column_end = std::min(line.find("  ", begin), line.size());
+  return begin >= 2 && column_end <= kShortColumn ? column_end : std::min(line.find(' ', begin), line.size());
+}
+
+std::string wrapped_line(std::string_view line, int width) {
+  constexpr std::string_view kIndent = "    ";
+  std::string result;
+  int columns = 0;
+  while (!line.empty()) {
+    std::string_view piece = line.substr(0, unbroken_length(line, result.ends_with(':') || result.ends_with(" or")));
+    line.remove_prefix(piece.size());
+    if (columns > 0 && columns + widest_line(piece) > width) {
+      piece.remove_prefix(std::min(piece.find_first_not_of(' '), piece.size()));
+      result += '\n';
+      result += kIndent;
+      columns = static_cast<int>(kIndent.size());
+    }
+    result += piece;
+    columns += widest_line(piece);
+  }
+  return result;
+}
+
+}  // namespace
+
+std::string wrapped(std::string_view text, int width) {
+  std::string result;
+  for (std::size_t end = text.find('\n'); end != std::string_view::npos; end = text.find('\n')) {
+    result += wrapped_line(text.substr(0, end), width) + '\n';
+    text.remove_prefix(end + 1);
+  }
+  return result + wrapped_line(text, width);
+}
+
 std::string with_thousands(std::int64_t number) {
   std::string text = std::to_string(number);
   const std::size_t first_digit = number < 0 ? 1 : 0;

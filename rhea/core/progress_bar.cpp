@@ -53,9 +53,14 @@ std::string clock_text(double seconds) {
 }
 
 std::string progress_line(double share, std::string_view text, double seconds_left, int width) {
+  return progress_range_line(share, text, {.least = seconds_left, .most = seconds_left}, width);
+}
+
+std::string progress_range_line(double share, std::string_view text, TimeRange time_left, int width) {
+  const std::string least = clock_text(time_left.least), most = clock_text(time_left.most);
   share = std::isfinite(share) ? std::clamp(share, 0.0, 1.0) : 0.0;
   const std::string head = fmt::format("{:3}%", static_cast<int>(share * 100.0));
-  const std::string tail = fmt::format("{}  ETA {}", text, clock_text(seconds_left));
+  const std::string tail = fmt::format("{}  ETA {}", text, least == most ? most : least + "-" + most);
   const int bar = std::min(kWidestBar, width - static_cast<int>(head.size() + tail.size()) - 4);
   if (bar < kNarrowestBar) {
     return elide_middle(fmt::format("{}  {}", head, tail), width);
@@ -78,13 +83,17 @@ void TimeLeft::update(double share, double now) {
 }
 
 double TimeLeft::seconds(double share) const {
+  return seconds_per_share_.empty() ? -1.0 : std::max(0.0, (1.0 - share) * pace());
+}
+
+double TimeLeft::pace() const {
   if (seconds_per_share_.empty()) {
     return -1.0;
   }
   std::vector<double> sorted(seconds_per_share_.begin(), seconds_per_share_.end());
   const auto middle = sorted.begin() + static_cast<std::ptrdiff_t>(sorted.size() / 2);
   std::nth_element(sorted.begin(), middle, sorted.end());
-  return std::max(0.0, (1.0 - share) * *middle);
+  return *middle;
 }
 
 ProgressBar::ProgressBar(int descriptor) : descriptor_(descriptor) {
@@ -116,13 +125,18 @@ ProgressBar::~ProgressBar() {
 }
 
 void ProgressBar::update(double share, std::string_view text, double now) {
-  const std::lock_guard lock(mutex_);
   time_left_.update(share, now);
+  const double seconds = time_left_.seconds(share);
+  show(share, text, {.least = seconds, .most = seconds}, now);
+}
+
+void ProgressBar::show(double share, std::string_view text, TimeRange time_left, double now) {
+  const std::lock_guard lock(mutex_);
   if (drawn_ && now - drawn_at_ < kSecondsBetweenDraws) {
     return;
   }
   // The last column stays free: a full line makes some terminals scroll.
-  text_ = progress_line(share, text, time_left_.seconds(share), terminal_width(descriptor_) - 1);
+  text_ = progress_range_line(share, text, time_left, std::min(terminal_width(descriptor_) - 1, kLineWidth));
   write_line(text_);
   drawn_ = true;
   drawn_at_ = now;

@@ -19,6 +19,15 @@ int terminal_width(int descriptor);
 // narrow line loses the bar first, then its middle.
 std::string progress_line(double share, std::string_view text, double seconds_left, int width);
 
+// Seconds; below 0: not known.
+struct TimeRange {
+  double least = -1.0;
+  double most = -1.0;
+};
+
+// The same with "ETA 1:02-9:40" where the two differ.
+std::string progress_range_line(double share, std::string_view text, TimeRange time_left, int width);
+
 // 3723 as "1:02:03", 62 as "1:02", 200000 as "2d 7:33:20"; "--:--" when below 0 or not finite.
 std::string clock_text(double seconds);
 
@@ -29,6 +38,8 @@ class TimeLeft {
   void update(double share, double now);
   // Below 0: not known yet.
   double seconds(double share) const;
+  // Seconds per unit of `share`; below 0: not known yet.
+  double pace() const;
 
  private:
   double last_share_ = -1.0;  // below 0: none yet
@@ -48,6 +59,8 @@ class ProgressBar {
   // Shows progress_line() at time `now` (seconds, any clock). Redraws ten times a second at most, so it may be called for every
   // step. From one thread, while any may log.
   void update(double share, std::string_view text, double now);
+  // The same with the caller's estimate of the time left.
+  void show(double share, std::string_view text, TimeRange time_left, double now);
 
  private:
   void write_line(const std::string& line) const;

@@ -50,6 +50,25 @@ Field speed_field(double tokens_per_second) {
   return {kBlue, fmt::format("tps: {}", decimal_with_thousands(tokens_per_second))};
 }
 
+// ">" keeps "nan" and "inf" on the right as well, as Python does.
+std::string step_line(const StepMetrics& m, bool colour, bool is_short) {
+  std::vector<Field> fields = {
+      {kRed, fmt::format("step: {:2}", m.step)},
+      {kGreen, fmt::format("loss: {:>8.5f}", m.loss)},
+      {kOrange, fmt::format("grad_norm: {:>7.4f}", m.grad_norm)},
+      is_short ? Field{kTurquoise, fmt::format("memory: {:.2f}GiB", m.memory_gib)} : memory_field(m.memory_gib, m.memory_share),
+      speed_field(m.tokens_per_second),
+  };
+  if (!is_short) {
+    fields.push_back({kCyan, fmt::format("tflops: {}", decimal_with_thousands(m.tflops, 2))});
+  }
+  fields.push_back({kMagenta, m.mfu < 0.0 ? "mfu: n/a" : fmt::format("mfu: {:.2f}%", 100.0 * m.mfu)});
+  if (m.skipped_steps > 0) {
+    fields.push_back({kYellow, fmt::format("skipped: {}", m.skipped_steps)});
+  }
+  return join(fields, colour) + named_text(m.named);
+}
+
 }  // namespace
 
 std::string decimal_with_thousands(double value, int digits) {
@@ -64,6 +83,9 @@ std::string decimal_with_thousands(double value, int digits) {
 std::string progress_text(const ProgressStatus& status) {
   std::string text =
       status.total_steps > 0 ? fmt::format("{}/{}", status.step, status.total_steps) : fmt::format("step {}", status.step);
+  if (status.may_end_earlier) {
+    text += " at most";
+  }
   if (std::isfinite(status.loss)) {
     text += fmt::format("  loss {:.4f}", status.loss);
   }
@@ -73,21 +95,12 @@ std::string progress_text(const ProgressStatus& status) {
   return text;
 }
 
-// ">" keeps "nan" and "inf" on the right as well, as Python does.
-std::string console_line(const StepMetrics& m, bool colour) {
-  std::vector<Field> fields = {
-      {kRed, fmt::format("step: {:2}", m.step)},
-      {kGreen, fmt::format("loss: {:>8.5f}", m.loss)},
-      {kOrange, fmt::format("grad_norm: {:>7.4f}", m.grad_norm)},
-      memory_field(m.memory_gib, m.memory_share),
-      speed_field(m.tokens_per_second),
-      {kCyan, fmt::format("tflops: {}", decimal_with_thousands(m.tflops, 2))},
-      {kMagenta, m.mfu < 0.0 ? "mfu: n/a" : fmt::format("mfu: {:.2f}%", 100.0 * m.mfu)},
-  };
-  if (m.skipped_steps > 0) {
-    fields.push_back({kYellow, fmt::format("skipped: {}", m.skipped_steps)});
-  }
-  return join(fields, colour) + named_text(m.named);
+std::string console_line(const StepMetrics& metrics, bool colour) {
+  return step_line(metrics, colour, /*is_short=*/false);
+}
+
+std::string short_console_line(const StepMetrics& metrics, bool colour) {
+  return step_line(metrics, colour, /*is_short=*/true);
 }
 
 std::string console_line(const ValidationMetrics& m, bool colour) {

@@ -13,6 +13,9 @@ namespace rhea {
 // An unknown MFU is "n/a". Ends with "  skipped: 2" once steps were skipped. With colour each field has its own.
 std::string console_line(const StepMetrics& metrics, bool colour);
 
+// Leaves out tflops and the fraction of the memory, to fit a terminal.
+std::string short_console_line(const StepMetrics& metrics, bool colour);
+
 // "validate step: 10  loss:  2.7465  memory:  0.81GiB(5.20%)  tps: 7,120"
 std::string console_line(const ValidationMetrics& metrics, bool colour);
 
@@ -24,6 +27,7 @@ struct ProgressStatus {
   std::int64_t total_steps = 0;  // 0: the run ends by another limit (tokens, time)
   double loss = 0.0;             // of the last logged step; NaN: none yet
   double tokens_per_second = 0.0;
+  bool may_end_earlier = false;  // than total_steps
 };
 
 // "420/1000  loss 2.7475  2,330 tok/s", for the progress bar (rhea/core/progress_bar.h).

@@ -31,13 +31,8 @@ struct Logger::Writers {
   std::optional<TensorboardWriter> tensorboard;
   std::optional<ProgressBar> bar;
   ProgressStatus status;
-
-  template <class Metrics>
-  void print(const Metrics& metrics) const {
-    if (console) {
-      log_info("{}", console_line(metrics, colour));
-    }
-  }
+  double share = 0;
+  TimeRange time_left;
 
   template <class Metrics>
   void write(const Metrics& metrics) {
@@ -79,8 +74,9 @@ Logger::Logger(const LoggerOptions& options) : total_steps_(options.total_steps)
 Logger::~Logger() = default;
 
 void Logger::log(const StepMetrics& metrics) {
-  if (writers_) {
-    writers_->print(metrics);
+  if (writers_ && writers_->console) {
+    const bool is_terminal = isatty(STDERR_FILENO) != 0;
+    log_info("{}", is_terminal ? short_console_line(metrics, writers_->colour) : console_line(metrics, writers_->colour));
   }
   record(metrics);
 }
@@ -95,19 +91,46 @@ void Logger::record(const StepMetrics& metrics) {
 }
 
 void Logger::log(const ValidationMetrics& metrics) {
+  if (writers_ && writers_->console) {
+    log_info("{}", console_line(metrics, writers_->colour));
+  }
   if (writers_) {
-    writers_->print(metrics);
     writers_->write(metrics);
   }
 }
 
+bool Logger::has_bar() const {
+  return writers_ && writers_->bar;
+}
+
 void Logger::show_progress(std::int64_t step, std::int64_t total_steps, double share) {
-  if (!writers_ || !writers_->bar) {
+  show_progress(step, total_steps, share, {});
+}
+
+void Logger::show_progress(std::int64_t step, std::int64_t total_steps, double share, TimeRange time_left) {
+  if (!has_bar()) {
     return;
   }
   writers_->status.step = step;
   writers_->status.total_steps = total_steps;
-  writers_->bar->update(share, progress_text(writers_->status), monotonic_seconds());
+  writers_->status.may_end_earlier = time_left.least < time_left.most;
+  writers_->share = share;
+  writers_->time_left = time_left;
+  if (time_left.most < 0) {
+    writers_->bar->update(share, progress_text(writers_->status), monotonic_seconds());
+  } else {
+    writers_->bar->show(share, progress_text(writers_->status), time_left, monotonic_seconds());
+  }
+}
+
+void Logger::show_activity(std::string_view activity, double fraction) {
+  if (!has_bar()) {
+    return;
+  }
+  ProgressStatus status = writers_->status;
+  status.tokens_per_second = 0;
+  const std::string text = fmt::format("{}  {} {:.0f}%", progress_text(status), activity, 100 * fraction);
+  writers_->bar->show(writers_->share, text, writers_->time_left, monotonic_seconds());
 }
 
 }  // namespace rhea

@@ -6,6 +6,7 @@
 //   logger.log(validation_metrics);
 #pragma once
 
+#include "rhea/core/progress_bar.h"
 #include "rhea/metrics/step_metrics.h"
 
 #include <cstdint>
@@ -44,6 +45,12 @@ class Logger {
 
   // Moves the bar: `share` of the run is done, 0 to 1. total_steps: 0 where nobody knows yet. Cheap.
   void show_progress(std::int64_t step, std::int64_t total_steps, double share);
+  // The same with the caller's estimate of the time left. If that is a range, total_steps is an upper limit.
+  void show_progress(std::int64_t step, std::int64_t total_steps, double share, TimeRange time_left);
+
+  [[nodiscard]] bool has_bar() const;
+  // Shows "validating 40%" in the bar until the next show_progress().
+  void show_activity(std::string_view activity, double fraction);
 
   [[deprecated("destroy the logger")]]
   void close();

@@ -58,5 +58,13 @@ TEST(Shortened, MessagesOfErrorsAre) {
   }
 }
 
+TEST(Wrapped, BreaksAtSpacesAndKeepsCommandsAndColumnsWhole) {
+  EXPECT_EQ(wrapped("één twee drie vier\nvijf\n", 13), "één twee drie\n    vier\nvijf\n");
+  EXPECT_EQ(wrapped("see /a/very/long/path now", 10), "see\n    /a/very/long/path\n    now");
+  EXPECT_EQ(wrapped("to go on: rhea resume run a=1", 20), "to go on:\n    rhea resume run a=1");
+  EXPECT_EQ(wrapped("step: 1  loss: 2.5  tps: 30", 25), "step: 1  loss: 2.5\n    tps: 30");
+  EXPECT_EQ(wrapped("\033[31mred\033[0m text", 8), "\033[31mred\033[0m text");
+}
+
 }  // namespace
 }  // namespace rhea
