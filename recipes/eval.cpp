@@ -15,9 +15,8 @@
 #include <rhea/eval/scores/results.h>
 #include <rhea/finetune/grpo/run_reward.h>
 #include <rhea/pretrained/adapter.h>
+#include <rhea/train/mixed_precision.h>
 #include <rhea/train/program.h>
-
-#include <cstdio>
 
 using namespace rhea;
 
@@ -27,13 +26,14 @@ void evaluate(const EvalConfig& config) {
   const World world({.device = config.eval.device});
   const std::vector<Candidate> candidates = build_candidates(config);  // the first is the baseline
   const auto folder = world.rank() == 0 ? make_results_folder(config) : "";
-  const at::ScalarType dtype = config.eval.dtype == "bfloat16" ? at::kBFloat16 : at::kFloat;
+  const at::ScalarType dtype = resolve_precision(config.eval.dtype, world.device()) == "bfloat16" ? at::kBFloat16 : at::kFloat;
   const auto teacher = load_eval_teacher(config, candidates, dtype, world.device());  // null without eval.teacher
   const auto reward = world.rank() == 0 ? build_run_reward(config, candidates.front().task) : std::nullopt;  // of a GRPO run
 
   Results results;
   for (const auto& [name, source, tokenizer, task] : candidates) {
     const auto model = load_model(source, dtype, world.device(), config.eval.context);  // one model in memory at a time
+    const MixedPrecision precision(config.eval.dtype, *model, world.device());
     auto outcomes = run_task(*model, *tokenizer, task, world.group(),
                              {.batch_size = config.eval.batch_size, .title = name, .teacher = teacher.get()});
     if (!outcomes) {
@@ -45,8 +45,7 @@ void evaluate(const EvalConfig& config) {
     results.add(name, task, std::move(*outcomes));
   }
   if (world.rank() == 0) {
-    std::puts(results.table().c_str());
-    std::fflush(stdout);
+    print_wrapped(results.table() + "\n");
     results.write(folder);
     log_info("wrote results.json and examples.jsonl to {0}. For an HTML page: rhea report {0}", folder.string());
   }

@@ -100,6 +100,12 @@ ModelScores read_model(const JsonView& entry, std::int64_t examples) {
                                 .count = count_of(confusion["count"])});
   }
   std::ranges::stable_sort(model.confusions, std::greater{}, &Confusion::count);
+  for (const JsonView& field : optional_items(entry, "fields")) {
+    model.fields.push_back({.name = std::string(field["name"].string()),
+                            .expected = count_of(field["expected"]),
+                            .predicted = count_of(field["predicted"]),
+                            .correct = count_of(field["correct"])});
+  }
   return model;
 }
 
@@ -125,6 +131,16 @@ Comparison read_comparison(const JsonView& entry, const std::vector<ModelScores>
   return comparison;
 }
 
+std::vector<WrongField> read_wrong_fields(const JsonView& output) {
+  std::vector<WrongField> fields;
+  for (const JsonView& field : optional_items(output, "wrong_fields")) {
+    fields.push_back({.name = std::string(field["name"].string()),
+                      .expected = std::string(field["expected"].string()),
+                      .predicted = std::string(field["predicted"].string())});
+  }
+  return fields;
+}
+
 Output read_output(const JsonView& entry, std::string_view primary) {
   const std::optional<double> logprob = optional_number(entry, "logprob");
   const double tokens = optional_number(entry, "tokens").value_or(0);
@@ -132,7 +148,9 @@ Output read_output(const JsonView& entry, std::string_view primary) {
           .correct = entry.has("correct") ? std::optional(entry["correct"].boolean()) : std::nullopt,
           .loss = logprob && tokens > 0 ? std::optional((0 - *logprob) / tokens) : std::nullopt,
           .score = entry.has("scores") ? optional_number(entry["scores"], primary) : std::nullopt,
-          .is_cut_off = entry.boolean("cut_off", false)};
+          .is_cut_off = entry.boolean("cut_off", false),
+          .wrong_fields = read_wrong_fields(entry),
+          .is_invalid_json = entry.has("scores") && optional_number(entry["scores"], "valid_json") == 0.0};
 }
 
 Example read_example(const JsonView& line, const Evaluation& evaluation) {

@@ -30,12 +30,24 @@ struct Confusion {
   std::int64_t count = 0;
 };
 
+// How often a field of a structured answer occurs in the references, in the responses, and with equal values in both.
+struct FieldScore {
+  std::string name;
+  std::int64_t expected = 0, predicted = 0, correct = 0;
+};
+
+// Values are JSON text; an empty one stands for a field that is absent.
+struct WrongField {
+  std::string name, expected, predicted;
+};
+
 struct ModelScores {
   std::string name;
   std::vector<Score> scores;
   std::vector<Confusion> confusions;
   std::int64_t cut_off_responses = 0;
   std::int64_t truncated_prompts = 0;
+  std::vector<FieldScore> fields = {};  // those with the most errors first
 };
 
 // The paired difference `model` minus `baseline`.
@@ -54,6 +66,8 @@ struct Output {
   std::optional<double> loss;   // in nats per token
   std::optional<double> score;  // of the primary metric
   bool is_cut_off = false;
+  std::vector<WrongField> wrong_fields = {};
+  bool is_invalid_json = false;
 };
 
 struct Example {

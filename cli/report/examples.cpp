@@ -76,7 +76,7 @@ std::string output_html(const std::string& model, const Output& output) {
   const std::string loss = output.loss ? element("span", "muted loss", fmt::format("loss {:.3f}", *output.loss)) : "";
   const std::string cut_off = output.is_cut_off ? " " + element("span", "badge caution", "cut off") : "";
   const std::string_view classes = !output.correct ? "" : *output.correct ? "correct" : "wrong";
-  return field(text(model), classes, output.text ? loss + content(*output.text) + cut_off : loss);
+  return field(text(model), classes, output.text ? loss + content(*output.text) + cut_off + wrong_fields_html(output) : loss);
 }
 
 std::string example_html(const Example& example, const std::vector<ModelScores>& models) {

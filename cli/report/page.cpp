@@ -71,6 +71,9 @@ dl { display: grid; grid-template-columns: fit-content(25%) minmax(0, 1fr); gap:
 dt { padding-top: 3px; color: var(--muted); font-size: 13px; }
 dd { margin: 0; padding: 2px 8px 2px 24px; border-radius: 4px; white-space: pre-wrap; unicode-bidi: plaintext; }
 dd summary, dd ol { margin: 0; }
+.wrong-fields { margin: 4px 0 0; padding: 0; list-style: none; font-size: 13px; white-space: normal; overflow-wrap: anywhere; }
+.wrong-fields mark { padding: 0 4px; border-radius: 3px; background: #fbd9d5; }
+.fields td:first-child { overflow-wrap: anywhere; }
 dd.correct { background: #eef8f2; }
 dd.wrong { background: #fdf1f0; }
 dd.correct::before, dd.wrong::before { float: left; margin-left: -17px; }
@@ -94,7 +97,7 @@ std::string render_page(std::span<const Run> runs, std::size_t max_examples) {
   const std::string title = runs.size() == 1 ? text(runs[0].name) : fmt::format("{} runs", runs.size());
   const std::string body = element("div", "muted", "Rhea report") + element("h1", "", title) + "\n" + headline(runs) +
                            runs_section(runs) + scores_section(runs) + curves_section(runs) + confusions_section(runs) +
-                           settings_section(runs) + examples_section(runs, max_examples);
+                           fields_section(runs) + settings_section(runs) + examples_section(runs, max_examples);
   return fmt::format("{}{}<title>{} · Rhea report</title>\n</head>\n<body>\n<main>\n{}</main>\n</body>\n</html>\n", kSignature,
                      kHead, title, body);
 }

@@ -15,11 +15,14 @@ std::string runs_section(std::span<const Run> runs);
 std::string scores_section(std::span<const Run> runs);
 std::string curves_section(std::span<const Run> runs);
 std::string confusions_section(std::span<const Run> runs);
+std::string fields_section(std::span<const Run> runs);  // of structured answers
 std::string settings_section(std::span<const Run> runs);
 std::string examples_section(std::span<const Run> runs, std::size_t max_examples);
 
 // Returns a heading with the run's name if there are several runs, else nothing.
 std::string run_heading(const Run& run, std::span<const Run> runs);
+// Returns a list of the fields in which a structured answer differs from its reference.
+std::string wrong_fields_html(const Output& output);
 // Returns "42.0% (21/50) [29.4, 55.8]" or "1.235 ± 0.012".
 std::string score_html(const Score* score);
 

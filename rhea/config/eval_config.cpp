@@ -101,7 +101,8 @@ void EvaluatorConfig::declare(KeyTable& keys) {
   keys.add("metric", &metric,
            "the metric for keep_best and patience; auto: accuracy for labels, reward_accuracy in dpo, kl in distill, "
            "reward in grpo, else loss",
-           one_of({"auto", "loss", "accuracy", "exact_match", "token_f1", "reward_accuracy", "kl", "reward"}));
+           one_of({"auto", "loss", "accuracy", "exact_match", "token_f1", "json_match", "tool_call_match", "reward_accuracy",
+                   "kl", "reward"}));
   keys.add("keep_best", &keep_best, "keep the weights of the best evaluation in best/, and write the results from them");
   keys.add(
       "patience", &patience,
@@ -124,7 +125,9 @@ void EvalSection::declare(KeyTable& keys) {
   keys.add("output", &output, "folder for results.json and examples.jsonl; empty: a new folder outputs/eval-N");
   keys.add("context", &context, "the most tokens that the model sees at once, and the window for texts; 0: the model's own limit",
            at_least(0));
-  keys.add("dtype", &dtype, "precision of activations and matmuls", one_of({"float32", "bfloat16"}));
+  keys.add("dtype", &dtype,
+           "precision of activations and matmuls, as training.mixed_precision_param; auto: the fastest on this device",
+           one_of({"float32", "bfloat16", "int16", "auto"}));
   keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));
 }
 

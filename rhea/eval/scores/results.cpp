@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/eval/scores/label_metrics.h"
+#include "rhea/eval/scores/structured_scores.h"
 
 #include <nlohmann/json.hpp>
 
@@ -48,6 +49,10 @@ ResultJson model_json(const ModelResults& model, TaskKind kind) {
     json["confusions"].push_back(
         {{"expected", confusion.expected}, {"predicted", confusion.predicted}, {"count", confusion.count}});
   }
+  for (const FieldCounts& field : counts_by_field(model.outcomes)) {
+    json["fields"].push_back(
+        {{"name", field.name}, {"expected", field.expected}, {"predicted", field.predicted}, {"correct", field.correct}});
+  }
   return json;
 }
 
@@ -71,6 +76,11 @@ ResultJson output_json(const Outcome& outcome, TaskKind kind) {
   }
   if (outcome.is_cut_off) {
     json["cut_off"] = true;
+  }
+  for (const FieldOutcome& field : outcome.fields) {
+    if (field.expected != field.predicted) {
+      json["wrong_fields"].push_back({{"name", field.name}, {"expected", field.expected}, {"predicted", field.predicted}});
+    }
   }
   json["scores"] = outcome.scores;
   return json;

@@ -28,6 +28,9 @@ class Results {
   // Returns the scores with their uncertainty, the paired differences, confusions, and what may distort them.
   [[nodiscard]] std::string table() const;
 
+  // Compares the last model with the first: "accuracy is better (71.0 % against 2.0 %)".
+  [[nodiscard]] std::string verdict() const;
+
   // Writes results.json and examples.jsonl, each atomically. step: of the training run.
   void write(const std::filesystem::path& folder, std::optional<std::int64_t> step = {}) const;
 

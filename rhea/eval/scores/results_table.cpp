@@ -1,12 +1,15 @@
 // Results as text for a terminal.
 #include "rhea/chat/terminal_text.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/progress_bar.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/results.h"
+#include "rhea/eval/scores/structured_scores.h"
 #include "rhea/tokenizers/text/unicode.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cmath>
@@ -34,6 +37,27 @@ std::string aligned(const TableRows& rows) {
   return text;
 }
 
+// Continues a table that is too wide in further blocks, each with the first column.
+std::string aligned_in_blocks(const TableRows& rows) {
+  const int width = isatty(STDOUT_FILENO) != 0 ? std::min(terminal_width(STDOUT_FILENO), kLineWidth) : kLineWidth;
+  std::string text;
+  TableRows block(rows.size());
+  const auto with_column = [&rows](TableRows table, std::size_t column) {
+    for (std::size_t i = 0; i < rows.size(); ++i) {
+      table[i].push_back(rows[i][column]);
+    }
+    return table;
+  };
+  for (std::size_t column = 0; column < rows.front().size(); ++column) {
+    if (block.front().size() > 1 && widest_line(aligned(with_column(block, column))) > width) {
+      text += aligned(block) + "\n";
+      block = with_column(TableRows(rows.size()), 0);
+    }
+    block = with_column(std::move(block), column);
+  }
+  return text + aligned(block);
+}
+
 // Returns the interval if there is one, else the standard error, else nothing.
 std::string uncertainty_text(const std::optional<Interval>& interval, double error, bool is_fraction) {
   if (!interval) {
@@ -47,9 +71,12 @@ std::string uncertainty_text(const Metric& metric) {
   return uncertainty_text(metric.interval(), metric.standard_error(), metric.is_fraction);
 }
 
+std::string number_text(const Metric& metric) {
+  return metric.is_fraction ? fmt::format("{:.1f} %", 100 * metric.value) : fmt::format("{:#.5g}", metric.value);
+}
+
 std::string value_text(const Metric& metric) {
-  const std::string value =
-      metric.is_fraction ? fmt::format("{:.1f} %", 100 * metric.value) : fmt::format("{:#.5g}", metric.value);
+  const std::string value = number_text(metric);
   const std::optional<std::int64_t> count = metric.count();
   return count ? fmt::format("{} ({}/{})", value, *count, metric.deviations.size()) : value;
 }
@@ -130,6 +157,27 @@ std::string confusion_lines(const ModelResults& model) {
   return rows.size() == 1 ? "" : fmt::format("\ncommonest confusions of {}:\n{}", model.name, aligned(rows));
 }
 
+std::string field_lines(const ModelResults& model) {
+  constexpr std::size_t kMostRows = 6;
+  const auto ratio = [](std::int64_t part, std::int64_t whole) {
+    return whole == 0 ? "-" : fmt::format("{:.1f} % ({}/{})", percent(part, whole), part, whole);
+  };
+  TableRows rows = {{"field", "precision", "recall"}};
+  for (const FieldCounts& field : counts_by_field(model.outcomes)) {
+    if (rows.size() < kMostRows && field.correct < std::max(field.expected, field.predicted)) {
+      rows.push_back({elide_middle(field.name, 40), ratio(field.correct, field.predicted), ratio(field.correct, field.expected)});
+    }
+  }
+  return rows.size() == 1 ? "" : fmt::format("\nfields with the most errors of {}:\n{}", model.name, aligned(rows));
+}
+
+const char* verdict_word(const Metric& metric, const Difference& difference) {
+  if (difference.is_within_noise) {
+    return "within noise";
+  }
+  return (difference.value > 0) == metric.higher_is_better() ? "better" : "worse";
+}
+
 }  // namespace
 
 std::string metric_text(const Metric& metric) {
@@ -147,13 +195,32 @@ std::string Results::comparison_lines(std::size_t model) const {
     }
     const std::string value =
         metric.is_fraction ? fmt::format("{:+.1f} points", 100 * paired->value) : fmt::format("{:+.4g}", paired->value);
-    const char* direction = (paired->value > 0) == metric.higher_is_better() ? "better" : "worse";
-    const char* verdict = paired->is_within_noise ? "within noise" : direction;
     rows.push_back({metric.name,
                     with_uncertainty(value, uncertainty_text(paired->interval, paired->standard_error, metric.is_fraction)),
-                    std::isnan(paired->standard_error) ? "one example: no test" : verdict});
+                    std::isnan(paired->standard_error) ? "one example: no test" : verdict_word(metric, *paired)});
   }
   return fmt::format("\n{} minus {}, paired:\n{}", models_[model].name, models_.front().name, aligned(rows));
+}
+
+// Where the primary metric cannot tell, the loss often can.
+std::string Results::verdict() const {
+  const ModelResults& baseline = models_.at(0);
+  if (baseline.outcomes.size() == 1) {
+    return "one example cannot tell";
+  }
+  const auto clause = [&](std::size_t i) {
+    const Metric& before = baseline.metrics.at(i);
+    const Metric& after = models_.back().metrics.at(i);
+    return fmt::format("{} is {} ({} against {})", before.name, verdict_word(before, paired_difference(before, after)),
+                       number_text(after), number_text(before));
+  };
+  std::string text = clause(0);
+  const auto loss = std::ranges::find(baseline.metrics, "loss", &Metric::name);
+  const bool is_undecided = paired_difference(baseline.metrics.front(), models_.back().metrics.front()).is_within_noise;
+  if (is_undecided && loss != baseline.metrics.begin() && loss != baseline.metrics.end()) {
+    text += ", and " + clause(loss - baseline.metrics.begin());
+  }
+  return text;
 }
 
 std::string Results::table() const {
@@ -170,10 +237,11 @@ std::string Results::table() const {
   }
   const std::string majority = kind_ == TaskKind::kLabels ? majority_line(models_.front().outcomes) : "";
   const std::int64_t examples = std::ssize(models_.front().outcomes);
-  return terminal_text(
-      fmt::format("\n{}: {} example{}, scored as {} ([95 % interval], ± one standard error)\n{}{}{}{}{}", dataset_,
-                  with_thousands(examples), examples == 1 ? "" : "s", name_of(kind_), aligned(rows) + majority, comparisons,
-                  kind_ == TaskKind::kLabels ? confusion_lines(models_.back()) : "", caveats.empty() ? "" : "\n", caveats));
+  return terminal_text(fmt::format("\n{}: {} example{}, scored as {} ([95 % interval], ± one standard error)\n{}{}{}{}{}",
+                                   dataset_, with_thousands(examples), examples == 1 ? "" : "s", name_of(kind_),
+                                   aligned_in_blocks(rows) + majority, comparisons,
+                                   kind_ == TaskKind::kLabels ? confusion_lines(models_.back()) : field_lines(models_.back()),
+                                   caveats.empty() ? "" : "\n", caveats));
 }
 
 }  // namespace rhea

@@ -7,7 +7,9 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/eval/scores/judge.h"
+#include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/scores/teacher_kl.h"
+#include "rhea/models/model.h"
 
 #include <unistd.h>
 #include <nlohmann/json.hpp>
@@ -51,6 +53,7 @@ class TaskRun {
   TaskRun(Model& model, const Tokenizer& tokenizer, const Task& task, const RunTaskOptions& options)
       : task_(&task),
         options_(options),
+        takes_drafts_(!model.shape().is_recurrent && !task.constrain),
         judge_(task, tokenizer),
         engine_(
             model,
@@ -64,7 +67,11 @@ class TaskRun {
 
   // Runs every world-th example from `rank` on. Examples are built only as the engine needs them, so that memory stays flat.
   std::optional<std::vector<Outcome>> run(std::int64_t rank, std::int64_t world) {
-    TaskProgress progress(options_.title);
+    std::optional<TaskProgress> own_progress;
+    std::function<void(double)> show_progress = options_.on_progress;
+    if (!show_progress) {
+      show_progress = std::bind_front(&TaskProgress::show, &own_progress.emplace(options_.title));
+    }
     outcomes_.resize((task_->size - rank + world - 1) / world);
     std::int64_t next = 0;
     while (!stop_requested()) {
@@ -74,7 +81,7 @@ class TaskRun {
       if (!engine_.step()) {
         return std::move(outcomes_);
       }
-      progress.show(done_ / static_cast<double>(outcomes_.size()));
+      show_progress(done_ / static_cast<double>(outcomes_.size()));
     }
     return std::nullopt;
   }
@@ -92,8 +99,13 @@ class TaskRun {
   void submit(std::int64_t place, Example example) {
     const auto open = std::make_shared<OpenExample>(OpenExample{.place = place, .example = std::move(example)});
     const bool generates = options_.generates && open->example.max_new_tokens > 0;
-    open->requests = std::ssize(open->example.scored) + (generates ? 1 : 0);
     open->results.logprobs.resize(open->example.scored.size());
+    if (generates && takes_drafts_ && reference_follows_prompt(open->example)) {
+      open->requests = 1;
+      engine_.submit(verifying_request(open));
+      return;
+    }
+    open->requests = std::ssize(open->example.scored) + (generates ? 1 : 0);
     for (std::size_t i = 0; i < open->example.scored.size(); ++i) {
       engine_.submit(scoring_request(open, i));
     }
@@ -103,6 +115,23 @@ class TaskRun {
     if (open->requests == 0) {  // an empty text
       outcomes_[place] = judge_.outcome(open->example, open->results);
     }
+  }
+
+  [[nodiscard]] bool reference_follows_prompt(const Example& example) const {
+    if (example.scored.size() != 1) {
+      return false;
+    }
+    const auto& [tokens, score_from] = example.scored.front();
+    const bool fits = score_from < std::ssize(tokens) && std::ssize(tokens) <= engine_.context();
+    return fits && std::ranges::equal(example.prompt, std::span(tokens).first(score_from));
+  }
+
+  static void add_logprobs(std::span<const ScoredToken> tokens, std::size_t i, ExampleResults& results) {
+    for (const ScoredToken& token : tokens) {
+      results.logprobs[i] += token.logprob;
+      results.is_greedy = results.is_greedy && token.is_greedy;
+    }
+    results.tokens += std::ssize(tokens);
   }
 
   // Returns how many tokens it dropped from the beginning.
@@ -118,11 +147,7 @@ class TaskRun {
     const std::int64_t dropped = keep_last(request.prompt, engine_.context() + 1, open->results);
     request.score_from = std::max<std::int64_t>(1, open->example.scored[i].score_from - dropped);
     request.on_finish = [this, open, i](const Completion& completion) {
-      for (const ScoredToken& token : completion.prompt) {
-        open->results.logprobs[i] += token.logprob;
-        open->results.is_greedy = open->results.is_greedy && token.is_greedy;
-      }
-      open->results.tokens += std::ssize(completion.prompt);
+      add_logprobs(completion.prompt, i, open->results);
       finish_request(*open);
     };
     return request;
@@ -150,6 +175,18 @@ class TaskRun {
     return request;
   }
 
+  // Scores the reference and generates in one request: a right response then takes no decoding step.
+  Request verifying_request(const std::shared_ptr<OpenExample>& open) {
+    const Continuation& reference = open->example.scored.front();
+    Request request = generation_request(open);
+    request.draft.assign(reference.tokens.begin() + reference.score_from, reference.tokens.end());
+    request.on_finish = [open, finish = std::move(request.on_finish)](Completion completion) {
+      add_logprobs(completion.draft, 0, open->results);
+      finish(std::move(completion));
+    };
+    return request;
+  }
+
   void finish_request(OpenExample& open) {
     done_ += 1.0 / static_cast<double>(open.requests);
     if (++open.finished == open.requests) {
@@ -159,6 +196,7 @@ class TaskRun {
 
   const Task* task_;
   RunTaskOptions options_;
+  bool takes_drafts_;
   Judge judge_;
   Engine engine_;
   std::vector<std::vector<std::int32_t>> label_tokens_;  // empty: unconstrained
@@ -203,10 +241,8 @@ std::optional<std::vector<Outcome>> gather_outcomes(const nlohmann::json& own, s
   return outcomes;
 }
 
-}  // namespace
-
-std::optional<std::vector<Outcome>> run_task(Model& model, const Tokenizer& tokenizer, const Task& task, ProcessGroup& ranks,
-                                             const RunTaskOptions& options) {
+std::optional<std::vector<Outcome>> run_on_ranks(Model& model, const Tokenizer& tokenizer, const Task& task, ProcessGroup& ranks,
+                                                 const RunTaskOptions& options) {
   if (ranks.size() == 1) {
     return run_share(model, tokenizer, task, options, 0, 1);
   }
@@ -219,6 +255,17 @@ std::optional<std::vector<Outcome>> run_task(Model& model, const Tokenizer& toke
     own = error.what();
   }
   return gather_outcomes(own, task.size, ranks);
+}
+
+}  // namespace
+
+std::optional<std::vector<Outcome>> run_task(Model& model, const Tokenizer& tokenizer, const Task& task, ProcessGroup& ranks,
+                                             const RunTaskOptions& options) {
+  auto outcomes = run_on_ranks(model, tokenizer, task, ranks, options);
+  if (outcomes && options.generates) {
+    add_structured_scores(task, *outcomes);
+  }
+  return outcomes;
 }
 
 }  // namespace rhea

@@ -4,6 +4,7 @@
 #include "rhea/eval/tasks/task.h"
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -13,6 +14,11 @@ namespace rhea {
 
 class Model;
 class ProcessGroup;
+
+// A field of a JSON answer or an argument of a tool call. Values are JSON text; an empty one stands for a field that is absent.
+struct FieldOutcome {
+  std::string name, expected, predicted;
+};
 
 // What one model did with one example.
 struct Outcome {
@@ -30,14 +36,16 @@ struct Outcome {
   bool is_truncated = false;                 // the prompt lost its beginning to fit the context
   bool is_cut_off = false;                   // the response reached max_new_tokens
   std::vector<std::int32_t> generated = {};  // the response's tokens, with its reasoning and end token
+  std::vector<FieldOutcome> fields = {};     // of a structured answer
 };
 
 struct RunTaskOptions {
   std::int64_t batch_size = 32;
-  std::int64_t cache_tokens = 0;  // as in EngineOptions
-  bool generates = true;          // false: only score the references
-  std::string title = {};         // for the progress display
-  Model* teacher = nullptr;       // for the scores kl and reverse_kl; null: none
+  std::int64_t cache_tokens = 0;                 // as in EngineOptions
+  bool generates = true;                         // false: only score the references
+  std::string title = {};                        // for the progress display
+  Model* teacher = nullptr;                      // for the scores kl and reverse_kl; null: none
+  std::function<void(double)> on_progress = {};  // gets the fraction that is done; empty: run_task() shows it
 };
 
 // Returns the outcomes of all examples in order, on every rank; nothing if a rank was asked to stop. A collective: each rank runs

@@ -1,6 +1,7 @@
 #include "rhea/eval/scores/statistics.h"
 
 #include "rhea/eval/scores/label_metrics.h"
+#include "rhea/eval/scores/structured_scores.h"
 #include "rhea/metrics/significance.h"
 
 #include <algorithm>
@@ -64,6 +65,38 @@ bool all_have_score(std::span<const Outcome> outcomes, const std::string& name) 
   return std::ranges::all_of(outcomes, [&name](const Outcome& outcome) { return outcome.scores.contains(name); });
 }
 
+// A precision without any predicted field is 0, as in scikit-learn.
+Metric field_ratio(std::string name, std::span<const Outcome> outcomes, std::int64_t FieldCounts::* total) {
+  const PerOutcome correct = [](const Outcome& outcome) { return static_cast<double>(count_fields(outcome).correct); };
+  PerOutcome all = [total](const Outcome& outcome) { return static_cast<double>(count_fields(outcome).*total); };
+  if (std::ranges::none_of(outcomes, all)) {
+    all = [](const Outcome&) { return 1.0; };
+  }
+  Metric metric = ratio_metric(std::move(name), outcomes, correct, all);
+  metric.is_fraction = true;
+  return metric;
+}
+
+void add_fractions(std::initializer_list<const char*> names, std::span<const Outcome> outcomes, std::vector<Metric>& metrics) {
+  for (const char* name : names) {
+    if (all_have_score(outcomes, name)) {
+      metrics.push_back(example_mean(name, outcomes));
+      metrics.back().is_fraction = true;
+    }
+  }
+}
+
+std::vector<Metric> structure_metrics(std::span<const Outcome> outcomes) {
+  std::vector<Metric> metrics;
+  add_fractions({"json_match", "valid_json", "tool_call_match", "right_tool", "valid_tool_call"}, outcomes, metrics);
+  if (!metrics.empty()) {
+    const std::string unit = metrics.front().name == "json_match" ? "field" : "argument";
+    metrics.push_back(field_ratio(unit + "_precision", outcomes, &FieldCounts::predicted));
+    metrics.push_back(field_ratio(unit + "_recall", outcomes, &FieldCounts::expected));
+  }
+  return metrics;
+}
+
 }  // namespace
 
 double Metric::standard_error() const {
@@ -97,16 +130,15 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
     return ratio_metric(name, outcomes, nats, [=](const Outcome& outcome) { return scale * static_cast<double>(outcome.*unit); });
   };
   std::vector<Metric> metrics;
-  for (const std::string name : {"reward_accuracy", "accuracy", "accuracy_norm", "acc", "acc_norm", "number_match", "token_f1",
-                                 "exact_match", "exact_match_last", "valid_label"}) {
-    if (all_have_score(outcomes, name)) {
-      metrics.push_back(example_mean(name, outcomes));
-      metrics.back().is_fraction = true;
-    }
-  }
+  add_fractions({"reward_accuracy", "accuracy", "accuracy_norm", "acc", "acc_norm", "number_match", "token_f1", "exact_match",
+                 "exact_match_last", "valid_label"},
+                outcomes, metrics);
   if (kind == TaskKind::kLabels && all_have_score(outcomes, "valid_label")) {
     metrics.insert(metrics.begin() + 1, macro_f1(outcomes));
   }
+  const std::vector<Metric> structured = structure_metrics(outcomes);
+  const bool is_strict = !structured.empty() && structured.front().name.ends_with("_match");
+  metrics.insert(is_strict ? metrics.begin() : metrics.end(), structured.begin(), structured.end());
   if (kind == TaskKind::kText) {
     metrics = {nats_per("bits_per_byte", &Outcome::bytes, std::numbers::ln2),
                exponential(nats_per("perplexity", &Outcome::tokens)), exponential(nats_per("word_perplexity", &Outcome::words))};
@@ -139,6 +171,13 @@ std::vector<Metric> compute_metrics(const Task& task, std::span<const Outcome> o
   }
   std::ranges::stable_partition(metrics, [](const Metric& metric) { return metric.direction.has_value(); });
   return metrics;
+}
+
+Metric reference_probability(std::span<const Outcome> outcomes) {
+  const PerOutcome probability = [](const Outcome& outcome) { return std::exp(outcome.logprob); };
+  Metric metric = ratio_metric(kReferenceProbability, outcomes, probability, [](const Outcome&) { return 1.0; });
+  metric.is_fraction = true;
+  return metric;
 }
 
 std::vector<std::string> selectable_metrics(TaskKind kind) {

@@ -38,6 +38,11 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
 // Also gives those their directions.
 std::vector<Metric> compute_metrics(const Task& task, std::span<const Outcome> outcomes);
 
+// Returns the mean probability of a whole reference: the exact match to expect from sampling. It needs no generation, and is far
+// less noisy than a count of matches.
+Metric reference_probability(std::span<const Outcome> outcomes);
+inline constexpr const char* kReferenceProbability = "reference_probability";
+
 // Returns the metrics of a task of this kind by which a model can be selected, the usual one first.
 std::vector<std::string> selectable_metrics(TaskKind kind);
 

@@ -1,0 +1,187 @@
+#include "rhea/eval/scores/structured_scores.h"
+
+#include "rhea/chat/tool_calls.h"
+#include "rhea/eval/matching/json_answer.h"
+#include "rhea/eval/matching/reference.h"
+
+#include <algorithm>
+#include <map>
+
+namespace rhea {
+namespace {
+
+struct CalledTool {
+  std::string name;
+  JsonAnswer arguments;
+};
+
+// Bare JSON is a call only in Llama's form, since many extraction tasks have a field "name".
+bool is_plain_json(std::string_view response) {
+  const std::optional<JsonAnswer> json = read_json_answer(response);
+  return json && json->keys != std::vector<std::string>{"name", "parameters"} &&
+         json->keys != std::vector<std::string>{"arguments", "name"};
+}
+
+// Returns the calls in a canonical order, since parallel calls have none; nothing if one is malformed.
+std::optional<std::vector<CalledTool>> called_tools(std::string_view response) {
+  std::vector<CalledTool> tools;
+  if (is_plain_json(response)) {
+    return tools;
+  }
+  const std::optional<ToolCallResponse> parsed = read_tool_calls(response);
+  if (!parsed) {
+    return std::nullopt;
+  }
+  for (const ToolCall& call : parsed->calls) {
+    std::optional<JsonAnswer> arguments = read_json_answer(call.arguments);
+    if (!arguments) {
+      return std::nullopt;
+    }
+    tools.push_back({.name = call.name, .arguments = std::move(*arguments)});
+  }
+  std::ranges::sort(tools, {}, [](const CalledTool& tool) { return std::tie(tool.name, tool.arguments.canonical); });
+  return tools;
+}
+
+JsonFields arguments_of(std::span<const CalledTool> tools) {
+  JsonFields fields;
+  for (const CalledTool& tool : tools) {
+    for (const auto& [name, value] : tool.arguments.fields) {
+      fields.emplace(tool.name + "." + name, value);
+    }
+  }
+  return fields;
+}
+
+// Pairs equal values first, and then the remaining values of each name.
+std::vector<FieldOutcome> compare_fields(const JsonFields& expected, JsonFields predicted) {
+  std::vector<FieldOutcome> fields;
+  for (const auto& [name, value] : expected) {
+    const bool is_right = !predicted.extract({name, value}).empty();
+    fields.push_back({.name = name, .expected = value, .predicted = is_right ? value : ""});
+  }
+  for (FieldOutcome& field : fields) {
+    const auto other = predicted.lower_bound({field.name, ""});
+    if (field.predicted.empty() && other != predicted.end() && other->first == field.name) {
+      field.predicted = predicted.extract(other).value().second;
+    }
+  }
+  for (const auto& [name, value] : predicted) {
+    fields.push_back({.name = name, .expected = "", .predicted = value});
+  }
+  return fields;
+}
+
+void score_tool_calls(AnswerStructure structure, Outcome& outcome) {
+  const std::vector<CalledTool> expected = called_tools(outcome.reference).value_or(std::vector<CalledTool>());
+  const std::optional<std::vector<CalledTool>> parsed = called_tools(outcome.text);
+  const std::vector<CalledTool> predicted = parsed.value_or(std::vector<CalledTool>());
+  const auto arguments = [](const CalledTool& tool) { return tool.arguments.canonical; };
+  const bool has_right_tools = parsed && std::ranges::equal(expected, predicted, {}, &CalledTool::name, &CalledTool::name);
+  const bool has_right_calls = has_right_tools && std::ranges::equal(expected, predicted, {}, arguments, arguments);
+  if (structure == AnswerStructure::kToolCalls) {
+    outcome.scores["tool_call_match"] = has_right_calls ? 1 : 0;
+  }
+  if (structure == AnswerStructure::kToolCalls || !expected.empty()) {
+    outcome.correct = has_right_calls;
+  }
+  outcome.scores["right_tool"] = has_right_tools ? 1 : 0;
+  outcome.scores["valid_tool_call"] = parsed && (expected.empty() || !predicted.empty()) ? 1 : 0;
+  outcome.fields = compare_fields(arguments_of(expected), arguments_of(predicted));
+}
+
+std::optional<JsonAnswer> json_reference(const Task& task, const std::string& reference) {
+  const bool is_any_of = !task.has_literal_references && !listed_answers(reference).empty();
+  return is_any_of ? std::nullopt : read_json_answer(without_code_fence(reference));
+}
+
+// A reference that is not JSON, such as a refusal, keeps its exact match.
+void score_json(const Task& task, Outcome& outcome) {
+  const std::optional<JsonAnswer> expected = json_reference(task, outcome.reference);
+  const bool allows_fence = without_code_fence(outcome.reference) != outcome.reference;
+  const std::optional<JsonAnswer> predicted = read_json_answer(allows_fence ? without_code_fence(outcome.text) : outcome.text);
+  if (expected) {
+    outcome.correct = predicted && predicted->canonical == expected->canonical;
+  }
+  outcome.scores["json_match"] = outcome.correct ? 1 : 0;
+  outcome.scores["valid_json"] = predicted || outcome.correct ? 1 : 0;
+  outcome.fields = compare_fields(expected.value_or(JsonAnswer()).fields, predicted.value_or(JsonAnswer()).fields);
+}
+
+}  // namespace
+
+AnswerStructure answer_structure(const Task& task, std::span<const std::string> references) {
+  const bool has_responses = task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels;
+  if (!has_responses || !task.matching.extract.empty() || !task.matching.extract_last.empty()) {
+    return AnswerStructure::kNone;
+  }
+  const auto calls_a_tool = [](const std::string& reference) {
+    const auto tools = called_tools(reference);
+    return tools && !tools->empty();
+  };
+  const auto is_json = [&task](const std::string& reference) { return json_reference(task, reference).has_value(); };
+  const auto is_half = [references](std::int64_t count) { return count > 0 && 2 * count >= std::ssize(references); };
+  const std::int64_t calls = std::ranges::count_if(references, calls_a_tool);
+  if (is_half(calls)) {
+    return AnswerStructure::kToolCalls;
+  }
+  if (is_half(std::ranges::count_if(references, is_json))) {
+    return AnswerStructure::kJson;
+  }
+  return calls > 0 ? AnswerStructure::kSomeToolCalls : AnswerStructure::kNone;
+}
+
+void add_structured_scores(const Task& task, std::span<Outcome> outcomes) {
+  std::vector<std::string> references(outcomes.size());
+  std::ranges::transform(outcomes, references.begin(), &Outcome::reference);
+  const AnswerStructure structure = answer_structure(task, references);
+  if (structure == AnswerStructure::kNone) {
+    return;
+  }
+  for (Outcome& outcome : outcomes) {
+    outcome.scores.erase("number_match");
+    if (structure == AnswerStructure::kJson) {
+      score_json(task, outcome);
+    } else {
+      score_tool_calls(structure, outcome);
+    }
+    if (task.kind == TaskKind::kLabels && outcome.correct && !outcome.fields.empty()) {  // it may be spelled in another way
+      outcome.answer = outcome.reference;
+      outcome.scores["accuracy"] = 1;
+      outcome.scores["valid_label"] = 1;
+    }
+  }
+}
+
+void FieldCounts::add(const FieldOutcome& field) {
+  expected += field.expected.empty() ? 0 : 1;
+  predicted += field.predicted.empty() ? 0 : 1;
+  correct += field.expected == field.predicted ? 1 : 0;
+}
+
+FieldCounts count_fields(const Outcome& outcome) {
+  FieldCounts counts;
+  for (const FieldOutcome& field : outcome.fields) {
+    counts.add(field);
+  }
+  return counts;
+}
+
+std::vector<FieldCounts> counts_by_field(std::span<const Outcome> outcomes) {
+  std::map<std::string, FieldCounts> by_name;
+  for (const Outcome& outcome : outcomes) {
+    for (const FieldOutcome& field : outcome.fields) {
+      by_name.try_emplace(field.name, FieldCounts{.name = field.name}).first->second.add(field);
+    }
+  }
+  std::vector<FieldCounts> fields;
+  fields.reserve(by_name.size());
+  for (auto& [name, counts] : by_name) {
+    fields.push_back(std::move(counts));
+  }
+  const auto errors = [](const FieldCounts& field) { return field.expected + field.predicted - (2 * field.correct); };
+  std::ranges::stable_sort(fields, std::greater<>(), errors);
+  return fields;
+}
+
+}  // namespace rhea
