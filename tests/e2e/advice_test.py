@@ -118,6 +118,8 @@ def advice_on_files(folder):
 def advice_on_pairs(folder):
     ranked = write(folder, "a.csv", "prompt,Bad answer,Good answer\nTea?,No.,Yes.\n")
     follow(folder, ["job.recipe=dpo", ranked], {"To prefer": "\u203aYes.<|im_end|>\n\n-- rejected"})
+    asked = write(folder, "asked.jsonl", [{"Customer Question": "Tea?", "Good Answer": "Yes.", "Bad Answer": "No."}])
+    follow(folder, ["job.recipe=dpo", asked], {"To prefer": "Tea?"})
     texts = write(folder, "b.jsonl", [{"chosen": "Tea? Yes.", "rejected": "Tea? No."}])
     follow(folder, ["job.recipe=dpo", texts], {"include the prompt": "Tea?\u203a Yes."})
     chats = write(folder, "c.jsonl", [{"prompt": CHAT[:1], "chosen": CHAT[1:], "rejected": [assistant("No.")]}])

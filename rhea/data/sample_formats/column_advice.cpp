@@ -129,6 +129,23 @@ std::string_view field_with_word(const JsonView& record, std::span<const std::st
   return {};
 }
 
+// Returns the text column that is likeliest a pair's prompt; empty if the reader finds one by its name, or there is none.
+std::string_view unnamed_prompt(const JsonView& record, std::string_view better, std::string_view worse) {
+  if (std::ranges::any_of(kPromptNames, [&](auto name) { return match_field(record, name).has_value(); })) {
+    return {};
+  }
+  std::vector<std::string_view> others;
+  for (const auto& [name, field] : record.fields()) {
+    if (holds_messages(field)) {
+      return {};
+    }
+    if (field.is_string() && name != better && name != worse && name != "system" && !is_metadata_field(name)) {
+      others.push_back(name);
+    }
+  }
+  return others.empty() ? "" : *std::ranges::min_element(others, {}, response_score);
+}
+
 }  // namespace
 
 std::string preference_advice(const JsonView& record, const ColumnMap& columns) {
@@ -141,8 +158,13 @@ std::string preference_advice(const JsonView& record, const ColumnMap& columns) 
   if (better.empty() || worse.empty()) {
     return {};
   }
-  return fmt::format(". To prefer {:?} to {:?}, add {}", better, worse,
-                     columns.setting_with({{"chosen", std::string(better)}, {"rejected", std::string(worse)}}));
+  std::vector<ColumnMap::Entry> entries = {{"chosen", std::string(better)}, {"rejected", std::string(worse)}};
+  const bool maps_prompt =
+      std::ranges::any_of(columns.entries(), [](const auto& entry) { return is_one_of_fields(entry.first, kPromptNames); });
+  if (const std::string_view prompt = unnamed_prompt(record, better, worse); !prompt.empty() && !maps_prompt) {
+    entries.insert(entries.begin(), {"prompt", std::string(prompt)});
+  }
+  return fmt::format(". To prefer {:?} to {:?}, add {}", better, worse, columns.setting_with(entries));
 }
 
 std::string reference_advice(const JsonView& record, const ColumnMap& columns, std::string_view field) {
