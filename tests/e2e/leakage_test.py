@@ -49,6 +49,19 @@ def one_prompt_stays_on_one_side(folder):
                 require(leaked > 0 and f" {leaked} of {len(held_out)} " in said[0], f"{leaked} leak, but: {said}")
 
 
+def a_shared_greeting_is_not_the_prompt(folder):
+    root = prepare(folder)
+    forms = {"Is {}?": "Yes.", "is {}?": "No."}
+    chats = [("Hello", "Hi", form.format(i), answer) for form, answer in forms.items() for i in range(20)]
+    roles = ("user", "assistant") * 2
+    records = [{"messages": [{"role": role, "content": text} for role, text in zip(roles, chat, strict=True)]} for chat in chats]
+    write_records(root / "chats.jsonl", records)
+    result = finetune(root, "validation.share=0.3", "training.steps=1")
+    held_out = [prompt.lower() for prompt in prompts_of(root / "run/eval")]
+    require(held_out and all(held_out.count(prompt) == 2 for prompt in held_out), f"a question is on both sides: {held_out}")
+    require(not warnings_of(result, "also trained on"), f"a false alarm:\n{result.stderr}")
+
+
 def white_space_and_masks_do_not_part_a_prompt(folder):
     root = prepare(folder)
     forms = ("Is {} fine?", " Is {} fine?", "Is {} fine?\n")
@@ -245,6 +258,7 @@ def a_question_is_not_its_own_example(folder):
 if __name__ == "__main__":
     TESTS = [
         one_prompt_stays_on_one_side,
+        a_shared_greeting_is_not_the_prompt,
         white_space_and_masks_do_not_part_a_prompt,
         duplicate_pairs_are_counted_as_pairs,
         the_texts_of_a_mixture_are_accounted_for,

@@ -10,7 +10,7 @@
 
 namespace rhea {
 
-// Identifies prompts by their text without white space.
+// Identifies prompts by their text, without white space and the case of ASCII letters.
 class PromptTexts {
  public:
   // With `lacks_mask`, the documents are chats whose tokens are all targets, and the last text between special tokens counts as
@@ -20,8 +20,11 @@ class PromptTexts {
   [[nodiscard]] bool lacks_mask() const { return lacks_mask_; }
   // Returns nothing for a text, which has no prompt.
   [[nodiscard]] std::optional<std::uint64_t> hash(const TokenCorpus& corpus, std::int64_t document) const;
+  // Does the same for all that is not a target: the later turns of the user too.
+  [[nodiscard]] std::optional<std::uint64_t> hash_of_turns(const TokenCorpus& corpus, std::int64_t document) const;
 
  private:
+  [[nodiscard]] std::optional<std::uint64_t> hash_of_ids(std::span<const std::int64_t> ids) const;
   [[nodiscard]] std::int64_t tokens_before_last_text(std::span<const std::int64_t> ids) const;
 
   std::vector<std::string> visible_;  // of each token; empty for a special one
@@ -32,7 +35,7 @@ class PromptTexts {
 // Returns, for each item (a document or a pair), the first item with the same prompt; empty if no prompt is repeated.
 //
 // A prompt that much of the dataset has, such as "Write a poem", is an instruction rather than a question. Holding it out as a
-// whole would remove a task from training, so each of its items stands for itself.
+// whole would remove a task from training, so its items are grouped by their later turns, as after a greeting, or stand alone.
 std::vector<std::int64_t> first_with_same_prompt(const TokenCorpus& corpus, const DataLoaderOptions& options);
 
 }  // namespace rhea

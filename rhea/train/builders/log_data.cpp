@@ -97,7 +97,7 @@ void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const 
   }
   const auto texts = options.prompt_texts != nullptr ? options.prompt_texts : prompt_texts_of(config, dataset, tokenizer);
   const std::int64_t prompts =
-      texts == nullptr ? 0 : count_leaked(trained, validated, std::bind_front(&PromptTexts::hash, texts)) / size;
+      texts == nullptr ? 0 : count_leaked(trained, validated, std::bind_front(&PromptTexts::hash_of_turns, texts)) / size;
   if (prompts > duplicates) {
     log_warning("{} {} have a prompt that is also trained on, so their scores do not show how the model does on new prompts",
                 with_thousands(prompts), of_all);
