@@ -43,7 +43,7 @@ void finetune(const FinetuneConfig& config) {
   RunContext run(folder, {config, world, layout, *tokenizer, state, budget, validation.get()});
   run.checkpointer.add_file(kProvenanceName, provenance_json(plan));
 
-  // The evaluator scores held-out data, and keeps the best weights in best/.
+  // The evaluator scores held-out data, starts the decay when that no longer improves, and keeps the best weights in best/.
   const FinetuneParts parts{world, layout, *tokenizer, state, run.validation, run.checkpointer, run.log};
   HeldOutEvaluator evaluator = build_held_out_evaluator(config, base, parts);
   evaluator.resume();
@@ -80,6 +80,7 @@ void finetune(const FinetuneConfig& config) {
 int main(int argc, char** argv) {
   run_program([&] {
     FinetuneConfig config;
+    config.dependent_defaults.finds_length = true;  // unless epochs, steps or a budget are given
     if (parse_finetune_config(config, {"finetune", "fine-tune a pretrained model (LoRA or full)"}, argc, argv)) {
       finetune(config);
     }

@@ -78,6 +78,10 @@ void FinetuneConfig::declare(KeyTable& keys) {
   adapter.declare(keys);
   declare_training(keys);
   eval.declare(keys);
+  keys.add("find_length", &training.find_length,
+           "hold the learning rate while the held-out examples improve, then decay it, and keep the best weights; a new LoRA run "
+           "of finetune does so unless epochs, steps, a budget, the schedule or eval.keep_best are given");
+  keys.set_affects(Affects::kLength, {"find_length"});
   result.declare(keys);
   keys.set_dependent_defaults(
       {.resolve = [this](KeyTable& table) { resolve_defaults(*this, table, resumed_config(job.dump_folder)); },
@@ -95,7 +99,7 @@ double FinetuneConfig::result_bytes(double parameters, double trained_parameters
     const bool is_fp32 = result.dtype == "float32" || (result.dtype == "auto" && is_full);
     bytes += parameters * (is_fp32 ? 4 : 2);
   }
-  if (eval.keep_best || eval.patience > 0) {
+  if (eval.keep_best || eval.patience > 0 || training.find_length) {
     bytes += trained_bytes;
   }
   return bytes;
@@ -134,6 +138,7 @@ void check_plan(const FinetuneConfig& config) {
   config.check_recipe();
   check_dropout_layout(config);
   check(config.eval, config);
+  check_find_length(config);
   if (config.metrics.final_sample_tokens > 0) {
     fail_usage("metrics.final_sample_tokens is for pretrain; here, result.answers shows what the model says");
   }

@@ -53,6 +53,9 @@ struct FinetuneDefaults {
   bool tunes_lora = false;  // a new LoRA run with AdamW takes the settings of docs/performance.md
   // Reads the base model's hidden size, on which the tuned learning rate depends. Empty: the rate is not resolved yet.
   std::function<std::int64_t()> hidden_size = {};
+  // A new run holds out a tenth of the data, up to a cap, and one with the tuned settings takes eval.find_length. For recipes
+  // that train on the loss and have a HeldOutEvaluator.
+  bool finds_length = false;
 };
 
 struct FinetuneConfig : TrainConfig {
@@ -103,6 +106,8 @@ bool configures_finetuning(const std::filesystem::path& config);
 void check(const FinetuneConfig& config);
 // The same, but dataset.path may be empty: for planning a run.
 void check_plan(const FinetuneConfig& config);
+// The part of it that rejects eval.find_length beside settings that fix the length or select the weights.
+void check_find_length(const FinetuneConfig& config);
 // The part of it that rejects adapter.dropout under model parallelism.
 void check_dropout_layout(const FinetuneConfig& config);
 

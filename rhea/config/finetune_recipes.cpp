@@ -20,6 +20,7 @@ std::unique_ptr<FinetuneConfig> make_config() {
 std::unique_ptr<FinetuneConfig> make_tuned_config() {
   auto config = make_config<FinetuneConfig>();
   config->dependent_defaults.tunes_lora = true;
+  config->dependent_defaults.finds_length = true;
   return config;
 }
 

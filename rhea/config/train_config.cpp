@@ -95,12 +95,13 @@ void DatasetConfig::declare(KeyTable& keys) {
   keys.add("add_eos", &add_eos, "text and instruct: put an end-of-text token after each document");
   keys.add("shuffle", &shuffle, "shuffle the documents in each epoch; debug.seed decides the order");
   keys.add("epochs", &epochs,
-           "stop after this many passes over the data (in a mixture, over any one of the paths); 0: no limit; -1: 2, or more for "
-           "a small dataset",
+           "stop after this many passes over the data (in a mixture, over any one of the paths); 0: no limit; -1: by "
+           "eval.find_length if that is on, "
+           "else 2, or more for a small dataset",
            at_least(-1));
   keys.add("small_dataset_epochs", &small_dataset_epochs,
-           "with epochs=-1: the passes over a dataset of at most 200 steps, or as many as make 30 steps; 0, which a "
-           "new LoRA run of finetune takes: 2, or 6 if the examples average at most 12 target tokens",
+           "with epochs=-1 and without eval.find_length: the passes over a dataset of at most 200 steps, or as many as make 30 "
+           "steps; 0: 2, or 6 if the examples average at most 12 target tokens",
            between(0, 30));
   keys.add("prefetch", &prefetch, "steps of data to prepare in advance; a larger number hides a slow disk but takes memory",
            between(1, 1024));
@@ -290,16 +291,21 @@ void ValidationConfig::declare(KeyTable& keys) {
   keys.add("share", &share,
            "fraction of the documents to hold out; a larger fraction measures more accurately but leaves less to train on",
            {.least = 0, .most = 0.5, .above_least = true});
+  keys.add("max_examples", &max_examples,
+           "lower validation.share so that about this many examples are held out at most; 0: no limit", at_least(0));
   keys.add("split_by", &split_by,
            "prompt_text: examples with the same prompt, apart from white space, are held out together; prompt: only those with "
            "the same tokens before the first target; position: each example by itself",
            one_of({"prompt_text", "prompt", "position"}));
   keys.add("freq", &freq, "steps between validations", at_least(1));
+  keys.add("max_overhead", &max_overhead,
+           "validate less often than freq if it would add more than this fraction to the work of training; 0: no limit",
+           between(0, 1));
   keys.add("steps", &steps, "batches per rank; -1: the whole set", at_least(-1));
   keys.add("local_batch_size", &local_batch_size, "sequences per batch", between(1, 1 << 20));
   keys.set_affects(Affects::kNothing);
   keys.set_affects(Affects::kResults, {"enable", "path", "split"});
-  keys.set_affects(Affects::kTraining, {"share", "split_by"});
+  keys.set_affects(Affects::kTraining, {"share", "max_examples", "split_by"});
 }
 
 void MetricsConfig::declare(KeyTable& keys) {

@@ -72,6 +72,7 @@ struct TrainingConfig {
   bool accumulate_unsharded = false;
   bool check_memory = true;
   bool share_prefixes = true;
+  bool find_length = false;  // its key is eval.find_length, which only fine-tuning has
   void declare(KeyTable& keys);
 };
 
@@ -159,6 +160,8 @@ struct ValidationConfig {
   std::int64_t steps = -1;
   std::int64_t local_batch_size = 8;
   std::string split_by = "position";
+  std::int64_t max_examples = 0;
+  double max_overhead = 0.0;
   void declare(KeyTable& keys);
 };
 

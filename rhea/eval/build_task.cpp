@@ -94,6 +94,9 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   if (config.held_out && config.held_out->split_by == "prompt_text") {
     options.prompt_texts = prompt_texts_of(data, dataset, tokenizer);
   }
+  if (config.held_out) {
+    options.held_out_share = held_out_share(*config.held_out, dataset.corpora, options.pairs);
+  }
   std::vector<std::int32_t> end_tokens = source.end_tokens;
   TaskConfig matching = config.task;
   if (format == "chat" || format == "prompt") {

@@ -2,6 +2,7 @@
 
 #include "rhea/chat/terminal_text.h"
 #include "rhea/config/finetune_config.h"
+#include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/eval/tasks/answers.h"
@@ -11,7 +12,6 @@
 #include "rhea/tokenizers/text_stream.h"
 
 #include <algorithm>
-#include <cstdio>
 
 namespace rhea {
 namespace {
@@ -111,16 +111,13 @@ void print_answers(const ResultConfig& config, const Task& task, const Tokenizer
   if (prompts.empty()) {
     return;
   }
-  std::printf("\nanswers to prompts of your data that the model was not trained on:\n");
-  std::fflush(stdout);
+  print_wrapped("\nanswers to prompts of your data that the model was not trained on:\n");
   const std::vector<Tokens> old_responses = responses_of(before, task, prompts, tokenizer, config.answer_tokens);
   const std::vector<Tokens> new_responses = responses_of(now, task, prompts, tokenizer, config.answer_tokens);
   for (std::size_t i = 0; i < std::min(old_responses.size(), new_responses.size()); ++i) {
-    std::printf("\n%s\n", terminal_text(last_user_message(tokenizer, prompts[i])).c_str());
-    std::printf("  before  %s\n", one_line(tokenizer, old_responses[i]).c_str());
-    std::printf("  now     %s\n", one_line(tokenizer, new_responses[i]).c_str());
+    print_wrapped(fmt::format("\n{}\n  before  {}\n  now     {}\n", terminal_text(last_user_message(tokenizer, prompts[i])),
+                              one_line(tokenizer, old_responses[i]), one_line(tokenizer, new_responses[i])));
   }
-  std::fflush(stdout);
 }
 
 }  // namespace rhea

@@ -19,7 +19,6 @@
 #include <ATen/ops/from_file.h>
 
 #include <algorithm>
-#include <cstdio>
 
 namespace rhea {
 namespace {
@@ -79,7 +78,7 @@ void compare_with_base(const FinetuneConfig& config, const Pretrained& base, con
     untuned.reset();
     print_answers(config.result, tuned, base, parts.tokenizer, parts.validation);
   }
-  std::fputs(scores.c_str(), stdout);
+  print_wrapped(scores);
 }
 
 }  // namespace

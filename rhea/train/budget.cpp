@@ -37,6 +37,9 @@ std::string reason_to_stop(const Progress& progress, const Budget& budget) {
   if (budget.target_loss > 0 && progress.loss <= budget.target_loss) {
     return fmt::format("training.target_loss = {}", budget.target_loss);
   }
+  if (budget.finds_length && progress.found_last_step > 0 && progress.step >= progress.found_last_step) {
+    return "the end of eval.find_length's decay";
+  }
   return progress.stopped_early ? "eval.patience (the held-out score no longer improves)" : "";
 }
 

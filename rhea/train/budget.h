@@ -18,6 +18,7 @@ struct Budget {
   // What one step takes of it, of all ranks; 0: not known.
   std::int64_t step_tokens = 0;
   double step_flops = 0.0;
+  bool finds_length = false;  // Progress::found_last_step is a limit too
 };
 
 // True while no limit is reached and nobody has asked to stop. All ranks must give the same progress.

@@ -112,7 +112,8 @@ Budget build_budget(const TrainingConfig& config) {
           .tokens = config.max_tokens,
           .flops = config.max_flops,
           .seconds = config.max_seconds,
-          .target_loss = config.target_loss};
+          .target_loss = config.target_loss,
+          .finds_length = config.find_length};
 }
 
 Budget build_budget(const TrainingConfig& config, const Model& model, int batch_dim_size) {

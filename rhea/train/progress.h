@@ -29,11 +29,13 @@ struct Progress {
   double loss = std::numeric_limits<double>::infinity();  // token mean of the last step whose global loss was computed
   std::int64_t skipped_steps = 0;                         // steps without an update
   Pace pace = {};                                         // of this process; not saved
-  std::int64_t last_step = 0;        // a budget of seconds, once it has become a number of steps (run_length.h); 0: not yet
-  double last_step_for_seconds = 0;  // that budget
-  std::int64_t planned_steps = 0;    // the step that ends the run, as far as that is known now; 0: it is not. Not saved
-  bool stopped = false;              // somebody asked for it (SIGINT, SIGTERM); not saved
-  bool stopped_early = false;        // held-out scores no longer improve (eval.patience); not saved
+  std::int64_t last_step = 0;           // a budget of seconds, once it has become a number of steps (run_length.h); 0: not yet
+  double last_step_for_seconds = 0;     // that budget
+  std::int64_t planned_steps = 0;       // the step that ends the run, as far as that is known now; 0: it is not. Not saved
+  bool stopped = false;                 // somebody asked for it (SIGINT, SIGTERM); not saved
+  bool stopped_early = false;           // held-out scores no longer improve (eval.patience); not saved
+  std::int64_t found_last_step = 0;     // by eval.find_length, once the held-out examples no longer improve; 0: not yet
+  std::int64_t earliest_last_step = 0;  // while that is open; 0: it is not. Not saved
 };
 
 // Adds up training time across the parts of a resumed run.

@@ -61,6 +61,9 @@ std::int64_t run_length(const Progress& progress, const Budget& budget, std::opt
   if (budget.seconds > 0 && has_last_step(progress, budget)) {
     consider(progress.last_step);
   }
+  if (budget.finds_length && progress.found_last_step > 0) {
+    consider(progress.found_last_step);
+  }
   return length;
 }
 

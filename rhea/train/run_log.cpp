@@ -153,6 +153,11 @@ void RunLog::log_head(const Model& model) const {
   log_info("model {}: {} parameters, {} FLOPs per token at length {} (torchtitan's formula), {} with causal attention",
            config_.model_name(), with_thousands(model.num_parameters()), with_thousands(model.flops_per_token(seq_len)), seq_len,
            with_thousands(model.causal_flops_per_token(seq_len)));
+  std::int64_t trainable = 0;
+  for (const Parameter& parameter : model.parameters()) {
+    trainable += parameter.is_trained() ? parameter.numel() : 0;
+  }
+  log_info("trainable parameters: {} ({:.2f} %)", with_thousands(trainable), percent(trainable, model.num_parameters()));
   log_info("batch: {}", describe_batch(config_.training, data_parallel_degrees(config_.parallelism, world_.size()).size()));
   log_info("planned memory per rank: {}", to_line(plan_));
   if (const double peak = peak_flops_.value(); peak > 0) {
@@ -178,7 +183,29 @@ void RunLog::count_step(const Progress& progress, const Budget& budget, const St
   if (is_short_run(progress) && !is_printed_step(progress, budget, config_.metrics.log_freq)) {
     unprinted_step_ = progress.step;
   }
-  logger_->show_progress(progress.step, progress.planned_steps, share_done(progress, budget));
+  show_time_left(progress, budget);
+}
+
+// A budget of seconds tells the time by itself. The first step is slow, so the estimate comes from the two after it.
+void RunLog::show_time_left(const Progress& progress, const Budget& budget) {
+  constexpr std::int64_t kStepsForEstimate = 3;
+  estimate_.count_step(progress.step, monotonic_seconds());
+  const std::int64_t last = progress.planned_steps;
+  const std::int64_t earliest = progress.earliest_last_step > 0 ? std::min(progress.earliest_last_step, last) : last;
+  const bool counts_steps = last > 0 && budget.seconds == 0;
+  const TimeRange time_left = counts_steps ? estimate_.time_left(progress.step, earliest, last) : TimeRange();
+  if (++counted_steps_ == kStepsForEstimate && counts_steps && progress.step < last) {
+    const std::string least_steps = earliest < last ? with_thousands(earliest) + " to " : "";
+    log_info("{}{} steps: about {} left", least_steps, with_thousands(last), duration_text(time_left));
+  }
+  logger_->show_progress(progress.step, last, share_done(progress, budget), time_left);
+}
+
+std::function<void(double)> RunLog::show_activity(std::string activity) {
+  if (!logger_ || !logger_->has_bar()) {
+    return {};
+  }
+  return [this, activity = std::move(activity)](double fraction) { logger_->show_activity(activity, fraction); };
 }
 
 void RunLog::log_activations(std::int64_t measured_bytes) {

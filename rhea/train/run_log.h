@@ -4,6 +4,7 @@
 
 #include "rhea/metrics/logger.h"
 #include "rhea/metrics/meters.h"
+#include "rhea/metrics/run_estimate.h"
 #include "rhea/train/budget.h"
 #include "rhea/train/gradients.h"
 #include "rhea/train/memory/memory_plan.h"
@@ -42,6 +43,12 @@ class RunLog {
   // Leaves time that was not spent training out of the throughput.
   void exclude(double seconds) { meter_.exclude(seconds); }
 
+  // Counts validations or evaluations in the estimate of the time left.
+  void expect_scoring(ScoringCost cost) { estimate_.expect(std::move(cost)); }
+
+  // Returns a function that shows this activity in the progress bar, given the fraction that is done; empty without a bar.
+  std::function<void(double)> show_activity(std::string activity);
+
   // Says why and where training ended, with the loss curve where it is wanted. Closes the files.
   void finish(const Progress& progress, const Budget& budget, const std::string& last_checkpoint);
 
@@ -57,6 +64,7 @@ class RunLog {
   void log_head(const Model& model) const;
   void log_activations(std::int64_t measured_bytes);
   void update_peak(double reached);
+  void show_time_left(const Progress& progress, const Budget& budget);
 
   const TrainConfig& config_;
   const World& world_;
@@ -72,6 +80,8 @@ class RunLog {
   class ConfigRollback;
   std::shared_ptr<ConfigRollback> config_rollback_;
   std::int64_t unprinted_step_ = -1;  // is due only because the run is short
+  RunEstimate estimate_;
+  std::int64_t counted_steps_ = 0;  // by this process
 };
 
 }  // namespace rhea

@@ -29,6 +29,9 @@ json to_json(const Progress& progress) {
     values["last_step"] = progress.last_step;
     values["last_step_for_seconds"] = progress.last_step_for_seconds;
   }
+  if (progress.found_last_step > 0) {
+    values["found_last_step"] = progress.found_last_step;
+  }
   if (std::isfinite(progress.loss)) {
     values["loss"] = progress.loss;
   }
@@ -45,6 +48,7 @@ Progress progress_from(const json& values) {
   progress.skipped_steps = values.at("skipped_steps").get<std::int64_t>();
   progress.last_step = values.value("last_step", std::int64_t{0});
   progress.last_step_for_seconds = values.value("last_step_for_seconds", 0.0);
+  progress.found_last_step = values.value("found_last_step", std::int64_t{0});
   if (values.contains("loss")) {
     progress.loss = values.at("loss").get<double>();
   }

@@ -12,6 +12,7 @@
 
 #include <c10/core/GradMode.h>
 
+#include <algorithm>
 #include <chrono>
 
 namespace rhea {
@@ -51,6 +52,18 @@ std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::
 
 std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::int64_t max_steps, const Layout& layout,
                                          at::Device device, const Objective& objective) {
+  return validate(model, loader, max_steps, layout, device, objective, {});
+}
+
+std::int64_t validation_steps(DataLoader& loader, std::int64_t max_steps) {
+  loader.rewind();
+  const std::int64_t all = loader.steps_left().value_or(std::max<std::int64_t>(max_steps, 0));
+  return max_steps < 0 ? all : std::min(all, max_steps);
+}
+
+std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::int64_t max_steps, const Layout& layout,
+                                         at::Device device, const Objective& objective,
+                                         const std::function<void(double)>& on_progress) {
   const c10::NoGradGuard no_grad;
   ProcessGroup& ranks = *layout.ranks;
   const auto start = std::chrono::steady_clock::now();
@@ -58,8 +71,11 @@ std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::
   std::int64_t targets = 0, tokens = 0;
   NamedMetrics metrics = zero_metrics(objective);
   release_weights(layout);
-  loader.rewind();
+  const std::int64_t steps = std::max<std::int64_t>(1, validation_steps(loader, max_steps));
   for (std::int64_t step = 0; max_steps < 0 || step < max_steps; ++step) {
+    if (on_progress) {
+      on_progress(static_cast<double>(std::min(step, steps)) / static_cast<double>(steps));
+    }
     if (stop_requested_anywhere(ranks)) {
       return std::nullopt;
     }

@@ -6,6 +6,7 @@
 #include <c10/core/Device.h>
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 
 namespace rhea {
@@ -13,6 +14,9 @@ namespace rhea {
 class DataLoader;
 class Model;
 struct Layout;
+
+// What a token costs without the backward pass, relative to a token of LoRA training.
+inline constexpr double kForwardCost = 0.5;
 
 struct ValidationResult {
   double loss = 0.0;         // nats a token
@@ -30,5 +34,13 @@ std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::
 // Validates with another objective than cross entropy; `targets` counts its items.
 std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::int64_t max_steps, const Layout& layout,
                                          at::Device device, const Objective& objective);
+
+// Also reports the fraction that is done, unless on_progress is empty.
+std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::int64_t max_steps, const Layout& layout,
+                                         at::Device device, const Objective& objective,
+                                         const std::function<void(double)>& on_progress);
+
+// Rewinds the loader, and returns the steps that a validation takes.
+std::int64_t validation_steps(DataLoader& loader, std::int64_t max_steps);
 
 }  // namespace rhea

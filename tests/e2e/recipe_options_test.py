@@ -73,7 +73,9 @@ lr_scheduler.min_lr_factor=0.5
 {VALIDATE}
 {VALIDATE} validation.path=other/texts.jsonl
 {VALIDATE} validation.share=0.3
+{VALIDATE} validation.share=0.3 validation.max_examples=2
 {VALIDATE} validation.freq=2
+{VALIDATE} validation.freq=2 validation.max_overhead=0.001
 {VALIDATE} validation.steps=1
 {VALIDATE} validation.steps=1 validation.local_batch_size=1
 debug.seed=1

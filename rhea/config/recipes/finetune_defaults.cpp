@@ -4,13 +4,17 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <map>
 
+#include "rhea/core/error.h"
 #include "rhea/core/json_view.h"
 
 namespace rhea {
 namespace {
+
+constexpr double kFoundDecayRatio = 0.3;  // the decay only starts on a plateau, so it is short
 
 double tuned_learning_rate(const FinetuneConfig& config) {
   // A larger alpha than the default's scales the updates as a larger rate does.
@@ -24,7 +28,7 @@ double tuned_learning_rate(const FinetuneConfig& config) {
 
 FinetuneConfig with_tuned_defaults(FinetuneConfig config, const KeyTable& keys) {
   config.optimizer.beta2 = 0.95;
-  config.lr_scheduler.decay_ratio = 0.5;
+  config.lr_scheduler.decay_ratio = config.training.find_length ? kFoundDecayRatio : 0.5;
   config.dataset.small_dataset_epochs = 0;
   if (!keys.is_given("optimizer.lr") && config.dependent_defaults.hidden_size) {
     config.optimizer.lr = tuned_learning_rate(config);
@@ -81,6 +85,81 @@ void adopt_prompt_settings(FinetuneConfig& config, const KeyTable& keys, const s
   }
 }
 
+// Returns a setting that fixes the schedule, selects the weights, or leaves nothing to decide by; empty if there is none.
+std::string_view obstacle_to_finding_length(const FinetuneConfig& config) {
+  const std::initializer_list<std::pair<std::string_view, bool>> settings = {
+      {"dataset.epochs", config.dataset.epochs >= 0}, {"lr_scheduler.total_steps", config.lr_scheduler.total_steps > 0},
+      {"eval.keep_best", config.eval.keep_best},      {"eval.patience", config.eval.patience > 0},
+      {"eval.enable=false", !config.eval.enable},     {"validation.enable=false", !config.validation.enable}};
+  const auto* found = std::ranges::find_if(settings, [](const auto& setting) { return setting.second; });
+  return found == settings.end() ? "" : found->first;
+}
+
+bool finds_length_by_default(const FinetuneConfig& config, const KeyTable& keys) {
+  constexpr std::array kLengthKeys = {"dataset.small_dataset_epochs", "training.steps", "lr_scheduler.decay_ratio"};
+  const TrainingConfig& training = config.training;
+  const bool has_budget =
+      training.max_tokens > 0 || training.max_seconds > 0 || training.max_flops > 0 || training.target_loss > 0;
+  const bool has_length = std::ranges::any_of(kLengthKeys, [&keys](const char* name) { return keys.is_given(name); });
+  const bool is_tuned = config.adapter.kind != "none" && config.optimizer.name == "AdamW";
+  return config.dependent_defaults.finds_length && is_tuned && !has_budget && !has_length &&
+         obstacle_to_finding_length(config).empty();
+}
+
+// Only explicit epochs end the search of a run that resumes: it may have passed the epochs that -1 means without it.
+void resolve_find_length(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
+  bool& finds_length = config.training.find_length;
+  if (!keys.is_given("eval.find_length")) {
+    finds_length = saved ? saved->training.find_length : finds_length_by_default(config, keys);
+  }
+  if (config.dataset.epochs >= 0 && !is_asked_for(keys, "eval.find_length")) {
+    finds_length = false;
+  }
+  const std::string_view change = finds_length ? obstacle_to_finding_length(config) : "eval.find_length=false";
+  if (saved && saved->training.find_length && config.dataset.epochs < 0 && !change.empty()) {
+    fail_usage("the run in {} finds its own length, which {} would end. To continue it so, also give dataset.epochs",
+               config.job.dump_folder, change);
+  }
+  if (finds_length && !saved && !keys.is_given("lr_scheduler.decay_ratio")) {
+    config.lr_scheduler.decay_ratio = kFoundDecayRatio;
+  }
+}
+
+ValidationConfig with_new_validation_defaults(const FinetuneConfig& config, const KeyTable& keys) {
+  ValidationConfig validation = config.validation;
+  if (!config.dependent_defaults.finds_length) {
+    return validation;
+  }
+  if (!keys.is_given("validation.share")) {
+    validation.share = 0.1;
+    validation.max_examples = EvaluatorConfig().max_examples;
+  }
+  if (!keys.is_given("validation.freq")) {
+    validation.max_overhead = 0.02;
+  }
+  return validation;
+}
+
+void resolve_validation(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
+  ValidationConfig& validation = config.validation;
+  const ValidationConfig source = saved ? saved->validation : with_new_validation_defaults(config, keys);
+  if (!keys.is_given("validation.split_by")) {
+    validation.split_by = source.split_by;
+  }
+  if (!keys.is_given("validation.share")) {
+    validation.share = source.share;
+  }
+  if (!keys.is_given("validation.max_examples")) {
+    validation.max_examples = source.max_examples;
+  }
+  if (!keys.is_given("validation.max_overhead")) {
+    validation.max_overhead = source.max_overhead;
+  }
+  if (is_asked_for(keys, "validation.freq") && !is_asked_for(keys, "validation.max_overhead")) {
+    validation.max_overhead = 0;  // also when the run resumes
+  }
+}
+
 // A change to the default settings for which the help shows the resulting defaults.
 struct HelpCase {
   std::int64_t hidden_size = 576;
@@ -127,9 +206,8 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
     config.eval.keep_best = true;  // which patience has implied
   }
   adopt_prompt_settings(config, keys, saved);
-  if (saved && !keys.is_given("validation.split_by")) {
-    config.validation.split_by = saved->validation.split_by;
-  }
+  resolve_validation(config, keys, saved);
+  resolve_find_length(config, keys, saved);
   const bool selects = config.eval.keep_best || config.eval.patience > 0;
   if (saved && !selects && config.eval.metric == saved->eval.metric) {
     config.eval.metric = EvaluatorConfig().metric;  // selection is turned off, and its saved metric with it
@@ -148,6 +226,21 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
     adopt_tuned_keys(config, keys, *saved);
   } else if (!saved && config.optimizer.name == "AdamW") {
     adopt_tuned_keys(config, keys, with_tuned_defaults(config, keys));
+  }
+}
+
+void check_find_length(const FinetuneConfig& config) {
+  if (!config.training.find_length) {
+    return;
+  }
+  if (config.dataset.format == "prompt" || config.dataset.format.starts_with("preference") || !config.teacher().empty()) {
+    fail_usage("eval.find_length reads the held-out loss, which only finetune trains on. Leave it out, and use eval.patience");
+  }
+  if (const std::string_view obstacle = obstacle_to_finding_length(config); !obstacle.empty()) {
+    fail_usage("eval.find_length cannot be used with {}: leave out one of them", obstacle);
+  }
+  if (const double ratio = config.lr_scheduler.decay_ratio; ratio < 0 || ratio >= 1) {
+    fail_usage("eval.find_length needs steps before the decay: add lr_scheduler.decay_ratio={}", kFoundDecayRatio);
   }
 }
 

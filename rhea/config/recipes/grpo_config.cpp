@@ -101,6 +101,9 @@ EvaluatorConfig GrpoConfig::resolved_eval() const {
 }
 
 void GrpoConfig::check_recipe() const {
+  if (validation.max_overhead > 0) {
+    fail_usage("validation.max_overhead counts tokens, which GRPO does not know before it generates. Use validation.freq");
+  }
   const auto reject = [](bool is_set, std::string_view key, std::string_view reason) {
     if (is_set) {
       fail_usage("{} does not work with grpo, which {}: leave it out", key, reason);

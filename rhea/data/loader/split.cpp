@@ -11,6 +11,10 @@
 namespace rhea {
 namespace {
 
+std::uint64_t split_key() {
+  return stream_key(0, "held-out documents");
+}
+
 DataLoaderOptions split_options(Split split, double held_out_share, bool pairs) {
   DataLoaderOptions options;
   options.split = split;
@@ -75,7 +79,7 @@ CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, const DataLo
     : corpus_(std::move(corpus)),
       split_(options.effective_split()),
       share_(options.held_out_share),
-      key_(stream_key(0, "held-out documents")),
+      key_(split_key()),
       item_size_(options.pairs ? 2 : 1) {
   if (options.splits_by_prompt && split_ != Split::kAll) {
     first_with_prompt_ = first_with_same_prompt(*corpus_, options);
@@ -125,6 +129,28 @@ bool CorpusSplit::contains(std::int64_t document) const {
   const std::int64_t deciding = deciding_item(item);
   const bool is_held_out = deciding == only_held_out_ || uniform(key_, static_cast<std::uint64_t>(deciding)) < share_;
   return is_held_out == (split_ == Split::kHeldOut) && !excluded_items_.contains(item);
+}
+
+double capped_share(const Corpora& corpora, bool has_pairs, double share, std::int64_t most) {
+  constexpr std::int64_t kManyExamples = 1'000'000;  // for which the draws are not worth their memory
+  const auto examples_of = [has_pairs](const auto& corpus) { return corpus->num_documents() / (has_pairs ? 2 : 1); };
+  std::int64_t examples = 0;
+  for (const auto& corpus : corpora) {
+    examples += examples_of(corpus);
+  }
+  const std::int64_t wanted = std::min<std::int64_t>(most, std::llround(share * static_cast<double>(examples)));
+  if (wanted == examples || examples > kManyExamples) {
+    return std::min(share, static_cast<double>(most) / static_cast<double>(examples));
+  }
+  std::vector<double> draws;
+  const std::uint64_t key = split_key();
+  for (const auto& corpus : corpora) {
+    for (std::int64_t item = 0; item < examples_of(corpus); ++item) {
+      draws.push_back(uniform(key, static_cast<std::uint64_t>(item)));
+    }
+  }
+  std::ranges::nth_element(draws, draws.begin() + wanted);
+  return draws[wanted];
 }
 
 std::uint64_t document_hash(const TokenCorpus& corpus, std::int64_t document) {

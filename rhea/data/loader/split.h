@@ -44,6 +44,10 @@ class CorpusSplit {
   std::vector<std::int64_t> first_with_prompt_;  // of each item; empty: itself
 };
 
+// Returns the held_out_share that holds out `share` of the examples, but at most `most`. Unlike `share` itself, it does not leave
+// their number to chance.
+double capped_share(const Corpora& corpora, bool has_pairs, double share, std::int64_t most);
+
 // Identifies a document by its tokens.
 std::uint64_t document_hash(const TokenCorpus& corpus, std::int64_t document);
 

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 
 namespace rhea {
 
@@ -36,15 +37,31 @@ std::string HeldOutEvaluator::compare_with_base() {
          (has_few ? "\nSo few examples show only large differences. For more, run rhea eval on a test file, or raise "
                     "validation.share in a new run.\n"
                   : "") +
-         advice() + fmt::format("\nFor curves and examples: rhea report {}\n", folder_.string());
+         advice() + fmt::format("\nVerdict: {}.\n", results.verdict()) + next_commands();
+}
+
+std::string HeldOutEvaluator::next_commands() const {
+  return fmt::format(
+      "To try it:               rhea chat {0}\n"
+      "For curves and examples: rhea report {0}\n"
+      "To score a test file:    rhea eval {0} dataset.path=FILE\n"
+      "To export it:            rhea export {0} NAME.gguf\n",
+      folder_.string());
 }
 
 std::string HeldOutEvaluator::advice() const {
   constexpr double kStillFalling = 0.95;
+  constexpr double kFallingAfterPlateau = 0.85;  // the decay alone lowers the loss
+  constexpr double kNothingToLearn = 0.005;
   constexpr double kRising = 1.05;
   const std::int64_t last_step = parts_.state.progress.step;
   const auto distance = [last_step](const EvalEntry& entry) { return std::abs(entry.step - probe_step(last_step)); };
-  const EvalEntry& earlier = *std::ranges::min_element(history_, {}, distance);
+  const auto loss_before_end = [last_step](const EvalEntry& entry) {
+    return entry.step < last_step && entry.values.contains("loss") ? entry.values.at("loss") : HUGE_VAL;
+  };
+  // The last check of a search is often a spike, since that is what ends it.
+  const EvalEntry& earlier =
+      search_ ? *std::ranges::min_element(history_, {}, loss_before_end) : *std::ranges::min_element(history_, {}, distance);
   const EvalEntry& last = history_.back();
   if (!trains_on_loss() || latest_.step != last_step || earlier.step == 0 || earlier.examples != last.examples ||
       !earlier.values.contains("loss") || !last.values.contains("loss")) {
@@ -53,21 +70,26 @@ std::string HeldOutEvaluator::advice() const {
   const double before = earlier.values.at("loss");
   const double after = last.values.at("loss");
   const std::string change = fmt::format("from {:.3f} at step {} to {:.3f} at step {}", before, earlier.step, after, last_step);
-  if (after > kRising * before) {
+  if (after > kRising * before && !search_) {
     return fmt::format(
         "\nThe held-out loss rose {}: the model may be overfitting. Try fewer epochs, or eval.freq with eval.keep_best.", change);
   }
-  if (after > kStillFalling * before || parts_.state.progress.stopped_early) {
+  const Progress& progress = parts_.state.progress;
+  const bool has_found_length = last_step == progress.found_last_step;
+  const double falling = has_found_length && search_ ? kFallingAfterPlateau : kStillFalling;
+  if (after > falling * before || after < kNothingToLearn || progress.stopped_early) {
     return {};
   }
   const DataLoader& loader = parts_.state.loader;
-  const bool ran_all_epochs = loader.steps_left() == 0;
-  if (!ran_all_epochs && last_step != training_->training.steps) {
+  const bool counts_epochs = has_found_length || loader.steps_left() == 0;
+  if (!counts_epochs && last_step != training_->training.steps) {
     return fmt::format("\nThe held-out loss was still falling, {}. To train further, raise the limit that ended the run.",
                        change);
   }
-  const std::string setting = ran_all_epochs ? fmt::format("dataset.epochs={}", 2 * loader.options().epochs)
-                                             : fmt::format("training.steps={}", 2 * last_step);
+  const std::int64_t all_steps = last_step + loader.steps_left().value_or(0);
+  const std::int64_t epochs_begun = ((last_step * loader.options().epochs) + all_steps - 1) / all_steps;
+  const std::string setting =
+      counts_epochs ? fmt::format("dataset.epochs={}", 2 * epochs_begun) : fmt::format("training.steps={}", 2 * last_step);
   return fmt::format("\nThe held-out loss was still falling, {}. To train further: rhea resume {} {}", change, folder_.string(),
                      setting);
 }

@@ -8,6 +8,7 @@
 #include "rhea/core/log.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/scores/results.h"
+#include "rhea/eval/scores/structured_scores.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/run_log.h"
@@ -38,12 +39,26 @@ ScorerId identify_scorer(const Task& task, const RecipeMetric& metric, const Tra
   return {.examples = fmt::format("{:016x}", xxh64(examples)), .scorer = fmt::format("{:016x}", xxh64(examples + scorer))};
 }
 
-SelectionRule selection_rule(const std::string& asked, TaskKind kind, const RecipeMetric& own) {
+std::vector<std::string> selectable_metrics_of(const Task& task, std::int64_t context) {
+  std::vector<std::string> names = selectable_metrics(task.kind);
+  std::vector<std::string> references;
+  for (std::int64_t i = 0; i < task.size; ++i) {
+    references.push_back(task.example(i, context).reference);
+  }
+  switch (answer_structure(task, references)) {
+    case AnswerStructure::kJson: names.emplace_back("json_match"); break;
+    case AnswerStructure::kToolCalls: names.emplace_back("tool_call_match"); break;
+    case AnswerStructure::kSomeToolCalls:
+    case AnswerStructure::kNone: break;
+  }
+  return names;
+}
+
+SelectionRule selection_rule(const std::string& asked, TaskKind kind, std::vector<std::string> names, const RecipeMetric& own) {
   SelectionRule rule;
   if (!own.tie_break.empty()) {
     rule.tie_break = {.name = own.tie_break, .higher_is_better = own.higher_is_better};
   }
-  std::vector<std::string> names = selectable_metrics(kind);
   if (!own.name.empty()) {
     names.insert(names.begin(), own.name);
   }
@@ -68,14 +83,14 @@ HeldOutEvaluator::HeldOutEvaluator(const TrainConfig& training, EvaluatorSetup s
       parts_(parts),
       folder_(training.job.dump_folder) {
   config_.keep_best = config_.keep_best || config_.patience > 0;  // the last weights of a run that stopped early are not its best
-  if (!task_) {
-    return;
+  if (task_) {
+    if (!metric_.name.empty()) {
+      task_->own_scores[metric_.name] = metric_.higher_is_better;
+    }
+    id_ = identify_scorer(*task_, metric_, training);
+    rule_ = selection_rule(config_.metric, task_->kind, selectable_metrics_of(*task_, training.training.seq_len), metric_);
   }
-  if (!metric_.name.empty()) {
-    task_->own_scores[metric_.name] = metric_.higher_is_better;
-  }
-  id_ = identify_scorer(*task_, metric_, training);
-  rule_ = selection_rule(config_.metric, task_->kind, metric_);
+  begin_length_search();
 }
 
 // Returns no outcomes if a signal came.
@@ -90,8 +105,9 @@ std::vector<Outcome> HeldOutEvaluator::score(Model& model, const Task& task, con
                         .options = {.batch_size = config_.batch_size,
                                     .cache_tokens = kCachedSequences * training_->training.seq_len,
                                     .generates = generates,
-                                    .title = "evaluating " + title}};
-  auto outcomes = metric_.score ? metric_.score(model, scoring) : scoring.run(model);
+                                    .title = "evaluating " + title,
+                                    .on_progress = parts_.log.show_activity("evaluating")}};
+  auto outcomes = metric_.score && generates ? metric_.score(model, scoring) : scoring.run(model);
   if (!outcomes) {
     return {};
   }
@@ -117,7 +133,10 @@ void HeldOutEvaluator::score_base(Model& base) {
 
 // Also logs the scores.
 EvalEntry HeldOutEvaluator::entry_of(const Evaluation& evaluation) const {
-  const std::vector<Metric> metrics = compute_metrics(*task_, evaluation.outcomes);
+  std::vector<Metric> metrics = compute_metrics(*task_, evaluation.outcomes);
+  if (ranks_as_search_) {
+    metrics.push_back(reference_probability(evaluation.outcomes));
+  }
   std::string line = fmt::format("eval step: {:2}", evaluation.step);
   for (const Metric& metric : metrics) {
     line += fmt::format("  {}: {}", metric.name, metric_text(metric));
@@ -166,10 +185,15 @@ bool HeldOutEvaluator::is_probe_due() const {
   const Progress& progress = parts_.state.progress;
   const std::int64_t probe = probe_step(progress.planned_steps);  // moves a little, as the length of an epoch is an estimate
   const bool has_probed = !history_.empty() && history_.back().step > probe * 9 / 10;
-  return config_.freq == 0 && trains_on_loss() && probe > 0 && progress.step >= probe && !has_probed;
+  return config_.freq == 0 && !search_ && trains_on_loss() && probe > 0 && progress.step >= probe && !has_probed;
 }
 
 void HeldOutEvaluator::evaluate_if_due() {
+  score_if_due();
+  update_length();
+}
+
+void HeldOutEvaluator::score_if_due() {
   Progress& progress = parts_.state.progress;
   if (!task_ || progress.step == 0 || progress.stopped || find_entry(history_, progress.step) != nullptr) {
     return;
@@ -178,7 +202,7 @@ void HeldOutEvaluator::evaluate_if_due() {
   Evaluation evaluation;
   if (config_.freq > 0 && progress.step % config_.freq == 0) {
     evaluation = score_current_step();
-  } else if (is_probe_due()) {
+  } else if (is_check_due() || is_probe_due()) {
     const std::string title = fmt::format("step {}", progress.step);
     evaluation = {.step = progress.step, .outcomes = score(parts_.state.model, *task_, title, /*generates=*/false)};
   } else {
@@ -226,7 +250,8 @@ void HeldOutEvaluator::restore_best() {
   if (const EvalEntry* last = find_entry(history_, parts_.state.progress.step); last != nullptr && last->line == best_->line) {
     return;
   }
-  log_info("step {} had the best {}: the results are written from its weights", best_->step, rule_.metric.name);
+  log_info("step {} had the best {}: the results are written from its weights", best_->step,
+           ranks_as_search_ ? "held-out scores" : rule_.metric.name);
   load_weights(folder_ / kBestName / step_folder_name(best_->step));
   latest_ = {.step = best_->step, .outcomes = score(parts_.state.model, *task_, fmt::format("step {}", best_->step))};
   was_interrupted_ = latest_.outcomes.empty();

@@ -1,4 +1,4 @@
-// Scores a fine-tune on its validation set, keeps the best weights, and tells when to stop early.
+// Scores a fine-tune on its validation set, keeps the best weights, and tells when to decay or to stop early.
 //
 //   HeldOutEvaluator evaluator = build_held_out_evaluator(config, base, parts);
 //   evaluator.resume();
@@ -10,12 +10,14 @@
 //   evaluator.evaluate_last_step();
 //   evaluator.restore_best();
 //
-// Evaluating never changes the training: the weights stay bitwise identical. Under FSDP, each rank unshards the model meanwhile.
+// With eval.find_length it sets Progress::found_last_step. Otherwise evaluating never changes the training: the weights stay
+// bitwise identical. Under FSDP, each rank unshards the model meanwhile.
 // A signal during training's evaluations sets Progress::stopped, after which nothing more is scored.
 #pragma once
 
 #include "rhea/config/eval_config.h"
 #include "rhea/finetune/finetune_parts.h"
+#include "rhea/finetune/selection/length_search.h"
 #include "rhea/finetune/selection/model_selection.h"
 #include "rhea/finetune/selection/recipe_metric.h"
 
@@ -31,6 +33,7 @@ namespace rhea {
 
 struct FinetuneConfig;
 struct Pretrained;
+struct ScoringCost;
 
 // What an evaluator scores, and how.
 struct EvaluatorSetup {
@@ -101,10 +104,23 @@ class HeldOutEvaluator {
   void add_to_history(const EvalEntry& entry);
   void keep_as_best(const EvalEntry& entry);
   void load_weights(const std::filesystem::path& checkpoint);
+  void score_if_due();
   void validate();
   [[nodiscard]] bool is_probe_due() const;
   [[nodiscard]] bool trains_on_loss() const;
   [[nodiscard]] std::string advice() const;
+
+  [[nodiscard]] std::string next_commands() const;
+
+  // plan_evaluations.cpp
+  void begin_length_search();
+  void rank_as_search();
+  [[nodiscard]] bool has_best_of_search() const;
+  void fall_back_on_fixed_length(const std::string& reason);
+  [[nodiscard]] bool is_check_due() const;
+  void update_length();
+  [[nodiscard]] std::int64_t task_tokens() const;
+  [[nodiscard]] ScoringCost expected_scoring() const;
 
   // resume_selection.cpp
   [[nodiscard]] FoundSelection find_selection() const;
@@ -129,11 +145,13 @@ class HeldOutEvaluator {
   std::filesystem::path folder_;  // of the run
   ScorerId id_;
   SelectionRule rule_;
+  std::optional<LengthSearch> search_;  // with eval.find_length, if the held-out examples can decide
   std::vector<EvalEntry> history_;
   std::optional<EvalEntry> best_;  // of the weights in best/
   Evaluation latest_;              // the last complete one of the weights in the model
   std::vector<Outcome> base_outcomes_;
   bool has_other_weights_ = false;  // the model's are not those of the run's step
+  bool ranks_as_search_ = false;    // by length_search_rule()
   bool has_resumed_ = false;
   bool was_interrupted_ = false;
 };

@@ -91,7 +91,12 @@ bool is_of_this_history(const SavedWeights& candidate, const FoundSelection& fou
 }  // namespace
 
 bool is_better(const EvalEntry& a, const EvalEntry& b, const SelectionRule& rule) {
-  if (const auto wins = wins_by(rule.metric, a, b)) {
+  const auto reaches_preferred = [&rule](const EvalEntry& entry) {
+    const auto found = entry.values.find(rule.preferred);
+    return found != entry.values.end() && found->second >= rule.preferred_from;
+  };
+  const bool is_preferred = reaches_preferred(a) || reaches_preferred(b);
+  if (const auto wins = wins_by(is_preferred ? Criterion{.name = rule.preferred} : rule.metric, a, b)) {
     return *wins;
   }
   return wins_by(rule.tie_break, a, b).value_or(false);

@@ -20,6 +20,9 @@ struct Criterion {
 struct SelectionRule {
   Criterion metric;
   Criterion tie_break = {.name = "loss", .higher_is_better = false};
+  // A metric, higher for better, that decides instead if either entry reaches preferred_from in it; empty: none.
+  std::string preferred = {};
+  double preferred_from = 0;
 };
 
 // Tells whether `a` is strictly better. An entry that lacks the metric loses.

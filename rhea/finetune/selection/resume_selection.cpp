@@ -25,8 +25,8 @@ namespace {
 namespace fs = std::filesystem;
 
 bool changes_scoring(const ChangedSetting& change, const RecipeMetric& metric) {
-  constexpr std::array kScoringKeys = {"eval.kind",        "eval.max_examples", "eval.max_new_tokens", "eval.constrain",
-                                       "validation.split", "validation.share",  "training.seq_len"};
+  constexpr std::array kScoringKeys = {"eval.kind",        "eval.max_examples", "eval.max_new_tokens",     "eval.constrain",
+                                       "validation.split", "validation.share",  "validation.max_examples", "training.seq_len"};
   return std::ranges::count(kScoringKeys, change.name) > 0 || std::ranges::count(metric.keys, change.name) > 0;
 }
 
@@ -274,10 +274,12 @@ void HeldOutEvaluator::set_aside(const SavedWeights& weights, const std::string&
 }
 
 void HeldOutEvaluator::warn_of_lost_best() const {
+  SelectionRule without_tie_break = rule_;
+  without_tie_break.tie_break = rule_.metric;
   const EvalEntry* best = &*best_;
   for (const EvalEntry& entry : history_) {
     const bool compares = entry.step > 0 && entry.step != best_->step && entry.examples == id_.examples;
-    if (compares && is_better(entry, *best, {.metric = rule_.metric, .tie_break = rule_.metric})) {
+    if (compares && is_better(entry, *best, without_tie_break)) {
       best = &entry;
     }
   }
@@ -315,6 +317,7 @@ void HeldOutEvaluator::resume() {
   if (!task_ || progress.stopped || std::exchange(has_resumed_, true)) {
     return;
   }
+  parts_.log.expect_scoring(expected_scoring());
   const double start = monotonic_seconds();
   const std::vector<at::Tensor> own_weights = copy_unless_saved(parts_.state, parts_.checkpointer.start());
   progress.stopped = !resume_selection();

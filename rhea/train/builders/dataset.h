@@ -18,6 +18,12 @@ std::vector<AnswerList> answer_lists_of(const DatasetConfig& dataset);
 std::shared_ptr<const PromptTexts> prompt_texts_of(const DatasetConfig& config, const Dataset& dataset,
                                                    const Tokenizer& tokenizer);
 
+// Returns the epochs for dataset.epochs=-1 without eval.find_length.
+std::int64_t epochs_by_size(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& options);
+
+// Returns validation.share, lowered to validation.max_examples.
+double held_out_share(const ValidationConfig& validation, const Corpora& corpora, bool has_pairs);
+
 SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std::string>& paths,
                              std::shared_ptr<const SampleFormat> format = nullptr);
 

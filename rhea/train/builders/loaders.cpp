@@ -1,6 +1,7 @@
 // Builds the training and validation loaders.
 #include "rhea/config/run_config.h"
 #include "rhea/core/log.h"
+#include "rhea/data/loader/split.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/builders/log_data.h"
@@ -65,22 +66,38 @@ std::int64_t small_dataset_epochs(const DatasetConfig& dataset, const Corpora& c
   return targets <= kShortAnswerTokens * documents ? kShortAnswerEpochs : kFreeTextEpochs;
 }
 
-// A model that has seen a small data set only a few times has not learned its style yet.
-std::int64_t epochs(const TrainConfig& config, const Corpora& corpora, const DataLoaderOptions& options) {
-  if (config.dataset.epochs >= 0) {
-    return config.dataset.epochs;
-  }
-  constexpr std::int64_t kLargeDatasetEpochs = 2, kSmallDatasetSteps = 200, kSteps = 30;
+std::int64_t tokens_of(const Corpora& corpora) {
   std::int64_t tokens = 0;
   for (const auto& corpus : corpora) {
     tokens += corpus->num_tokens();
   }
-  const std::int64_t step = options.world * options.microbatches * options.local_batch_size * options.seq_len;
-  const std::int64_t least =
-      tokens <= kSmallDatasetSteps * step ? small_dataset_epochs(config.dataset, corpora) : kLargeDatasetEpochs;
-  const std::int64_t epochs = std::clamp(kSteps * step / std::max<std::int64_t>(tokens, 1), least, kSteps);
+  return std::max<std::int64_t>(tokens, 1);
+}
+
+std::int64_t step_tokens(const DataLoaderOptions& options) {
+  return options.world * options.microbatches * options.local_batch_size * options.seq_len;
+}
+
+// The cap of eval.find_length: 6 epochs, more where those make fewer than 200 steps, and fewer where they make over 2,000.
+std::int64_t most_epochs(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& options) {
+  constexpr std::int64_t kUsualEpochs = 6, kMostEpochs = 20;
+  constexpr std::int64_t kFewSteps = 200, kManySteps = 2000;
+  const auto epochs_in = [&](std::int64_t steps) { return steps * step_tokens(options) / tokens_of(corpora); };
+  const std::int64_t epochs = std::clamp(kUsualEpochs, epochs_in(kFewSteps), epochs_in(kManySteps));
+  return std::max(std::min(epochs, kMostEpochs), epochs_by_size(dataset, corpora, options));
+}
+
+std::int64_t epochs(const TrainConfig& config, const Corpora& corpora, const DataLoaderOptions& options) {
+  if (config.dataset.epochs >= 0) {
+    return config.dataset.epochs;
+  }
+  if (config.training.find_length) {
+    return most_epochs(config.dataset, corpora, options);
+  }
+  const std::int64_t epochs = epochs_by_size(config.dataset, corpora, options);
   log_info("training on the data {} times (dataset.epochs)", epochs);
-  if (const std::int64_t steps = config.training.steps; steps != TrainingConfig().steps && steps > 1 + epochs * tokens / step) {
+  const std::int64_t epoch_steps = epochs * tokens_of(corpora) / step_tokens(options);
+  if (const std::int64_t steps = config.training.steps; steps != TrainingConfig().steps && steps > 1 + epoch_steps) {
     log_warning("these epochs may end the run before training.steps = {}. To train for all steps, add dataset.epochs=0", steps);
   }
   return epochs;
@@ -88,12 +105,25 @@ std::int64_t epochs(const TrainConfig& config, const Corpora& corpora, const Dat
 
 }  // namespace
 
+// A model that has seen a small data set only a few times has not learned its style yet.
+std::int64_t epochs_by_size(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& options) {
+  constexpr std::int64_t kLargeDatasetEpochs = 2, kSmallDatasetSteps = 200, kSteps = 30;
+  const std::int64_t tokens = tokens_of(corpora), step = step_tokens(options);
+  const std::int64_t least = tokens <= kSmallDatasetSteps * step ? small_dataset_epochs(dataset, corpora) : kLargeDatasetEpochs;
+  return std::clamp(kSteps * step / tokens, least, kSteps);
+}
+
+double held_out_share(const ValidationConfig& validation, const Corpora& corpora, bool has_pairs) {
+  return validation.max_examples > 0 ? capped_share(corpora, has_pairs, validation.share, validation.max_examples)
+                                     : validation.share;
+}
+
 std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
                                              const BatchDimInfo& batch_dim) {
   DataLoaderOptions options = loader_options(config, dataset, tokenizer, batch_dim);
   if (holds_out_examples(config.validation)) {
     options.split = Split::kTraining;
-    options.held_out_share = config.validation.share;
+    options.held_out_share = held_out_share(config.validation, dataset.corpora, options.pairs);
   }
   options.epochs = epochs(config, dataset.corpora, options);
   auto loader = build_dataloader(dataset.corpora, tokenizer, dataset.framing, options);
@@ -116,7 +146,7 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   options.local_batch_size = section.local_batch_size;
   if (holds_out_examples(section)) {
     options.split = Split::kHeldOut;
-    options.held_out_share = section.share;
+    options.held_out_share = held_out_share(section, dataset.corpora, options.pairs);
     log_held_out(dataset.corpora, options);
     warn_of_leakage(config.dataset, dataset, dataset.corpora, tokenizer, options);
     return build_validation_loader(dataset.corpora, tokenizer, dataset.framing, options);

@@ -1,5 +1,6 @@
 #include "rhea/train/run/bookkeeping.h"
 
+#include "rhea/data/loader/data_loader.h"
 #include "rhea/train/build.h"
 #include "rhea/train/run/held_out.h"
 #include "rhea/train/run/released_evaluator.h"
@@ -7,11 +8,30 @@
 #include "rhea/train/sample.h"
 #include "rhea/train/validate.h"
 
+#include <cmath>
+
 namespace rhea {
 namespace {
 
 bool is_validation_step(const RunContext& run) {
-  return run.state.progress.step % run.config.validation.freq == 0;
+  return run.state.progress.step % run.validation_freq == 0;
+}
+
+void plan_validations(RunContext& run) {
+  if (run.validation == nullptr) {
+    return;
+  }
+  const ValidationConfig& config = run.config.validation;
+  const std::int64_t rows = validation_steps(*run.validation, config.steps) * run.validation->global_batch_size();
+  const double cost = kForwardCost * static_cast<double>(rows) / static_cast<double>(run.state.loader.global_batch_size());
+  if (config.max_overhead > 0) {
+    const double multiple = std::ceil(cost / config.max_overhead / static_cast<double>(config.freq));
+    run.validation_freq *= std::max<std::int64_t>(1, std::llround(multiple));
+  }
+  run.log.expect_scoring({[cost, freq = run.validation_freq](std::int64_t step, std::int64_t last_step) {
+    const std::int64_t passes = ((last_step + freq - 1) / freq) - (step / freq);
+    return cost * static_cast<double>(passes);
+  }});
 }
 
 void run_validation(RunContext& run) {
@@ -19,8 +39,8 @@ void run_validation(RunContext& run) {
   if (run.validation == nullptr || progress.stopped) {
     return;
   }
-  const auto result =
-      validate(run.state.model, *run.validation, run.config.validation.steps, run.layout, run.world.device(), run.objective);
+  const auto result = validate(run.state.model, *run.validation, run.config.validation.steps, run.layout, run.world.device(),
+                               run.objective, run.log.show_activity("validating"));
   progress.stopped = !result;
   if (result) {
     run.log.log(progress, *result);
@@ -34,8 +54,10 @@ RunContext::RunContext(RunFolder& folder, const RunParts& parts)
       checkpointer(config, world, layout, folder, tokenizer),
       log(config, world, state.model, tokenizer, checkpointer.load(state)),
       profiler(profiler_options(config), world.rank(), world.device()),
-      clock(state.progress.seconds) {
+      clock(state.progress.seconds),
+      validation_freq(config.validation.freq) {
   validation = protect_held_out(config, tokenizer, state.loader, validation, checkpointer);
+  plan_validations(*this);
   state.progress.stopped = stop_requested_anywhere(world.group());
 }
 

@@ -40,6 +40,7 @@ struct RunContext : RunParts {
   TrainingClock clock;
   std::shared_ptr<Evaluator> evaluator;  // deprecated, from build_evaluator(); recipes own a HeldOutEvaluator
   Objective objective;                   // of validation; cross entropy unless the recipe sets another
+  std::int64_t validation_freq;          // validation.freq, or the multiple of it that validation.max_overhead allows
 };
 
 // Fits the schedule to the length of the run and returns this rank's microbatches; nothing when the epochs are over.

@@ -267,10 +267,10 @@ void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_ove
   if (lacks_results || has_moved_inputs) {
     return;  // the results are written again
   }
-  throw Stopped(
-      fmt::format("nothing to do: {} holds this run, which has reached {}. Change that setting to train further, or choose "
-                  "another job.dump_folder for a new run",
-                  folder_.string(), reason));
+  throw Stopped(fmt::format(
+      "nothing to do: {} holds this run, which has reached {}. Change {} to train further, or choose "
+      "another job.dump_folder for a new run",
+      folder_.string(), reason, reason.find(limit_of(reason)) == std::string::npos ? limit_of(reason) : "that setting"));
 }
 
 }  // namespace rhea

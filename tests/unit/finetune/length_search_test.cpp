@@ -1,0 +1,66 @@
+#include "rhea/finetune/selection/length_search.h"
+
+#include <gtest/gtest.h>
+
+namespace rhea {
+namespace {
+
+// A tenth of 100 steps of data is held out.
+const LengthSearch kSearch{.epoch_steps = 90, .check_tokens = 10240, .step_tokens = 1024, .warmup_steps = 5, .decay_ratio = 0.3};
+
+EvalEntry check_entry(std::int64_t step, double loss, double probability) {
+  return {.line = "", .step = step, .values = {{"loss", loss}, {kReferenceProbability, probability}}};
+}
+
+// Returns the number of the first check that is a plateau, from 1; 0: none is.
+std::size_t first_plateau(const std::vector<std::pair<double, double>>& scores) {
+  std::vector<EvalEntry> history;
+  std::int64_t step = 0;
+  for (const auto& [loss, probability] : scores) {
+    history.push_back(check_entry(step + 1, 0, 1));  // of eval.freq, which has no say
+    step = kSearch.next_check(step);
+    history.push_back(check_entry(step, loss, probability));
+    if (kSearch.is_plateau(history, step)) {
+      return history.size() / 2;
+    }
+  }
+  return 0;
+}
+
+TEST(LengthSearch, ChecksTakeLessThanATenthOfTheWork) {
+  for (const std::int64_t check_tokens : {300, 10'000, 200'000}) {
+    LengthSearch search = kSearch;
+    search.check_tokens = check_tokens;
+    std::int64_t checks = 0;
+    for (std::int64_t step = 1; step <= 20'000; ++step) {
+      checks += search.is_check(step) ? 1 : 0;
+      ASSERT_LE(10 * checks * check_tokens / 2, step * search.step_tokens);  // a forward pass is half of a LoRA step
+    }
+    EXPECT_GE(checks, 10);
+  }
+}
+
+TEST(LengthSearch, FreeTextStopsWhenTheLossNoLongerFalls) {
+  EXPECT_EQ(first_plateau({{1.2, 0}, {1.1, 0.05}, {1.0, 0.1}}), 0);
+  EXPECT_EQ(first_plateau({{1.2, 0}, {1.1, 0.05}, {1.09, 0.15}}), 3);
+}
+
+TEST(LengthSearch, BetterAnswersOutweighARisingLossAndOneBadCheck) {
+  EXPECT_EQ(first_plateau({{0.5, 0.2}, {0.3, 0.4}, {0.35, 0.38}, {0.4, 0.5}, {0.45, 0.6}}), 0);
+  EXPECT_EQ(first_plateau({{0.5, 0.2}, {0.3, 0.4}, {0.35, 0.38}, {0.4, 0.41}}), 4);
+}
+
+TEST(LengthSearch, TheRunSeesEveryExample) {
+  EXPECT_EQ(kSearch.last_step(141), 202);
+  EXPECT_EQ(kSearch.last_step(20), 90);
+}
+
+TEST(LengthSearch, RanksByLossUntilAnswersAreOftenRight) {
+  const SelectionRule rule = length_search_rule();
+  EXPECT_TRUE(is_better(check_entry(1, 0.8, 0.05), check_entry(2, 0.9, 0.1), rule));
+  EXPECT_TRUE(is_better(check_entry(2, 0.9, 0.6), check_entry(1, 0.8, 0.5), rule));
+  EXPECT_FALSE(is_better(check_entry(1, 0.8, 0.2), check_entry(2, 0.9, 0.3), rule));
+}
+
+}  // namespace
+}  // namespace rhea
