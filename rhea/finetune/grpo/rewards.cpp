@@ -15,7 +15,8 @@
 namespace rhea {
 namespace {
 
-constexpr std::string_view kMapAdvice = "If its column has another name, add dataset.column_map=answer=COLUMN";
+constexpr std::string_view kMapAdvice =
+    "Correct or remove the record. If its column has another name, add dataset.column_map=answer=COLUMN";
 
 // Only a reward program can take the answer out of an object such as verl's.
 std::string check_wrapped_reference(const std::string& reference) {
