@@ -1,6 +1,8 @@
 #include "rhea/ops/gemm.h"
 
 #include "rhea/core/work_meter.h"
+#include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/cpu/skinny_gemm.h"
 #include "rhea/ops/device/capabilities.h"
 
 #include <ATen/ops/empty.h>
@@ -105,7 +107,9 @@ void write_by_columns(const at::Tensor& result, const at::Tensor& a, const at::T
 // result [m, n] = a b + term on the CPU, rounded once. result has contiguous rows.
 void write_product(const at::Tensor& result, const at::Tensor& a, const at::Tensor& b, const LowRankTerm* term) {
   const at::ScalarType dtype = result.scalar_type(), from = a.scalar_type();
-  if (can_be_packed(from, b, a.size(0)) && (dtype == at::kFloat || dtype == at::kBFloat16)) {
+  if (term == nullptr && cpu::has_kernels_for(result) && cpu::is_skinny(a, b)) {
+    cpu::skinny_gemm(a, b, result);
+  } else if (can_be_packed(from, b, a.size(0)) && cpu::has_kernels_for(result)) {
     cpu::packed_gemm(with_unit_stride(a), b, /*accumulate=*/false, result, term);
   } else if (b.scalar_type() != from) {
     write_product(result, a, b.to(from), term);

@@ -31,20 +31,35 @@ InnerRange inner_range(std::int64_t first, std::int64_t size) {
   return {.first = first, .size = size, .blocks = divide_up(size, depth), .depth = depth};
 }
 
+// Returns where each chunk of columns starts, and where the last one ends. If the last round of chunks would leave half of the
+// threads idle, its chunks are half as wide.
+std::vector<std::int64_t> chunk_starts(std::int64_t columns, std::int64_t threads) {
+  const std::int64_t in_last_round = columns % (threads * kChunk);
+  const std::int64_t narrow_from = 2 * in_last_round <= threads * kChunk ? columns - in_last_round : columns;
+  std::vector<std::int64_t> starts;
+  for (std::int64_t first = 0; first < columns; first += first < narrow_from ? kChunk : kChunk / 2) {
+    starts.push_back(first);
+  }
+  starts.push_back(columns);
+  return starts;
+}
+
 // Memory for `count` operands of `width` rows or columns each.
 class Int16Buffer {
  public:
   Int16Buffer(std::int64_t count, std::int64_t width, const InnerRange& range)
-      : steps_(at::empty({count, range.blocks * range.depth * width}, at::kShort)),
-        scales_(at::empty({count, range.blocks * width}, at::kFloat)) {}
+      : num_scales_(range.blocks * width),
+        num_steps_(num_scales_ * range.depth),
+        steps_(at::empty({count * num_steps_}, at::kShort)),
+        scales_(at::empty({count * num_scales_}, at::kFloat)),
+        first_{steps_.mutable_data_ptr<std::int16_t>(), scales_.mutable_data_ptr<float>()} {}
 
-  Int16Operand operator[](std::int64_t i) const {
-    return {steps_.mutable_data_ptr<std::int16_t>() + i * steps_.size(1),
-            scales_.mutable_data_ptr<float>() + i * scales_.size(1)};
-  }
+  Int16Operand operator[](std::int64_t i) const { return {first_.steps + (i * num_steps_), first_.scales + (i * num_scales_)}; }
 
  private:
+  std::int64_t num_scales_, num_steps_;  // of one operand
   at::Tensor steps_, scales_;
+  Int16Operand first_;  // asking the tensors for each tile would cost 2 % of a step
 };
 
 struct Int16Matmul {
@@ -56,14 +71,16 @@ struct Int16Matmul {
 
   void add_range(const InnerRange& range) const {
     const Int16Buffer tiles = pack_tiles(range);
-    const std::int64_t chunks = divide_up(result.size(1), kChunk),
-                       threads = std::min<std::int64_t>(at::get_num_threads(), chunks);
+    const std::vector<std::int64_t> starts = chunk_starts(result.size(1), at::get_num_threads());
+    const std::int64_t chunks = std::ssize(starts) - 1;
+    const std::int64_t threads = std::min<std::int64_t>(at::get_num_threads(), chunks);
     const Int16Buffer packed(threads, kChunk, range);
     const auto pack = transposed ? kernels.pack_weight_rows : kernels.pack_weight_columns;
     std::atomic<std::int64_t> next = 0;  // balances threads that wake late or share their core
     at::parallel_for(0, threads, 1, [&](std::int64_t thread, std::int64_t /*end*/) {
       for (std::int64_t chunk = next++; chunk < chunks; chunk = next++) {
-        const std::int64_t first = chunk * kChunk, width = std::min(kChunk, result.size(1) - first);
+        const std::int64_t first = starts[chunk];
+        const std::int64_t width = starts[chunk + 1] - first;
         pack(weight.cpu_rows(), weight_kernels(weight.type()), first, width, range, packed[thread]);
         multiply_columns(tiles, packed[thread], range, first, width);
       }
@@ -87,13 +104,14 @@ struct Int16Matmul {
     const std::int64_t rows = result.size(0), columns = result.size(1), step = kernels.tile_rows;
     const std::int64_t rank = range.first == 0 && term.left.defined() ? term.left.size(1) : 0;
     std::vector<float> right(static_cast<std::size_t>(rank * kChunk));
+    const float* all_right = rank > 0 ? term.right.const_data_ptr<float>() : nullptr;
     for (std::int64_t r = 0; r < rank; ++r) {
-      std::copy_n(term.right.const_data_ptr<float>() + r * columns + first, width, right.begin() + r * kChunk);
+      std::copy_n(all_right + r * columns + first, width, right.begin() + r * kChunk);
     }
     const float* left = rank > 0 ? term.left.const_data_ptr<float>() : nullptr;
     float* c = result.mutable_data_ptr<float>() + first;
-    for (std::int64_t row = 0; row < rows; row += step) {
-      kernels.multiply(tiles[row / step], chunk, range, {left + row * rank, right.data(), rank},
+    for (std::int64_t row = 0, tile = 0; row < rows; row += step, ++tile) {
+      kernels.multiply(tiles[tile], chunk, range, {left + row * rank, right.data(), rank},
                        {c + row * columns, columns, std::min(step, rows - row), width, /*accumulate=*/range.first > 0});
     }
   }

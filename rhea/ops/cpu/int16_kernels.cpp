@@ -95,11 +95,24 @@ HWY_INLINE std::int16_t* column_start(Int16Operand chunk, const InnerRange& rang
   return chunk.steps + (column / kPanel * range.blocks + block) * range.depth * kPanel + column % kPanel * 2;
 }
 
+std::int64_t in_whole_panels(std::int64_t columns) {
+  return (columns + kPanel - 1) / kPanel * kPanel;
+}
+
+// Rows are read in pieces that are too short for the hardware prefetcher.
+HWY_INLINE void prefetch_row(const WeightRows& weight, std::int64_t row, std::int64_t first, std::int64_t count) {
+  const std::uint8_t* from = weight.data + (row * weight.stride) + (weight.stride * first / weight.columns);
+  const std::int64_t bytes = weight.stride * count / weight.columns;
+  for (std::int64_t i = 0; i < bytes; i += 64) {
+    hwy::Prefetch(from + i);
+  }
+}
+
 void pack_weight_rows(const WeightRows& weight, const WeightKernels& reader, std::int64_t first, std::int64_t count,
                       const InnerRange& range, Int16Operand out) {
   alignas(64) float values[kLanes][kMaxDepth];
   alignas(64) std::int16_t steps[kLanes][kMaxDepth];
-  for (std::int64_t column = 0; column < kChunk; column += kLanes) {
+  for (std::int64_t column = 0; column < in_whole_panels(count); column += kLanes) {
     for (std::int64_t block = 0; block < range.blocks; ++block) {
       for (std::int64_t i = 0; i < kLanes; ++i) {
         const std::int64_t size = column + i < count ? values_in_block(range, block) : 0;
@@ -110,6 +123,7 @@ void pack_weight_rows(const WeightRows& weight, const WeightKernels& reader, std
         std::fill(values[i] + size, values[i] + range.depth, 0.0F);
       }
       for (std::int64_t i = 0; i < kLanes; ++i) {
+        prefetch_row(weight, first + column + kLanes + i, range.first + block * range.depth, range.depth);
         out.scales[block * kChunk + column + i] = quantize_block(values[i], range.depth, steps[i], kGroup);
       }
       std::int16_t* to = column_start(out, range, column, block);
@@ -163,7 +177,7 @@ void pack_weight_columns(const WeightRows& weight, const WeightKernels& reader, 
     for (std::int64_t k = 0; k < range.depth; ++k) {
       std::fill(values[k] + (k < size ? count : 0), values[k] + kChunk, 0.0F);
     }
-    for (std::int64_t column = 0; column < kChunk; column += kLanes) {
+    for (std::int64_t column = 0; column < in_whole_panels(count); column += kLanes) {
       const Floats step = quantize_columns(values[0] + column, range.depth, column_start(out, range, column, block));
       hn::StoreU(step, Lanes(), out.scales + block * kChunk + column);
     }

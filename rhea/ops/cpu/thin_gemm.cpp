@@ -32,8 +32,8 @@ std::int64_t max_rows(const at::Tensor& x, const Weight& weight) {
   if (x.scalar_type() == at::kBFloat16 && multiplies_bfloat16()) {
     return 64;
   }
-  if (weight.int16_matmuls && !weight.blocks) {
-    return 32;
+  if (weight.int16_matmuls) {
+    return weight.blocks ? 96 : 32;
   }
   return weight.blocks ? std::numeric_limits<std::int64_t>::max() : 512;
 }
