@@ -1,6 +1,7 @@
 """With no epochs, steps or budget, a fine-tune finds its length on a held-out set of a size that can decide."""
 
 import json
+import math
 import os
 import pty
 import random
@@ -57,16 +58,19 @@ def held_out_losses(run):
     return {entry["step"]: entry["metrics"]["loss"]["value"] for entry in read_lines(run / "eval/history.jsonl") if entry["step"]}
 
 
+def gain_per_doubling(checks):
+    *earlier, (step, loss) = checks
+    return 1 - (loss / min(loss for _, loss in earlier)) ** (1 / math.log2(step / earlier[-1][0]))
+
+
 def the_rate_decays_from_the_plateau(folder):
     root = prepare_noise(folder)
     log = train(root, "run").stderr
     *checks, last = held_out_losses(root / "run").items()
-    gains = [1 - checks[i][1] / min(loss for _, loss in checks[:i]) for i in range(1, len(checks))]
-    require(
-        gains and gains[-1] < 0.03 <= min(gains[:-1], default=1), f"the checks should end with the first small gain: {checks}"
-    )
+    gains = [gain_per_doubling(checks[: i + 1]) for i in range(1, len(checks))]
+    require(gains and gains[-1] < 0.2 <= min(gains[:-1], default=1), f"the checks should end with the first small gain: {checks}")
     plateau, lr = checks[-1][0], rates(root / "run")
-    require(len(lr) == last[0] == -(-plateau * 10 // 7), f"{len(lr)} steps after a plateau at {plateau}:\n{log}")
+    require(len(lr) == last[0] == 2 * plateau, f"{len(lr)} steps after a plateau at {plateau}:\n{log}")
     require(set(lr[4:plateau]) == {3e-3}, f"the rate is not held until step {plateau}: {lr}")
     require(sorted(lr[plateau:], reverse=True) == lr[plateau:] and lr[-1] < 3e-4, f"the rate does not decay: {lr}")
     best = min(held_out_losses(root / "run").items(), key=lambda entry: entry[1])[0]
@@ -198,8 +202,9 @@ def on_terminal(command, cwd):
 
 
 def the_terminal_tells_the_time_and_the_verdict(folder):
+    """The bar is drawn ten times a second, so validation takes most of this run: it is then seen at any speed."""
     root = prepare_noise(folder, count=1500)
-    overrides = ["metrics.log_freq=10", "metrics.final_plot=true", "result.answers=2", "validation.freq=200"]
+    overrides = ["metrics.log_freq=10", "metrics.final_plot=true", "result.answers=2", "validation.freq=3"]
     written = on_terminal([BIN / "rhea", "finetune", *arguments(".", "run", *overrides)], root)
     lines = [line.rsplit("\r", 1)[-1].removeprefix("\x1b[K") for line in written.split("\r\n")]
     bars = re.findall(r"\r([^\r\n]+)\x1b\[K", written)

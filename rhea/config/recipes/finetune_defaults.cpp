@@ -14,7 +14,7 @@
 namespace rhea {
 namespace {
 
-constexpr double kFoundDecayRatio = 0.3;  // the decay only starts on a plateau, so it is short
+constexpr double kTunedDecayRatio = 0.5;
 
 double tuned_learning_rate(const FinetuneConfig& config) {
   // A larger alpha than the default's scales the updates as a larger rate does.
@@ -28,7 +28,7 @@ double tuned_learning_rate(const FinetuneConfig& config) {
 
 FinetuneConfig with_tuned_defaults(FinetuneConfig config, const KeyTable& keys) {
   config.optimizer.beta2 = 0.95;
-  config.lr_scheduler.decay_ratio = config.training.find_length ? kFoundDecayRatio : 0.5;
+  config.lr_scheduler.decay_ratio = kTunedDecayRatio;
   config.dataset.small_dataset_epochs = 0;
   if (!keys.is_given("optimizer.lr") && config.dependent_defaults.hidden_size) {
     config.optimizer.lr = tuned_learning_rate(config);
@@ -121,7 +121,7 @@ void resolve_find_length(FinetuneConfig& config, const KeyTable& keys, const std
                config.job.dump_folder, change);
   }
   if (finds_length && !saved && !keys.is_given("lr_scheduler.decay_ratio")) {
-    config.lr_scheduler.decay_ratio = kFoundDecayRatio;
+    config.lr_scheduler.decay_ratio = kTunedDecayRatio;
   }
 }
 
@@ -240,7 +240,7 @@ void check_find_length(const FinetuneConfig& config) {
     fail_usage("eval.find_length cannot be used with {}: leave out one of them", obstacle);
   }
   if (const double ratio = config.lr_scheduler.decay_ratio; ratio < 0 || ratio >= 1) {
-    fail_usage("eval.find_length needs steps before the decay: add lr_scheduler.decay_ratio={}", kFoundDecayRatio);
+    fail_usage("eval.find_length needs steps before the decay: add lr_scheduler.decay_ratio={}", kTunedDecayRatio);
   }
 }
 

@@ -12,6 +12,24 @@
 #include <cmath>
 
 namespace rhea {
+namespace {
+
+// Returns the end of the sentence "To train further".
+std::string how_to_train_further(const TrainingState& state, const TrainConfig& config) {
+  const std::int64_t last_step = state.progress.step;
+  const std::string& folder = config.job.dump_folder;
+  if (last_step == state.progress.found_last_step || state.loader.steps_left() == 0) {
+    const std::int64_t all_steps = last_step + state.loader.steps_left().value_or(0);
+    const std::int64_t epochs_begun = ((last_step * state.loader.options().epochs) + all_steps - 1) / all_steps;
+    return fmt::format(": rhea resume {} dataset.epochs={}", folder, 2 * epochs_begun);
+  }
+  if (last_step == config.training.steps) {
+    return fmt::format(": rhea resume {} training.steps={}", folder, 2 * last_step);
+  }
+  return ", raise the limit that ended the run.";
+}
+
+}  // namespace
 
 std::string HeldOutEvaluator::compare_with_base() {
   if (latest_.outcomes.empty() || base_outcomes_.empty()) {
@@ -80,18 +98,8 @@ std::string HeldOutEvaluator::advice() const {
   if (after > falling * before || after < kNothingToLearn || progress.stopped_early) {
     return {};
   }
-  const DataLoader& loader = parts_.state.loader;
-  const bool counts_epochs = has_found_length || loader.steps_left() == 0;
-  if (!counts_epochs && last_step != training_->training.steps) {
-    return fmt::format("\nThe held-out loss was still falling, {}. To train further, raise the limit that ended the run.",
-                       change);
-  }
-  const std::int64_t all_steps = last_step + loader.steps_left().value_or(0);
-  const std::int64_t epochs_begun = ((last_step * loader.options().epochs) + all_steps - 1) / all_steps;
-  const std::string setting =
-      counts_epochs ? fmt::format("dataset.epochs={}", 2 * epochs_begun) : fmt::format("training.steps={}", 2 * last_step);
-  return fmt::format("\nThe held-out loss was still falling, {}. To train further: rhea resume {} {}", change, folder_.string(),
-                     setting);
+  return fmt::format("\nThe held-out loss was still falling, {}. To train further{}", change,
+                     how_to_train_further(parts_.state, *training_));
 }
 
 }  // namespace rhea

@@ -6,7 +6,7 @@ namespace rhea {
 namespace {
 
 // A tenth of 100 steps of data is held out.
-const LengthSearch kSearch{.epoch_steps = 90, .check_tokens = 10240, .step_tokens = 1024, .warmup_steps = 5, .decay_ratio = 0.3};
+const LengthSearch kSearch{.epoch_steps = 90, .check_tokens = 10240, .step_tokens = 1024, .warmup_steps = 5, .decay_ratio = 0.5};
 
 EvalEntry check_entry(std::int64_t step, double loss, double probability) {
   return {.line = "", .step = step, .values = {{"loss", loss}, {kReferenceProbability, probability}}};
@@ -34,15 +34,18 @@ TEST(LengthSearch, ChecksTakeLessThanATenthOfTheWork) {
     std::int64_t checks = 0;
     for (std::int64_t step = 1; step <= 20'000; ++step) {
       checks += search.is_check(step) ? 1 : 0;
-      ASSERT_LE(10 * checks * check_tokens / 2, step * search.step_tokens);  // a forward pass is half of a LoRA step
+      // A forward pass is half of a LoRA step.
+      ASSERT_LE(10 * checks * check_tokens / 2, search.last_step(step) * search.step_tokens);
     }
     EXPECT_GE(checks, 10);
   }
 }
 
-TEST(LengthSearch, FreeTextStopsWhenTheLossNoLongerFalls) {
-  EXPECT_EQ(first_plateau({{1.2, 0}, {1.1, 0.05}, {1.0, 0.1}}), 0);
-  EXPECT_EQ(first_plateau({{1.2, 0}, {1.1, 0.05}, {1.09, 0.15}}), 3);
+// The checks come after 1, 2, 3 and 4 intervals, so a fifth per doubling asks for 0.8, 0.88 and 0.91 of the loss before.
+TEST(LengthSearch, FreeTextStopsWhenDoublingTheStepsGainsLessThanAFifth) {
+  EXPECT_EQ(first_plateau({{1.0, 0}, {0.79, 0.05}, {0.69, 0.1}, {0.62, 0.2}}), 0);
+  EXPECT_EQ(first_plateau({{1.0, 0}, {0.81, 0.05}}), 2);
+  EXPECT_EQ(first_plateau({{1.0, 0}, {0.79, 0.05}, {0.70, 0.15}}), 3);
 }
 
 TEST(LengthSearch, BetterAnswersOutweighARisingLossAndOneBadCheck) {
@@ -51,7 +54,7 @@ TEST(LengthSearch, BetterAnswersOutweighARisingLossAndOneBadCheck) {
 }
 
 TEST(LengthSearch, TheRunSeesEveryExample) {
-  EXPECT_EQ(kSearch.last_step(141), 202);
+  EXPECT_EQ(kSearch.last_step(141), 282);
   EXPECT_EQ(kSearch.last_step(20), 90);
 }
 
