@@ -59,8 +59,10 @@ def held_out_losses(run):
 
 
 def gain_per_doubling(checks):
-    *earlier, (step, loss) = checks
-    return 1 - (loss / min(loss for _, loss in earlier)) ** (1 / math.log2(step / earlier[-1][0]))
+    step = checks[-1][0]
+    half = [check for check in checks if 2 * check[0] <= step]
+    ratio = min(loss for _, loss in checks) / min(loss for _, loss in half)
+    return 1 - ratio ** (1 / math.log2(step / half[-1][0]))
 
 
 def the_rate_decays_from_the_plateau(folder):

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 #include <limits>
+#include <vector>
 
 namespace rhea {
 namespace {
@@ -16,20 +17,27 @@ constexpr double kProbabilityGain = 0.02;
 
 // Has NaN for a score that was not finite, which never counts as a gain.
 struct CheckScores {
+  std::int64_t step = 0;
   double loss = std::numeric_limits<double>::infinity();
   double probability = 0;
 };
 
 CheckScores scores_of(const EvalEntry& entry) {
   const auto value = [&entry](const char* name) { return entry.values.contains(name) ? entry.values.at(name) : NAN; };
-  return {.loss = value("loss"), .probability = value(kReferenceProbability)};
+  return {.step = entry.step, .loss = value("loss"), .probability = value(kReferenceProbability)};
 }
 
-// `growth` is the ratio of this check's step to that of the one before.
-bool is_gain(const CheckScores& now, const CheckScores& best, double growth) {
-  const bool has_lower_loss = now.loss < std::pow(kLossAfterDoubling, std::log2(growth)) * best.loss;
-  const bool has_better_answers = now.probability >= kOftenRight && now.probability > best.probability + kProbabilityGain;
-  return has_lower_loss || has_better_answers;
+// `best` has the best scores up to each check. Comparing across a doubling of the steps lets one noisy check pass.
+bool loss_still_falls(std::span<const CheckScores> best) {
+  const CheckScores& now = best.back();
+  const auto is_half_as_far = [&now](const CheckScores& check) { return 2 * check.step <= now.step; };
+  const auto later = std::ranges::partition_point(best, is_half_as_far);
+  if (later == best.begin()) {
+    return std::isfinite(now.loss);
+  }
+  const CheckScores& before = *std::prev(later);
+  const double doublings = std::log2(static_cast<double>(now.step) / static_cast<double>(before.step));
+  return now.loss < std::pow(kLossAfterDoubling, doublings) * before.loss;
 }
 
 }  // namespace
@@ -53,18 +61,19 @@ std::int64_t LengthSearch::next_check(std::int64_t step) const {
 
 // Where answers are often right, the few wrong ones make the scores noisy, so one check without a gain is not enough.
 bool LengthSearch::is_plateau(std::span<const EvalEntry> history, std::int64_t step) const {
+  std::vector<CheckScores> bests;
   CheckScores best;
-  std::int64_t previous_step = 1;
   int checks_without_gain = 0;
   for (const EvalEntry& entry : history) {
     if (entry.step > step || !is_check(entry.step)) {
       continue;
     }
     const CheckScores now = scores_of(entry);
-    const double growth = static_cast<double>(entry.step) / static_cast<double>(previous_step);
-    checks_without_gain = is_gain(now, best, growth) ? 0 : checks_without_gain + 1;
-    previous_step = entry.step;
-    best = {.loss = std::fmin(best.loss, now.loss), .probability = std::fmax(best.probability, now.probability)};
+    const bool has_better_answers = now.probability >= kOftenRight && now.probability > best.probability + kProbabilityGain;
+    best = {
+        .step = now.step, .loss = std::fmin(best.loss, now.loss), .probability = std::fmax(best.probability, now.probability)};
+    bests.push_back(best);
+    checks_without_gain = has_better_answers || loss_still_falls(bests) ? 0 : checks_without_gain + 1;
   }
   return checks_without_gain >= (best.probability >= kOftenRight ? 2 : 1);
 }

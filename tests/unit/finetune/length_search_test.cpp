@@ -41,16 +41,22 @@ TEST(LengthSearch, ChecksTakeLessThanATenthOfTheWork) {
   }
 }
 
-// The checks come after 1, 2, 3 and 4 intervals, so a fifth per doubling asks for 0.8, 0.88 and 0.91 of the loss before.
+// The checks come after 1, 2, 3 and 4 intervals. The second and third are compared with the first, and the fourth with the
+// second.
 TEST(LengthSearch, FreeTextStopsWhenDoublingTheStepsGainsLessThanAFifth) {
-  EXPECT_EQ(first_plateau({{1.0, 0}, {0.79, 0.05}, {0.69, 0.1}, {0.62, 0.2}}), 0);
+  EXPECT_EQ(first_plateau({{1.0, 0}, {0.79, 0.05}, {0.70, 0.1}, {0.63, 0.2}}), 0);
   EXPECT_EQ(first_plateau({{1.0, 0}, {0.81, 0.05}}), 2);
-  EXPECT_EQ(first_plateau({{1.0, 0}, {0.79, 0.05}, {0.70, 0.15}}), 3);
+  EXPECT_EQ(first_plateau({{1.0, 0}, {0.79, 0.05}, {0.71, 0.15}}), 3);
+}
+
+TEST(LengthSearch, OneNoisyCheckDoesNotEndAFallingLoss) {
+  EXPECT_EQ(first_plateau({{1.0, 0}, {0.6, 0}, {0.9, 0}, {0.45, 0}}), 0);
+  EXPECT_EQ(first_plateau({{1.0, 0}, {0.6, 0}, {0.9, 0}, {0.9, 0}}), 4);
 }
 
 TEST(LengthSearch, BetterAnswersOutweighARisingLossAndOneBadCheck) {
   EXPECT_EQ(first_plateau({{0.5, 0.2}, {0.3, 0.4}, {0.35, 0.38}, {0.4, 0.5}, {0.45, 0.6}}), 0);
-  EXPECT_EQ(first_plateau({{0.5, 0.2}, {0.3, 0.4}, {0.35, 0.38}, {0.4, 0.41}}), 4);
+  EXPECT_EQ(first_plateau({{0.5, 0.2}, {0.3, 0.4}, {0.35, 0.38}, {0.4, 0.41}, {0.4, 0.41}}), 5);
 }
 
 TEST(LengthSearch, TheRunSeesEveryExample) {
