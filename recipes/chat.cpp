@@ -15,6 +15,7 @@
 #include <rhea/core/error.h>
 #include <rhea/distributed/world.h>
 #include <rhea/inference/generate.h>
+#include <rhea/inference/grammar/grammar_compiler.h>
 #include <rhea/pretrained/pretrained.h>
 #include <rhea/pretrained/writer.h>
 #include <rhea/tokenizers/token_decoder.h>
@@ -52,6 +53,7 @@ bool obey(const std::string& command, Conversation& conversation, const ChatTerm
 
 void chat(const ChatConfig& config) {
   const World world({.device = config.device});
+  const std::string schema = read_schema_setting(config.schema, "chat.schema");
   const Pretrained source = open_pretrained(config.model);
   const auto tokenizer = load_tokenizer(source.tokenizer);
   const auto model = load_writer(config, source, world.device(), config.context);
@@ -66,6 +68,7 @@ void chat(const ChatConfig& config) {
   if (const auto end = conversation.answer_end().token) {
     options.end_tokens.push_back(*end);
   }
+  GrammarCompiler grammars(*tokenizer, options.end_tokens);
 
   ChatTerminal terminal;
   terminal.say(fmt::format("{}: {:.0f}M parameters, {} tokens of context. /help lists the commands.", source.name,
@@ -88,6 +91,10 @@ void chat(const ChatConfig& config) {
     if (prompt.forgotten > 0) {
       terminal.say(fmt::format("(the context is full: the model has forgotten the oldest {})",
                                prompt.forgotten == 1 ? "question" : fmt::format("{} questions", prompt.forgotten)));
+    }
+    if (!schema.empty()) {
+      const ThoughtShape thought = thought_shape(prompt.text, conversation.chat_template().source());
+      options.grammar = grammars.compile({.json_schema = schema, .thought = thought});
     }
     AnswerStream answer(prompt.in_thought, conversation.answer_end().text,
                         [&](std::string_view text, bool is_thought) { terminal.show(text, is_thought); });

@@ -14,6 +14,7 @@
 #include <rhea/eval/candidates.h>
 #include <rhea/eval/scores/results.h>
 #include <rhea/finetune/grpo/run_reward.h>
+#include <rhea/inference/grammar/response_shape.h>
 #include <rhea/pretrained/adapter.h>
 #include <rhea/train/mixed_precision.h>
 #include <rhea/train/program.h>
@@ -24,6 +25,7 @@ namespace {
 
 void evaluate(const EvalConfig& config) {
   const World world({.device = config.eval.device});
+  const std::string schema = read_schema_setting(config.eval.schema, "eval.schema");
   const std::vector<Candidate> candidates = build_candidates(config);  // the first is the baseline
   const auto folder = world.rank() == 0 ? make_results_folder(config) : "";
   const at::ScalarType dtype = resolve_precision(config.eval.dtype, world.device()) == "bfloat16" ? at::kBFloat16 : at::kFloat;
@@ -34,8 +36,9 @@ void evaluate(const EvalConfig& config) {
   for (const auto& [name, source, tokenizer, task] : candidates) {
     const auto model = load_model(source, dtype, world.device(), config.eval.context);  // one model in memory at a time
     const MixedPrecision precision(config.eval.dtype, *model, world.device());
-    auto outcomes = run_task(*model, *tokenizer, task, world.group(),
-                             {.batch_size = config.eval.batch_size, .title = name, .teacher = teacher.get()});
+    auto outcomes =
+        run_task(*model, *tokenizer, task, world.group(),
+                 {.batch_size = config.eval.batch_size, .title = name, .teacher = teacher.get(), .json_schema = schema});
     if (!outcomes) {
       fail("the evaluation of {} was interrupted", name);
     }

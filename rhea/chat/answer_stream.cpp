@@ -1,12 +1,12 @@
 #include "rhea/chat/answer_stream.h"
+
+#include "rhea/chat/thought_marks.h"
 #include "rhea/core/text.h"
 
 #include <algorithm>
 
 namespace rhea {
 namespace {
-
-constexpr std::string_view kOpen = "<think>", kClose = "</think>";
 
 // How many bytes at the end of the text may be the beginning of the mark.
 std::size_t begun(std::string_view text, std::string_view mark) {
@@ -15,6 +15,14 @@ std::size_t begun(std::string_view text, std::string_view mark) {
     --length;
   }
   return length;
+}
+
+// Returns the closing mark that comes first in the text, be it only its beginning at the end.
+std::string_view next_closing_mark(std::string_view text) {
+  const auto position = [text](const ThoughtMarks& marks) {
+    return std::min(text.find(marks.close), text.size() - begun(text, marks.close));
+  };
+  return std::ranges::min(kThoughtMarks, {}, position).close;
 }
 
 }  // namespace
@@ -67,18 +75,20 @@ bool AnswerStream::advance() {
   const std::string_view rest = std::string_view(held_).substr(first);
   switch (place_) {
     case Place::kBegin:
-      if (rest.starts_with(kOpen)) {
-        held_.erase(0, first + kOpen.size());
-        place_ = Place::kThought;
-        return true;
-      }
-      if (kOpen.starts_with(rest)) {  // nothing but spaces too
-        return false;
+      for (const ThoughtMarks& marks : kThoughtMarks) {
+        if (rest.starts_with(marks.open)) {
+          held_.erase(0, first + marks.open.size());
+          place_ = Place::kThought;
+          return true;
+        }
+        if (marks.open.starts_with(rest)) {  // nothing but spaces too
+          return false;
+        }
       }
       place_ = Place::kAnswer;
       return true;
     case Place::kThought:
-      if (show_until(kClose)) {
+      if (show_until(next_closing_mark(held_))) {
         place_ = Place::kAfterThought;
         return true;
       }

@@ -3,6 +3,7 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/prompt.h"
 #include "rhea/chat/thinking.h"
+#include "rhea/chat/thought_marks.h"
 #include "rhea/core/error.h"
 
 #include <algorithm>
@@ -74,7 +75,7 @@ Conversation::Prompt Conversation::ask(std::string_view question) {
 Conversation::Prompt Conversation::make_prompt() {
   const auto encoded = [&] {
     const std::string text = render();
-    return Prompt{.tokens = encode(tokenizer_, text), .in_thought = ends_in_thought(text)};
+    return Prompt{.tokens = encode(tokenizer_, text), .in_thought = response_begins_in_thought(text), .text = text};
   };
   const std::int64_t most = options_.context - options_.answer_room;
   Prompt prompt = encoded();

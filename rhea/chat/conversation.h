@@ -35,6 +35,7 @@ class Conversation {
     std::vector<std::int32_t> tokens;
     std::int64_t forgotten = 0;  // questions that went, with their answers, because the context was full: the oldest ones
     bool in_thought = false;     // it ends in <think>
+    std::string text = {};
   };
   // Throws Error if the template does not take the conversation, or if the question alone is too long; it is forgotten then.
   Prompt ask(std::string_view question);
@@ -45,6 +46,7 @@ class Conversation {
   void set_system(std::string text) { options_.system = std::move(text); }
 
   const AnswerEnd& answer_end() const { return end_; }
+  const ChatTemplate& chat_template() const { return template_; }
 
  private:
   struct Turn {

@@ -1,5 +1,7 @@
 #include "rhea/chat/tool_calls.h"
 
+#include "rhea/chat/tool_formats/literal_reader.h"
+#include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/text.h"
 
@@ -12,11 +14,27 @@ namespace {
 
 constexpr std::string_view kHermesOpen = "<tool_call>", kHermesClose = "</tool_call>", kLlamaOpen = "<|python_tag|>",
                            kMistralOpen = "[TOOL_CALLS]", kMistralId = "[CALL_ID]", kMistralArguments = "[ARGS]";
+constexpr std::string_view kGemmaOpen = "<|tool_call>";
+constexpr std::string_view kGemmaClose = "<tool_call|>";
+constexpr std::string_view kPythonicOpen = "<|tool_call_start|>";
+constexpr std::string_view kPythonicClose = "<|tool_call_end|>";
+constexpr std::string_view kXmlFunction = "<function=";
+constexpr std::array kCallOpenings = {kHermesOpen, kLlamaOpen, kMistralOpen, kGemmaOpen, kPythonicOpen};
+
+// A value stands on lines of its own. It is a string unless it reads as something else, and its schema does not ask for one.
+std::string xml_value(std::string_view text, const TextParameters& text_parameters, const TextParameters::key_type& parameter) {
+  text.remove_prefix(text.substr(0, 1).find_first_of(kSpaces) == 0 ? 1 : 0);
+  text.remove_suffix(!text.empty() && kSpaces.find(text.back()) != std::string_view::npos ? 1 : 0);
+  const std::optional<std::string> json = read_whole_literal(text);
+  const auto known = text_parameters.find(parameter);
+  const bool is_text = known != text_parameters.end() && !(known->second && json == "null");
+  return json && !is_text && !json->starts_with('"') ? *json : json_string(text);
+}
 
 // Consumes calls from the front of a text. Members throw Error for what is malformed.
 class CallReader {
  public:
-  explicit CallReader(std::string_view text) : text_(text) {}
+  CallReader(std::string_view text, const TextParameters& text_parameters) : text_(text), text_parameters_(&text_parameters) {}
 
   ToolCallResponse read_all() {
     if (trimmed(text_).starts_with('{')) {
@@ -24,14 +42,17 @@ class CallReader {
     }
     while (!trimmed(text_).empty()) {
       if (consume(kHermesOpen)) {
-        add_call(take_json());
-        consume(kHermesClose);  // some models end the response instead
+        read_hermes();
+      } else if (consume(kGemmaOpen)) {
+        read_gemma();
+      } else if (consume(kPythonicOpen)) {
+        read_pythonic();
       } else if (consume(kMistralOpen)) {
         read_mistral();
       } else if (consume(kLlamaOpen)) {
         read_llama();
       } else {
-        result_.content += take_until(kHermesOpen);
+        result_.content += take_until_call();
       }
     }
     return std::move(result_);
@@ -51,6 +72,17 @@ class CallReader {
     return taken;
   }
   std::string_view take_until(std::string_view marker) { return take(text_.find(marker)); }
+
+  std::string_view take_until_call() {
+    const auto position = [this](std::string_view marker) { return text_.find(marker); };
+    return take_until(std::ranges::min(kCallOpenings, {}, position));
+  }
+
+  void expect(std::string_view marker) {
+    if (!consume(marker)) {
+      fail("a tool call lacks {}", marker);
+    }
+  }
 
   // Takes an object or array by matching brackets, since its strings may contain markers. The view lasts until the next call.
   JsonView take_json() {
@@ -109,7 +141,54 @@ class CallReader {
     add_call(trimmed(head.substr(0, head.find(kMistralId))), take_json());
   }
 
+  void add_written_call(std::string_view name, std::string arguments) {
+    json_ = std::move(arguments);
+    add_call(name, parser_.parse(source_name_, json_));
+  }
+
+  void read_hermes() {
+    if (consume(kXmlFunction)) {
+      read_xml();
+    } else {
+      add_call(take_json());
+    }
+    consume(kHermesClose);  // some models end the response instead
+  }
+
+  void read_xml() {
+    const std::string name(take_until(">"));
+    expect(">");
+    std::string members;
+    while (consume("<parameter=")) {
+      const std::string key(take_until(">"));
+      expect(">");
+      const std::string value = xml_value(take_until("</parameter>"), *text_parameters_, {name, key});
+      expect("</parameter>");
+      members += fmt::format("{}{}:{}", members.empty() ? "" : ",", json_string(key), value);
+    }
+    expect("</function>");
+    add_written_call(name, "{" + members + "}");
+  }
+
+  void read_gemma() {
+    expect("call:");
+    const std::string_view name = trimmed(take_until("{"));
+    add_written_call(name, take_literal(text_));
+    consume(kGemmaClose);
+  }
+
+  void read_pythonic() {
+    expect("[");
+    while (!consume("]")) {
+      const std::string_view name = trimmed(take_until("("));
+      add_written_call(name, take_keyword_arguments(text_));
+      consume(",");
+    }
+    consume(kPythonicClose);
+  }
+
   std::string_view text_;
+  const TextParameters* text_parameters_;
   std::string source_name_ = "tool call", json_;
   JsonParser parser_;
   ToolCallResponse result_;
@@ -117,18 +196,39 @@ class CallReader {
 
 }  // namespace
 
+std::optional<ToolCallFormat> tool_call_format(std::string_view template_source) {
+  // The first match counts: several formats have <tool_call>.
+  constexpr auto kSigns = std::to_array<std::pair<std::string_view, std::optional<ToolCallFormat>>>({
+      {"<arg_key>", std::nullopt},  // GLM
+      {"<parameter=", ToolCallFormat::kQwenXml},
+      {kGemmaOpen, ToolCallFormat::kGemma},
+      {kPythonicOpen, ToolCallFormat::kPythonic},
+      {"<|tool_list_start|>", ToolCallFormat::kPythonic},
+      {kMistralArguments, ToolCallFormat::kMistral},
+      {kMistralOpen, ToolCallFormat::kMistralList},
+      {kHermesOpen, ToolCallFormat::kHermes},
+      {R"("parameters": )", ToolCallFormat::kLlama},
+  });
+  for (const auto& [sign, format] : kSigns) {
+    if (template_source.find(sign) != std::string_view::npos) {
+      return format;
+    }
+  }
+  return std::nullopt;
+}
+
 bool is_tool_call_token(std::string_view token) {
-  constexpr std::array kTokens = {kHermesOpen, kHermesClose, kLlamaOpen, kMistralOpen, kMistralId, kMistralArguments};
-  return std::ranges::find(kTokens, token) != kTokens.end();
+  constexpr std::array kInner = {kHermesClose, kMistralId, kMistralArguments, kGemmaClose, kGemmaQuote, kPythonicClose};
+  return std::ranges::count(kCallOpenings, token) + std::ranges::count(kInner, token) > 0;
 }
 
 std::vector<std::string> tool_call_markers() {
-  return {std::string(kHermesOpen), std::string(kLlamaOpen), std::string(kMistralOpen)};
+  return {kCallOpenings.begin(), kCallOpenings.end()};
 }
 
-std::optional<ToolCallResponse> read_tool_calls(std::string_view response) {
+std::optional<ToolCallResponse> read_tool_calls(std::string_view response, const TextParameters& text_parameters) {
   try {
-    return CallReader(response).read_all();
+    return CallReader(response, text_parameters).read_all();
   } catch (const Error&) {
     return std::nullopt;
   }

@@ -3,11 +3,17 @@
 //   Hermes, Qwen   <tool_call>{"name": ..., "arguments": {...}}</tool_call>, repeated
 //   Llama 3        {"name": ..., "parameters": {...}} as the whole response, or after <|python_tag|>
 //   Mistral        [TOOL_CALLS][{"name": ..., "arguments": {...}}, ...] or [TOOL_CALLS]name[ARGS]{...}, repeated
+//   Qwen3.5        <tool_call><function=name><parameter=key>value</parameter></function></tool_call>, repeated
+//   Gemma 4        <|tool_call>call:name{key:<|"|>text<|"|>}<tool_call|>, repeated
+//   LFM2           <|tool_call_start|>[name(key="text"), ...]<|tool_call_end|>
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace rhea {
@@ -23,6 +29,24 @@ struct ToolCallResponse {
   std::vector<ToolCall> calls;
 };
 
+enum class ToolCallFormat : std::uint8_t {
+  kHermes,
+  kLlama,
+  kMistralList,
+  kMistral,
+  kQwenXml,
+  kGemma,
+  kPythonic,
+  kArgumentsOnly,  // the whole response is the arguments of the only tool; no model is trained for it, and it is not read here
+};
+
+// Returns the format that a chat template writes or asks for; nothing if it has none of them.
+std::optional<ToolCallFormat> tool_call_format(std::string_view template_source);
+
+// The parameters whose schema allows strings, by the names of tool and parameter, and whether it allows null too. Qwen3.5's
+// format writes the string "5" as it writes the number.
+using TextParameters = std::map<std::pair<std::string, std::string>, bool>;
+
 // Tells whether a special token belongs to one of the formats, so that decoding must keep it.
 bool is_tool_call_token(std::string_view token);
 
@@ -30,6 +54,6 @@ bool is_tool_call_token(std::string_view token);
 std::vector<std::string> tool_call_markers();
 
 // Returns nothing if a call is malformed or cut off. A response that starts with a brace counts as a call.
-std::optional<ToolCallResponse> read_tool_calls(std::string_view response);
+std::optional<ToolCallResponse> read_tool_calls(std::string_view response, const TextParameters& text_parameters = {});
 
 }  // namespace rhea

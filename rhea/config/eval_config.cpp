@@ -2,6 +2,7 @@
 
 #include "rhea/config/parse.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/schema_help.h"
 #include "rhea/core/error.h"
 
 #include <algorithm>
@@ -122,6 +123,7 @@ void EvalSection::declare(KeyTable& keys) {
            "grpo.reward_command",
            one_of({"auto", "true", "false"}));
   declare_keys(keys);
+  keys.add("schema", &schema, std::string(kSchemaHelp));
   keys.add("output", &output, "folder for results.json and examples.jsonl; empty: a new folder outputs/eval-N");
   keys.add("context", &context, "the most tokens that the model sees at once, and the window for texts; 0: the model's own limit",
            at_least(0));

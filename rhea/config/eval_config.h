@@ -41,6 +41,7 @@ struct EvalSection : ScoringConfig {
   std::string device = "auto";
   std::string teacher = {};
   std::string reward = "auto";
+  std::string schema = {};
   void declare(KeyTable& keys);
 };
 

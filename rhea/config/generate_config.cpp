@@ -1,5 +1,6 @@
 #include "rhea/config/generate_config.h"
 
+#include "rhea/config/schema_help.h"
 #include "rhea/core/error.h"
 
 namespace rhea {
@@ -58,6 +59,7 @@ void ChatConfig::declare(KeyTable& keys) {
       "chat template says");
   keys.set_dependent_defaults(
       {.resolve = [this](const KeyTable& table) { forces_thinking = thinking && table.is_given("chat.thinking"); }});
+  keys.add("schema", &schema, std::string(kSchemaHelp));
   keys.add("context", &context,
            "how many tokens of the conversation the model sees; a longer one loses its oldest turns; 0: as many as the model can "
            "(Phi-3 and Phi-4 mini: see LongRoPE in docs/models.md)",

@@ -42,6 +42,7 @@ struct ChatConfig : WriterConfig {
   std::int64_t context = 0;
   std::string template_kwargs = {};
   bool forces_thinking = false;  // chat.thinking=true was given, which overrides the thinking mode of a fine-tune
+  std::string schema = {};
   void declare(KeyTable& keys);
 };
 

@@ -1,6 +1,7 @@
 #include "rhea/inference/decoding.h"
 
 #include "rhea/core/error.h"
+#include "rhea/inference/constrained_sampling.h"
 
 #include <algorithm>
 #include <cmath>
@@ -95,6 +96,9 @@ void check_request(const Request& request, std::int64_t context, std::int64_t vo
   }
   check_ids(request.prompt, vocab_size);
   check_choices(request.choices, vocab_size);
+  if (request.grammar && (!request.choices.empty() || !request.draft.empty() || request.end_tokens.empty())) {
+    fail_usage("a grammar needs end_tokens, and cannot be used with choices or a draft");
+  }
   if (!request.draft.empty()) {
     check_draft(request, context, vocab_size);
   }
@@ -123,8 +127,12 @@ ScoredToken Logprobs::score(std::int64_t row, std::int32_t token, std::int64_t t
   return scored;
 }
 
-std::int32_t next_token(const Request& request, std::span<const std::int32_t> output, std::span<float> logits) {
+std::optional<std::int32_t> next_token(const Request& request, std::span<const std::int32_t> output, std::span<float> logits,
+                                       GrammarState* state) {
   apply_penalties(request, output, logits);
+  if (state != nullptr) {
+    return sample_in_grammar(logits, request.sampling, /*draw=*/output.size(), *state);
+  }
   if (request.choices.empty()) {
     return sample_token(logits, request.sampling, /*draw=*/output.size());
   }

@@ -2,10 +2,12 @@
 #pragma once
 
 #include "rhea/inference/engine.h"
+#include "rhea/inference/grammar/grammar.h"
 
 #include <ATen/core/Tensor.h>
 
 #include <cstdint>
+#include <optional>
 #include <span>
 
 namespace rhea {
@@ -25,8 +27,10 @@ class Logprobs {
   at::Tensor rows_, largest_;
 };
 
-// Samples the token after `output`. Overwrites the logits.
-std::int32_t next_token(const Request& request, std::span<const std::int32_t> output, std::span<float> logits);
+// Samples the token after `output`, and advances the state of the request's grammar, if it has one. Overwrites the logits.
+// Returns nothing if no token can continue the grammar.
+std::optional<std::int32_t> next_token(const Request& request, std::span<const std::int32_t> output, std::span<float> logits,
+                                       GrammarState* state);
 
 // Returns the index of the choice that equals `output`, or -1.
 std::int64_t finished_choice(const Request& request, std::span<const std::int32_t> output);

@@ -45,6 +45,7 @@ class Engine::Scheduler {
     Completion completion = {};
     bool has_reported_prompt = false, was_preempted = false, is_finished = false;
     bool has_draft = false;  // in `tokens`
+    std::unique_ptr<GrammarState> grammar_state = nullptr;
 
     [[nodiscard]] bool only_scores() const { return has_draft || request.max_new_tokens == 0; }
     [[nodiscard]] std::size_t tokens_to_compute() const { return tokens.size() - (only_scores() ? 1 : 0); }
@@ -88,7 +89,10 @@ class Engine::Scheduler {
 
   bool step() {
     for (; !waiting_.empty() && std::ssize(running_) < options_.max_requests; waiting_.pop_front()) {
-      running_.push_back(std::move(waiting_.front()));
+      Sequence& started = running_.emplace_back(std::move(waiting_.front()));
+      if (started.request.grammar) {
+        started.grammar_state = started.request.grammar->start();
+      }
     }
     if (running_.empty()) {
       return false;
@@ -239,9 +243,13 @@ class Engine::Scheduler {
     if (ready.empty()) {
       return;
     }
-    const std::vector<ScoredToken> tokens = sample(ready, logits_at(slots).cpu());
+    const std::vector<std::optional<ScoredToken>> tokens = sample(ready, logits_at(slots).cpu());
     for (std::size_t i = 0; i < ready.size(); ++i) {
-      append_token(*ready[i], tokens[i]);
+      if (const std::optional<ScoredToken>& token = tokens[i]) {
+        append_token(*ready[i], *token);
+      } else {
+        ready[i]->is_finished = true;
+      }
     }
   }
 
@@ -258,18 +266,21 @@ class Engine::Scheduler {
     prefixes_.shorten(sequence.slots, sequence.tokens.size());
   }
 
-  [[nodiscard]] std::vector<ScoredToken> sample(const std::vector<Sequence*>& ready, const at::Tensor& logits) const {
+  [[nodiscard]] std::vector<std::optional<ScoredToken>> sample(const std::vector<Sequence*>& ready,
+                                                               const at::Tensor& logits) const {
     const auto wants_logprobs = [](const Sequence* sequence) {
       return sequence->request.logprobs || sequence->request.top_logprobs > 0;
     };
     const auto logprobs = std::ranges::any_of(ready, wants_logprobs) ? std::make_unique<Logprobs>(logits) : nullptr;
-    std::vector<ScoredToken> tokens(ready.size());
+    std::vector<std::optional<ScoredToken>> tokens(ready.size());
     auto* rows = logits.mutable_data_ptr<float>();
     at::parallel_for(0, std::ssize(ready), 1, [&](std::int64_t begin, std::int64_t end) {
       for (std::int64_t i = begin; i < end; ++i) {
         const Request& request = ready[i]->request;
-        const std::int32_t id = next_token(request, ready[i]->output(), std::span(rows + i * logits.stride(0), vocab_size_));
-        tokens[i] = wants_logprobs(ready[i]) ? logprobs->score(i, id, request.top_logprobs) : ScoredToken{.id = id};
+        const std::span row(rows + i * logits.stride(0), vocab_size_);
+        if (const auto id = next_token(request, ready[i]->output(), row, ready[i]->grammar_state.get())) {
+          tokens[i] = wants_logprobs(ready[i]) ? logprobs->score(i, *id, request.top_logprobs) : ScoredToken{.id = *id};
+        }
       }
     });
     return tokens;

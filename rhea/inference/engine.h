@@ -19,6 +19,7 @@
 
 namespace rhea {
 
+class Grammar;
 class Model;
 
 struct EngineOptions {
@@ -41,7 +42,7 @@ struct ScoredToken {
 
 enum class FinishReason {
   kEndToken,  // or a complete choice
-  kLength,    // max_new_tokens, or the end of the context
+  kLength,    // max_new_tokens, the end of the context, or a grammar that no token can continue
   kStopped,   // on_token returned false
 };
 
@@ -76,6 +77,9 @@ struct Request {
   // The expected output, for greedy decoding without penalties, choices or score_from. It is prefilled with the prompt, and
   // decoding starts at its first wrong token, so the output is the same as without it. Not for models with recurrent layers.
   std::vector<std::int32_t> draft = {};
+
+  // Constrains the output (grammar/grammar_compiler.h). It must have been compiled with end_tokens. Not with choices or a draft.
+  std::shared_ptr<const Grammar> grammar = nullptr;
 };
 
 struct EngineStats {

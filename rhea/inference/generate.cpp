@@ -1,6 +1,7 @@
 #include "rhea/inference/generate.h"
 
 #include "rhea/core/error.h"
+#include "rhea/inference/constrained_sampling.h"
 
 #include <ATen/core/LegacyTypeDispatch.h>
 #include <ATen/ops/tensor.h>
@@ -45,6 +46,17 @@ at::Tensor read(Model& model, std::span<const std::int32_t> tokens, TokenCache& 
   return hidden.narrow(1, hidden.size(1) - 1, 1);
 }
 
+std::int32_t choose_token(std::span<float> logits, const SamplingOptions& sampling, std::uint64_t draw, GrammarState* state) {
+  if (state == nullptr) {
+    return sample_token(logits, sampling, draw);
+  }
+  const std::optional<std::int32_t> token = sample_in_grammar(logits, sampling, draw, *state);
+  if (!token) {
+    fail("generate: no token of this model can continue the schema");
+  }
+  return *token;
+}
+
 }  // namespace
 
 std::vector<std::int32_t> generate(Model& model, std::span<const std::int32_t> prompt, const GenerateOptions& options,
@@ -58,6 +70,7 @@ std::vector<std::int32_t> generate(Model& model, std::span<const std::int32_t> p
   TokenCache& seen = cache != nullptr ? *cache : own_cache;
   keep_common_prefix(seen, prompt, model.shape().is_recurrent);
 
+  const std::unique_ptr<GrammarState> state = options.grammar ? options.grammar->start() : nullptr;
   std::vector<std::int32_t> generated;
   std::span<const std::int32_t> next = prompt.subspan(seen.tokens.size());
   while (static_cast<std::int64_t>(generated.size()) < options.max_new_tokens && seen.values.length < positions &&
@@ -74,7 +87,7 @@ std::vector<std::int32_t> generate(Model& model, std::span<const std::int32_t> p
     if (options.repetition_penalty != 1) {
       apply_repetition_penalty(choices, seen.tokens, options.repetition_penalty);
     }
-    const std::int32_t token = sample_token(choices, options.sampling, /*draw=*/generated.size());
+    const std::int32_t token = choose_token(choices, options.sampling, /*draw=*/generated.size(), state.get());
     if (token == options.stop_token || std::ranges::find(options.end_tokens, token) != options.end_tokens.end()) {
       break;
     }

@@ -7,11 +7,14 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <vector>
 
 namespace rhea {
+
+class Grammar;
 
 struct GenerateOptions {
   SamplingOptions sampling = {};
@@ -21,6 +24,7 @@ struct GenerateOptions {
   std::vector<std::int32_t> end_tokens = {};           // any of them ends the text and is not part of it
   std::function<bool()> should_stop = stop_requested;  // asked before each step
   std::optional<std::int64_t> stop_token = {};         // deprecated: acts as one more entry of end_tokens
+  std::shared_ptr<const Grammar> grammar = nullptr;    // constrains the text; compiled with end_tokens
 };
 
 // What the model has read and written so far. A next prompt that begins with the same tokens, as that of a chat's next turn does,

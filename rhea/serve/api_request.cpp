@@ -1,13 +1,17 @@
 #include "rhea/serve/api_request.h"
 
 #include "rhea/chat/messages.h"
+#include "rhea/chat/thought_marks.h"
 #include "rhea/core/log.h"
-#include "rhea/core/text.h"
 #include "rhea/serve/parameters.h"
 #include "rhea/serve/request_messages.h"
+#include "rhea/serve/structured/request_shape.h"
 
 #include <algorithm>
+#include <array>
 #include <limits>
+
+#include <fmt/ranges.h>
 
 namespace rhea::serve {
 namespace {
@@ -17,6 +21,12 @@ using Tokens = std::vector<std::int32_t>;
 constexpr std::int64_t kMaxSequences = 256, kMaxTopLogprobs = 20, kMaxLogprobs = 1'000'000, kDefaultTextTokens = 16;
 constexpr std::size_t kMaxStops = 32, kMaxStopBytes = 256, kMaxGuidedChoices = 1024;
 constexpr std::size_t kMaxSequenceBytes = std::size_t{80} << 20U;  // guided_choice alone can reach 70
+constexpr auto kReasoningEfforts = std::to_array<std::string_view>({"none", "minimal", "low", "medium", "high", "xhigh", "max"});
+
+struct ChatPrompt {
+  Tokens tokens;
+  std::shared_ptr<const Grammar> grammar;  // of the response; null: none
+};
 
 void reject_long_text(std::string_view field, const ServedModel& model, std::string_view text) {
   if (exceeds_context(model, text)) {
@@ -29,7 +39,7 @@ void reject_long_text(std::string_view field, const ServedModel& model, std::str
 
 void warn_of_dropped_tools(const ServedModel& model, std::string_view prompt, const std::vector<std::string>& names) {
   if (!names.empty() && prompt.find(names.back()) == std::string_view::npos) {
-    log_warning("{}: the chat template ignores the request's tools, so the model cannot call them", model.name);
+    log_warning("{}: the chat template ignores the request's tools, so the model does not see them", model.name);
   }
 }
 
@@ -71,33 +81,18 @@ OutputOptions read_output_options(Endpoint endpoint, const JsonView& body) {
           .parallel_tool_calls = body.boolean("parallel_tool_calls", true)};
 }
 
-// Returns no names if the model is not to call tools.
-std::vector<std::string> read_tool_names(const JsonView& body) {
-  const std::string choice = body.has("tool_choice") ? body["tool_choice"].to_json() : R"("auto")";
-  if (choice != R"("auto")" && choice != R"("none")") {
-    reject_parameter("tool_choice", R"(only "auto" and "none" are supported)", "unsupported_value");
-  }
-  std::vector<std::string> names;
-  if (!body.has("tools") || choice == R"("none")") {
-    return names;
-  }
-  for (const JsonView& tool : body["tools"].items()) {
-    if (tool.string("type", "function") != "function" || tool["function"].boolean("strict", false)) {
-      reject_parameter("tools", "only function tools without strict=true are supported", "unsupported_value");
-    }
-    names.emplace_back(tool["function"]["name"].string());
-  }
-  return names;
-}
-
 TemplateVariables read_template_options(const JsonView& body) {
   TemplateVariables options;
   if (body.has("reasoning_effort")) {
     const std::string_view effort = body["reasoning_effort"].string();
-    if (effort != "none") {
-      reject_parameter("reasoning_effort", R"(only "none" is supported)", "unsupported_value");
+    if (std::ranges::count(kReasoningEfforts, effort) == 0) {
+      reject_parameter("reasoning_effort", fmt::format("expected one of {}", fmt::join(kReasoningEfforts, ", ")),
+                       "unsupported_value");
     }
-    options.emplace_back("enable_thinking", false);
+    options.emplace_back("enable_thinking", effort != "none");
+    if (effort != "none") {
+      options.emplace_back("reasoning_effort", std::string(effort));
+    }
   }
   if (body.has("chat_template_kwargs")) {
     for (const auto& [name, value] : body["chat_template_kwargs"].fields()) {
@@ -107,21 +102,21 @@ TemplateVariables read_template_options(const JsonView& body) {
   return options;
 }
 
-Tokens read_chat_prompt(const JsonView& body, const ServedModel& model, OutputOptions& output) {
+ChatPrompt read_chat_prompt(const JsonView& body, const ServedModel& model, OutputOptions& output) {
   if (!model.chat) {
     reject_parameter("model", fmt::format("{} serves /v1/completions only: {}", model.name, model.no_chat_reason));
   }
-  output.tool_names = read_tool_names(body);
+  read_tool_options(body, output);
   const jinja::Value tools = output.tool_names.empty() ? jinja::Value() : read_tools(body["tools"]);
   const std::string text =
       model.chat->render(read_request_messages(body["messages"], model.chat->source()), tools, read_template_options(body));
-  output.in_reasoning = trimmed(text).ends_with("<think>") && !body.has("guided_choice");
-  if (output.in_reasoning && body.has("reasoning_effort")) {
+  output.in_reasoning = response_begins_in_thought(text) && !body.has("guided_choice");
+  if (output.in_reasoning && body.string("reasoning_effort", "") == "none") {
     reject_parameter("reasoning_effort", "this model's chat template always asks for reasoning", "unsupported_value");
   }
   reject_long_text("messages", model, text);
   warn_of_dropped_tools(model, text, output.tool_names);
-  return encode_text(model, text, /*with_bos=*/false);
+  return {.tokens = encode_text(model, text, /*with_bos=*/false), .grammar = read_grammar(body, model, text, output)};
 }
 
 // `prompt` is a text, a list of ids, or a list of either.
@@ -179,8 +174,8 @@ Request read_common(const JsonView& body, const ServedModel& model, const Output
     reject_parameter("top_logprobs", "requires logprobs=true");
   }
 
-  if (const auto end = is_chat && model.chat ? model.chat->answer_end().token : std::nullopt) {
-    request.end_tokens.push_back(*end);
+  if (is_chat) {
+    request.end_tokens = chat_end_tokens(model);
   }
   if (body.has("guided_choice")) {
     request.choices = read_guided_choices(body["guided_choice"], model, request.end_tokens);
@@ -249,10 +244,11 @@ ApiRequest parse_request(Endpoint endpoint, const JsonView& body, std::span<cons
   ApiRequest request{.model = &model,
                      .output = read_output_options(endpoint, body),
                      .samples = body.has("n") ? body["n"].integer(1, kMaxSequences) : 1};
-  std::vector<Tokens> prompts =
-      is_chat ? std::vector<Tokens>{read_chat_prompt(body, model, request.output)} : read_text_prompts(body["prompt"], model);
+  const ChatPrompt chat = is_chat ? read_chat_prompt(body, model, request.output) : ChatPrompt();
+  std::vector<Tokens> prompts = is_chat ? std::vector<Tokens>{chat.tokens} : read_text_prompts(body["prompt"], model);
   limit_sequences(std::ssize(prompts) * request.samples);
-  const Request common = read_common(body, model, request.output, is_chat ? default_chat_tokens : kDefaultTextTokens);
+  Request common = read_common(body, model, request.output, is_chat ? default_chat_tokens : kDefaultTextTokens);
+  common.grammar = chat.grammar;
   for (Tokens& prompt : prompts) {
     add_sequences(request, common, std::move(prompt));
   }

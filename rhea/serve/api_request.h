@@ -1,6 +1,7 @@
 // Parses and validates the body of a completion request.
 #pragma once
 
+#include "rhea/chat/tool_calls.h"
 #include "rhea/core/json_view.h"
 #include "rhea/serve/served_model.h"
 
@@ -25,6 +26,10 @@ struct OutputOptions {
   bool in_reasoning = false;                 // the prompt ends in <think>
   std::vector<std::string> tool_names = {};  // empty: tool calls are not parsed
   bool parallel_tool_calls = true;
+  TextParameters text_parameters = {};
+  bool is_arguments_only = false;   // of the only tool in tool_names
+  bool is_constrained = false;      // by a grammar, which counts the special tokens that it allows as text
+  std::string responses_echo = {};  // of a request to /v1/responses (structured/responses_request.h); else empty
 };
 
 struct ApiRequest {

@@ -4,7 +4,9 @@
 #include "rhea/chat/answer_end.h"
 #include "rhea/chat/chat_template.h"
 #include "rhea/chat/normalize/template_dialect.h"
+#include "rhea/chat/tool_calls.h"
 
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,6 +26,9 @@ class ChatFormat {
 
   [[nodiscard]] const AnswerEnd& answer_end() const { return answer_end_; }
   [[nodiscard]] const std::string& source() const { return template_.source(); }
+  [[nodiscard]] std::optional<ToolCallFormat> call_format() const {
+    return tool_call_format(template_.tool_use() != nullptr ? template_.tool_use()->source() : source());
+  }
 
  private:
   ChatTemplate template_;

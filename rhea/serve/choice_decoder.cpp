@@ -1,5 +1,6 @@
 #include "rhea/serve/choice_decoder.h"
 
+#include "rhea/chat/thought_marks.h"
 #include "rhea/core/utf8.h"
 
 #include <algorithm>
@@ -29,8 +30,10 @@ ChoiceDecoder::ChoiceDecoder(const ServedModel& model, const OutputOptions& opti
     answer_.emplace(options.in_reasoning, model.chat->answer_end().text,
                     [this](std::string_view text, bool is_reasoning) { add_answer(text, is_reasoning); });
   }
-  if (!options.tool_names.empty()) {
-    tools_.emplace(options.tool_names);
+  if (options.is_arguments_only) {
+    tools_ = ToolCallParser::of_arguments(options.tool_names.front());
+  } else if (!options.tool_names.empty()) {
+    tools_.emplace(options.tool_names, options.text_parameters);
   }
   if (options.echo) {
     const std::size_t unscored = sequence.score_from > 0 ? sequence.score_from : sequence.prompt.size();
@@ -104,11 +107,11 @@ std::string ChoiceDecoder::decode(const ScoredToken& token, bool has_score) {
 }
 
 bool ChoiceDecoder::is_hidden(std::int32_t id) const {
-  if (!options_.skip_special_tokens || !tokenizer_.is_special(id)) {
+  if (!options_.skip_special_tokens || options_.is_constrained || !tokenizer_.is_special(id)) {
     return false;
   }
   const std::string_view token = tokenizer_.token(id);
-  const bool is_parsed = (answer_ && (token == "<think>" || token == "</think>")) || (tools_ && is_tool_call_token(token));
+  const bool is_parsed = (answer_ && is_thought_token(token)) || (tools_ && is_tool_call_token(token));
   return !is_parsed && std::ranges::count(options_.stop, token) == 0;
 }
 
@@ -123,6 +126,7 @@ void ChoiceDecoder::add_text(const std::string& text) {
 void ChoiceDecoder::add_answer(std::string_view text, bool is_reasoning) {
   if (is_reasoning) {
     delta_.reasoning += text;
+    reasoning_tokens_ = generated_tokens_;
   } else {
     delta_.content += tools_ ? tools_->push(text) : std::string(text);
   }

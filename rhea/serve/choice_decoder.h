@@ -48,6 +48,7 @@ class ChoiceDecoder {
 
   [[nodiscard]] bool is_finished() const { return is_finished_; }
   [[nodiscard]] std::int64_t generated_tokens() const { return generated_tokens_; }
+  [[nodiscard]] std::int64_t reasoning_tokens() const { return reasoning_tokens_; }
   Delta take() { return std::exchange(delta_, {}); }
 
  private:
@@ -65,7 +66,7 @@ class ChoiceDecoder {
   std::optional<AnswerStream> answer_;  // chats only
   std::optional<ToolCallParser> tools_;
   Delta delta_;
-  std::int64_t generated_tokens_ = 0, text_offset_ = 0;
+  std::int64_t generated_tokens_ = 0, reasoning_tokens_ = 0, text_offset_ = 0;
   bool is_finished_ = false;
 };
 

@@ -123,6 +123,7 @@ std::vector<ServedModel> load_models(const ServeConfig& config, at::Device devic
     served.adds_bos = begins_with_bos(source, *served.tokenizer);
     served.defaults = default_request(source);
     load_chat_format(config, source, served);
+    served.grammars = std::make_shared<GrammarCompiler>(*served.tokenizer, chat_end_tokens(served));
 
     const auto first =
         std::ranges::find_if(sources, [&](const auto& other) { return has_same_base_weights(other.source, source); });

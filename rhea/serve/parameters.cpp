@@ -18,12 +18,12 @@ constexpr auto kCommonParameters = std::to_array<std::string_view>({
     "guided_choice"});
 constexpr auto kChatParameters = std::to_array<std::string_view>({
     "messages", "max_completion_tokens", "top_logprobs", "tools", "tool_choice", "parallel_tool_calls", "reasoning_effort",
-    "chat_template_kwargs"});
+    "chat_template_kwargs", "response_format"});
 constexpr auto kTextParameters = std::to_array<std::string_view>({"prompt", "echo"});
 // These concern billing, logging or speed at other providers.
 constexpr auto kIgnoredParameters = std::to_array<std::string_view>({
     "user", "metadata", "store", "service_tier", "safety_identifier", "prediction", "prompt_cache_key", "prompt_cache_retention",
-    "cache_prompt"});
+    "prompt_cache_options", "cache_prompt"});
 // clang-format on
 
 // Unsupported parameters, with the one value (as JSON) that changes nothing.

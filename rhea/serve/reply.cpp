@@ -2,6 +2,7 @@
 
 #include "rhea/core/log.h"
 #include "rhea/serve/api_error.h"
+#include "rhea/serve/structured/responses_writer.h"
 
 namespace rhea::serve {
 namespace {
@@ -29,6 +30,12 @@ std::string Reply::collect(const IsConnected& is_connected) {
     receive(is_connected);
   }
   log_usage();
+  if (!options_.responses_echo.empty()) {
+    ResponsesWriter writer(model_name_, options_.responses_echo);
+    writer.add(choices_.front().take());
+    writer.finish(usage());
+    return writer.response();
+  }
   std::vector<Delta> whole;
   for (ChoiceDecoder& choice : choices_) {
     whole.push_back(choice.take());
@@ -36,7 +43,31 @@ std::string Reply::collect(const IsConnected& is_connected) {
   return writer_.completion(whole, usage());
 }
 
+void Reply::stream_responses_events(const IsConnected& is_connected, const std::function<void(const std::string&)>& send) {
+  ResponsesWriter writer(model_name_, options_.responses_echo);
+  try {
+    while (!is_finished()) {
+      if (const std::string events = writer.take_events(); !events.empty()) {
+        send(events);
+      }
+      receive(is_connected);
+      if (const Delta delta = choices_.front().take(); !delta.empty()) {
+        writer.add(delta);
+      }
+    }
+    job_.reset();
+    log_usage();
+    writer.finish(usage());
+  } catch (const std::exception&) {
+    writer.fail(to_api_error(std::current_exception()).what());
+  }
+  send(writer.take_events());
+}
+
 void Reply::stream(const IsConnected& is_connected, const std::function<void(const std::string&)>& send) {
+  if (!options_.responses_echo.empty()) {
+    return stream_responses_events(is_connected, send);
+  }
   try {
     std::vector<bool> has_begun(choices_.size());
     while (!is_finished()) {
@@ -86,6 +117,7 @@ Usage Reply::usage() const {
   Usage usage = prompt_usage_;
   for (const ChoiceDecoder& choice : choices_) {
     usage.completion_tokens += choice.generated_tokens();
+    usage.reasoning_tokens += choice.reasoning_tokens();
   }
   return usage;
 }

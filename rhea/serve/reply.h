@@ -29,6 +29,7 @@ class Reply {
 
  private:
   [[nodiscard]] bool is_finished() const { return finished_sequences_ == choices_.size(); }
+  void stream_responses_events(const IsConnected& is_connected, const std::function<void(const std::string&)>& send);
   void receive(const IsConnected& is_connected);
   [[nodiscard]] Usage usage() const;
   void log_usage() const;

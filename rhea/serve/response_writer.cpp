@@ -12,15 +12,6 @@
 namespace rhea::serve {
 namespace {
 
-std::string random_id(std::size_t length) {
-  constexpr std::string_view kAlphabet = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
-  std::random_device device;
-  std::mt19937_64 random((std::uint64_t{device()} << 32U) | device());
-  std::string id(length, ' ');
-  std::ranges::generate(id, [&] { return kAlphabet[random() % kAlphabet.size()]; });
-  return id;
-}
-
 // Spells parts of characters as OpenAI does, so that different tokens get different names.
 std::string token_name(const std::string& bytes) {
   if (valid_utf8_prefix(bytes) == bytes.size()) {
@@ -80,11 +71,10 @@ Json text_logprobs_json(const std::vector<TokenLogprob>& tokens) {
 }
 
 Json tool_calls_json(const std::vector<ToolCall>& calls, bool is_chunk) {
-  constexpr std::size_t kIdLength = 9;  // Mistral's templates reject any other when the call is sent back
   Json list = Json::array();
   for (const ToolCall& call : calls) {
     Json entry = {
-        {"id", random_id(kIdLength)}, {"type", "function"}, {"function", {{"name", call.name}, {"arguments", call.arguments}}}};
+        {"id", random_id(kToolCallId)}, {"type", "function"}, {"function", {{"name", call.name}, {"arguments", call.arguments}}}};
     if (is_chunk) {
       entry["index"] = list.size();
     }
@@ -124,12 +114,21 @@ Json usage_json(const Usage& usage) {
 
 }  // namespace
 
+std::string random_id(std::size_t length) {
+  constexpr std::string_view kAlphabet = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+  std::random_device device;
+  std::mt19937_64 random((std::uint64_t{device()} << 32U) | device());
+  std::string id(length, ' ');
+  std::ranges::generate(id, [&] { return kAlphabet[random() % kAlphabet.size()]; });
+  return id;
+}
+
 ResponseWriter::ResponseWriter(std::string model, const OutputOptions& options)
     : model_(std::move(model)),
       is_chat_(options.endpoint == Endpoint::kChat),
       is_stream_(options.stream),
       has_logprobs_(options.logprobs),
-      id_((is_chat_ ? "chatcmpl-" : "cmpl-") + random_id(24)),
+      id_((is_chat_ ? "chatcmpl-" : "cmpl-") + random_id(kLongId)),
       created_(std::time(nullptr)) {}
 
 std::string ResponseWriter::completion(std::span<const Delta> choices, const Usage& usage) const {

@@ -13,7 +13,13 @@ namespace rhea::serve {
 
 struct Usage {
   std::int64_t prompt_tokens = 0, cached_tokens = 0, completion_tokens = 0;
+  std::int64_t reasoning_tokens = 0;  // among the completion's
 };
+
+inline constexpr std::size_t kLongId = 24;
+inline constexpr std::size_t kToolCallId = 9;  // Mistral's templates reject any other length when the call is sent back
+
+std::string random_id(std::size_t length);
 
 class ResponseWriter {
  public:

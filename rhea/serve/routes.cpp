@@ -5,6 +5,7 @@
 #include "rhea/serve/model_info.h"
 #include "rhea/serve/peer_socket.h"
 #include "rhea/serve/reply.h"
+#include "rhea/serve/structured/responses_request.h"
 
 #include <algorithm>
 #include <array>
@@ -70,8 +71,9 @@ bool serve_page_file(const std::string& path, httplib::Response& response) {
 [[noreturn]] void reject_route(const httplib::Request& request) {
   throw ApiError(
       404,
-      fmt::format("there is no route {} {}; the API has GET /v1/models, POST /v1/chat/completions and POST /v1/completions",
-                  request.method, request.path),
+      fmt::format(
+          "there is no route {} {}; the API has GET /v1/models, and POST /v1/chat/completions, /v1/responses and /v1/completions",
+          request.method, request.path),
       "unknown_url");
 }
 
@@ -168,7 +170,7 @@ void Routes::handle_post(const httplib::Request& request, httplib::Response& res
                          const httplib::ContentReader& reader) const {
   check_site(request, response);
   access_.check_key(request.get_header_value("Authorization"));
-  if (request.path == "/v1/chat/completions" || request.path == "/v1/completions") {
+  if (request.path == "/v1/chat/completions" || request.path == "/v1/completions" || request.path == "/v1/responses") {
     complete(read_body(request, reader), request, response);
   } else if (request.path == "/tokenize" || request.path == "/detokenize") {
     use_tokenizer(read_body(request, reader), request, response);
@@ -206,10 +208,17 @@ std::unique_lock<std::mutex> Routes::wait_for_turn() const {
   return turn;
 }
 
-ApiRequest Routes::parse_completion(Endpoint endpoint, std::string text) const {
+ApiRequest Routes::parse_completion(std::string_view path, std::string text) const {
   const auto turn = text.size() > MemoryLease::kSmallBytes ? wait_for_turn() : std::unique_lock<std::mutex>();
   JsonParser parser;
-  return parse_request(endpoint, parse_body(parser, text), models_, default_chat_tokens_);
+  if (path != "/v1/responses") {
+    const Endpoint endpoint = path == "/v1/completions" ? Endpoint::kText : Endpoint::kChat;
+    return parse_request(endpoint, parse_body(parser, text), models_, default_chat_tokens_);
+  }
+  TranslatedRequest translated = translate_responses_request(parse_body(parser, text));
+  ApiRequest request = parse_request(Endpoint::kChat, parse_body(parser, translated.chat), models_, default_chat_tokens_);
+  request.output.responses_echo = std::move(translated.echo);
+  return request;
 }
 
 // These requests need no engine, so they take no place in its queue.
@@ -228,9 +237,8 @@ void Routes::use_tokenizer(Body body, const httplib::Request& request, httplib::
 
 void Routes::complete(Body body, const httplib::Request& request, httplib::Response& response) const {
   EngineLoop::Place place = engines_.admit();
-  const Endpoint endpoint = request.path == "/v1/completions" ? Endpoint::kText : Endpoint::kChat;
-  ApiRequest parsed = parse_completion(endpoint, std::move(body.text));
-  body.memory->hold_result(sequence_bytes(parsed));
+  ApiRequest parsed = parse_completion(request.path, std::move(body.text));
+  body.memory->hold_result(sequence_bytes(parsed) + parsed.output.responses_echo.size());
   const PeerSocket peer(request.local_port, request.remote_addr, request.remote_port);
   const auto reply = std::make_shared<Reply>(std::move(parsed), engines_, std::move(place));
   if (!reply->is_streamed()) {

@@ -37,7 +37,7 @@ class Routes {
   void handle_get(const httplib::Request& request, httplib::Response& response) const;
   void handle_post(const httplib::Request& request, httplib::Response& response, const httplib::ContentReader& reader) const;
   [[nodiscard]] std::unique_lock<std::mutex> wait_for_turn() const;
-  [[nodiscard]] ApiRequest parse_completion(Endpoint endpoint, std::string text) const;
+  [[nodiscard]] ApiRequest parse_completion(std::string_view path, std::string text) const;
   void complete(Body body, const httplib::Request& request, httplib::Response& response) const;
   void use_tokenizer(Body body, const httplib::Request& request, httplib::Response& response) const;
 

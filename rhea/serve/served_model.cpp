@@ -7,6 +7,14 @@
 
 namespace rhea::serve {
 
+std::vector<std::int32_t> chat_end_tokens(const ServedModel& model) {
+  std::vector<std::int32_t> tokens = model.defaults.end_tokens;
+  if (const auto end = model.chat ? model.chat->answer_end().token : std::nullopt) {
+    tokens.push_back(*end);
+  }
+  return tokens;
+}
+
 const ServedModel& find_model(std::span<const ServedModel> models, std::string_view name) {
   const auto unslashed = [](std::string_view path) { return path.substr(0, path.find_last_not_of('/') + 1); };
   std::vector<std::string> names;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/inference/engine.h"
+#include "rhea/inference/grammar/grammar_compiler.h"
 #include "rhea/serve/chat_format.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -27,7 +28,11 @@ struct ServedModel {
   std::int64_t context = 0;
   std::shared_ptr<Model> model;
   std::unique_ptr<Engine> engine;
+  std::shared_ptr<GrammarCompiler> grammars = nullptr;  // for chats; null: they cannot be constrained
 };
+
+// Returns the tokens that end a response in a chat.
+std::vector<std::int32_t> chat_end_tokens(const ServedModel& model);
 
 // Throws ApiError (404) for an unknown name. An empty name means the first model.
 const ServedModel& find_model(std::span<const ServedModel> models, std::string_view name);

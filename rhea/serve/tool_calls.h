@@ -16,7 +16,10 @@ using rhea::ToolCall;
 class ToolCallParser {
  public:
   // Bare JSON counts as a call only if it names one of the tools.
-  explicit ToolCallParser(std::vector<std::string> tool_names);
+  explicit ToolCallParser(std::vector<std::string> tool_names, TextParameters text_parameters = {});
+
+  // Reads the whole response as the arguments of this tool (ToolCallFormat::kArgumentsOnly).
+  static ToolCallParser of_arguments(std::string tool_name);
 
   // Returns the text that is content for certain. Holds back everything from the start of a possible call.
   std::string push(std::string_view text);
@@ -27,6 +30,8 @@ class ToolCallParser {
 
  private:
   std::vector<std::string> tool_names_;
+  TextParameters text_parameters_;
+  bool is_arguments_only_ = false;
   StopFilter markers_;
   std::string opening_;  // the response so far, while it is blank or starts like bare JSON
   bool is_opening_ = true;

@@ -1,17 +1,16 @@
 #include "rhea/eval/scores/run_task.h"
 
-#include "rhea/core/clock.h"
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
-#include "rhea/core/progress_bar.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/structured_scores.h"
+#include "rhea/eval/scores/task_progress.h"
 #include "rhea/eval/scores/teacher_kl.h"
+#include "rhea/inference/grammar/grammar_compiler.h"
 #include "rhea/models/model.h"
+#include "rhea/tokenizers/tokenizer.h"
 
-#include <unistd.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -24,36 +23,14 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Outcome, index, question, reference, choices,
 
 namespace {
 
-// A bar on a terminal, else a log line now and then.
-class TaskProgress {
- public:
-  explicit TaskProgress(std::string title)
-      : title_(std::move(title)),
-        bar_(log_rank() == 0 && isatty(STDERR_FILENO) != 0 ? std::make_unique<ProgressBar>(STDERR_FILENO) : nullptr) {}
-
-  void show(double fraction) {
-    constexpr double kSecondsPerLine = 15;
-    const double now = monotonic_seconds();
-    if (bar_) {
-      bar_->update(fraction, title_, now);
-    } else if (now - logged_at_ > kSecondsPerLine) {
-      log_info("{}: {:.0f} %", title_, 100 * fraction);
-      logged_at_ = now;
-    }
-  }
-
- private:
-  std::string title_;
-  std::unique_ptr<ProgressBar> bar_;
-  double logged_at_ = monotonic_seconds();
-};
-
 class TaskRun {
  public:
   TaskRun(Model& model, const Tokenizer& tokenizer, const Task& task, const RunTaskOptions& options)
       : task_(&task),
         options_(options),
-        takes_drafts_(!model.shape().is_recurrent && !task.constrain),
+        takes_drafts_(!model.shape().is_recurrent && !task.constrain && options.json_schema.empty()),
+        tokenizer_(&tokenizer),
+        grammars_(tokenizer, task.end_tokens),
         judge_(task, tokenizer),
         engine_(
             model,
@@ -158,6 +135,10 @@ class TaskRun {
                     .max_new_tokens = open->example.max_new_tokens,
                     .end_tokens = task_->end_tokens,
                     .choices = label_tokens_};
+    if (!options_.json_schema.empty()) {
+      const ThoughtShape thought = thought_shape(tokenizer_->decode(request.prompt), /*template_source=*/"");
+      request.grammar = grammars_.compile({.json_schema = options_.json_schema, .thought = thought});
+    }
     // A task's limit is that of its longest reference, which must not cost a shorter example its prompt.
     const std::vector<Continuation>& references = open->example.scored;
     const bool reference_fits = !references.empty() && std::ssize(references.front().tokens) <= engine_.context();
@@ -197,6 +178,8 @@ class TaskRun {
   const Task* task_;
   RunTaskOptions options_;
   bool takes_drafts_;
+  const Tokenizer* tokenizer_;
+  GrammarCompiler grammars_;
   Judge judge_;
   Engine engine_;
   std::vector<std::vector<std::int32_t>> label_tokens_;  // empty: unconstrained
@@ -261,6 +244,9 @@ std::optional<std::vector<Outcome>> run_on_ranks(Model& model, const Tokenizer& 
 
 std::optional<std::vector<Outcome>> run_task(Model& model, const Tokenizer& tokenizer, const Task& task, ProcessGroup& ranks,
                                              const RunTaskOptions& options) {
+  if (!options.json_schema.empty() && (task.kind != TaskKind::kGeneration || task.constrain)) {
+    fail_usage("eval.schema constrains generated responses, but this task is scored as {}", name_of(task.kind));
+  }
   auto outcomes = run_on_ranks(model, tokenizer, task, ranks, options);
   if (outcomes && options.generates) {
     add_structured_scores(task, *outcomes);

@@ -1,0 +1,42 @@
+# XGrammar (Apache 2.0) as the static library xgrammar, from its source distribution. Optional: without it the module for
+# constrained decoding is not built (rhea/inference/grammar).
+set(RHEA_XGRAMMAR_URL
+    https://files.pythonhosted.org/packages/3a/2f/5bf8e8fa6619cff534932f79b0abc81a417d354bc5093252c1a6081d0a93/xgrammar-0.2.9.tar.gz
+    CACHE STRING "Where to get xgrammar-0.2.9.tar.gz: a URL, or file:///PATH")
+set(xgrammar_sha256 87b466bca2475e29bb0323abc62c6c33cbcbcff47e5fb800a3e2099ac9620b90)
+set(xgrammar_dir ${CMAKE_BINARY_DIR}/xgrammar-0.2.9)
+
+if(NOT EXISTS ${xgrammar_dir}/unpacked)
+  set(archive ${xgrammar_dir}.tar.gz)
+  file(DOWNLOAD ${RHEA_XGRAMMAR_URL} ${archive} STATUS status INACTIVITY_TIMEOUT 30)
+  if(NOT status MATCHES "^0;")
+    message(WARNING "XGrammar: cannot download ${RHEA_XGRAMMAR_URL} (${status}). JSON schemas and strict tools will be rejected")
+    return()
+  endif()
+  file(SHA256 ${archive} sha256)
+  if(NOT sha256 STREQUAL xgrammar_sha256)
+    message(FATAL_ERROR "XGrammar: ${RHEA_XGRAMMAR_URL} has the SHA-256 ${sha256}, not ${xgrammar_sha256}")
+  endif()
+  file(ARCHIVE_EXTRACT INPUT ${archive} DESTINATION ${CMAKE_BINARY_DIR})
+  # In a string with minLength or maxLength, it would allow control characters, which is invalid JSON, and forbid escapes.
+  set(converter ${xgrammar_dir}/cpp/json_schema_converter.cc)
+  file(READ ${converter} text)
+  string(REPLACE [[builder_.AddCharacterClass({{'"', '"'}, {'\\', '\\'}, {'\r', '\r'}, {'\n', '\n'}}, true);
+      int32_t body]]
+                 [[Choice({builder_.AddCharacterClass({{'"', '"'}, {'\\', '\\'}, {0, 0x1f}}, true), ByteString("\\\""),
+                           ByteString("\\\\"), ByteString("\\n"), ByteString("\\t")});
+      int32_t body]] text "${text}")
+  file(WRITE ${converter} "${text}")
+  file(TOUCH ${xgrammar_dir}/unpacked)
+endif()
+
+# Its own CMake project would take -O3 with link-time optimization, which makes the first build minutes longer.
+file(GLOB sources ${xgrammar_dir}/cpp/*.cc ${xgrammar_dir}/cpp/converter_ext/*.cc ${xgrammar_dir}/cpp/support/*.cc)
+add_library(xgrammar STATIC EXCLUDE_FROM_ALL ${sources})
+set_target_properties(xgrammar PROPERTIES CXX_STANDARD 17 UNITY_BUILD OFF EXPORT_COMPILE_COMMANDS OFF)
+target_compile_options(xgrammar PRIVATE -Og -w -fsigned-char -fvisibility=hidden)
+target_precompile_headers(xgrammar PRIVATE <algorithm> <functional> <iomanip> <map> <memory> <optional> <set> <sstream>
+                                           <unordered_map> <unordered_set> <variant> <vector>)
+target_compile_definitions(xgrammar PRIVATE XGRAMMAR_ENABLE_CPPTRACE=0 XGRAMMAR_ENABLE_INTERNAL_CHECK=0 XGRAMMAR_LOG_CUSTOMIZE=1)
+target_include_directories(xgrammar SYSTEM PUBLIC ${xgrammar_dir}/include ${xgrammar_dir}/3rdparty/dlpack/include
+                                           PRIVATE ${xgrammar_dir}/3rdparty/picojson)

@@ -1,0 +1,158 @@
+#include "rhea/inference/grammar/grammar_compiler.h"
+
+#include "rhea/chat/thought_marks.h"
+#include "rhea/core/error.h"
+#include "rhea/core/module.h"
+#include "rhea/core/printable.h"
+#include "rhea/inference/grammar/grammar_backend.h"
+#include "rhea/inference/grammar/json_schema.h"
+#include "rhea/inference/grammar/structural_tag.h"
+#include "rhea/tokenizers/token_decoder.h"
+
+#include <dlfcn.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <list>
+#include <mutex>
+
+namespace rhea {
+namespace {
+
+constexpr std::size_t kCachedGrammars = 16;
+constexpr int kCompileSeconds = 2;  // of CPU time
+
+OpenGrammarBackend load_grammar_backend() {
+  void* module = load_module("xgrammar");
+  if (module == nullptr) {
+    fail_usage("this build of Rhea has no constrained decoding, because XGrammar could not be downloaded (docs/installation.md)");
+  }
+  return reinterpret_cast<OpenGrammarBackend>(dlsym(module, kOpenGrammarBackend));
+}
+
+// Returns what each token adds to a text. Of the special tokens, only the marks of thoughts and tool calls may be written.
+std::vector<std::string> writable_tokens(const Tokenizer& tokenizer) {
+  const std::vector<std::int32_t> before = tokenizer.encode("a");
+  const TokenDecoder inside_text(tokenizer, before.empty() ? std::nullopt : std::optional(before.back()));
+  std::vector<std::string> tokens(tokenizer.vocab_size());
+  for (std::int32_t id = 0; id < tokenizer.vocab_size(); ++id) {
+    const std::string_view name = tokenizer.token(id);
+    if (tokenizer.is_special(id)) {
+      tokens[id] = is_thought_token(name) || is_tool_call_token(name) ? name : "";
+    } else if (!name.empty() && id != tokenizer.unknown_id()) {
+      tokens[id] = TokenDecoder(inside_text).decode(id);
+    }
+  }
+  return tokens;
+}
+
+[[noreturn]] void compile_and_exit(OpenGrammarBackend open, const std::string& tag) {
+  constexpr unsigned kWallSeconds = 10 * kCompileSeconds;
+  const rlimit cpu{.rlim_cur = kCompileSeconds, .rlim_max = kCompileSeconds};
+  setrlimit(RLIMIT_CPU, &cpu);
+  prctl(PR_SET_DUMPABLE, 0);  // NOLINT(*-vararg)
+  close_range(0, ~0U, 0);     // the server's connections
+  alarm(kWallSeconds);
+  try {
+    CompileGrammar compile;
+    open({"", "a"}, {0}, compile);
+    compile(tag);
+  } catch (const std::exception&) {
+    _exit(0);  // the parent gets the same error
+  }
+  _exit(0);
+}
+
+// A regular expression can take exponential time to compile, and only a process can be stopped. So a child tries first.
+void require_quick_compilation(OpenGrammarBackend open, const std::string& tag) {
+  const pid_t child = fork();
+  if (child < 0) {
+    fail("cannot start a process to compile the schema");
+  }
+  if (child == 0) {
+    compile_and_exit(open, tag);
+  }
+  int status = 0;
+  while (waitpid(child, &status, 0) < 0 && errno == EINTR) {
+  }
+  if (WIFSIGNALED(status)) {
+    fail_usage("the schema is too complex to compile within {} s. Simplify its patterns", kCompileSeconds);
+  }
+}
+
+}  // namespace
+
+struct GrammarCompiler::State {
+  using Entry = std::pair<std::string, std::shared_ptr<const Grammar>>;
+
+  const Tokenizer* tokenizer = nullptr;
+  std::vector<std::int32_t> end_tokens;
+  std::mutex mutex;  // guards the members below
+  CompileGrammar compile;
+  std::list<Entry> recent;  // the latest first
+
+  std::shared_ptr<const Grammar> find(const std::string& tag) {
+    const std::scoped_lock lock(mutex);
+    const auto found = std::ranges::find(recent, tag, &Entry::first);
+    if (found == recent.end()) {
+      return nullptr;
+    }
+    recent.splice(recent.begin(), recent, found);
+    return found->second;
+  }
+
+  std::shared_ptr<const Grammar> add(OpenGrammarBackend open, const std::string& tag) {
+    const std::scoped_lock lock(mutex);
+    if (!compile) {
+      open(writable_tokens(*tokenizer), end_tokens, compile);
+    }
+    try {
+      recent.emplace_front(tag, compile(tag));
+    } catch (const std::exception& error) {
+      fail_usage("the schema cannot be enforced: {}", elide_middle(printable(error.what()), 300));
+    }
+    recent.resize(std::min(recent.size(), kCachedGrammars));
+    return recent.front().second;
+  }
+
+  std::shared_ptr<const Grammar> find_or_add(const std::string& tag) {
+    if (auto grammar = find(tag)) {
+      return grammar;
+    }
+    const OpenGrammarBackend open = load_grammar_backend();
+    require_quick_compilation(open, tag);
+    return add(open, tag);
+  }
+};
+
+GrammarCompiler::GrammarCompiler(const Tokenizer& tokenizer, std::vector<std::int32_t> end_tokens)
+    : state_(std::make_unique<State>()) {
+  state_->tokenizer = &tokenizer;
+  state_->end_tokens = std::move(end_tokens);
+}
+
+GrammarCompiler::~GrammarCompiler() = default;
+
+std::shared_ptr<const Grammar> GrammarCompiler::compile(const ResponseShape& shape) {
+  if (state_->end_tokens.empty()) {
+    fail_usage("constrained decoding needs a model with an EOS token");
+  }
+  try {
+    return state_->find_or_add(structural_tag(shape));
+  } catch (const UsageError&) {
+    if (std::ranges::all_of(shape.tools, &ToolSchema::is_strict)) {
+      throw;
+    }
+  }
+  ResponseShape loose = shape;
+  for (ToolSchema& tool : loose.tools) {
+    tool.parameters = tool.is_strict ? tool.parameters : loosened_schema(tool.parameters);
+  }
+  return state_->find_or_add(structural_tag(loose));
+}
+
+}  // namespace rhea

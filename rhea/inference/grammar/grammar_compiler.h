@@ -1,0 +1,34 @@
+// Compiles what a response must look like into a Grammar over a model's tokens.
+//
+//   GrammarCompiler compiler(*tokenizer, end_tokens);
+//   request.grammar = compiler.compile({.json_schema = R"({"type": "object"})"});
+#pragma once
+
+#include "rhea/inference/grammar/grammar.h"
+#include "rhea/inference/grammar/response_shape.h"
+
+#include <memory>
+#include <vector>
+
+namespace rhea {
+
+class Tokenizer;
+
+class GrammarCompiler {
+ public:
+  // The tokenizer must outlive the compiler. Nothing is loaded before the first compile().
+  GrammarCompiler(const Tokenizer& tokenizer, std::vector<std::int32_t> end_tokens);
+  GrammarCompiler(const GrammarCompiler&) = delete;
+  GrammarCompiler& operator=(const GrammarCompiler&) = delete;
+  ~GrammarCompiler();
+
+  // Throws UsageError for a schema that is invalid, unsupported or beyond the limits. Any thread may call it. Recent grammars are
+  // cached.
+  std::shared_ptr<const Grammar> compile(const ResponseShape& shape);
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace rhea

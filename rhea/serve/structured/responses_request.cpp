@@ -1,0 +1,182 @@
+#include "rhea/serve/structured/responses_request.h"
+
+#include "rhea/serve/json.h"
+#include "rhea/serve/parameters.h"
+
+#include <algorithm>
+#include <array>
+
+namespace rhea::serve {
+namespace {
+
+// The chat endpoint checks all other parameters.
+constexpr auto kTranslated = std::to_array<std::string_view>(
+    {"input", "instructions", "max_output_tokens", "tools", "tool_choice", "text", "reasoning", "include", "stream_options"});
+constexpr auto kStateful = std::to_array<std::string_view>({"previous_response_id", "conversation", "prompt"});
+constexpr auto kOnlyInChats = std::to_array<std::string_view>({"messages", "n", "logprobs"});
+
+// Keeps the order of an object's members, and fails beyond a depth that nlohmann's recursion would not survive.
+Json copy_of(const JsonView& value) {
+  constexpr int kMaxDepth = 128;
+  return Json::parse(value.to_json(), [&value](int depth, Json::parse_event_t /*event*/, Json& /*parsed*/) {
+    if (depth > kMaxDepth) {
+      value.refuse("is nested more than {} levels deep", depth - 1);
+    }
+    return true;
+  });
+}
+
+std::string text_of_parts(const JsonView& content) {
+  if (content.is_string()) {
+    return std::string(content.string());
+  }
+  std::string text;
+  for (const JsonView& part : content.items()) {
+    if (!part.has("text")) {
+      part.refuse("only text is supported, not {:?}", part.string("type", ""));
+    }
+    text += part["text"].string();
+  }
+  return text;
+}
+
+// Reasoning, text and calls are separate items here, and one assistant message in a chat.
+Json& assistant_message(Json& messages) {
+  if (messages.empty() || messages.back()["role"] != "assistant") {
+    messages.push_back({{"role", "assistant"}, {"content", ""}});
+  }
+  return messages.back();
+}
+
+void add_message_item(const JsonView& item, Json& messages) {
+  const std::string text = text_of_parts(item["content"]);
+  if (item["role"].string() == "assistant") {
+    assistant_message(messages)["content"].get_ref<std::string&>() += text;
+  } else {
+    messages.push_back({{"role", item["role"].string()}, {"content", text}});
+  }
+}
+
+void add_input_item(const JsonView& item, Json& messages) {
+  const std::string_view type = item.string("type", "message");
+  if (type == "message") {
+    add_message_item(item, messages);
+  } else if (type == "function_call") {
+    const Json function = {{"name", item["name"].string()}, {"arguments", item["arguments"].string()}};
+    assistant_message(messages)["tool_calls"].push_back(
+        {{"id", item["call_id"].string()}, {"type", "function"}, {"function", function}});
+  } else if (type == "function_call_output") {
+    messages.push_back(
+        {{"role", "tool"}, {"tool_call_id", item["call_id"].string()}, {"content", text_of_parts(item["output"])}});
+  } else if (type != "reasoning") {
+    item.refuse("items of the type {:?} are not supported", type);
+  } else if (item.has("content")) {
+    assistant_message(messages)["reasoning_content"] = text_of_parts(item["content"]);
+  }
+}
+
+Json chat_messages(const JsonView& body) {
+  Json messages = Json::array();
+  if (!body.string("instructions", "").empty()) {
+    messages.push_back({{"role", "system"}, {"content", body["instructions"].string()}});
+  }
+  if (body["input"].is_string()) {
+    messages.push_back({{"role", "user"}, {"content", body["input"].string()}});
+    return messages;
+  }
+  for (const JsonView& item : body["input"].items()) {
+    add_input_item(item, messages);
+  }
+  return messages;
+}
+
+// {"type": T, ...} becomes {"type": T, T: {...}}.
+Json nested_by_type(const JsonView& flat) {
+  const std::string type(flat["type"].string());
+  Json members = Json::object();
+  for (const auto& [name, value] : flat.fields()) {
+    if (name != "type" && !value.is_null()) {
+      members[name] = copy_of(value);
+    }
+  }
+  return {{"type", type}, {type, members}};
+}
+
+void add_tool_parameters(const JsonView& body, Json& chat) {
+  if (body.has("tools")) {
+    for (const JsonView& tool : body["tools"].items()) {
+      chat["tools"].push_back(nested_by_type(tool));
+    }
+  }
+  if (body.has("tool_choice")) {
+    const JsonView choice = body["tool_choice"];
+    chat["tool_choice"] = choice.is_object() ? nested_by_type(choice) : copy_of(choice);
+  }
+}
+
+void add_output_parameters(const JsonView& body, Json& chat) {
+  if (body.has("max_output_tokens")) {
+    chat["max_completion_tokens"] = copy_of(body["max_output_tokens"]);
+  }
+  if (body.has("text") && body["text"].has("format")) {
+    chat["response_format"] = nested_by_type(body["text"]["format"]);
+  }
+  if (body.has("text") && body["text"].has("verbosity")) {
+    chat["verbosity"] = body["text"]["verbosity"].string();
+  }
+  if (body.has("reasoning") && body["reasoning"].has("effort")) {
+    chat["reasoning_effort"] = body["reasoning"]["effort"].string();
+  }
+  if (body.has("include") && body["include"].to_json().find("logprobs") != std::string::npos) {
+    reject_parameter("include", "log-probabilities need /v1/chat/completions", "unsupported_value");
+  }
+  chat["stream_options"] = {{"include_usage", true}};
+}
+
+bool is_passed_on(std::string_view name, const JsonView& value) {
+  if (value.is_null() || std::ranges::count(kTranslated, name) > 0) {
+    return false;
+  }
+  if (std::ranges::count(kStateful, name) > 0) {
+    reject_parameter(name, "this server stores nothing: send the whole conversation as input", "unsupported_parameter");
+  }
+  if (std::ranges::count(kOnlyInChats, name) > 0) {
+    reject_parameter(name, "this endpoint does not support this parameter", "unsupported_parameter");
+  }
+  return !(name == "background" && value.to_json() == "false") && !(name == "truncation" && value.to_json() == R"("disabled")");
+}
+
+Json repeated_parameters(const JsonView& body) {
+  Json echo = {{"instructions", nullptr},
+               {"max_output_tokens", nullptr},
+               {"metadata", nullptr},
+               {"temperature", nullptr},
+               {"top_p", nullptr},
+               {"parallel_tool_calls", true},
+               {"tool_choice", "auto"},
+               {"tools", Json::array()},
+               {"text", {{"format", {{"type", "text"}}}}}};
+  for (const auto& member : echo.items()) {
+    if (body.has(member.key())) {
+      member.value() = copy_of(body[member.key()]);
+    }
+  }
+  return echo;
+}
+
+}  // namespace
+
+TranslatedRequest translate_responses_request(const JsonView& body) {
+  Json chat = Json::object();
+  for (const auto& [name, value] : body.fields()) {
+    if (is_passed_on(name, value)) {
+      chat[name] = copy_of(value);
+    }
+  }
+  chat["messages"] = chat_messages(body);
+  add_tool_parameters(body, chat);
+  add_output_parameters(body, chat);
+  return {.chat = serialize(chat), .echo = serialize(repeated_parameters(body))};
+}
+
+}  // namespace rhea::serve
