@@ -4,6 +4,7 @@
 #include "rhea/config/generate_config.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/recipe_name.h"
+#include "rhea/config/recipes/predict_config.h"
 #include "rhea/config/serve_config.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
 
@@ -130,6 +131,7 @@ const std::vector<Recipe>& builtin_recipes() {
       recipe_of<EvalConfig>("eval", "score models on a dataset and compare them"),
       recipe_of<GenerateConfig>("generate", "generate text with a model"),
       recipe_of<ChatConfig>("chat", "chat with a model"),
+      recipe_of<PredictConfig>("predict", "apply a model to a file"),
   });
   return recipes;
 }

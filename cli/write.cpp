@@ -1,7 +1,8 @@
-// generate and chat: their first argument is a model.
+// generate, chat and predict: their first argument is a model.
 #include "cli/commands.h"
 #include "rhea/config/generate_config.h"
 #include "rhea/config/parse.h"
+#include "rhea/config/recipes/predict_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/hub/hub.h"
@@ -71,6 +72,26 @@ int chat(Arguments& arguments) {
   return run(arguments);
 }
 
+constexpr std::string_view kPredictUsage =
+    "usage: rhea predict MODEL dataset.path=FILE --output FILE [section.key=value ...]\n\n"
+    "Writes the rows of a file again, each with the model's response in a new column. MODEL is anything that rhea chat takes.\n"
+    "The input is anything that rhea finetune reads, and the output .jsonl or .csv. The same command resumes after a kill.\n\n"
+    "  rhea predict outputs/mine dataset.path=questions.csv --output answers.csv\n"
+    "  rhea predict outputs/mine dataset.path=sentences.txt --output parsed.jsonl predict.schema=schema.json\n\n"
+    "rhea run predict --help lists all settings.\n";
+
+int predict(Arguments& arguments) {
+  if (const std::string output = take_option(arguments, "--output"); !output.empty()) {
+    arguments.push_back("predict.output=" + output);
+  }
+  if (!arguments.empty() && !is_setting<PredictConfig>(arguments[0])) {
+    require_model(arguments[0], kPredictUsage);
+    arguments[0].insert(0, "predict.model=");
+  }
+  arguments.insert(arguments.begin(), "predict");
+  return run(arguments);
+}
+
 }  // namespace
 
 void name_models(Arguments& arguments, std::string_view key, std::string_view usage) {
@@ -95,5 +116,6 @@ void name_models(Arguments& arguments, std::string_view key, std::string_view us
 
 constexpr Command kGenerate = {"generate", "continue a text with a model", kGenerateUsage, generate};
 constexpr Command kChat = {"chat", "chat with a model", kChatUsage, chat};
+constexpr Command kPredict = {"predict", "apply a model to a file", kPredictUsage, predict};
 
 }  // namespace rhea::cli

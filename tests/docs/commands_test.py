@@ -52,7 +52,11 @@ EXCEPTIONS = {
 MEASUREMENTS = {"performance.md"}
 
 # Fine-tunes that a page takes for granted.
-GIVEN_RUNS = {"serving.md": ["outputs/mine"], "report.md": ["outputs/mine", "outputs/rank8", "outputs/rank32"]}
+GIVEN_RUNS = {
+    "serving.md": ["outputs/mine"],
+    "predict.md": ["outputs/mine"],
+    "report.md": ["outputs/mine", "outputs/rank8", "outputs/rank32"],
+}
 
 # The address that pages give for `rhea serve`.
 DOCUMENTED_URL = "http://127.0.0.1:8000"

@@ -1,0 +1,47 @@
+#include "rhea/config/recipes/predict_config.h"
+
+#include "rhea/config/schema_help.h"
+#include "rhea/core/error.h"
+
+namespace rhea {
+
+void PredictConfig::declare(KeyTable& keys) {
+  keys.section("predict", "Applying a model to a file");
+  keys.add("model", &model, "required: a run, an adapter, a Hugging Face folder, a GGUF file or a hub name");
+  keys.add("output", &output, "required: a new .jsonl or .csv file, which gets the rows with their responses");
+  keys.add("column", &column, "the name of the response column");
+  keys.add("schema", &schema, std::string(kSchemaHelp));
+  keys.add("system", &system, "the system prompt of rows without one; empty: that of the model's fine-tuning or chat template");
+  keys.add("max_new_tokens", &max_new_tokens, "generate at most this many tokens per row", at_least(1));
+  keys.add("temperature", &temperature, "0: greedy decoding; above 0: sample, with the model's recommended top_k and top_p",
+           between(0, 100));
+  keys.add("seed", &seed, "row i samples with this seed + i", at_least(0));
+  keys.add("batch_size", &batch_size, "sequences that run at once; a larger batch is faster and takes more memory",
+           between(1, 4096));
+  keys.add("dtype", &dtype, "precision of activations and matmuls", one_of({"float32", "bfloat16"}));
+  keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));
+
+  keys.section("dataset", "The rows to answer");
+  keys.add("path", &paths, "required: files, folders or patterns of any format that finetune reads; a line of text is a prompt");
+  keys.add("subset", &subset, "the subset of a Hugging Face dataset, or the sheet of an .xlsx file; empty: the default");
+  keys.add("split", &split, "the split of a Hugging Face dataset, such as test; empty: train, if the dataset has splits");
+  keys.add("column_map", &column_map,
+           "FIELD=COLUMN pairs, as in prompt=text; empty: those of the model's fine-tuning if the rows have them, else detected");
+}
+
+void check(const PredictConfig& config) {
+  if (config.model.empty()) {
+    fail_usage("predict.model is not set: name a run's folder (predict.model=outputs/mine) or another model");
+  }
+  if (config.paths.empty()) {
+    fail_usage("dataset.path is not set: name the rows to answer (dataset.path=questions.csv)");
+  }
+  if (!config.output.ends_with(".jsonl") && !config.output.ends_with(".csv")) {
+    fail_usage("name a new .jsonl or .csv file for the responses, as in --output answers.jsonl (predict.output)");
+  }
+  if (config.column.empty()) {
+    fail_usage("predict.column is empty: name the response column");
+  }
+}
+
+}  // namespace rhea

@@ -1,0 +1,37 @@
+// The keys of recipes/predict.cpp.
+#pragma once
+
+#include "rhea/config/key_table.h"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace rhea {
+
+struct PredictConfig {
+  std::string model;
+  std::string output;
+  std::string column = "response";
+  std::string schema;
+  std::string system;
+  std::int64_t max_new_tokens = 1024;
+  double temperature = 0;
+  std::int64_t seed = 42;
+  std::int64_t batch_size = 32;
+  std::string dtype = "float32";
+  std::string device = "auto";
+
+  // [dataset]
+  std::vector<std::string> paths;
+  std::string subset;
+  std::string split;
+  std::vector<std::string> column_map;
+
+  void declare(KeyTable& keys);
+};
+
+// Throws UsageError if the model, the input or the output is missing, or the output is neither JSONL nor CSV.
+void check(const PredictConfig& config);
+
+}  // namespace rhea

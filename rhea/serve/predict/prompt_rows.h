@@ -1,0 +1,45 @@
+// The input of `rhea predict`: the rows of any data files, each with the chat that asks for its response.
+#pragma once
+
+#include "rhea/chat/jinja/value.h"
+#include "rhea/config/recipes/predict_config.h"
+#include "rhea/data/files/find_sources.h"
+
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace rhea {
+
+struct PromptRow {
+  std::int64_t index = 0;
+  std::string place;                   // in its file, for messages
+  std::string json;                    // the row as an object
+  std::vector<jinja::Value> messages;  // without a final response
+  jinja::Value tools;
+  std::string defect;  // why the row has no messages
+};
+
+class PromptRows {
+ public:
+  // Reads all rows once. Throws Error for one that cannot be read, and if there is none.
+  explicit PromptRows(const PredictConfig& config);
+
+  // Calls `use` with each batch of `size` rows from the row `first` on, until it returns false.
+  void for_each_batch(std::int64_t first, std::int64_t size, const std::function<bool(const std::vector<PromptRow>&)>& use) const;
+
+  [[nodiscard]] std::int64_t size() const { return size_; }
+  [[nodiscard]] const std::vector<std::string>& columns() const { return columns_; }  // of all rows, as they first appear
+  [[nodiscard]] const std::vector<SourceFile>& files() const { return files_; }
+
+ private:
+  void add_columns(const std::vector<std::string_view>& names);
+
+  std::vector<SourceFile> files_;
+  std::vector<std::string> column_map_;
+  std::string system_;
+  std::int64_t size_ = 0;
+  std::vector<std::string> columns_;
+};
+
+}  // namespace rhea
