@@ -6,6 +6,16 @@ set(RHEA_XGRAMMAR_URL
 set(xgrammar_sha256 87b466bca2475e29bb0323abc62c6c33cbcbcff47e5fb800a3e2099ac9620b90)
 set(xgrammar_dir ${CMAKE_BINARY_DIR}/xgrammar-0.2.9)
 
+function(patch_xgrammar old new)
+  set(converter ${xgrammar_dir}/cpp/json_schema_converter.cc)
+  file(READ ${converter} text)
+  string(REPLACE "${old}" "${new}" patched "${text}")
+  if(patched STREQUAL text)
+    message(FATAL_ERROR "XGrammar: ${converter} has no ${old}")
+  endif()
+  file(WRITE ${converter} "${patched}")
+endfunction()
+
 if(NOT EXISTS ${xgrammar_dir}/unpacked)
   set(archive ${xgrammar_dir}.tar.gz)
   file(DOWNLOAD ${RHEA_XGRAMMAR_URL} ${archive} STATUS status INACTIVITY_TIMEOUT 30)
@@ -19,14 +29,15 @@ if(NOT EXISTS ${xgrammar_dir}/unpacked)
   endif()
   file(ARCHIVE_EXTRACT INPUT ${archive} DESTINATION ${CMAKE_BINARY_DIR})
   # In a string with minLength or maxLength, it would allow control characters, which is invalid JSON, and forbid escapes.
-  set(converter ${xgrammar_dir}/cpp/json_schema_converter.cc)
-  file(READ ${converter} text)
-  string(REPLACE [[builder_.AddCharacterClass({{'"', '"'}, {'\\', '\\'}, {'\r', '\r'}, {'\n', '\n'}}, true);
+  patch_xgrammar([[builder_.AddCharacterClass({{'"', '"'}, {'\\', '\\'}, {'\r', '\r'}, {'\n', '\n'}}, true);
       int32_t body]]
                  [[Choice({builder_.AddCharacterClass({{'"', '"'}, {'\\', '\\'}, {0, 0x1f}}, true), ByteString("\\\""),
                            ByteString("\\\\"), ByteString("\\n"), ByteString("\\t")});
-      int32_t body]] text "${text}")
-  file(WRITE ${converter} "${text}")
+      int32_t body]])
+  # Its fallback for a pattern would write quotes and control characters unescaped.
+  patch_xgrammar([[return AddSubGrammar(Grammar::FromEBNF(RegexToEBNF(regex)));]]
+                 [[XGRAMMAR_CHECK(!json_string) << "the pattern " << regex << " is not supported, or needs an escape in JSON";
+  return AddSubGrammar(Grammar::FromEBNF(RegexToEBNF(regex)));]])
   file(TOUCH ${xgrammar_dir}/unpacked)
 endif()
 

@@ -37,7 +37,7 @@ Conversation::Conversation(ChatTemplate chat_template, const Tokenizer& tokenize
   if (!options_.thinking) {
     options_.variables.emplace_back(kThinkingVariable, false);
     turns_ = {{"Hello", ""}};
-    if (ends_in_thought(render())) {
+    if (response_begins_in_thought(render())) {
       fail_usage("chat.thinking=false: this model always thinks before it answers, because its chat template says so ({})",
                  template_.name());
     }

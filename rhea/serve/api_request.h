@@ -29,6 +29,7 @@ struct OutputOptions {
   TextParameters text_parameters = {};
   bool is_arguments_only = false;   // of the only tool in tool_names
   bool is_constrained = false;      // by a grammar, which counts the special tokens that it allows as text
+  bool reads_bare_json = true;      // as a tool call
   std::string responses_echo = {};  // of a request to /v1/responses (structured/responses_request.h); else empty
 };
 

@@ -33,7 +33,7 @@ ChoiceDecoder::ChoiceDecoder(const ServedModel& model, const OutputOptions& opti
   if (options.is_arguments_only) {
     tools_ = ToolCallParser::of_arguments(options.tool_names.front());
   } else if (!options.tool_names.empty()) {
-    tools_.emplace(options.tool_names, options.text_parameters);
+    tools_.emplace(options.tool_names, options.text_parameters, options.reads_bare_json);
   }
   if (options.echo) {
     const std::size_t unscored = sequence.score_from > 0 ? sequence.score_from : sequence.prompt.size();

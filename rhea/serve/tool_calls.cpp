@@ -21,8 +21,11 @@ ToolCallResponse as_call(const std::string& name, std::string arguments) {
 
 }  // namespace
 
-ToolCallParser::ToolCallParser(std::vector<std::string> tool_names, TextParameters text_parameters)
-    : tool_names_(std::move(tool_names)), text_parameters_(std::move(text_parameters)), markers_(tool_call_markers()) {}
+ToolCallParser::ToolCallParser(std::vector<std::string> tool_names, TextParameters text_parameters, bool reads_bare_json)
+    : tool_names_(std::move(tool_names)),
+      text_parameters_(std::move(text_parameters)),
+      markers_(tool_call_markers()),
+      reads_bare_json_(reads_bare_json) {}
 
 ToolCallParser ToolCallParser::of_arguments(std::string tool_name) {
   ToolCallParser parser({std::move(tool_name)});
@@ -32,12 +35,19 @@ ToolCallParser ToolCallParser::of_arguments(std::string tool_name) {
 
 std::string ToolCallParser::push(std::string_view text) {
   if (!is_opening_) {
-    return markers_.push(text);
+    return release(markers_.push(text));
   }
   opening_ += text;
   const std::string_view start = trimmed(opening_);
-  is_opening_ = start.empty() || start.starts_with('{');
-  return is_opening_ ? "" : markers_.push(std::exchange(opening_, {}));
+  is_opening_ = start.empty() || (reads_bare_json_ && start.starts_with('{'));
+  return is_opening_ ? "" : release(markers_.push(std::exchange(opening_, {})));
+}
+
+// White space alone before a call is no content.
+std::string ToolCallParser::release(const std::string& content) {
+  has_content_ = has_content_ || !trimmed(content).empty();
+  blank_ += content;
+  return has_content_ ? std::exchange(blank_, {}) : "";
 }
 
 ToolCallParser::Rest ToolCallParser::finish() {
@@ -46,7 +56,7 @@ ToolCallParser::Rest ToolCallParser::finish() {
   const Rest rest =
       is_arguments_only_ ? as_call(tool_names_.front(), held) : read_tool_calls(held, text_parameters_).value_or(Rest());
   const bool is_plain_json = is_opening_ && !(rest.content.empty() && std::ranges::all_of(rest.calls, is_offered));
-  return rest.calls.empty() || is_plain_json ? Rest{.content = held, .calls = {}} : rest;
+  return rest.calls.empty() || is_plain_json ? Rest{.content = blank_ + held, .calls = {}} : rest;
 }
 
 }  // namespace rhea::serve

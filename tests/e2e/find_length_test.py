@@ -222,6 +222,14 @@ def the_terminal_tells_the_time_and_the_verdict(folder):
     require(commands[-4:] == ["chat", "report", "eval", "export"], f"the next commands are missing:\n{last_screen}")
 
 
+def the_verdict_admits_a_model_that_only_guesses(folder):
+    root = prepare(folder)
+    records = [{"prompt": f"Q{i}", "completion": "no" if i % 3 else "yes"} for i in range(300)]
+    (root / "chats.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records))
+    result = train(root, "run", "training.steps=1")
+    require("not above the majority baseline" in " ".join(result.stdout.split()), result.stdout)
+
+
 TESTS = [
     the_rate_decays_from_the_plateau,
     the_best_weights_are_kept,
@@ -231,6 +239,7 @@ TESTS = [
     too_few_examples_get_a_fixed_length,
     the_held_out_set_and_its_cost_are_capped,
     the_terminal_tells_the_time_and_the_verdict,
+    the_verdict_admits_a_model_that_only_guesses,
 ]
 
 if __name__ == "__main__":

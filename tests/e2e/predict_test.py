@@ -39,10 +39,12 @@ def rows_keep_their_columns_and_get_the_servers_response(folder):
     write_rows(
         root / "chats.jsonl", [{"messages": [*user(prompt), {"role": "assistant", "content": "No"}]} for prompt in prompts]
     )
+    turns = [{"role": role, "content": "No"} for role in ("assistant", "user", "assistant")]
+    write_rows(root / "turns.jsonl", [{"prompt": user(prompt), "completion": turns} for prompt in prompts])
     (root / "rows.json").write_text(json.dumps(rows, indent=2))
     (root / "lines.txt").write_text("\ufeff" + "\r\n\r\n".join(prompts))
     (root / "one.csv").write_text('sentence\nIs it fine?\n"A ""b"", c"\ngröße\n')
-    for source in ("rows.jsonl", "chats.jsonl", "rows.json", "lines.txt", "one.csv"):
+    for source in ("rows.jsonl", "chats.jsonl", "turns.jsonl", "rows.json", "lines.txt", "one.csv"):
         predict(root, source, f"out/{source}.jsonl", SHORT)
         found = read_lines(root / f"out/{source}.jsonl")
         require([row.pop("response") for row in found] == expected, f"{source} has other responses than the server")
@@ -77,7 +79,7 @@ def a_response_is_never_a_formula(folder):
 
 def bad_rows_are_reported_and_nothing_is_overwritten(folder):
     root = tiny_base.prepare(folder)
-    write_rows(root / "rows.jsonl", [{"prompt": "Hi"}, {"prompt": ""}, {"prompt": "x" * 400}])
+    write_rows(root / "rows.jsonl", [{"prompt": "Hi"}, {"id": 2}, {"prompt": "x" * 400}])
     log = predict(root, "rows.jsonl", "out.jsonl", SHORT).stderr
     require([row["response"] is None for row in read_lines(root / "out.jsonl")] == [False, True, True], log)
     for words in (

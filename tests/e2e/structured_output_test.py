@@ -64,7 +64,7 @@ def random_schema(rng, depth=0):
         {"type": "string", "minLength": low, "maxLength": low + rng.randint(0, 5)},
         {"type": "integer", "minimum": -7 * low, "exclusiveMaximum": rng.randint(1, 300)},
         {"type": "number", "minimum": low - 1.5, "maximum": low + 0.25},
-        {"type": "string", "pattern": rng.choice(["^[a-c]{2}-\\d$", "^.{1,4}$", "^[^a]{2}\\w$", "^[äö]é?$", "^\\u00e4.$"])},
+        {"type": "string", "pattern": rng.choice(["^[a-c]{2}-\\d$", "^.{1,4}$", "^[^a]{2}\\w$", "^[äö]é?$", "^[à-ü😀].$"])},
         {"type": "string", "format": rng.choice(["date", "uuid", "ipv4"])},
         {"type": ["boolean", "null"]},
         {"enum": ['a"b', "é\n", 3, None]},
@@ -118,7 +118,11 @@ def what_cannot_be_enforced_is_named(folder):
             (text | {"format": "regex"}, "format"),
             (text | {"pattern": "a+", "maxLength": 3}, "maxLength"),
             (text | {"pattern": "(?=a)b"}, "ookahead"),
-            (text | {"pattern": "ä."}, "ASCII"),
+            (text | {"pattern": '^a"b$'}, "pattern"),
+            (text | {"pattern": "^ä\nb$"}, "pattern"),
+            ({"anyOf": [text | {"pattern": f"{i}"} for i in range(33)]}, "patterns"),
+            ({"type": "number", "minimum": 1e-8, "maximum": 5e-7}, "decimals"),
+            ({"const": 12345678901234567890}, "64-bit"),
             (text | {"enum": [1]}, "enum"),
             ({"type": "object", "required": ["a"]}, "required"),
             ({"$ref": "other.json"}, "other.json"),
@@ -163,6 +167,10 @@ def check_responses(client, server):
     with client.responses.stream(input="Hi", text_format=Weather, **options) as stream:
         text = "".join(event.delta for event in stream if event.type == "response.output_text.delta")
         require(stream.get_final_response().output_parsed == parsed.output_parsed == Weather.model_validate_json(text), text)
+    tools = [{"type": "function", "name": "f", "parameters": {"type": "object"}, "strict": False}]
+    blank_and_call = {"guided_choice": ['\n\n<tool_call>{"name": "f", "arguments": {}}</tool_call>']}
+    with client.responses.stream(input="Hi", tools=tools, extra_body=blank_and_call, **options) as stream:
+        require([item.type for item in stream.get_final_response().output] == ["function_call"], "white space is a message")
     thinking = server.call(RESPONSES, {"input": "Hi", "reasoning": {"effort": "low"}, "max_output_tokens": 9, **options})
     require(
         thinking["output"][0]["type"] == "reasoning" and thinking["usage"]["output_tokens_details"]["reasoning_tokens"], thinking

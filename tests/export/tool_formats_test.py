@@ -13,15 +13,17 @@ TEMPLATES = ("qwen3", "qwen3_5_nothink", "qwen3_coder", "gemma4_v10", "lfm2_2_5"
 PROPERTIES = {
     "days": {"type": "integer", "minimum": 1, "maximum": 9},
     "exact": {"type": "boolean"},
+    "level": {"$ref": "#/$defs/Level"},
     "note": {"anyOf": [{"type": "string", "pattern": "^[a-z]{1,3}$"}, {"type": "null"}]},
     "place": {"type": "object", "properties": {"tags": {"type": "array", "items": {"enum": ["a", "b, c"]}, "maxItems": 2}}},
     "zip": {"type": "string", "pattern": "^[0-9]{5}$"},
 }
 SCHEMA = {"type": "object", "properties": PROPERTIES, "required": ["exact", "zip"], "additionalProperties": False}
+SCHEMA["$defs"] = {"Level": {"enum": ["1", "true"]}}
 TOOL = {"name": "forecast", "description": "Tells the weather.", "parameters": SCHEMA}
 CALLS = [
     {"days": 3, "exact": True, "note": None, "place": {"tags": ["b, c", "a"]}, "zip": "10115"},
-    {"exact": False, "note": "7", "zip": 'it\'s "é"'},
+    {"exact": False, "level": "1", "note": "7", "zip": 'it\'s "é"'},
 ]
 
 
@@ -84,3 +86,6 @@ if __name__ == "__main__":
             for name in TEMPLATES:
                 check_family(server, name)
             check_gemma(server)
+            many = TOOL | {"parameters": {"type": "object", "properties": {f"p{i}": {} for i in range(190)}}}
+            body = {"model": "lfm2_2_5", "messages": common.chat("Hi"), "tools": [{"type": "function", "function": many}]}
+            require("optional" in server.error(400, CHAT, body | {"tool_choice": "required"}), "a quadratic grammar")

@@ -108,20 +108,22 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, bool 
   return chat;
 }
 
-// The answer column wins over a response that the messages end with.
-void append_reference(const JsonView& record, const ChatSchema& schema, std::vector<jinja::Value>& messages) {
+// The answer column wins over a response that the messages end with. Returns the number of the reference's messages.
+std::size_t append_reference(const JsonView& record, const ChatSchema& schema, std::vector<jinja::Value>& messages) {
   const std::string reference = field_text(record, schema.response);
   if (!messages.empty() && is_assistant(messages.back())) {
     if (reference.empty()) {
-      return;
+      return 1;
     }
     messages.pop_back();
   }
+  const std::size_t prompt_messages = messages.size();
   if (has_key_text(reference, "role")) {
     append_turn(field_at(record, schema.response), "assistant", reference, messages);
   } else {
     messages.push_back(make_message("assistant", reference));
   }
+  return messages.size() - prompt_messages;
 }
 
 std::vector<std::string> fields_outside(const JsonView& record, const ChatSchema& schema) {
@@ -262,7 +264,7 @@ ChatRecord ChatRecordReader::read(const JsonView& record) const {
     return chat;
   }
   if (reads_prompts_) {
-    append_reference(record, schema, chat.messages);
+    chat.reference_messages = append_reference(record, schema, chat.messages);
   }
   if (const std::string system = system_text(record, schema.system); !system.empty()) {
     chat.messages.insert(chat.messages.begin(), make_message("system", system));

@@ -22,6 +22,7 @@ struct ChatRecord {
   std::vector<std::string> unused_fields = {};
   std::string defect = {};  // why the record must be skipped; then there are no messages
   std::set<std::string> warnings = {};
+  std::size_t reference_messages = 0;  // with reads_prompts: how many of the last messages are the reference answer
 };
 
 class ChatRecordReader {

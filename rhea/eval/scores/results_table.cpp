@@ -215,6 +215,10 @@ std::string Results::verdict() const {
                        number_text(after), number_text(before));
   };
   std::string text = clause(0);
+  const std::vector<Outcome>& outcomes = models_.back().outcomes;
+  if (kind_ == TaskKind::kLabels && std::ranges::count(outcomes, true, &Outcome::correct) <= majority_baseline(outcomes).count) {
+    text += ", but not above the majority baseline";
+  }
   const auto loss = std::ranges::find(baseline.metrics, "loss", &Metric::name);
   const bool is_undecided = paired_difference(baseline.metrics.front(), models_.back().metrics.front()).is_within_noise;
   if (is_undecided && loss != baseline.metrics.begin() && loss != baseline.metrics.end()) {

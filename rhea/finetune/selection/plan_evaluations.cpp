@@ -95,7 +95,7 @@ void HeldOutEvaluator::update_length() {
   Progress& progress = parts_.state.progress;
   if (is_check_due() && find_entry(history_, progress.step) != nullptr && search_->is_plateau(history_, progress.step)) {
     progress.found_last_step = search_->last_step(progress.step);
-    log_info("the held-out examples no longer improve: the learning rate decays, and the run ends after step {}",
+    log_info("the held-out examples improve too slowly to go on: the learning rate decays, and the run ends after step {}",
              with_thousands(progress.found_last_step));
   }
   progress.earliest_last_step = 0;

@@ -1,12 +1,14 @@
 #include "rhea/inference/grammar/json_schema.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/utf8.h"
 
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <functional>
 #include <span>
 
@@ -14,6 +16,8 @@ namespace rhea {
 namespace {
 
 using SchemaJson = nlohmann::ordered_json;
+
+constexpr double kLargestInteger = 0x1p63;
 
 // clang-format off
 constexpr auto kAnnotations = std::to_array<std::string_view>({
@@ -56,25 +60,70 @@ void check_exclusive_keyword(const SchemaJson& schema, const std::string& keywor
       fail_usage("{}: {:?} is not supported beside {:?}", place, sibling, keyword);
     }
   }
-  if (!lists_values || !schema.contains("type")) {
+  if (!lists_values) {
     return;
   }
   for (const SchemaJson& value : keyword == "enum" ? schema[keyword] : SchemaJson::array({schema[keyword]})) {
-    if (!has_allowed_type(value, schema)) {
+    if (value.is_number() && std::abs(value.get<double>()) >= kLargestInteger) {
+      fail_usage("{}: the value {} of {:?} is beyond 64-bit integers", place, value.dump(), keyword);
+    }
+    if (schema.contains("type") && !has_allowed_type(value, schema)) {
       fail_usage("{}: the value {} of {:?} is not of the type {}", place, value.dump(), keyword, schema["type"].dump());
     }
   }
 }
 
-// XGrammar keeps quotes and control characters out of a pattern's wildcards only if the pattern is ASCII.
-void check_pattern(const std::string& pattern, const std::string& place) {
-  constexpr auto kWildcards = std::to_array<std::string_view>({".", "[^", "\\S", "\\s", "\\W", "\\D", "\""});
-  const bool is_ascii = std::ranges::all_of(pattern, [](char byte) { return byte >= ' ' && byte <= '~'; });
-  for (const std::string_view wildcard : kWildcards) {
-    if (!is_ascii && pattern.find(wildcard) != std::string::npos) {
-      fail_usage(R"({}: a "pattern" with {} must be ASCII. Write other characters as \uXXXX)", place, wildcard);
+// XGrammar matches a pattern against a JSON string only if it is written in printable ASCII.
+std::string ascii_pattern(std::string_view pattern) {
+  std::string ascii;
+  while (!pattern.empty()) {
+    const std::size_t length = std::max<std::size_t>(1, valid_utf8_character(pattern));
+    std::uint32_t code = static_cast<unsigned char>(pattern.front()) & (length == 1 ? 0xFFU : 0x7FU >> length);
+    for (const char byte : pattern.substr(1, length - 1)) {
+      code = (code << 6U) | (static_cast<unsigned char>(byte) & 0x3FU);
     }
+    if (code >= ' ' && code <= '~') {
+      ascii += pattern.front();
+    } else {
+      ascii += code > 0xFFFF ? fmt::format("\\u{{{:x}}}", code) : fmt::format("\\u{:04x}", code);
+    }
+    pattern.remove_prefix(length);
   }
+  return ascii;
+}
+
+// XGrammar writes a bounded number with six decimals, and would write nothing for a range without such a number.
+void check_number_range(const SchemaJson& schema, const std::string& place) {
+  constexpr double kSteps = 1e6;
+  const double least = std::max(std::ceil(schema.value("minimum", -HUGE_VAL) * kSteps),
+                                std::floor(schema.value("exclusiveMinimum", -HUGE_VAL) * kSteps) + 1);
+  const double most = std::min(std::floor(schema.value("maximum", HUGE_VAL) * kSteps),
+                               std::ceil(schema.value("exclusiveMaximum", HUGE_VAL) * kSteps) - 1);
+  if (least > most) {
+    fail_usage("{}: no number of at most six decimals lies between the minimum and the maximum", place);
+  }
+}
+
+void check_string_keywords(const SchemaJson& schema, const std::string& place) {
+  if (schema.contains("format") && !is_among(kStringFormats, schema["format"].get<std::string>())) {
+    fail_usage(R"({}: the "format" {} is not supported, only {})", place, schema["format"].dump(),
+               fmt::join(kStringFormats, ", "));
+  }
+  const bool has_length = schema.contains("minLength") || schema.contains("maxLength");
+  if (schema.count("format") + schema.count("pattern") + (has_length ? 1 : 0) > 1) {
+    fail_usage(R"({}: a string may have only one of "format", "pattern", and "minLength" or "maxLength")", place);
+  }
+}
+
+std::int64_t count_patterns(const SchemaJson& value) {
+  if (!value.is_structured()) {
+    return 0;
+  }
+  std::int64_t count = value.contains("pattern") && value["pattern"].is_string() ? 1 : 0;
+  for (const SchemaJson& member : value) {
+    count += count_patterns(member);
+  }
+  return count;
 }
 
 void check_typed_keywords(const SchemaJson& schema, const std::string& place) {
@@ -83,14 +132,8 @@ void check_typed_keywords(const SchemaJson& schema, const std::string& place) {
       fail_usage(R"({}: {:?} needs a "type" beside it)", place, keyword);
     }
   }
-  if (schema.contains("format") && !is_among(kStringFormats, schema["format"].get<std::string>())) {
-    fail_usage(R"({}: the "format" {} is not supported, only {})", place, schema["format"].dump(),
-               fmt::join(kStringFormats, ", "));
-  }
-  if (schema.contains("format") && schema.contains("pattern")) {
-    fail_usage(R"({}: "pattern" is not supported beside "format")", place);
-  }
-  check_pattern(schema.value("pattern", ""), place);
+  check_string_keywords(schema, place);
+  check_number_range(schema, place);
   for (const SchemaJson& name : schema.value("required", SchemaJson::array())) {
     if (!schema.contains("properties") || !schema["properties"].contains(name.get<std::string>())) {
       fail_usage(R"({}: "required" names {}, which is not among its "properties")", place, name.dump());
@@ -113,6 +156,9 @@ SchemaJson enforceable(const SchemaJson& schema, const std::string& place);
 SchemaJson enforceable_keyword(const std::string& keyword, const SchemaJson& value, const std::string& place) {
   if (keyword == "items" || keyword == "additionalProperties") {
     return enforceable(value, place);
+  }
+  if (keyword == "pattern") {
+    return ascii_pattern(value.get<std::string>());
   }
   const bool has_named = keyword == "properties" || is_definitions(keyword);
   const bool has_list = keyword == "prefixItems" || keyword.ends_with("Of");
@@ -193,7 +239,11 @@ SchemaJson with_parsed_schema(std::string_view text, const std::function<SchemaJ
 }  // namespace
 
 nlohmann::ordered_json enforceable_schema(std::string_view text) {
-  return with_parsed_schema(text, [](const SchemaJson& schema) { return enforceable(schema, "#"); });
+  SchemaJson schema = with_parsed_schema(text, [](const SchemaJson& parsed) { return enforceable(parsed, "#"); });
+  if (count_patterns(schema) > kMaxSchemaPatterns) {
+    fail_usage("the schema has {} patterns; the limit is {}", count_patterns(schema), kMaxSchemaPatterns);
+  }
+  return schema;
 }
 
 std::string loosened_schema(std::string_view text) {

@@ -10,7 +10,8 @@
 namespace rhea {
 
 inline constexpr std::size_t kMaxSchemaBytes = 64 << 10;
-inline constexpr int kMaxSchemaDepth = 64;  // of JSON objects and arrays
+inline constexpr int kMaxSchemaDepth = 64;     // of JSON objects and arrays
+inline constexpr int kMaxSchemaPatterns = 32;  // each can cost time at every token, while all other requests wait
 inline constexpr std::string_view kAnyObjectSchema = R"({"type":"object"})";
 
 // Returns the schema as XGrammar needs it, without annotations. Throws UsageError that names the place of any keyword that would

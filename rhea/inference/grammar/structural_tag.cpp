@@ -1,5 +1,6 @@
 #include "rhea/inference/grammar/structural_tag.h"
 
+#include "rhea/core/error.h"
 #include "rhea/core/json_string.h"
 #include "rhea/inference/grammar/json_schema.h"
 
@@ -53,6 +54,39 @@ Format repeated(const Format& item, const std::string& separator) {
   return sequence({item, {{"type", "star"}, {"content", further}}});
 }
 
+// Returns a property's schema with the definitions that it may refer to.
+Format property_schema(const Format& schema, const std::string& name) {
+  Format property = schema["properties"][name];
+  for (const char* definitions : {"$defs", "definitions"}) {
+    if (property.is_object() && schema.contains(definitions)) {
+      property[definitions] = schema[definitions];
+    }
+  }
+  return property;
+}
+
+// keyword_arguments() repeats every property, with all definitions, for each argument that can be the first.
+void check_keyword_arguments(const std::vector<ToolSchema>& tools) {
+  constexpr std::size_t kMaxBytes = 8 << 20;
+  constexpr std::size_t kBytesPerArgument = 256;
+  std::size_t bytes = 0;
+  for (const ToolSchema& tool : tools) {
+    const Format schema = enforceable_schema(tool.parameters);
+    const std::string text = schema.dump();
+    const Format properties = schema.value("properties", Format::object());
+    const std::size_t outside_properties = text.size() - std::min(text.size(), properties.dump().size());
+    const std::size_t starts =
+        1 + properties.size() - std::min(properties.size(), schema.value("required", Format::array()).size());
+    bytes += starts * (text.size() + (properties.size() * (outside_properties + kBytesPerArgument)));
+    if (bytes > kMaxBytes) {
+      fail_usage("the tools have too many optional parameters for this model's format of calls");
+    }
+    if (text.find(R"("$ref":"#")") != std::string::npos) {
+      fail_usage(R"("$ref": "#" is not supported in this model's format of calls)");
+    }
+  }
+}
+
 // key=value, key=value: in the schema's order, with values as JSON. Built from the last property to the first.
 Format keyword_arguments(const Format& schema) {
   const Format properties = schema.value("properties", Format::object());
@@ -60,11 +94,7 @@ Format keyword_arguments(const Format& schema) {
   std::vector<Format> rest;                    // the later arguments, each behind a comma
   std::vector<Format> starts = {literal("")};  // a choice for each argument that can be the first
   for (auto property = properties.rbegin(); property != properties.rend(); ++property) {
-    Format value = property.value();
-    if (value.is_object() && schema.contains("$defs")) {
-      value["$defs"] = schema["$defs"];
-    }
-    const Format argument = sequence({literal(property.key() + "="), json_value(value)});
+    const Format argument = sequence({literal(property.key() + "="), json_value(property_schema(schema, property.key()))});
     const bool is_required = std::count(required.begin(), required.end(), property.key()) > 0;
     if (is_required) {
       starts.clear();
@@ -96,6 +126,9 @@ Format call_tag(ToolCallFormat format, const ToolSchema& tool) {
 
 // Returns all calls of a response.
 Format tool_calls(const ResponseShape& shape) {
+  if (shape.call_format == ToolCallFormat::kPythonic) {
+    check_keyword_arguments(shape.tools);
+  }
   std::vector<Format> tags;
   tags.reserve(shape.tools.size());
   for (const ToolSchema& tool : shape.tools) {
@@ -119,9 +152,15 @@ Format tool_calls(const ResponseShape& shape) {
 
 // The parser reads a call in any format, so free text may begin none.
 Format text_without_calls() {
-  std::vector<std::string> markers = tool_call_markers();
-  markers.emplace_back("{\"name\"");
-  return {{"type", "any_text"}, {"excludes", markers}};
+  return {{"type", "any_text"}, {"excludes", tool_call_markers()}};
+}
+
+Format text_or_calls(const ResponseShape& shape) {
+  if (shape.call_format != ToolCallFormat::kLlama) {
+    return sequence({text_without_calls(), maybe(tool_calls(shape))});
+  }
+  const Format not_json = {{"type", "regex"}, {"pattern", R"([^{<\[ \t\r\n])"}};  // which would be read as a call
+  return either({sequence({not_json, text_without_calls()}), tool_calls(shape)});
 }
 
 Format answer(const ResponseShape& shape) {
@@ -129,9 +168,7 @@ Format answer(const ResponseShape& shape) {
     return tool_calls(shape);
   }
   if (shape.json_schema.empty()) {
-    const bool may_have_preamble = shape.call_format != ToolCallFormat::kLlama;
-    return may_have_preamble ? sequence({text_without_calls(), maybe(tool_calls(shape))})
-                             : either({text_without_calls(), tool_calls(shape)});
+    return text_or_calls(shape);
   }
   const Format content = json_value(enforceable_schema(shape.json_schema));
   return shape.tools.empty() ? content : either({content, tool_calls(shape)});

@@ -35,12 +35,13 @@ class XGrammarState : public rhea::GrammarState {
   std::vector<std::uint32_t> allowed_tokens() {
     std::int64_t words = xgrammar::GetBitmaskSize(vocab_size_);
     std::vector<std::uint32_t> bits(words);
-    DLTensor tensor{};
-    tensor.data = bits.data();
-    tensor.device = {.device_type = kDLCPU, .device_id = 0};
-    tensor.ndim = 1;
-    tensor.dtype = xgrammar::GetBitmaskDLType();
-    tensor.shape = &words;
+    DLTensor tensor{.data = bits.data(),
+                    .device = {.device_type = kDLCPU, .device_id = 0},
+                    .ndim = 1,
+                    .dtype = xgrammar::GetBitmaskDLType(),
+                    .shape = &words,
+                    .strides = nullptr,
+                    .byte_offset = 0};
     matcher_.FillNextTokenBitmask(&tensor);
     return bits;
   }

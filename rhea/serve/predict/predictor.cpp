@@ -1,7 +1,7 @@
 #include "rhea/serve/predict/predictor.h"
 
-#include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/thought_marks.h"
+#include "rhea/chat/tool_formats/text_parameters.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/serve/choice_decoder.h"
@@ -26,16 +26,17 @@ serve::ServedModel load_chat_model(const PredictConfig& config, c10::Device devi
   return model;
 }
 
-std::vector<std::string> names_of_tools(const jinja::Value& tools) {
-  if (!tools.is_list_or_tuple()) {
-    return {};
+void set_tool_options(const PromptRow& row, serve::OutputOptions& output) {
+  if (!row.tools.is_list_or_tuple()) {
+    return;
   }
-  std::vector<std::string> names;
-  for (const jinja::Value& tool : tools.sequence()->items) {
-    const jinja::Value function = get_field(tool, "function");
-    names.emplace_back(string_field(function.is_none() ? tool : function, "name"));
+  JsonParser parser;
+  std::string json = jinja::to_json(row.tools, {});
+  for (const JsonView& tool : parser.parse(row.place, json).items()) {
+    const JsonView function = tool.find("function").value_or(tool);
+    output.tool_names.emplace_back(function.string("name", ""));
+    add_text_parameters(function, output.text_parameters);
   }
-  return names;
 }
 
 std::string response_text(const serve::Delta& delta) {
@@ -88,7 +89,7 @@ Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
         model_.grammars->compile({.json_schema = json_schema_, .thought = thought_shape(text, model_.chat->source())});
   }
   open.output.in_reasoning = response_begins_in_thought(text);
-  open.output.tool_names = names_of_tools(row.tools);
+  set_tool_options(row, open.output);
   open.output.is_constrained = request.grammar != nullptr;
   serve::ChoiceDecoder& decoder = open.decoder.emplace(model_, open.output, request);
   request.on_token = [&decoder](const ScoredToken& token) {

@@ -109,17 +109,27 @@ std::vector<std::string> column_map_for(const JsonView& record, const std::vecto
     return trained;
   }
   const bool is_known = ChatRecordReader({}, /*reads_prompts=*/true).find_schema(record).has_value();
-  if (!is_known && record.names().size() == 1) {
-    return {fmt::format("prompt={}", record.names().front())};
+  if (is_known) {
+    return {};
   }
-  return {};
+  if (record.names().size() != 1) {
+    fail_usage("{}: which of the columns {} is the prompt? Add dataset.column_map=prompt=COLUMN", record.file(),
+               list_fields(record));
+  }
+  return {fmt::format("prompt={}", record.names().front())};
+}
+
+bool has_prompt_columns(const ChatRecordReader& reader, const JsonView& record) {
+  try {
+    return reader.find_schema(record).has_value();
+  } catch (const Error&) {  // a mapped column is missing
+    return false;
+  }
 }
 
 PromptRow read_prompt_row(const ChatRecordReader& reader, const JsonView& record, const std::string& system) {
-  ChatRecord chat = reader.read(record);
-  if (!chat.messages.empty()) {
-    chat.messages.pop_back();  // the reference answer, which is empty if the row has none
-  }
+  ChatRecord chat = has_prompt_columns(reader, record) ? reader.read(record) : ChatRecord();
+  chat.messages.resize(chat.messages.size() - chat.reference_messages);
   const std::string* first_role = chat.messages.empty() ? nullptr : role_of(chat.messages.front());
   if (!system.empty() && first_role != nullptr && *first_role != "system") {
     chat.messages.insert(chat.messages.begin(), make_message("system", system));
@@ -141,9 +151,9 @@ PromptRows::PromptRows(const PredictConfig& config)
   const std::vector<std::string> warnings = visit_rows(files_, [&](const std::string& /*json*/, const JsonView& record) {
     if (!reader) {
       column_map_ = column_map_.empty() ? column_map_for(record, trained) : column_map_;
-      reader.emplace(column_map_, /*reads_prompts=*/true);
+      reader.emplace(column_map_, /*reads_prompts=*/true).require_schema(record);
     }
-    reader->read(record);
+    read_prompt_row(*reader, record, system_);
     add_columns(record.names());
     ++size_;
     return true;

@@ -55,7 +55,7 @@ std::string csv_record(const PromptRow& row, std::span<const std::string> column
       const JsonView value = record[column];
       line += csv_cell(value.is_string() ? std::string(value.string()) : value.to_json());
     }
-    line += ",";
+    line += ',';
   }
   return line + csv_cell(without_formula(prediction.response)) + "\r\n";
 }

@@ -1,5 +1,6 @@
 #include "rhea/serve/structured/request_shape.h"
 
+#include "rhea/chat/tool_formats/text_parameters.h"
 #include "rhea/inference/grammar/json_schema.h"
 #include "rhea/serve/parameters.h"
 
@@ -11,6 +12,7 @@ namespace rhea::serve {
 namespace {
 
 constexpr std::size_t kMaxToolBytes = 4 * kMaxSchemaBytes;  // of all schemas in a grammar
+constexpr std::size_t kMaxToolName = 256;
 constexpr std::string_view kNoParameters = R"({"type":"object","properties":{},"additionalProperties":false})";
 
 struct ToolChoice {
@@ -31,29 +33,6 @@ ToolChoice read_tool_choice(const JsonView& body) {
     reject_parameter("tool_choice", R"(expected "auto", "none", "required" or a function)", "unsupported_value");
   }
   return {.mode = mode};
-}
-
-bool allows_json_type(const JsonView& schema, std::string_view type) {
-  if (!schema.is_object()) {
-    return false;
-  }
-  if (schema.has("anyOf") && schema["anyOf"].is_array()) {
-    const auto has_type = [type](const JsonView& each) { return allows_json_type(each, type); };
-    return std::ranges::any_of(schema["anyOf"].items(), has_type);
-  }
-  return schema.has("type") && schema["type"].to_json().find(type) != std::string::npos;
-}
-
-void add_text_parameters(const JsonView& function, TextParameters& parameters) {
-  const auto schema = function.find("parameters");
-  if (!schema || !schema->is_object() || !schema->has("properties") || !(*schema)["properties"].is_object()) {
-    return;
-  }
-  for (const auto& [name, property] : (*schema)["properties"].fields()) {
-    if (allows_json_type(property, "string")) {
-      parameters[{std::string(function["name"].string()), std::string(name)}] = allows_json_type(property, "null");
-    }
-  }
 }
 
 std::string checked_schema(const JsonView& schema, std::string_view parameter) {
@@ -145,6 +124,9 @@ void read_tool_options(const JsonView& body, OutputOptions& output) {
       if (tool.string("type", "function") != "function") {
         reject_parameter("tools", "only function tools are supported", "unsupported_value");
       }
+      if (tool["function"]["name"].string().size() > kMaxToolName) {
+        reject_parameter("tools", fmt::format("a tool's name may have at most {} bytes", kMaxToolName));
+      }
       output.tool_names.emplace_back(tool["function"]["name"].string());
       add_text_parameters(tool["function"], output.text_parameters);
     }
@@ -173,6 +155,7 @@ std::shared_ptr<const Grammar> read_grammar(const JsonView& body, const ServedMo
     shape.thought = thought_shape(prompt, model.chat->source());
   }
   output.is_constrained = true;
+  output.reads_bare_json = shape.call_format == ToolCallFormat::kLlama;
   return compile_shape(body, model, shape);
 }
 
