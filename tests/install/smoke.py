@@ -52,6 +52,7 @@ def export_and_chat():
     for model in ("tuned", "tuned.gguf"):
         response = run("rhea", "chat", model, "chat.temperature=0", "chat.max_new_tokens=8", input="12\n")
         assert "seven" in response, response
+    assert "true" in run("rhea", "chat", "tuned", "chat.temperature=0", 'chat.schema={"const": true}', input="12\n")
 
 
 def serve_a_fine_tune():
