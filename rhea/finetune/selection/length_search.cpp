@@ -13,6 +13,7 @@ namespace {
 constexpr double kCheckOverhead = 0.06;     // of the work of training, at most
 constexpr double kOftenRight = 0.25;        // reference_probability
 constexpr double kLossAfterDoubling = 0.8;  // relative: a loss that falls more slowly with the steps is no gain
+constexpr double kFewHardTokens = 0.5;      // a lower loss comes from few of the tokens
 constexpr double kProbabilityGain = 0.02;
 
 // Has NaN for a score that was not finite, which never counts as a gain.
@@ -59,7 +60,8 @@ std::int64_t LengthSearch::next_check(std::int64_t step) const {
   return check;
 }
 
-// Where answers are often right, the few wrong ones make the scores noisy, so one check without a gain is not enough.
+// Where most tokens or many answers are right, the few wrong ones make the scores noisy, so one check without a gain is not
+// enough.
 bool LengthSearch::is_plateau(std::span<const EvalEntry> history, std::int64_t step) const {
   std::vector<CheckScores> bests;
   CheckScores best;
@@ -75,7 +77,8 @@ bool LengthSearch::is_plateau(std::span<const EvalEntry> history, std::int64_t s
     bests.push_back(best);
     checks_without_gain = has_better_answers || loss_still_falls(bests) ? 0 : checks_without_gain + 1;
   }
-  return checks_without_gain >= (best.probability >= kOftenRight ? 2 : 1);
+  const bool is_noisy = best.loss < kFewHardTokens || best.probability >= kOftenRight;
+  return checks_without_gain >= (is_noisy ? 2 : 1);
 }
 
 std::int64_t LengthSearch::last_step(std::int64_t step) const {

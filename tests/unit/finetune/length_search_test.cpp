@@ -54,6 +54,11 @@ TEST(LengthSearch, OneNoisyCheckDoesNotEndAFallingLoss) {
   EXPECT_EQ(first_plateau({{1.0, 0}, {0.6, 0}, {0.9, 0}, {0.9, 0}}), 4);
 }
 
+TEST(LengthSearch, ASpikeAtTheSecondCheckDoesNotEndALowLoss) {
+  EXPECT_EQ(first_plateau({{0.30, 0}, {0.33, 0}, {0.18, 0}}), 0);
+  EXPECT_EQ(first_plateau({{0.30, 0}, {0.33, 0}, {0.29, 0}}), 3);
+}
+
 TEST(LengthSearch, BetterAnswersOutweighARisingLossAndOneBadCheck) {
   EXPECT_EQ(first_plateau({{0.5, 0.2}, {0.3, 0.4}, {0.35, 0.38}, {0.4, 0.5}, {0.45, 0.6}}), 0);
   EXPECT_EQ(first_plateau({{0.5, 0.2}, {0.3, 0.4}, {0.35, 0.38}, {0.4, 0.41}, {0.4, 0.41}}), 5);
