@@ -5,6 +5,7 @@
 #include "rhea/ops/cpu/thin_gemm.h"
 #include "rhea/ops/dora/magnitude.h"
 #include "rhea/ops/gradient.h"
+#include "rhea/ops/quantization/straight_through.h"
 #include "rhea/ops/weight_gemm.h"
 
 #include <ATen/TensorOperators.h>
@@ -48,11 +49,12 @@ struct Layer {
   // side of a factor lies together in memory.
   at::Tensor down, up;
   at::ScalarType dtype;
+  bool is_merged = false;  // `weight` includes the addition already
 
   // Of rows x [n, in] and u = x down^T.
   at::Tensor forward(const at::Tensor& x, const at::Tensor& u) const {
     const LowRankTerm term{u, up};
-    const LowRankTerm* added = up.defined() ? &term : nullptr;
+    const LowRankTerm* added = up.defined() && !is_merged ? &term : nullptr;
     if (!bias.defined()) {
       return multiply_by_transposed(x, weight, dtype, added);
     }
@@ -63,7 +65,7 @@ struct Layer {
   // The gradient of x from that of y and v = grad up.
   at::Tensor backward(const at::Tensor& grad, const at::Tensor& v) const {
     const LowRankTerm term{v, down};
-    return multiply_by(grad, weight, dtype, down.defined() ? &term : nullptr);
+    return multiply_by(grad, weight, dtype, down.defined() && !is_merged ? &term : nullptr);
   }
 };
 
@@ -72,16 +74,9 @@ struct Wanted {
   bool x, weight, bias, down, up;
 };
 
-}  // namespace
-
-at::Tensor linear(const Recomputable& x, const Weight& weight, const at::Tensor& bias, const LowRank* addition) {
-  if (addition != nullptr && addition->magnitude != nullptr) {
-    return dora_linear(x, weight, bias, *addition);
-  }
-  if (addition != nullptr && addition->dropout.probability > 0) {  // the addition sees another x
-    return linear(x, weight, bias) +
-           addition->scale * linear(linear(dropout(x, addition->dropout), addition->down), addition->up);
-  }
+// With `merged`, the matmuls use that in place of the weight and the addition.
+at::Tensor plain_linear(const Recomputable& x, const Weight& weight, const at::Tensor& bias, const LowRank* addition,
+                        const Weight* merged) {
   check_shapes(x.tensor, weight, bias);
   const at::ScalarType dtype = x.tensor.scalar_type(), wide = sum_dtype(dtype);
   const std::int64_t in = weight.columns(), out = weight.rows();
@@ -95,6 +90,10 @@ at::Tensor linear(const Recomputable& x, const Weight& weight, const at::Tensor&
   }
 
   Layer layer{.weight = weight.detached(), .bias = detached(bias), .down = {}, .up = {}, .dtype = dtype};
+  if (merged != nullptr) {
+    layer.weight = *merged;
+    layer.is_merged = true;
+  }
   at::Tensor u;
   if (addition != nullptr) {
     layer.down = down.detach().to(dtype);
@@ -133,6 +132,28 @@ at::Tensor linear(const Recomputable& x, const Weight& weight, const at::Tensor&
     return grads;
   };
   return with_gradient("linear", {x.tensor, weight.tensor, bias, down, up}, {y}, std::move(backward))[0];
+}
+
+}  // namespace
+
+at::Tensor linear(const Recomputable& x, const Weight& weight, const at::Tensor& bias, const LowRank* addition) {
+  if (addition != nullptr && addition->magnitude != nullptr) {
+    return dora_linear(x, weight, bias, *addition);
+  }
+  if (addition != nullptr && addition->dropout.probability > 0) {  // the addition sees another x
+    return linear(x, weight, bias) +
+           addition->scale * linear(linear(dropout(x, addition->dropout), addition->down), addition->up);
+  }
+  return plain_linear(x, weight, bias, addition, /*merged=*/nullptr);
+}
+
+at::Tensor straight_through_linear(const Recomputable& x, const Weight& quantized, const Weight& weight, const at::Tensor& bias,
+                                   const LowRank* addition) {
+  const LowRank added = addition != nullptr ? *addition : LowRank();
+  if (!needs_gradient({x.tensor, weight.tensor, bias, added.down, added.up})) {
+    return linear(x, quantized, bias);
+  }
+  return plain_linear(x, weight, bias, addition, &quantized);
 }
 
 }  // namespace rhea::ops

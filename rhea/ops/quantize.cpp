@@ -1,51 +1,69 @@
 #include "rhea/ops/quantize.h"
 
 #include "rhea/core/error.h"
+#include "rhea/ops/quantization/block_format.h"
 
 #include <ATen/Parallel.h>
 #include <ATen/ops/empty.h>
-#include <c10/util/Half.h>
 
 #include <algorithm>
+#include <array>
 #include <cmath>
-#include <cstring>
 
 namespace rhea::ops {
 namespace {
 
 constexpr int kBlock = 32;
 
-void write_scale(float scale, std::uint8_t* to) {
-  const at::Half half(scale);
-  std::memcpy(to, &half, sizeof half);
-}
-
 float inverse(float scale) {
   return scale == 0 ? 0 : 1 / scale;
 }
 
-// One block each: `from` in order, `to` as ggml lays it out.
-void pack_q8_0(const float* from, std::uint8_t* to) {
-  const float largest =
-      std::abs(*std::max_element(from, from + kBlock, [](float a, float b) { return std::abs(a) < std::abs(b); }));
-  const float scale = largest / 127, factor = inverse(scale);
-  write_scale(scale, to);
+// Returns the first number of a block that has the largest magnitude.
+float extreme_of(const float* from) {
+  std::array<float, 4> largest = {};  // in lanes, which the compiler vectorizes
+  for (int i = 0; i < kBlock; i += 4) {
+    for (int lane = 0; lane < 4; ++lane) {
+      largest[lane] = std::max(largest[lane], std::abs(from[i + lane]));
+    }
+  }
+  const float magnitude = std::ranges::max(largest);
+  return *std::find_if(from, from + kBlock - 1, [magnitude](float x) { return !(std::abs(x) < magnitude); });
+}
+
+// Each writes a block's scale and gives its levels.
+void round_q8_0(const float* from, std::uint8_t* block, std::int8_t* levels) {
+  const float scale = std::abs(extreme_of(from)) / 127, factor = inverse(scale);
+  write_half(scale, block);
   for (int i = 0; i < kBlock; ++i) {
-    to[2 + i] = static_cast<std::uint8_t>(static_cast<std::int8_t>(std::round(from[i] * factor)));
+    levels[i] = static_cast<std::int8_t>(std::round(from[i] * factor));
   }
 }
 
 // The number with the largest magnitude becomes -8 exactly.
-void pack_q4_0(const float* from, std::uint8_t* to) {
-  const float extreme = *std::max_element(from, from + kBlock, [](float a, float b) { return std::abs(a) < std::abs(b); });
-  const float scale = extreme / -8, factor = inverse(scale);
-  const auto level = [&](float x) {
-    const float scaled = x * factor;  // rounded before the sum, as in the package
-    return static_cast<std::uint8_t>(std::clamp(scaled + 8.5F, 0.0F, 15.0F));
-  };
-  write_scale(scale, to);
-  for (int i = 0; i < kBlock / 2; ++i) {
-    to[2 + i] = static_cast<std::uint8_t>(level(from[i]) | (level(from[i + kBlock / 2]) << 4));
+void round_q4_0(const float* __restrict from, std::uint8_t* block, std::int8_t* __restrict levels) {
+  const float scale = extreme_of(from) / -8, factor = inverse(scale);
+  write_half(scale, block);
+  for (int i = 0; i < kBlock; ++i) {
+    const float scaled = from[i] * factor;  // rounded before the sum, as in the package
+    levels[i] = static_cast<std::int8_t>(std::clamp(static_cast<int>(scaled + 8.5F), 0, 15) - 8);
+  }
+}
+
+void quantize_blocks(GgmlType type, const float* from, std::int64_t count, std::uint8_t* to) {
+  const GgmlBlock block = ggml_block(type);
+  std::array<float, kMaxBlockSize> importance = {};
+  importance.fill(1);
+  std::array<std::int8_t, kMaxBlockSize> levels = {};
+  for (std::int64_t i = 0; i < count; ++i, from += block.elements, to += block.bytes) {
+    if (type == GgmlType::kQ8_0) {
+      round_q8_0(from, to, levels.data());
+    } else if (type == GgmlType::kQ4_0) {
+      round_q4_0(from, to, levels.data());
+    } else {
+      nearest_levels(type, from, fit_scales(type, from, importance.data(), to), levels.data());
+    }
+    pack_levels(type, levels.data(), to);
   }
 }
 
@@ -67,14 +85,12 @@ at::Tensor quantize(const at::Tensor& rows, GgmlType type) {
     fail("rows of {} numbers cannot be written as {}", rows.size(1), block.name);
   }
   const at::Tensor values = rows.to(at::kFloat).contiguous();
-  const at::Tensor result = at::empty({rows.size(0), rows.size(1) / kBlock * block.bytes}, rows.options().dtype(at::kByte));
+  const at::Tensor result =
+      at::empty({rows.size(0), rows.size(1) / block.elements * block.bytes}, rows.options().dtype(at::kByte));
   const float* from = values.const_data_ptr<float>();
   auto* to = result.mutable_data_ptr<std::uint8_t>();
-  const auto pack = type == GgmlType::kQ8_0 ? pack_q8_0 : pack_q4_0;
-  at::parallel_for(0, values.numel() / kBlock, 1024, [&](std::int64_t begin, std::int64_t end) {
-    for (std::int64_t i = begin; i < end; ++i) {
-      pack(from + i * kBlock, to + i * block.bytes);
-    }
+  at::parallel_for(0, values.numel() / block.elements, 1024, [&](std::int64_t begin, std::int64_t end) {
+    quantize_blocks(type, from + begin * block.elements, end - begin, to + begin * block.bytes);
   });
   return result;
 }

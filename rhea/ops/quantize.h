@@ -9,12 +9,11 @@ namespace rhea::ops {
 
 // Types that quantize() writes.
 constexpr bool can_quantize(GgmlType type) {
-  return type == GgmlType::kF32 || type == GgmlType::kF16 || type == GgmlType::kBF16 || type == GgmlType::kQ8_0 ||
-         type == GgmlType::kQ4_0;
+  return type != GgmlType::kQ4_1 && !ggml_block(type).name.empty();
 }
 
-// rows [n, columns] of a floating dtype, on the CPU; columns fill whole blocks -> [n, bytes of a row] uint8. The bits are those
-// of llama.cpp's Python package gguf.
+// rows [n, columns] of a floating dtype, on the CPU; columns fill whole blocks -> [n, bytes of a row] uint8. For Q8_0 and
+// Q4_0, the bits are those of llama.cpp's Python package gguf. The other types search for their scales.
 at::Tensor quantize(const at::Tensor& rows, GgmlType type);
 
 }  // namespace rhea::ops

@@ -1,0 +1,140 @@
+#include "rhea/ops/quantization/gptq.h"
+
+#include "rhea/core/error.h"
+#include "rhea/ops/quantization/block_format.h"
+
+#include <ATen/Parallel.h>
+#include <ATen/TensorOperators.h>
+#include <ATen/ops/addmm.h>
+#include <ATen/ops/empty.h>
+#include <ATen/ops/linalg_cholesky_ex.h>
+#include <ATen/ops/zeros.h>
+
+#include <algorithm>
+
+namespace rhea::ops {
+namespace {
+
+constexpr std::int64_t kColumnsAtOnce = 128;
+constexpr double kRelativeRoundoff = 1e-4;
+
+// Blocks whose scales are written, but not yet their levels.
+struct ScaledBlocks {
+  at::Tensor bytes;
+  at::Tensor scales, offsets;  // [groups of a row, out]
+};
+
+// Computes the lower triangle of x^T x, a panel at a time, and mirrors it.
+at::Tensor hessian_of(const at::Tensor& x) {
+  const std::int64_t size = x.size(1);
+  const at::Tensor hessian = at::zeros({size, size}, x.options());
+  for (std::int64_t first = 0; first < size; first += 2 * kColumnsAtOnce) {
+    const std::int64_t end = std::min(size, first + 2 * kColumnsAtOnce);
+    hessian.slice(0, first, end).slice(1, 0, end).copy_(x.slice(1, first, end).t().mm(x.slice(1, 0, end)));
+  }
+  return hessian.tril().add_(hessian.tril(-1).t());
+}
+
+// Takes the median, because a few channels of a language model are thousands of times larger than the rest.
+double typical_diagonal(const at::Tensor& hessian) {
+  const at::Tensor diagonal = hessian.diagonal();
+  const double typical = std::max(diagonal.median().item<double>(), kRelativeRoundoff * diagonal.mean().item<double>());
+  return typical > 0 ? typical : 1;
+}
+
+// Damping keeps the compensation from relying on directions that the few calibration tokens happen to lack.
+at::Tensor damped_cholesky(const at::Tensor& hessian) {
+  constexpr double kDamping = 0.05;
+  const at::Tensor diagonal = hessian.diagonal();
+  for (double damping = kDamping; damping < 1e6; damping *= 10) {
+    diagonal.mul_(1 + kRelativeRoundoff).add_(damping);
+    const auto [factor, failure] = at::linalg_cholesky_ex(hessian);
+    if (failure.item<int>() == 0) {
+      return factor;
+    }
+  }
+  fail("calibration: the inputs of a layer are not finite");
+}
+
+ScaledBlocks fit_all_scales(const at::Tensor& weight, GgmlType type, const at::Tensor& importance) {
+  const GgmlBlock block = ggml_block(type);
+  const std::int64_t groups = block.elements / level_range(type).group_size;
+  const std::int64_t blocks_per_row = weight.size(1) / block.elements;
+  const at::Tensor bytes = at::empty({weight.size(0), blocks_per_row * block.bytes}, at::kByte);
+  const at::Tensor scales = at::empty({weight.size(0), blocks_per_row * groups}, at::kFloat);
+  const at::Tensor offsets = at::empty(scales.sizes(), at::kFloat);
+  at::parallel_for(0, weight.size(0) * blocks_per_row, 256, [&](std::int64_t begin, std::int64_t end) {
+    for (std::int64_t i = begin; i < end; ++i) {
+      const BlockScales fitted = fit_scales(type, weight.const_data_ptr<float>() + i * block.elements,
+                                            importance.const_data_ptr<float>() + i % blocks_per_row * block.elements,
+                                            bytes.mutable_data_ptr<std::uint8_t>() + i * block.bytes);
+      std::copy_n(fitted.scales.begin(), groups, scales.mutable_data_ptr<float>() + i * groups);
+      std::copy_n(fitted.offsets.begin(), groups, offsets.mutable_data_ptr<float>() + i * groups);
+    }
+  });
+  return {.bytes = bytes, .scales = scales.t().contiguous(), .offsets = offsets.t().contiguous()};
+}
+
+// Returns the levels [out, in] int8. Each column is rounded after adding the errors of those before it, times their feedback.
+at::Tensor compensated_levels(const at::Tensor& weight, const ScaledBlocks& blocks, const LevelRange& range,
+                              const InputStatistics& statistics) {
+  const at::Tensor errors = weight.t().index_select(0, statistics.order);  // a row holds a column until that is rounded
+  const at::Tensor levels = at::empty(errors.sizes(), at::kChar);
+  const at::Tensor factors = blocks.scales.reciprocal().nan_to_num(0, 0, 0);
+  const auto* order = statistics.order.const_data_ptr<std::int64_t>();
+  for (std::int64_t first = 0; first < errors.size(0); first += kColumnsAtOnce) {
+    const std::int64_t end = std::min(errors.size(0), first + kColumnsAtOnce);
+    const at::Tensor feedback = statistics.feedback.slice(1, first, end).t().contiguous();
+    const at::Tensor targets = at::addmm(errors.slice(0, first, end), feedback.slice(1, 0, first), errors.slice(0, 0, first));
+    for (std::int64_t i = first; i < end; ++i) {
+      const std::int64_t group = order[i] / range.group_size;
+      const at::Tensor target = targets[i - first].addmv(errors.slice(0, first, i).t(), feedback[i - first].slice(0, first, i));
+      const at::Tensor level =
+          target.sub_(blocks.offsets[group]).mul_(factors[group]).round_().clamp_(range.lowest, range.highest);
+      levels[order[i]].copy_(level);
+      errors[i].sub_(blocks.offsets[group]).addcmul_(level, blocks.scales[group], -1);
+    }
+  }
+  return levels.t().contiguous();
+}
+
+}  // namespace
+
+InputStatistics input_statistics(const at::Tensor& inputs, const at::Tensor& exact_inputs) {
+  const at::Tensor x = inputs.detach().reshape({-1, inputs.size(-1)}).to(at::kFloat);
+  const at::Tensor hessian = hessian_of(x);
+  const double unit = typical_diagonal(hessian);
+  const at::Tensor ascending = hessian.diagonal().argsort(/*stable=*/true, 0);
+  const at::Tensor lower = damped_cholesky(hessian.div_(unit).index_select(0, ascending).index_select(1, ascending));
+  const at::Tensor drift = x.t().mm(exact_inputs.detach().reshape(x.sizes()) - x).div_(unit);
+  if (!drift.isfinite().all().item<bool>()) {
+    fail("calibration: the inputs of a layer are not finite");
+  }
+  const at::Tensor correction = drift.index_select(0, ascending).cholesky_solve(lower);
+  // Reversed, the lower Cholesky factor for the ascending order is an upper one for the descending order.
+  const at::Tensor factor = lower.flip({0, 1});
+  const at::Tensor rank = ascending.argsort();
+  return {.order = ascending.flip(0),
+          .feedback = factor / factor.diagonal(),
+          .importance = lower.diagonal().square().index_select(0, rank),
+          .correction = correction.index_select(0, rank)};
+}
+
+at::Tensor quantize_calibrated(const at::Tensor& weight, GgmlType type, const InputStatistics& statistics) {
+  const GgmlBlock block = ggml_block(type);
+  if (weight.size(1) % block.elements != 0 || weight.size(1) != statistics.order.size(0)) {
+    fail("rows of {} numbers cannot be calibrated as {}", weight.size(1), block.name);
+  }
+  constexpr double kCorrectionShare = 0.7;  // the full correction overfits the calibration tokens
+  const at::Tensor values = at::addmm(weight, weight, statistics.correction.t(), /*beta=*/1, kCorrectionShare).contiguous();
+  const ScaledBlocks blocks = fit_all_scales(values, type, statistics.importance);
+  const at::Tensor levels = compensated_levels(values, blocks, level_range(type), statistics);
+  const auto* from = levels.const_data_ptr<std::int8_t>();
+  auto* to = blocks.bytes.mutable_data_ptr<std::uint8_t>();
+  for (std::int64_t i = 0; i < levels.numel() / block.elements; ++i) {
+    pack_levels(type, from + i * block.elements, to + i * block.bytes);
+  }
+  return blocks.bytes;
+}
+
+}  // namespace rhea::ops
