@@ -18,8 +18,10 @@ constexpr std::string_view kGemmaOpen = "<|tool_call>";
 constexpr std::string_view kGemmaClose = "<tool_call|>";
 constexpr std::string_view kPythonicOpen = "<|tool_call_start|>";
 constexpr std::string_view kPythonicClose = "<|tool_call_end|>";
+constexpr std::string_view kOlmoOpen = "<function_calls>";
+constexpr std::string_view kOlmoClose = "</function_calls>";
 constexpr std::string_view kXmlFunction = "<function=";
-constexpr std::array kCallOpenings = {kHermesOpen, kLlamaOpen, kMistralOpen, kGemmaOpen, kPythonicOpen};
+constexpr std::array kCallOpenings = {kHermesOpen, kLlamaOpen, kMistralOpen, kGemmaOpen, kPythonicOpen, kOlmoOpen};
 
 // A value stands on lines of its own. It is a string unless it reads as something else, and its schema does not ask for one.
 std::string xml_value(std::string_view text, const TextParameters& text_parameters, const TextParameters::key_type& parameter) {
@@ -46,7 +48,11 @@ class CallReader {
       } else if (consume(kGemmaOpen)) {
         read_gemma();
       } else if (consume(kPythonicOpen)) {
-        read_pythonic();
+        expect("[");
+        read_pythonic("]");
+        consume(kPythonicClose);
+      } else if (consume(kOlmoOpen)) {
+        read_pythonic(kOlmoClose);
       } else if (consume(kMistralOpen)) {
         read_mistral();
       } else if (consume(kLlamaOpen)) {
@@ -177,14 +183,12 @@ class CallReader {
     consume(kGemmaClose);
   }
 
-  void read_pythonic() {
-    expect("[");
-    while (!consume("]")) {
+  void read_pythonic(std::string_view end) {
+    while (!consume(end)) {
       const std::string_view name = trimmed(take_until("("));
       add_written_call(name, take_keyword_arguments(text_));
       consume(",");
     }
-    consume(kPythonicClose);
   }
 
   std::string_view text_;
@@ -204,6 +208,7 @@ std::optional<ToolCallFormat> tool_call_format(std::string_view template_source)
       {kGemmaOpen, ToolCallFormat::kGemma},
       {kPythonicOpen, ToolCallFormat::kPythonic},
       {"<|tool_list_start|>", ToolCallFormat::kPythonic},
+      {kOlmoOpen, ToolCallFormat::kOlmo},
       {kMistralArguments, ToolCallFormat::kMistral},
       {kMistralOpen, ToolCallFormat::kMistralList},
       {kHermesOpen, ToolCallFormat::kHermes},
@@ -218,7 +223,8 @@ std::optional<ToolCallFormat> tool_call_format(std::string_view template_source)
 }
 
 bool is_tool_call_token(std::string_view token) {
-  constexpr std::array kInner = {kHermesClose, kMistralId, kMistralArguments, kGemmaClose, kGemmaQuote, kPythonicClose};
+  constexpr std::array kInner = {kHermesClose, kMistralId,     kMistralArguments, kGemmaClose,
+                                 kGemmaQuote,  kPythonicClose, kOlmoClose};
   return std::ranges::count(kCallOpenings, token) + std::ranges::count(kInner, token) > 0;
 }
 

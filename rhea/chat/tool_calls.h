@@ -6,6 +6,7 @@
 //   Qwen3.5        <tool_call><function=name><parameter=key>value</parameter></function></tool_call>, repeated
 //   Gemma 4        <|tool_call>call:name{key:<|"|>text<|"|>}<tool_call|>, repeated
 //   LFM2           <|tool_call_start|>[name(key="text"), ...]<|tool_call_end|>
+//   OLMo 3         <function_calls>name(key="text"), one on each line</function_calls>
 #pragma once
 
 #include <cstdint>
@@ -37,6 +38,7 @@ enum class ToolCallFormat : std::uint8_t {
   kQwenXml,
   kGemma,
   kPythonic,
+  kOlmo,
   kArgumentsOnly,  // the whole response is the arguments of the only tool; no model is trained for it, and it is not read here
 };
 

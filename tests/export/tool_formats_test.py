@@ -10,6 +10,7 @@ from common import require, require_equal, scratch
 from server import CHAT, serve
 
 TEMPLATES = ("qwen3", "qwen3_5_nothink", "qwen3_coder", "gemma4_v10", "lfm2_2_5", "lfm2_2_5_v3", "llama3_1", "mistral_medium_3_5")
+TEMPLATES += ("olmo3_instruct",)
 PROPERTIES = {
     "days": {"type": "integer", "minimum": 1, "maximum": 9},
     "exact": {"type": "boolean"},
@@ -32,7 +33,9 @@ def written_call(template, arguments):
     call = {"id": "a" * 9, "type": "function", "function": {"name": "forecast", "arguments": arguments}}
     messages = [*common.chat("Weather?"), {"role": "assistant", "content": "", "tool_calls": [call]}]
     text = stand_ins.jinja_text(template, messages, add_generation_prompt=False).rsplit("Weather?", 1)[1]
-    start = min(text.index(mark) for mark in ("<tool_call>", "<|tool_call", "[TOOL_CALLS]", '{"name"') if mark in text)
+    start = min(
+        text.index(mark) for mark in ("<tool_call>", "<|tool_call", "[TOOL_CALLS]", "<function_calls>", '{"name"') if mark in text
+    )
     end = min(
         text.index(mark, start)
         for mark in ("<|im_end|>", "<|tool_response>", "<|eot_id|>", "</s>", "<eos>")

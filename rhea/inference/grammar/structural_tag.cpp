@@ -117,6 +117,7 @@ Format call_tag(ToolCallFormat format, const ToolSchema& tool) {
     case ToolCallFormat::kQwenXml:
       return tag("<tool_call>\n<function=" + tool.name + ">\n", xml_parameters(schema), "\n</function>\n</tool_call>");
     case ToolCallFormat::kGemma: return tag("<|tool_call>call:" + tool.name, json_value(schema, "gemma"), "<tool_call|>");
+    case ToolCallFormat::kOlmo:
     case ToolCallFormat::kPythonic: return tag(tool.name + "(", keyword_arguments(schema), ")");
     case ToolCallFormat::kArgumentsOnly: return json_value(schema);
     case ToolCallFormat::kHermes: break;
@@ -126,7 +127,7 @@ Format call_tag(ToolCallFormat format, const ToolSchema& tool) {
 
 // Returns all calls of a response.
 Format tool_calls(const ResponseShape& shape) {
-  if (shape.call_format == ToolCallFormat::kPythonic) {
+  if (shape.call_format == ToolCallFormat::kPythonic || shape.call_format == ToolCallFormat::kOlmo) {
     check_keyword_arguments(shape.tools);
   }
   std::vector<Format> tags;
@@ -142,6 +143,7 @@ Format tool_calls(const ResponseShape& shape) {
     case ToolCallFormat::kArgumentsOnly: return either(tags);
     case ToolCallFormat::kMistralList: return sequence({literal("[TOOL_CALLS]"), some_whitespace(), tag("[", calls(", "), "]")});
     case ToolCallFormat::kPythonic: return tag("<|tool_call_start|>[", calls(", "), "]<|tool_call_end|>");
+    case ToolCallFormat::kOlmo: return tag("<function_calls>", calls("\n"), "</function_calls>");
     case ToolCallFormat::kMistral:
     case ToolCallFormat::kGemma: return calls("");
     case ToolCallFormat::kQwenXml:

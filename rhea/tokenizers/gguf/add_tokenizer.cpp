@@ -132,6 +132,13 @@ void restore_spaces(std::string& token) {
   }
 }
 
+// llama.cpp drops control tokens from a response, and its parser of Gemma 4's tool calls and thoughts needs these.
+bool must_be_visible(std::string_view token) {
+  constexpr auto kMarks = std::to_array<std::string_view>(
+      {"<|channel>", "<channel|>", "<|tool_call>", "<tool_call|>", "<|tool_response>", "<tool_response|>", "<|\"|>"});
+  return std::ranges::count(kMarks, token) > 0;
+}
+
 // Added tokens may lie beyond the embedding matrix, as Gemma 3 1B's <image_soft_token> does. Other tokens may not.
 void mark_added_tokens(const JsonView& top, const Tokenizer& tokenizer, bool is_sentencepiece, WrittenVocabulary& vocabulary) {
   const bool merges_whitespace = is_sentencepiece && !adds_space_prefix(top, false);
@@ -140,7 +147,7 @@ void mark_added_tokens(const JsonView& top, const Tokenizer& tokenizer, bool is_
     const auto id = static_cast<std::size_t>(added["id"].integer(0, std::numeric_limits<std::int32_t>::max()));
     if (id >= vocabulary.tokens.size()) {
       --needed;
-    } else if (added.boolean("special", false)) {
+    } else if (added.boolean("special", false) && !must_be_visible(vocabulary.tokens[id])) {
       vocabulary.types[id] = static_cast<std::int32_t>(GgufTokenType::kControl);
     } else if (!merges_whitespace || !is_whitespace_run(vocabulary.tokens[id], tokenizer)) {
       vocabulary.types[id] = static_cast<std::int32_t>(GgufTokenType::kUserDefined);
