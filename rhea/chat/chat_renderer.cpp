@@ -97,7 +97,8 @@ ChatRenderer::ChatRenderer(const ChatOptions& options, ChatTemplate chat, const 
       prompt_template_(prompt_template_of(template_, options.thinking)),
       fixed_(with_thinking(fixed, options.thinking)),
       checker_(tokenizer),
-      drops_reasoning_(turns_thinking_off(template_, options.thinking)) {
+      drops_reasoning_(turns_thinking_off(template_, options.thinking)),
+      default_tools_(read_default_tools(options.tools, "dataset.tools")) {
   for (auto& variable : read_template_kwargs(options.chat_template_kwargs, "dataset.chat_template_kwargs", template_)) {
     fixed_.variables.push_back(std::move(variable));
   }
@@ -136,7 +137,8 @@ void ChatRenderer::check_template(const Tokenizer& tokenizer) {
   }
 }
 
-Sample ChatRenderer::render(std::vector<jinja::Value> messages, const jinja::Value& tools, const std::string& place) const {
+Sample ChatRenderer::render(std::vector<jinja::Value> messages, const jinja::Value& own_tools, const std::string& place) const {
+  const jinja::Value& tools = own_tools.is_none() ? default_tools_ : own_tools;
   const ChatRenderer& renderer = tool_renderer_ && !tools.is_none() ? *tool_renderer_ : *this;
   try {
     return renderer.render_chat(std::move(messages), tools);
@@ -281,6 +283,9 @@ std::string ChatRenderer::describe() const {
   }
   if (!options_.system_prompt.empty() || !options_.chat_template_kwargs.empty()) {
     text += fmt::format(", system prompt {:?}, variables {}", options_.system_prompt, options_.chat_template_kwargs);
+  }
+  if (!options_.tools.empty()) {
+    text += fmt::format(", tools {}", options_.tools);
   }
   if (tool_renderer_) {
     text += fmt::format(", tool template {:016x}", tool_renderer_->template_.hash());

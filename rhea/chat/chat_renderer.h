@@ -23,6 +23,7 @@ struct ChatOptions {
   std::string thinking = "verbatim";
   std::string system_prompt = {};         // for chats without a system message
   std::string chat_template_kwargs = {};  // a JSON object
+  std::string tools = {};                 // a JSON array, for chats without tools
 };
 
 class ChatRenderer {
@@ -32,7 +33,7 @@ class ChatRenderer {
   ChatRenderer(const ChatOptions& options, const Tokenizer& tokenizer, const std::filesystem::path& tokenizer_path);
 
   // Throws Error beginning with `place`, also if the template drops a message.
-  Sample render(std::vector<jinja::Value> messages, const jinja::Value& tools, const std::string& place) const;
+  Sample render(std::vector<jinja::Value> messages, const jinja::Value& own_tools, const std::string& place) const;
 
   std::string describe() const;
 
@@ -58,6 +59,7 @@ class ChatRenderer {
   std::string opening_;  // generation_opening()
   bool drops_reasoning_;
   std::set<std::string> template_warnings_;
+  jinja::Value default_tools_;
   std::shared_ptr<const ChatRenderer> tool_renderer_;  // for chats with tools; null: this one
 };
 

@@ -194,10 +194,14 @@ std::string with_ending(std::string source, const PromptEnding& ending) {
 }
 
 std::string settings_comment(const PromptSettings& settings) {
-  const jinja::Value record = jinja::Value::dictionary({{"system_prompt", settings.system_prompt},
-                                                        {"chat_date", settings.chat_date},
-                                                        {"thinking", settings.thinking},
-                                                        {"chat_template_kwargs", settings.chat_template_kwargs}});
+  std::vector<std::pair<std::string, jinja::Value>> fields = {{"system_prompt", settings.system_prompt},
+                                                              {"chat_date", settings.chat_date},
+                                                              {"thinking", settings.thinking},
+                                                              {"chat_template_kwargs", settings.chat_template_kwargs}};
+  if (!settings.tools.empty()) {
+    fields.emplace_back("tools", settings.tools);
+  }
+  const jinja::Value record = jinja::Value::dictionary(std::move(fields));
   std::string json;
   for (const char character : jinja::to_json(record, {})) {
     json += character == '#' ? std::string("\\u0023") : std::string(1, character);  // "#}" would end the comment
@@ -229,9 +233,19 @@ std::string tools_statement(const ChatTemplate& chat, TemplateEngine engine) {
                                                              : "";
 }
 
+std::string default_tools_statement(const std::string& json) {
+  const jinja::Value tools = read_default_tools(json, "tools");
+  if (tools.is_none()) {
+    return {};
+  }
+  return "{% if tools is not defined or tools is none %}{% set tools = " + jinja_literal(tools) +
+         " %}{% elif not tools %}{% set tools = none %}{% endif %}";
+}
+
 std::string source_with_settings(const ChatTemplate& chat, const PromptSettings& settings,
                                  const std::filesystem::path& tokenizer_path, TemplateEngine engine) {
-  std::string statements = system_statement(settings.system_prompt) + tools_statement(chat, engine);
+  std::string statements =
+      system_statement(settings.system_prompt) + default_tools_statement(settings.tools) + tools_statement(chat, engine);
   if (!settings.chat_date.empty()) {
     statements += date_statements(chat, parse_chat_date(settings.chat_date), engine);
   }
@@ -254,7 +268,8 @@ std::string source_with_settings(const ChatTemplate& chat, const PromptSettings&
 
 ChatTemplate with_prompt_settings(const ChatTemplate& chat, const PromptSettings& settings,
                                   const std::filesystem::path& tokenizer_path, TemplateEngine engine) {
-  ChatTemplate result(chat.name(), source_with_settings(chat, settings, tokenizer_path, engine));
+  const ChatTemplate& usual = chat.tool_use() != nullptr && !settings.tools.empty() ? *chat.tool_use() : chat;
+  ChatTemplate result(chat.name(), source_with_settings(usual, settings, tokenizer_path, engine));
   if (chat.tool_use() != nullptr && !settings.thinking.starts_with(kThinkingVerbatim)) {
     result.set_tool_use(with_prompt_settings(*chat.tool_use(), settings, tokenizer_path, engine));
   }
@@ -274,7 +289,8 @@ std::optional<PromptSettings> embedded_prompt_settings(std::string_view source) 
   return PromptSettings{.system_prompt = text("system_prompt"),
                         .chat_date = text("chat_date"),
                         .thinking = text("thinking"),
-                        .chat_template_kwargs = text("chat_template_kwargs")};
+                        .chat_template_kwargs = text("chat_template_kwargs"),
+                        .tools = text("tools")};
 }
 
 std::string without_prompt_settings(std::string source) {
@@ -307,6 +323,24 @@ std::vector<std::pair<std::string, jinja::Value>> read_template_kwargs(std::stri
     }
   }
   return variables;
+}
+
+jinja::Value read_default_tools(std::string json, std::string_view key) {
+  if (json.empty()) {
+    return {};
+  }
+  JsonParser parser;
+  const std::string name(key);
+  try {
+    const JsonView tools = parser.parse(name, json);
+    for (const JsonView& tool : tools.items()) {
+      tool.names();  // throws unless it is an object
+    }
+    return read_tools(tools);
+  } catch (const Error& error) {
+    fail_usage(R"({}. Write a JSON array, as in {}='[{{"type": "function", "function": {{"name": "now"}}}}]')", error.what(),
+               key);
+  }
 }
 
 std::tm parse_chat_date(const std::string& text) {

@@ -30,6 +30,7 @@ struct PromptSettings {
   std::string chat_date = {};  // YYYY-MM-DD
   std::string thinking = {};
   std::string chat_template_kwargs = {};  // a JSON object
+  std::string tools = {};                 // a JSON array; an empty list of the caller's switches them off
 };
 
 // llama.cpp sets enable_thinking and date_string in every request, so a template for it ignores them where they would change the
@@ -49,6 +50,9 @@ std::string without_prompt_settings(std::string source);
 // Rhea sets itself or that `chat` never reads.
 std::vector<std::pair<std::string, jinja::Value>> read_template_kwargs(std::string json, std::string_view key,
                                                                        const ChatTemplate& chat);
+
+// Parses a JSON array of tools; None for nothing and for an empty array. Throws UsageError naming `key` for other text.
+jinja::Value read_default_tools(std::string json, std::string_view key);
 
 // Throws UsageError unless the text is a date like 2024-07-26.
 std::tm parse_chat_date(const std::string& text);

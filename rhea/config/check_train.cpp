@@ -101,6 +101,7 @@ void check_format(const DatasetConfig& dataset, bool has_tokenizer) {
   refuse_unused(!is_chat && !dataset.chat_template.empty(), "chat_template", "chat or preference");
   refuse_unused(!is_chat && dataset.chat_date != defaults.chat_date, "chat_date", "chat or preference");
   refuse_unused(!is_chat && !dataset.system_prompt.empty(), "system_prompt", "chat or preference");
+  refuse_unused(!is_chat && !dataset.tools.empty(), "tools", "chat or preference");
   refuse_unused(!is_chat && !dataset.chat_template_kwargs.empty(), "chat_template_kwargs", "chat or preference");
   refuse_unused(!is_chat && dataset.thinking != "auto" && dataset.thinking != "verbatim", "thinking", "chat or preference");
   if (!is_text && !has_tokenizer) {

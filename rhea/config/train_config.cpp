@@ -70,6 +70,7 @@ void DatasetConfig::declare(KeyTable& keys) {
   keys.add("chat_template_kwargs", &chat_template_kwargs,
            R"(variables for the chat template as a JSON object, such as {"reasoning_effort": "low"})");
   keys.add("system_prompt", &system_prompt, "the system message of chats that have none; empty: the chat template's, if any");
+  keys.add("tools", &tools, "the tools of chats that list none, as a JSON array of function definitions");
   keys.add(
       "thinking", &thinking,
       "whether prompts ask a reasoning model to think first. auto: if the data has reasoning, and in evaluation and GRPO as the "

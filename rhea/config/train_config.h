@@ -54,6 +54,7 @@ struct DatasetConfig {
   std::string thinking = "auto";
   std::string system_prompt = {};
   std::string chat_template_kwargs = {};
+  std::string tools = {};
   void declare(KeyTable& keys);
 };
 

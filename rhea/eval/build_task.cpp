@@ -37,8 +37,10 @@ Task build_template_task(const EvalConfig& config, const Pretrained& source, con
     if (!config.dataset.chat_template.empty()) {
       fail_usage("dataset.chat_template would have no effect: it needs task.chat=true");
     }
-    if (config.dataset.thinking != "auto" || !(config.dataset.system_prompt + config.dataset.chat_template_kwargs).empty()) {
-      fail_usage("dataset.thinking, system_prompt and chat_template_kwargs would have no effect: they need task.chat=true");
+    const DatasetConfig& data = config.dataset;
+    if (data.thinking != "auto" || !(data.system_prompt + data.tools + data.chat_template_kwargs).empty()) {
+      fail_usage(
+          "dataset.thinking, system_prompt, tools and chat_template_kwargs would have no effect: they need task.chat=true");
     }
     return template_task(config, prompter);
   }
@@ -49,7 +51,8 @@ Task build_template_task(const EvalConfig& config, const Pretrained& source, con
   const PromptSettings settings{.system_prompt = prompted.system_prompt,
                                 .chat_date = prompted.chat_date,
                                 .thinking = is_verbatim ? source.thinking : prompted.thinking,
-                                .chat_template_kwargs = prompted.chat_template_kwargs};
+                                .chat_template_kwargs = prompted.chat_template_kwargs,
+                                .tools = prompted.tools};
   prompter.chat = std::make_shared<const ChatTemplate>(with_prompt_settings(chat, settings, source.tokenizer));
   prompter.chat_input = {.messages = {},
                          .variables = special_token_variables(tokenizer, source.tokenizer),

@@ -34,7 +34,8 @@ PromptSettings prompt_settings_of(const Pretrained& source) {
   return {.system_prompt = source.system_prompt,
           .chat_date = source.chat_date,
           .thinking = source.thinking,
-          .chat_template_kwargs = source.chat_template_kwargs};
+          .chat_template_kwargs = source.chat_template_kwargs,
+          .tools = source.tools};
 }
 
 ChatTemplate with_training_defaults(const ChatTemplate& chat, const Pretrained& source) {

@@ -62,6 +62,8 @@ struct Pretrained {
   RopeFactors rope_factors = RopeFactors::kByContext;  // those that a fine-tune was trained with
   std::string thinking = {};                           // of the fine-tune (chat/prompt_settings.h); empty: the template's default
   std::string chat_template_kwargs = {};               // dataset.chat_template_kwargs of the fine-tune
+  std::string tools = {};     // that all fine-tuning examples had in common, as a JSON array; empty: none
+  std::string qat_type = {};  // model.qat of the fine-tune: load_model() gives the quantized weights; empty: none
 };
 
 // Whether a text for the model begins with BOS: for a run as in training, else as transformers has it.

@@ -64,6 +64,8 @@ std::string provenance_json(const Provenance& provenance) {
   add("chat_date", provenance.chat_date);
   add("thinking", provenance.thinking);
   add("chat_template_kwargs", provenance.chat_template_kwargs);
+  add("tools", provenance.tools);
+  add("qat_type", provenance.qat_type);
   add("stop_tokens", provenance.stop_tokens);
   add("trained_tokens", provenance.trained_tokens);
   add("data_fingerprint", provenance.data_fingerprint);
@@ -91,7 +93,9 @@ std::optional<Provenance> read_provenance(const fs::path& folder) {
                     .quantization = text("quantization"),
                     .rope_factors = read_rope_factors(file.top()),
                     .thinking = read_thinking(file.top()),
-                    .chat_template_kwargs = text("chat_template_kwargs")};
+                    .chat_template_kwargs = text("chat_template_kwargs"),
+                    .tools = text("tools"),
+                    .qat_type = text("qat_type")};
 }
 
 void apply_provenance(const Provenance& provenance, Pretrained& source) {
@@ -100,7 +104,9 @@ void apply_provenance(const Provenance& provenance, Pretrained& source) {
   const bool is_earlier_finetune = provenance.thinking.empty() && !provenance.chat_date.empty();
   source.thinking = is_earlier_finetune ? kThinkingVerbatim : provenance.thinking;
   source.chat_template_kwargs = provenance.chat_template_kwargs;
+  source.tools = provenance.tools;
   source.quantization = provenance.quantization;
+  source.qat_type = provenance.qat_type;
   if (!provenance.stop_tokens.empty()) {
     source.end_tokens = provenance.stop_tokens;
   }

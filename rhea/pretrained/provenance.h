@@ -26,6 +26,8 @@ struct Provenance {
   RopeFactors rope_factors = RopeFactors::kByContext;  // "short" or "long"; absent without LongRoPE
   std::string thinking = {};                           // empty: written by a release that did not record it
   std::string chat_template_kwargs = {};
+  std::string tools = {};
+  std::string qat_type = {};
 };
 
 std::string provenance_json(const Provenance& provenance);

@@ -181,6 +181,7 @@ void adopt_embedded_prompt_settings(Pretrained& source) {
     source.chat_date = settings->chat_date;
     source.thinking = settings->thinking;
     source.chat_template_kwargs = settings->chat_template_kwargs;
+    source.tools = settings->tools;
   }
 }
 
@@ -193,6 +194,9 @@ DatasetConfig with_recorded_prompt(DatasetConfig dataset, const Pretrained& sour
   }
   if (dataset.system_prompt.empty()) {
     dataset.system_prompt = source.system_prompt;
+  }
+  if (dataset.tools.empty()) {
+    dataset.tools = source.tools;
   }
   if (dataset.chat_template_kwargs.empty() && dataset.chat_template.empty()) {
     dataset.chat_template_kwargs = source.chat_template_kwargs;

@@ -102,6 +102,7 @@ Pretrained open_run(const fs::path& path) {
   source.pinned_base = fs::canonical(checkpoint).string();
   source.system_prompt = config.dataset.system_prompt;
   source.chat_template_kwargs = config.dataset.chat_template_kwargs;
+  source.tools = config.dataset.tools;
   infer_prompt_settings(config.dataset, source);
   return source;
 }

@@ -102,21 +102,35 @@ TemplateVariables read_template_options(const JsonView& body) {
   return options;
 }
 
+// None leaves it to the template, which has the fine-tune's tools; an empty list switches those off.
+jinja::Value tools_in_prompt(const JsonView& body, const ServedModel& model, const OutputOptions& output) {
+  if (body.has("tools") && !output.tool_names.empty()) {
+    return read_tools(body["tools"]);
+  }
+  const bool wants_none = body.has("tools") || (body.has("tool_choice") && output.tool_names.empty());
+  return wants_none && !model.tools.empty() ? jinja::Value::list({}) : jinja::Value();
+}
+
 ChatPrompt read_chat_prompt(const JsonView& body, const ServedModel& model, OutputOptions& output) {
   if (!model.chat) {
     reject_parameter("model", fmt::format("{} serves /v1/completions only: {}", model.name, model.no_chat_reason));
   }
-  read_tool_options(body, output);
-  const jinja::Value tools = output.tool_names.empty() ? jinja::Value() : read_tools(body["tools"]);
-  const std::string text =
-      model.chat->render(read_request_messages(body["messages"], model.chat->source()), tools, read_template_options(body));
+  JsonParser parser;
+  std::string default_tools = model.tools;
+  std::optional<JsonView> tools = body.has("tools") ? body.find("tools") : std::nullopt;
+  if (!default_tools.empty() && allows_default_tools(body)) {
+    tools = parser.parse(model.name, default_tools);
+  }
+  read_tool_options(body, tools, output);
+  const std::string text = model.chat->render(read_request_messages(body["messages"], model.chat->source()),
+                                              tools_in_prompt(body, model, output), read_template_options(body));
   output.in_reasoning = response_begins_in_thought(text) && !body.has("guided_choice");
   if (output.in_reasoning && body.string("reasoning_effort", "") == "none") {
     reject_parameter("reasoning_effort", "this model's chat template always asks for reasoning", "unsupported_value");
   }
   reject_long_text("messages", model, text);
   warn_of_dropped_tools(model, text, output.tool_names);
-  return {.tokens = encode_text(model, text, /*with_bos=*/false), .grammar = read_grammar(body, model, text, output)};
+  return {.tokens = encode_text(model, text, /*with_bos=*/false), .grammar = read_grammar(body, tools, model, text, output)};
 }
 
 // `prompt` is a text, a list of ids, or a list of either.

@@ -6,6 +6,7 @@
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/shared_weights.h"
+#include "rhea/serve/json.h"
 
 #include <algorithm>
 
@@ -73,6 +74,18 @@ void load_chat_format(const ServeConfig& config, const Pretrained& source, Serve
   }
 }
 
+// Datasets also list bare function definitions. What names no function is left out.
+std::string in_openai_form(const std::string& tools) {
+  Json functions = Json::array();
+  for (const Json& tool : tools.empty() ? Json::array() : Json::parse(tools)) {
+    const Json& function = tool.contains("function") ? tool["function"] : tool;
+    if (function.contains("name") && function["name"].is_string()) {
+      functions.push_back({{"type", "function"}, {"function", function}});
+    }
+  }
+  return functions.empty() ? "" : serialize(functions);
+}
+
 Request default_request(const Pretrained& source) {
   const GenerationDefaults defaults = sampling_defaults(source);
   Request request;
@@ -122,11 +135,15 @@ std::vector<ServedModel> load_models(const ServeConfig& config, at::Device devic
     served.tokenizer = load_tokenizer(source.tokenizer);
     served.adds_bos = begins_with_bos(source, *served.tokenizer);
     served.defaults = default_request(source);
+    served.system_prompt = source.system_prompt;
+    served.tools = in_openai_form(source.tools);
     load_chat_format(config, source, served);
     served.grammars = std::make_shared<GrammarCompiler>(*served.tokenizer, chat_end_tokens(served));
 
-    const auto first =
-        std::ranges::find_if(sources, [&](const auto& other) { return has_same_base_weights(other.source, source); });
+    const auto first = std::ranges::find_if(sources, [&](const NamedSource& other) {
+      const bool holds_its_base = other.source.qat_type.empty();  // otherwise it is merged and quantized
+      return &other == &named || (holds_its_base && has_same_base_weights(other.source, source));
+    });
     const ServedModel& owner = models[first - sources.begin()];
     served.model = owner.model ? load_model_sharing(source, *owner.model) : load_own_weights(config, source, device);
     start_engine(config, (config.cache_mib << 20) / std::ssize(sources), served);

@@ -16,7 +16,9 @@ Json model_json(const ServedModel& model, std::int64_t created) {
           {"owned_by", "rhea"},
           {"parent", model.base_name.empty() ? Json() : Json(model.base_name)},
           {"max_model_len", model.context},
-          {"has_chat_template", model.chat.has_value()}};
+          {"has_chat_template", model.chat.has_value()},
+          {"system_prompt", model.system_prompt},
+          {"tools", model.tools.empty() ? Json::array() : Json::parse(model.tools)}};
 }
 
 const ServedModel& find_tokenizer_owner(std::span<const ServedModel> models, std::string_view name) {

@@ -29,6 +29,8 @@ struct ServedModel {
   std::shared_ptr<Model> model;
   std::unique_ptr<Engine> engine;
   std::shared_ptr<GrammarCompiler> grammars = nullptr;  // for chats; null: they cannot be constrained
+  std::string system_prompt = {};                       // of the fine-tune, which `chat` applies by default
+  std::string tools = {};                               // likewise, as a JSON array in OpenAI's form
 };
 
 // Returns the tokens that end a response in a chat.

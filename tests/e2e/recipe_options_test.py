@@ -101,6 +101,7 @@ dataset.chat_template=nothing
 dataset.chat_date=2001-01-01
 dataset.chat_template_kwargs=nothing
 dataset.system_prompt=nothing
+dataset.tools=nothing
 dataset.thinking=true
 dataset.train_on=last
 optimizer.loraplus_lr_ratio=4

@@ -56,12 +56,12 @@ std::string system_content(const jinja::Value& message) {
   return string_field(message, "role") == "system" ? content_text(message) : "";
 }
 
-// `system_of` returns a record's system message, which may be empty, or nothing to skip the record.
-std::optional<std::string> common_system_message(std::span<const SourceFile> files,
-                                                 const std::function<std::optional<std::string>(const JsonView&)>& system_of) {
+// `text_of` returns a record's system message, which may be empty, or nothing to skip the record.
+std::optional<std::string> common_text(std::span<const SourceFile> files,
+                                       const std::function<std::optional<std::string>(const JsonView&)>& text_of) {
   std::optional<std::string> common;
   visit_records(files, [&](const JsonView& record) {
-    const std::optional<std::string> own = system_of(record);
+    const std::optional<std::string> own = text_of(record);
     if (!own) {
       return true;
     }
@@ -193,7 +193,7 @@ bool has_preference_fields(std::span<const SourceFile> files, const std::vector<
 std::optional<std::string> find_common_system_prompt(std::span<const SourceFile> files,
                                                      const std::vector<std::string>& column_map, bool reads_prompts) {
   const ChatRecordReader reader(column_map, reads_prompts);
-  return common_system_message(files, [&](const JsonView& record) {
+  return common_text(files, [&](const JsonView& record) {
     const ChatRecord chat = reader.read(record);
     return chat.messages.empty() ? std::nullopt : std::optional(system_content(chat.messages[0]));
   });
@@ -203,10 +203,32 @@ std::optional<std::string> find_common_system_prompt_of_pairs(std::span<const So
                                                               const std::vector<std::string>& column_map,
                                                               std::string_view format) {
   const ColumnMap columns = pair_columns(column_map);
-  return common_system_message(files, [&](const JsonView& record) {
+  return common_text(files, [&](const JsonView& record) {
     const PairRecord pair = read_pair(record, columns, pair_rules(format));
     return pair.defect.empty() ? std::optional(system_content(pair.chats[0][0])) : std::nullopt;
   });
+}
+
+std::string find_common_tools(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
+                              std::string_view format, const jinja::Value& fallback) {
+  const auto json_of = [&fallback](const jinja::Value& own) {
+    const jinja::Value& tools = own.is_none() ? fallback : own;
+    return std::optional(tools.is_none() ? "" : jinja::to_json(tools, {}));
+  };
+  if (format.starts_with("preference")) {
+    const ColumnMap columns = pair_columns(column_map);
+    const auto tools_of_pair = [&](const JsonView& record) {
+      const PairRecord pair = read_pair(record, columns, pair_rules(format));
+      return pair.defect.empty() ? json_of(pair.tools) : std::nullopt;
+    };
+    return common_text(files, tools_of_pair).value_or("");
+  }
+  const ChatRecordReader reader(column_map, format == "prompt");
+  const auto tools_of_chat = [&](const JsonView& record) {
+    const ChatRecord chat = reader.read(record);
+    return chat.messages.empty() ? std::nullopt : json_of(chat.tools);
+  };
+  return common_text(files, tools_of_chat).value_or("");
 }
 
 }  // namespace rhea

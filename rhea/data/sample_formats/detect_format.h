@@ -1,6 +1,7 @@
 // What can be learned about a dataset from its records, without a tokenizer.
 #pragma once
 
+#include "rhea/chat/jinja/value.h"
 #include "rhea/core/json_view.h"
 #include "rhea/data/files/find_sources.h"
 
@@ -52,5 +53,9 @@ std::optional<std::string> find_common_system_prompt(std::span<const SourceFile>
 std::optional<std::string> find_common_system_prompt_of_pairs(std::span<const SourceFile> files,
                                                               const std::vector<std::string>& column_map,
                                                               std::string_view format = "preference");
+
+// Returns the tools of every record in this dataset.format as a JSON array, or "". Records without tools have `fallback`.
+std::string find_common_tools(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
+                              std::string_view format, const jinja::Value& fallback);
 
 }  // namespace rhea

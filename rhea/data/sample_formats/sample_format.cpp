@@ -17,7 +17,7 @@ std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& opt
     return build_preference_text_format(options);
   }
   ChatRenderer renderer({options.train_on, options.chat_template, options.chat_date, options.name == "prompt", options.thinking,
-                         options.system_prompt, options.chat_template_kwargs},
+                         options.system_prompt, options.chat_template_kwargs, options.tools},
                         tokenizer, tokenizer_path);
   if (options.name == "chat" || options.name == "prompt") {
     return build_chat_format(options, std::move(renderer));

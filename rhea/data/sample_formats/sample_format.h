@@ -49,6 +49,7 @@ struct FormatOptions {
   std::string thinking = "verbatim";         // a value of dataset.thinking other than auto
   std::string system_prompt = {};            // for chats without a system message
   std::string chat_template_kwargs = {};     // a JSON object of template variables
+  std::string tools = {};                    // a JSON array, for chats without tools
 };
 
 // Null for text. tokenizer_path: what the tokenizer was loaded from; its chat template lies beside it. Throws UsageError or Error

@@ -100,7 +100,8 @@ std::string export_modelfile(const Pretrained& source, const ExportPrompt& promp
     return ollama_completion_modelfile(options);
   }
   // The options hold the system prompt, and prompt.input the date.
-  const PromptSettings settings{.thinking = source.thinking, .chat_template_kwargs = source.chat_template_kwargs};
+  const PromptSettings settings{
+      .thinking = source.thinking, .chat_template_kwargs = source.chat_template_kwargs, .tools = source.tools};
   return ollama_modelfile(with_prompt_settings(*prompt.chat, settings, source.tokenizer), prompt.input, options);
 }
 

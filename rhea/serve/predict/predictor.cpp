@@ -26,12 +26,12 @@ serve::ServedModel load_chat_model(const PredictConfig& config, c10::Device devi
   return model;
 }
 
-void set_tool_options(const PromptRow& row, serve::OutputOptions& output) {
-  if (!row.tools.is_list_or_tuple()) {
+void set_tool_options(const PromptRow& row, const std::string& default_tools, serve::OutputOptions& output) {
+  std::string json = row.tools.is_list_or_tuple() ? jinja::to_json(row.tools, {}) : default_tools;
+  if (json.empty()) {
     return;
   }
   JsonParser parser;
-  std::string json = jinja::to_json(row.tools, {});
   for (const JsonView& tool : parser.parse(row.place, json).items()) {
     const JsonView function = tool.find("function").value_or(tool);
     output.tool_names.emplace_back(function.string("name", ""));
@@ -89,7 +89,7 @@ Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
         model_.grammars->compile({.json_schema = json_schema_, .thought = thought_shape(text, model_.chat->source())});
   }
   open.output.in_reasoning = response_begins_in_thought(text);
-  set_tool_options(row, open.output);
+  set_tool_options(row, model_.tools, open.output);
   open.output.is_constrained = request.grammar != nullptr;
   serve::ChoiceDecoder& decoder = open.decoder.emplace(model_, open.output, request);
   request.on_token = [&decoder](const ScoredToken& token) {

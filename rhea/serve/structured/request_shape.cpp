@@ -89,8 +89,9 @@ std::vector<ToolSchema> read_callable_tools(const JsonView& tools, std::string_v
 }
 
 // Without a format of its own, a model can still be made to write the arguments of one tool, or calls in the most common format.
-void add_tools(const JsonView& body, const ToolChoice& choice, std::optional<ToolCallFormat> own_format, ResponseShape& shape) {
-  shape.tools = read_callable_tools(body["tools"], choice.name);
+void add_tools(const JsonView& body, const JsonView& tools, std::optional<ToolCallFormat> own_format, ResponseShape& shape) {
+  const ToolChoice choice = read_tool_choice(body);
+  shape.tools = read_callable_tools(tools, choice.name);
   shape.parallel_calls = body.boolean("parallel_tool_calls", true) && choice.name.empty() && own_format;
   const bool is_one_call = shape.must_call && shape.tools.size() == 1;
   shape.call_format = own_format.value_or(is_one_call ? ToolCallFormat::kArgumentsOnly : ToolCallFormat::kHermes);
@@ -117,10 +118,14 @@ std::shared_ptr<const Grammar> compile_shape(const JsonView& body, const ServedM
 
 }  // namespace
 
-void read_tool_options(const JsonView& body, OutputOptions& output) {
+bool allows_default_tools(const JsonView& body) {
+  return !body.has("tools") && (read_response_schema(body).empty() || read_tool_choice(body).mode == "required");
+}
+
+void read_tool_options(const JsonView& body, const std::optional<JsonView>& tools, OutputOptions& output) {
   const ToolChoice choice = read_tool_choice(body);
-  if (body.has("tools") && choice.mode != "none") {
-    for (const JsonView& tool : body["tools"].items()) {
+  if (tools && choice.mode != "none") {
+    for (const JsonView& tool : tools->items()) {
       if (tool.string("type", "function") != "function") {
         reject_parameter("tools", "only function tools are supported", "unsupported_value");
       }
@@ -136,16 +141,16 @@ void read_tool_options(const JsonView& body, OutputOptions& output) {
   }
 }
 
-std::shared_ptr<const Grammar> read_grammar(const JsonView& body, const ServedModel& model, std::string_view prompt,
-                                            OutputOptions& output) {
+std::shared_ptr<const Grammar> read_grammar(const JsonView& body, const std::optional<JsonView>& tools, const ServedModel& model,
+                                            std::string_view prompt, OutputOptions& output) {
   const ToolChoice choice = read_tool_choice(body);
   ResponseShape shape{.json_schema = read_response_schema(body), .must_call = choice.mode == "required"};
-  const bool has_tools = !output.tool_names.empty();
-  if (!model.chat || (shape.json_schema.empty() && !shape.must_call && !(has_tools && has_strict_tool(body["tools"])))) {
+  const bool has_tools = tools && !output.tool_names.empty();
+  if (!model.chat || (shape.json_schema.empty() && !shape.must_call && !(has_tools && has_strict_tool(*tools)))) {
     return nullptr;
   }
   if (has_tools) {
-    add_tools(body, choice, model.chat->call_format(), shape);
+    add_tools(body, *tools, model.chat->call_format(), shape);
   }
   if (shape.call_format == ToolCallFormat::kArgumentsOnly) {
     output.tool_names = {shape.tools.front().name};

@@ -1,5 +1,6 @@
 #include "rhea/train/builders/dataset.h"
 
+#include "rhea/chat/prompt_settings.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
@@ -37,6 +38,7 @@ FormatOptions format_options(const DatasetConfig& dataset, const Tokenizer& toke
   options.thinking = uses_chat_template(dataset) ? choose_thinking(dataset, tokenizer) : options.thinking;
   options.system_prompt = dataset.system_prompt;
   options.chat_template_kwargs = dataset.chat_template_kwargs;
+  options.tools = dataset.tools;
   return options;
 }
 
@@ -309,6 +311,17 @@ std::optional<std::string> common_system_prompt(const DatasetConfig& config) {
   const auto common = find_common_system_prompt(files, config.column_map, config.format == "prompt");
   const std::vector<SourceFile> unmapped = unmapped_files(config);
   return unmapped.empty() || find_common_system_prompt(unmapped, {}) == common ? common : std::nullopt;
+}
+
+std::string common_tools(const DatasetConfig& config) {
+  const DatasetConfig resolved = resolve_format(config);
+  if (!uses_chat_template(resolved)) {
+    return {};
+  }
+  const jinja::Value fallback = read_default_tools(config.tools, "dataset.tools");
+  const std::string common = find_common_tools(files_of(config, resolved.path), config.column_map, config.format, fallback);
+  const std::vector<SourceFile> unmapped = unmapped_files(config);
+  return unmapped.empty() || find_common_tools(unmapped, {}, config.format, fallback) == common ? common : "";
 }
 
 void require_embeddings(const Dataset& dataset, const Tokenizer& tokenizer, const Model& model) {

@@ -11,6 +11,9 @@ namespace rhea {
 // alone.
 bool mixes_chats_and_text(const DatasetConfig& dataset);
 
+// Returns the tools that all chats have, of their own or from dataset.tools, as a JSON array. Empty if there are none such.
+std::string common_tools(const DatasetConfig& config);
+
 // Returns the records of a chat dataset that list several right answers.
 std::vector<AnswerList> answer_lists_of(const DatasetConfig& dataset);
 
