@@ -17,17 +17,10 @@ function(patch_xgrammar old new)
 endfunction()
 
 if(NOT EXISTS ${xgrammar_dir}/unpacked)
-  set(archive ${xgrammar_dir}.tar.gz)
-  file(DOWNLOAD ${RHEA_XGRAMMAR_URL} ${archive} STATUS status INACTIVITY_TIMEOUT 30)
-  if(NOT status MATCHES "^0;")
-    message(WARNING "XGrammar: cannot download ${RHEA_XGRAMMAR_URL} (${status}). JSON schemas and strict tools will be rejected")
+  rhea_download(xgrammar-0.2.9 ${RHEA_XGRAMMAR_URL} ${xgrammar_sha256} "JSON schemas and strict tools will be rejected")
+  if(NOT downloaded)
     return()
   endif()
-  file(SHA256 ${archive} sha256)
-  if(NOT sha256 STREQUAL xgrammar_sha256)
-    message(FATAL_ERROR "XGrammar: ${RHEA_XGRAMMAR_URL} has the SHA-256 ${sha256}, not ${xgrammar_sha256}")
-  endif()
-  file(ARCHIVE_EXTRACT INPUT ${archive} DESTINATION ${CMAKE_BINARY_DIR})
   # In a string with minLength or maxLength, it would allow control characters, which is invalid JSON, and forbid escapes.
   patch_xgrammar([[builder_.AddCharacterClass({{'"', '"'}, {'\\', '\\'}, {'\r', '\r'}, {'\n', '\n'}}, true);
       int32_t body]]

@@ -36,6 +36,16 @@ constexpr std::array kPageFiles = {
         "text/javascript; charset=utf-8",
 #include "page/chat.js.inc"
     },
+    PageFile{
+        "/response.js",
+        "text/javascript; charset=utf-8",
+#include "page/response.js.inc"
+    },
+    PageFile{
+        "/markdown-it.js",
+        "text/javascript; charset=utf-8",
+#include "page/markdown-it.js.inc"
+    },
 };
 
 constexpr std::size_t kMinMemoryBudget = std::size_t{128} << 20U;

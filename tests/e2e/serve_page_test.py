@@ -2,6 +2,7 @@
 """The chat page of `rhea serve` in Chromium. RHEA_SCREENSHOTS=FOLDER saves screenshots."""
 
 import json
+import re
 import sys
 
 import tiny_base
@@ -69,7 +70,7 @@ def chat_page(folder):
         page.select_option("#models select >> nth=0", "plain")
         extra = {"plain": {"guided_choice": [" upon a time"]}, TUNED: {"ignore_eos": True, "max_tokens": 1_000_000}}
         turn = send(page, "Once")
-        expect(page.locator(".turn")).to_have_count(1)
+        expect(page.locator(".turn")).to_have_count(3)
         expect(turn.locator(".note").first).to_contain_text("no chat template")
         expect(turn.locator(".content").first).to_have_text("upon a time")
         page.click("#stop")
@@ -77,5 +78,49 @@ def chat_page(folder):
         server.wait_for_load(requests=0, sequences=0, timeout=10)
 
 
+def markdown_and_history(folder):
+    folder = tiny_base.prepare(folder)
+    tools = json.dumps([{"type": "function", "function": {"name": "now"}}])
+    tiny_base.finetune(folder, "dataset.system_prompt=Be <b>brief</b>.", f"dataset.tools={tools}")
+    bodies, forced = [], []
+
+    def force_response(route):
+        bodies.append(route.request.post_data_json)
+        route.continue_(post_data=json.dumps(bodies[-1] | {"guided_choice": [forced[-1]]}))
+
+    def ask(text, response):
+        forced.append(response)
+        turn = send(page, text)
+        expect(turn.locator(".note")).to_contain_text(["tokens in"])
+        return turn
+
+    with serve(folder / "run", "serve.names=tuned") as server, open_page(server.url) as page:
+        page.route("**/completions", force_response)
+        expect(page.locator("#defaults")).to_have_text("System prompt of tuned: Be <b>brief</b>.\nTools of tuned: now")
+        page.select_option("#models select >> nth=1", "")
+        expect(page.locator("#defaults")).to_be_hidden()
+        text = "**Yes**\n- `a<b`\n\n[x](javascript:alert(1)) [y](/health) ![z](/health) <img src=x onerror=alert(2)>"
+        content = ask("One", text).locator(".content")
+        expect(content.locator("strong, li code")).to_have_text(["Yes", "a<b"])
+        expect(content.locator("img, a[href^=javascript]")).to_have_count(0)
+        page.context.grant_permissions(["clipboard-read", "clipboard-write"])
+        page.click(".copy")
+        require(page.evaluate("navigator.clipboard.readText()") == text, "Copy gives the Markdown source")
+        screenshot(page, "markdown")
+
+        forced.append('{"a": "\\"_b_\\""}')
+        page.click("#regenerate")
+        expect(page.locator(".content")).to_have_text([forced[-1]])
+        expect(page.locator("#regenerate")).to_be_enabled()
+        require(bodies[-1]["messages"] == user("One"), f"regenerated from {bodies[-1]}")
+
+        page.select_option("#models select >> nth=0", "tuned")
+        turn = ask("Two", '<tool_call>{"name": "now", "arguments": {"zone": "<i>"}}</tool_call>')
+        expect(turn.locator(".calls")).to_contain_text(re.compile(r'^now\(\{"zone": ?"<i>"\}\)$'))
+        history = [*user("One"), {"role": "assistant", "content": forced[-2]}, *user("Two")]
+        require((bodies[-1]["model"], bodies[-1]["messages"]) == ("tuned", history), f"after changing the model: {bodies[-1]}")
+        screenshot(page, "tool_call")
+
+
 if __name__ == "__main__":
-    run_tests([chat_page], sys.argv[1:])
+    run_tests([chat_page, markdown_and_history], sys.argv[1:])

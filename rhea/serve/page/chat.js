@@ -1,11 +1,13 @@
-// Sends each message to one or two models and streams their responses side by side. Text from the user, the models and the
-// server enters the page through textContent only.
+// Sends each message to one or two models and streams their responses side by side. Text from the user and the server enters
+// the page through textContent only; response.js shows the models' text.
+
+import {addDelta, copyMessage, showMessage} from "./response.js";
 
 const element = (id) => document.getElementById(id);
 const instantiate = (id) => element(id).content.firstElementChild.cloneNode(true);
 
 let models = [];
-const histories = new Map();  // model id -> its messages so far
+let turns = [];  // {text, section, replies}, with a {model, message} for each column
 let running = null;  // the AbortController of the turn in progress
 
 async function request(path, options = {}) {
@@ -44,7 +46,7 @@ function addModelSelector(title, selected, isOptional) {
   select.append(...models.map((model) => new Option(modelLabel(model), model.id)));
   if (isOptional) select.append(new Option("none", ""));
   select.value = selected;
-  select.addEventListener("change", reset);
+  select.addEventListener("change", showDefaults);
   const label = document.createElement("label");
   label.append(title, select);
   element("models").append(label);
@@ -53,6 +55,17 @@ function addModelSelector(title, selected, isOptional) {
 function selectedModels() {
   const ids = [...element("models").querySelectorAll("select")].map((select) => select.value);
   return [...new Set(ids)].filter(Boolean).map((id) => models.find((model) => model.id === id));
+}
+
+// Shows what the selected fine-tunes are prompted with unless the request says otherwise.
+function showDefaults() {
+  const lines = [];
+  for (const model of selectedModels()) {
+    if (model.system_prompt) lines.push(`System prompt of ${model.id}: ${model.system_prompt}`);
+    if (model.tools.length) lines.push(`Tools of ${model.id}: ${model.tools.map((tool) => tool.function.name).join(", ")}`);
+  }
+  element("defaults").textContent = lines.join("\n");
+  element("defaults").hidden = lines.length === 0;
 }
 
 async function connect() {
@@ -69,10 +82,20 @@ async function connect() {
   const tuned = models.find((model) => model.parent);
   addModelSelector("Model", tuned?.parent ?? models[0].id, false);
   if (models.length > 1) addModelSelector("Compare with", (tuned ?? models[1]).id, true);
+  showDefaults();
   element("send").disabled = false;
 }
 
-function requestBody(model, text) {
+// A model that joins a conversation takes over the responses of the one that had its column.
+function historyOf(model, column) {
+  return turns.slice(0, -1).flatMap(({text, replies}) => {
+    const reply = replies.find((each) => each.model === model.id) ?? replies[column] ?? replies[0];
+    const message = reply.message;
+    return message.content || message.tool_calls ? [{role: "user", content: text}, message] : [];
+  });
+}
+
+function requestBody(model, text, column) {
   const number = (id) => (element(id).value === "" ? null : Number(element(id).value));
   const body = {
     model: model.id, temperature: number("temperature"), max_tokens: number("max-tokens"),
@@ -80,29 +103,31 @@ function requestBody(model, text) {
   };
   if (!model.has_chat_template) return {...body, prompt: text};
   const system = element("system").value ? [{role: "system", content: element("system").value}] : [];
-  return {...body, messages: [...system, ...(histories.get(model.id) ?? []), {role: "user", content: text}]};
+  return {...body, messages: [...system, ...historyOf(model, column), {role: "user", content: text}]};
 }
 
 // Follows the end of the conversation, unless the user has scrolled up.
 function keepScrolled(change) {
-  const turns = element("turns");
-  const isAtEnd = turns.scrollHeight - turns.scrollTop - turns.clientHeight < 40;
+  const log = element("turns");
+  const isAtEnd = log.scrollHeight - log.scrollTop - log.clientHeight < 40;
   change();
-  if (isAtEnd) turns.scrollTop = turns.scrollHeight;
+  if (isAtEnd) log.scrollTop = log.scrollHeight;
 }
 
-// Streams the response into the card and returns the note to show below it.
-async function streamResponse(model, text, card, signal) {
+// Streams the response into the message and its card, and returns the note to show below it.
+async function streamResponse(model, body, message, card, signal) {
   const path = model.has_chat_template ? "v1/chat/completions" : "v1/completions";
   const notes = model.has_chat_template ? [] : ["no chat template: continues your text"];
   const start = performance.now();
-  const response = await request(path, {method: "POST", body: JSON.stringify(requestBody(model, text)), signal});
+  const response = await request(path, {method: "POST", body: JSON.stringify(body), signal});
   for await (const {choices: [choice], usage} of readEvents(response)) {
     if (usage) notes.unshift(`${usage.completion_tokens} tokens in ${((performance.now() - start) / 1000).toFixed(1)} s`);
     if (choice?.finish_reason === "length") notes.push("cut off at the length limit");
+    if (!choice) continue;
+    addDelta(message, choice);
     keepScrolled(() => {
-      card.querySelector(".content").textContent += choice?.text ?? choice?.delta.content ?? "";
-      if (choice?.delta?.reasoning_content) {
+      showMessage(card, message, model.has_chat_template);
+      if (choice.delta?.reasoning_content) {
         card.querySelector("details").hidden = false;
         card.querySelector(".reasoning").textContent += choice.delta.reasoning_content;
       }
@@ -111,46 +136,56 @@ async function streamResponse(model, text, card, signal) {
   return notes.join(" · ");
 }
 
-async function respond(model, text, row, signal) {
-  const card = row.appendChild(instantiate("response"));
+async function respond(model, turn, column, signal) {
+  const message = {role: "assistant", content: ""};
+  turn.replies[column] = {model: model.id, message};
+  const card = turn.section.querySelector(".columns").appendChild(instantiate("response"));
   card.querySelector("h2").textContent = modelLabel(model);
+  card.querySelector(".copy").addEventListener("click", () => copyMessage(message));
   card.ariaBusy = "true";
-  const note = await streamResponse(model, text, card, signal).catch((error) => {
+  const note = await streamResponse(model, requestBody(model, turn.text, column), message, card, signal).catch((error) => {
     card.querySelector(".note").classList.toggle("error", !signal.aborted);
     return signal.aborted ? "stopped" : error.message;
   });
   keepScrolled(() => card.querySelector(".note").append(note));
   card.ariaBusy = "false";
-  const content = card.querySelector(".content").textContent;
-  if (content && card.isConnected) {
-    histories.set(model.id, [...(histories.get(model.id) ?? []), {role: "user", content: text}, {role: "assistant", content}]);
-  }
 }
 
 function setRunning(controller) {
   running = controller;
   element("send").hidden = controller !== null;
   element("stop").hidden = controller === null;
+  element("regenerate").disabled = controller !== null || turns.length === 0;
+}
+
+// Has the selected models answer the last message, in place of any earlier responses to it.
+async function answerLastTurn() {
+  const turn = turns.at(-1);
+  setRunning(new AbortController());
+  turn.replies = [];
+  turn.section.querySelector(".columns").replaceChildren();
+  const responses = selectedModels().map((model, column) => respond(model, turn, column, running.signal));
+  turn.section.scrollIntoView({block: "end"});
+  await Promise.all(responses);
+  setRunning(null);
+  element("message").focus();
 }
 
 async function send() {
   const text = element("message").value;
   if (running || !models.length || !text.trim()) return;
   element("message").value = "";
-  setRunning(new AbortController());
-  const turn = element("turns").appendChild(instantiate("turn"));
-  turn.querySelector(".user").textContent = text;
-  const responses = selectedModels().map((model) => respond(model, text, turn.querySelector(".columns"), running.signal));
-  turn.scrollIntoView({block: "end"});
-  await Promise.all(responses);
-  setRunning(null);
-  element("message").focus();
+  const section = element("turns").appendChild(instantiate("turn"));
+  section.querySelector(".user").textContent = text;
+  turns.push({text, section, replies: []});
+  await answerLastTurn();
 }
 
 function reset() {
   running?.abort();
-  histories.clear();
+  turns = [];
   element("turns").replaceChildren();
+  element("regenerate").disabled = true;
 }
 
 for (const [id, action] of [["composer", send], ["login", connect]]) {
@@ -166,5 +201,6 @@ element("message").addEventListener("keydown", (event) => {
   }
 });
 element("stop").addEventListener("click", () => running?.abort());
+element("regenerate").addEventListener("click", answerLastTurn);
 element("reset").addEventListener("click", reset);
 connect();
