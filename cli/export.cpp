@@ -8,21 +8,27 @@ namespace rhea::cli {
 namespace {
 
 constexpr std::string_view kUsage =
-    "usage: rhea export MODEL DEST [--type TYPE]\n\n"
+    "usage: rhea export MODEL DEST [--type TYPE] [--calibration FILE] [--no-eval]\n\n"
     "Writes a model for other programs. MODEL is anything that rhea chat takes; an adapter is merged into its base.\n\n"
-    "  rhea export outputs/mine mine.gguf --type Q8_0   for llama.cpp, LM Studio and Ollama\n"
-    "  rhea export outputs/mine mine/                   a Hugging Face folder, for transformers and vLLM\n\n"
-    "TYPE is F32, F16 or BF16, and of GGUF files also Q8_0 (half the size of F16) or Q4_0 (a quarter, less exact). Without it,\n"
-    "GGUF files are F16 and folders BF16. Beside a GGUF file lies a .Modelfile for `ollama create`.\n";
+    "  rhea export outputs/mine mine.gguf --type Q4_K_M   for llama.cpp, LM Studio and Ollama\n"
+    "  rhea export outputs/mine mine/                     a Hugging Face folder, for transformers and vLLM\n\n"
+    "  --type TYPE          F32, F16 or BF16, and for GGUF files also Q8_0, Q6_K, Q5_K_M, Q4_K_M or Q4_0.\n"
+    "                       Default: BF16 for a folder; for a GGUF file, the run's model.qat, else F16\n"
+    "  --calibration FILE   chats or text on which types below Q8_0 are calibrated; none: round to nearest.\n"
+    "                       Default: the training data of a fine-tuning run\n"
+    "  --no-eval            do not score a quantized fine-tune on its held-out examples\n\n"
+    "Beside a GGUF file lies a .Modelfile for `ollama create`.\n";
 
 int export_model(Arguments& arguments) {
   const std::string type = take_option(arguments, "--type");
+  const std::string calibration = take_option(arguments, "--calibration");
+  const bool skips_eval = take_flag(arguments, "--no-eval");
   refuse_unknown_options(arguments, {}, kUsage);
   require_count(arguments, 2, kUsage);
   if (std::filesystem::exists(arguments[1])) {
     fail_usage("{} exists already; name a new file or folder, which Rhea will make", arguments[1]);
   }
-  exec_program(sibling_program("export"), {arguments[0], arguments[1], type});
+  exec_program(sibling_program("export"), {arguments[0], arguments[1], type, calibration, skips_eval ? "no-eval" : "eval"});
 }
 
 }  // namespace

@@ -1,12 +1,15 @@
 // rhea-export, started by `rhea export`: any model as a GGUF file or a Hugging Face folder.
+#include <rhea/chat/tool_calls.h>
 #include <rhea/checkpoint/write_folder.h>
 #include <rhea/core/error.h>
 #include <rhea/core/files.h>
 #include <rhea/core/log.h>
+#include <rhea/finetune/export/quantized_export.h>
 #include <rhea/peft/lora.h>
 #include <rhea/pretrained/adapter.h>
 #include <rhea/pretrained/gguf/export_prompt.h>
 #include <rhea/pretrained/gguf/gguf_model.h>
+#include <rhea/pretrained/gguf/tensor_types.h>
 #include <rhea/train/program.h>
 
 #include <algorithm>
@@ -20,21 +23,26 @@ namespace {
 
 namespace fs = std::filesystem;
 
-GgmlType gguf_type(const std::string& name) {
-  for (const GgmlType type : {GgmlType::kF32, GgmlType::kF16, GgmlType::kBF16, GgmlType::kQ8_0, GgmlType::kQ4_0}) {
-    if (name == ggml_block(type).name) {
-      return type;
-    }
-  }
-  fail_usage("--type {}: expected F32, F16, BF16, Q8_0 or Q4_0; llama-quantize makes other types from F16", name);
-}
+struct ExportOptions {
+  std::string type;         // empty: the default
+  std::string calibration;  // as in QuantizedExport
+  bool evaluates = true;
+};
 
 at::ScalarType folder_type(const std::string& name) {
-  const GgmlType type = gguf_type(name);
-  if (type == GgmlType::kQ8_0 || type == GgmlType::kQ4_0) {
-    fail_usage("--type {}: a Hugging Face folder has F32, F16 or BF16; name a .gguf file for quantized weights", name);
+  switch (gguf_file_type(name).type) {
+    case GgmlType::kF32: return at::kFloat;
+    case GgmlType::kF16: return at::kHalf;
+    case GgmlType::kBF16: return at::kBFloat16;
+    default: fail_usage("--type {}: a Hugging Face folder has F32, F16 or BF16; name a .gguf file for quantized weights", name);
   }
-  return type == GgmlType::kF32 ? at::kFloat : type == GgmlType::kF16 ? at::kHalf : at::kBFloat16;
+}
+
+void require_calibrated_type(const ExportOptions& options, GgmlType type) {
+  const bool names_data = !options.calibration.empty() && options.calibration != "none";
+  if (names_data && (!is_quantized(type) || type == GgmlType::kQ8_0)) {
+    fail_usage("--calibration would have no effect: it is for the types Q4_0, Q4_K_M, Q5_K_M and Q6_K");
+  }
 }
 
 // Every input exists, so a new path is never an input. "missing/../model" and "model.gguf/" only look new.
@@ -107,32 +115,73 @@ void log_ollama_command(const fs::path& gguf, const fs::path& path) {
   log_info("for Ollama: ollama create {0} -f {1}{2}{1}", name, needs_quotes ? "\"" : "", path.string());
 }
 
-void export_model(const std::string& name, const fs::path& destination, const std::string& type) {
+// Says where the model's tool calls will not be parsed: as a warning if it was fine-tuned with default tools.
+void log_tool_support(const Pretrained& source, const ExportPrompt& prompt, const fs::path& gguf) {
+  if (!prompt.chat) {
+    return;
+  }
+  const ChatTemplate& chat = prompt.chat->tool_use() != nullptr ? *prompt.chat->tool_use() : *prompt.chat;
+  const std::optional<ToolCallFormat> format = tool_call_format(chat.source());
+  if (!format && source.tools.empty()) {
+    return;
+  }
+  std::string advice = fmt::format("For parsed calls, use rhea serve {0} or llama-server -m {0}", gguf.string());
+  if (!format) {
+    advice = "rhea serve does not know this template's format of calls either";
+  } else if (format == ToolCallFormat::kOlmo) {
+    advice = fmt::format("llama.cpp misreads this format of calls too: use rhea serve {}", gguf.string());
+  }
+  log_line(
+      source.tools.empty() ? LogLevel::kInfo : LogLevel::kWarning,
+      "the Modelfile has no template for tools, so Ollama returns calls as text and may reject requests with tools. " + advice);
+}
+
+void export_folder(Pretrained source, const fs::path& destination, const ExportOptions& options) {
+  const at::ScalarType dtype = folder_type(options.type.empty() ? "BF16" : options.type);
+  require_calibrated_type(options, GgmlType::kBF16);
+  const auto model = load_model(source, at::kFloat, at::kCPU);
+  merge_lora(*model, dtype);
+  source.qat_type.clear();  // the folder gets the dequantized weights
+  save_pretrained(destination, *model, source, dtype);
+  log_info("written: {}, a Hugging Face folder", destination.string());
+}
+
+void export_gguf(const Pretrained& source, const fs::path& destination, const ExportOptions& options) {
+  const std::string default_type = source.qat_type.empty() ? "F16" : source.qat_type;
+  const GgmlType type = gguf_file_type(options.type.empty() ? default_type : options.type).type;
+  require_calibrated_type(options, type);
+  const ExportPrompt prompt = export_prompt(source);
+  check_gguf_export(source, prompt);  // before the weights are loaded and merged
+  auto model = load_model(source, at::kFloat, at::kCPU);
+  Rounding rounding = Rounding::kNearest;
+  if (is_quantized(type)) {
+    rounding = quantize_for_export(*model, source, {.type = type, .calibration = options.calibration});
+  } else {
+    merge_lora(*model, type == GgmlType::kF32 ? at::kFloat : at::kHalf);
+  }
+  const std::optional<Modelfile> modelfile = plan_modelfile(destination, source, prompt);
+  write_gguf_files(destination, modelfile, [&](const fs::path& staged) { save_gguf(staged, *model, source, type); });
+  model.reset();
+  log_info("written: {0}. To run it: rhea chat {0}, or llama-cli -m {0}", destination.string());
+  if (modelfile) {
+    log_ollama_command(destination, modelfile->path);
+  }
+  log_tool_support(source, prompt, destination);
+  if (is_quantized(type) && options.evaluates) {
+    check_quantized_export(source, destination, type, rounding);
+  }
+}
+
+void export_model(const std::string& name, const fs::path& destination, const ExportOptions& options) {
   require_new_path(destination);
   const Pretrained source = open_pretrained(name);
   if (source.sees_images) {
     log_warning("{} has an image encoder, which is not exported: the result is a text-only model", name);
   }
-  const bool is_file = destination.extension() == ".gguf";
-  const GgmlType in_file = gguf_type(type.empty() ? "F16" : type);
-  const at::ScalarType in_folder = is_file ? at::kFloat : folder_type(type.empty() ? "BF16" : type);
-  const ExportPrompt prompt = is_file ? export_prompt(source) : ExportPrompt();
-  if (is_file) {
-    check_gguf_export(source, prompt);  // before the weights are loaded and merged
-  }
-  const auto model = load_model(source, at::kFloat, at::kCPU);
-  merge_lora(*model, is_file && in_file == GgmlType::kF32 ? at::kFloat : is_file ? at::kHalf : in_folder);
-  if (!is_file) {
-    save_pretrained(destination, *model, source, in_folder);
-    log_info("written: {}, a Hugging Face folder", destination.string());
-    return;
-  }
-  const std::optional<Modelfile> modelfile = plan_modelfile(destination, source, prompt);
-  write_gguf_files(destination, modelfile, [&](const fs::path& staged) { save_gguf(staged, *model, source, in_file); });
-  log_info("written: {}. To run it: rhea chat {}, or llama-cli -m {}", destination.string(), destination.string(),
-           destination.string());
-  if (modelfile) {
-    log_ollama_command(destination, modelfile->path);
+  if (destination.extension() == ".gguf") {
+    export_gguf(source, destination, options);
+  } else {
+    export_folder(source, destination, options);
   }
 }
 
@@ -140,9 +189,9 @@ void export_model(const std::string& name, const fs::path& destination, const st
 
 int main(int argc, char** argv) {
   run_program([&] {
-    if (argc != 4) {
+    if (argc != 6) {
       fail_usage("rhea-export is started by `rhea export`");
     }
-    export_model(argv[1], argv[2], argv[3]);
+    export_model(argv[1], argv[2], {.type = argv[3], .calibration = argv[4], .evaluates = std::string_view(argv[5]) == "eval"});
   });
 }

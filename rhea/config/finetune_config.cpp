@@ -9,6 +9,27 @@
 #include "rhea/core/files.h"
 
 namespace rhea {
+namespace {
+
+void check_qat(const FinetuneConfig& config) {
+  if (config.model.qat == "none") {
+    return;
+  }
+  const ParallelismConfig& parallelism = config.parallelism;
+  const std::initializer_list<std::pair<std::string_view, bool>> obstacles = {
+      {"adapter.kind=dora", config.adapter.kind == "dora"},
+      {"adapter.dropout", config.adapter.dropout > 0},
+      {"a 16-bit result.dtype", config.result.dtype != "auto" && config.result.dtype != "float32"},
+      {"parallelism.data_parallel_shard_degree", parallelism.data_parallel_shard_degree != 1},
+      {"tensor, pipeline or context parallelism", parallelism.model_parallel_size() > 1}};
+  for (const auto& [setting, is_set] : obstacles) {
+    if (is_set) {
+      fail_usage("model.qat cannot be used with {}: it quantizes whole, merged fp32 weights. Leave out one of them", setting);
+    }
+  }
+}
+
+}  // namespace
 
 void BaseModelConfig::declare(KeyTable& keys) {
   keys.section("model", "The model to start from");
@@ -20,6 +41,10 @@ void BaseModelConfig::declare(KeyTable& keys) {
            "QLoRA: quantize the frozen linear layers on load; q8_0 halves their memory, and q4_0 takes 28 % at some cost in "
            "quality",
            one_of({"none", "q8_0", "q4_0"}));
+  keys.add("qat", &qat,
+           "quantization-aware training: compute with the merged weights in the blocks that an export of this type writes, so "
+           "that the export equals the evaluated model",
+           one_of({"none", "q4_0", "q4_k_m", "q5_k_m", "q6_k", "q8_0"}));
 }
 
 void LoraConfig::declare(KeyTable& keys) {
@@ -96,7 +121,7 @@ double FinetuneConfig::result_bytes(double parameters, double trained_parameters
     bytes += 2 * trained_bytes;  // adapter/ and adapter.gguf
   }
   if (result_name() == "model") {
-    const bool is_fp32 = result.dtype == "float32" || (result.dtype == "auto" && is_full);
+    const bool is_fp32 = result.dtype == "float32" || (result.dtype == "auto" && (is_full || model.qat != "none"));
     bytes += parameters * (is_fp32 ? 4 : 2);
   }
   if (eval.keep_best || eval.patience > 0 || training.find_length) {
@@ -137,6 +162,7 @@ void check_plan(const FinetuneConfig& config) {
   check_training(config, /*has_tokenizer=*/true);
   config.check_recipe();
   check_dropout_layout(config);
+  check_qat(config);
   check(config.eval, config);
   check_find_length(config);
   if (config.metrics.final_sample_tokens > 0) {

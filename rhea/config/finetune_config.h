@@ -17,6 +17,7 @@ namespace rhea {
 struct BaseModelConfig {
   std::string path;
   std::string quantize = "none";
+  std::string qat = "none";
   void declare(KeyTable& keys);
 };
 

@@ -115,6 +115,20 @@ bool is_small_and_local(const DatasetConfig& dataset) {
   return bytes <= kMaxBytes;
 }
 
+using Indices = std::unordered_set<std::int64_t>;
+
+Indices held_out_indices(EvalConfig config, const ValidationConfig& validation, const BuildTask& build_task) {
+  Indices indices;
+  if (holds_out_examples(validation)) {
+    config.held_out = validation;
+    const Task task = build_task(config);
+    for (std::int64_t i = 0; i < task.size; ++i) {
+      indices.insert(task.example(i, kAnyContext).index);
+    }
+  }
+  return indices;
+}
+
 // Returns the text of what the run's config says it was trained on. With a record, examples that the file has gained since do not
 // count.
 std::optional<TrainedTexts> trained_texts(const fs::path& checkpoint, const std::optional<TrainedExamples>& record,
@@ -129,14 +143,7 @@ std::optional<TrainedTexts> trained_texts(const fs::path& checkpoint, const std:
   TrainedTexts texts(vocab_size);
   try {
     const Task all = build_task(config);
-    std::unordered_set<std::uint64_t> held_out;
-    if (!record && holds_out_examples(data.validation)) {
-      config.held_out = data.validation;
-      const Task task = build_task(config);
-      for (std::int64_t i = 0; i < task.size; ++i) {
-        held_out.insert(task.example(i, kAnyContext).index);
-      }
-    }
+    const Indices held_out = record ? Indices() : held_out_indices(config, data.validation, build_task);
     for (std::int64_t i = 0; i < all.size; ++i) {
       const Example example = all.example(i, kAnyContext);
       if (record ? std::ranges::binary_search(record->hashes, example.document_hash) : !held_out.contains(example.index)) {
@@ -200,6 +207,22 @@ DataLoaderOptions held_out_options(const ValidationConfig& validation) {
   options.held_out_share = validation.share;
   options.splits_by_prompt = validation.split_by != "position";
   return options;
+}
+
+Task training_task(const fs::path& run, const BuildTask& build_task, const std::string& cache_folder) {
+  constexpr std::int64_t kSample = 4096;
+  const RunData data = read_run_data(run);
+  EvalConfig config;
+  config.dataset = data.dataset;
+  config.dataset.cache_folder = cache_folder;
+  const Indices held_out = held_out_indices(config, data.validation, build_task);
+  config.eval.max_examples = kSample;
+  Task all = build_task(config);
+  std::vector<bool> is_held_out;
+  for (std::int64_t i = 0; i < all.size; ++i) {
+    is_held_out.push_back(held_out.contains(all.example(i, kAnyContext).index));
+  }
+  return without_examples(std::move(all), is_held_out);
 }
 
 std::optional<std::vector<bool>> find_trained_examples(const fs::path& model, const Task& task, const Tokenizer& tokenizer,

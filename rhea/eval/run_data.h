@@ -25,6 +25,9 @@ DataLoaderOptions held_out_options(const ValidationConfig& validation);
 // Builds the task of the examples that `config` names.
 using BuildTask = std::function<Task(const EvalConfig& config)>;
 
+// Returns the examples that a fine-tuning run, or a checkpoint of one, did not hold out; of a large dataset, a sample of them.
+Task training_task(const std::filesystem::path& run, const BuildTask& build_task, const std::string& cache_folder);
+
 // Tells for each example whether `model` was trained on it. It goes by the tokens that the model's run has recorded, and by the
 // text of the run's dataset while that is there. Returns nothing if the model has no run that could tell.
 std::optional<std::vector<bool>> find_trained_examples(const std::filesystem::path& model, const Task& task,

@@ -19,6 +19,7 @@
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/build.h"
+#include "rhea/train/builders/dataset.h"
 #include "rhea/train/run/protect_inputs.h"
 #include "rhea/train/run_folder.h"
 
@@ -84,7 +85,8 @@ Provenance identify_base(const std::string& name, const Pretrained& base) {
           .stop_tokens = base.end_tokens,
           .rope_factors = base.rope_factors,
           .thinking = base.thinking,
-          .chat_template_kwargs = base.chat_template_kwargs};
+          .chat_template_kwargs = base.chat_template_kwargs,
+          .tools = base.tools};
 }
 
 Pretrained open_new_base(const fs::path& name) {
@@ -123,6 +125,10 @@ void record_prompt_settings(const DatasetConfig& config, const Dataset& dataset,
         "{} was fine-tuned with a system prompt that this run does not keep. To keep it, set dataset.system_prompt to {:?}",
         base.name, earlier);
   }
+  const std::string earlier_tools = std::exchange(base.tools, common_tools(config));
+  if (!earlier_tools.empty() && base.tools.empty()) {
+    log_warning("{} was fine-tuned with default tools that this run does not keep. To keep them, set dataset.tools", base.name);
+  }
   const DatasetConfig resolved = resolve_format(config);
   if (!uses_chat_template(resolved)) {
     return;
@@ -142,6 +148,15 @@ void require_same_data(const FinetuneConfig& config, const Provenance& recorded,
         "the data or its template has changed since the run in {} was trained. For a new run, choose another job.dump_folder; to "
         "continue this one on the new data, add checkpoint.exclude_from_loading=data{}",
         config.job.dump_folder, earlier_pairs_advice(config.dataset.format));
+  }
+}
+
+// The run's scores and its best weights belong to one type.
+void require_same_qat(const FinetuneConfig& config, const Provenance& recorded, const Provenance& now) {
+  if (recorded.qat_type != now.qat_type) {
+    fail_usage(
+        "model.qat cannot change when a run resumes. Start a new run from this one: model.path={} job.dump_folder=NEW_FOLDER",
+        config.job.dump_folder);
   }
 }
 
@@ -183,6 +198,7 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
   Provenance provenance = identify_base(config.model.path, base);
   provenance.data_fingerprint = fmt::format("{:016x}", hash_of_tokens(dataset.corpora));
   provenance.quantization = config.adapter.kind == "none" ? "" : base.quantization;
+  provenance.qat_type = config.model.qat == "none" ? "" : config.model.qat;
   if (folder.start().checkpoints.empty()) {
     provenance.trained_tokens = choose_trained_tokens(config.adapter, base, dataset, tokenizer);
     if (!base.adapter.empty()) {
@@ -194,6 +210,7 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
     require_recorded_base(recorded, checkpoint, config.model.path, provenance.base_fingerprint);
     if (folder.start().resumes) {
       require_same_data(config, recorded, provenance);
+      require_same_qat(config, recorded, provenance);
     }
     provenance.trained_tokens = recorded.trained_tokens;
   }

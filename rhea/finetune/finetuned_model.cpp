@@ -96,6 +96,9 @@ at::ScalarType result_dtype(const FinetuneConfig& config, const Model& model) {
   if (name != "auto") {
     return name == "float32" ? at::kFloat : name == "float16" ? at::kHalf : at::kBFloat16;
   }
+  if (config.model.qat != "none") {
+    return at::kFloat;  // rounded weights would quantize to other blocks
+  }
   const auto is_fp32 = [](const Parameter& parameter) { return parameter.tensor.scalar_type() == at::kFloat; };
   return config.adapter.kind == "none" && std::ranges::all_of(model.parameters(), is_fp32) ? at::kFloat : at::kBFloat16;
 }
@@ -140,6 +143,7 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
   set_aside_scores(folder, record);
   Pretrained tuned = base;
   tuned.tokenizer = folder / "tokenizer";  // with the chat template of the training
+  tuned.qat_type = config.model.qat == "none" ? "" : config.model.qat;
   const bool has_adapter = config.adapter.kind != "none";
   if (has_adapter) {
     save_adapter(folder / "adapter", model, tuned, config.adapter.dropout);
@@ -172,6 +176,9 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
     }
   }
   write_result_record(folder, record);
+  if (!tuned.qat_type.empty()) {
+    log_info("other programs need the quantized weights that were evaluated: rhea export {} model.gguf", folder.string());
+  }
   log_info("to chat with it: rhea chat {}", folder.string());
 }
 

@@ -2,12 +2,14 @@
 
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/chat_tokens.h"
 #include "rhea/finetune/finetuned_model.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/provenance.h"
+#include "rhea/pretrained/quantization/fake_quantization.h"
 #include "rhea/train/build.h"
 #include "rhea/train/memory/memory_check.h"
 
@@ -47,6 +49,14 @@ PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const Wo
     train_tokens(model, base, plan.trained_tokens);
   }
   check_adapter_layout(model, config);
+  if (!plan.qat_type.empty()) {
+    const GgufFileType type = gguf_file_type(plan.qat_type);
+    add_fake_quantization(model, gguf_tensor_types(base, type.type));
+    log_info("quantization-aware training for {}: losses and scores are those of that export", type.name);
+  } else if (!base.qat_type.empty()) {
+    log_warning("{0} was trained for {1}, but this run trains its unquantized weights. To keep that, add model.qat={1}",
+                base.name, base.qat_type);
+  }
   if (keeps_shards) {
     move_shards(model, world.device());
   }

@@ -5,6 +5,7 @@
 #include "rhea/ops/linear.h"
 #include "rhea/ops/low_rank.h"
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -22,9 +23,14 @@ struct Linear {
   TensorSplit split = TensorSplit::kNone;                  // declared by the model
   std::int64_t fused = 1;                                  // projections that are stacked in the output; each is split
   int slice = 0, slices = 1;                               // which one this rank computes; set by rhea/parallel
+  // Runs instead of the layer; set by rhea/pretrained/quantization. Empty: none.
+  std::function<at::Tensor(const ops::Recomputable& x)> replacement = {};
 
   // x [..., in] -> [..., out] in x's dtype.
   at::Tensor operator()(const ops::Recomputable& x) const {
+    if (replacement) {
+      return replacement(x);
+    }
     if (slices > 1) {
       return run_slice(x);
     }

@@ -10,6 +10,7 @@
 #include <ATen/core/Tensor.h>
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -61,6 +62,8 @@ struct Parameter {
   ops::Weight host = {};       // of a frozen matrix that is sharded: all of it in host memory, usually mapped from its file
   double logit_softcap = 0;    // of a head: see ops::Weight
   double active_fraction = 1;  // that multiplies each token: less than 1 for experts, 0 for a lookup table
+  // Maps the stored weight to the one that the model computes with, like torch.nn.utils.parametrize. Empty: the identity.
+  std::function<ops::Weight(const ops::Weight& stored)> parametrization = {};
 
   bool is_trained() const { return tensor.requires_grad(); }
   bool is_sharded() const { return is_trained() && shard.defined(); }
@@ -72,8 +75,9 @@ struct Parameter {
   // Returns the view of a full matrix that `shard` holds.
   at::Tensor shard_of(const at::Tensor& full) const;
   // Returns the values in the parameter's shape: the tensor itself, or its blocks dequantized to `dtype`.
-  at::Tensor unpacked(at::ScalarType dtype) const { return blocks ? weight().unpacked(dtype).view(shape) : tensor; }
-  ops::Weight weight() const { return {tensor, blocks, token_rows, int16_matmuls && !is_trained(), logit_softcap}; }
+  at::Tensor unpacked(at::ScalarType dtype) const { return blocks ? stored_weight().unpacked(dtype).view(shape) : tensor; }
+  ops::Weight stored_weight() const { return {tensor, blocks, token_rows, int16_matmuls && !is_trained(), logit_softcap}; }
+  ops::Weight weight() const { return parametrization ? parametrization(stored_weight()) : stored_weight(); }
 };
 
 // Allocates what is kept of the parameter on the device with its first values, as one that is trained. On the meta device it has

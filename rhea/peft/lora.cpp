@@ -5,7 +5,6 @@
 #include "rhea/models/model.h"
 
 #include <ATen/TensorOperators.h>
-#include <ATen/ops/addmm.h>
 #include <c10/core/GradMode.h>
 
 #include <algorithm>
@@ -134,19 +133,31 @@ void add_lora(Model& model, const LoraOptions& options, std::uint64_t seed) {
   }
 }
 
+at::Tensor merged_weight(const Linear& linear) {
+  const c10::NoGradGuard no_grad;
+  const ops::Weight stored = linear.weight->stored_weight().detached();
+  at::Tensor weight = stored.unpacked(at::kFloat).to(at::kFloat);
+  if (linear.addition == nullptr) {
+    return weight;
+  }
+  const auto& [down, up, scale, dropout, magnitude] = *linear.addition;
+  if (weight.is_alias_of(stored.tensor)) {
+    weight = weight.clone();
+  }
+  weight.addmm_(up, down, /*beta=*/1, scale);
+  if (magnitude != nullptr) {
+    weight.mul_((magnitude->values() / magnitude->row_norms(stored, *linear.addition)).unsqueeze(1));
+  }
+  return weight;
+}
+
 void merge_lora(Model& model, at::ScalarType dtype) {
   const c10::NoGradGuard no_grad;
   for (Linear& linear : model.linears()) {
     if (linear.addition == nullptr) {
       continue;
     }
-    const auto& [down, up, scale, dropout, magnitude] = *linear.addition;
-    const at::Tensor weight = linear.weight->weight().unpacked(at::kFloat).to(at::kFloat);
-    const at::Tensor merged = at::addmm(weight, up, down, /*beta=*/1, scale);
-    if (magnitude != nullptr) {
-      merged.mul_((magnitude->values() / magnitude->row_norms(linear.weight->weight(), *linear.addition)).unsqueeze(1));
-    }
-    linear.weight->tensor = merged.to(dtype);
+    linear.weight->tensor = merged_weight(linear).to(dtype);
     linear.weight->blocks.reset();
     linear.addition.reset();
   }

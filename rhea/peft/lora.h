@@ -37,6 +37,9 @@ void attach_lora(Model& model, Linear& linear, std::int64_t rank, double scale, 
 // Turns a layer's LoRA adapter into DoRA. Returns the magnitudes, initialized with the norms of the weight's rows.
 at::Tensor attach_magnitude(Model& model, Linear& linear);
 
+// Returns the layer's weight with its adapter, if any: [out, in] fp32, without a gradient.
+at::Tensor merged_weight(const Linear& linear);
+
 // Adds the products to the weights, in fp32, and rounds each weight once to `dtype`; quantised ones are unpacked. The parameters
 // of the adapter are gone afterwards, and all that remain are frozen.
 void merge_lora(Model& model, at::ScalarType dtype);

@@ -67,7 +67,7 @@ void add_token_rows(Model& model, Parameter& matrix, std::span<const std::int32_
   const at::Tensor index = ops::to_device(id_tensor(ids), matrix.tensor.device());
   Parameter& rows =
       model.add_parameter(matrix.name + std::string(kTokenRowsSuffix), {std::ssize(ids), matrix.shape[1]}, Initializer::zeros());
-  rows.tensor = matrix.weight().unpacked_rows(index, at::kFloat).contiguous().set_requires_grad(true);
+  rows.tensor = matrix.stored_weight().unpacked_rows(index, at::kFloat).contiguous().set_requires_grad(true);
   matrix.token_rows = std::make_shared<const ops::TokenRows>(ops::TokenRows{.ids = index, .values = rows.tensor});
 }
 
@@ -87,7 +87,7 @@ void merge_token_rows(Model& model, at::ScalarType dtype) {
   const c10::NoGradGuard no_grad;
   for (Parameter& matrix : model.parameters()) {
     if (const auto rows = std::exchange(matrix.token_rows, nullptr)) {
-      matrix.tensor = matrix.weight().unpacked(at::kFloat).to(dtype).index_copy(0, rows->ids, rows->values.to(dtype));
+      matrix.tensor = matrix.stored_weight().unpacked(at::kFloat).to(dtype).index_copy(0, rows->ids, rows->values.to(dtype));
       matrix.blocks.reset();
     }
   }

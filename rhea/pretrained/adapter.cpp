@@ -18,6 +18,7 @@
 #include "rhea/core/files.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/provenance.h"
+#include "rhea/pretrained/quantization/quantize_model.h"
 
 namespace rhea {
 namespace {
@@ -96,6 +97,7 @@ std::unique_ptr<Model> load_model(const Pretrained& source, at::ScalarType dtype
   }
   load_weights(*model, source, device);
   load_adapter(*model, source);
+  quantize_as_trained(*model, source);
   return model;
 }
 
@@ -142,7 +144,9 @@ void save_adapter(const fs::path& folder, const Model& model, const Pretrained& 
                               .quantization = source.quantization,
                               .rope_factors = source.rope_factors,
                               .thinking = source.thinking,
-                              .chat_template_kwargs = source.chat_template_kwargs};
+                              .chat_template_kwargs = source.chat_template_kwargs,
+                              .tools = source.tools,
+                              .qat_type = source.qat_type};
   save_adapter(folder, model, names, config, [&](const fs::path& unfinished) {
     write_tokenizer(unfinished, source);
     write_file(unfinished / kProvenanceName, provenance_json(provenance));

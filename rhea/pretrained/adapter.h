@@ -15,7 +15,7 @@ ModuleNames transformers_names(const Model& model, const Pretrained& source);
 void load_adapter(Model& model, const Pretrained& source);
 
 // The whole model: its shape, weights and adapter, frozen, on the device. It computes in `dtype`. context: the longest text that
-// it will see; 0: all that it can.
+// it will see; 0: all that it can. The model of a quantization-aware run is merged and quantized, as it was evaluated.
 std::unique_ptr<Model> load_model(const Pretrained& source, at::ScalarType dtype, at::Device device, std::int64_t context = 0);
 
 // Writes the model's adapter as PEFT does, complete or not at all, with source's tokenizer and end tokens. dropout: that it was

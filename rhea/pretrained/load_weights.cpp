@@ -96,7 +96,7 @@ void load_weights(Model& model, const Pretrained& source, at::Device device) {
 
 void train_weights(Model& model) {
   for (Parameter& parameter : model.parameters()) {
-    at::Tensor values = parameter.weight().unpacked(at::kFloat);
+    at::Tensor values = parameter.stored_weight().unpacked(at::kFloat);
     const bool is_sharded = parameter.shard.defined();
     if (is_sharded) {
       values = parameter.shard_of(values);

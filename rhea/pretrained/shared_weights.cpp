@@ -7,6 +7,7 @@
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/provenance.h"
+#include "rhea/pretrained/quantization/quantize_model.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -72,6 +73,7 @@ std::unique_ptr<Model> load_model_sharing(const Pretrained& source, const Model&
     parameter.blocks = shared->blocks;
   }
   load_adapter(*model, source);
+  quantize_as_trained(*model, source);
   return model;
 }
 

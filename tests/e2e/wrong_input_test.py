@@ -397,7 +397,7 @@ def models(folder, run):
         yield Case(name, status, message, ["generate", model, "one", "generate.max_new_tokens=2"])
     yield Case("a chat with a model that cannot chat", USAGE, r"chat\.template=alpaca fits", ["chat", good])
     yield Case("an export onto something", USAGE, r"exists already; name a new file or folder", ["export", good, other])
-    yield Case("an export in a type that is none", USAGE, r"--type Q3: expected F32, F16, BF16, Q8_0 or Q4_0", ["export", good, f"{folder}/new.gguf", "--type", "Q3"])
+    yield Case("an export in a type that is none", USAGE, r"type Q3: expected F32, F16, BF16, Q8_0, Q6_K", ["export", good, f"{folder}/new.gguf", "--type", "Q3"])
     for name, message, *more in [
         ("rows longer than the model reads", r"reads at most 32 tokens at a time, not 64: lower training\.seq_len", "training.seq_len=64"),
         ("an adapter for a layer that is none", r"no layer is named \"wx\"", "adapter.targets=wx"),

@@ -107,28 +107,36 @@ def require_served_prompt(server, model, expected, what, **request):
     common.require(abs(found - wanted) < 1e-5, f"{what}: the server has another prompt: {found} != {wanted}")  # fp32 rounding
 
 
-def llama_cpp_prompt(gguf, **variables):
-    """Returns the text and tokens of llama.cpp's prompt. Its server runs in a process of its own, since stopping it can hang."""
+def ask_llama_cpp(gguf, ask, timeout=120, **options):
+    """Returns ask(url) for llama.cpp's server. That runs in a process of its own, since stopping it can hang."""
     results, sender = multiprocessing.Pipe(duplex=False)
 
-    def ask():
-        server = llama_cpp.start(gguf, threads=1, context=1024)
-        url = server.listening_address
-        text = common.post(url + "/apply-template", messages=common.chat(QUESTION), chat_template_kwargs=variables)["prompt"]
-        sender.send((text, common.post(url + "/tokenize", content=text, add_special=True)["tokens"]))
+    def run():
+        server = llama_cpp.start(gguf, **{"threads": 1, "context": 1024, **options})
+        sender.send(ask(server.listening_address))
         os._exit(0)
 
-    process = multiprocessing.get_context("fork").Process(target=ask)
+    process = multiprocessing.get_context("fork").Process(target=run)
     process.start()
     sender.close()
     try:
-        common.require(results.poll(120), "llama.cpp does not answer")
+        common.require(results.poll(timeout), "llama.cpp does not answer")
         return results.recv()
     except EOFError:
         raise SystemExit(f"llama.cpp failed on {gguf}") from None
     finally:
         process.kill()
         process.join()
+
+
+def llama_cpp_prompt(gguf, **variables):
+    """Returns the text and tokens of llama.cpp's prompt."""
+
+    def ask(url):
+        text = common.post(url + "/apply-template", messages=common.chat(QUESTION), chat_template_kwargs=variables)["prompt"]
+        return text, common.post(url + "/tokenize", content=text, add_special=True)["tokens"]
+
+    return ask_llama_cpp(gguf, ask)
 
 
 def chat_prompt_length(model, *settings):

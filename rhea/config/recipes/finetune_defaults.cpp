@@ -16,12 +16,20 @@ namespace {
 
 constexpr double kTunedDecayRatio = 0.5;
 
+// Such a run only has to adapt to the rounding. The full rate would undo what the decay of the first run has gained.
+bool quantizes_trained_adapter(const FinetuneConfig& config) {
+  const std::filesystem::path start = config.model.path;
+  const bool has_adapter = std::filesystem::exists(start / "adapter") || std::filesystem::exists(start / "adapter_config.json");
+  return config.model.qat != "none" && has_adapter;
+}
+
 double tuned_learning_rate(const FinetuneConfig& config) {
   // A larger alpha than the default's scales the updates as a larger rate does.
   const LoraConfig& adapter = config.adapter;
   const double alpha = adapter.alpha * (adapter.rank_stabilized ? std::sqrt(static_cast<double>(adapter.rank)) : 1);
   const double stronger = std::max(1.0, std::sqrt(alpha / LoraConfig().alpha * config.optimizer.loraplus_lr_ratio));
-  const double rate = lora_learning_rate(config.dependent_defaults.hidden_size()) / stronger;
+  const double gentler = quantizes_trained_adapter(config) ? 10 : 1;
+  const double rate = lora_learning_rate(config.dependent_defaults.hidden_size()) / stronger / gentler;
   const double scale = std::max(1e5, std::pow(10, 1 - std::floor(std::log10(rate))));
   return std::round(rate * scale) / scale;  // keeps at least two digits
 }
@@ -75,10 +83,14 @@ void adopt_prompt_settings(FinetuneConfig& config, const KeyTable& keys, const s
       const JsonFile file(record);
       source.system_prompt = file.top().string("system_prompt", "");
       source.chat_template_kwargs = file.top().string("chat_template_kwargs", "");
+      source.tools = file.top().string("tools", "");
     }
   }
   if (!keys.is_given("dataset.system_prompt")) {
     config.dataset.system_prompt = source.system_prompt;
+  }
+  if (!keys.is_given("dataset.tools")) {
+    config.dataset.tools = source.tools;
   }
   if (!keys.is_given("dataset.chat_template_kwargs")) {
     config.dataset.chat_template_kwargs = source.chat_template_kwargs;

@@ -7,6 +7,7 @@
 #include "rhea/pretrained/gguf/gguf_family.h"
 #include "rhea/pretrained/gguf/gguf_metadata.h"
 #include "rhea/pretrained/gguf/gguf_model.h"
+#include "rhea/pretrained/gguf/tensor_types.h"
 #include "rhea/pretrained/gguf/value_head_order.h"
 #include "rhea/pretrained/hf/hf_folder.h"
 #include "rhea/pretrained/hf/tensor_names.h"
@@ -36,41 +37,25 @@ struct GgufTarget {
   std::string name;
   std::vector<std::int64_t> shape;
   GgmlType type;
-  std::function<at::Tensor()> values;  // fp32
+  std::function<at::Tensor()> bytes;
 };
-
-// llama.cpp's numbers for what most matrices of a file are.
-std::uint32_t file_type(GgmlType type) {
-  switch (type) {
-    case GgmlType::kF32: return 0;
-    case GgmlType::kF16: return 1;
-    case GgmlType::kQ4_0: return 2;
-    case GgmlType::kQ8_0: return 7;
-    default: return 32;  // BF16
-  }
-}
-
-// Vectors stay exact, and learned positions, convolutions and routers. Of 4 bits the embedding table and the head suffer most,
-// and rows that are not whole blocks cannot be quantised.
-GgmlType type_of(const Parameter& parameter, const std::string& name, GgmlType type) {
-  if (parameter.shape.size() == 1 || name == "position_embd.weight" || parameter.name.ends_with(".conv.weight") ||
-      parameter.name.ends_with(".router.weight")) {
-    return GgmlType::kF32;
-  }
-  const bool is_table = name.ends_with("token_embd.weight") || name == "output.weight";
-  const GgmlType wanted = is_table && type == GgmlType::kQ4_0 ? GgmlType::kQ8_0 : type;
-  return parameter.shape.back() % ggml_block(wanted).elements == 0 ? wanted : GgmlType::kF16;
-}
 
 at::Tensor values_of(const Parameter& parameter) {
   const c10::NoGradGuard no_grad;
   return parameter.unpacked(at::kFloat).to(at::kCPU, at::kFloat);
 }
 
-// As llama.cpp wants them: heads in its order, and norms with what is added to them.
-at::Tensor values_of(const Parameter& parameter, const DecoderArgs& args, ops::RopeLayout layout) {
+// As llama.cpp wants them: heads in its order, and norms with what is added to them. `values` are the parameter's numbers, or
+// the bytes of its blocks.
+at::Tensor in_file_order(const Parameter& parameter, at::Tensor values, const DecoderArgs& args, ops::RopeLayout layout) {
   const c10::NoGradGuard no_grad;
-  at::Tensor values = value_head_order(parameter.name, args.delta_net, /*to_tiled=*/true).apply(values_of(parameter));
+  const IndexOrder order = value_head_order(parameter.name, args.delta_net, /*to_tiled=*/true);
+  if (order.dim == 1) {  // moves whole heads
+    const std::int64_t width = args.delta_net.value_dim;
+    const at::Tensor heads = order.index.slice(0, 0, std::nullopt, width).floor_divide(width);
+    return values.unflatten(1, {heads.size(0), -1}).index_select(1, heads).flatten(1);
+  }
+  values = order.apply(values);
   if (parameter.name.ends_with(".log_rate.weight")) {
     return -values.exp();
   }
@@ -96,27 +81,38 @@ std::vector<GgufTarget> fused(std::vector<GgufTarget> targets) {
       continue;
     }
     before->shape[0] += target.shape[0];
-    before->values = [above = before->values, below = target.values] { return at::cat({above(), below()}); };
+    before->bytes = [above = before->bytes, below = target.bytes] { return at::cat({above(), below()}); };
   }
   return result;
 }
 
-GgufTarget target_of(const Parameter& parameter, const ModelArgs& args, const GgufFormat& format, GgmlType type) {
-  const std::string name = name_in_gguf(parameter.name, format);
-  GgufTarget target{name, parameter.shape, type_of(parameter, name, type), [&parameter] { return values_of(parameter); }};
+// Blocks that have the type already are written as they are: they may be calibrated, or trained for.
+at::Tensor bytes_in_file(const Parameter& parameter, const ModelArgs& args, ops::RopeLayout layout, GgmlType type) {
+  const bool keeps_blocks = parameter.blocks == type;
+  at::Tensor values = keeps_blocks ? parameter.tensor.cpu() : values_of(parameter);
   if (const auto* decoder = std::get_if<DecoderArgs>(&args)) {
-    target.values = [&parameter, decoder, layout = format.rope_layout] { return values_of(parameter, *decoder, layout); };
+    values = in_file_order(parameter, values, *decoder, layout);
   }
+  return keeps_blocks ? values.contiguous() : ops::quantize(values, type);
+}
+
+GgufTarget target_of(const Parameter& parameter, const ModelArgs& args, const GgufFormat& format, GgmlType type) {
+  const auto bytes = [&parameter, &args, layout = format.rope_layout, type] {
+    return bytes_in_file(parameter, args, layout, type);
+  };
+  GgufTarget target{name_in_gguf(parameter.name, format), parameter.shape, type, bytes};
   if (parameter.name.ends_with(".conv.weight")) {
     target.shape = {parameter.shape[0], parameter.shape[2]};
   }
   return target;
 }
 
-std::vector<GgufTarget> targets_of(const Model& model, const ModelArgs& args, const GgufFormat& format, GgmlType type) {
+std::vector<GgufTarget> targets_of(const Model& model, const ModelArgs& args, const GgufFormat& format,
+                                   const TensorTypes& types) {
   std::vector<GgufTarget> targets;
   for (const Parameter& parameter : model.parameters()) {
-    targets.push_back(target_of(parameter, args, format, type));
+    const auto type = types.find(parameter.name);
+    targets.push_back(target_of(parameter, args, format, type != types.end() ? type->second : GgmlType::kF32));
   }
   targets = fused(std::move(targets));
   if (const auto* decoder = std::get_if<DecoderArgs>(&args)) {
@@ -128,7 +124,7 @@ std::vector<GgufTarget> targets_of(const Model& model, const ModelArgs& args, co
 }
 
 std::string bytes_of(const GgufTarget& target) {
-  const at::Tensor bytes = ops::quantize(target.values(), target.type);
+  const at::Tensor bytes = target.bytes();
   return {reinterpret_cast<const char*>(bytes.const_data_ptr()), bytes.nbytes()};
 }
 
@@ -149,7 +145,7 @@ std::string short_model_name(const std::string& name) {
 void add_metadata(GgufWriter& writer, const Pretrained& source, const ExportPrompt& prompt, const ModelArgs& args,
                   const GgufFormat& format, GgmlType type) {
   writer.add("general.type", "model");
-  writer.add("general.file_type", file_type(type));
+  writer.add("general.file_type", gguf_file_type(type).number);
   writer.add("general.quantization_version", 2U);
   add_sampling(writer, sampling_defaults(source));
   const std::int64_t vocab_size = std::visit([](const auto& each) { return each.vocab_size; }, args);
@@ -203,12 +199,13 @@ ModelArgs exported_args(const Model& model, const Pretrained& source) {
   return with_exported_rope_factors(std::move(args), source);
 }
 
-// Adds the architecture's metadata and returns its tensors. `model` and `args` must outlive them.
+// Adds the architecture's metadata and returns its tensors, which are F32 unless `types` has them. `model` and `args` must
+// outlive them.
 std::vector<GgufTarget> add_model(GgufWriter& writer, const Model& model, const ModelArgs& args, const GgufFormat& format,
-                                  GgmlType type) {
+                                  const TensorTypes& types) {
   writer.add("general.architecture", format.architecture);
   format.write({.writer = &writer, .architecture = format.architecture}, args);
-  return targets_of(model, args, format, type);
+  return targets_of(model, args, format, types);
 }
 
 void write_and_read_back(const fs::path& path, GgufWriter& writer, const std::vector<GgufTarget>& targets, const ModelArgs& args,
@@ -231,7 +228,7 @@ void drop_weights(std::vector<GgufTarget>& targets) {
     if (!target.name.starts_with("rope_")) {
       const std::int64_t rows = target.name == "token_embd.weight" ? target.shape[0] : 1;
       target.shape = {rows, 1};
-      target.values = [rows] { return at::zeros({rows, 1}, at::kFloat); };
+      target.bytes = [rows] { return at::zeros({rows, 1}, at::kFloat); };
     }
   }
 }
@@ -240,7 +237,7 @@ void drop_weights(std::vector<GgufTarget>& targets) {
 void write_trial(const ModelArgs& args, const GgufFormat& format, const std::string& name) {
   const auto model = build_model(args);
   GgufWriter writer;
-  std::vector<GgufTarget> targets = add_model(writer, *model, args, format, GgmlType::kF32);
+  std::vector<GgufTarget> targets = add_model(writer, *model, args, format, {});
   drop_weights(targets);
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(fdopen(memfd_create("gguf", MFD_CLOEXEC), "r"), std::fclose);
   if (!file) {
@@ -280,14 +277,11 @@ const Family& gguf_family(const Pretrained& source, const ModelArgs& args) {
 }
 
 void save_gguf(const fs::path& path, const Model& model, const Pretrained& source, GgmlType type) {
-  if (!ops::can_quantize(type)) {
-    fail_usage("{} cannot be written, only F32, F16, BF16, Q8_0 and Q4_0 can; llama-quantize makes the others from F16",
-               ggml_block(type).name);
-  }
+  const TensorTypes types = gguf_tensor_types(source, gguf_file_type(type).type);
   const ModelArgs args = exported_args(model, source);
   const GgufFormat& format = gguf_family(source, args).gguf;
   GgufWriter writer;
-  const std::vector<GgufTarget> targets = add_model(writer, model, args, format, type);
+  const std::vector<GgufTarget> targets = add_model(writer, model, args, format, types);
   add_metadata(writer, source, export_prompt(source), args, format, type);
   write_whole_file(path,
                    [&](const fs::path& unfinished) { write_and_read_back(unfinished, writer, targets, args, source.name); });

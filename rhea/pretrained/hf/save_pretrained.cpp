@@ -122,7 +122,7 @@ std::vector<Target> targets_of(const Model& model, const HfFormat& format, std::
 at::Tensor published(const Parameter& parameter, const TensorRule& rule, const Pretrained& source, const HfFormat& format,
                      at::ScalarType dtype) {
   const auto* decoder = std::get_if<DecoderArgs>(&source.args);
-  at::Tensor values = parameter.weight().unpacked(dtype).detach();
+  at::Tensor values = parameter.stored_weight().unpacked(dtype).detach();
   if (decoder != nullptr && parameter.name.find("norm") != std::string::npos) {
     const double excess = format.norm_offset.value_or(decoder->norm_offset) - decoder->norm_offset;
     values = excess == 0 ? values : values - excess;
@@ -252,7 +252,9 @@ void save_pretrained(const fs::path& folder, const Model& model, const Pretraine
                                                                 .chat_date = source.chat_date,
                                                                 .rope_factors = source.rope_factors,
                                                                 .thinking = source.thinking,
-                                                                .chat_template_kwargs = source.chat_template_kwargs}));
+                                                                .chat_template_kwargs = source.chat_template_kwargs,
+                                                                .tools = source.tools,
+                                                                .qat_type = source.qat_type}));
     }
     write_weights(unfinished, targets, source, format, dtype);
   });

@@ -69,10 +69,22 @@ void add_unsharded_models(MemoryPlan& plan, const UnshardedModels& unsharded, co
   }
 }
 
+// The blocks, at about a byte per weight at most. Trained tables and experts are also dequantized for each forward pass.
+std::int64_t qat_bytes(const FinetuneConfig& config, const Model& model) {
+  std::int64_t dequantized = model.num_parameters();
+  for (const Linear& linear : model.linears()) {
+    dequantized -= linear.weight->numel();
+  }
+  return model.num_parameters() + (config.adapter.kind == "none" ? dequantized * std::int64_t{sizeof(float)} : 0);
+}
+
 MemoryPlan plan_recipe(const FinetuneConfig& config, const UnshardedModels& unsharded, const Model& model,
                        const MemoryPlanOptions& options) {
   MemoryPlan plan = plan_memory(model, options);
   add_weights(plan, config.extra_weight_bytes);
+  if (config.model.qat != "none") {
+    add_weights(plan, qat_bytes(config, model));
+  }
   if (config.adapter.kind == "dora") {
     add_dora_memory(plan, config.adapter, model, options);
   }

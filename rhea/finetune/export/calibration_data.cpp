@@ -1,0 +1,85 @@
+#include "rhea/finetune/export/calibration_data.h"
+
+#include "rhea/core/error.h"
+
+#include <ATen/ops/tensor.h>
+
+#include <algorithm>
+#include <vector>
+
+namespace rhea {
+namespace {
+
+using Document = std::vector<std::int32_t>;
+
+constexpr std::int64_t kCalibrationTokens = 8192;
+constexpr std::int64_t kMaxSharedFactor = 32;  // bounds the batch where examples are nearly all prefix
+constexpr std::int64_t kMaxRowLength = 2048;
+
+Document document_of(const Example& example, std::int64_t max_length) {
+  Document tokens = example.scored.empty() ? example.prompt : example.scored.front().tokens;
+  tokens.resize(std::min(std::ssize(tokens), max_length));
+  return tokens;
+}
+
+std::vector<Document> sample_documents(const Task& task, std::int64_t count, std::int64_t max_length) {
+  std::vector<Document> documents;
+  for (const std::int64_t i : sample_indices(task.size, count)) {
+    if (Document tokens = document_of(task.example(i, max_length), max_length); !tokens.empty()) {
+      documents.push_back(std::move(tokens));
+    }
+  }
+  return documents;
+}
+
+// Returns the tokens that the model computes for an average example.
+std::int64_t cost_of_example(const std::vector<Document>& documents, bool shares_prefixes) {
+  std::int64_t all = 0;
+  std::int64_t own = 0;
+  const Document* previous = &documents.back();
+  for (const Document& tokens : documents) {
+    all += std::ssize(tokens);
+    own += tokens.end() - std::ranges::mismatch(tokens, *previous).in1;
+    previous = &tokens;
+  }
+  const std::int64_t computed = shares_prefixes ? std::max(own, all / kMaxSharedFactor) : all;
+  return std::max<std::int64_t>(1, computed / std::ssize(documents));
+}
+
+// Padding would count as data, so each row's last document is cut, and the last row is filled from the first documents again.
+ModelInputs pack_rows(const std::vector<Document>& documents, std::int64_t max_length) {
+  std::int64_t total = 0;
+  for (const Document& tokens : documents) {
+    total += std::ssize(tokens);
+  }
+  const std::int64_t length = std::min(total, max_length);
+  std::vector<std::int64_t> tokens;
+  std::vector<std::int32_t> starts;
+  for (std::size_t i = 0; i < documents.size() || std::ssize(tokens) % length != 0; ++i) {
+    const Document& document = documents[i % documents.size()];
+    const std::int64_t start = std::ssize(tokens) % length;
+    const std::int64_t count = std::min(std::ssize(document), length - start);
+    tokens.insert(tokens.end(), document.begin(), document.begin() + count);
+    starts.insert(starts.end(), count, static_cast<std::int32_t>(start));
+  }
+  return {.tokens = at::tensor(tokens, at::kLong).view({-1, length}),
+          .document_starts = at::tensor(starts, at::kInt).view({-1, length}),
+          .share_prefixes = true};
+}
+
+}  // namespace
+
+ModelInputs calibration_batch(const Task& task, const Model& model) {
+  constexpr std::int64_t kProbe = 64;
+  const std::int64_t max_length = std::min(kMaxRowLength, model.shape().max_seq_len);
+  const std::vector<Document> probe = sample_documents(task, kProbe, max_length);
+  if (probe.empty()) {
+    fail("{} has no examples to calibrate on", task.dataset);
+  }
+  const bool shares_prefixes = model.supports_positions() && !model.shape().is_recurrent;
+  const std::int64_t count = 1 + kCalibrationTokens / cost_of_example(probe, shares_prefixes);
+  const std::vector<Document> documents = sample_documents(task, count, max_length);
+  return pack_rows(documents.empty() ? probe : documents, max_length);
+}
+
+}  // namespace rhea

@@ -1,0 +1,129 @@
+#include "rhea/finetune/export/quantized_export.h"
+
+#include "rhea/config/finetune_config.h"
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/eval/scores/task_progress.h"
+#include "rhea/finetune/export/calibration_data.h"
+#include "rhea/finetune/export/export_run.h"
+#include "rhea/peft/lora.h"
+#include "rhea/pretrained/finetune_run.h"
+#include "rhea/pretrained/quantization/quantize_model.h"
+#include "rhea/tokenizers/tokenizer.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cctype>
+#include <map>
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+bool was_trained_for(const Pretrained& source, GgmlType type) {
+  return !source.qat_type.empty() && gguf_file_type(source.qat_type).type == type;
+}
+
+std::optional<ModelInputs> find_calibration_batch(const Model& model, const Pretrained& source, const std::string& data_path) {
+  const std::optional<fs::path> run = finetune_run_of(source.name);
+  if (!run && data_path.empty()) {
+    log_info("weights are rounded to nearest. To lose less, add --calibration FILE with typical chats or text");
+    return std::nullopt;
+  }
+  const auto tokenizer = load_tokenizer(source.tokenizer);
+  try {
+    const Task task = calibration_task(source, *tokenizer, run, data_path);
+    ModelInputs batch = calibration_batch(task, model);
+    log_info("calibrating on {} tokens of {}", batch.tokens.numel(), task.dataset);
+    return batch;
+  } catch (const Error& error) {
+    if (!data_path.empty()) {
+      throw;
+    }
+    log_warning("weights are rounded to nearest, because the run's data cannot be read: {}. Name it with --calibration FILE",
+                error.what());
+    return std::nullopt;
+  }
+}
+
+// A file's name does not tell how many of its weights needed another type.
+void log_tensor_types(const Model& model, const TensorTypes& types) {
+  std::map<GgmlType, double> weights;
+  double all = 0;
+  double bits = 0;
+  for (const Parameter& parameter : model.parameters()) {
+    if (const auto type = types.find(parameter.name); type != types.end()) {
+      const GgmlBlock block = ggml_block(type->second);
+      const auto count = static_cast<double>(parameter.numel());
+      weights[type->second] += count;
+      all += count;
+      bits += 8 * count * static_cast<double>(block.bytes) / static_cast<double>(block.elements);
+    }
+  }
+  std::vector<std::string> shares;
+  for (const auto& [type, count] : weights) {
+    if (100 * count >= all) {
+      shares.push_back(fmt::format("{:.0f} % {}", 100 * count / all, ggml_block(type).name));
+    }
+  }
+  log_info("{:.2f} bits per weight: {}", bits / all, fmt::join(shares, ", "));
+}
+
+std::string remedy_for(const fs::path& run, GgmlType type, Rounding rounding) {
+  if (type == GgmlType::kQ8_0) {
+    return "Use --type F16";
+  }
+  if (rounding == Rounding::kNearest) {
+    return "Calibrate it (leave out --calibration none, or name a file), or use --type Q8_0";
+  }
+  std::string setting(gguf_file_type(type).name);
+  std::ranges::transform(setting, setting.begin(), [](unsigned char c) { return std::tolower(c); });
+  return fmt::format("Use --type Q8_0, or train for this type: rhea finetune model.path={} dataset.path={} model.qat={}",
+                     run.string(), fmt::join(read_finetune_config(run).dataset.path, ","), setting);
+}
+
+}  // namespace
+
+Rounding quantize_for_export(Model& model, const Pretrained& source, const QuantizedExport& options) {
+  const TensorTypes types = gguf_tensor_types(source, options.type);
+  log_tensor_types(model, types);
+  const bool names_data = !options.calibration.empty() && options.calibration != "none";
+  if (was_trained_for(source, options.type)) {
+    if (names_data) {
+      fail_usage("--calibration would have no effect: {} was trained for these blocks", source.name);
+    }
+    return Rounding::kTrained;
+  }
+  if (!source.qat_type.empty()) {
+    log_warning("{} was trained for {}, and is now quantized a second time. Leave out --type", source.name,
+                gguf_file_type(source.qat_type).name);
+  }
+  const bool calibrates = options.type != GgmlType::kQ8_0 && options.calibration != "none";
+  if (const auto batch = calibrates ? find_calibration_batch(model, source, options.calibration) : std::nullopt) {
+    TaskProgress progress("calibrating");
+    calibrate_model(model, types, *batch, [&progress](double fraction) { progress.show(fraction); });
+    return Rounding::kCalibrated;
+  }
+  merge_lora(model, at::kHalf);
+  return Rounding::kNearest;
+}
+
+void check_quantized_export(const Pretrained& source, const fs::path& gguf, GgmlType type, Rounding rounding) {
+  const std::optional<fs::path> run = finetune_run_of(source.name);
+  if (!run) {
+    return;
+  }
+  try {
+    if (const auto loss = score_export(source, *run, gguf)) {
+      log_warning("{} is worse than {} beyond noise: {}. {}", gguf.string(), source.name, *loss,
+                  remedy_for(*run, type, rounding));
+    }
+  } catch (const Error& error) {
+    log_warning("{0} was not scored: {1}. To score it: rhea eval {2} {0} dataset.path=FILE", gguf.string(), error.what(),
+                source.name);
+  }
+}
+
+}  // namespace rhea

@@ -1,0 +1,104 @@
+#include "rhea/pretrained/quantization/fake_quantization.h"
+
+#include "rhea/core/error.h"
+#include "rhea/core/hash.h"
+#include "rhea/ops/quantization/straight_through.h"
+#include "rhea/peft/lora.h"
+#include "rhea/pretrained/quantization/quantize_model.h"
+
+#include <algorithm>
+#include <memory>
+
+namespace rhea {
+namespace {
+
+// The blocks of one matrix. They are computed once per step, not for each microbatch or generated token. Optimizers and
+// checkpoints write to the weights directly, so a hash tells when those have changed.
+class BlockCache {
+ public:
+  const at::Tensor& blocks(at::TensorList sources, const std::function<at::Tensor()>& quantize) {
+    Xxh64 hash;
+    for (const at::Tensor& source : sources) {
+      if (source.defined() && source.requires_grad()) {
+        const at::Tensor values = source.detach().cpu().contiguous();
+        hash.update(values.const_data_ptr(), values.nbytes());
+      }
+    }
+    if (!blocks_.defined() || hash.digest() != digest_) {
+      blocks_ = quantize();
+      digest_ = hash.digest();
+    }
+    return blocks_;
+  }
+
+ private:
+  at::Tensor blocks_;
+  std::uint64_t digest_ = 0;
+};
+
+// Returns the values of `blocks`, whose gradient goes to `trained`.
+at::Tensor straight_through(const at::Tensor& trained, const at::Tensor& blocks, GgmlType type) {
+  const at::Tensor values = ops::Weight(blocks, type).unpacked(at::kFloat);
+  return ops::with_gradient("straight_through", {trained}, {values}, [](at::TensorList grad) { return grad.vec(); })[0];
+}
+
+at::Tensor run_quantized(const Linear& linear, const ops::Recomputable& x, GgmlType type, BlockCache& cache) {
+  const ops::Weight stored = linear.weight->stored_weight();
+  const ops::LowRank adapter = linear.addition ? *linear.addition : ops::LowRank();
+  ops::Weight quantized = stored;
+  if (linear.addition != nullptr || stored.blocks != type) {
+    quantized.tensor =
+        cache.blocks({stored.tensor, adapter.down, adapter.up}, [&] { return quantize_matrix(merged_weight(linear), type); });
+    quantized.blocks = type;
+  }
+  const at::Tensor bias = linear.bias != nullptr ? linear.bias->tensor : at::Tensor();
+  return ops::straight_through_linear(x, quantized, stored, bias, linear.addition.get());
+}
+
+// For embedding tables, the head and experts.
+ops::Weight quantized_table(ops::Weight weight, GgmlType type, BlockCache& cache) {
+  if (const auto rows = weight.token_rows) {
+    const at::Tensor values = straight_through(rows->values, quantize_matrix(rows->values, type), type);
+    weight.token_rows = std::make_shared<const ops::TokenRows>(ops::TokenRows{.ids = rows->ids, .values = values});
+  }
+  if (weight.blocks == type) {
+    return weight;
+  }
+  const at::Tensor blocks = cache.blocks({weight.tensor}, [&] { return quantize_matrix(weight.unpacked(at::kFloat), type); });
+  if (ops::needs_gradient({weight.tensor})) {
+    weight.tensor = straight_through(weight.tensor, blocks, type);
+  } else {
+    weight.tensor = blocks;
+    weight.blocks = type;
+  }
+  return weight;
+}
+
+}  // namespace
+
+void add_fake_quantization(Model& model, const TensorTypes& types) {
+  if (std::ranges::any_of(model.linears(), [](const Linear& linear) { return linear.addition && linear.addition->magnitude; })) {
+    fail_usage("model.qat cannot train a DoRA adapter. Merge it first with rhea export, or use adapter.kind=lora");
+  }
+  if (std::ranges::none_of(types, [](const auto& entry) { return is_quantized(entry.second); })) {
+    fail_usage("model.qat would have no effect: the widths of this model's layers are not multiples of 32");
+  }
+  for (Parameter& parameter : model.parameters()) {
+    const auto found = types.find(parameter.name);
+    if (found == types.end() || !is_quantized(found->second)) {
+      continue;
+    }
+    const GgmlType type = found->second;
+    const auto cache = std::make_shared<BlockCache>();
+    const auto linear = std::ranges::find(model.linears(), &parameter, &Linear::weight);
+    if (linear == model.linears().end()) {
+      parameter.parametrization = [type, cache](const ops::Weight& stored) { return quantized_table(stored, type, *cache); };
+    } else {
+      linear->replacement = [&layer = *linear, type, cache](const ops::Recomputable& x) {
+        return run_quantized(layer, x, type, *cache);
+      };
+    }
+  }
+}
+
+}  // namespace rhea

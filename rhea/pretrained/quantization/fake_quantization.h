@@ -1,0 +1,13 @@
+// Quantization-aware training: the model computes with the blocks that quantize_model() would give its current weights, and the
+// unquantized weights and adapters get straight-through gradients.
+#pragma once
+
+#include "rhea/models/model.h"
+#include "rhea/pretrained/gguf/tensor_types.h"
+
+namespace rhea {
+
+// The model's weights are not sharded, and its adapter has no dropout. Throws UsageError for DoRA, and if nothing is quantized.
+void add_fake_quantization(Model& model, const TensorTypes& types);
+
+}  // namespace rhea

@@ -1,0 +1,142 @@
+#include "rhea/pretrained/quantization/quantize_model.h"
+
+#include "rhea/ops/quantization/gptq.h"
+#include "rhea/ops/quantize.h"
+#include "rhea/peft/lora.h"
+#include "rhea/peft/trainable_tokens.h"
+
+#include <ATen/TensorOperators.h>
+#include <c10/core/GradMode.h>
+
+#include <algorithm>
+#include <map>
+
+namespace rhea {
+namespace {
+
+bool needs_quantizing(const Linear& linear, GgmlType type) {
+  return is_quantized(type) && (linear.addition != nullptr || linear.weight->blocks != type);
+}
+
+void set_layer_blocks(Linear& linear, at::Tensor blocks, GgmlType type) {
+  linear.weight->tensor = std::move(blocks);
+  linear.weight->blocks = type;
+  linear.addition.reset();
+}
+
+void quantize_tables_and_experts(Model& model, const TensorTypes& types) {
+  merge_token_rows(model, at::kFloat);
+  for (Parameter& parameter : model.parameters()) {
+    const auto type = types.find(parameter.name);
+    const bool is_linear = std::ranges::count(model.linears(), &parameter, &Linear::weight) > 0;
+    if (!is_linear && type != types.end() && is_quantized(type->second) && parameter.blocks != type->second) {
+      parameter.tensor = quantize_matrix(parameter.unpacked(at::kFloat), type->second);
+      parameter.blocks = type->second;
+    }
+  }
+}
+
+// Runs each part of the model twice: unquantized, on the unquantized hidden states, to record what its layers should give; then
+// on the hidden states of the quantized parts before it, quantizing each layer when the pass reaches it.
+class Calibration {
+ public:
+  Calibration(Model& model, const TensorTypes& types, const std::function<void(double)>& on_progress) : model_(model) {
+    for (Linear& linear : model.linears()) {
+      linear.replacement = [this, &linear, type = types.at(linear.weight->name)](const ops::Recomputable& x) {
+        return run_layer(linear, x.tensor, type);
+      };
+    }
+    const auto run_twice = [this, &on_progress](std::int64_t part, const at::Tensor& x, const Model::Context&,
+                                                const Model::Body& body) {
+      is_recording_ = true;
+      exact_hidden_ = body(part == 0 ? x : exact_hidden_);
+      is_recording_ = false;
+      on_progress(static_cast<double>(part) / static_cast<double>(model_.shape().layers + 1));
+      return body(x);
+    };
+    model.hooks().push_back({.part = run_twice});
+  }
+
+  ~Calibration() {
+    model_.hooks().pop_back();
+    for (Linear& linear : model_.linears()) {
+      linear.replacement = nullptr;
+    }
+  }
+
+  Calibration(const Calibration&) = delete;
+  Calibration& operator=(const Calibration&) = delete;
+
+ private:
+  at::Tensor run_layer(Linear& linear, const at::Tensor& x, GgmlType type) {
+    if (!needs_quantizing(linear, type) || type == GgmlType::kQ8_0) {
+      return apply_weights(linear, x);
+    }
+    if (is_recording_) {
+      exact_inputs_[&linear] = x;
+      return apply_weights(linear, x);
+    }
+    if (const auto exact = exact_inputs_.extract(&linear)) {
+      set_layer_blocks(linear, ops::quantize_calibrated(merged_weight(linear), type, statistics_of(x, exact.mapped())), type);
+    }
+    return apply_weights(linear, x);
+  }
+
+  static at::Tensor apply_weights(const Linear& linear, const at::Tensor& x) {
+    return ops::linear(x, linear.weight->weight(), linear.bias != nullptr ? linear.bias->tensor : at::Tensor(),
+                       linear.addition.get());
+  }
+
+  // Consecutive layers often share their inputs, as q, k and v do.
+  const ops::InputStatistics& statistics_of(const at::Tensor& inputs, const at::Tensor& exact_inputs) {
+    if (!inputs.is_same(inputs_)) {
+      inputs_ = inputs;
+      statistics_ = ops::input_statistics(inputs, exact_inputs);
+    }
+    return statistics_;
+  }
+
+  Model& model_;
+  bool is_recording_ = false;
+  at::Tensor exact_hidden_;
+  std::map<const Linear*, at::Tensor> exact_inputs_;
+  at::Tensor inputs_;
+  ops::InputStatistics statistics_;
+};
+
+}  // namespace
+
+at::Tensor quantize_matrix(const at::Tensor& values, GgmlType type) {
+  const at::Tensor rows = values.detach().flatten(0, -2);
+  const at::Tensor blocks = ops::quantize(rows.cpu(), type).to(values.device());
+  return values.dim() == 3 ? blocks.unflatten(0, {values.size(0), -1}) : blocks;
+}
+
+void quantize_model(Model& model, const TensorTypes& types) {
+  quantize_tables_and_experts(model, types);
+  for (Linear& linear : model.linears()) {
+    if (const GgmlType type = types.at(linear.weight->name); needs_quantizing(linear, type)) {
+      set_layer_blocks(linear, quantize_matrix(merged_weight(linear), type), type);
+    }
+  }
+  merge_lora(model, at::kFloat);
+}
+
+void quantize_as_trained(Model& model, const Pretrained& source) {
+  if (!source.qat_type.empty()) {
+    quantize_model(model, gguf_tensor_types(source, gguf_file_type(source.qat_type).type));
+  }
+}
+
+void calibrate_model(Model& model, const TensorTypes& types, const ModelInputs& inputs,
+                     const std::function<void(double)>& on_progress) {
+  const c10::NoGradGuard no_grad;
+  quantize_tables_and_experts(model, types);
+  {
+    const Calibration calibration(model, types, on_progress);
+    model.hidden_states(inputs);
+  }
+  quantize_model(model, types);
+}
+
+}  // namespace rhea

@@ -1,0 +1,106 @@
+"""A stand-in that is fine-tuned on tool calls makes the same calls in Rhea and in llama.cpp, with its tools as the default."""
+
+import json
+import os
+import pathlib
+import sys
+
+import common
+import stand_ins
+from common import require, require_equal, rhea
+from server import CHAT, serve
+from tiny_base import read_lines, require_error, warnings_of
+
+TEMPLATES = ["qwen3", "qwen3_5_nothink", "gemma4_v10", "lfm2_2_5", "llama3_1", "mistral_medium_3_5", "olmo3_instruct"]
+MORE_TEMPLATES = ["qwen2_5", "qwen3_coder", "lfm2_2_5_v3", "llama3_2", "gemma4"]
+PROPERTIES = {"city": {"type": "string", "description": "Its name"}, "days": {"type": "integer", "description": "How many"}}
+PARAMETERS = {"type": "object", "properties": PROPERTIES, "required": ["city", "days"]}
+TOOLS = [{"type": "function", "function": {"name": "forecast", "description": "It's #1.", "parameters": PARAMETERS}}]
+ARGUMENTS = {"city": "Oslo", "days": 3}
+ASKED = common.chat("Weather?", system="Be brief.")
+CALL = {"id": "a" * 9, "type": "function", "function": {"name": "forecast", "arguments": ARGUMENTS}}
+RECORD = {"messages": [*ASKED, {"role": "assistant", "content": "", "tool_calls": [CALL]}], "tools": TOOLS}
+
+
+def train(folder, name, records, *settings, steps=80):
+    data, run = folder / f"{name}.jsonl", folder / f"{name}-run"
+    if not (folder / name).exists():
+        stand_ins.write_stand_in(stand_ins.published(name), folder / name)
+    data.write_text("".join(json.dumps(record) + "\n" for record in records))
+    own = ["adapter.kind=none", "training.seq_len=1536", "checkpoint.enable=false", "result.answers=0"]
+    result = common.finetune(folder / name, [], run, f"dataset.path={data}", *own, *settings, steps=steps)
+    return run, result
+
+
+def calls_of(reply):
+    message = reply["choices"][0]["message"]
+    calls = [(call["function"]["name"], json.loads(call["function"]["arguments"])) for call in message.get("tool_calls") or []]
+    return calls or message["content"]
+
+
+def check_family(folder, name):
+    run, _ = train(folder, name, [RECORD])
+    gguf = run.with_suffix(".gguf")
+    exported = common.export(run, gguf)
+    require(warnings_of(exported, "Ollama"), f"{name}: the export does not say what Ollama lacks")
+    request = {"messages": ASKED, "temperature": 0, "max_tokens": 120}
+    expected = [("forecast", ARGUMENTS)]
+    with serve(gguf) as server:
+        ours = server.call(CHAT, request | {"tools": TOOLS})
+        by_default = server.call(CHAT, request)
+    require_equal(calls_of(ours), expected, f"{name} in Rhea")
+    require_equal((calls_of(by_default), by_default["usage"]["prompt_tokens"]), (expected, ours["usage"]["prompt_tokens"]), name)
+
+    def ask(url):
+        prompts = [common.post(url + "/apply-template", messages=ASKED, **tools)["prompt"] for tools in ({}, {"tools": TOOLS})]
+        return common.post(url + CHAT, **request, tools=TOOLS), prompts
+
+    theirs, prompts = stand_ins.ask_llama_cpp(gguf, ask, context=2048)
+    if warnings_of(exported, "llama.cpp misreads"):
+        require("Oslo" not in json.dumps(theirs["choices"][0]["message"].get("tool_calls")), f"{name}: a false warning")
+    else:
+        require_equal(calls_of(theirs), expected, f"{name} in llama.cpp")
+    require_equal(theirs["usage"]["prompt_tokens"], ours["usage"]["prompt_tokens"], f"{name}: llama.cpp's prompt")
+    require_equal(prompts[0], prompts[1], f"{name}: the default tools in llama.cpp")
+
+
+def same_calls(folder):
+    for name in TEMPLATES + (MORE_TEMPLATES if os.environ.get("RHEA_LONG") else []):
+        check_family(pathlib.Path(folder), name)
+
+
+def default_tools(folder):
+    folder = pathlib.Path(folder)
+    bare = {"messages": RECORD["messages"]}
+    run, _ = train(folder, "qwen3", [RECORD, bare], f"dataset.tools={json.dumps(TOOLS)}")
+    template = (run / "model/chat_template.jinja").read_text()
+    published = stand_ins.published("qwen3")
+    for given, seen in ((None, TOOLS), ([], None)):
+        expected = stand_ins.jinja_text(published, ASKED, tools=seen, enable_thinking=False)
+        require_equal(stand_ins.jinja_text(template, ASKED, tools=given), expected, "the prompt in transformers")
+
+    with serve(run, "serve.with_base=false") as server:
+        require_equal(server.call("/v1/models")["data"][0]["tools"], TOOLS, "/v1/models")
+        options = [{}, {"tool_choice": "required"}, {"tools": []}, {"tool_choice": "none"}]
+        replies = [server.call(CHAT, {"messages": ASKED, "temperature": 0, "max_tokens": 99, **each}) for each in options]
+    require_equal([calls_of(reply) for reply in replies[:2]], [[("forecast", ARGUMENTS)]] * 2, "calls of the default tools")
+    lengths = [reply["usage"]["prompt_tokens"] for reply in replies]
+    require(lengths[0] == lengths[1] > lengths[2] == lengths[3], f"prompt lengths: {lengths}")
+
+    (folder / "test.jsonl").write_text(json.dumps(bare) + "\n")
+    rhea("eval", run, "dataset.path=test.jsonl", "eval.with_base=false", "eval.output=scores", cwd=folder)
+    first = next(iter(json.loads((folder / "scores/results.json").read_text())["models"][0]["metrics"].values()))
+    require_equal(first["value"], 1, "the score on a file without tools")
+    (folder / "rows.jsonl").write_text(json.dumps({"messages": ASKED}) + "\n")
+    rhea("predict", run, "dataset.path=rows.jsonl", "--output", "out.jsonl", cwd=folder)
+    predicted = json.loads(read_lines(folder / "out.jsonl")[0]["response"])
+    require_equal(predicted, [{"name": "forecast", "arguments": ARGUMENTS}], "rhea predict")
+
+    train(folder, "qwen3", [RECORD, bare], f"job.dump_folder={folder}/mixed", steps=1)
+    require("forecast" not in (folder / "mixed/model/rhea.json").read_text(), "tools that only some examples have are a default")
+    wrong = ["model.path=qwen3", "dataset.path=test.jsonl", "dataset.tools=forecast"]
+    require_error(rhea("finetune", *wrong, cwd=folder, check=False), "JSON array")
+
+
+if __name__ == "__main__":
+    common.run_tests([same_calls, default_tools], sys.argv[1:])
