@@ -338,8 +338,7 @@ jinja::Value read_default_tools(std::string json, std::string_view key) {
     }
     return read_tools(tools);
   } catch (const Error& error) {
-    fail_usage(R"({}. Write a JSON array, as in {}='[{{"type": "function", "function": {{"name": "now"}}}}]')", error.what(),
-               key);
+    fail_usage("{}. Give the JSON array itself, as in {}=\"$(cat tools.json)\"", error.what(), key);
   }
 }
 

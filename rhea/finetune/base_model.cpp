@@ -151,6 +151,15 @@ void require_same_data(const FinetuneConfig& config, const Provenance& recorded,
   }
 }
 
+// The frozen copies of the base, as a reference or a baseline, are then quantized as the trained model is.
+void choose_qat_type(const FinetuneConfig& config, Pretrained& base) {
+  const std::string earlier = std::exchange(base.qat_type, config.model.qat == "none" ? "" : config.model.qat);
+  if (!earlier.empty() && base.qat_type.empty()) {
+    log_warning("{0} was trained for {1}, but this run trains its unquantized weights. To keep that, add model.qat={1}",
+                base.name, earlier);
+  }
+}
+
 // The run's scores and its best weights belong to one type.
 void require_same_qat(const FinetuneConfig& config, const Provenance& recorded, const Provenance& now) {
   if (recorded.qat_type != now.qat_type) {
@@ -198,7 +207,8 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
   Provenance provenance = identify_base(config.model.path, base);
   provenance.data_fingerprint = fmt::format("{:016x}", hash_of_tokens(dataset.corpora));
   provenance.quantization = config.adapter.kind == "none" ? "" : base.quantization;
-  provenance.qat_type = config.model.qat == "none" ? "" : config.model.qat;
+  choose_qat_type(config, base);
+  provenance.qat_type = base.qat_type;
   if (folder.start().checkpoints.empty()) {
     provenance.trained_tokens = choose_trained_tokens(config.adapter, base, dataset, tokenizer);
     if (!base.adapter.empty()) {

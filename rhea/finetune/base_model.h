@@ -12,8 +12,8 @@ struct FinetuneConfig;
 // Opens model.path. A resumed run gets the checkpoint or hub commit that it started from.
 Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder);
 
-// Gives `base` the stop token, system prompt and date of the data, chooses the tokens whose embeddings are trained, and warns if
-// the result cannot be exported. Throws Error if the run resumes with different base weights.
+// Gives `base` the stop token, prompt settings and model.qat of the run, chooses the tokens whose embeddings are trained, and
+// warns if the result cannot be exported. Throws Error if the run resumes with different base weights.
 Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, Pretrained& base, const Dataset& dataset,
                          const Tokenizer& tokenizer);
 

@@ -90,6 +90,17 @@ void warn_of_dependent_adapters(const FinetuneConfig& config, const ResultRecord
   }
 }
 
+std::string trained_qat_type(const FinetuneConfig& config, const Model& model) {
+  if (config.model.qat == "none") {
+    return {};
+  }
+  if (std::ranges::none_of(model.linears(), [](const Linear& linear) { return static_cast<bool>(linear.replacement); })) {
+    log_warning("model.qat had no effect, because this recipe does not call prepare_model()");
+    return {};
+  }
+  return config.model.qat;
+}
+
 // A full fine-tune keeps fp32: bf16 would round most of its small updates away.
 at::ScalarType result_dtype(const FinetuneConfig& config, const Model& model) {
   const std::string& name = config.result.dtype;
@@ -143,7 +154,7 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
   set_aside_scores(folder, record);
   Pretrained tuned = base;
   tuned.tokenizer = folder / "tokenizer";  // with the chat template of the training
-  tuned.qat_type = config.model.qat == "none" ? "" : config.model.qat;
+  tuned.qat_type = trained_qat_type(config, model);
   const bool has_adapter = config.adapter.kind != "none";
   if (has_adapter) {
     save_adapter(folder / "adapter", model, tuned, config.adapter.dropout);

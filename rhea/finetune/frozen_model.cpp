@@ -3,6 +3,7 @@
 #include "rhea/finetune/chat_tokens.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/quantization/quantize_model.h"
 #include "rhea/pretrained/shared_weights.h"
 #include "rhea/train/mixed_precision.h"
 
@@ -24,11 +25,14 @@ bool can_share_weights(const Model& trained) {
 
 std::unique_ptr<Model> load_frozen_model(const Pretrained& base, const Model& trained,
                                          std::span<const std::int32_t> trained_tokens) {
+  Pretrained unrounded = base;
+  unrounded.qat_type.clear();  // the token rows come first
   auto model = can_share_weights(trained)
-                   ? load_model_sharing(base, trained)
-                   : load_model(base, trained.compute_dtype(), trained.device(), trained.shape().max_seq_len);
+                   ? load_model_sharing(unrounded, trained)
+                   : load_model(unrounded, trained.compute_dtype(), trained.device(), trained.shape().max_seq_len);
   match_int16_matmuls(*model, trained);
   train_tokens(*model, base, trained_tokens);
+  quantize_as_trained(*model, base);
   return model;
 }
 

@@ -40,6 +40,9 @@ PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const Wo
   load_weights(model, base, keeps_shards ? at::kCPU : world.device());
   load_adapter(model, base);  // an existing adapter is trained further
   check_memory(config, model, world);
+  const TensorTypes qat_types =
+      plan.qat_type.empty() ? TensorTypes() : gguf_tensor_types(base, gguf_file_type(plan.qat_type).type);
+  require_finer_weights(model, qat_types);
   const auto seed = static_cast<std::uint64_t>(config.debug.seed);
   if (is_full) {
     train_tokens(model, base, plan.trained_tokens);  // for their initialization; the next call merges them
@@ -49,13 +52,10 @@ PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const Wo
     train_tokens(model, base, plan.trained_tokens);
   }
   check_adapter_layout(model, config);
-  if (!plan.qat_type.empty()) {
-    const GgufFileType type = gguf_file_type(plan.qat_type);
-    add_fake_quantization(model, gguf_tensor_types(base, type.type));
-    log_info("quantization-aware training for {}: losses and scores are those of that export", type.name);
-  } else if (!base.qat_type.empty()) {
-    log_warning("{0} was trained for {1}, but this run trains its unquantized weights. To keep that, add model.qat={1}",
-                base.name, base.qat_type);
+  if (!qat_types.empty()) {
+    add_fake_quantization(model, qat_types);
+    log_info("quantization-aware training for {}: the model and its base are scored in that type",
+             gguf_file_type(plan.qat_type).name);
   }
   if (keeps_shards) {
     move_shards(model, world.device());

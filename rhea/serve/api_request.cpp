@@ -107,7 +107,7 @@ jinja::Value tools_in_prompt(const JsonView& body, const ServedModel& model, con
   if (body.has("tools") && !output.tool_names.empty()) {
     return read_tools(body["tools"]);
   }
-  const bool wants_none = body.has("tools") || (body.has("tool_choice") && output.tool_names.empty());
+  const bool wants_none = body.has("tools") || (body.has("tool_choice") && body["tool_choice"].to_json() == R"("none")");
   return wants_none && !model.tools.empty() ? jinja::Value::list({}) : jinja::Value();
 }
 

@@ -74,12 +74,14 @@ void load_chat_format(const ServeConfig& config, const Pretrained& source, Serve
   }
 }
 
-// Datasets also list bare function definitions. What names no function is left out.
+// Datasets also list bare function definitions. What names no function is left out, and so is `strict`: a schema that
+// cannot be enforced would fail requests that never named it.
 std::string in_openai_form(const std::string& tools) {
   Json functions = Json::array();
   for (const Json& tool : tools.empty() ? Json::array() : Json::parse(tools)) {
-    const Json& function = tool.contains("function") ? tool["function"] : tool;
+    Json function = tool.contains("function") ? tool["function"] : tool;
     if (function.contains("name") && function["name"].is_string()) {
+      function.erase("strict");
       functions.push_back({{"type", "function"}, {"function", function}});
     }
   }

@@ -89,7 +89,8 @@ void MixedPrecision::load_state(const LossScaleState& state) {
 }
 
 bool uses_int16_matmuls(const Model& model) {
-  return std::ranges::any_of(model.parameters(), [](const Parameter& parameter) { return parameter.stored_weight().int16_matmuls; });
+  return std::ranges::any_of(model.parameters(),
+                             [](const Parameter& parameter) { return parameter.stored_weight().int16_matmuls; });
 }
 
 void match_int16_matmuls(Model& frozen, const Model& trained) {

@@ -120,6 +120,14 @@ def markdown_and_history(folder):
         history = [*user("One"), {"role": "assistant", "content": forced[-2]}, *user("Two")]
         require((bodies[-1]["model"], bodies[-1]["messages"]) == ("tuned", history), f"after changing the model: {bodies[-1]}")
         screenshot(page, "tool_call")
+        page.select_option("#models select >> nth=0", str(folder / "base"))
+        ask("Three", "Fine.")  # its template would reject a call in the history
+        require(bodies[-1]["messages"][3]["content"].startswith("now("), f"another model's call: {bodies[-1]}")
+        page.click("#reset")
+        page.select_option("#models select >> nth=1", "tuned")
+        expect(send(page, "Four").locator(".note")).to_contain_text(["tokens in"] * 2)
+        of_base = next(body for body in bodies[-2:] if body["model"] != "tuned")
+        require((of_base["messages"][0]["content"], of_base["tools"]) == ("Be <b>brief</b>.", json.loads(tools)), f"{of_base}")
 
 
 if __name__ == "__main__":

@@ -147,5 +147,30 @@ def resume_and_layouts(folder):
         require_error(result, "model.qat cannot")
 
 
+def with_other_features(folder):
+    folder = tiny_base.prepare(folder)
+    require_error(tiny_base.finetune(folder, "model.qat=q4_0", "model.quantize=q4_0", check=False), "Q4_0 already")
+    pairs = [{"prompt": f"Is {i} fine?", "chosen": "Yes.", "rejected": "No way."} for i in range(8)]
+    (folder / "pairs.jsonl").write_text("".join(json.dumps(pair) + "\n" for pair in pairs))
+    for name, start in {"dpo": ["model.qat=q4_0"], "again": [f"model.path={folder}/dpo"]}.items():
+        rhea("dpo", *tiny_base.settings(folder, f"dataset.path={folder}/pairs.jsonl", f"job.dump_folder={folder / name}", *start))
+        first = losses(folder / name)[1][0]
+        require(abs(first - np.log(2)) < 1e-4, f"{name}: the reference is not the model that training starts from: {first}")
+    told = export(folder / "again", folder / "dpo.gguf", "Q4_0")
+    require("chosen_loss" in told.stdout and "reward" not in told.stdout and not warnings_of(told, "trained on only"), told)
+    answers = []
+    for merges in ("false", "true"):
+        settings = [
+            "model.qat=q4_0",
+            "adapter.train_tokens=<|im_end|>,e",
+            "optimizer.lr=0.03",
+            "training.steps=30",
+            "eval.enable=false",
+        ]
+        settings += [f"result.merged_model={merges}", f"job.dump_folder={folder / merges}", "result.answers=1"]
+        answers.append(tiny_base.finetune(folder, *settings).stdout.rsplit("now", 1)[1].split("\n")[0])
+    require_equal(answers[1], answers[0], "the answer after merging")
+
+
 if __name__ == "__main__":
-    common.run_tests([gradients, export_is_what_was_evaluated, families, resume_and_layouts], sys.argv[1:])
+    common.run_tests([gradients, export_is_what_was_evaluated, families, resume_and_layouts, with_other_features], sys.argv[1:])

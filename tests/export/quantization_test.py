@@ -80,10 +80,20 @@ def calibration(folder):
     reply, _ = llama_cpp.answer(llama_cpp.start(folder / "Q4_K_M.gguf", threads=1, context=256), common.chat("7 b"), 6)
     require_equal(reply, "It is ", "llama.cpp's response")
 
+    require("calibrating on" in export(run / "checkpoint", folder / "last.gguf", "Q4_0", "--no-eval").stderr, "checkpoint/")
+    (folder / "book.txt").write_text(" ".join(f"word {i}" for i in range(9000)))
+    told = export(folder / "base", folder / "book.gguf", "Q4_0", "--calibration", folder / "book.txt").stderr
+    require(8000 < int(re.search(r"calibrating on (\d+)", told)[1]) < 9000, f"one long text: {told}")
+
     (folder / "chats.jsonl").rename(folder / "moved.jsonl")
     result = export(run, folder / "moved.gguf", "Q4_0")
     require(warnings_of(result, "--calibration FILE") and warnings_of(result, "was not scored"), result.stderr)
     require(tiny_base.same_weights(values_of(folder / "moved.gguf"), values_of(files[0])), "without data, it rounds to nearest")
+    export(run, folder / "found.gguf", "Q4_0", "--calibration", folder / "moved.jsonl", "--no-eval")
+    require(tiny_base.same_weights(values_of(folder / "found.gguf"), values_of(files[1])), "moved data has held-out examples")
+    (folder / "chats.jsonl").write_text((folder / "moved.jsonl").read_text().replace("red", "pink"))
+    require(warnings_of(export(run, folder / "changed.gguf", "Q4_0", "--no-eval"), "has changed"), "changed data")
+    require(warnings_of(export(files[1], folder / "twice.gguf", "Q5_K_M"), "second time"), "quantizing twice")
     export(folder / "F32.gguf", folder / "named.gguf", "Q4_0", "--calibration", folder / "moved.jsonl")
     errors = [first_layer_error(folder, path, tokens) for path in (files[0], folder / "named.gguf")]
     require(errors[1] < 0.5 * errors[0], f"--calibration FILE leaves {errors[1]} of {errors[0]}")
@@ -108,9 +118,9 @@ def measured_export(folder):
     run = folder / "run"
     result = export(run, folder / "plain.gguf", "Q4_0", "--calibration", "none")
     require(warnings_of(result, "beyond noise") and "Calibrate it" in result.stderr, result.stderr)
-    told = re.search(r"loss ([\d.]+) ± \S+ against ([\d.]+)", result.stdout + result.stderr)
+    told = re.search(r"loss of .*: ([\d.]+) ±.*\n.*loss of .*: ([\d.]+) ±", result.stdout + result.stderr)
     unquantized, exported = scores(folder, run, folder / "plain.gguf")
-    require(np.allclose([float(told[1]), float(told[2])], [exported["loss"], unquantized["loss"]], rtol=1e-3), told[0])
+    require(np.allclose([float(told[1]), float(told[2])], [unquantized["loss"], exported["loss"]], rtol=1e-3), told[0])
     result = export(run, folder / "calibrated.gguf", "Q4_0")
     require("held-out examples" in result.stdout + result.stderr, result.stderr)
     result = export(run, folder / "unscored.gguf", "Q4_0", "--calibration", "none", "--no-eval")

@@ -83,9 +83,12 @@ def default_tools(folder):
         require_equal(server.call("/v1/models")["data"][0]["tools"], TOOLS, "/v1/models")
         options = [{}, {"tool_choice": "required"}, {"tools": []}, {"tool_choice": "none"}]
         replies = [server.call(CHAT, {"messages": ASKED, "temperature": 0, "max_tokens": 99, **each}) for each in options]
+        as_json = {"tool_choice": "auto", "response_format": {"type": "json_object"}, "max_tokens": 1}
+        with_format = server.call(CHAT, {"messages": ASKED, **as_json})["usage"]["prompt_tokens"]
+        without = server.call("/v1/responses", {"input": ASKED, "tools": [], "max_output_tokens": 16})["usage"]["input_tokens"]
     require_equal([calls_of(reply) for reply in replies[:2]], [[("forecast", ARGUMENTS)]] * 2, "calls of the default tools")
     lengths = [reply["usage"]["prompt_tokens"] for reply in replies]
-    require(lengths[0] == lengths[1] > lengths[2] == lengths[3], f"prompt lengths: {lengths}")
+    require(lengths[0] == lengths[1] == with_format > lengths[2] == lengths[3] == without, f"prompt lengths: {lengths}")
 
     (folder / "test.jsonl").write_text(json.dumps(bare) + "\n")
     rhea("eval", run, "dataset.path=test.jsonl", "eval.with_base=false", "eval.output=scores", cwd=folder)
@@ -95,6 +98,11 @@ def default_tools(folder):
     rhea("predict", run, "dataset.path=rows.jsonl", "--output", "out.jsonl", cwd=folder)
     predicted = json.loads(read_lines(folder / "out.jsonl")[0]["response"])
     require_equal(predicted, [{"name": "forecast", "arguments": ARGUMENTS}], "rhea predict")
+
+    unenforceable = {"name": "pick", "strict": True, "parameters": {"type": "object", "uniqueItems": True}}
+    train(folder, "qwen3", [RECORD | {"tools": [unenforceable]}], f"job.dump_folder={folder}/strict", steps=1)
+    with serve(folder / "strict", "serve.with_base=false") as server:
+        server.call(CHAT, {"messages": ASKED, "max_tokens": 1})
 
     train(folder, "qwen3", [RECORD, bare], f"job.dump_folder={folder}/mixed", steps=1)
     require("forecast" not in (folder / "mixed/model/rhea.json").read_text(), "tools that only some examples have are a default")

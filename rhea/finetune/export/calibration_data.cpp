@@ -13,21 +13,32 @@ namespace {
 using Document = std::vector<std::int32_t>;
 
 constexpr std::int64_t kCalibrationTokens = 8192;
-constexpr std::int64_t kMaxSharedFactor = 32;  // bounds the batch where examples are nearly all prefix
+constexpr std::int64_t kMaxSharedFactor = 16;  // bounds the batch where examples are nearly all prefix
 constexpr std::int64_t kMaxRowLength = 2048;
 
-Document document_of(const Example& example, std::int64_t max_length) {
-  Document tokens = example.scored.empty() ? example.prompt : example.scored.front().tokens;
-  tokens.resize(std::min(std::ssize(tokens), max_length));
-  return tokens;
+// A long text gives a document for each of its windows, and a chat one for its first reference.
+void add_documents(const Example& example, bool is_text, std::int64_t max_length, std::vector<Document>& documents) {
+  const std::size_t count = is_text ? example.scored.size() : 1;
+  for (std::size_t i = 0; i < count; ++i) {
+    Document tokens = example.scored.empty() ? example.prompt : example.scored[i].tokens;
+    tokens.resize(std::min(std::ssize(tokens), max_length));
+    if (!tokens.empty()) {
+      documents.push_back(std::move(tokens));
+    }
+  }
 }
 
 std::vector<Document> sample_documents(const Task& task, std::int64_t count, std::int64_t max_length) {
-  std::vector<Document> documents;
+  constexpr std::int64_t kTextWindow = 512;
+  const bool is_text = task.kind == TaskKind::kText;
+  const std::int64_t context = is_text ? std::min(max_length, kTextWindow) : max_length;
+  std::vector<Document> all;
   for (const std::int64_t i : sample_indices(task.size, count)) {
-    if (Document tokens = document_of(task.example(i, max_length), max_length); !tokens.empty()) {
-      documents.push_back(std::move(tokens));
-    }
+    add_documents(task.example(i, context), is_text, max_length, all);
+  }
+  std::vector<Document> documents;
+  for (const std::int64_t i : sample_indices(std::ssize(all), count)) {
+    documents.push_back(std::move(all[i]));
   }
   return documents;
 }

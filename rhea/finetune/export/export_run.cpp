@@ -1,5 +1,6 @@
 #include "rhea/finetune/export/export_run.h"
 
+#include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
@@ -11,6 +12,7 @@
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/gguf/gguf_model.h"
+#include "rhea/train/builders/dataset.h"
 
 #include <algorithm>
 #include <cmath>
@@ -37,22 +39,34 @@ Candidate held_out_candidate(const fs::path& run) {
 
 // A paired test detects even a loss that is a thousandth higher, which nobody would notice.
 bool is_noticeably_worse(const Metric& before, const Metric& after) {
-  constexpr double kNegligible = 0.02;
+  const double negligible = std::max(0.02 * std::abs(before.value), 0.005);
   const Difference difference = paired_difference(before, after);
   const bool is_worse = !difference.is_within_noise && (difference.value > 0) != before.higher_is_better();
-  return is_worse && (before.is_fraction || std::abs(difference.value) > kNegligible * std::abs(before.value));
+  return is_worse && (before.is_fraction || std::abs(difference.value) > negligible);
 }
 
 std::string short_metric_text(const Metric& metric) {
   return metric.is_fraction ? fmt::format("{:.1f} %", 100 * metric.value) : fmt::format("{:.4g}", metric.value);
 }
 
-// Looks at the headline metric, and at the loss, which needs fewer examples to tell.
+// Returns the indices of the headline metric and of the loss, which needs fewer examples to tell. DPO's rewards are relative to
+// the first model, so they say nothing here.
+std::vector<std::size_t> telling_metrics(const std::vector<Metric>& metrics) {
+  std::vector<std::size_t> indices;
+  for (std::size_t i = 0; i < metrics.size(); ++i) {
+    const std::string& name = metrics[i].name;
+    if (!name.starts_with("reward") && (indices.empty() || name == "loss" || name == "chosen_loss")) {
+      indices.push_back(i);
+    }
+  }
+  return indices;
+}
+
 std::optional<std::string> find_degradation(const ModelResults& reference, const ModelResults& exported) {
-  for (std::size_t i = 0; i < reference.metrics.size(); ++i) {
+  for (const std::size_t i : telling_metrics(reference.metrics)) {
     const Metric& before = reference.metrics[i];
     const Metric& after = exported.metrics.at(i);
-    if ((i == 0 || before.name == "loss") && is_noticeably_worse(before, after)) {
+    if (is_noticeably_worse(before, after)) {
       return fmt::format("{} {} from {} to {}", before.name, before.higher_is_better() ? "falls" : "rises",
                          short_metric_text(before), short_metric_text(after));
     }
@@ -61,16 +75,40 @@ std::optional<std::string> find_degradation(const ModelResults& reference, const
 }
 
 void print_export_scores(const Results& results, const Task& task) {
-  const ModelResults& reference = results.models().front();
-  const ModelResults& exported = results.models().back();
-  std::string text = fmt::format("On {} held-out examples, {} beside {}:\n", task.size, exported.name, reference.name);
-  for (std::size_t i = 0; i < reference.metrics.size(); ++i) {
-    const Metric& before = reference.metrics[i];
-    if (i == 0 || before.name == "loss") {
-      text += fmt::format("  {} {} against {}\n", before.name, metric_text(exported.metrics.at(i)), metric_text(before));
+  std::string text = fmt::format("On {} held-out examples:\n", task.size);
+  for (const std::size_t i : telling_metrics(results.models().front().metrics)) {
+    for (const ModelResults& model : results.models()) {
+      text += fmt::format("  {} of {}: {}\n", model.metrics.at(i).name, model.name, metric_text(model.metrics.at(i)));
     }
   }
   print_wrapped(text);
+}
+
+// A file that has changed or moved since the run may hold its held-out examples elsewhere.
+Task only_trained_examples(Task task, std::vector<bool> is_trained, bool expects_all) {
+  constexpr double kUsual = 0.95;  // overlong examples may have been dropped
+  const std::int64_t count = std::ranges::count(is_trained, true);
+  if (expects_all && static_cast<double>(count) < kUsual * static_cast<double>(task.size)) {
+    log_warning("the run was trained on only {} of {} training examples in {}. If that has changed, the scores may mislead",
+                count, task.size, task.dataset);
+  }
+  if (2 * count < task.size) {
+    return task;  // this is other data
+  }
+  is_trained.flip();
+  return without_examples(std::move(task), is_trained);
+}
+
+Task task_of_file(const std::string& model, const std::string& path, const std::string& cache_folder, const BuildTask& build) {
+  EvalConfig config;
+  config.eval.models = {model};
+  config.dataset.path = {path};
+  config.dataset.cache_folder = cache_folder;
+  try {
+    return build(config_of_each_model(config).front());
+  } catch (const Error& error) {
+    fail_usage("--calibration takes no dataset settings, only chats, the columns prompt and response, or text: {}", error.what());
+  }
 }
 
 }  // namespace
@@ -82,6 +120,9 @@ std::optional<fs::path> finetune_run_of(const fs::path& model) {
   if (is_finetune_run(model)) {
     return model;
   }
+  if (const std::vector<std::int64_t> steps = list_complete_steps(model); !steps.empty()) {  // checkpoint/ or best/
+    return finetune_run_of(model / step_folder_name(steps.back()));
+  }
   const fs::path result = fs::canonical(model);
   const bool is_result = result.filename() == "adapter" || result.filename() == "model";
   return is_result && is_finetune_run(result.parent_path()) ? std::optional(result.parent_path()) : std::nullopt;
@@ -89,17 +130,19 @@ std::optional<fs::path> finetune_run_of(const fs::path& model) {
 
 Task calibration_task(const Pretrained& source, const Tokenizer& tokenizer, const std::optional<fs::path>& run,
                       const std::string& data_path) {
-  const BuildTask build = [&](const EvalConfig& config) {
+  const BuildTask build = [&](EvalConfig config) {
+    if (!mixes_chats_and_text(config.dataset) && config.dataset.column_map.empty()) {
+      config.dataset = resolve_format(config.dataset);  // which would be logged each time
+    }
     return build_task(with_prompt_of_finetune(config, source, {source}), source, tokenizer);
   };
-  if (run && data_path.empty()) {
-    return training_task(*run, build, cache_folder_of(run));
+  const std::string cache = cache_folder_of(run);
+  if (!run) {
+    return task_of_file(source.name, data_path, cache, build);
   }
-  EvalConfig config;
-  config.eval.models = {run.value_or(source.name).string()};
-  config.dataset.path = {data_path};
-  config.dataset.cache_folder = cache_folder_of(run);
-  return build(config_of_each_model(config).front());
+  Task task = data_path.empty() ? training_task(*run, build, cache) : task_of_file(run->string(), data_path, cache, build);
+  const auto is_trained = find_trained_examples(*run, task, tokenizer, build, cache);
+  return is_trained ? only_trained_examples(std::move(task), *is_trained, /*expects_all=*/data_path.empty()) : task;
 }
 
 std::optional<std::string> score_export(const Pretrained& source, const fs::path& run, const fs::path& gguf) {

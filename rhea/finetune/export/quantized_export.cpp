@@ -1,13 +1,11 @@
 #include "rhea/finetune/export/quantized_export.h"
 
-#include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/eval/scores/task_progress.h"
 #include "rhea/finetune/export/calibration_data.h"
 #include "rhea/finetune/export/export_run.h"
 #include "rhea/peft/lora.h"
-#include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/quantization/quantize_model.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -26,6 +24,13 @@ bool was_trained_for(const Pretrained& source, GgmlType type) {
   return !source.qat_type.empty() && gguf_file_type(source.qat_type).type == type;
 }
 
+bool is_requantized(const Model& model, const TensorTypes& types) {
+  return std::ranges::any_of(model.linears(), [&types](const Linear& linear) {
+    const GgmlType type = types.at(linear.weight->name);
+    return linear.weight->blocks.value_or(type) != type;
+  });
+}
+
 std::optional<ModelInputs> find_calibration_batch(const Model& model, const Pretrained& source, const std::string& data_path) {
   const std::optional<fs::path> run = finetune_run_of(source.name);
   if (!run && data_path.empty()) {
@@ -36,7 +41,10 @@ std::optional<ModelInputs> find_calibration_batch(const Model& model, const Pret
   try {
     const Task task = calibration_task(source, *tokenizer, run, data_path);
     ModelInputs batch = calibration_batch(task, model);
-    log_info("calibrating on {} tokens of {}", batch.tokens.numel(), task.dataset);
+    log_info("calibrating on {} tokens of {}, shared prefixes included", batch.tokens.numel(), task.dataset);
+    if (!data_path.empty() && batch.tokens.numel() < model.shape().dim) {
+      log_warning("that is too little to calibrate well: use a few thousand tokens");
+    }
     return batch;
   } catch (const Error& error) {
     if (!data_path.empty()) {
@@ -71,7 +79,7 @@ void log_tensor_types(const Model& model, const TensorTypes& types) {
   log_info("{:.2f} bits per weight: {}", bits / all, fmt::join(shares, ", "));
 }
 
-std::string remedy_for(const fs::path& run, GgmlType type, Rounding rounding) {
+std::string remedy_for(GgmlType type, Rounding rounding) {
   if (type == GgmlType::kQ8_0) {
     return "Use --type F16";
   }
@@ -80,8 +88,7 @@ std::string remedy_for(const fs::path& run, GgmlType type, Rounding rounding) {
   }
   std::string setting(gguf_file_type(type).name);
   std::ranges::transform(setting, setting.begin(), [](unsigned char c) { return std::tolower(c); });
-  return fmt::format("Use --type Q8_0, or train for this type: rhea finetune model.path={} dataset.path={} model.qat={}",
-                     run.string(), fmt::join(read_finetune_config(run).dataset.path, ","), setting);
+  return fmt::format("Use --type Q8_0, or train for this type: repeat the fine-tuning command with model.qat={}", setting);
 }
 
 }  // namespace
@@ -99,6 +106,9 @@ Rounding quantize_for_export(Model& model, const Pretrained& source, const Quant
   if (!source.qat_type.empty()) {
     log_warning("{} was trained for {}, and is now quantized a second time. Leave out --type", source.name,
                 gguf_file_type(source.qat_type).name);
+  } else if (source.adapter.empty() && is_requantized(model, types)) {
+    log_warning("{} is quantized already, and is now quantized a second time. Export from unquantized weights if you can",
+                source.name);
   }
   const bool calibrates = options.type != GgmlType::kQ8_0 && options.calibration != "none";
   if (const auto batch = calibrates ? find_calibration_batch(model, source, options.calibration) : std::nullopt) {
@@ -117,8 +127,9 @@ void check_quantized_export(const Pretrained& source, const fs::path& gguf, Ggml
   }
   try {
     if (const auto loss = score_export(source, *run, gguf)) {
-      log_warning("{} is worse than {} beyond noise: {}. {}", gguf.string(), source.name, *loss,
-                  remedy_for(*run, type, rounding));
+      log_warning("{} is worse than {} beyond noise: {}. {}", gguf.string(), source.name, *loss, remedy_for(type, rounding));
+    } else {
+      log_info("on these examples, the export is no worse beyond noise");
     }
   } catch (const Error& error) {
     log_warning("{0} was not scored: {1}. To score it: rhea eval {2} {0} dataset.path=FILE", gguf.string(), error.what(),

@@ -24,7 +24,7 @@ struct ScaledBlocks {
   at::Tensor scales, offsets;  // [groups of a row, out]
 };
 
-// Computes the lower triangle of x^T x, a panel at a time, and mirrors it.
+// Computes only the lower triangle of x^T x, a panel at a time: the Cholesky factorization reads no more.
 at::Tensor hessian_of(const at::Tensor& x) {
   const std::int64_t size = x.size(1);
   const at::Tensor hessian = at::zeros({size, size}, x.options());
@@ -32,7 +32,7 @@ at::Tensor hessian_of(const at::Tensor& x) {
     const std::int64_t end = std::min(size, first + 2 * kColumnsAtOnce);
     hessian.slice(0, first, end).slice(1, 0, end).copy_(x.slice(1, first, end).t().mm(x.slice(1, 0, end)));
   }
-  return hessian.tril().add_(hessian.tril(-1).t());
+  return hessian;
 }
 
 // Takes the median, because a few channels of a language model are thousands of times larger than the rest.
@@ -100,24 +100,29 @@ at::Tensor compensated_levels(const at::Tensor& weight, const ScaledBlocks& bloc
 
 }  // namespace
 
+// Each matrix is freed as soon as possible: one of an 8B model takes most of a gigabyte.
 InputStatistics input_statistics(const at::Tensor& inputs, const at::Tensor& exact_inputs) {
   const at::Tensor x = inputs.detach().reshape({-1, inputs.size(-1)}).to(at::kFloat);
-  const at::Tensor hessian = hessian_of(x);
-  const double unit = typical_diagonal(hessian);
-  const at::Tensor ascending = hessian.diagonal().argsort(/*stable=*/true, 0);
-  const at::Tensor lower = damped_cholesky(hessian.div_(unit).index_select(0, ascending).index_select(1, ascending));
-  const at::Tensor drift = x.t().mm(exact_inputs.detach().reshape(x.sizes()) - x).div_(unit);
-  if (!drift.isfinite().all().item<bool>()) {
+  const at::Tensor ascending = x.norm(2, 0).argsort(/*stable=*/true, 0);
+  const at::Tensor rank = ascending.argsort();
+  const at::Tensor sorted = x.index_select(1, ascending);
+  at::Tensor lower = hessian_of(sorted);
+  const double unit = typical_diagonal(lower);
+  lower = damped_cholesky(lower.div_(unit));
+
+  at::Tensor correction = sorted.t().mm(exact_inputs.detach().reshape(x.sizes()) - x).div_(unit);
+  if (!correction.sum().isfinite().item<bool>()) {
     fail("calibration: the inputs of a layer are not finite");
   }
-  const at::Tensor correction = drift.index_select(0, ascending).cholesky_solve(lower);
+  correction = correction.cholesky_solve(lower);
+  correction = correction.index_select(0, rank);
+
   // Reversed, the lower Cholesky factor for the ascending order is an upper one for the descending order.
-  const at::Tensor factor = lower.flip({0, 1});
-  const at::Tensor rank = ascending.argsort();
+  const at::Tensor pivots = lower.diagonal().clone();
   return {.order = ascending.flip(0),
-          .feedback = factor / factor.diagonal(),
-          .importance = lower.diagonal().square().index_select(0, rank),
-          .correction = correction.index_select(0, rank)};
+          .feedback = lower.div_(pivots).flip({0, 1}),
+          .importance = pivots.square().index_select(0, rank),
+          .correction = correction};
 }
 
 at::Tensor quantize_calibrated(const at::Tensor& weight, GgmlType type, const InputStatistics& statistics) {

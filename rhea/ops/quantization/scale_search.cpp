@@ -20,7 +20,8 @@ struct Overshoot {
 // The ranges that are tried: each adds most to those before it, on normal and heavy-tailed weights.
 constexpr std::array<Overshoot, 7> kWithOffset = {
     {{0, 0}, {0.45F, -0.15F}, {-0.15F, 0.3F}, {-0.9F, 0.15F}, {0.3F, 0.15F}, {-0.15F, 0.6F}, {-0.9F, -0.9F}}};
-constexpr std::array<Overshoot, 7> kWithoutOffset = {{{0, 0}, {-0.9F, 0}, {-0.6F, 0}, {-0.3F, 0}, {0.25F, 0}, {0.5F, 0}, {0.8F, 0}}};
+constexpr std::array<Overshoot, 7> kWithoutOffset = {
+    {{0, 0}, {-0.9F, 0}, {-0.6F, 0}, {-0.3F, 0}, {0.25F, 0}, {0.5F, 0}, {0.8F, 0}}};
 
 FourFloats load_four(const float* from) {
   FourFloats values;

@@ -22,6 +22,9 @@ class BlockCache {
       if (source.defined() && source.requires_grad()) {
         const at::Tensor values = source.detach().cpu().contiguous();
         hash.update(values.const_data_ptr(), values.nbytes());
+      } else if (source.defined()) {  // a frozen weight changes only by being replaced, as in a merge
+        const void* address = source.const_data_ptr();
+        hash.update(static_cast<const void*>(&address), sizeof address);
       }
     }
     if (!blocks_.defined() || hash.digest() != digest_) {
@@ -46,11 +49,9 @@ at::Tensor run_quantized(const Linear& linear, const ops::Recomputable& x, GgmlT
   const ops::Weight stored = linear.weight->stored_weight();
   const ops::LowRank adapter = linear.addition ? *linear.addition : ops::LowRank();
   ops::Weight quantized = stored;
-  if (linear.addition != nullptr || stored.blocks != type) {
-    quantized.tensor =
-        cache.blocks({stored.tensor, adapter.down, adapter.up}, [&] { return quantize_matrix(merged_weight(linear), type); });
-    quantized.blocks = type;
-  }
+  quantized.tensor =
+      cache.blocks({stored.tensor, adapter.down, adapter.up}, [&] { return quantize_matrix(merged_weight(linear), type); });
+  quantized.blocks = type;
   const at::Tensor bias = linear.bias != nullptr ? linear.bias->tensor : at::Tensor();
   return ops::straight_through_linear(x, quantized, stored, bias, linear.addition.get());
 }
@@ -64,7 +65,7 @@ ops::Weight quantized_table(ops::Weight weight, GgmlType type, BlockCache& cache
   if (weight.blocks == type) {
     return weight;
   }
-  const at::Tensor blocks = cache.blocks({weight.tensor}, [&] { return quantize_matrix(weight.unpacked(at::kFloat), type); });
+  const at::Tensor blocks = cache.blocks({weight.tensor}, [&] { return quantize_matrix(weight, type); });
   if (ops::needs_gradient({weight.tensor})) {
     weight.tensor = straight_through(weight.tensor, blocks, type);
   } else {
@@ -75,6 +76,19 @@ ops::Weight quantized_table(ops::Weight weight, GgmlType type, BlockCache& cache
 }
 
 }  // namespace
+
+void require_finer_weights(const Model& model, const TensorTypes& types) {
+  for (const Linear& linear : model.linears()) {
+    const auto type = types.find(linear.weight->name);
+    if (type != types.end() && linear.weight->blocks == type->second) {
+      fail_usage(
+          "model.qat: {} is {} already, so rounding would undo the updates. Start from unquantized weights without "
+          "model.quantize, "
+          "or leave out model.qat",
+          linear.name, ggml_block(type->second).name);
+    }
+  }
+}
 
 void add_fake_quantization(Model& model, const TensorTypes& types) {
   if (std::ranges::any_of(model.linears(), [](const Linear& linear) { return linear.addition && linear.addition->magnitude; })) {

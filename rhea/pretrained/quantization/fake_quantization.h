@@ -7,6 +7,9 @@
 
 namespace rhea {
 
+// Throws UsageError if a layer has its type already. Its weights lie on the grid, so rounding would undo every small update.
+void require_finer_weights(const Model& model, const TensorTypes& types);
+
 // The model's weights are not sharded, and its adapter has no dropout. Throws UsageError for DoRA, and if nothing is quantized.
 void add_fake_quantization(Model& model, const TensorTypes& types);
 

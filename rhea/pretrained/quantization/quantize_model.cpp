@@ -5,7 +5,7 @@
 #include "rhea/peft/lora.h"
 #include "rhea/peft/trainable_tokens.h"
 
-#include <ATen/TensorOperators.h>
+#include <ATen/ops/cat.h>
 #include <c10/core/GradMode.h>
 
 #include <algorithm>
@@ -30,7 +30,7 @@ void quantize_tables_and_experts(Model& model, const TensorTypes& types) {
     const auto type = types.find(parameter.name);
     const bool is_linear = std::ranges::count(model.linears(), &parameter, &Linear::weight) > 0;
     if (!is_linear && type != types.end() && is_quantized(type->second) && parameter.blocks != type->second) {
-      parameter.tensor = quantize_matrix(parameter.unpacked(at::kFloat), type->second);
+      parameter.tensor = quantize_matrix(parameter.stored_weight(), type->second);
       parameter.blocks = type->second;
     }
   }
@@ -91,6 +91,7 @@ class Calibration {
   const ops::InputStatistics& statistics_of(const at::Tensor& inputs, const at::Tensor& exact_inputs) {
     if (!inputs.is_same(inputs_)) {
       inputs_ = inputs;
+      statistics_ = {};  // frees its matrices first
       statistics_ = ops::input_statistics(inputs, exact_inputs);
     }
     return statistics_;
@@ -106,10 +107,15 @@ class Calibration {
 
 }  // namespace
 
-at::Tensor quantize_matrix(const at::Tensor& values, GgmlType type) {
-  const at::Tensor rows = values.detach().flatten(0, -2);
-  const at::Tensor blocks = ops::quantize(rows.cpu(), type).to(values.device());
-  return values.dim() == 3 ? blocks.unflatten(0, {values.size(0), -1}) : blocks;
+at::Tensor quantize_matrix(const ops::Weight& weight, GgmlType type) {
+  constexpr std::int64_t kRowsAtOnce = 8192;  // an embedding table would take gigabytes in fp32
+  const at::Tensor& stored = weight.tensor;
+  std::vector<at::Tensor> parts;
+  for (const at::Tensor& rows : stored.detach().flatten(0, -2).split(kRowsAtOnce)) {
+    parts.push_back(ops::quantize(ops::Weight(rows, weight.blocks).unpacked(at::kFloat).cpu(), type));
+  }
+  const at::Tensor blocks = (parts.size() == 1 ? parts.front() : at::cat(parts)).to(stored.device());
+  return stored.dim() == 3 ? blocks.unflatten(0, {stored.size(0), -1}) : blocks;
 }
 
 void quantize_model(Model& model, const TensorTypes& types) {

@@ -9,7 +9,7 @@
 namespace rhea {
 
 // Returns the blocks of a matrix or a stack of matrices, on its device, with each weight rounded to its nearest level.
-at::Tensor quantize_matrix(const at::Tensor& values, GgmlType type);
+at::Tensor quantize_matrix(const ops::Weight& weight, GgmlType type);
 
 // Quantizes every weight in that way.
 void quantize_model(Model& model, const TensorTypes& types);

@@ -1,7 +1,7 @@
 // Sends each message to one or two models and streams their responses side by side. Text from the user and the server enters
 // the page through textContent only; response.js shows the models' text.
 
-import {addDelta, copyMessage, showMessage} from "./response.js";
+import {addDelta, copyMessage, messageText, showMessage} from "./response.js";
 
 const element = (id) => document.getElementById(id);
 const instantiate = (id) => element(id).content.firstElementChild.cloneNode(true);
@@ -90,7 +90,8 @@ async function connect() {
 function historyOf(model, column) {
   return turns.slice(0, -1).flatMap(({text, replies}) => {
     const reply = replies.find((each) => each.model === model.id) ?? replies[column] ?? replies[0];
-    const message = reply.message;
+    const keepsCalls = reply.model === model.id;  // another model's template may have no tool calls
+    const message = keepsCalls ? reply.message : {role: "assistant", content: messageText(reply.message)};
     return message.content || message.tool_calls ? [{role: "user", content: text}, message] : [];
   });
 }
@@ -102,7 +103,10 @@ function requestBody(model, text, column) {
     stream: true, stream_options: {include_usage: true},
   };
   if (!model.has_chat_template) return {...body, prompt: text};
-  const system = element("system").value ? [{role: "system", content: element("system").value}] : [];
+  const tuned = selectedModels().find((other) => other.parent === model.id);  // a fair comparison needs its prompt
+  if (tuned?.tools.length) body.tools = tuned.tools;
+  const content = element("system").value || tuned?.system_prompt;
+  const system = content ? [{role: "system", content}] : [];
   return {...body, messages: [...system, ...historyOf(model, column), {role: "user", content: text}]};
 }
 

@@ -41,9 +41,13 @@ export function showMessage(card, message, isChat) {
   card.querySelector(".calls").replaceChildren(...calls);
 }
 
+export function messageText(message) {
+  return [message.content, ...(message.tool_calls ?? []).map(callText)].filter(Boolean).join("\n");
+}
+
 // The clipboard API needs HTTPS or localhost.
 export async function copyMessage(message) {
-  const text = [message.content, ...(message.tool_calls ?? []).map(callText)].filter(Boolean).join("\n");
+  const text = messageText(message);
   if (navigator.clipboard) {
     await navigator.clipboard.writeText(text);
     return;

@@ -104,6 +104,7 @@ Json nested_by_type(const JsonView& flat) {
 
 void add_tool_parameters(const JsonView& body, Json& chat) {
   if (body.has("tools")) {
+    chat["tools"] = Json::array();  // an empty list switches a fine-tune's tools off
     for (const JsonView& tool : body["tools"].items()) {
       chat["tools"].push_back(nested_by_type(tool));
     }

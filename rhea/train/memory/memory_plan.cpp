@@ -268,8 +268,8 @@ MemoryPlanOptions memory_plan_options(const TrainConfig& config, const Model& mo
   for (const Parameter& parameter : model.parameters()) {
     if (!parameter.is_trained()) {
       frozen += parameter.numel();
-      frozen_bytes +=
-          static_cast<std::int64_t>((parameter.host.tensor.defined() ? parameter.host : parameter.stored_weight()).tensor.nbytes());
+      frozen_bytes += static_cast<std::int64_t>(
+          (parameter.host.tensor.defined() ? parameter.host : parameter.stored_weight()).tensor.nbytes());
     }
   }
   const bool has_trained = frozen < model.num_parameters();  // else these are shapes, or not made trainable yet
