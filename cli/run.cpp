@@ -211,11 +211,10 @@ int run(Arguments& arguments) {
     }
   }
   const std::filesystem::path program = builtin != nullptr ? sibling_program(recipe) : program_of(recipe);
-  // OpenMP threads that wait spin, and take the cores from other busy processes: small models then train three times slower. On
-  // an idle machine sleeping costs nothing measurable (docs/kernels.md). But a token that is generated takes hundreds of
-  // short parallel parts, and waking up takes as long as one of them.
+  // OpenMP's default is to spin for milliseconds, which takes the cores from other busy processes. In training, threads spin
+  // about as long as waking them would take. A generated token has hundreds of short parallel regions, so there they spin longer.
   if (std::getenv("OMP_WAIT_POLICY") == nullptr) {
-    setenv("GOMP_SPINCOUNT", builtin == nullptr || builtin->trains ? "0" : "10000", /*overwrite=*/0);
+    setenv("GOMP_SPINCOUNT", builtin == nullptr || builtin->trains ? "2000" : "10000", /*overwrite=*/0);
   }
   const bool takes_stop_signals = builtin != nullptr && builtin->trains;
   export_command(recipe, ranks);

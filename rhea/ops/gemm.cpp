@@ -2,6 +2,7 @@
 
 #include "rhea/core/work_meter.h"
 #include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/cpu/pack_panel.h"
 #include "rhea/ops/cpu/skinny_gemm.h"
 #include "rhea/ops/device/capabilities.h"
 
@@ -88,8 +89,10 @@ bool can_be_packed(at::ScalarType dtype, const at::Tensor& b, std::int64_t rows)
   return has_type && b.is_cpu() && b.numel() > 0 && has_unit_stride(b) && cpu::has_packed_gemm(dtype);
 }
 
+// A few transposed rows, as in LoRA's gradients, are cheap to copy, and the fastest kernel needs contiguous rows.
 at::Tensor with_unit_stride(const at::Tensor& a) {
-  return has_unit_stride(a) ? a : a.contiguous();
+  constexpr std::int64_t kFewRows = 64;
+  return has_unit_stride(a) && a.size(0) > kFewRows ? a : cpu::contiguous_rows(a);
 }
 
 // MKL writes wide results slowly, whose rows lie far apart: 256 x 50257 from 768 at 122 GFLOP/s whole and at 177 so.

@@ -106,7 +106,14 @@ Recomputable recomputable(const char* name, at::TensorList inputs, const std::fu
   if (!needs_gradient(inputs)) {
     return forward();
   }
-  return {with_gradient(name, inputs, {forward()}, std::move(backward))[0], forward};
+  // The q, k and v projections share one recomputation, which is freed after the last of their backward passes.
+  auto recompute = [forward, result = std::make_shared<at::Tensor>()] {
+    if (!result->defined()) {
+      *result = forward();
+    }
+    return *result;
+  };
+  return {with_gradient(name, inputs, {forward()}, std::move(backward))[0], std::move(recompute)};
 }
 
 bool is_inference() {

@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/work_meter.h"
+#include "rhea/ops/cpu/pack_panel.h"
 #include "rhea/ops/cpu/thin_gemm.h"
 #include "rhea/ops/dora/magnitude.h"
 #include "rhea/ops/gradient.h"
@@ -97,7 +98,7 @@ at::Tensor plain_linear(const Recomputable& x, const Weight& weight, const at::T
   at::Tensor u;
   if (addition != nullptr) {
     layer.down = down.detach().to(dtype);
-    layer.up = (up.detach().t().contiguous() * added.scale).to(dtype);
+    layer.up = (cpu::contiguous_rows(up.detach().t()) * added.scale).to(dtype);
     u = multiply(rows, layer.down.t(), dtype);
   }
   const at::Tensor y = layer.forward(rows, u).view(y_shape);
@@ -127,7 +128,7 @@ at::Tensor plain_linear(const Recomputable& x, const Weight& weight, const at::T
       grads[3] = multiply(v.t(), x_rows, wide);
     }
     if (wanted.up) {
-      grads[4] = multiply(u.t(), grad, wide).mul_(scale).t();
+      grads[4] = cpu::contiguous_rows(multiply(u.t(), grad, wide).mul_(scale).t());
     }
     return grads;
   };

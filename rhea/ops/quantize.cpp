@@ -21,14 +21,21 @@ float inverse(float scale) {
 
 // Returns the first number of a block that has the largest magnitude.
 float extreme_of(const float* from) {
-  std::array<float, 4> largest = {};  // in lanes, which the compiler vectorizes
+  std::array<float, 4> above = {};  // in lanes, which the compiler vectorizes
+  std::array<float, 4> below = {};
+#pragma GCC unroll 8
   for (int i = 0; i < kBlock; i += 4) {
     for (int lane = 0; lane < 4; ++lane) {
-      largest[lane] = std::max(largest[lane], std::abs(from[i + lane]));
+      above[lane] = std::max(above[lane], from[i + lane]);
+      below[lane] = std::max(below[lane], -from[i + lane]);
     }
   }
-  const float magnitude = std::ranges::max(largest);
-  return *std::find_if(from, from + kBlock - 1, [magnitude](float x) { return !(std::abs(x) < magnitude); });
+  const float positive = std::ranges::max(above);
+  const float negative = std::ranges::max(below);
+  if (positive != negative) {  // a search would mispredict a branch in every block
+    return std::copysign(std::max(positive, negative), positive - negative);
+  }
+  return *std::find_if(from, from + kBlock - 1, [positive](float x) { return !(std::abs(x) < positive); });
 }
 
 // Each writes a block's scale and gives its levels.
@@ -46,7 +53,8 @@ void round_q4_0(const float* __restrict from, std::uint8_t* block, std::int8_t* 
   write_half(scale, block);
   for (int i = 0; i < kBlock; ++i) {
     const float scaled = from[i] * factor;  // rounded before the sum, as in the package
-    levels[i] = static_cast<std::int8_t>(std::clamp(static_cast<int>(scaled + 8.5F), 0, 15) - 8);
+    levels[i] =
+        static_cast<std::int8_t>(std::clamp<std::int16_t>(static_cast<std::int16_t>(static_cast<int>(scaled + 8.5F)), 0, 15) - 8);
   }
 }
 

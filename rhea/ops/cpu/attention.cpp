@@ -8,6 +8,7 @@
 
 #include <hwy/aligned_allocator.h>
 #include <algorithm>
+#include <atomic>
 #include <functional>
 
 namespace rhea::ops::cpu {
@@ -30,12 +31,13 @@ const std::int32_t* starts_of(const at::Tensor& document_starts, std::int64_t ba
 // run(i, scratch) for each of `count` tasks, with scratch of `floats` floats.
 template <class Run>
 void for_each_task(std::int64_t count, std::int64_t floats, const Run& run) {
-  at::parallel_for(0, count, 1, [&](std::int64_t begin, std::int64_t end) {
+  std::atomic<std::int64_t> next = 0;  // balances threads that start late or are slowed
+  at::parallel_for(0, count, 1, [&](std::int64_t /*begin*/, std::int64_t /*end*/) {
     const auto scratch = hwy::AllocateAligned<float>(floats);
     if (!scratch) {
       throw std::bad_alloc();
     }
-    for (std::int64_t i = begin; i < end; ++i) {
+    for (std::int64_t i = next++; i < count; i = next++) {
       run(i, scratch.get());
     }
   });

@@ -113,7 +113,7 @@ class Backward {
       const float* rows = work_ + panel * kBlock * kWords;
       Words::words_of_columns(rows, kBlock, to.by_token + by_token_at(panel, t));
       for (std::int64_t row = 0; row < kBlock; row += kPanel) {
-        transpose<kWords>(rows + row * kWords, to.transposed + ((t + row) * panels_ + panel * kPanel) * kWords, kPanel);
+        transpose_tile<kWords>(rows + row * kWords, to.transposed + ((t + row) * panels_ + panel * kPanel) * kWords, kPanel);
       }
     }
   }
@@ -155,8 +155,8 @@ class Backward {
     Words::words_of_columns(keys_, panels_ * kKeyBlock, work_);
     for (std::int64_t panel = 0; panel < panels_; ++panel) {
       for (std::int64_t word = 0; word < kKeyWords; word += kPanel) {
-        transpose<kPanel>(work_ + (panel * kKeyWords + word) * kPanel, keys_transposed_ + panel * kPanel * kKeyWords + word,
-                          kKeyWords);
+        transpose_tile<kPanel>(work_ + (panel * kKeyWords + word) * kPanel, keys_transposed_ + panel * kPanel * kKeyWords + word,
+                               kKeyWords);
       }
     }
   }

@@ -64,8 +64,8 @@ class Forward {
     Words::words_of_columns(work_, panels_ * kChunk, by_key);
     for (std::int64_t panel = 0; panel < panels_; ++panel) {
       for (std::int64_t key = 0; key < kChunkWords; key += kPanel) {
-        transpose<kPanel>(by_key + (panel * kChunkWords + key) * kPanel, values_of(chunk) + panel * kPanel * kChunkWords + key,
-                          kChunkWords);
+        transpose_tile<kPanel>(by_key + (panel * kChunkWords + key) * kPanel,
+                               values_of(chunk) + panel * kPanel * kChunkWords + key, kChunkWords);
       }
     }
   }
@@ -79,7 +79,7 @@ class Forward {
                      count, kBlock, p.head_dim, work_);
     for (std::int64_t i = 0; i < kBlock / kPanel * panels_; ++i) {
       const std::int64_t row = i / panels_ * kPanel, panel = i % panels_;
-      transpose<kWords>(work_ + (panel * kBlock + row) * kWords, queries_ + i * kPanel * kWords, kPanel);
+      transpose_tile<kWords>(work_ + (panel * kBlock + row) * kWords, queries_ + i * kPanel * kWords, kPanel);
     }
     Running running;
     std::fill_n(running.maxima, kBlock, kNothing);

@@ -12,6 +12,7 @@
 
 #include "rhea/ops/cpu/attention_kernels.h"
 #include "rhea/ops/cpu/convert-inl.h"
+#include "rhea/ops/cpu/transpose-inl.h"
 
 #include <hwy/highway.h>
 #include <algorithm>
@@ -247,8 +248,8 @@ HWY_INLINE void pack_rows(const T* from, std::int64_t row_stride, std::int64_t r
     const std::int64_t width = std::min<std::int64_t>(kPanel, head_dim - p * kPanel);
     float* panel = to + p * packed_rows * kWords;
     std::fill(panel + rows * kWords, panel + packed_rows * kWords, 0.0F);
+    T row[kPanel] = {};
     for (std::int64_t t = 0; t < rows; ++t) {
-      T row[kPanel] = {};
       const T* source = from + t * row_stride + p * kPanel;
       if (width < kPanel) {
         std::copy_n(source, width, row);
@@ -262,16 +263,6 @@ HWY_INLINE void pack_rows(const T* from, std::int64_t row_stride, std::int64_t r
           hn::Store(load_floats(d, source + v * kLanes), d, target + v * kLanes);
         }
       }
-    }
-  }
-}
-
-// to[j][i] = from[i][j] for 16 rows of kColumns words.
-template <int kColumns>
-HWY_INLINE void transpose(const float* HWY_RESTRICT from, float* HWY_RESTRICT to, std::int64_t to_stride) {
-  for (int j = 0; j < kColumns; ++j) {
-    for (int i = 0; i < kPanel; ++i) {
-      to[j * to_stride + i] = from[i * kColumns + j];
     }
   }
 }
@@ -308,7 +299,7 @@ HWY_INLINE void unpack_columns(const float* from, std::int64_t rows, std::int64_
       const Vec scale = hn::Load(d, scales + i % kPanel);
       hn::Store(hn::Mul(scale, hn::Load(d, from + column * kPanel + i)), d, scaled + i);
     }
-    transpose<kPanel>(scaled, panel, kPanel);
+    transpose_tile<kPanel>(scaled, panel, kPanel);
     unpack_panel(panel, rows, head_dim - column, 1.0F, to + column, row_stride);
   }
 }

@@ -36,7 +36,16 @@ bool has_avx512_vnni() {
   static const bool supported = has_avx512() && __builtin_cpu_supports("avx512vnni");
   return supported;
 }
+
+bool has_amx() {
+  static const bool supported = multiplies_bfloat16() && __builtin_cpu_supports("amx-bf16");
+  return supported;
+}
 #else
+bool has_amx() {
+  return false;
+}
+
 bool multiplies_bfloat16() {
   return false;
 }

@@ -18,6 +18,9 @@ bool multiplies_bfloat16();
 // Whether it has vectors of 16 floats (AVX-512).
 bool has_avx512();
 
+// Whether it has a matrix unit for bf16 (AMX).
+bool has_amx();
+
 // Whether it also accumulates int16 dot products in one instruction (AVX512-VNNI).
 bool has_avx512_vnni();
 

@@ -6,6 +6,7 @@
 
 #include "rhea/ops/cpu/convert-inl.h"
 #include "rhea/ops/cpu/pack_kernels.h"
+#include "rhea/ops/cpu/transpose-inl.h"
 
 #include <algorithm>
 #include <cstring>
@@ -46,7 +47,7 @@ HWY_INLINE std::uint32_t upper_half(at::BFloat16 x) {
 }
 
 template <class T>
-void pairs_of_rows(const T* first, const T* second, std::int64_t n, std::uint32_t* pairs) {
+HWY_INLINE void pairs_of_rows(const T* first, const T* second, std::int64_t n, std::uint32_t* pairs) {
   const Bits d;
   const auto lanes = static_cast<std::int64_t>(hn::Lanes(d));
   const std::int64_t vectorized = n - n % lanes;
@@ -55,6 +56,13 @@ void pairs_of_rows(const T* first, const T* second, std::int64_t n, std::uint32_
   }
   for (std::int64_t i = vectorized; i < n; ++i) {
     pairs[i] = (upper_half(first[i]) >> 16) | upper_half(second[i]);
+  }
+}
+
+template <class T>
+void pairs_of_matrix(const T* from, std::int64_t stride, std::int64_t k, std::int64_t n, std::uint32_t* pairs) {
+  for (std::int64_t row = 0; row < k; row += 2) {
+    pairs_of_rows(from + (row * stride), from + ((row + 1) * stride), n, pairs + (row / 2 * n));
   }
 }
 
@@ -92,30 +100,15 @@ HWY_INLINE void pair_up_line(const at::BFloat16* x, std::uint32_t* pairs) {
 
 // Lines of 32-bit words become columns: line(j, first, count, words) writes `count` words of line j from its word `first` on to
 // where a whole vector may be stored aligned.
-//
-// 16 lines of 16 words at a time: four lines are interleaved, then each row is assembled from four pieces.
 template <class Line>
 HWY_INLINE void transpose_full_tile(const Line& line, std::int64_t first_line, std::int64_t first, std::uint32_t* out,
                                     std::int64_t out_stride) {
-  const hn::CappedTag<std::uint32_t, kTile> d;
-  const auto lanes = static_cast<std::int64_t>(hn::Lanes(d));
-  constexpr std::int64_t kGroup = 4;
-  alignas(64) std::uint32_t groups[kTile / kGroup][kTile * kGroup];
-  for (std::int64_t group = 0; group < kTile / kGroup; ++group) {
-    alignas(64) std::uint32_t lines[kGroup][kTile];
-    for (std::int64_t j = 0; j < kGroup; ++j) {
-      line(first_line + group * kGroup + j, first, kTile, lines[j]);
-    }
-    for (std::int64_t i = 0; i < kTile; i += lanes) {
-      hn::StoreInterleaved4(hn::Load(d, lines[0] + i), hn::Load(d, lines[1] + i), hn::Load(d, lines[2] + i),
-                            hn::Load(d, lines[3] + i), d, groups[group] + kGroup * i);
-    }
+  alignas(64) std::uint32_t lines[kTile * kTile];
+#pragma GCC unroll 16
+  for (std::int64_t j = 0; j < kTile; ++j) {
+    line(first_line + j, first, kTile, lines + (j * kTile));
   }
-  for (std::int64_t i = 0; i < kTile; ++i) {
-    for (std::int64_t group = 0; group < kTile / kGroup; ++group) {
-      std::memcpy(out + i * out_stride + group * kGroup, groups[group] + i * kGroup, kGroup * sizeof(std::uint32_t));
-    }
-  }
+  transpose_tile<kTile>(lines, out, out_stride);
 }
 
 // 16 lines are read to their ends, as the processor fetches ahead.
@@ -175,7 +168,7 @@ void transpose_columns(const at::BFloat16* from, std::int64_t stride, std::int64
 
 template <class T>
 constexpr PackKernels<T> kPackKernels = {
-    .pairs_of_rows = pairs_of_rows<T>, .pairs_of_columns = pairs_of_columns<T>, .transpose_columns = transpose_columns};
+    .pairs_of_rows = pairs_of_matrix<T>, .pairs_of_columns = pairs_of_columns<T>, .transpose_columns = transpose_columns};
 const PackKernels<float>& pack_kernels_of_floats() {
   return kPackKernels<float>;
 }

@@ -11,8 +11,8 @@ namespace rhea::ops::cpu {
 // T is float or at::BFloat16. Columns are n columns of k entries; a column's entries lie together, columns `stride` apart.
 template <class T>
 struct PackKernels {
-  // pairs [n] from two rows of n entries.
-  void (*pairs_of_rows)(const T* first, const T* second, std::int64_t n, std::uint32_t* pairs);
+  // pairs [k / 2, n] from k rows, `stride` apart.
+  void (*pairs_of_rows)(const T* from, std::int64_t stride, std::int64_t k, std::int64_t n, std::uint32_t* pairs);
 
   // pairs [k / 2, n] from columns.
   void (*pairs_of_columns)(const T* from, std::int64_t stride, std::int64_t k, std::int64_t n, std::uint32_t* pairs);

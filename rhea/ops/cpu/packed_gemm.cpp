@@ -1,8 +1,9 @@
 #include "rhea/ops/cpu/packed_gemm.h"
 
-#include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/instruction_sets.h"
 #include "rhea/ops/cpu/pack_kernels.h"
+#include "rhea/ops/cpu/pack_panel.h"
+#include "rhea/ops/cpu/panel_gemm.h"
 
 #include <ATen/Parallel.h>
 #include <ATen/native/CPUBlas.h>
@@ -89,40 +90,6 @@ class RowBlock {
   std::unique_ptr<T[]> copy_;
   std::vector<T> pairs_;
 };
-
-// Part of a panel of b as the kernel reads it: k rows of `width` columns.
-void pack_part(const float* b, std::int64_t row_stride, std::int64_t column_stride, std::int64_t k, std::int64_t width,
-               float* out) {
-  if (column_stride != 1) {
-    pack_kernels<float>().transpose_columns(b, column_stride, k, width, out, width);
-    return;
-  }
-  for (std::int64_t row = 0; row < k; ++row) {
-    std::copy_n(b + row * row_stride, width, out + row * width);
-  }
-}
-template <class From>
-void pack_part(const From* b, std::int64_t row_stride, std::int64_t column_stride, std::int64_t k, std::int64_t width,
-               at::BFloat16* out) {
-  const PackKernels<From>& kernels = pack_kernels<From>();
-  auto* pairs = reinterpret_cast<std::uint32_t*>(out);
-  const std::int64_t even = k / 2 * 2;
-  if (column_stride != 1) {
-    kernels.pairs_of_columns(b, column_stride, even, width, pairs);
-  } else {
-    for (std::int64_t row = 0; row < even; row += 2) {
-      kernels.pairs_of_rows(b + row * row_stride, b + (row + 1) * row_stride, width, pairs + row / 2 * width);
-    }
-  }
-  if (even < k) {  // the last row of an odd number, in pairs with zeros
-    const std::vector<From> zeros(width);
-    std::vector<From> last(width);
-    for (std::int64_t i = 0; i < width; ++i) {
-      last[i] = b[even * row_stride + i * column_stride];
-    }
-    kernels.pairs_of_rows(last.data(), zeros.data(), width, pairs + even / 2 * width);
-  }
-}
 
 // The next part of `left`: a full block, or a multiple of 64, or the largest power of two. So few sizes occur: oneDNN compiles
 // and keeps a kernel for each, and the number of labels that count changes with every step.
@@ -246,42 +213,24 @@ void run(const at::Tensor& a, const PackedFactor& b, bool accumulate, const at::
   });
 }
 
-// run(pack), where pack(row, rows, column, columns, out) packs a part of one panel of b as elements of T.
-template <class T, class Run>
-void with_packer(const at::Tensor& b, const Run& run) {
-  const auto run_from = [&]<class From>(From) {
-    run([from = b.const_data_ptr<From>(), row_stride = b.stride(0), column_stride = b.stride(1)](
-            std::int64_t row, std::int64_t rows, std::int64_t column, std::int64_t columns, T* out) {
-      pack_part(from + row * row_stride + column * column_stride, row_stride, column_stride, rows, columns, out);
-    });
-  };
-  if constexpr (std::is_same_v<T, float>) {
-    run_from(float());
-  } else {
-    with_element_type(b.scalar_type(), run_from);
-  }
-}
-
 // In pieces in the order in which they lie in b's memory: rows from end to end, or columns of one panel.
 template <class T>
 PackedFactor pack(const at::Tensor& b) {
-  constexpr std::int64_t kGrain = 16;  // rows, or pairs of them
+  constexpr std::int64_t kPieceRows = 16;
   const std::int64_t k = b.size(0), n = b.size(1);
   const PackedFactor packed{at::empty({padded<T>(k) * n}, b.options().dtype(c10::CppTypeToScalarType<T>::value)), k, n};
   const bool in_rows = b.stride(1) == 1;
-  const std::int64_t height = in_rows ? kStep<T> : kDepth, panels = blocks(n, kColumns<T>), pieces = blocks(k, height);
+  const std::int64_t height = in_rows ? kPieceRows : kDepth, panels = blocks(n, kColumns<T>), pieces = blocks(k, height);
   T* out = packed.data.mutable_data_ptr<T>();
   constexpr std::int64_t kCostOfACopy = 32;  // in multiply-adds
-  const std::int64_t grain = grain_for(kCostOfACopy, k, n, in_rows ? kGrain * panels : 1);
-  with_packer<T>(b, [&](const auto& pack_piece) {
-    at::parallel_for(0, panels * pieces, grain, [&](std::int64_t begin, std::int64_t end) {
-      for (std::int64_t task = begin; task < end; ++task) {
-        const std::int64_t row = (in_rows ? task / panels : task % pieces) * height,
-                           column = (in_rows ? task % panels : task / pieces) * kColumns<T>,
-                           width = std::min(kColumns<T>, n - column);
-        pack_piece(row, std::min(height, k - row), column, width, out + column * padded<T>(k) + row * width);
-      }
-    });
+  const std::int64_t grain = grain_for(kCostOfACopy, k, n, in_rows ? panels : 1);
+  at::parallel_for(0, panels * pieces, grain, [&](std::int64_t begin, std::int64_t end) {
+    for (std::int64_t task = begin; task < end; ++task) {
+      const std::int64_t row = (in_rows ? task / panels : task % pieces) * height,
+                         column = (in_rows ? task % panels : task / pieces) * kColumns<T>,
+                         width = std::min(kColumns<T>, n - column);
+      pack_panel(b, row, std::min(height, k - row), column, width, out + column * padded<T>(k) + row * width);
+    }
   });
   return packed;
 }
@@ -291,15 +240,13 @@ template <class T>
 void add_panel(const at::Tensor& a, const at::Tensor& b, std::int64_t column, std::int64_t width, T* part, bool accumulate,
                const Sums& sums) {
   RowBlock<T> block(a, 0, a.size(0));
-  with_packer<T>(b, [&](const auto& pack_piece) {
-    for (std::int64_t begin = 0; begin < a.size(1);) {
-      const Depth depth = next_depth<T>(begin, a.size(1));
-      pack_piece(begin, depth.size, column, width, part);
-      multiply_part<T>(a.size(0), width, padded<T>(depth.size), columns_at(block, begin, depth), part, accumulate || begin > 0,
-                       sums.data(), sums.stride());
-      begin += depth.size;
-    }
-  });
+  for (std::int64_t begin = 0; begin < a.size(1);) {
+    const Depth depth = next_depth<T>(begin, a.size(1));
+    pack_panel(b, begin, depth.size, column, width, part);
+    multiply_part<T>(a.size(0), width, padded<T>(depth.size), columns_at(block, begin, depth), part, accumulate || begin > 0,
+                     sums.data(), sums.stride());
+    begin += depth.size;
+  }
 }
 
 // Threads get equal numbers of strips, and join them into panels.
@@ -332,14 +279,14 @@ bool pays_to_pack_panels(const at::Tensor& a, const at::Tensor& b) {
 }
 
 // c = a b by one thread: each part of a is copied once and each part of b packed once, into `packed`.
-template <class T, class Pack>
-void run_chunk(const at::Tensor& a, std::int64_t first, const Pack& pack_piece, T* packed, const at::Tensor& c) {
+template <class T>
+void run_chunk(const at::Tensor& a, std::int64_t first, const at::Tensor& b, T* packed, const at::Tensor& c) {
   const std::int64_t m = c.size(0), n = c.size(1), k = a.size(1);
   for (std::int64_t begin = 0; begin < k;) {
     const Depth depth = next_depth<T>(begin, k);
     const std::int64_t height = padded<T>(depth.size);
     for (std::int64_t column = 0; column < n; column += kColumns<T>) {
-      pack_piece(first + begin, depth.size, column, std::min(kColumns<T>, n - column), packed + column * height);
+      pack_panel(b, first + begin, depth.size, column, std::min(kColumns<T>, n - column), packed + column * height);
     }
     for (std::int64_t row = 0; row < m; row += kRows) {
       const std::int64_t rows = std::min(kRows, m - row);
@@ -369,17 +316,15 @@ void run_chunks(const at::Tensor& a, const at::Tensor& b, bool accumulate, const
   const at::Tensor partial = at::empty({count, a.size(0), b.size(1)}, c.options().dtype(at::kFloat));
   // Threads take the chunks in turn, so that a short last chunk goes to one that has an extra chunk.
   const std::int64_t lanes = std::min<std::int64_t>(count, at::get_num_threads());
-  with_packer<T>(b, [&](const auto& pack_piece) {
-    at::parallel_for(0, lanes, 1, [&](std::int64_t begin, std::int64_t end) {
-      const ReleaseKernel release;
-      const auto packed = std::make_unique_for_overwrite<T[]>(kDepth * b.size(1));
-      for (std::int64_t lane = begin; lane < end; ++lane) {
-        for (std::int64_t chunk = lane; chunk < count; chunk += lanes) {
-          const std::int64_t first = chunk * kChunk;
-          run_chunk<T>(a.narrow(1, first, std::min(kChunk, k - first)), first, pack_piece, packed.get(), partial[chunk]);
-        }
+  at::parallel_for(0, lanes, 1, [&](std::int64_t begin, std::int64_t end) {
+    const ReleaseKernel release;
+    const auto packed = std::make_unique_for_overwrite<T[]>(kDepth * b.size(1));
+    for (std::int64_t lane = begin; lane < end; ++lane) {
+      for (std::int64_t chunk = lane; chunk < count; chunk += lanes) {
+        const std::int64_t first = chunk * kChunk;
+        run_chunk<T>(a.narrow(1, first, std::min(kChunk, k - first)), first, b, packed.get(), partial[chunk]);
       }
-    });
+    }
   });
   for (std::int64_t chunk = 1; chunk < count; ++chunk) {
     partial[0].add_(partial[chunk]);
@@ -392,6 +337,9 @@ void run_chunks(const at::Tensor& a, const at::Tensor& b, bool accumulate, const
 
 template <class T>
 void run_unpacked(const at::Tensor& a, const at::Tensor& b, bool accumulate, const at::Tensor& c, const LowRankTerm* term) {
+  if (has_panel_gemm(a.scalar_type()) && has_contiguous_rows(a) && (term == nullptr || has_contiguous_rows(term->left))) {
+    return panel_gemm(a, b, accumulate, c, term);
+  }
   const bool cuts_sums = pays_to_cut_sums<T>(a, b);
   if (!cuts_sums && pays_to_pack_panels(a, b)) {
     return run_panels<T>(a, b, accumulate, c, term);
