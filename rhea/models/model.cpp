@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/models/blocks/handover.h"
 #include "rhea/ops/attention.h"
+#include "rhea/ops/fp32_linear.h"
 #include "rhea/ops/linear.h"
 
 #include <ATen/TensorOperators.h>
@@ -113,7 +114,7 @@ at::Tensor Model::attend(std::int64_t layer, const at::Tensor& query, const at::
 
 at::Tensor Model::logits(const at::Tensor& hidden_states) const {
   const ops::Weight head = output_weight().weight();
-  const at::Tensor hidden = hidden_states.to(at::kFloat), all = ops::linear(hidden, full_head(head));
+  const at::Tensor hidden = hidden_states.to(at::kFloat), all = ops::fp32_linear(hidden_states, full_head(head));
   const auto& replaced = head.token_rows;
   const at::Tensor uncapped = replaced ? all.index_copy(-1, replaced->ids, hidden.matmul(replaced->values.t())) : all;
   const double cap = output_weight().logit_softcap;

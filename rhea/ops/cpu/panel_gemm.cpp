@@ -18,6 +18,7 @@ namespace {
 constexpr std::int64_t kPanelBytes = 256 << 10;  // this panel and the next one's source fit the L2 cache
 constexpr std::int64_t kMaxBlockRows = 1536;     // a block of a's rows meets all panels before the next block does
 constexpr std::int64_t kMinJobRows = 8 * kPanelRowMultiple;
+constexpr std::int64_t kRowsPerPacking = 64;  // that take as long as reading and packing b
 constexpr std::int64_t kProductsPerThread = 4'000'000;
 
 std::int64_t ceil_div(std::int64_t n, std::int64_t size) {
@@ -185,7 +186,7 @@ class Worker {
 
 template <class T>
 void run_workers(const Operands& operands) {
-  const std::int64_t products = operands.a.numel() * operands.c.size(1);
+  const std::int64_t products = (operands.a.size(0) + kRowsPerPacking) * operands.b.numel();
   const std::int64_t available = at::in_parallel_region() ? 1 : at::get_num_threads();
   const std::int64_t threads = std::clamp<std::int64_t>(products / kProductsPerThread, 1, available);
   Jobs jobs(operands.c.size(0), operands.c.size(1), threads);

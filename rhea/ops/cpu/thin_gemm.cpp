@@ -2,6 +2,7 @@
 
 #include "rhea/ops/cpu/instruction_sets.h"
 #include "rhea/ops/cpu/low_rank_kernel.h"
+#include "rhea/ops/cpu/panel_gemm.h"
 #include "rhea/ops/cpu/quantized_kernels.h"
 #include "rhea/ops/cpu/weight_kernels.h"
 #include "rhea/ops/gradient.h"
@@ -97,6 +98,11 @@ void multiply_float(const at::Tensor& x, const Weight& weight, float* y) {
 
 }  // namespace
 
+bool multiplies_in_bfloat16(const at::Tensor& x, const Weight& weight) {
+  return x.is_cpu() && x.scalar_type() == at::kBFloat16 && weight.tensor.scalar_type() == at::kBFloat16 && x.numel() > 0 &&
+         has_panel_gemm(at::kBFloat16);
+}
+
 bool is_thin(const at::Tensor& x, const Weight& weight) {
   return x.size(0) <= max_rows(x, weight) && x.is_cpu() && x.scalar_type() != at::kDouble && weight.has_kernels();
 }
@@ -126,6 +132,8 @@ at::Tensor thin_gemm(const at::Tensor& x, const Weight& weight) {
   }
   if (const QuantizedKernels* kernels = quantized_kernels(weight.type())) {
     multiply_int16(*kernels, padded(x), weight, y.mutable_data_ptr<float>());
+  } else if (multiplies_in_bfloat16(x, weight)) {
+    panel_gemm(x.contiguous(), weight.tensor.t(), /*accumulate=*/false, y, nullptr);
   } else {
     multiply_float(padded(x), weight, y.mutable_data_ptr<float>());
   }

@@ -12,6 +12,9 @@ namespace rhea::ops::cpu {
 // Outside is_inference() the limit is 16 rows.
 bool is_thin(const at::Tensor& x, const Weight& weight);
 
+// Whether both are bf16 and go to panel_gemm() instead, which is twice as fast and as independent of the batch.
+bool multiplies_in_bfloat16(const at::Tensor& x, const Weight& weight);
+
 // x W^T in fp32, [m, out]. Each row is bitwise independent of the other rows, of m and of the number of threads.
 at::Tensor thin_gemm(const at::Tensor& x, const Weight& weight);
 
