@@ -114,9 +114,10 @@ at::Tensor Model::attend(std::int64_t layer, const at::Tensor& query, const at::
 
 at::Tensor Model::logits(const at::Tensor& hidden_states) const {
   const ops::Weight head = output_weight().weight();
-  const at::Tensor hidden = hidden_states.to(at::kFloat), all = ops::fp32_linear(hidden_states, full_head(head));
+  const at::Tensor all = ops::fp32_linear(hidden_states, full_head(head));
   const auto& replaced = head.token_rows;
-  const at::Tensor uncapped = replaced ? all.index_copy(-1, replaced->ids, hidden.matmul(replaced->values.t())) : all;
+  const at::Tensor uncapped =
+      replaced ? all.index_copy(-1, replaced->ids, hidden_states.to(at::kFloat).matmul(replaced->values.t())) : all;
   const double cap = output_weight().logit_softcap;
   return cap == 0 ? uncapped : (uncapped / cap).tanh() * cap;
 }

@@ -23,12 +23,17 @@ float inverse(float scale) {
 float extreme_of(const float* from) {
   std::array<float, 4> above = {};  // in lanes, which the compiler vectorizes
   std::array<float, 4> below = {};
+  std::array<float, 4> sums = {};  // the maxima would hide a NaN
 #pragma GCC unroll 8
   for (int i = 0; i < kBlock; i += 4) {
     for (int lane = 0; lane < 4; ++lane) {
       above[lane] = std::max(above[lane], from[i + lane]);
       below[lane] = std::max(below[lane], -from[i + lane]);
+      sums[lane] += from[i + lane];
     }
+  }
+  if (const float sum = sums[0] + sums[1] + sums[2] + sums[3]; std::isnan(sum)) {
+    return sum;
   }
   const float positive = std::ranges::max(above);
   const float negative = std::ranges::max(below);

@@ -150,6 +150,7 @@ def resume_and_layouts(folder):
 def with_other_features(folder):
     folder = tiny_base.prepare(folder)
     require_error(tiny_base.finetune(folder, "model.qat=q4_0", "model.quantize=q4_0", check=False), "Q4_0 already")
+    tiny_base.finetune(folder, "model.qat=q4_k_m", "model.quantize=q8_0", f"job.dump_folder={folder}/from_q8_0")
     pairs = [{"prompt": f"Is {i} fine?", "chosen": "Yes.", "rejected": "No way."} for i in range(8)]
     (folder / "pairs.jsonl").write_text("".join(json.dumps(pair) + "\n" for pair in pairs))
     for name, start in {"dpo": ["model.qat=q4_0"], "again": [f"model.path={folder}/dpo"]}.items():

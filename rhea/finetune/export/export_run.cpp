@@ -107,7 +107,7 @@ Task task_of_file(const std::string& model, const std::string& path, const std::
   try {
     return build(config_of_each_model(config).front());
   } catch (const Error& error) {
-    fail_usage("--calibration takes no dataset settings, only chats, the columns prompt and response, or text: {}", error.what());
+    fail_usage("{}\n--calibration takes no dataset settings, only chats, the columns prompt and response, or text", error.what());
   }
 }
 

@@ -56,10 +56,18 @@ class Jobs {
     return {row, std::min(rows, m_ - row), column, std::min(kPanelColumns, n_ - column)};
   }
 
+  // Returns a job to prefetch for, or none if another thread may need it.
+  Job reserve() {
+    const std::int64_t left = total() - taken_.load(std::memory_order_relaxed);
+    return left >= (threads_ - 1) * 2 * block_rows_ ? take() : Job();
+  }
+
  private:
+  [[nodiscard]] std::int64_t total() const { return blocks_ * panels_ * block_rows_; }
+
   // Positions count the rows of all panels of all blocks.
   [[nodiscard]] std::int64_t rows_at(std::int64_t position) const {
-    const std::int64_t left = (blocks_ * panels_ * block_rows_) - position;
+    const std::int64_t left = total() - position;
     const std::int64_t left_in_panel = std::min(left, block_rows_ - (position % block_rows_));
     const std::int64_t share = std::max(kMinJobRows, left / (3 * threads_ * kPanelRowMultiple) * kPanelRowMultiple);
     const std::int64_t smallest_rest = kMinJobRows + (blocks_ * block_rows_) - m_;  // the last block may be short
@@ -193,9 +201,9 @@ void run_workers(const Operands& operands) {
   at::parallel_for(0, threads, 1, [&](std::int64_t /*begin*/, std::int64_t /*end*/) {
     Worker<T> worker(operands);
     for (Job job = jobs.take(); job.rows > 0;) {
-      const Job next = jobs.take();
+      const Job next = jobs.reserve();
       worker.run(job, next);
-      job = next;
+      job = next.rows > 0 ? next : jobs.take();
     }
   });
 }

@@ -1,4 +1,4 @@
-// The matmul of activations and a weight on AVX-512.
+// The matmul of activations and a weight, in bf16 or fp32, on CPUs with AVX512-BF16.
 //
 // The weight is packed 64 columns at a time, just before use, while the next columns are prefetched. A tile's sums stay in
 // registers through the low-rank term and the rounding. Each sum is added in the order of k, so it depends neither on the other

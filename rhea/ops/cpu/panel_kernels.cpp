@@ -45,7 +45,7 @@ class Prefetcher {
   std::int64_t offset_ = 0;
 };
 
-// The sums of kRows rows and kVectors * 16 columns. Rows beyond the last repeat it and are not stored.
+// The sums of kRows rows and kVectors * 16 columns. Rows beyond the last repeat it.
 template <class T, int kVectors>
 class Tile {
  public:

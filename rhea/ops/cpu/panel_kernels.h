@@ -1,4 +1,4 @@
-// The AVX-512 register tiles of panel_gemm.h. T is float or at::BFloat16, which needs AVX512-BF16.
+// The register tiles of panel_gemm.h. T is float or at::BFloat16.
 #pragma once
 
 #include <c10/util/BFloat16.h>

@@ -25,7 +25,7 @@ bool is_skinny_on_the_right(const at::Tensor& large, const at::Tensor& factor) {
 
 // Returns the columns of factor from `first` on as fp32 [rows, kSkinnyPanel], padded with zeros.
 template <class T>
-std::vector<float> pack_panel(const at::Tensor& factor, std::int64_t first) {
+std::vector<float> pack_short_side(const at::Tensor& factor, std::int64_t first) {
   const auto from = factor.accessor<const T, 2>();
   const std::int64_t width = std::min(kSkinnyPanel, from.size(1) - first);
   std::vector<float> panel(static_cast<std::size_t>(from.size(0) * kSkinnyPanel));
@@ -64,7 +64,7 @@ void store_block(const float* sums, std::int64_t first_row, std::int64_t first_c
 // Writes one panel of the result's columns, from `first_column` on.
 template <class T>
 void multiply_panel(const at::Tensor& large, const at::Tensor& factor, std::int64_t first_column, const at::Tensor& result) {
-  const std::vector<float> panel = pack_panel<T>(factor, first_column);
+  const std::vector<float> panel = pack_short_side<T>(factor, first_column);
   const std::int64_t threads = std::clamp<std::int64_t>(large.numel() / kValuesPerThread, 1, at::get_num_threads());
   std::atomic<std::int64_t> next = 0;  // balances threads that wake late
   at::parallel_for(0, threads, 1, [&](std::int64_t /*begin*/, std::int64_t /*end*/) {

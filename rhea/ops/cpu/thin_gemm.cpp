@@ -98,7 +98,7 @@ void multiply_float(const at::Tensor& x, const Weight& weight, float* y) {
 
 }  // namespace
 
-bool multiplies_in_bfloat16(const at::Tensor& x, const Weight& weight) {
+bool has_bfloat16_kernel(const at::Tensor& x, const Weight& weight) {
   return x.is_cpu() && x.scalar_type() == at::kBFloat16 && weight.tensor.scalar_type() == at::kBFloat16 && x.numel() > 0 &&
          has_panel_gemm(at::kBFloat16);
 }
@@ -132,7 +132,7 @@ at::Tensor thin_gemm(const at::Tensor& x, const Weight& weight) {
   }
   if (const QuantizedKernels* kernels = quantized_kernels(weight.type())) {
     multiply_int16(*kernels, padded(x), weight, y.mutable_data_ptr<float>());
-  } else if (multiplies_in_bfloat16(x, weight)) {
+  } else if (has_bfloat16_kernel(x, weight)) {
     panel_gemm(x.contiguous(), weight.tensor.t(), /*accumulate=*/false, y, nullptr);
   } else {
     multiply_float(padded(x), weight, y.mutable_data_ptr<float>());

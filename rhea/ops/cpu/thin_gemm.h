@@ -1,5 +1,5 @@
-// Matmuls for inference. The weight is read as it is stored and converted in registers, without packing. Activations stay fp32
-// for plain weights, and are rounded to int16 for quantized ones (relative error 2e-5).
+// Matmuls for inference. Unless has_bfloat16_kernel(), the weight is read as it is stored and converted in registers, without
+// packing. Activations stay fp32 for plain weights, and are rounded to int16 for quantized ones (relative error 2e-5).
 #pragma once
 
 #include "rhea/ops/weight.h"
@@ -13,7 +13,7 @@ namespace rhea::ops::cpu {
 bool is_thin(const at::Tensor& x, const Weight& weight);
 
 // Whether both are bf16 and go to panel_gemm() instead, which is twice as fast and as independent of the batch.
-bool multiplies_in_bfloat16(const at::Tensor& x, const Weight& weight);
+bool has_bfloat16_kernel(const at::Tensor& x, const Weight& weight);
 
 // x W^T in fp32, [m, out]. Each row is bitwise independent of the other rows, of m and of the number of threads.
 at::Tensor thin_gemm(const at::Tensor& x, const Weight& weight);

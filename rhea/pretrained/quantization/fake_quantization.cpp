@@ -78,15 +78,17 @@ ops::Weight quantized_table(ops::Weight weight, GgmlType type, BlockCache& cache
 }  // namespace
 
 void require_finer_weights(const Model& model, const TensorTypes& types) {
-  for (const Linear& linear : model.linears()) {
+  const auto has_its_type = [&](const Linear& linear) {
     const auto type = types.find(linear.weight->name);
-    if (type != types.end() && linear.weight->blocks == type->second) {
-      fail_usage(
-          "model.qat: {} is {} already, so rounding would undo the updates. Start from unquantized weights without "
-          "model.quantize, "
-          "or leave out model.qat",
-          linear.name, ggml_block(type->second).name);
-    }
+    return type != types.end() && linear.weight->blocks == type->second;
+  };
+  // A few may have it, because the K types fall back to Q8_0.
+  if (2 * std::ranges::count_if(model.linears(), has_its_type) > std::ssize(model.linears())) {
+    const Linear& first = *std::ranges::find_if(model.linears(), has_its_type);
+    fail_usage(
+        "model.qat: {} is {} already, so rounding would undo the updates. Start from unquantized weights without "
+        "model.quantize, or leave out model.qat",
+        first.name, ggml_block(*first.weight->blocks).name);
   }
 }
 

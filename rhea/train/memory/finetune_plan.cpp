@@ -51,12 +51,13 @@ void add_weights(MemoryPlan& plan, std::int64_t bytes) {
   plan.peak += bytes;
 }
 
-// A reference costs nothing where it shares a LoRA model's unsharded frozen weights.
+// A reference costs nothing where it shares a LoRA model's unsharded frozen weights. With QAT, it has blocks of its own.
 void add_unsharded_models(MemoryPlan& plan, const UnshardedModels& unsharded, const Model& model,
-                          const MemoryPlanOptions& options) {
+                          const MemoryPlanOptions& options, bool is_qat) {
   const bool is_full = options.frozen_parameters == 0;
   const std::int64_t frozen_copy = options.frozen_shards > 0 ? options.frozen_bytes : 0;
-  const std::int64_t reference = is_full ? 2 * model.num_parameters() : frozen_copy;  // 16-bit, as most models are published
+  const std::int64_t loaded = is_full ? 2 * model.num_parameters() : frozen_copy;  // 16-bit, as most models are published
+  const std::int64_t reference = is_qat ? std::max(loaded, model.num_parameters()) : loaded;
   if (unsharded.generates) {
     const bool is_gathered = options.shards > 1 && !options.keeps_whole_weights;
     const auto value_bytes = static_cast<std::int64_t>(c10::elementSize(options.compute_dtype));
@@ -88,7 +89,7 @@ MemoryPlan plan_recipe(const FinetuneConfig& config, const UnshardedModels& unsh
   if (config.adapter.kind == "dora") {
     add_dora_memory(plan, config.adapter, model, options);
   }
-  add_unsharded_models(plan, unsharded, model, options);
+  add_unsharded_models(plan, unsharded, model, options, /*is_qat=*/config.model.qat != "none");
   return plan;
 }
 
