@@ -181,16 +181,20 @@ std::string thinking_statement(const std::string& thinking, TemplateEngine engin
   return {};
 }
 
-// Captures what the template renders, and replaces its ending. Jinja drops a final line break, so that stays last.
+// Where the line break begins that Jinja drops from the end of a template.
+std::size_t end_of_text(std::string_view source) {
+  if (source.ends_with("\r\n")) {
+    return source.size() - 2;
+  }
+  return source.ends_with('\n') ? source.size() - 1 : source.size();
+}
+
+// Captures what the template renders, and replaces its ending.
 std::string with_ending(std::string source, const PromptEnding& ending) {
   const std::string generated = jinja_string_literal(ending.generated);
   const std::string epilogue = fmt::format("{}.endswith({}) %}}{{{{ rhea_text[:-({} | length)] + {} }}}}{}", kEpilogueBegin,
                                            generated, generated, jinja_string_literal(ending.trained), kEpilogueEnd);
-  std::size_t end = source.size();
-  if (source.ends_with('\n')) {
-    end -= source.ends_with("\r\n") ? 2 : 1;
-  }
-  return source.insert(end, epilogue);
+  return source.insert(end_of_text(source), epilogue);
 }
 
 std::string settings_comment(const PromptSettings& settings) {
@@ -264,12 +268,23 @@ std::string source_with_settings(const ChatTemplate& chat, const PromptSettings&
   return statements.empty() ? chat.source() : settings_comment(settings) + statements + "\n" + chat.source();
 }
 
+// Readers choose between the named templates before the default tools are set, so each template must choose again.
+ChatTemplate choosing_by_tools(const ChatTemplate& chat) {
+  const auto branch = [](const std::string& source) { return "\n" + source.substr(0, end_of_text(source)) + "{{ '' }}"; };
+  return {chat.name(),
+          "{% if tools %}" + branch(chat.tool_use()->source()) + "{% else %}" + branch(chat.source()) + "{% endif %}"};
+}
+
 }  // namespace
 
 ChatTemplate with_prompt_settings(const ChatTemplate& chat, const PromptSettings& settings,
                                   const std::filesystem::path& tokenizer_path, TemplateEngine engine) {
-  const ChatTemplate& usual = chat.tool_use() != nullptr && !settings.tools.empty() ? *chat.tool_use() : chat;
-  ChatTemplate result(chat.name(), source_with_settings(usual, settings, tokenizer_path, engine));
+  if (chat.tool_use() != nullptr && !settings.tools.empty()) {
+    ChatTemplate result = with_prompt_settings(choosing_by_tools(chat), settings, tokenizer_path, engine);
+    result.set_tool_use(ChatTemplate(chat.tool_use()->name(), result.source()));
+    return result;
+  }
+  ChatTemplate result(chat.name(), source_with_settings(chat, settings, tokenizer_path, engine));
   if (chat.tool_use() != nullptr && !settings.thinking.starts_with(kThinkingVerbatim)) {
     result.set_tool_use(with_prompt_settings(*chat.tool_use(), settings, tokenizer_path, engine));
   }

@@ -3,6 +3,7 @@
 #include "rhea/core/work_meter.h"
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/pack_panel.h"
+#include "rhea/ops/cpu/panel_gemm.h"
 #include "rhea/ops/cpu/skinny_gemm.h"
 #include "rhea/ops/device/capabilities.h"
 
@@ -191,7 +192,8 @@ PreparedFactor::PreparedFactor(const at::Tensor& b, at::ScalarType dtype, std::i
   }
   const WorkScope scope(Work::kMatmul);
   // In fp32 each product packs for itself: two copies of a large head's weight cost more memory than they save time.
-  if (dtype == at::kBFloat16 && can_be_packed(dtype, b, 1)) {
+  // So does panel_gemm(), whose sums must not depend on the number of products.
+  if (dtype == at::kBFloat16 && can_be_packed(dtype, b, 1) && !cpu::has_panel_gemm(dtype)) {
     packed_ = cpu::pack_factor(b, dtype);
   } else {
     b_ = b.to(dtype);

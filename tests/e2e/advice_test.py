@@ -205,6 +205,22 @@ def advice_on_changed_data(folder):
     follow_to_step(folder, 2, "on the new data", "finetune", other, *settings)
 
 
+def advice_on_qat(folder):
+    settings = [write(folder, "a.jsonl", [{"messages": CHAT}]), "dataset.epochs=0", "result.answers=0", "training.steps=1"]
+
+    def qat_type(name):
+        return json.loads(pathlib.Path(folder, name, "adapter/rhea.json").read_text()).get("qat_type")
+
+    run(folder, "finetune", *settings, "job.dump_folder=run", "model.qat=q4_0")
+    continued = [*settings, "model.path=./run"]
+    advice = advised(run(folder, "finetune", *continued, "job.dump_folder=plain"), "To keep that")
+    run(folder, "finetune", *continued, "job.dump_folder=kept", *advice)
+    changed = [*settings, "job.dump_folder=run", "training.steps=2", "model.qat=q8_0"]
+    run(folder, "finetune", *changed, *advised(run(folder, "finetune", *changed, check=False), "Start a new run"))
+    types = [qat_type(name) for name in ("plain", "kept", "NEW_FOLDER")]
+    require(types == [None, "q4_0", "q8_0"], types)
+
+
 def follow_to_step(folder, step, after, *arguments, start=run):
     """Follows the advice for a run that does not resume."""
     arguments = [*arguments, f"training.steps={step}"]
@@ -278,6 +294,7 @@ TESTS = [
     advice_on_templates,
     advice_on_framing,
     advice_on_changed_data,
+    advice_on_qat,
     advice_on_earlier_pairs,
     advice_on_changed_pretraining,
     advice_on_evaluation,

@@ -84,7 +84,8 @@ def wrong_variables_are_rejected(folder):
 
 
 def tools_choose_the_named_template(folder):
-    with_tools = "{% for tool in tools %}Tool: {{ tool.function.name }}\n{% endfor %}" + CHATML
+    macro = "{% macro line(tool) %}Tool: {{ tool.function.name }}\n{% endmacro %}"
+    with_tools = macro + "{% for tool in tools %}{{ line(tool) }}{% endfor %}" + CHATML + "\n"
     base, encode = stand_in(CHATML, folder)
     (base / "additional_chat_templates").mkdir()
     (base / "additional_chat_templates/tool_use.jinja").write_text(with_tools)
@@ -96,12 +97,16 @@ def tools_choose_the_named_template(folder):
     require_equal(cached_prompt(f"{run}-cache"), expected, "training")
     export(run, merged)
     export(run, run.with_suffix(".gguf"))
-    require_equal((merged / "additional_chat_templates/tool_use.jinja").read_text(), with_tools, "the export")
+    exported = (merged / "additional_chat_templates/tool_use.jinja").read_text()
+    require_equal(encode(jinja_text(exported, chat(QUESTION), tools=TOOLS)), expected, "the export")
+    require_equal(encode(stand_ins.llama_cpp_prompt(run.with_suffix(".gguf"))[0]), expected, "llama.cpp")
     models = [base, run, merged, run.with_suffix(".gguf")]
+    plain = encode(jinja_text(CHATML, chat(QUESTION)))
     with serve(*models, "serve.with_base=false", env=ONE_THREAD) as server:
         for model in models:
             require_served(server, model, expected, model.name, tools=TOOLS)
-            require_served(server, model, encode(jinja_text(CHATML, chat(QUESTION))), f"{model.name} without tools")
+            require_served(server, model, plain, f"{model.name} without tools", tools=[])
+            require_served(server, model, plain if model == base else expected, f"{model.name} with its default tools")
 
 
 def remove_prompt_settings(run):
