@@ -30,7 +30,9 @@ std::string cache_folder_of(const std::optional<fs::path>& run) {
 
 Candidate held_out_candidate(const fs::path& run) {
   EvalConfig config;
-  static_cast<ScoringConfig&>(config.eval) = read_finetune_config(run).eval;
+  const FinetuneConfig trained = read_finetune_config(run);
+  const ScoringConfig& scoring = trained.eval;
+  static_cast<ScoringConfig&>(config.eval) = scoring;
   config.eval.models = {run.string()};
   config.eval.with_base = false;
   config.dataset.cache_folder = cache_folder_of(run);

@@ -19,7 +19,7 @@ constexpr std::int64_t kStepsPerPrefetch = 32;
 
 // A step multiplies 32 bits of a row of a: one float or a pair of bf16.
 template <class T>
-constexpr std::int64_t kPerStep = sizeof(float) / sizeof(T);
+constexpr std::int64_t kPerStep = sizeof(std::uint32_t) / sizeof(T);
 
 // Spreads the prefetches of a Lookahead over a number of calls.
 class Prefetcher {

@@ -44,9 +44,8 @@ double typical_diagonal(const at::Tensor& hessian) {
 
 // Damping keeps the compensation from relying on directions that the few calibration tokens happen to lack.
 at::Tensor damped_cholesky(const at::Tensor& hessian) {
-  constexpr double kDamping = 0.05;
   const at::Tensor diagonal = hessian.diagonal();
-  for (double damping = kDamping; damping < 1e6; damping *= 10) {
+  for (const double damping : {0.05, 0.5, 5.0, 50.0, 5e2, 5e3, 5e4, 5e5}) {
     diagonal.mul_(1 + kRelativeRoundoff).add_(damping);
     const auto [factor, failure] = at::linalg_cholesky_ex(hessian);
     if (failure.item<int>() == 0) {
