@@ -9,43 +9,21 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <vector>
 
 namespace rhea::ops {
 namespace {
 
 constexpr int kBlock = 32;
+constexpr std::int64_t kValuesAtOnce = 4096;
 
 float inverse(float scale) {
   return scale == 0 ? 0 : 1 / scale;
 }
 
-// Returns the first number of a block that has the largest magnitude.
-float extreme_of(const float* from) {
-  std::array<float, 4> above = {};  // in lanes, which the compiler vectorizes
-  std::array<float, 4> below = {};
-  std::array<float, 4> sums = {};  // the maxima would hide a NaN
-#pragma GCC unroll 8
-  for (int i = 0; i < kBlock; i += 4) {
-    for (int lane = 0; lane < 4; ++lane) {
-      above[lane] = std::max(above[lane], from[i + lane]);
-      below[lane] = std::max(below[lane], -from[i + lane]);
-      sums[lane] += from[i + lane];
-    }
-  }
-  if (const float sum = sums[0] + sums[1] + sums[2] + sums[3]; std::isnan(sum)) {
-    return sum;
-  }
-  const float positive = std::ranges::max(above);
-  const float negative = std::ranges::max(below);
-  if (positive != negative) {  // a search would mispredict a branch in every block
-    return std::copysign(std::max(positive, negative), positive - negative);
-  }
-  return *std::find_if(from, from + kBlock - 1, [positive](float x) { return !(std::abs(x) < positive); });
-}
-
 // Each writes a block's scale and gives its levels.
-void round_q8_0(const float* from, std::uint8_t* block, std::int8_t* levels) {
-  const float scale = std::abs(extreme_of(from)) / 127, factor = inverse(scale);
+void round_q8_0(const float* from, float extreme, std::uint8_t* block, std::int8_t* levels) {
+  const float scale = std::abs(extreme) / 127, factor = inverse(scale);
   write_half(scale, block);
   for (int i = 0; i < kBlock; ++i) {
     levels[i] = static_cast<std::int8_t>(std::round(from[i] * factor));
@@ -53,8 +31,8 @@ void round_q8_0(const float* from, std::uint8_t* block, std::int8_t* levels) {
 }
 
 // The number with the largest magnitude becomes -8 exactly.
-void round_q4_0(const float* __restrict from, std::uint8_t* block, std::int8_t* __restrict levels) {
-  const float scale = extreme_of(from) / -8, factor = inverse(scale);
+void round_q4_0(const float* __restrict from, float extreme, std::uint8_t* block, std::int8_t* __restrict levels) {
+  const float scale = extreme / -8, factor = inverse(scale);
   write_half(scale, block);
   for (int i = 0; i < kBlock; ++i) {
     const float scaled = from[i] * factor;  // rounded before the sum, as in the package
@@ -63,20 +41,34 @@ void round_q4_0(const float* __restrict from, std::uint8_t* block, std::int8_t* 
   }
 }
 
-void quantize_blocks(GgmlType type, const float* from, std::int64_t count, std::uint8_t* to) {
+// These two types are rounded as llama.cpp does, without a search.
+void round_blocks(GgmlType type, std::span<const float> values, std::uint8_t* to, std::int8_t* levels) {
+  const std::int64_t bytes = ggml_block(type).bytes;
+  std::vector<float> extremes(values.size() / kBlock);
+  cpu::find_extremes(values.data(), extremes);
+  const auto round_block = type == GgmlType::kQ8_0 ? round_q8_0 : round_q4_0;
+  for (std::int64_t i = 0; i < std::ssize(extremes); ++i) {
+    round_block(&values[i * kBlock], extremes[i], to + (i * bytes), levels + (i * kBlock));
+  }
+}
+
+void search_blocks(GgmlType type, std::span<const float> values, std::uint8_t* to, std::int8_t* levels) {
+  const LevelRange range = level_range(type);
+  std::vector<Grid> grids(values.size() / range.group_size);
+  fit_scales(type, values.data(), nullptr, grids, to);
+  cpu::round_to_grids(values.data(), grids, range, levels);
+}
+
+void quantize_blocks(GgmlType type, std::span<const float> values, std::uint8_t* to) {
   const GgmlBlock block = ggml_block(type);
-  std::array<float, kMaxBlockSize> importance = {};
-  importance.fill(1);
-  std::array<std::int8_t, kMaxBlockSize> levels = {};
-  for (std::int64_t i = 0; i < count; ++i, from += block.elements, to += block.bytes) {
-    if (type == GgmlType::kQ8_0) {
-      round_q8_0(from, to, levels.data());
-    } else if (type == GgmlType::kQ4_0) {
-      round_q4_0(from, to, levels.data());
-    } else {
-      nearest_levels(type, from, fit_scales(type, from, importance.data(), to), levels.data());
+  const auto find_levels = type == GgmlType::kQ8_0 || type == GgmlType::kQ4_0 ? round_blocks : search_blocks;
+  std::array<std::int8_t, kValuesAtOnce> levels = {};
+  for (std::int64_t first = 0; first < std::ssize(values); first += kValuesAtOnce) {
+    const std::int64_t count = std::min(kValuesAtOnce, std::ssize(values) - first);
+    find_levels(type, values.subspan(first, count), to, levels.data());
+    for (std::int64_t i = 0; i < count; i += block.elements, to += block.bytes) {
+      pack_levels(type, &levels[i], to);
     }
-    pack_levels(type, levels.data(), to);
   }
 }
 
@@ -103,7 +95,7 @@ at::Tensor quantize(const at::Tensor& rows, GgmlType type) {
   const float* from = values.const_data_ptr<float>();
   auto* to = result.mutable_data_ptr<std::uint8_t>();
   at::parallel_for(0, values.numel() / block.elements, 1024, [&](std::int64_t begin, std::int64_t end) {
-    quantize_blocks(type, from + begin * block.elements, end - begin, to + begin * block.bytes);
+    quantize_blocks(type, {from + begin * block.elements, from + end * block.elements}, to + begin * block.bytes);
   });
   return result;
 }

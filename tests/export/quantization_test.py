@@ -27,6 +27,11 @@ def k_quants(folder):
     for kind, (usual, fallback) in MIXTURES.items():
         path = folder / f"{kind}.gguf"
         require("bits per weight" in export(model, path, kind.lower()).stderr, "the export tells its size")
+        found = values_of(path)
+        on_avx2 = folder / f"{kind}-avx2.gguf"
+        common.rhea("export", model, on_avx2, "--type", kind, env={"ATEN_CPU_CAPABILITY": "avx2"})
+        for name, values in values_of(on_avx2).items():
+            require(np.array_equal(values, found[name]), f"{kind}: {name} depends on the instruction set")
         types = types_of(path)
         more_bits = [i in (0, 3, 6, 7) for i in range(8)]
         require_equal([types[f"blk.{i}.attn_v.weight"] for i in range(8)], ["Q6_K" if x else usual for x in more_bits], kind)
@@ -36,7 +41,7 @@ def k_quants(folder):
         )
         file_type = gguf.LlamaFileType(gguf.GGUFReader(path).fields["general.file_type"].contents())
         require_equal(file_type.name, f"MOSTLY_{kind}", "general.file_type")
-        for name, values in values_of(path).items():
+        for name, values in found.items():
             error = relative_error(values, exact[name])
             require(error <= 1.03 * ERRORS[types[name]], f"{kind}: {name} as {types[name]} has the error {error}")
     require_error(export(model, folder / "x.gguf", "Q3_K_M", check=False), "Q4_K_M")

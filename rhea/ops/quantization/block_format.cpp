@@ -1,19 +1,19 @@
 #include "rhea/ops/quantization/block_format.h"
 
 #include "rhea/core/error.h"
-#include "rhea/ops/quantization/scale_search.h"
 
 #include <c10/util/Half.h>
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <cmath>
 #include <cstring>
-#include <span>
 
 namespace rhea::ops {
 namespace {
 
-constexpr std::int64_t kSmallBlock = 32;
+constexpr std::int64_t kSmallBlock = 32, kLargeBlock = 256;
 constexpr std::int64_t kKHeaderBytes = 16;  // of Q4_K and Q5_K: two fp16 numbers, and eight scales and offsets of six bits
 constexpr std::int64_t kQ6ScalesAt = 192, kQ6FactorAt = 208;
 
@@ -23,16 +23,16 @@ int scale_level(float scale, float factor, int lowest, int highest) {
   return static_cast<int>(std::fmin(std::fmax(level, static_cast<float>(lowest)), static_cast<float>(highest)));
 }
 
-void store_k_scales(BlockScales& fitted, std::uint8_t* block) {
+void store_k_scales(std::span<Grid> grids, std::uint8_t* block) {
   constexpr int kGroups = 8, kHighest = 63;
-  const float scale_factor = write_half(std::ranges::max(fitted.scales) / kHighest, block);
-  const float offset_factor = write_half(-std::ranges::min(fitted.offsets) / kHighest, block + 2);
+  const float scale_factor = write_half(std::ranges::max(grids, {}, &Grid::scale).scale / kHighest, block);
+  const float offset_factor = write_half(-std::ranges::min(grids, {}, &Grid::offset).offset / kHighest, block + 2);
   std::uint8_t* packed = block + 4;
   for (int group = 0; group < kGroups; ++group) {
-    const int scale = scale_level(fitted.scales[group], scale_factor, 0, kHighest);
-    const int offset = scale_level(-fitted.offsets[group], offset_factor, 0, kHighest);
-    fitted.scales[group] = scale_factor * static_cast<float>(scale);
-    fitted.offsets[group] = -offset_factor * static_cast<float>(offset);
+    const int scale = scale_level(grids[group].scale, scale_factor, 0, kHighest);
+    const int offset = scale_level(-grids[group].offset, offset_factor, 0, kHighest);
+    grids[group].scale = scale_factor * static_cast<float>(scale);
+    grids[group].offset = -offset_factor * static_cast<float>(offset);
     if (group < 4) {
       packed[group] = scale;
       packed[group + 4] = offset;
@@ -44,13 +44,26 @@ void store_k_scales(BlockScales& fitted, std::uint8_t* block) {
   }
 }
 
-void store_q6_scales(BlockScales& fitted, std::uint8_t* block) {
-  const float extreme = std::ranges::max(fitted.scales, {}, [](float scale) { return std::abs(scale); });
+void store_q6_scales(std::span<Grid> grids, std::uint8_t* block) {
+  const float extreme = std::ranges::max(grids, {}, [](Grid grid) { return std::abs(grid.scale); }).scale;
   const float factor = write_half(extreme / -128, block + kQ6FactorAt);
-  for (std::size_t group = 0; group < fitted.scales.size(); ++group) {
-    const int scale = scale_level(fitted.scales[group], factor, -128, 127);
-    fitted.scales[group] = factor * static_cast<float>(scale);
+  for (std::size_t group = 0; group < grids.size(); ++group) {
+    const int scale = scale_level(grids[group].scale, factor, -128, 127);
+    grids[group].scale = factor * static_cast<float>(scale);
     block[kQ6ScalesAt + group] = static_cast<std::uint8_t>(scale);
+  }
+}
+
+void store_scales(GgmlType type, std::span<Grid> grids, std::uint8_t* block) {
+  if (type == GgmlType::kQ4_K || type == GgmlType::kQ5_K) {
+    store_k_scales(grids, block);
+  } else if (type == GgmlType::kQ6_K) {
+    store_q6_scales(grids, block);
+  } else {
+    grids[0].scale = write_half(grids[0].scale, block);
+  }
+  if (type == GgmlType::kQ5_1) {
+    grids[0].offset = write_half(grids[0].offset, block + 2);
   }
 }
 
@@ -63,12 +76,15 @@ void pack_nibbles(const std::int8_t* __restrict levels, int bias, std::uint8_t* 
 }
 
 void pack_five_bits(const std::int8_t* levels, int bias, std::uint8_t* to) {
-  std::uint32_t fifth = 0;
+  constexpr std::uint64_t kGathersLowestBits = 0x0102040810204080;  // of eight bytes, in the highest byte of the product
+  std::array<std::uint8_t, kSmallBlock> fifth = {};
   for (std::int64_t i = 0; i < kSmallBlock; ++i) {
-    fifth |= static_cast<std::uint32_t>((levels[i] + bias) >> 4) << i;
+    fifth[i] = static_cast<std::uint8_t>(levels[i] + bias) >> 4;
   }
-  std::memcpy(to, &fifth, sizeof fifth);
-  pack_nibbles<kSmallBlock / 2>(levels, bias, to + sizeof fifth);
+  for (const std::uint64_t eight : std::bit_cast<std::array<std::uint64_t, 4>>(fifth)) {
+    *to++ = static_cast<std::uint8_t>(eight * kGathersLowestBits >> 56U);
+  }
+  pack_nibbles<kSmallBlock / 2>(levels, bias, to);
 }
 
 // Byte i holds the bits above the fourth of level i of each of the next groups of 32.
@@ -83,14 +99,14 @@ void pack_high_bits(const std::int8_t* __restrict levels, int bias, std::uint8_t
 }
 
 void pack_k_nibbles(const std::int8_t* levels, std::uint8_t* to) {
-  for (std::int64_t i = 0; i < kMaxBlockSize; i += 2 * kSmallBlock) {
+  for (std::int64_t i = 0; i < kLargeBlock; i += 2 * kSmallBlock) {
     pack_nibbles<kSmallBlock>(levels + i, 0, to + i / 2);
   }
 }
 
 void pack_q6_levels(const std::int8_t* levels, std::uint8_t* block) {
-  constexpr std::int64_t kHalf = kMaxBlockSize / 2;
-  for (std::int64_t first = 0; first < kMaxBlockSize; first += kHalf) {
+  constexpr std::int64_t kHalf = kLargeBlock / 2;
+  for (std::int64_t first = 0; first < kLargeBlock; first += kHalf) {
     pack_nibbles<kHalf / 2>(levels + first, 32, block + first / 2);
     pack_high_bits<2>(levels + first, 32, block + kHalf + first / 4);
   }
@@ -117,32 +133,13 @@ LevelRange level_range(GgmlType type) {
   }
 }
 
-BlockScales fit_scales(GgmlType type, const float* values, const float* importance, std::uint8_t* block) {
+void fit_scales(GgmlType type, const float* values, const float* importance, std::span<Grid> grids, std::uint8_t* blocks) {
   const LevelRange range = level_range(type);
-  BlockScales fitted;
-  for (std::int64_t group = 0; group * range.group_size < ggml_block(type).elements; ++group) {
-    const Grid grid = search_grid(values + group * range.group_size, importance + group * range.group_size, range);
-    fitted.scales[group] = grid.scale;
-    fitted.offsets[group] = grid.offset;
-  }
-  if (type == GgmlType::kQ4_K || type == GgmlType::kQ5_K) {
-    store_k_scales(fitted, block);
-  } else if (type == GgmlType::kQ6_K) {
-    store_q6_scales(fitted, block);
-  } else {
-    fitted.scales[0] = write_half(fitted.scales[0], block);
-  }
-  if (type == GgmlType::kQ5_1) {
-    fitted.offsets[0] = write_half(fitted.offsets[0], block + 2);
-  }
-  return fitted;
-}
-
-void nearest_levels(GgmlType type, const float* values, const BlockScales& scales, std::int8_t* levels) {
-  const LevelRange range = level_range(type);
-  for (std::int64_t group = 0; group * range.group_size < ggml_block(type).elements; ++group) {
-    const std::int64_t first = group * range.group_size;
-    round_to_grid(values + first, {.scale = scales.scales[group], .offset = scales.offsets[group]}, range, levels + first);
+  const GgmlBlock block = ggml_block(type);
+  cpu::search_grids(values, importance, range, grids);
+  const std::int64_t groups = block.elements / range.group_size;
+  for (std::int64_t first = 0; first < std::ssize(grids); first += groups, blocks += block.bytes) {
+    store_scales(type, grids.subspan(first, groups), blocks);
   }
 }
 

@@ -2,31 +2,21 @@
 #pragma once
 
 #include "rhea/core/ggml_type.h"
+#include "rhea/ops/cpu/scale_search.h"
 
-#include <array>
 #include <cstdint>
+#include <span>
 
 namespace rhea::ops {
 
-inline constexpr std::int64_t kMaxBlockSize = 256;
-
-// A weight is scale * level + offset, with the scale and offset of its group.
-struct LevelRange {
-  int lowest, highest;
-  std::int64_t group_size;
-};
-
-struct BlockScales {
-  std::array<float, 16> scales = {}, offsets = {};  // of each group, exactly as a reader of the block gets them
-};
+using cpu::Grid;
+using cpu::LevelRange;
 
 LevelRange level_range(GgmlType type);
 
-// Chooses the scales with a small squared error, weighted by `importance`, and writes them into the block.
-BlockScales fit_scales(GgmlType type, const float* values, const float* importance, std::uint8_t* block);
-
-// Rounds each of a block's values to its nearest level.
-void nearest_levels(GgmlType type, const float* values, const BlockScales& scales, std::int8_t* levels);
+// Chooses the scales of consecutive blocks with a small squared error, weighted by `importance` unless that is null, and writes
+// them into the blocks. Each group gets its grid exactly as a reader of the block will.
+void fit_scales(GgmlType type, const float* values, const float* importance, std::span<Grid> grids, std::uint8_t* blocks);
 
 // Writes the levels into the block, and leaves its scales as they are.
 void pack_levels(GgmlType type, const std::int8_t* levels, std::uint8_t* block);

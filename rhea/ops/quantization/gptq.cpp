@@ -11,6 +11,7 @@
 #include <ATen/ops/zeros.h>
 
 #include <algorithm>
+#include <vector>
 
 namespace rhea::ops {
 namespace {
@@ -57,21 +58,24 @@ at::Tensor damped_cholesky(const at::Tensor& hessian) {
 
 ScaledBlocks fit_all_scales(const at::Tensor& weight, GgmlType type, const at::Tensor& importance) {
   const GgmlBlock block = ggml_block(type);
-  const std::int64_t groups = block.elements / level_range(type).group_size;
-  const std::int64_t blocks_per_row = weight.size(1) / block.elements;
-  const at::Tensor bytes = at::empty({weight.size(0), blocks_per_row * block.bytes}, at::kByte);
-  const at::Tensor scales = at::empty({weight.size(0), blocks_per_row * groups}, at::kFloat);
+  const std::int64_t groups = weight.size(1) / level_range(type).group_size;
+  const at::Tensor bytes = at::empty({weight.size(0), weight.size(1) / block.elements * block.bytes}, at::kByte);
+  const at::Tensor scales = at::empty({groups, weight.size(0)}, at::kFloat);
   const at::Tensor offsets = at::empty(scales.sizes(), at::kFloat);
-  at::parallel_for(0, weight.size(0) * blocks_per_row, 256, [&](std::int64_t begin, std::int64_t end) {
-    for (std::int64_t i = begin; i < end; ++i) {
-      const BlockScales fitted = fit_scales(type, weight.const_data_ptr<float>() + i * block.elements,
-                                            importance.const_data_ptr<float>() + i % blocks_per_row * block.elements,
-                                            bytes.mutable_data_ptr<std::uint8_t>() + i * block.bytes);
-      std::copy_n(fitted.scales.begin(), groups, scales.mutable_data_ptr<float>() + i * groups);
-      std::copy_n(fitted.offsets.begin(), groups, offsets.mutable_data_ptr<float>() + i * groups);
+  at::parallel_for(0, weight.size(0), 16, [&](std::int64_t begin, std::int64_t end) {
+    std::vector<Grid> grids(groups);
+    auto scale_of = scales.accessor<float, 2>();
+    auto offset_of = offsets.accessor<float, 2>();
+    for (std::int64_t row = begin; row < end; ++row) {
+      fit_scales(type, weight.const_data_ptr<float>() + row * weight.size(1), importance.const_data_ptr<float>(), grids,
+                 bytes.mutable_data_ptr<std::uint8_t>() + row * bytes.size(1));
+      for (std::int64_t group = 0; group < groups; ++group) {
+        scale_of[group][row] = grids[group].scale;
+        offset_of[group][row] = grids[group].offset;
+      }
     }
   });
-  return {.bytes = bytes, .scales = scales.t().contiguous(), .offsets = offsets.t().contiguous()};
+  return {.bytes = bytes, .scales = scales, .offsets = offsets};
 }
 
 // Returns the levels [out, in] int8. Each column is rounded after adding the errors of those before it, times their feedback.
