@@ -44,3 +44,6 @@ target_precompile_headers(xgrammar PRIVATE <algorithm> <functional> <iomanip> <m
 target_compile_definitions(xgrammar PRIVATE XGRAMMAR_ENABLE_CPPTRACE=0 XGRAMMAR_ENABLE_INTERNAL_CHECK=0 XGRAMMAR_LOG_CUSTOMIZE=1)
 target_include_directories(xgrammar SYSTEM PUBLIC ${xgrammar_dir}/include ${xgrammar_dir}/3rdparty/dlpack/include
                                            PRIVATE ${xgrammar_dir}/3rdparty/picojson)
+# These two run for every token.
+set_source_files_properties(${xgrammar_dir}/cpp/earley_parser.cc ${xgrammar_dir}/cpp/grammar_matcher.cc
+                            PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)

@@ -5,11 +5,11 @@
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/core/spawn.h"
 #include "rhea/core/stop_signal.h"
 
 #include <fcntl.h>
 #include <poll.h>
-#include <spawn.h>
 #include <sys/wait.h>
 
 #include <array>
@@ -38,27 +38,7 @@ Pipe open_pipe() {
 
 // group 0: the shell leads a new process group.
 int spawn_shell(std::string command, const Descriptor& input, const Descriptor& output, int group) {
-  posix_spawn_file_actions_t files;
-  posix_spawn_file_actions_init(&files);
-  posix_spawn_file_actions_adddup2(&files, input.get(), STDIN_FILENO);
-  posix_spawn_file_actions_adddup2(&files, output.get(), STDOUT_FILENO);
-  sigset_t no_signals;
-  sigemptyset(&no_signals);
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  posix_spawnattr_setsigmask(&attributes, &no_signals);
-  posix_spawnattr_setpgroup(&attributes, group);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK);
-  std::string shell = "/bin/sh", flag = "-c";
-  const std::array<char*, 4> arguments = {shell.data(), flag.data(), command.data(), nullptr};
-  pid_t process = -1;
-  const int error = posix_spawn(&process, shell.c_str(), &files, &attributes, arguments.data(), environ);
-  posix_spawnattr_destroy(&attributes);
-  posix_spawn_file_actions_destroy(&files);
-  if (error != 0) {
-    fail("grpo.reward_command: cannot start /bin/sh: {}", std::generic_category().message(error));
-  }
-  return process;
+  return spawn_process({"/bin/sh", "-c", std::move(command)}, input, output, group);
 }
 
 // A run may have moved to a machine without that directory.

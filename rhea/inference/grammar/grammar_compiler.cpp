@@ -4,19 +4,19 @@
 #include "rhea/core/error.h"
 #include "rhea/core/module.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/spawn.h"
 #include "rhea/inference/grammar/grammar_backend.h"
 #include "rhea/inference/grammar/json_schema.h"
 #include "rhea/inference/grammar/structural_tag.h"
 #include "rhea/tokenizers/token_decoder.h"
 
 #include <dlfcn.h>
-#include <sys/prctl.h>
-#include <sys/resource.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <csignal>
+#include <filesystem>
 #include <list>
 #include <mutex>
 
@@ -50,37 +50,24 @@ std::vector<std::string> writable_tokens(const Tokenizer& tokenizer) {
   return tokens;
 }
 
-[[noreturn]] void compile_and_exit(OpenGrammarBackend open, const std::string& tag) {
-  constexpr unsigned kWallSeconds = 10 * kCompileSeconds;
-  const rlimit cpu{.rlim_cur = kCompileSeconds, .rlim_max = kCompileSeconds};
-  setrlimit(RLIMIT_CPU, &cpu);
-  prctl(PR_SET_DUMPABLE, 0);  // NOLINT(*-vararg)
-  close_range(0, ~0U, 0);     // the server's connections
-  alarm(kWallSeconds);
-  try {
-    CompileGrammar compile;
-    open({"", "a"}, {0}, compile);
-    compile(tag);
-  } catch (const std::exception&) {
-    _exit(0);  // the parent gets the same error
-  }
-  _exit(0);
-}
-
 // A regular expression can take exponential time to compile, and only a process can be stopped. So a child tries first.
 void require_quick_compilation(OpenGrammarBackend open, const std::string& tag) {
-  const pid_t child = fork();
-  if (child < 0) {
-    fail("cannot start a process to compile the schema");
+  Dl_info module{};
+  dladdr(reinterpret_cast<const void*>(open), &module);
+  const std::filesystem::path program = std::filesystem::path(module.dli_fname).parent_path() / "../bin/rhea-try-grammar";
+  const Descriptor file(memfd_create("grammar", MFD_CLOEXEC));
+  if (pwrite(file.get(), tag.data(), tag.size(), 0) != std::ssize(tag)) {
+    fail("cannot pass the schema to {}: {}", program.string(), std::generic_category().message(errno));
   }
-  if (child == 0) {
-    compile_and_exit(open, tag);
-  }
+  const int child = spawn_process({program, module.dli_fname, std::to_string(kCompileSeconds)}, file, file, /*group=*/0);
   int status = 0;
   while (waitpid(child, &status, 0) < 0 && errno == EINTR) {
   }
   if (WIFSIGNALED(status)) {
     fail_usage("the schema is too complex to compile within {} s. Simplify its patterns", kCompileSeconds);
+  }
+  if (WEXITSTATUS(status) != 0) {
+    fail("{} failed with exit code {}", program.string(), WEXITSTATUS(status));
   }
 }
 

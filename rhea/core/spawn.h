@@ -1,0 +1,14 @@
+// Starts another program. Unlike fork(), this neither copies nor write-protects the caller's memory.
+#pragma once
+
+#include "rhea/core/descriptor.h"
+
+#include <string>
+#include <vector>
+
+namespace rhea {
+
+// Returns the process id. command[0] is a path. In the process group 0, the process leads a new one. Throws Error.
+int spawn_process(std::vector<std::string> command, const Descriptor& input, const Descriptor& output, int group);
+
+}  // namespace rhea
