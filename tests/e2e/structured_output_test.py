@@ -130,7 +130,7 @@ def what_cannot_be_enforced_is_named(folder):
             ({"type": "integer", "minimum": 3, "maximum": 2}, "minimum"),
             ({"enum": ["x" * 70000]}, "limit"),
             (deep, "nested"),
-            ({"anyOf": [text | {"pattern": f"^((((a|b)*c){{99}}){{99}}){{99}}{i}$"} for i in range(32)]}, "too complex"),
+            ({"anyOf": [text | {"pattern": f"^((a?b?){{128}}){{128}}{i}$"} for i in range(32)]}, "too complex"),
         ]:
             message = server.error(400, CHAT, {"messages": user("Hi"), "response_format": schema_format(schema)})
             require(words in message and "response_format" in message, f"{str(schema)[:100]}: {message}")
