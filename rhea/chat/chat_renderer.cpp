@@ -112,7 +112,7 @@ ChatRenderer::ChatRenderer(const ChatOptions& options, ChatTemplate chat, const 
     ChatOptions of_tools = options;
     of_tools.chat_template_kwargs.clear();  // fixed_ has them
     ChatInput with_tools = fixed_;
-    with_tools.tools = jinja::Value::list({});
+    with_tools.tools = probe_tools();
     tool_renderer_ = std::make_shared<const ChatRenderer>(
         ChatRenderer(of_tools, ChatTemplate(tool_use->name(), tool_use->source()), with_tools, tokenizer));
   }

@@ -279,7 +279,7 @@ ChatTemplate choosing_by_tools(const ChatTemplate& chat) {
 
 ChatTemplate with_prompt_settings(const ChatTemplate& chat, const PromptSettings& settings,
                                   const std::filesystem::path& tokenizer_path, TemplateEngine engine) {
-  if (chat.tool_use() != nullptr && !settings.tools.empty()) {
+  if (chat.tool_use() != nullptr && !settings.tools.empty() && chat.tool_use()->source() != chat.source()) {
     ChatTemplate result = with_prompt_settings(choosing_by_tools(chat), settings, tokenizer_path, engine);
     result.set_tool_use(ChatTemplate(chat.tool_use()->name(), result.source()));
     return result;

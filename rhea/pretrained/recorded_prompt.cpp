@@ -89,12 +89,24 @@ bool has_thinking_template(const fs::path& tokenizer) {
   }
 }
 
-TemplateSources with_settings_of(const Pretrained& source, TemplateSources sources) {
+// With default tools, the default template and "tool_use" become the same one, which is made of both.
+ChatTemplate template_to_set(const TemplateSources& sources, const std::string& name, const PromptSettings& settings) {
+  const bool has_both = sources.contains("default") && sources.contains("tool_use");
+  if (settings.tools.empty() || !has_both || (name != "default" && name != "tool_use")) {
+    return {name, without_prompt_settings(sources.at(name))};
+  }
+  ChatTemplate chat(name, without_prompt_settings(sources.at("default")));
+  chat.set_tool_use({name, without_prompt_settings(sources.at("tool_use"))});
+  return chat;
+}
+
+TemplateSources with_settings_of(const Pretrained& source, const TemplateSources& stored) {
   const PromptSettings settings = prompt_settings_of(source);
+  TemplateSources sources = stored;
   for (auto& [name, text] : sources) {
     text = without_prompt_settings(text);
     try {
-      text = with_prompt_settings(ChatTemplate(name, text), settings, source.tokenizer).source();
+      text = with_prompt_settings(template_to_set(stored, name, settings), settings, source.tokenizer).source();
     } catch (const Error&) {
       continue;  // Rhea cannot render this template, so it was not trained with it
     }

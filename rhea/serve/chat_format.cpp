@@ -13,15 +13,26 @@ ChatFormat::ChatFormat(ChatTemplate chat_template, const Tokenizer& tokenizer, T
       special_tokens_(std::move(special_tokens)),
       dialect_(template_, {.messages = {}, .variables = special_tokens_}),
       tool_dialect_(dialect_),
+      empty_tools_dialect_(dialect_),
       answer_end_(find_answer_end(template_, tokenizer, special_tokens_)) {
   if (const ChatTemplate* tool_use = template_.tool_use()) {
-    tool_dialect_ = TemplateDialect(*tool_use, {.messages = {}, .tools = jinja::Value::list({}), .variables = special_tokens_});
+    ChatInput input{.messages = {}, .tools = probe_tools(), .variables = special_tokens_};
+    tool_dialect_ = TemplateDialect(*tool_use, input);
+    input.tools = jinja::Value::list({});
+    empty_tools_dialect_ = TemplateDialect(*tool_use, input);
   }
+}
+
+const TemplateDialect& ChatFormat::dialect_for(const jinja::Value& tools) const {
+  if (tools.is_none()) {
+    return dialect_;
+  }
+  return tools.truth() ? tool_dialect_ : empty_tools_dialect_;
 }
 
 std::string ChatFormat::render(std::vector<jinja::Value> messages, const jinja::Value& tools,
                                const TemplateVariables& options) const {
-  const TemplateDialect& dialect = tools.is_none() ? dialect_ : tool_dialect_;
+  const TemplateDialect& dialect = dialect_for(tools);
   for (jinja::Value& message : messages) {
     if (!list_field(message, "tool_calls").empty() && !dialect.renders_tool_calls()) {
       fail("the messages contain tool calls, which this model's chat template would drop");

@@ -31,10 +31,13 @@ class ChatFormat {
   }
 
  private:
+  [[nodiscard]] const TemplateDialect& dialect_for(const jinja::Value& tools) const;
+
   ChatTemplate template_;
   TemplateVariables special_tokens_;
   TemplateDialect dialect_;
-  TemplateDialect tool_dialect_;  // for requests with tools
+  TemplateDialect tool_dialect_;         // for requests with tools
+  TemplateDialect empty_tools_dialect_;  // for requests that turn off the default tools
   AnswerEnd answer_end_;
 };
 

@@ -16,7 +16,7 @@ from program import losses, rhea, scratch, tiny, write_texts  # noqa: E402
 BUILD = ROOT / "build-aarch64"
 # Every family of kernels, at small shapes: emulating all of test_ops takes more than 20 minutes.
 SELECTION = ["InstructionSets.*", "*b1t65h3kv1d24", "CachedAttention.Continues*", "Dropout.DropsTheSameGradients",
-             "*FrozenWeight.ThinProducts*", "*FrozenWeight.WhatIsNotANumber*", "Linear.MatchesTheReference"]
+             "*FrozenWeight.ThinProducts*", "*FrozenWeight.WhatIsNotANumber*", "Linear.MatchesTheReference", "Quantize.*"]
 NEOVERSE_N1 = "CPU implementer\t: 0x41\nCPU architecture: 8\nCPU variant\t: 0x4\nCPU part\t: 0xd0c\nCPU revision\t: 1\n"
 
 

@@ -85,7 +85,8 @@ def wrong_variables_are_rejected(folder):
 
 def tools_choose_the_named_template(folder):
     macro = "{% macro line(tool) %}Tool: {{ tool.function.name }}\n{% endmacro %}"
-    with_tools = macro + "{% for tool in tools %}{{ line(tool) }}{% endfor %}" + CHATML + "\n"
+    calls = "{% for m in messages %}{% for call in m.tool_calls or [] %}{{ call.function | tojson }}{% endfor %}{% endfor %}"
+    with_tools = macro + "{% for tool in tools %}{{ line(tool) }}{% endfor %}" + calls + CHATML + "\n"
     base, encode = stand_in(CHATML, folder)
     (base / "additional_chat_templates").mkdir()
     (base / "additional_chat_templates/tool_use.jinja").write_text(with_tools)
@@ -97,14 +98,20 @@ def tools_choose_the_named_template(folder):
     require_equal(cached_prompt(f"{run}-cache"), expected, "training")
     export(run, merged)
     export(run, run.with_suffix(".gguf"))
-    exported = (merged / "additional_chat_templates/tool_use.jinja").read_text()
-    require_equal(encode(jinja_text(exported, chat(QUESTION), tools=TOOLS)), expected, "the export")
+    plain = encode(jinja_text(CHATML, chat(QUESTION)))
+    for name in "chat_template.jinja", "additional_chat_templates/tool_use.jinja":
+        for tools, tokens in (TOOLS, expected), (None, expected), ([], plain):
+            found = encode(jinja_text((merged / name).read_text(), chat(QUESTION), tools=tools))
+            require_equal(found, tokens, f"{name} with tools={tools}")
     require_equal(encode(stand_ins.llama_cpp_prompt(run.with_suffix(".gguf"))[0]), expected, "llama.cpp")
     models = [base, run, merged, run.with_suffix(".gguf")]
-    plain = encode(jinja_text(CHATML, chat(QUESTION)))
+    call = {"id": "a", "type": "function", "function": {"name": "weather", "arguments": "{}"}}
+    round_trip = [*chat(QUESTION), {"role": "assistant", "content": "", "tool_calls": [call]}]
+    round_trip.append({"role": "tool", "tool_call_id": "a", "content": "Sunny"})
     with serve(*models, "serve.with_base=false", env=ONE_THREAD) as server:
         for model in models:
             require_served(server, model, expected, model.name, tools=TOOLS)
+            server.call(CHAT, {"model": str(model), "messages": round_trip, "tools": TOOLS, "max_tokens": 1})
             require_served(server, model, plain, f"{model.name} without tools", tools=[])
             require_served(server, model, plain if model == base else expected, f"{model.name} with its default tools")
 

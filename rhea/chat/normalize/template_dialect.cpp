@@ -58,6 +58,14 @@ bool can_merge(const Value& first, const Value& second) {
 
 }  // namespace
 
+Value probe_tools() {
+  const Value query = Value::dictionary({{"type", "string"}, {"description", "A word"}});
+  const Value parameters = Value::dictionary(
+      {{"type", "object"}, {"properties", Value::dictionary({{"query", query}})}, {"required", Value::list({"query"})}});
+  const Value function = Value::dictionary({{"name", "lookup"}, {"description", "Looks it up"}, {"parameters", parameters}});
+  return Value::list({Value::dictionary({{"type", "function"}, {"function", function}})});
+}
+
 TemplateDialect::TemplateDialect(const ChatTemplate& chat_template, const ChatInput& fixed) {
   const Value object = Value::dictionary({{"probe_a", "probe_b"}}), json = jinja::to_json(object, {});
   const Value parts = Value::list({make_text_part("probe_a"), make_text_part("probe_b")}), user = make_message("user", "Hello");

@@ -35,4 +35,7 @@ class TemplateDialect {
 // alternating roles. Returns no messages if there is nothing to change.
 std::vector<jinja::Value> make_roles_alternate(const std::vector<jinja::Value>& messages);
 
+// One tool, for probing how a template renders chats that have tools.
+jinja::Value probe_tools();
+
 }  // namespace rhea

@@ -50,18 +50,27 @@ std::vector<std::string> writable_tokens(const Tokenizer& tokenizer) {
   return tokens;
 }
 
+std::filesystem::path trial_program(const std::filesystem::path& module_folder) {
+  constexpr const char* kName = "rhea-try-grammar";
+  return std::filesystem::exists(module_folder / kName) ? module_folder / kName : module_folder / "../bin" / kName;
+}
+
 // A regular expression can take exponential time to compile, and only a process can be stopped. So a child tries first.
 void require_quick_compilation(OpenGrammarBackend open, const std::string& tag) {
   Dl_info module{};
   dladdr(reinterpret_cast<const void*>(open), &module);
-  const std::filesystem::path program = std::filesystem::path(module.dli_fname).parent_path() / "../bin/rhea-try-grammar";
+  const std::filesystem::path program = trial_program(std::filesystem::path(module.dli_fname).parent_path());
   const Descriptor file(memfd_create("grammar", MFD_CLOEXEC));
   if (pwrite(file.get(), tag.data(), tag.size(), 0) != std::ssize(tag)) {
     fail("cannot pass the schema to {}: {}", program.string(), std::generic_category().message(errno));
   }
   const int child = spawn_process({program, module.dli_fname, std::to_string(kCompileSeconds)}, file, file, /*group=*/0);
   int status = 0;
-  while (waitpid(child, &status, 0) < 0 && errno == EINTR) {
+  while (waitpid(child, &status, 0) < 0) {
+    if (errno != EINTR) {
+      fail("cannot wait for {}: {}. Do not start Rhea with SIGCHLD ignored", program.string(),
+           std::generic_category().message(errno));
+    }
   }
   if (WIFSIGNALED(status)) {
     fail_usage("the schema is too complex to compile within {} s. Simplify its patterns", kCompileSeconds);

@@ -12,7 +12,7 @@
 int main(int count, char** arguments) {
   void* module = count == 3 ? dlopen(arguments[1], RTLD_LAZY) : nullptr;
   if (module == nullptr) {
-    std::cerr << "rhea-try-grammar: only Rhea calls this program\n";
+    std::cerr << "rhea-try-grammar: " << (count == 3 ? dlerror() : "only Rhea calls this program") << '\n';
     return 2;
   }
   close_range(STDOUT_FILENO, ~0U, 0);  // the server's connections

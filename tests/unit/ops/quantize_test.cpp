@@ -3,6 +3,8 @@
 #include "compare.h"
 #include "rhea/ops/weight.h"
 
+#include <ATen/CPUGeneratorImpl.h>
+#include <ATen/ops/randn.h>
 #include <gtest/gtest.h>
 
 #include <limits>
@@ -18,6 +20,15 @@ TEST(Quantize, BlocksDoNotDependOnTheirNeighbors) {
     for (std::int64_t row = 0; row < rows.size(0); ++row) {
       EXPECT_TRUE(quantize(rows.narrow(0, row, 1), type).equal(blocks.narrow(0, row, 1))) << ggml_block(type).name;
     }
+  }
+}
+
+// The limits are a tenth above llama-quantize's errors on normal weights.
+TEST(Quantize, ErrorsAreThoseOfLlamaCpp) {
+  const at::Tensor rows = at::randn({16, 1024}, at::detail::createCPUGenerator(3));
+  for (const auto& [type, limit] : {std::pair(GgmlType::kQ4_K, 0.079), {GgmlType::kQ5_0, 0.047}, {GgmlType::kQ6_K, 0.0196}}) {
+    const at::Tensor error = Weight(quantize(rows, type), type).unpacked(at::kFloat).sub(rows);
+    EXPECT_LT(error.norm().item<double>(), limit * rows.norm().item<double>()) << ggml_block(type).name;
   }
 }
 
