@@ -3,8 +3,10 @@
 #include <xgrammar/xgrammar.h>
 
 #include <algorithm>
+#include <bit>
 #include <limits>
 #include <stdexcept>
+#include <string_view>
 #include <utility>
 
 namespace {
@@ -15,17 +17,63 @@ std::string& last_warning() {
   return warning;
 }
 
+// XGrammar counts an overlong sequence or a surrogate as one character, but a client gets one U+FFFD for each of its bytes.
+class Utf8State {
+ public:
+  // Returns false if the text so far cannot become valid UTF-8.
+  bool append(std::string_view bytes) {
+    return std::ranges::all_of(bytes, [this](unsigned char byte) { return missing_ == 0 ? begin(byte) : extend(byte); });
+  }
+
+ private:
+  bool begin(unsigned char byte) {
+    if (byte < 0x80) {
+      return true;
+    }
+    missing_ = std::countl_one(byte) - 1;
+    switch (byte) {
+      case 0xE0: lowest_ = 0xA0; break;
+      case 0xED: highest_ = 0x9F; break;
+      case 0xF0: lowest_ = 0x90; break;
+      case 0xF4: highest_ = 0x8F; break;
+      default: break;
+    }
+    return byte >= 0xC2 && byte <= 0xF4;
+  }
+
+  bool extend(unsigned char byte) {
+    const bool fits = lowest_ <= byte && byte <= highest_;
+    --missing_;
+    lowest_ = 0x80;
+    highest_ = 0xBF;
+    return fits;
+  }
+
+  int missing_ = 0;
+  unsigned char lowest_ = 0x80;  // of the next byte, if one is missing
+  unsigned char highest_ = 0xBF;
+};
+
 class XGrammarState : public rhea::GrammarState {
  public:
   explicit XGrammarState(const xgrammar::CompiledGrammar& grammar)
-      : matcher_(grammar), vocab_size_(grammar.GetTokenizerInfo().GetVocabSize()) {}
+      : matcher_(grammar), vocabulary_(grammar.GetTokenizerInfo()), vocab_size_(vocabulary_.GetVocabSize()) {}
 
-  bool accept(std::int32_t token) override { return matcher_.AcceptToken(token); }
+  bool accept(std::int32_t token) override {
+    Utf8State next = text_;
+    if (token >= vocab_size_ || !next.append(vocabulary_.GetDecodedVocab()[token]) || !matcher_.AcceptToken(token)) {
+      return false;
+    }
+    text_ = next;
+    return true;
+  }
 
   void mask(std::span<float> logits) override {
     const std::vector<std::uint32_t> allowed = allowed_tokens();
+    const std::vector<std::string>& tokens = vocabulary_.GetDecodedVocab();
     for (std::size_t id = 0; id < logits.size(); ++id) {
-      if (std::cmp_greater_equal(id, vocab_size_) || ((allowed[id / 32] >> (id % 32)) & 1U) == 0) {
+      const bool fits_grammar = id < tokens.size() && ((allowed[id / 32] >> (id % 32)) & 1U) != 0;
+      if (!fits_grammar || !Utf8State(text_).append(tokens[id])) {
         logits[id] = -std::numeric_limits<float>::infinity();
       }
     }
@@ -47,7 +95,9 @@ class XGrammarState : public rhea::GrammarState {
   }
 
   xgrammar::GrammarMatcher matcher_;
+  xgrammar::TokenizerInfo vocabulary_;
   int vocab_size_;
+  Utf8State text_;
 };
 
 class XGrammar : public rhea::Grammar {
