@@ -22,8 +22,10 @@ set(RHEA_SANITIZE "" CACHE STRING "Sanitizers for our code, as -fsanitize takes 
 
 find_program(CCACHE ccache)
 if(CCACHE)
-  # Sloppy as its manual asks for with precompiled headers.
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
+  # Sloppy as its manual asks for with precompiled headers. With relative paths, clones in other folders share the cache.
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros
+      CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} ${CCACHE})
+  add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 endif()
 
 if(SKBUILD) # pip is building the wheel: use torch and pyarrow from its build environment
