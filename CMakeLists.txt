@@ -36,6 +36,7 @@ list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 include(torch)    # imported targets torch::torch and torch::fmt
 include(arrow)    # imported targets arrow::arrow and arrow::parquet, where there is one
 include(download)
+include(embed)
 include(markdown_it)
 include(xgrammar) # the static library xgrammar, where it could be downloaded
 include(packages) # the Debian packages' libraries as imported targets

@@ -20,7 +20,7 @@ endif()
 foreach(name validate doctor inspect export)
   rhea_program(${name} torch/${name}.cpp)
 endforeach()
-target_sources(rhea-doctor PRIVATE torch/gpu_report.cpp)
+target_sources(rhea-doctor PRIVATE torch/gpu_report.cpp torch/gpu_training.cpp)
 
 # The only program with gRPC in it.
 add_executable(rhea-lighthouse lighthouse/main.cpp)

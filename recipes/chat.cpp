@@ -117,7 +117,7 @@ void chat(const ChatConfig& config) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  run_program([&] {
+  run_inference_program("chat", [&] {
     ChatConfig config;
     if (parse_config(config, {"chat", "chat with a model"}, argc, argv)) {
       check(config);

@@ -61,7 +61,7 @@ void distill(DistillConfig config) {
     if (!batches) {
       break;  // the epochs are over
     }
-    const auto microbatches = to_microbatches(*batches, world.device());
+    const auto microbatches = to_microbatches(*batches, run);
 
     const StepLosses losses =
         compute_gradients(*model, microbatches, layout, precision,

@@ -59,7 +59,7 @@ void dpo(const DpoConfig& config) {
     if (!batches) {
       break;  // the epochs are over
     }
-    const auto microbatches = to_microbatches(*batches, world.device());
+    const auto microbatches = to_microbatches(*batches, run);
 
     const Objective objective = preference_objective(config.dpo, reference, microbatches, *layout.ranks);
     const StepLosses losses =

@@ -15,7 +15,7 @@
 #include <rhea/eval/scores/results.h>
 #include <rhea/finetune/grpo/run_reward.h>
 #include <rhea/inference/grammar/response_shape.h>
-#include <rhea/pretrained/adapter.h>
+#include <rhea/pretrained/inference_defaults.h>
 #include <rhea/train/mixed_precision.h>
 #include <rhea/train/program.h>
 
@@ -28,13 +28,15 @@ void evaluate(const EvalConfig& config) {
   const std::string schema = read_schema_setting(config.eval.schema, "eval.schema");
   const std::vector<Candidate> candidates = build_candidates(config);  // the first is the baseline
   const auto folder = world.rank() == 0 ? make_results_folder(config) : "";
-  const at::ScalarType dtype = resolve_precision(config.eval.dtype, world.device()) == "bfloat16" ? at::kBFloat16 : at::kFloat;
+  const std::string_view dtype_name =
+      world.device().is_cuda() ? config.eval.dtype : resolve_precision(config.eval.dtype, at::kCPU);
+  const at::ScalarType dtype = inference_dtype(dtype_name, candidates.front().source, world.device());
   const auto teacher = load_eval_teacher(config, candidates, dtype, world.device());  // null without eval.teacher
   const auto reward = world.rank() == 0 ? build_run_reward(config, candidates.front().task) : std::nullopt;  // of a GRPO run
 
   Results results;
   for (const auto& [name, source, tokenizer, task] : candidates) {
-    const auto model = load_model(source, dtype, world.device(), config.eval.context);  // one model in memory at a time
+    const auto model = load_for_inference(source, dtype_name, world.device(), config.eval.context);  // one at a time
     const MixedPrecision precision(config.eval.dtype, *model, world.device());
     auto outcomes =
         run_task(*model, *tokenizer, task, world.group(),
@@ -57,7 +59,7 @@ void evaluate(const EvalConfig& config) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  run_program([&] {
+  run_inference_program("eval", [&] {
     EvalConfig config;
     if (parse_config(config, {"eval", "score models on a dataset and compare them"}, argc, argv)) {
       check(config);

@@ -54,7 +54,7 @@ void finetune(const FinetuneConfig& config) {
     if (!batches) {
       break;  // the epochs are over
     }
-    const auto microbatches = to_microbatches(*batches, world.device());
+    const auto microbatches = to_microbatches(*batches, run);
 
     auto loss = with_dropout(cross_entropy, *model, config.adapter.dropout, config.debug.seed, progress.step);
     const StepLosses losses = compute_gradients(*model, microbatches, layout, precision, std::move(loss));  // dropout ends here

@@ -68,7 +68,7 @@ void write_texts(const GenerateConfig& config) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  run_program([&] {
+  run_inference_program("generate", [&] {
     GenerateConfig config;
     if (parse_config(config, {"generate", "generate text with a model"}, argc, argv)) {
       check(config);

@@ -46,7 +46,7 @@ void predict(const PredictConfig& config) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  run_program([&] {
+  run_inference_program("predict", [&] {
     PredictConfig config;
     if (parse_config(config, {"predict", "apply a model to a file"}, argc, argv)) {
       check(config);

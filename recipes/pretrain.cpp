@@ -46,7 +46,7 @@ void pretrain(const PretrainConfig& config) {
     if (!batches) {
       break;  // the epochs are over
     }
-    const auto microbatches = to_microbatches(*batches, world.device());
+    const auto microbatches = to_microbatches(*batches, run);
 
     const StepLosses losses = compute_gradients(*model, microbatches, layout, precision);
     const at::Tensor norm = gradient_norm(*model, layout, norm_type(config.training));

@@ -37,7 +37,7 @@ void serve_models(const ServeConfig& config) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  run_program([&] {
+  run_inference_program("serve", [&] {
     ServeConfig config;
     if (parse_config(config, {"serve", "serve models over OpenAI's API, with a chat page"}, argc, argv)) {
       check(config);

@@ -1,24 +1,20 @@
 #include "cli/torch/gpu_report.h"
 
+#include "cli/torch/gpu_training.h"
 #include "rhea/core/error.h"
-#include "rhea/data/loader/batch.h"
 #include "rhea/distributed/choose_device.h"
 #include "rhea/distributed/native_group.h"
 #include "rhea/distributed/nccl.h"
 #include "rhea/distributed/torch_error.h"
 #include "rhea/distributed/world.h"
-#include "rhea/models/build_model.h"
 #include "rhea/ops/device/capabilities.h"
+#include "rhea/ops/device/fusions/fusion.h"
 #include "rhea/ops/device/self_check.h"
-#include "rhea/optim/optimizer.h"
-#include "rhea/train/gradients.h"
 #include "rhea/train/memory/device_memory.h"
-#include "rhea/train/mixed_precision.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/detail/CUDAHooksInterface.h>
 #include <ATen/ops/arange.h>
-#include <ATen/ops/stack.h>
 #include <torch/headeronly/version.h>
 
 #include <cstdio>
@@ -73,8 +69,7 @@ class CheckReport {
 };
 
 Difference difference(std::string name, const at::Tensor& found, const at::Tensor& expected, double tolerance) {
-  const at::Tensor error = (found.cpu() - expected).abs().max() / expected.abs().max();
-  return {.tensor = std::move(name), .error = error.item<double>(), .tolerance = tolerance};
+  return {.tensor = std::move(name), .error = ops::relative_difference(found, expected), .tolerance = tolerance};
 }
 
 void describe_gpu(const CheckReport& report, at::Device gpu) {
@@ -95,6 +90,13 @@ void describe_gpu(const CheckReport& report, at::Device gpu) {
   }
 }
 
+std::vector<at::ScalarType> usable_dtypes(at::Device gpu) {
+  if (ops::has_fp32_output_matmul(gpu, at::kBFloat16)) {
+    return {at::kFloat, at::kBFloat16, at::kHalf};
+  }
+  return {at::kFloat, at::kHalf};
+}
+
 void check_layers(CheckReport& report, at::Device gpu, at::ScalarType dtype) {
   const std::vector<std::pair<const char*, ops::LayerCheck>> cases = {
       {"packed documents", {}},
@@ -102,7 +104,10 @@ void check_layers(CheckReport& report, at::Device gpu, at::ScalarType dtype) {
       {"sliding window", {.window = 7}},
       {"700 tokens, head_dim 128", {.seq_len = 700, .head_dim = 128}},
       {"head_dim 256", {.head_dim = 256}},
-      {"dropout", {.dropout = 0.25}},
+      {"shared prefixes", {.shares_prefixes = true}},
+      {"shared prefixes, window", {.window = 7, .shares_prefixes = true}},
+      {"LoRA", {.has_lora = true}},
+      {"dropout", {.dropout = 0.25, .has_lora = true}},
       {"Q4_0 weights", {.quantized = GgmlType::kQ4_0}},
       {"Q8_0 weights", {.quantized = GgmlType::kQ8_0}}};
   for (const auto& named : cases) {
@@ -113,37 +118,28 @@ void check_layers(CheckReport& report, at::Device gpu, at::ScalarType dtype) {
   }
 }
 
-// Two rows of documents of 25 tokens, which count in steps of seven.
-Batch counting_batch(std::int64_t step) {
-  Batch batch{.rows = 2, .seq_len = 64, .tokens = {}, .labels = {}, .document_starts = {}, .valid_labels = 128};
-  for (std::int64_t i = 0; i < batch.valid_labels; ++i) {
-    batch.tokens.push_back((step + i) * 7 % 97);
-    batch.labels.push_back((step + i + 1) * 7 % 97);
-    batch.document_starts.push_back(static_cast<std::int32_t>(i % batch.seq_len / 25 * 25));
+void check_fusions(CheckReport& report, at::Device gpu, at::ScalarType dtype) {
+  for (const ops::Fusion* fusion : {&ops::kSwigluFusion, &ops::kDropoutFusion, &ops::kDequantizeFusion}) {
+    report.check(fmt::format("{}, fused {}", c10::getDtypeNames(dtype).first, fusion->name),
+                 [&] { return ops::check_fusion(*fusion, at::TensorOptions(dtype).device(gpu)); });
   }
-  return batch;
 }
 
-at::Tensor training_losses(at::Device device, const std::string& family, std::string_view precision_name) {
-  const auto model = build_model(ModelOptions{.family = family, .flavor = "debugmodel_tiny"});
-  MixedPrecision precision(precision_name, *model, device);
-  model->materialize(device, /*seed=*/0);
-  const auto optimizer = build_optimizer(OptimizerOptions{}, trained_parameters(*model));
-  const auto alone = single_rank_group();
-  std::vector<at::Tensor> losses;
-  for (std::int64_t step = 0; step < 20; ++step) {
-    const std::vector microbatches = {to_microbatch(counting_batch(step), device)};
-    losses.push_back(compute_gradients(*model, microbatches, *alone, precision).loss_sum.cpu());
-    clip_gradients(*model, /*max_norm=*/1, gradient_norm(*model, *alone).item<double>());
-    optimizer->step(/*lr=*/3e-3);
+void check_caches(CheckReport& report, at::Device gpu, at::ScalarType dtype) {
+  for (const std::int64_t window : {0, 100}) {
+    const ops::LayerCheck cache{.dtype = dtype, .seq_len = 700, .head_dim = 128, .window = window};
+    const auto name = [&](const char* kind) {
+      return fmt::format("{}, {} attention{}", c10::getDtypeNames(dtype).first, kind, window > 0 ? ", window" : "");
+    };
+    report.check(name("cached"), [&] { return ops::compare_cached_attention(gpu, cache); });
+    report.check(name("paged"), [&] { return ops::compare_paged_attention(gpu, cache); });
   }
-  return at::stack(losses);
 }
 
 void check_training(CheckReport& report, at::Device gpu) {
   for (const std::string family : {"llama3", "gpt2"}) {
     const at::Tensor expected = training_losses(at::kCPU, family, "float32");
-    for (const std::string_view precision : {"float32", "bfloat16"}) {
+    for (const std::string_view precision : {"float32", "auto"}) {
       report.check(fmt::format("{}, {}", precision, family),
                    [&] { return difference("the loss", training_losses(gpu, family, precision), expected, 1e-2); });
     }
@@ -192,15 +188,20 @@ std::string describe_gpu_collectives() {
 
 void report_gpu() {
   if (ops::gpu_count() == 0) {
+    if (const std::string problem = driver_problem(); !problem.empty()) {
+      fail("{}", problem);
+    }
     fail("libtorch finds no GPU: it needs its CUDA build, an NVIDIA driver, and a GPU that CUDA_VISIBLE_DEVICES does not hide");
   }
   const World world({});
   const at::Device gpu(at::kCUDA, static_cast<at::DeviceIndex>(world.local_rank() % ops::gpu_count()));
   CheckReport report(world.rank());
   describe_gpu(report, gpu);
-  report.print("one layer, forward and backward: the largest relative difference from the CPU in fp32");
-  for (const at::ScalarType dtype : {at::kFloat, at::kBFloat16, at::kHalf}) {
+  report.print("relative differences from the CPU: each fusion, one layer forward and backward, and decoding");
+  for (const at::ScalarType dtype : usable_dtypes(gpu)) {
+    check_fusions(report, gpu, dtype);
     check_layers(report, gpu, dtype);
+    check_caches(report, gpu, dtype);
   }
   report.print("20 steps with AdamW");
   check_training(report, gpu);
@@ -214,6 +215,10 @@ void report_gpu() {
     fail("{} checks failed. Please send in the report above; job.device=cpu avoids the GPU", failures);
   }
   report.print("all checks passed");
+  if (world.rank() == 0) {
+    report.print(time_finetuning(gpu));
+  }
+  world.wait_for_all();
 }
 
 }  // namespace rhea::cli

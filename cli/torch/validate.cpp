@@ -115,7 +115,7 @@ void validate(PretrainConfig& config, const Plan& plan) {
   const int ranks = plan.ranks;
   const DataPlan data = config.dataset.path.empty() ? DataPlan() : plan_data(config);
   const auto model = build_model(config, data.tokenizer_entries);
-  const MixedPrecision precision(config.training.mixed_precision_param, *model, at::kMeta);
+  plan_precision(config.training.mixed_precision_param, *model, planned_device(config, plan));
   const std::int64_t seq_len = config.training.seq_len;
   const int batch_parts = data_parallel_degrees(config.parallelism, ranks).size();
   microbatches_per_step(config.training, batch_parts);
@@ -170,7 +170,7 @@ void validate(FinetuneConfig& config, const Plan& plan) {
   source.args = read_model_args(config.model.path);
   const auto model = build_model(source, config.training.seq_len);
   const at::Device device = planned_device(config, plan);
-  const MixedPrecision precision(resolve_precision(config.training.mixed_precision_param, device), *model, at::kMeta);
+  plan_precision(config.training.mixed_precision_param, *model, device);
   fmt::print("model       {}: {} parameters\n", config.model.path, with_thousands(model->num_parameters()));
   fmt::print("batch       {}\n", describe_batch(config.training, batch_parts));
   fmt::print("optimizer   {}, learning rate {:g}\n", config.optimizer.name, config.optimizer.lr);

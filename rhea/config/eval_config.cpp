@@ -128,8 +128,9 @@ void EvalSection::declare(KeyTable& keys) {
   keys.add("context", &context, "the most tokens that the model sees at once, and the window for texts; 0: the model's own limit",
            at_least(0));
   keys.add("dtype", &dtype,
-           "precision of activations and matmuls, as training.mixed_precision_param; auto: the fastest on this device",
-           one_of({"float32", "bfloat16", "int16", "auto"}));
+           "precision of activations and matmuls, as training.mixed_precision_param; auto: the fastest on this device; "
+           "default: float32 on a CPU, and auto on a GPU",
+           one_of({"float32", "bfloat16", "int16", "auto", "default"}));
   keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));
 }
 

@@ -37,7 +37,7 @@ struct EvalSection : ScoringConfig {
   bool with_base = true;
   std::string output;
   std::int64_t context = 0;
-  std::string dtype = "float32";
+  std::string dtype = "default";
   std::string device = "auto";
   std::string teacher = {};
   std::string reward = "auto";

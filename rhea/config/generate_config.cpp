@@ -26,7 +26,8 @@ void WriterConfig::declare_keys(KeyTable& keys) {
            "above 1, tokens of the text so far are less likely to come again; -1: what the model's authors recommend, else 1",
            at_least(kModelsOwn));
   keys.add("seed", &seed, "the same seed gives the same text", at_least(0));
-  keys.add("dtype", &dtype, "precision of activations and matmuls", one_of({"float32", "bfloat16"}));
+  keys.add("dtype", &dtype, "precision of activations and matmuls; auto: float32 on a CPU, and the fastest on a GPU",
+           one_of({"auto", "float32", "bfloat16"}));
   keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));
 }
 

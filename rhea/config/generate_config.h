@@ -19,7 +19,7 @@ struct WriterConfig {
   double top_p = kModelsOwn;
   double repetition_penalty = kModelsOwn;
   std::int64_t seed = 42;
-  std::string dtype = "float32";
+  std::string dtype = "auto";
   std::string device = "auto";
 
  protected:

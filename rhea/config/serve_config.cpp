@@ -13,7 +13,8 @@ void ServeConfig::declare(KeyTable& keys) {
   keys.add("names", &names, "the id of each model in the API; empty: as written in serve.models");
   keys.add("with_base", &with_base, "also serve the base model of each fine-tuning run and adapter");
   keys.add("template", &chat_template, "the chat template of all models, as in chat.template; empty: each model's own");
-  keys.add("dtype", &dtype, "precision of activations and matmuls", one_of({"float32", "bfloat16"}));
+  keys.add("dtype", &dtype, "precision of activations and matmuls; auto: float32 on a CPU, and the fastest on a GPU",
+           one_of({"auto", "float32", "bfloat16"}));
   keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));
   keys.add("host", &host, "the address to listen on; 0.0.0.0 accepts connections from other machines");
   keys.add("port", &port, "the port to listen on; 0: any free port", between(0, 65535));

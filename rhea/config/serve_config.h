@@ -14,7 +14,7 @@ struct ServeConfig {
   std::vector<std::string> names;
   bool with_base = true;
   std::string chat_template;
-  std::string dtype = "float32";
+  std::string dtype = "auto";
   std::string device = "auto";
 
   std::string host = "127.0.0.1";

@@ -137,13 +137,17 @@ void TrainingConfig::declare(KeyTable& keys) {
   keys.add("accumulate_unsharded", &accumulate_unsharded,
            "with sharded weights and several microbatches a step: sum the gradients over the ranks once a step instead of after "
            "each microbatch; less traffic, but each rank holds all gradients");
+  keys.add(
+      "merge_microbatches", &merge_microbatches,
+      "on a GPU, compute as many microbatches at once as the memory plan allows; the global batch stays the same. For pretrain, "
+      "finetune, dpo and distill without a pipeline; fine-tuning does so unless local_batch_size is given");
   keys.add("check_memory", &check_memory, "reject a run that needs more memory than is free");
   keys.add(
       "share_prefixes", &share_prefixes,
       "compute common prefixes of a microbatch's examples, such as a system prompt, only once, and skip padding; the loss and "
       "gradients stay the same. docs/packing.md lists where it is not applied");
   keys.set_affects(Affects::kLength, {"steps", "max_tokens", "max_seconds", "max_flops", "target_loss"});
-  keys.set_affects(Affects::kNothing, {"check_memory"});
+  keys.set_affects(Affects::kNothing, {"check_memory", "merge_microbatches"});
 }
 
 void OptimizerConfig::declare(KeyTable& keys) {

@@ -74,6 +74,7 @@ struct TrainingConfig {
   bool check_memory = true;
   bool share_prefixes = true;
   bool find_length = false;  // its key is eval.find_length, which only fine-tuning has
+  bool merge_microbatches = false;
   void declare(KeyTable& keys);
 };
 

@@ -8,7 +8,9 @@
 #include "rhea/ops/device/self_check.h"
 
 #include <ATen/Context.h>
+#include <ATen/detail/CUDAHooksInterface.h>
 #include <c10/core/impl/VirtualGuardImpl.h>
+#include <dlfcn.h>
 
 #include <filesystem>
 #include <fstream>
@@ -29,6 +31,7 @@ std::string problem_of(at::Device gpu) {
     at::globalContext().lazyInitDevice(at::kCUDA);
     at::globalContext().setAllowBF16ReductionCuBLAS(false);  // sums are fp32, as on the CPU
     at::globalContext().setAllowFP16ReductionCuBLAS(false);
+    at::globalContext().setSDPUseCuDNN(false);  // it builds a plan for each new length
     // On a thread of its own, whose OpenMP workers end with it: this thread's must start after prepare_cpu().
     return std::async(std::launch::async,
                       [gpu] {
@@ -44,8 +47,32 @@ std::string problem_of(at::Device gpu) {
 
 }  // namespace
 
+std::string driver_problem() {
+  const auto& hooks = at::detail::getCUDAHooks();
+  void* const driver = hooks.hasCUDART() ? ::dlopen("libcuda.so.1", RTLD_LAZY) : nullptr;
+  void* const get_version = driver != nullptr ? ::dlsym(driver, "cuDriverGetVersion") : nullptr;
+  int version = 0;
+  if (get_version == nullptr || reinterpret_cast<int (*)(int*)>(get_version)(&version) != 0) {
+    return "";
+  }
+  const long needed = hooks.versionCUDART() / 1000;
+  if (version / 1000 >= needed) {
+    return "";
+  }
+  return fmt::format(
+      "the NVIDIA driver supports CUDA {0}.{1}, but this libtorch needs CUDA {2}: update the driver, or install the "
+      "same version of torch for CUDA {0}",
+      version / 1000, version % 1000 / 10, needed);
+}
+
 DeviceCandidate try_device(const std::string& wanted, int local_rank) {
   const int count = wanted == "cpu" ? 0 : ops::gpu_count();
+  if (const std::string problem = count == 0 && wanted != "cpu" ? driver_problem() : ""; !problem.empty()) {
+    if (wanted == "cuda") {
+      fail_usage("{}", problem);
+    }
+    log_warning("{}. Using the CPU instead", problem);
+  }
   if (count == 0 && wanted != "cuda") {
     return {};
   }

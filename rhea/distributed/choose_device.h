@@ -16,6 +16,9 @@ struct DeviceCandidate {
 // Throws UsageError if there is no GPU for this rank.
 DeviceCandidate try_device(const std::string& wanted, int local_rank);
 
+// Returns what to do if the NVIDIA driver is too old for this libtorch; else, also without a driver, "".
+std::string driver_problem();
+
 // Returns the CPU after a warning if `wanted` is "auto"; else throws Error.
 at::Device fall_back_to_cpu(const std::string& wanted, const std::string& problem);
 

@@ -4,6 +4,7 @@
 #include "rhea/core/row_range.h"
 #include "rhea/core/work_meter.h"
 #include "rhea/distributed/communicator.h"
+#include "rhea/distributed/stream_watch.h"
 #include "rhea/distributed/torch_error.h"
 
 #include <ATen/ops/cat.h>
@@ -73,24 +74,45 @@ c10d::ReduceOp to_c10d(ReduceOp op) {
   return op == ReduceOp::kMax ? c10d::ReduceOp::MAX : c10d::ReduceOp::MIN;
 }
 
-Pending all_pending(std::vector<Pending> parts) {
-  return Pending([all = std::move(parts)]() mutable {
-    for (Pending& part : all) {
-      part.wait();
+// The operands of one coalesced collective.
+struct ShardedTensors {
+  std::vector<PaddedShards> parts;
+  std::vector<at::Tensor> full, shards;
+  std::size_t bytes = 0;
+
+  ShardedTensors(const std::vector<at::Tensor>& tensors, at::Tensor (*flatten)(const at::Tensor&), const ProcessGroup& group) {
+    for (const at::Tensor& tensor : tensors) {
+      if (tensor.numel() > 0) {
+        parts.emplace_back(flatten(tensor), tensor.size(0), group);
+        full.push_back(parts.back().padded);
+        shards.push_back(parts.back().shard);
+        bytes += tensor.nbytes();
+      }
     }
-  });
+  }
+};
+
+// NCCL would make a second communicator for a message outside a batch, and warn of it.
+BackendWork as_batch(const Communicator& backend, const std::function<BackendWork()>& message) {
+  if (!backend->supportsCoalescing()) {
+    return message();
+  }
+  backend->startCoalescing();
+  message();
+  return backend->endCoalescing();
 }
 
 class NativeGroup : public ProcessGroup {
  public:
   NativeGroup(std::shared_ptr<ProcessGroup> control, std::string name, at::Device device, BackendFactory make_backend,
-              std::shared_ptr<PeerWatch> watch)
+              std::shared_ptr<PeerWatch> watch, std::chrono::seconds timeout)
       : control_(std::move(control)),
         name_(std::move(name)),
         device_(device),
         make_backend_(std::move(make_backend)),
         watch_(std::move(watch)),
-        backend_(make_backend_(name_, control_->rank(), control_->size()), watch_) {}
+        backend_(make_backend_(name_, control_->rank(), control_->size()), watch_),
+        stream_watch_(device.is_cuda() ? std::make_unique<StreamWatch>(device, watch_, timeout) : nullptr) {}
 
   int rank() const override { return control_->rank(); }
   int size() const override { return control_->size(); }
@@ -125,30 +147,34 @@ class NativeGroup : public ProcessGroup {
     if (tensors.empty() || is_control(tensors.front())) {
       return control_->all_gather(std::move(tensors));
     }
-    std::erase_if(tensors, [](const at::Tensor& tensor) { return tensor.numel() == 0; });
-    std::vector<Pending> parts;
-    for (const at::Tensor& tensor : tensors) {
-      PaddedShards shards(raw_bytes(tensor), tensor.size(0), *this);
-      parts.push_back(start(
-          "all-gather", tensor.nbytes(), [&] { return backend_->_allgather_base(shards.padded, shards.shard); },
-          [shards] { shards.copy_back({.first = 0, .count = shards.data.numel()}); }));
+    ShardedTensors all(tensors, raw_bytes, *this);
+    if (all.parts.empty()) {
+      return {};
     }
-    return all_pending(std::move(parts));
+    const auto copy_back = [parts = all.parts] {
+      for (const PaddedShards& part : parts) {
+        part.copy_back({.first = 0, .count = part.data.numel()});
+      }
+    };
+    return start(
+        "all-gather", all.bytes, [&] { return backend_->allgather_into_tensor_coalesced(all.full, all.shards); }, copy_back);
   }
 
   Pending reduce_scatter(std::vector<at::Tensor> tensors) override {
     if (tensors.empty() || is_control(tensors.front())) {
       return control_->reduce_scatter(std::move(tensors));
     }
-    std::erase_if(tensors, [](const at::Tensor& tensor) { return tensor.numel() == 0; });
-    std::vector<Pending> parts;
-    for (const at::Tensor& tensor : tensors) {
-      PaddedShards shards(flat_data(tensor), tensor.size(0), *this);
-      parts.push_back(start(
-          "reduce-scatter", tensor.nbytes(), [&] { return backend_->_reduce_scatter_base(shards.shard, shards.padded); },
-          [shards] { shards.copy_back(shards.own); }));
+    ShardedTensors all(tensors, flat_data, *this);
+    if (all.parts.empty()) {
+      return {};
     }
-    return all_pending(std::move(parts));
+    const auto copy_back = [parts = all.parts] {
+      for (const PaddedShards& part : parts) {
+        part.copy_back(part.own);
+      }
+    };
+    return start(
+        "reduce-scatter", all.bytes, [&] { return backend_->reduce_scatter_tensor_coalesced(all.shards, all.full); }, copy_back);
   }
 
   Pending all_to_all(const std::vector<at::Tensor>& outputs, const std::vector<at::Tensor>& inputs) override {
@@ -173,7 +199,10 @@ class NativeGroup : public ProcessGroup {
       return control_->send(tensor, to, tag);
     }
     std::vector<at::Tensor> data = {raw_bytes(tensor)};
-    return start("send", 0, [&] { return channel({.from = rank(), .to = to, .tag = tag})->send(data, kReceiver, 0); });
+    return start("send", 0, [&] {
+      const Communicator& backend = channel({.from = rank(), .to = to, .tag = tag});
+      return as_batch(backend, [&] { return backend->send(data, kReceiver, 0); });
+    });
   }
 
   Pending recv(const at::Tensor& tensor, int from, int tag) override {
@@ -181,8 +210,10 @@ class NativeGroup : public ProcessGroup {
       return control_->recv(tensor, from, tag);
     }
     std::vector<at::Tensor> data = {raw_bytes(tensor)};
-    return start("receive", tensor.nbytes(),
-                 [&] { return channel({.from = from, .to = rank(), .tag = tag})->recv(data, kSender, 0); });
+    return start("receive", tensor.nbytes(), [&] {
+      const Communicator& backend = channel({.from = from, .to = rank(), .tag = tag});
+      return as_batch(backend, [&] { return backend->recv(data, kSender, 0); });
+    });
   }
 
  private:
@@ -215,6 +246,9 @@ class NativeGroup : public ProcessGroup {
     return Pending([this, what, bytes, work, finish = std::move(after)] {
       const WorkScope scope(Work::kCommunication, [&] { return WorkAmount{.bytes = static_cast<double>(bytes)}; });
       name_failures(what, [&] { work->wait(); });
+      if (stream_watch_) {
+        stream_watch_->add_wait();
+      }
       finish();
     });
   }
@@ -245,13 +279,16 @@ class NativeGroup : public ProcessGroup {
   std::shared_ptr<PeerWatch> watch_;
   Communicator backend_;
   std::map<Channel, Communicator> channels_;
+  std::unique_ptr<StreamWatch> stream_watch_;
 };
 
 }  // namespace
 
 std::shared_ptr<ProcessGroup> make_native_group(std::shared_ptr<ProcessGroup> control, const std::string& name, at::Device device,
-                                                BackendFactory make_backend, std::shared_ptr<PeerWatch> watch) {
-  auto group = std::make_shared<NativeGroup>(std::move(control), name, device, std::move(make_backend), std::move(watch));
+                                                BackendFactory make_backend, std::shared_ptr<PeerWatch> watch,
+                                                std::chrono::seconds timeout) {
+  auto group =
+      std::make_shared<NativeGroup>(std::move(control), name, device, std::move(make_backend), std::move(watch), timeout);
   // NCCL connects, and allocates its buffers, in the first collective: before the memory check, not during a step.
   at::Tensor count = at::ones({1}, at::TensorOptions(at::kInt).device(device));
   group->all_reduce(count, ReduceOp::kSum);

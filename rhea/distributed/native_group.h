@@ -27,7 +27,8 @@ using BackendFactory = std::function<c10::intrusive_ptr<c10d::Backend>(const std
 
 // `control` has the same ranks. A collective: it verifies the backend with one all-reduce, and throws Error if that fails.
 std::shared_ptr<ProcessGroup> make_native_group(std::shared_ptr<ProcessGroup> control, const std::string& name, at::Device device,
-                                                BackendFactory make_backend, std::shared_ptr<PeerWatch> watch);
+                                                BackendFactory make_backend, std::shared_ptr<PeerWatch> watch,
+                                                std::chrono::seconds timeout);
 
 // NCCL ignores tags, and runs a communicator's operations in order: an early recv() would block a later send(). So a native group
 // has one communicator for each channel, which it makes for the first message. That message blocks both ranks until they meet.

@@ -37,7 +37,12 @@ PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const Wo
   // Ranks that keep only shards take them from the mapped file, so the full model is never on a device.
   const bool is_full = config.adapter.kind == "none";
   const bool keeps_shards = prepared.layout.is_sharded() && (is_full || shards_frozen_weights(config, world.device()));
-  load_weights(model, base, keeps_shards ? at::kCPU : world.device());
+  const at::Device device = keeps_shards ? at::kCPU : world.device();
+  if (is_full || config.result.dtype != "auto") {  // the result is made of the stored values
+    load_weights(model, base, device);
+  } else {
+    load_frozen_weights(model, base, device);
+  }
   load_adapter(model, base);  // an existing adapter is trained further
   check_memory(config, model, world);
   const TensorTypes qat_types =

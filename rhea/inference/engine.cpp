@@ -4,6 +4,8 @@
 #include "rhea/inference/decoding.h"
 #include "rhea/inference/prefix_cache.h"
 #include "rhea/models/model.h"
+#include "rhea/ops/device/capabilities.h"
+#include "rhea/ops/device/host_copy.h"
 
 #include <ATen/Parallel.h>
 #include <ATen/core/LegacyTypeDispatch.h>
@@ -11,6 +13,7 @@
 #include <c10/core/GradMode.h>
 
 #include <algorithm>
+#include <bit>
 #include <deque>
 #include <map>
 
@@ -25,7 +28,14 @@ std::int64_t cache_capacity(const Model& model, const EngineOptions& options) {
     return options.cache_tokens;
   }
   constexpr std::int64_t kDefaultBytes = std::int64_t{2} << 30;
-  return std::min(options.max_requests * model.shape().max_seq_len, kDefaultBytes / cache_bytes_per_token(model));
+  const std::int64_t context = model.shape().max_seq_len;
+  const std::int64_t tokens = std::min(options.max_requests * context, kDefaultBytes / cache_bytes_per_token(model));
+  if (!model.device().is_cuda()) {
+    return tokens;
+  }
+  // During training, a GPU may have only the memory of the activations left. The cache grows by doubling.
+  const auto fitting = static_cast<std::uint64_t>(ops::available_gpu_bytes(model.device()) / 2 / cache_bytes_per_token(model));
+  return std::min(tokens, std::max(context, static_cast<std::int64_t>(std::bit_floor(fitting))));
 }
 
 }  // namespace
@@ -175,7 +185,7 @@ class Engine::Scheduler {
       return;
     }
     const auto row = [this](const std::vector<std::int32_t>& values, at::ScalarType dtype) {
-      return at::tensor(values, dtype).unsqueeze(0).to(model_.device());
+      return ops::to_device(at::tensor(values, dtype).unsqueeze(0), model_.device());
     };
     std::vector<std::span<const std::int32_t>> slots(running_.size());
     std::ranges::transform(running_, slots.begin(), [](const Sequence& sequence) { return std::span(sequence.slots); });
@@ -188,7 +198,7 @@ class Engine::Scheduler {
   }
 
   [[nodiscard]] at::Tensor logits_at(const std::vector<std::int32_t>& slots) const {
-    return model_.logits(hidden_states_.index_select(0, at::tensor(slots, at::kInt).to(model_.device())));
+    return model_.logits(hidden_states_.index_select(0, ops::to_device(at::tensor(slots, at::kInt), model_.device())));
   }
 
   // The choices of a question share their first row of logits. Blocks of about 32 MiB bound the memory.

@@ -26,7 +26,7 @@ struct EngineOptions {
   std::int64_t max_requests = 32;  // that run at once; the others wait in order of submission
   std::int64_t step_tokens = 512;  // per forward pass; longer prompts are prefilled in chunks
   // KV cache capacity in tokens; memory is touched only as it fills. When it is full, the newest request is preempted and
-  // recomputed later. 0: max_requests full contexts, limited to 2 GiB.
+  // recomputed later. 0: max_requests full contexts, limited to 2 GiB and, beyond one context, to half of a GPU's free memory.
   std::int64_t cache_tokens = 0;
   std::int64_t idle_tokens = 1024;  // of finished requests that stay cached for later ones; the least recently used go first
   std::int64_t vocab_size = 0;      // sample only ids below this, where the tokenizer has fewer than the model; 0: all

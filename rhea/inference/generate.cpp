@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/inference/constrained_sampling.h"
+#include "rhea/ops/device/host_copy.h"
 
 #include <ATen/core/LegacyTypeDispatch.h>
 #include <ATen/ops/tensor.h>
@@ -15,6 +16,9 @@ namespace {
 
 // How many tokens of a prompt are read at once: about half a second's work on a laptop, so that a request to stop is heard.
 std::int64_t tokens_per_step(const Model& model) {
+  if (model.device().is_cuda()) {
+    return 2048;
+  }
   constexpr std::int64_t kFlops = 50'000'000'000;
   return std::clamp<std::int64_t>(kFlops / (2 * model.num_parameters()), 32, 512);
 }
@@ -41,7 +45,7 @@ void keep_common_prefix(TokenCache& cache, std::span<const std::int32_t> prompt,
 // Returns the hidden state [1, 1, dim] of the last token.
 at::Tensor read(Model& model, std::span<const std::int32_t> tokens, TokenCache& cache) {
   const at::Tensor ids = at::tensor(at::ArrayRef<std::int32_t>(tokens.data(), tokens.size()), at::kLong);
-  const at::Tensor hidden = model.hidden_states_cached(ids.unsqueeze(0).to(model.device()), cache.values);
+  const at::Tensor hidden = model.hidden_states_cached(ops::to_device(ids.unsqueeze(0), model.device()), cache.values);
   cache.tokens.insert(cache.tokens.end(), tokens.begin(), tokens.end());
   return hidden.narrow(1, hidden.size(1) - 1, 1);
 }

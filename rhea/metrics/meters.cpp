@@ -26,9 +26,12 @@ ThroughputWindow ThroughputMeter::take_window(double now) {
 
 std::optional<double> peak_flops(std::string_view device_name) {
   // Patterns for the device's name; the first match counts. Of the MI250X a process sees one of two dies.
+  // GeForce rates are those with fp32 accumulation, and do not hold for Ti, Super and laptop variants.
   static constexpr std::pair<const char*, double> kDevices[] = {
-      {"A100", 312e12},  {"H100.*NVL", 835e12}, {"H100.*PCIe", 756e12}, {"H100", 989e12},    {"H200", 989e12},    {"H20", 148e12},
-      {"B200", 2.25e15}, {"L40S", 362e12},      {"MI250X", 191.5e12},   {"MI300X", 1300e12}, {"MI355X", 2500e12},
+      {"A100", 312e12},     {"H100.*NVL", 835e12},  {"H100.*PCIe", 756e12},  {"H100", 989e12},        {"H200", 989e12},
+      {"H20", 148e12},      {"B200", 2.25e15},      {"L40S", 362e12},        {"MI250X", 191.5e12},    {"MI300X", 1300e12},
+      {"MI355X", 2500e12},  {"T4", 65e12},          {"L4", 121e12},          {"A10", 125e12},         {"RTX 3080$", 59.5e12},
+      {"RTX 3090$", 71e12}, {"RTX 4080$", 97.5e12}, {"RTX 4090$", 165.2e12}, {"RTX 5080$", 112.6e12}, {"RTX 5090$", 209.5e12},
   };
   for (const auto& [device, flops] : kDevices) {
     // Whole words only: "H20" is not in "NVIDIA H200".

@@ -111,7 +111,8 @@ ModelShape decoder_shape(const DecoderArgs& args) {
           .has_auxiliary_loss = args.moe.balance_coefficient > 0,
           .attention_width = attention_width,
           .kv_width = kv_width,
-          .kept_by_layer = kept / std::max<std::int64_t>(args.layers, 1)};
+          .kept_by_layer = kept / std::max<std::int64_t>(args.layers, 1),
+          .overflows_float16 = args.embedding_scale > 1 || args.has_mixer(Mixer::kDeltaNet)};  // Gemma, Granite; Qwen3.5
 }
 
 }  // namespace rhea

@@ -64,6 +64,7 @@ struct ModelShape {
   std::optional<std::int64_t> attention_width = {};  // heads * head_dim, summed over the attention layers
   std::optional<std::int64_t> kv_width = {};         // kv_heads * head_dim, summed over the layers with a KV cache
   std::optional<std::int64_t> kept_by_layer = {};    // values per token that an average layer keeps for backward
+  bool overflows_float16 = false;                    // activations of this family are known to exceed its range
 };
 
 // What layers need to add the gradient of a loss of their own, such as load balancing, to that of loss_sum().

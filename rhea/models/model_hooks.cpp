@@ -2,6 +2,7 @@
 #include "rhea/core/text.h"
 #include "rhea/models/model.h"
 #include "rhea/ops/cross_entropy.h"
+#include "rhea/ops/device/host_copy.h"
 
 #include <c10/core/GradMode.h>
 
@@ -70,13 +71,13 @@ at::Tensor Model::run_block(const ops::Recomputable& x, const Context& context, 
   return next(x);
 }
 
-at::Tensor Model::run_head(const ModelInputs& inputs, const at::Tensor& labels, bool is_per_token) {
-  const at::Tensor labeled = labels.ne(-100);
+at::Tensor Model::run_head(const ModelInputs& inputs, const at::Tensor& given_labels, bool is_per_token) {
+  const at::Tensor labels = ops::with_host_copy(given_labels);
   std::shared_ptr<AuxiliaryLoss> auxiliary_loss;
   if (shape_.has_auxiliary_loss && !is_per_token && c10::GradMode::is_enabled()) {
-    auxiliary_loss = std::make_shared<AuxiliaryLoss>(AuxiliaryLoss{.labeled = labeled.reshape(inputs.tokens.sizes())});
+    auxiliary_loss = std::make_shared<AuxiliaryLoss>(AuxiliaryLoss{.labeled = labels.ne(-100).reshape(inputs.tokens.sizes())});
   }
-  const auto [hidden, head] = forward_where(inputs, labeled, auxiliary_loss);
+  const auto [hidden, head] = forward_where(inputs, ops::on_host(labels).ne(-100), auxiliary_loss);
   Head next = plain_head;
   for (auto hook = hooks_.rbegin(); hook != hooks_.rend(); ++hook) {
     if (hook->head) {

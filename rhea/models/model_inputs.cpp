@@ -2,6 +2,7 @@
 #include "rhea/core/error.h"
 #include "rhea/models/model.h"
 #include "rhea/models/prefix_tree.h"
+#include "rhea/ops/device/attention/batches.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/tree_attention.h"
 
@@ -23,9 +24,10 @@ void check_per_token(const char* name, const at::Tensor& values, const at::Tenso
   }
 }
 
-at::Tensor starts_of_sequences(const at::Tensor& ids) {
+at::Tensor starts_of_sequences(const at::Tensor& sequence_ids) {
+  const at::Tensor ids = ops::on_host(sequence_ids);
   const at::Tensor begins = ids.ne(ids.roll(1, 1));
-  return std::get<0>((at::arange(ids.size(1), ids.options()) * begins).cummax(1));
+  return ops::to_device(std::get<0>((at::arange(ids.size(1), ids.options()) * begins).cummax(1)), sequence_ids.device());
 }
 
 // Otherwise the plain batch is as fast, and has the same shape in every step.
@@ -59,7 +61,7 @@ Model::Context Model::context_of(const ModelInputs& inputs) const {
 bool Model::can_share_prefixes(const ModelInputs& inputs) const {
   const auto has_dropout = [](const Linear& linear) { return linear.addition && linear.addition->dropout.probability > 0; };
   // Elsewhere the tree needs a dense mask over all tokens of the batch.
-  const bool has_kernel = inputs.tokens.is_cpu() && (compute_dtype_ == at::kFloat || compute_dtype_ == at::kBFloat16);
+  const bool has_kernel = inputs.tokens.is_cuda() || compute_dtype_ == at::kFloat || compute_dtype_ == at::kBFloat16;
   return inputs.share_prefixes && has_kernel && supports_positions() && !shape_.is_recurrent && !inputs.positions.defined() &&
          std::ranges::none_of(linears_, has_dropout) && std::ranges::all_of(hooks_, &Hooks::allows_prefix_sharing);
 }
@@ -79,19 +81,22 @@ Model::Outputs Model::forward_where(const ModelInputs& inputs, const at::Tensor&
   }
   const at::Device device = inputs.tokens.device();
   Context context{.document_starts = {}};
-  context.positions = at::tensor(tree->positions, at::kInt).unsqueeze(0).to(device);
+  context.positions = ops::to_device(at::tensor(tree->positions, at::kInt).unsqueeze(0), device);
   context.num_positions = std::ranges::max(tree->positions) + 1;
-  context.output_tokens = at::tensor(tree->outputs, at::kLong).to(device);
-  context.attention = [tree](std::int64_t /*layer*/, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                             std::int64_t window) { return ops::tree_attention(query, key, value, tree->parents, window); };
-  auto [hidden, head] = run(at::tensor(tree->tokens, at::kLong).unsqueeze(0).to(device), context);
+  context.output_tokens = ops::to_device(at::tensor(tree->outputs, at::kLong), device);
+  const auto layout = device.is_cuda() ? ops::batch_of_tree(tree->parents, device) : nullptr;
+  context.attention = [tree, layout](std::int64_t /*layer*/, const at::Tensor& query, const at::Tensor& key,
+                                     const at::Tensor& value, std::int64_t window) {
+    return ops::tree_attention(query, key, value, tree->parents, window, layout);
+  };
+  auto [hidden, head] = run(ops::to_device(at::tensor(tree->tokens, at::kLong).unsqueeze(0), device), context);
   if (!hidden.defined()) {
     return {};  // on an earlier pipeline stage
   }
   if (hidden.size(1) != context.output_tokens.size(0)) {  // the model did not call needed_tokens()
     hidden = hidden.index_select(1, context.output_tokens);
   }
-  const at::Tensor unshared = hidden.squeeze(0).index_select(0, at::tensor(tree->output_of, at::kLong).to(device));
+  const at::Tensor unshared = hidden.squeeze(0).index_select(0, ops::to_device(at::tensor(tree->output_of, at::kLong), device));
   return {.hidden_states = unshared.unflatten(0, inputs.tokens.sizes()), .head = head};
 }
 

@@ -1,6 +1,7 @@
 #include "rhea/models/paged_kv_cache.h"
 
 #include "rhea/core/error.h"
+#include "rhea/ops/device/host_copy.h"
 
 #include <ATen/ops/empty.h>
 #include <ATen/ops/tensor.h>
@@ -12,7 +13,7 @@
 namespace rhea {
 
 void PagedKvCache::begin_pass(Sequences sequences, const at::Tensor& sequence_ids, const at::Tensor& positions) {
-  const at::Tensor id_tensor = sequence_ids.cpu(), position_tensor = positions.cpu();
+  const at::Tensor id_tensor = ops::on_host(sequence_ids), position_tensor = ops::on_host(positions);
   const auto ids = id_tensor.accessor<std::int32_t, 2>(), places = position_tensor.accessor<std::int32_t, 2>();
   segments_.clear();
   written_.clear();
@@ -35,6 +36,8 @@ void PagedKvCache::begin_pass(Sequences sequences, const at::Tensor& sequence_id
     }
     num_slots_ = std::max<std::int64_t>(num_slots_, std::int64_t{highest} + 1);
   }
+  layouts_.clear();
+  written_on_gpu_ = positions.is_cuda() ? ops::to_device(at::tensor(written_, at::kLong), positions.device()) : at::Tensor();
 }
 
 std::vector<RecurrentSegment> PagedKvCache::advance_states(Sequences sequences) {
@@ -61,7 +64,7 @@ void PagedKvCache::store(at::Tensor& pool, const at::Tensor& rows) const {
     pool = larger;
   }
   if (!rows.is_cpu()) {
-    pool.index_copy_(0, at::tensor(written_, at::kLong).to(rows.device()), rows);
+    pool.index_copy_(0, written_on_gpu_, rows);
     return;
   }
   const at::Tensor source = rows.contiguous();  // index_copy_ would take longer than a decode step's attention
@@ -78,7 +81,7 @@ at::Tensor PagedKvCache::attend(std::int64_t layer, const at::Tensor& query, con
   values_.resize(keys_.size());
   store(keys_[layer], key[0]);
   store(values_[layer], value[0]);
-  return ops::paged_attention(query[0], keys_[layer], values_[layer], segments_, window).unsqueeze(0);
+  return ops::paged_attention(query[0], keys_[layer], values_[layer], segments_, window, &layouts_[window]).unsqueeze(0);
 }
 
 }  // namespace rhea

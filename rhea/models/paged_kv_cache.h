@@ -18,8 +18,8 @@ class PagedKvCache {
   // By sequence id: the slot of each position, for cached tokens and for those of the next forward pass. The caller assigns them.
   using Sequences = std::span<const std::span<const std::int32_t>>;
 
-  // Looks up the slots of the next forward pass. sequence_ids and positions are [1, tokens] int32. The slots must outlive that
-  // pass. Throws Error for a token without a slot.
+  // Looks up the slots of the next forward pass. sequence_ids and positions are [1, tokens] int32, on the device of the model.
+  // The slots must outlive that pass. Throws Error for a token without a slot.
   void begin_pass(Sequences sequences, const at::Tensor& sequence_ids, const at::Tensor& positions);
 
   // Stores a layer's keys and values [1, tokens, kv_heads, head_dim], then attends. Returns query's shape.
@@ -39,6 +39,9 @@ class PagedKvCache {
   std::vector<std::int64_t> written_;  // the slot of each token of the pass
   std::int64_t num_slots_ = 0;         // 1 + the largest slot so far
   std::map<std::int32_t, RecurrentState> states_;
+  // What a GPU gets once per pass.
+  at::Tensor written_on_gpu_;
+  std::map<std::int64_t, std::shared_ptr<ops::VarlenBatch>> layouts_;  // by window
 };
 
 }  // namespace rhea

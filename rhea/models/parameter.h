@@ -64,6 +64,7 @@ struct Parameter {
   double active_fraction = 1;  // that multiplies each token: less than 1 for experts, 0 for a lookup table
   // Maps the stored weight to the one that the model computes with, like torch.nn.utils.parametrize. Empty: the identity.
   std::function<ops::Weight(const ops::Weight& stored)> parametrization = {};
+  at::Tensor first_stored = {};  // of a frozen matrix that was converted on load: its first values as stored, for fingerprints
 
   bool is_trained() const { return tensor.requires_grad(); }
   bool is_sharded() const { return is_trained() && shard.defined(); }

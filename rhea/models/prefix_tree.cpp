@@ -1,5 +1,7 @@
 #include "rhea/models/prefix_tree.h"
 
+#include "rhea/ops/device/host_copy.h"
+
 #include <algorithm>
 #include <optional>
 #include <span>
@@ -54,7 +56,7 @@ void number_outputs(PrefixTree& tree) {
 }  // namespace
 
 PrefixTree build_prefix_tree(const at::Tensor& tokens, const at::Tensor& document_starts, const at::Tensor& wanted) {
-  const auto on_host = [](const at::Tensor& x) { return x.defined() ? x.cpu().contiguous() : x; };
+  const auto on_host = [](const at::Tensor& x) { return x.defined() ? ops::on_host(x).contiguous() : x; };
   const at::Tensor ids = on_host(tokens), starts = on_host(document_starts), mask = on_host(wanted);
   const bool* is_wanted = mask.defined() ? mask.const_data_ptr<bool>() : nullptr;
   auto documents = needed_documents(ids, starts.defined() ? starts.const_data_ptr<std::int32_t>() : nullptr, is_wanted);

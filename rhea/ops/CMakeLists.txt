@@ -4,3 +4,7 @@ set_source_files_properties(${kernels} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # Fused multiply-adds would make quantized weights depend on the CPU.
 set_source_files_properties(cpu/scale_search.cpp PROPERTIES COMPILE_OPTIONS -ffp-contract=off)
 rhea_module(ops TORCH HOT LINK rhea_config PkgConfig::highway)
+# NVRTC compiles these at run time.
+foreach(name dequantize dropout swiglu)
+  rhea_embed(${CMAKE_BINARY_DIR}/include/fusion_text/${name}.inc ${CMAKE_CURRENT_SOURCE_DIR}/device/fusions/${name}_kernel.h)
+endforeach()

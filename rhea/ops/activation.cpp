@@ -3,14 +3,13 @@
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/rowwise_kernels.h"
+#include "rhea/ops/device/fusions/swiglu.h"
 
 #include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/empty_like.h>
 #include <ATen/ops/gelu.h>
 #include <ATen/ops/gelu_backward.h>
-#include <ATen/ops/silu.h>
-#include <ATen/ops/silu_backward.h>
 #include <fmt/ranges.h>
 
 namespace rhea::ops {
@@ -51,7 +50,7 @@ at::Tensor backward_gelu(const at::Tensor& grad, const at::Tensor& x) {
 at::Tensor forward_swiglu(const at::Tensor& gate, const at::Tensor& up) {
   const WorkScope scope(Work::kActivation, [&] { return bytes_of(gate, 3); });
   if (!cpu::has_kernels_for(gate)) {
-    return at::silu(gate).mul_(up);
+    return device_swiglu(gate, up);
   }
   const at::Tensor y = at::empty_like(gate);
   cpu::with_element_type(gate.scalar_type(), [&]<class T>(T) {
@@ -64,7 +63,7 @@ at::Tensor forward_swiglu(const at::Tensor& gate, const at::Tensor& up) {
 std::vector<at::Tensor> backward_swiglu(const at::Tensor& grad, const at::Tensor& gate, const at::Tensor& up) {
   const WorkScope scope(Work::kActivation, [&] { return bytes_of(gate, 5); });
   if (!cpu::has_kernels_for(gate)) {
-    return {at::silu_backward(grad * up, gate), at::silu(gate).mul_(grad)};
+    return device_swiglu_backward(grad, gate, up);
   }
   const at::Tensor grad_y = grad.contiguous(), grad_gate = at::empty_like(gate), grad_up = at::empty_like(up);
   cpu::with_element_type(gate.scalar_type(), [&]<class T>(T) {

@@ -4,8 +4,8 @@
 #include "rhea/ops/cpu/attention.h"
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/token_attention.h"
+#include "rhea/ops/device/attention/batches.h"
 #include "rhea/ops/device/chunked_attention.h"
-#include "rhea/ops/device/flash_attention.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/gradient.h"
 
@@ -179,8 +179,11 @@ at::Tensor gpu_attention(const at::Tensor& query, const at::Tensor& key, const a
   }
   const at::Tensor first_keys = starts_of_window(query, host_starts, window > 0 ? window : query.size(1), at::kCPU);
   const WorkScope scope(Work::kAttention, [&] { return attention_amount(query, first_keys, 2); });
-  const at::Tensor flash = flash_attention(query, key, value, starts, window);
-  return with_backward_flops(flash.defined() ? flash : chunked_attention(query, key, value, first_keys), query, first_keys);
+  const auto batch = starts.defined() ? batch_of_documents(starts) : batch_of_sequences(query, key);
+  const bool is_fused = batch && batch->has_fused_kernel(query, window);
+  const at::Tensor output =
+      is_fused ? batch->attend(query, key, value, window) : chunked_attention(query, key, value, first_keys);
+  return with_backward_flops(output, query, first_keys);
 }
 
 }  // namespace
@@ -219,6 +222,9 @@ at::Tensor cached_attention(const at::Tensor& query, const at::Tensor& key, cons
   }
   const std::int64_t seen = window > 0 ? std::min(total, window + fresh - 1) : total;  // by any of the queries
   const at::Tensor keys = key.narrow(1, total - seen, seen), values = value.narrow(1, total - seen, seen);
+  if (query.is_cuda()) {
+    return batch_of_sequences(query, keys)->attend(query, keys, values, window);
+  }
   if (has_token_kernel(query, keys, values)) {
     return token_attention(query, keys, values);
   }

@@ -2,7 +2,7 @@
 //
 // On the CPU in fp32 and bf16 this is our own blocked kernel (cpu/attention.h): it keeps the output and one
 // log-sum-exp per query, recomputes the rest in backward, and never visits a block above the diagonal or outside a
-// document. Elsewhere ATen's scaled_dot_product_attention does the work.
+// document. A GPU uses libtorch's variable-length kernels, and other dtypes scaled_dot_product_attention.
 #pragma once
 
 #include <ATen/core/Tensor.h>

@@ -4,6 +4,7 @@
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/rowwise_kernels.h"
 #include "rhea/ops/device/host_copy.h"
+#include "rhea/ops/device/loss_blocks.h"
 #include "rhea/ops/gradient.h"
 #include "rhea/ops/softcap.h"
 #include "rhea/ops/weight_gemm.h"
@@ -12,6 +13,7 @@
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/aminmax.h>
 #include <ATen/ops/empty.h>
+#include <ATen/ops/exp.h>
 #include <ATen/ops/full_like.h>
 #include <ATen/ops/logsumexp.h>
 #include <ATen/ops/stack.h>
@@ -61,8 +63,24 @@ BlockLoss softmax_loss_aten(const at::Tensor& logits, const at::Tensor& labels, 
   return {losses, logits.to(dtype)};
 }
 
+// Two passes over the block. The gradient takes the memory of the logits.
+BlockLoss softmax_loss_gpu(const at::Tensor& logits, const at::Tensor& labels, at::ScalarType dtype, bool wants_gradient) {
+  const at::Tensor target = labels.unsqueeze(1);
+  const at::Tensor logprobs = logits.log_softmax(1);
+  const at::Tensor of_label = logprobs.gather(1, target);
+  BlockLoss block{.losses = -of_label.squeeze(1), .grad_logits = {}};
+  if (wants_gradient) {
+    block.grad_logits = logits.view({-1}).view(dtype).narrow(0, 0, logits.numel()).view(logits.sizes());
+    at::exp_out(block.grad_logits, logprobs).scatter_(1, target, of_label.expm1().to(dtype));
+  }
+  return block;
+}
+
 // One pass per row, in the cache and in place: bf16 gradients are in the first half of each row of logits.
 BlockLoss softmax_loss(const at::Tensor& logits, const at::Tensor& labels, at::ScalarType dtype, bool wants_gradient) {
+  if (logits.is_cuda()) {
+    return softmax_loss_gpu(logits, labels, dtype, wants_gradient);
+  }
   if (!logits.is_cpu() || (dtype != at::kFloat && dtype != at::kBFloat16)) {
     return softmax_loss_aten(logits, labels, dtype);
   }
@@ -110,8 +128,9 @@ void backward_token_rows(const TokenRows& replaced, const at::Tensor& grad_logit
 }
 
 // token_weights [tokens] scale each token's gradient; undefined: 1.
-Sums run(const at::Tensor& hidden, const Weight& weight, const at::Tensor& labels, std::int64_t ignore_index, bool wants_hidden,
+Sums run(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels, std::int64_t ignore_index, bool wants_hidden,
          bool wants_weight, const VocabularySlice& slice, const at::Tensor& token_weights = {}) {
+  const Weight weight = head_for_blocks(head, hidden.scalar_type());
   const std::int64_t vocab = weight.rows(), dim = weight.columns();
   const bool is_frozen = !wants_weight && (weight.blocks || weight.int16_matmuls || weight.tensor.scalar_type() != at::kFloat);
   const at::ScalarType dtype = hidden.scalar_type(), wide = sum_dtype(dtype);
@@ -127,7 +146,9 @@ Sums run(const at::Tensor& hidden, const Weight& weight, const at::Tensor& label
   }
   const at::Tensor host_labels = on_host(labels), host_valid = host_labels.ne(ignore_index).nonzero().squeeze(1);
   const at::Tensor valid = to_device(host_valid, labels.device());
-  const std::int64_t count = valid.size(0), step = block_tokens(slice.total / slice.ranks, is_frozen);
+  const std::int64_t count = valid.size(0), per_rank = slice.total / slice.ranks;
+  const std::int64_t step =
+      hidden.is_cuda() ? gpu_block_tokens(per_rank, kCrossEntropyBytesPerLogit, wants_weight) : block_tokens(per_rank, is_frozen);
   if (count == 0) {
     sums.grad_weight = wants_weight ? at::zeros({vocab, dim}, options) : at::Tensor();
     return sums;
@@ -154,6 +175,9 @@ Sums run(const at::Tensor& hidden, const Weight& weight, const at::Tensor& label
         sliced_softmax_loss(logits, labels.index_select(0, index), dtype, wants_hidden || wants_weight, slice);
     sums.loss += block.losses.sum();
     sums.token_losses.index_copy_(0, index, block.losses);
+    if (!block.grad_logits.defined()) {
+      continue;
+    }
     if (cap_slope.defined()) {
       block.grad_logits.mul_(cap_slope);
     }
@@ -210,7 +234,7 @@ at::Tensor linear_cross_entropy(const at::Tensor& hidden, const Weight& head, co
   Sums sums;
   {
     const WorkScope scope(Work::kLoss, [&] { return logits_amount(hidden, weight.size(0)); });
-    sums = run(hidden.detach(), head.detached(), labels, ignore_index, wants_hidden, wants_weight, slice);
+    sums = run(hidden.detach(), head, labels, ignore_index, wants_hidden, wants_weight, slice);
   }
   const auto hidden_dtype = hidden.scalar_type();
   // In place, and moved out: this is called once, and autograd copies gradients that others still hold.

@@ -1,9 +1,8 @@
 #include "rhea/ops/dropout.h"
 
-#include "rhea/core/error.h"
 #include "rhea/ops/cpu/dropout_kernel.h"
 #include "rhea/ops/cpu/elements.h"
-#include "rhea/ops/device/dropout_mask.h"
+#include "rhea/ops/device/fusions/dropout_mask.h"
 
 #include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
@@ -15,7 +14,7 @@ namespace {
 at::Tensor apply(const at::Tensor& x, const Dropout& options) {
   const WorkScope scope(Work::kActivation, [&] { return bytes_of(x, 2); });
   if (!cpu::has_kernels_for(x)) {
-    return (x * (1 / (1 - options.probability))).masked_fill_(dropout_mask(x, options), 0);
+    return zero_dropped(x * (1 / (1 - options.probability)), options);
   }
   const at::Tensor from = x.contiguous(), to = at::empty_like(from);
   const std::int64_t row_size = x.numel() / x.size(0);
@@ -39,10 +38,7 @@ Recomputable dropout(const Recomputable& x, const Dropout& options) {
   if (options.probability == 0) {
     return x;
   }
-  if (x.tensor.dim() == 0 || x.tensor.size(0) != static_cast<std::int64_t>(options.row_keys.size())) {
-    fail("dropout: there are keys for {} rows, but x has {}", options.row_keys.size(),
-         x.tensor.dim() == 0 ? 0 : x.tensor.size(0));
-  }
+  check_row_keys(x.tensor, options);
   const at::Tensor kept = x.recompute ? at::Tensor() : x.tensor.detach();
   const auto forward = [kept, options, again = x.recompute] { return apply(kept.defined() ? kept : again(), options); };
   return {with_gradient("dropout", {x.tensor}, {apply(x.tensor.detach(), options)},

@@ -7,7 +7,8 @@
 namespace rhea::ops {
 
 at::Tensor fp32_linear(const at::Tensor& x, const Weight& weight) {
-  if (needs_gradient({x, weight.tensor}) || !cpu::has_bfloat16_kernel(x, weight) || x.size(-1) != weight.columns()) {
+  const bool has_kernel = x.is_cuda() || cpu::has_bfloat16_kernel(x, weight);
+  if (needs_gradient({x, weight.tensor}) || !has_kernel || x.size(-1) != weight.columns()) {
     return linear(x.to(at::kFloat), weight);
   }
   std::vector<std::int64_t> shape = x.sizes().vec();

@@ -7,6 +7,7 @@
 #include "rhea/ops/cpu/skinny_gemm.h"
 #include "rhea/ops/device/capabilities.h"
 
+#include <ATen/ops/addmm.h>
 #include <ATen/ops/empty.h>
 #include <ATen/ops/mm.h>
 
@@ -144,17 +145,19 @@ at::Tensor product_by_aten(const at::Tensor& a, const at::Tensor& b, at::ScalarT
   return at::mm(a, b.to(a.scalar_type())).to(dtype);
 }
 
+void add_product(const at::Tensor& sums, const at::Tensor& a, const at::Tensor& b);
+
 at::Tensor product(const at::Tensor& a, const at::Tensor& b, at::ScalarType dtype, const LowRankTerm* term = nullptr) {
   if (a.is_cpu()) {
     const at::Tensor result = at::empty({a.size(0), b.size(1)}, a.options().dtype(dtype));
     write_product(result, a, b, term);
     return result;
   }
-  if (term == nullptr) {
-    return product_by_aten(a, b, dtype);
+  at::Tensor result = product_by_aten(a, b, dtype);
+  if (term != nullptr) {
+    add_product(result, term->left, term->right);
   }
-  const at::ScalarType wide = sum_dtype(dtype);
-  return product_by_aten(a, b, wide).add_(product_by_aten(term->left, term->right, wide)).to(dtype);
+  return result;
 }
 
 void add_product(const at::Tensor& sums, const at::Tensor& a, const at::Tensor& b) {
@@ -166,6 +169,9 @@ void add_product(const at::Tensor& sums, const at::Tensor& a, const at::Tensor& 
     mkl_bfloat16(a, b, 1.0F, sums);
   } else if (a.scalar_type() == sums.scalar_type()) {
     sums.addmm_(a, b);
+  } else if (a.is_cuda() && sums.scalar_type() == at::kFloat && has_fp32_output_addmm(a.device(), a.scalar_type())) {
+    at::Tensor out = sums;
+    at::addmm_out(out, out, a, b, at::kFloat);
   } else {
     sums.add_(product(a, b, sums.scalar_type()));
   }

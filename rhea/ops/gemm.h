@@ -33,7 +33,7 @@ class PreparedFactor {
 // a [m, k] times b [k, n], with any strides, rounded once to `dtype`. b is first rounded to a's dtype.
 at::Tensor multiply(const at::Tensor& a, const PreparedFactor& b, at::ScalarType dtype);
 
-// The same with a low-rank product of a's dtype added before rounding.
+// The same with a low-rank product of a's dtype added before rounding; on a GPU, after it.
 at::Tensor multiply(const at::Tensor& a, const at::Tensor& b, at::ScalarType dtype, const LowRankTerm* term);
 
 // The same into result [m, n], which has contiguous rows. On the CPU only.

@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/work_meter.h"
 #include "rhea/ops/device/host_copy.h"
+#include "rhea/ops/device/loss_blocks.h"
 #include "rhea/ops/gradient.h"
 #include "rhea/ops/softcap.h"
 #include "rhea/ops/weight_gemm.h"
@@ -86,11 +87,13 @@ void run_kl_blocks(const LazyLogits& student, const LazyLogits& teacher, const a
                    KlSums& sums) {
   const c10::NoGradGuard no_grad;
   const WorkScope scope(Work::kLoss);
-  const Weight head = student.head.detached();
+  const Weight head = head_for_blocks(student.head, student.hidden.scalar_type());
+  const std::int64_t step =
+      mask.is_cuda() ? gpu_block_tokens(head.rows(), kKlBytesPerLogit, sums.grad_weight.defined()) : kKlBlockTokens;
   const bool wants_gradient = sums.grad_hidden.defined() || sums.grad_weight.defined();
   const at::Tensor valid = to_device(on_host(mask).nonzero().squeeze(1), mask.device());
-  for (std::int64_t begin = 0; begin < valid.size(0); begin += kKlBlockTokens) {
-    const at::Tensor index = valid.narrow(0, begin, std::min(kKlBlockTokens, valid.size(0) - begin));
+  for (std::int64_t begin = 0; begin < valid.size(0); begin += step) {
+    const at::Tensor index = valid.narrow(0, begin, std::min(step, valid.size(0) - begin));
     const at::Tensor rows = student.hidden.index_select(0, index), logits = block_logits(rows, head);
     const at::Tensor teacher_logits = block_logits(teacher.hidden.index_select(0, index), teacher.head);
     const at::Tensor cap_slope = softcap_in_place(logits, head.logit_softcap);

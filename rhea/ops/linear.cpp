@@ -4,12 +4,16 @@
 #include "rhea/core/work_meter.h"
 #include "rhea/ops/cpu/pack_panel.h"
 #include "rhea/ops/cpu/thin_gemm.h"
+#include "rhea/ops/device/fusions/dropout_mask.h"
 #include "rhea/ops/dora/magnitude.h"
 #include "rhea/ops/gradient.h"
 #include "rhea/ops/quantization/straight_through.h"
 #include "rhea/ops/weight_gemm.h"
 
 #include <ATen/TensorOperators.h>
+#include <ATen/ops/empty.h>
+#include <ATen/ops/mul.h>
+#include <ATen/ops/scalar_tensor.h>
 #include <fmt/ranges.h>
 
 namespace rhea::ops {
@@ -42,6 +46,24 @@ at::Tensor thin_product(const at::Tensor& rows, const Weight& weight, const at::
   return bias.defined() ? y.add_(bias) : y;
 }
 
+// Returns scale up^T in `dtype`. cuBLAS takes a transposed view, so a GPU needs one kernel.
+at::Tensor scaled_transpose(const at::Tensor& up, double scale, at::ScalarType dtype) {
+  if (!up.is_cuda()) {
+    return (cpu::contiguous_rows(up.t()) * scale).to(dtype);
+  }
+  at::Tensor scaled = at::empty(up.sizes(), up.options().dtype(dtype));
+  return at::mul_out(scaled, up, at::scalar_tensor(scale, up.scalar_type())).t();
+}
+
+// Returns scale grad^T u.
+at::Tensor gradient_of_up(const at::Tensor& grad, const at::Tensor& u, double scale) {
+  const at::ScalarType wide = sum_dtype(u.scalar_type());
+  if (grad.is_cuda()) {
+    return multiply(grad.t(), u, wide).mul_(scale);
+  }
+  return cpu::contiguous_rows(multiply(u.t(), grad, wide).mul_(scale).t());
+}
+
 // What forward and backward read, without history.
 struct Layer {
   Weight weight;
@@ -51,6 +73,15 @@ struct Layer {
   at::Tensor down, up;
   at::ScalarType dtype;
   bool is_merged = false;  // `weight` includes the addition already
+  Dropout dropout = {};    // of the addition's input; its factor is part of `up`
+
+  // Applies the mask of dropout to rows [n, in].
+  at::Tensor masked(const at::Tensor& rows) const {
+    if (dropout.probability == 0) {
+      return rows;
+    }
+    return zero_dropped(rows.unflatten(0, {std::ssize(dropout.row_keys), -1}), dropout).flatten(0, 1);
+  }
 
   // Of rows x [n, in] and u = x down^T.
   at::Tensor forward(const at::Tensor& x, const at::Tensor& u) const {
@@ -59,12 +90,15 @@ struct Layer {
     if (!bias.defined()) {
       return multiply_by_transposed(x, weight, dtype, added);
     }
-    // In fp32, so that the sum is rounded once.
-    return multiply_by_transposed(x, weight, sum_dtype(dtype), added).add_(bias).to(dtype);
+    // On a CPU in fp32, so that the sum is rounded once.
+    return multiply_by_transposed(x, weight, x.is_cuda() ? dtype : sum_dtype(dtype), added).add_(bias).to(dtype);
   }
 
   // The gradient of x from that of y and v = grad up.
   at::Tensor backward(const at::Tensor& grad, const at::Tensor& v) const {
+    if (dropout.probability > 0) {
+      return multiply_by(grad, weight, dtype).add_(masked(multiply(v, down, dtype)));
+    }
     const LowRankTerm term{v, down};
     return multiply_by(grad, weight, dtype, down.defined() && !is_merged ? &term : nullptr);
   }
@@ -94,12 +128,19 @@ at::Tensor plain_linear(const Recomputable& x, const Weight& weight, const at::T
   if (merged != nullptr) {
     layer.weight = *merged;
     layer.is_merged = true;
+  } else if (rows.is_cuda() && needs_gradient({weight.tensor})) {
+    layer.weight.tensor = layer.weight.tensor.to(dtype);  // kept for backward, as autocast does
   }
+  if (merged == nullptr && added.dropout.probability > 0) {
+    check_row_keys(x.tensor, added.dropout);
+    layer.dropout = added.dropout;
+  }
+  const double scale = added.scale / (1 - layer.dropout.probability);
   at::Tensor u;
   if (addition != nullptr) {
     layer.down = down.detach().to(dtype);
-    layer.up = (cpu::contiguous_rows(up.detach().t()) * added.scale).to(dtype);
-    u = multiply(rows, layer.down.t(), dtype);
+    layer.up = scaled_transpose(up.detach(), scale, dtype);
+    u = multiply(layer.masked(rows), layer.down.t(), dtype);
   }
   const at::Tensor y = layer.forward(rows, u).view(y_shape);
 
@@ -110,7 +151,7 @@ at::Tensor plain_linear(const Recomputable& x, const Weight& weight, const at::T
     saved_x = x.recompute ? x.recompute : [rows] { return rows; };
   }
   const auto bias_dtype = bias.defined() ? bias.scalar_type() : dtype;
-  auto backward = [=, scale = added.scale](at::TensorList grad_outputs) {
+  auto backward = [=](at::TensorList grad_outputs) {
     std::vector<at::Tensor> grads(5);
     const at::Tensor grad = grad_outputs[0].reshape({-1, out});
     const at::Tensor v = layer.up.defined() ? multiply(grad, layer.up.t(), dtype) : at::Tensor();
@@ -125,10 +166,10 @@ at::Tensor plain_linear(const Recomputable& x, const Weight& weight, const at::T
       grads[2] = grad.sum(0, false, wide).to(bias_dtype);
     }
     if (wanted.down) {
-      grads[3] = multiply(v.t(), x_rows, wide);
+      grads[3] = multiply(v.t(), layer.masked(x_rows), wide);
     }
     if (wanted.up) {
-      grads[4] = cpu::contiguous_rows(multiply(u.t(), grad, wide).mul_(scale).t());
+      grads[4] = gradient_of_up(grad, u, scale);
     }
     return grads;
   };
@@ -141,7 +182,7 @@ at::Tensor linear(const Recomputable& x, const Weight& weight, const at::Tensor&
   if (addition != nullptr && addition->magnitude != nullptr) {
     return dora_linear(x, weight, bias, *addition);
   }
-  if (addition != nullptr && addition->dropout.probability > 0) {  // the addition sees another x
+  if (addition != nullptr && addition->dropout.probability > 0 && !x.tensor.is_cuda()) {  // the addition sees another x
     return linear(x, weight, bias) +
            addition->scale * linear(linear(dropout(x, addition->dropout), addition->down), addition->up);
   }

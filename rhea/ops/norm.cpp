@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/rowwise_kernels.h"
+#include "rhea/ops/device/fused_norm.h"
 #include "rhea/ops/gemm.h"
 #include "rhea/ops/reference.h"
 
@@ -156,6 +157,9 @@ Recomputable rms_norm(const at::Tensor& x, const at::Tensor& weight, double eps)
   if (x.dim() < 1 || weight.dim() != 1 || x.size(-1) != weight.size(0)) {
     fail("rms_norm: expected x [..., dim] and weight [dim]; got {} and {}", x.sizes(), weight.sizes());
   }
+  if (x.is_cuda() && x.numel() > 0) {
+    return fused_rms_norm(x, weight, eps);
+  }
   const std::int64_t dim = weight.size(0);
   at::Tensor rows = x.detach().reshape({-1, dim});
   if (dim > 1 && rows.stride(1) != 1) {
@@ -171,6 +175,9 @@ Recomputable layer_norm(const at::Tensor& x, const at::Tensor& weight, const at:
   if (x.dim() < 1 || weight.sizes() != x.sizes().slice(x.dim() - 1) || bias.sizes() != weight.sizes()) {
     fail("layer_norm: expected x [..., dim], weight [dim] and bias [dim]; got {}, {} and {}", x.sizes(), weight.sizes(),
          bias.sizes());
+  }
+  if (x.is_cuda() && x.numel() > 0) {
+    return fused_layer_norm(x, weight, bias, eps);
   }
   const at::Tensor rows = x.detach().reshape({-1, x.size(-1)}).contiguous(), w = weight.detach(), b = bias.detach();
   return on_rows(

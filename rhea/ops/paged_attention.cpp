@@ -5,6 +5,7 @@
 #include "rhea/ops/cpu/attention.h"
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/token_attention.h"
+#include "rhea/ops/device/attention/batches.h"
 
 #include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
@@ -39,7 +40,7 @@ bool prefers_blocks(const PagedSegment& segment) {
 }
 
 void attend_gathered(const PagedTensors& all, const PagedSegment& segment, std::int64_t window) {
-  const Slots slots = last_slots(segment.slots, window > 0 ? window + segment.queries - 1 : 0);
+  const Slots slots = segment.visible_slots(window);
   const at::Tensor index = at::tensor(at::ArrayRef<std::int32_t>(slots.data(), slots.size()), at::kInt).to(all.keys.device());
   const at::Tensor query = all.query.narrow(0, segment.first_query, segment.queries).unsqueeze(0);
   const at::Tensor key = all.keys.index_select(0, index).unsqueeze(0), value = all.values.index_select(0, index).unsqueeze(0);
@@ -96,9 +97,21 @@ void attend_in_place(const PagedTensors& all, std::span<const PagedQuery> querie
 
 }  // namespace
 
+Slots PagedSegment::visible_slots(std::int64_t window) const {
+  return last_slots(slots, window > 0 ? window + queries - 1 : 0);
+}
+
 at::Tensor paged_attention(const at::Tensor& query, const at::Tensor& keys, const at::Tensor& values,
-                           std::span<const PagedSegment> segments, std::int64_t window) {
+                           std::span<const PagedSegment> segments, std::int64_t window, std::shared_ptr<VarlenBatch>* layout) {
   const WorkScope scope(Work::kAttention);
+  if (query.is_cuda()) {
+    std::shared_ptr<VarlenBatch> own;
+    std::shared_ptr<VarlenBatch>& batch = layout != nullptr ? *layout : own;
+    if (!batch) {
+      batch = batch_of_segments(segments, window, query.device());
+    }
+    return batch->attend(query, keys, values, window);
+  }
   const PagedTensors all{
       .query = query.contiguous(), .keys = keys, .values = values, .output = at::empty(query.sizes(), query.options())};
   const bool has_kernel = cpu::has_kernels_for(query) && query.size(2) % cpu::kTokenHeadMultiple == 0;

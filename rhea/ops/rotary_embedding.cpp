@@ -4,6 +4,7 @@
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/rowwise_kernels.h"
 #include "rhea/ops/device/host_copy.h"
+#include "rhea/ops/device/rotation.h"
 #include "rhea/ops/gemm.h"
 #include "rhea/ops/gradient.h"
 #include "rhea/ops/reference.h"
@@ -170,7 +171,29 @@ void check_inputs(const at::Tensor& x, const Rotation& rotation) {
   }
 }
 
-at::Tensor apply_rotation(const at::Tensor& x, const Rotation& rotation) {
+// Returns [batch or 1, seq].
+at::Tensor token_positions(const at::Tensor& x, const Rotation& rotation) {
+  if (rotation.positions.defined()) {
+    return rotation.positions;
+  }
+  const std::int64_t first = rotation.first_position;
+  const at::Tensor in_sequence = at::arange(first, first + x.size(1), x.options().dtype(at::kInt)).unsqueeze(0);
+  return rotation.document_starts.defined() ? in_sequence - rotation.document_starts : in_sequence;
+}
+
+at::Tensor rotate_on_gpu(const at::Tensor& x, const Rotation& rotation, at::Tensor& gathered) {
+  if (!gathered.defined()) {
+    check_inputs(x, rotation);
+    gathered = gather_rotations(rotation.cos, rotation.sin, token_positions(x, rotation), rotation.layout);
+  }
+  return apply_rotations(x, gathered, rotation.layout);
+}
+
+at::Tensor apply_rotation(const at::Tensor& x, const Rotation& rotation, at::Tensor* gathered) {
+  if (x.is_cuda()) {
+    at::Tensor own;
+    return rotate_on_gpu(x, rotation, gathered != nullptr ? *gathered : own);
+  }
   check_inputs(x, rotation);
   // The transpose of a rotation is the rotation by the opposite angle.
   return with_gradient("rotary_embedding", {x}, {rotate(x.detach(), rotation, 1)},
@@ -191,15 +214,15 @@ std::tuple<at::Tensor, at::Tensor> rope_tables(std::int64_t head_dim, std::int64
 }
 
 at::Tensor rotary_embedding(const at::Tensor& x, const at::Tensor& cos, const at::Tensor& sin, const at::Tensor& document_starts,
-                            std::int64_t first_position, RopeLayout layout) {
+                            std::int64_t first_position, RopeLayout layout, at::Tensor* gathered) {
   const Rotation rotation{cos.contiguous(), sin.contiguous(),
                           document_starts.defined() ? document_starts.contiguous() : document_starts, first_position, layout};
-  return apply_rotation(x, rotation);
+  return apply_rotation(x, rotation, gathered);
 }
 
 at::Tensor rotary_embedding_at(const at::Tensor& x, const at::Tensor& cos, const at::Tensor& sin, const at::Tensor& positions,
-                               RopeLayout layout) {
-  return apply_rotation(x, {cos.contiguous(), sin.contiguous(), {}, 0, layout, positions.contiguous()});
+                               RopeLayout layout, at::Tensor* gathered) {
+  return apply_rotation(x, {cos.contiguous(), sin.contiguous(), {}, 0, layout, positions.contiguous()}, gathered);
 }
 
 }  // namespace rhea::ops

@@ -68,11 +68,13 @@ std::tuple<at::Tensor, at::Tensor> rope_tables(std::int64_t head_dim, std::int64
 // x [batch, seq, heads, head_dim], last dimension contiguous; cos, sin from rope_tables, on x's device.
 // Token t stands at position first_position + t - document_starts[t] (document_starts [batch, seq] int32; undefined
 // means zeros). Returns x's shape and dtype, contiguous. Throws Error when a position lies beyond the tables.
+// On a GPU, `gathered` keeps the rows of the tables for further calls with the same tables, positions and layout.
 at::Tensor rotary_embedding(const at::Tensor& x, const at::Tensor& cos, const at::Tensor& sin, const at::Tensor& document_starts,
-                            std::int64_t first_position, RopeLayout layout = RopeLayout::kNeighbours);
+                            std::int64_t first_position, RopeLayout layout = RopeLayout::kNeighbours,
+                            at::Tensor* gathered = nullptr);
 
 // Rotates each token by its own position: positions [batch, seq] int32, on x's device.
 at::Tensor rotary_embedding_at(const at::Tensor& x, const at::Tensor& cos, const at::Tensor& sin, const at::Tensor& positions,
-                               RopeLayout layout = RopeLayout::kNeighbours);
+                               RopeLayout layout = RopeLayout::kNeighbours, at::Tensor* gathered = nullptr);
 
 }  // namespace rhea::ops

@@ -4,6 +4,7 @@
 #include "rhea/core/work_meter.h"
 #include "rhea/ops/cpu/attention.h"
 #include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/device/attention/batches.h"
 #include "rhea/ops/gradient.h"
 
 #include <ATen/ops/arange.h>
@@ -80,7 +81,7 @@ at::Tensor dense_tree_attention(const at::Tensor& query, const at::Tensor& key, 
 }  // namespace
 
 at::Tensor tree_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                          std::span<const std::int32_t> parents, std::int64_t window) {
+                          std::span<const std::int32_t> parents, std::int64_t window, std::shared_ptr<VarlenBatch> layout) {
   if (query.dim() != 4 || key.dim() != 4 || key.sizes() != value.sizes() || query.size(0) != 1 || key.size(0) != 1 ||
       query.size(1) != std::ssize(parents) || key.size(1) != query.size(1) || key.size(3) != query.size(3) ||
       query.size(2) % key.size(2) != 0) {
@@ -91,8 +92,12 @@ at::Tensor tree_attention(const at::Tensor& query, const at::Tensor& key, const 
   const double matmul_flops = 2 * mask->pairs * static_cast<double>(query.size(2) * query.size(3));
   const WorkScope scope(Work::kAttention, [&] { return WorkAmount{.flops = 2 * matmul_flops}; });
   if (!cpu::has_kernels_for(query)) {
-    // ATen's backward pass opens no WorkScope.
-    return when_backward(dense_tree_attention(query, key, value, *mask), [matmul_flops] { count_flops(4 * matmul_flops); });
+    if (query.is_cuda() && !layout) {
+      layout = batch_of_tree(parents, query.device());
+    }
+    const at::Tensor output = layout ? layout->attend(query, key, value, window) : dense_tree_attention(query, key, value, *mask);
+    // Neither backward pass opens a WorkScope.
+    return when_backward(output, [matmul_flops] { count_flops(4 * matmul_flops); });
   }
   const at::Tensor q = query.detach().contiguous(), k = key.detach().contiguous(), v = value.detach().contiguous();
   const cpu::AttentionResult result = cpu::attention_forward(q, k, v, mask->lower_bounds, mask->view());

@@ -1,7 +1,7 @@
 #include "rhea/ops/weight.h"
 
 #include "rhea/core/error.h"
-#include "rhea/ops/device/dequantize.h"
+#include "rhea/ops/device/fusions/dequantize.h"
 
 #include <ATen/Parallel.h>
 #include <ATen/ops/empty.h>
@@ -27,9 +27,7 @@ at::Tensor Weight::unpacked(at::ScalarType dtype) const {
     return Weight(tensor.flatten(0, 1), blocks).unpacked(dtype).unflatten(0, {tensor.size(0), tensor.size(1)});
   }
   if (!tensor.is_cpu()) {
-    at::Tensor values = at::empty({rows(), columns()}, tensor.options().dtype(dtype));
-    dequantize_into(values, tensor, *blocks);
-    return values;
+    return dequantize_rows(tensor, *blocks, dtype);
   }
   const at::ScalarType written = dtype == at::kBFloat16 ? at::kBFloat16 : at::kFloat;
   const at::Tensor numbers = at::empty({rows(), columns()}, tensor.options().dtype(written));

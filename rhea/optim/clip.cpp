@@ -3,7 +3,9 @@
 #include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/_foreach_mul.h>
+#include <ATen/ops/_foreach_norm.h>
 #include <ATen/ops/linalg_vector_norm.h>
+#include <ATen/ops/stack.h>
 #include <ATen/ops/zeros.h>
 #include <c10/core/GradMode.h>
 
@@ -53,6 +55,17 @@ double sum_of_squares(const at::Tensor& gradient) {
   return std::accumulate(sums.begin(), sums.end(), 0.0);
 }
 
+// A reduction to fp64 would copy each gradient first, so only the norms of the tensors are combined in fp64.
+at::Tensor part_of_norm_on_gpu(at::TensorList gradients, double p) {
+  std::vector<at::Tensor> filled = gradients.vec();
+  std::erase_if(filled, [](const at::Tensor& gradient) { return gradient.numel() == 0; });
+  if (filled.empty()) {
+    return at::zeros({}, gradients[0].options().dtype(at::kDouble));
+  }
+  const at::Tensor norms = at::stack(at::_foreach_norm(filled, p)).to(at::kDouble);
+  return p == 2.0 ? norms.square().sum() : norms.max();
+}
+
 }  // namespace
 
 std::vector<at::Tensor> gradients_of(std::span<const NamedTensor> parameters) {
@@ -75,6 +88,9 @@ at::Tensor part_of_norm(at::TensorList gradients, double p) {
   }
   const c10::AutoGradMode no_grad(false);
   const WorkScope scope(Work::kClipping, [&] { return WorkAmount{.bytes = num_bytes(gradients)}; });
+  if (!gradients.empty() && gradients[0].is_cuda()) {
+    return part_of_norm_on_gpu(gradients, p);
+  }
   at::Tensor total =
       at::zeros({}, gradients.empty() ? at::TensorOptions(at::kDouble) : gradients[0].options().dtype(at::kDouble));
   for (const at::Tensor& gradient : gradients) {

@@ -95,7 +95,7 @@ std::unique_ptr<Model> load_model(const Pretrained& source, at::ScalarType dtype
   if (!source.quantization.empty()) {
     log_info("quantizing the base model to {}, as in fine-tuning", source.quantization);
   }
-  load_weights(*model, source, device);
+  load_frozen_weights(*model, source, device);
   load_adapter(*model, source);
   quantize_as_trained(*model, source);
   return model;

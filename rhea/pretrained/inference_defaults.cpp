@@ -1,6 +1,8 @@
 #include "rhea/pretrained/inference_defaults.h"
 
 #include "rhea/core/error.h"
+#include "rhea/models/gpu_dtype.h"
+#include "rhea/pretrained/adapter.h"
 
 namespace rhea {
 
@@ -11,6 +13,32 @@ GenerationDefaults sampling_defaults(const Pretrained& source) {
   generation.top_k = generation.top_k.value_or(0);
   generation.repetition_penalty = generation.repetition_penalty.value_or(1.0);
   return generation;
+}
+
+at::ScalarType inference_dtype(std::string_view name, const Pretrained& source, at::Device device) {
+  if (name == "bfloat16") {
+    return at::kBFloat16;
+  }
+  if (name == "float16") {
+    return at::kHalf;
+  }
+  return name == "float32" || !device.is_cuda() ? at::kFloat : gpu_dtype(build_model(source)->shape(), device);
+}
+
+std::unique_ptr<Model> load_for_inference(const Pretrained& source, std::string_view dtype, at::Device device,
+                                          std::int64_t context) {
+  auto model = load_model(source, inference_dtype(dtype, source, device), device, context);
+  freeze_adapter(*model);
+  return model;
+}
+
+void freeze_adapter(Model& model) {
+  if (!model.device().is_cuda()) {
+    return;
+  }
+  for (Parameter& parameter : model.parameters()) {
+    parameter.tensor.set_requires_grad(false);
+  }
 }
 
 std::tm prompt_date(const Pretrained& source) {

@@ -1,6 +1,7 @@
 #include "rhea/core/error.h"
 #include "rhea/pretrained/long_rope.h"
 #include "rhea/pretrained/pretrained.h"
+#include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/quantize_on_load.h"
 
 #include <ATen/ops/empty.h>
@@ -47,11 +48,38 @@ std::int64_t usual_length(const Pretrained& source, std::int64_t longest) {
   return std::min(longest, long_rope_limit(source.args).value_or(longest));
 }
 
-// Matrices as they are, vectors in fp32: they are small, and sums with them are made in fp32.
-void set_frozen(Parameter& parameter, const ops::Weight& weight, at::Device device) {
-  const bool stays = weight.blocks || (parameter.shape.size() > 1 && weight.tensor.scalar_type() != at::kDouble);
-  parameter.tensor = weight.tensor.to(device, stays ? weight.tensor.scalar_type() : at::kFloat);
+// Matrices in `matrix_dtype`, vectors in fp32: they are small, and sums with them are made in fp32.
+void set_frozen(Parameter& parameter, const ops::Weight& weight, at::Device device, at::ScalarType matrix_dtype) {
+  const at::ScalarType stored = weight.tensor.scalar_type();
+  const bool is_matrix = !weight.blocks && parameter.shape.size() > 1 && stored != at::kDouble;
+  const at::ScalarType other_dtype = weight.blocks ? stored : at::kFloat;
+  parameter.tensor = weight.tensor.to(device, is_matrix ? matrix_dtype : other_dtype);
   parameter.blocks = weight.blocks;
+  parameter.first_stored = is_matrix && matrix_dtype != stored ? fingerprinted_values(weight.tensor).clone() : at::Tensor();
+}
+
+void load_parameters(Model& model, const Pretrained& source, at::Device device, bool converts) {
+  const WeightSource& weights = *source.weights;
+  Differences differences;
+  std::set<std::string> names;
+  for (std::string& name : weights.names()) {
+    names.insert(std::move(name));
+  }
+  for (Parameter& parameter : model.parameters()) {
+    if (names.erase(parameter.name) == 0) {
+      differences.missing.push_back(weights.name_in_file(parameter.name));
+      continue;
+    }
+    const ops::Weight weight = load_weight(source, model, parameter);
+    if (const auto shape = shape_of(weight); shape == parameter.shape) {
+      set_frozen(parameter, weight, device, converts ? model.compute_dtype() : weight.tensor.scalar_type());
+    } else {
+      differences.misshapen.push_back(fmt::format("{} [{}] instead of [{}]", weights.name_in_file(parameter.name),
+                                                  fmt::join(shape, ", "), fmt::join(parameter.shape, ", ")));
+    }
+  }
+  differences.unexpected.assign(names.begin(), names.end());
+  differences.refuse(source.name);
 }
 
 }  // namespace
@@ -71,27 +99,13 @@ std::unique_ptr<Model> build_model(const Pretrained& source, std::int64_t max_se
 }
 
 void load_weights(Model& model, const Pretrained& source, at::Device device) {
-  const WeightSource& weights = *source.weights;
-  Differences differences;
-  std::set<std::string> names;
-  for (std::string& name : weights.names()) {
-    names.insert(std::move(name));
-  }
-  for (Parameter& parameter : model.parameters()) {
-    if (names.erase(parameter.name) == 0) {
-      differences.missing.push_back(weights.name_in_file(parameter.name));
-      continue;
-    }
-    const ops::Weight weight = load_weight(source, model, parameter);
-    if (const auto shape = shape_of(weight); shape == parameter.shape) {
-      set_frozen(parameter, weight, device);
-    } else {
-      differences.misshapen.push_back(fmt::format("{} [{}] instead of [{}]", weights.name_in_file(parameter.name),
-                                                  fmt::join(shape, ", "), fmt::join(parameter.shape, ", ")));
-    }
-  }
-  differences.unexpected.assign(names.begin(), names.end());
-  differences.refuse(source.name);
+  load_parameters(model, source, device, /*converts=*/false);
+}
+
+// QAT quantizes the stored values.
+void load_frozen_weights(Model& model, const Pretrained& source, at::Device device) {
+  const bool converts = device.is_cuda() && at::isReducedFloatingType(model.compute_dtype()) && source.qat_type.empty();
+  load_parameters(model, source, device, converts);
 }
 
 void train_weights(Model& model) {

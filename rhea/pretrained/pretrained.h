@@ -83,6 +83,10 @@ std::unique_ptr<Model> build_model(const Pretrained& source, std::int64_t max_se
 // them trainable. Throws Error that lists all missing, unexpected and misshapen tensors at once.
 void load_weights(Model& model, const Pretrained& source, at::Device device);
 
+// The same for weights that stay frozen. A GPU that computes in 16 bits gets the matrices in the model's compute dtype, instead
+// of converting them for each matmul.
+void load_frozen_weights(Model& model, const Pretrained& source, at::Device device);
+
 // Turns every weight into an fp32 leaf that requires grad.
 void train_weights(Model& model);
 

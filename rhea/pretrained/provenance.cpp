@@ -135,14 +135,18 @@ std::string weights_fingerprint(const Pretrained& source, bool with_adapter) {
   return fmt::format("{:016x}", hash.digest());
 }
 
+at::Tensor fingerprinted_values(const at::Tensor& weight) {
+  constexpr std::int64_t kValues = 1024;
+  return weight.flatten().slice(0, 0, kValues);
+}
+
 std::string frozen_fingerprint(const Model& model) {
-  constexpr std::size_t kBytes = 4096;  // of each
   Xxh64 hash;
   bool has_frozen = false;
   for (const Parameter& parameter : model.parameters()) {
     if (!parameter.is_trained()) {
       const at::Tensor& full = parameter.host.tensor.defined() ? parameter.host.tensor : parameter.tensor;
-      const at::Tensor start = full.flatten().narrow(0, 0, std::min<std::int64_t>(full.numel(), kBytes / 4));
+      const at::Tensor start = parameter.first_stored.defined() ? parameter.first_stored : fingerprinted_values(full);
       const at::Tensor bytes = start.to(at::kCPU).contiguous();
       hash.update(parameter.name.data(), parameter.name.size());
       hash.update(bytes.const_data_ptr(), bytes.nbytes());

@@ -41,6 +41,9 @@ std::string weights_fingerprint(const Pretrained& source, bool with_adapter);
 // Hashes the first elements of each frozen tensor: the value "base" of a checkpoint.
 std::string frozen_fingerprint(const Model& model);
 
+// Returns the part of a weight that frozen_fingerprint() reads.
+at::Tensor fingerprinted_values(const at::Tensor& weight);
+
 // Throws Error if `fingerprint`, that of the model `name`, is not the one that `folder` recorded.
 void require_recorded_base(const Provenance& provenance, const std::filesystem::path& folder, const std::string& name,
                            const std::string& fingerprint);

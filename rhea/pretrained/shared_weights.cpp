@@ -71,6 +71,7 @@ std::unique_ptr<Model> load_model_sharing(const Pretrained& source, const Model&
     }
     parameter.tensor = shared->tensor;
     parameter.blocks = shared->blocks;
+    parameter.first_stored = shared->first_stored;
   }
   load_adapter(*model, source);
   quantize_as_trained(*model, source);

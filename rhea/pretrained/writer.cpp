@@ -8,7 +8,7 @@ namespace rhea {
 
 std::unique_ptr<Model> load_writer(const WriterConfig& config, const Pretrained& source, at::Device device,
                                    std::int64_t context) {
-  return load_model(source, config.dtype == "bfloat16" ? at::kBFloat16 : at::kFloat, device, context);
+  return load_for_inference(source, config.dtype, device, context);
 }
 
 GenerateOptions generate_options(const WriterConfig& config, const Pretrained& source, const Tokenizer& tokenizer) {

@@ -3,16 +3,8 @@ rhea_module(serve TORCH LINK rhea_inference rhea_pretrained rhea_eval nlohmann_j
 target_link_libraries(rhea_serve PRIVATE PkgConfig::httplib)
 
 # Each file of the chat page becomes a string literal: page/chat.js is included as "page/chat.js.inc".
-function(embed_page_file name path)
-  set(text "")
-  if(EXISTS ${path})
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${path})
-    file(READ ${path} text)
-  endif()
-  file(CONFIGURE OUTPUT page/${name}.inc CONTENT "R\"page(@text@)page\"\n" @ONLY)
-endfunction()
 foreach(name index.html chat.css chat.js response.js)
-  embed_page_file(${name} ${CMAKE_CURRENT_SOURCE_DIR}/page/${name})
+  rhea_embed(page/${name}.inc ${CMAKE_CURRENT_SOURCE_DIR}/page/${name})
 endforeach()
-embed_page_file(markdown-it.js ${markdown_it_script})
+rhea_embed(page/markdown-it.js.inc ${markdown_it_script})
 target_include_directories(rhea_serve PRIVATE ${CMAKE_CURRENT_BINARY_DIR})

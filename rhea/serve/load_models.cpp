@@ -102,7 +102,7 @@ Request default_request(const Pretrained& source) {
 
 std::unique_ptr<Model> load_own_weights(const ServeConfig& config, const Pretrained& source, at::Device device) {
   const std::int64_t longest = std::visit([](const auto& args) { return args.max_seq_len; }, source.args);
-  return load_model(source, config.dtype == "bfloat16" ? at::kBFloat16 : at::kFloat, device, std::min(config.context, longest));
+  return load_for_inference(source, config.dtype, device, std::min(config.context, longest));
 }
 
 void start_engine(const ServeConfig& config, std::int64_t cache_bytes, ServedModel& served) {
@@ -148,6 +148,7 @@ std::vector<ServedModel> load_models(const ServeConfig& config, at::Device devic
     });
     const ServedModel& owner = models[first - sources.begin()];
     served.model = owner.model ? load_model_sharing(source, *owner.model) : load_own_weights(config, source, device);
+    freeze_adapter(*served.model);
     start_engine(config, (config.cache_mib << 20) / std::ssize(sources), served);
     log_info("{}: {} tokens of context{}", served.name, served.context,
              &owner == &served ? "" : ", sharing the weights of " + owner.name);

@@ -1,7 +1,9 @@
 #include "rhea/train/mixed_precision.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
 #include "rhea/distributed/process_group.h"
+#include "rhea/models/gpu_dtype.h"
 #include "rhea/models/model.h"
 #include "rhea/ops/cpu/instruction_sets.h"
 #include "rhea/ops/cpu/int16_gemm.h"
@@ -26,9 +28,26 @@ at::ScalarType dtype_of(std::string_view name) {
   fail_usage("training.mixed_precision_param = \"{}\": expected float32, bfloat16, float16, int16 or auto", name);
 }
 
+at::ScalarType choose_dtype(std::string_view name, const Model& model, at::Device device) {
+  if (!device.is_cuda()) {
+    return dtype_of(resolve_precision(name, device));
+  }
+  const at::ScalarType fastest = gpu_dtype(model.shape(), device);
+  if (name == "auto" || name == "default") {
+    return fastest;
+  }
+  if (name == "bfloat16" && fastest != at::kBFloat16) {
+    log_warning("this GPU has no bfloat16 tensor cores: the precision \"auto\" avoids their slow emulation");
+  }
+  return dtype_of(name);
+}
+
 }  // namespace
 
 std::string_view resolve_precision(std::string_view name, at::Device device) {
+  if (name == "default") {
+    name = device.is_cuda() ? "auto" : "float32";
+  }
   if (name != "auto") {
     return name;
   }
@@ -46,7 +65,7 @@ MixedPrecision::MixedPrecision(std::string_view name, Model& model, at::Device d
   if (chosen == "int16" && (device.is_cuda() || !ops::cpu::has_int16_gemm())) {
     fail_usage("training.mixed_precision_param=int16 needs a CPU with SIMD instructions: use auto on this device");
   }
-  model.set_compute_dtype(dtype_of(chosen));
+  model.set_compute_dtype(choose_dtype(name, model, device));
   for (Parameter& parameter : model.parameters()) {
     parameter.int16_matmuls = chosen == "int16";
   }
@@ -85,6 +104,13 @@ std::optional<LossScaleState> MixedPrecision::state() const {
 void MixedPrecision::load_state(const LossScaleState& state) {
   if (scaler_) {
     scaler_->load_state(state);
+  }
+}
+
+void plan_precision(std::string_view name, Model& shapes, at::Device device) {
+  const MixedPrecision precision(name, shapes, at::kMeta);
+  if (device.is_cuda() && name == "auto") {
+    shapes.set_compute_dtype(gpu_dtype(shapes.shape(), device));
   }
 }
 

@@ -44,7 +44,11 @@ class MixedPrecision {
 };
 
 // Returns what "auto" means on the device (for the meta device, on this CPU), and any other name unchanged.
+// On a GPU without bf16 that is float32; MixedPrecision knows the model, and may take float16. "default" is as in eval.dtype.
 std::string_view resolve_precision(std::string_view name, at::Device device);
+
+// Gives a model on the meta device the compute dtype that it would have on `device`, which need not exist.
+void plan_precision(std::string_view name, Model& shapes, at::Device device);
 
 // Returns whether a frozen weight of the model is multiplied in int16.
 bool uses_int16_matmuls(const Model& model);

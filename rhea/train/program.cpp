@@ -16,7 +16,7 @@ namespace {
 constexpr const char* kOutOfMemory =
     "out of memory: lower training.local_batch_size or training.seq_len, or set activation_checkpoint.mode=full";
 
-int run(const std::function<void()>& body) {
+int run(const std::function<void()>& body, std::string_view on_cpu, std::string_view on_gpu) {
   try {
     body();
     return kExitDone;
@@ -27,25 +27,33 @@ int run(const std::function<void()>& body) {
     log_error("{}", error.what());
     return error.status();
   } catch (const c10::OutOfMemoryError& error) {
-    log_error("{}\n{}", error.what_without_backtrace(), kOutOfMemory);
+    log_error("{}\n{}", error.what_without_backtrace(), on_gpu);
   } catch (const c10::Error& error) {
     // The backtrace is for us, not for the user: RHEA_BACKTRACE=1 shows it.
     log_error("{}", std::getenv("RHEA_BACKTRACE") != nullptr ? error.what() : error.what_without_backtrace());
   } catch (const std::bad_alloc&) {
-    log_error("{}", kOutOfMemory);
+    log_error("{}", on_cpu);
   } catch (const std::exception& error) {
     log_error("{}", error.what());
   }
   return kExitFailed;
 }
 
-}  // namespace
-
-void run_program(const std::function<void()>& body) {
-  const int status = run(body);
+[[noreturn]] void leave_with(int status) {
   std::fflush(stdout);
   std::fflush(stderr);
   std::_Exit(status);
+}
+
+}  // namespace
+
+void run_program(const std::function<void()>& body) {
+  leave_with(run(body, kOutOfMemory, fmt::format("{} or training.merge_microbatches=false", kOutOfMemory)));
+}
+
+void run_inference_program(const char* section, const std::function<void()>& body) {
+  constexpr const char* kAdvice = "out of memory: use a quantized model, such as a Q4_K_M GGUF file";
+  leave_with(run(body, kAdvice, fmt::format("{}, or set {}.device=cpu", kAdvice, section)));
 }
 
 }  // namespace rhea

@@ -10,4 +10,7 @@ namespace rhea {
 // after its message. Files must be flushed when body returns: no destructor of a global runs.
 [[noreturn]] void run_program(const std::function<void()>& body);
 
+// The same for a program that does not train. When memory runs out, it names the keys of this config section.
+[[noreturn]] void run_inference_program(const char* section, const std::function<void()>& body);
+
 }  // namespace rhea

@@ -47,13 +47,6 @@ std::string describe_flops_per_second(double rate) {
   return rate < 1e12 ? fmt::format("{:.0f} GFLOP/s", rate / 1e9) : fmt::format("{:.1f} TFLOP/s", rate / 1e12);
 }
 
-MemoryPlan plan_run_memory(const TrainConfig& config, const Model& model, const World& world) {
-  if (const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config)) {
-    return plan_from_trainable(*finetune, model, world.size(), world.device());
-  }
-  return plan_memory(model, memory_plan_options(config, model, world.size(), world.device()));
-}
-
 LoggerOptions logger_options(const TrainConfig& config, const World& world, std::optional<std::int64_t> resumed_step) {
   const fs::path folder = config.job.dump_folder;
   LoggerOptions options;
@@ -121,7 +114,7 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
       peak_flops_([&world, dtype = model.compute_dtype(), int16 = uses_int16_matmuls(model)] {
         return world.rank() == 0 ? peak_of(world, dtype, int16) : -1.0;
       }),
-      plan_(plan_run_memory(config, model, world)),
+      plan_(plan_run_memory(config, model, world.size(), world.device())),
       resumed_step_(resumed_step),
       meter_(monotonic_seconds()) {
   if (world.rank() == 0) {
@@ -163,6 +156,11 @@ void RunLog::log_head(const Model& model) const {
   if (const double peak = peak_flops_.value(); peak > 0) {
     log_info("device: {}, {} in matmuls", world_.device_name(), describe_flops_per_second(peak));
   }
+}
+
+void RunLog::replace_plan(const MemoryPlan& plan) {
+  plan_ = plan;
+  log_info("planned memory per rank: {}", to_line(plan_));
 }
 
 void RunLog::update_peak(double reached) {

@@ -40,6 +40,9 @@ class RunLog {
   void log(const Progress& progress, const StepTotals& totals, double lr);
   void log(const Progress& progress, const ValidationResult& validation);
 
+  // Logs a memory plan that replaces the first.
+  void replace_plan(const MemoryPlan& plan);
+
   // Leaves time that was not spent training out of the throughput.
   void exclude(double seconds) { meter_.exclude(seconds); }
 

@@ -97,7 +97,9 @@ Update run_optimizer_step(Optimizer& optimizer, double lr, MixedPrecision& preci
   }
   // No loss scale can help such a loss: it is what the weights give.
   if (totals.diverged_rank >= 0) {
-    fail("step {}: the loss of rank {} is {}. {}", step, totals.diverged_rank, totals.loss, kAdvice);
+    const char* range =
+        precision.state() ? " If the activations overflow float16, set training.mixed_precision_param=float32." : "";
+    fail("step {}: the loss of rank {} is {}. {}{}", step, totals.diverged_rank, totals.loss, kAdvice, range);
   }
   if (precision.found_overflow()) {
     precision.update();

@@ -194,11 +194,41 @@ def memory_check_counts_frozen_weights_once(folder):
     require(gpu.status == 2 and "0.25 GiB are free (on cuda:0)" in gpu.output, gpu.output)
 
 
-def old_gpus_fall_back_to_fp32(folder):
+def old_gpus_use_fp16(folder):
     arguments = pretraining(folder, "training.mixed_precision_param=auto")
     (old,), (cpu,) = launch(folder, *arguments, capability=75), launch(folder, *pretraining(folder, "job.device=cpu"))
-    require_close(old, cpu, TOLERANCE["float32"])
-    require("adamw" in old.events and "flash" not in old.events, "expected the GPU without FlashAttention")
+    require_close(old, cpu, TOLERANCE["float16"])
+    require("efficient" in old.events[old.events.index("adamw") :] and "flash" not in old.events, "expected efficient attention")
+
+
+def converted_weights_resume_on_the_cpu(folder):
+    """The GPU holds the fp32 base in fp16, which must not change its fingerprint."""
+    tiny_base.prepare(folder)
+    (gpu,) = launch(folder, *finetuning(folder, "training.mixed_precision_param=auto"), capability=75)
+    require(any(b"loss_scale" in path.read_bytes() for path in gpu.run.glob("checkpoint/*/*.json")), "expected fp16")
+    rhea(*finetuning(folder, f"job.dump_folder={gpu.run}", "training.steps=5"))
+    require(5 in losses(gpu.run), "the run did not resume")
+
+
+def shared_prefixes_and_merged_microbatches_change_nothing(folder):
+    tiny_base.prepare(folder)
+    arguments = finetuning(folder, "dataset.system_prompt=Be brief.", "training.global_batch_size=3", "optimizer.lr=3e-3")
+    plain = ["training.share_prefixes=false", "training.local_batch_size=1"]
+    (cpu,) = launch(folder, *arguments, *plain, "job.device=cpu")
+    for precision, overrides, microbatches in ("float32", [], 1), ("bfloat16", [], 1), ("bfloat16", plain, 3):
+        (gpu,) = launch(folder, *arguments, *overrides, f"training.mixed_precision_param={precision}")
+        require_close(gpu, cpu, TOLERANCE[precision])
+        require_one_synchronization(gpu)
+        layers = gpu.events[gpu.events.index("adamw") :].count("swiglu_backward")
+        require(layers == 3 * 2 * microbatches, f"{layers} backward passes of 2 layers in 3 steps")
+
+
+def failed_fusions_fall_back(folder):
+    tiny_base.prepare(folder)
+    arguments = finetuning(folder, "model.quantize=q4_0", "adapter.dropout=0.2")
+    for wrong, missing in ("swiglu_backward", "zero_dropped"), ("dequantize_pair", "swiglu_forward"):
+        gpu = compare_with_cpu(folder, arguments, wrong=wrong, missing=missing)
+        require("its result differs" in gpu.output and "NVRTC cannot compile it" in gpu.output, gpu.output)
 
 
 def a_failed_self_check_stops_or_falls_back(folder):
@@ -253,10 +283,13 @@ def doctor_reports(folder):
     require(result.returncode == 1 and "finds no GPU" in result.stderr, result.stderr)
     report = launch(folder, "doctor", "--gpu", ranks=2)[0].output
     require("all checks passed" in report and re.search("ok +send and receive", report) and "FAILED" not in report, report)
+    for line in "LoRA", "cached attention", "paged attention", "fused SwiGLU", "fused dropout", "fused dequantization":
+        require(re.search(f"ok +bfloat16, {line}", report), report)
+    require(re.search(r"[1-9]\d* tokens/s", report), report)
     if LONG:
-        (broken,) = launch(folder, "doctor", "--gpu", wrong="aten::bitwise_right_shift", check=False)
-        failed = set(re.findall(r"FAILED \w+, (\w+)", broken.output))
-        require(broken.status == 1 and failed == {"dropout", "Q4_0"}, broken.output)
+        (broken,) = launch(folder, "doctor", "--gpu", wrong="zero_dropped", check=False)
+        failed = set(re.findall(r"FAILED \w+, (\w+ \w+)", broken.output))
+        require(broken.status == 1 and failed == {"fused dropout"}, broken.output)
 
 
 def inference_matches_the_cpu(folder):
@@ -278,7 +311,10 @@ TESTS = [
     pretraining_matches_the_cpu,
     qlora_keeps_weights_quantized,
     memory_check_counts_frozen_weights_once,
-    old_gpus_fall_back_to_fp32,
+    old_gpus_use_fp16,
+    converted_weights_resume_on_the_cpu,
+    shared_prefixes_and_merged_microbatches_change_nothing,
+    failed_fusions_fall_back,
     a_failed_self_check_stops_or_falls_back,
     fsdp_runs_on_native_collectives,
     model_parallelism_runs_on_native_collectives,

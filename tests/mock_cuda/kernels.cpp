@@ -20,11 +20,6 @@
 namespace mock_cuda {
 namespace {
 
-bool variable_names(const char* variable, const std::string& op) {
-  const char* value = std::getenv(variable);
-  return value != nullptr && op == value;
-}
-
 // On a GPU these return a value, or need one for the shape of their result.
 bool synchronizes(const std::string& op) {
   static const std::set<std::string> kOps = {
@@ -104,11 +99,7 @@ class HostCall {
     return upload(x);
   }
 
-  at::Tensor upload(const at::Tensor& host) const {
-    at::Tensor device = at::empty(host.sizes(), host.options().device(gpu_));
-    host_view(device).copy_(host);
-    return device;
-  }
+  at::Tensor upload(const at::Tensor& host) const { return upload_as(host, host.options().device(gpu_)); }
 
   std::string op_;
   at::Device gpu_ = at::kCUDA;
@@ -123,6 +114,11 @@ void run_on_cpu(const c10::OperatorHandle& op, torch::jit::Stack* stack) {
   }
   if (name == "aten::_fused_adamw_") {
     log_event("adamw");
+  }
+  if (name == "aten::native_layer_norm") {  // the CPU kernel also takes fp32 weights
+    const auto arguments = torch::jit::last(*stack, op.schema().arguments().size());
+    TORCH_CHECK(arguments[0].toTensor().dtype() == arguments[2].toTensor().dtype(),
+                "the weight must have the dtype of the input");
   }
   HostCall call(name);
   for (std::size_t i = stack->size() - op.schema().arguments().size(); i < stack->size(); ++i) {
@@ -176,6 +172,7 @@ TORCH_LIBRARY_IMPL(aten, CUDA, library) {
   library.impl("empty.memory_format", empty_contiguous);
   library.impl("empty_strided", empty_with_strides);
   library.impl("copy_", copy_between);
+  library.impl("native_layer_norm", torch::CppFunction::makeFromBoxedFunction<run_on_cpu>());
   library.impl("view", at::native::view);
   library.impl("as_strided", at::native::as_strided_tensorimpl);
   library.impl("_reshape_alias", at::native::_reshape_alias);

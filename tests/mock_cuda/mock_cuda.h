@@ -5,9 +5,9 @@
 // copies to the host only at the next synchronization.
 //
 //   MOCK_CUDA_GPUS=N           visible GPUs (1)
-//   MOCK_CUDA_CAPABILITY=N     below 80: no FlashAttention and no bf16 matmul with an fp32 result (90)
+//   MOCK_CUDA_CAPABILITY=N     below 80: no FlashAttention, no bf16 attention and no bf16 matmul with an fp32 result (90)
 //   MOCK_CUDA_MEMORY=BYTES     of a GPU (16 GiB)
-//   MOCK_CUDA_WRONG=OP         the results of this op, such as aten::silu, are doubled
+//   MOCK_CUDA_WRONG=OP         the results of this op or fused kernel, such as aten::silu or swiglu_forward, are doubled
 //   MOCK_CUDA_MISSING=OP       this op throws as if the build had no kernel for the GPU
 //   MOCK_CUDA_LOG=FILE         gets a line for each synchronization, context, and op of interest
 #pragma once
@@ -21,6 +21,8 @@
 namespace mock_cuda {
 
 std::int64_t setting(const char* name, std::int64_t otherwise);
+bool variable_names(const char* variable, const std::string& op);
+bool is_ampere();
 void log_event(const std::string& line);
 
 c10::Allocator* device_allocator();
@@ -28,6 +30,8 @@ bool is_pinned(const at::Tensor& host);
 
 // Returns a CPU tensor on the memory of a "cuda" tensor.
 at::Tensor host_view(const at::Tensor& device);
+
+at::Tensor upload_as(const at::Tensor& host, const at::TensorOptions& options);
 
 // Makes the host wait for the device: logs it, and runs what was deferred.
 void synchronize(const std::string& reason);

@@ -22,13 +22,15 @@ class MockNccl final : public c10d::Backend {
     Tensors host = views({tensors.at(0)});
     return gloo_->broadcast(host, options);
   }
-  Started _allgather_base(at::Tensor& output, at::Tensor& input, const c10d::AllgatherOptions& options) override {
-    Tensors host = views({output, input});
-    return gloo_->_allgather_base(host[0], host[1], options);
+  Started allgather_into_tensor_coalesced(Tensors& outputs, Tensors& inputs, const c10d::AllgatherOptions& options) override {
+    Tensors to = views(outputs);
+    Tensors from = views(inputs);
+    return gloo_->allgather_into_tensor_coalesced(to, from, options);
   }
-  Started _reduce_scatter_base(at::Tensor& output, at::Tensor& input, const c10d::ReduceScatterOptions& options) override {
-    Tensors host = views({output, input});
-    return gloo_->_reduce_scatter_base(host[0], host[1], options);
+  Started reduce_scatter_tensor_coalesced(Tensors& outputs, Tensors& inputs, const c10d::ReduceScatterOptions& options) override {
+    Tensors to = views(outputs);
+    Tensors from = views(inputs);
+    return gloo_->reduce_scatter_tensor_coalesced(to, from, options);
   }
   Started alltoall_base(at::Tensor& output, at::Tensor& input, std::vector<std::int64_t>& output_sizes,
                         std::vector<std::int64_t>& input_sizes, const c10d::AllToAllOptions& options) override {

@@ -2,11 +2,13 @@
 #include "tests/mock_cuda/mock_cuda.h"
 
 #include <ATen/detail/CUDAHooksInterface.h>
+#include <ATen/ops/empty.h>
 #include <ATen/ops/from_blob.h>
 #include <c10/core/CachingDeviceAllocator.h>
 #include <c10/core/impl/DeviceGuardImplInterface.h>
 #include <c10/core/impl/alloc_cpu.h>
 
+#include <atomic>
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
@@ -26,7 +28,7 @@ struct Runtime {
   c10::CachingAllocator::Stat allocated;
   std::set<int> contexts;
   std::vector<std::function<void()>> deferred;
-  std::uintptr_t synchronizations = 1;
+  std::atomic<std::uintptr_t> synchronizations = 1;
 };
 
 Runtime& runtime() {
@@ -117,7 +119,7 @@ struct MockGuard final : c10::impl::DeviceGuardImplInterface {
   c10::Stream exchangeStream(c10::Stream stream) const override { return stream; }
   void block(void* /*event*/, const c10::Stream& /*stream*/) const override {}
   void record(void** event, const c10::Stream& /*stream*/, c10::DeviceIndex /*gpu*/, c10::EventFlag /*flag*/) const override {
-    *event = reinterpret_cast<void*>(runtime().synchronizations);
+    *event = reinterpret_cast<void*>(runtime().synchronizations.load());
   }
   bool queryEvent(void* event) const override { return reinterpret_cast<std::uintptr_t>(event) < runtime().synchronizations; }
   void synchronizeEvent(void* /*event*/) const override { synchronize("event"); }
@@ -130,6 +132,15 @@ struct MockGuard final : c10::impl::DeviceGuardImplInterface {
 std::int64_t setting(const char* name, std::int64_t otherwise) {
   const char* text = std::getenv(name);
   return text != nullptr ? std::stoll(text) : otherwise;
+}
+
+bool variable_names(const char* variable, const std::string& op) {
+  const char* value = std::getenv(variable);
+  return value != nullptr && op == value;
+}
+
+bool is_ampere() {
+  return setting("MOCK_CUDA_CAPABILITY", 90) >= 80;
 }
 
 void log_event(const std::string& line) {
@@ -157,6 +168,12 @@ at::Tensor host_view(const at::Tensor& device) {
       .resizeable_storage()
       .allocator(c10::GetAllocator(at::kCPU))
       .make_tensor();
+}
+
+at::Tensor upload_as(const at::Tensor& host, const at::TensorOptions& options) {
+  at::Tensor device = at::empty(host.sizes(), options);
+  host_view(device).copy_(host);
+  return device;
 }
 
 void synchronize(const std::string& reason) {

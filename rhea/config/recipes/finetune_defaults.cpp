@@ -217,6 +217,9 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
       !is_asked_for(keys, "eval.keep_best")) {
     config.eval.keep_best = true;  // which patience has implied
   }
+  if (!keys.is_given("training.merge_microbatches")) {
+    config.training.merge_microbatches = !keys.is_given("training.local_batch_size") && !config.unsharded_models().generates;
+  }
   adopt_prompt_settings(config, keys, saved);
   resolve_validation(config, keys, saved);
   resolve_find_length(config, keys, saved);

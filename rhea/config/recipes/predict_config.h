@@ -19,7 +19,7 @@ struct PredictConfig {
   double temperature = 0;
   std::int64_t seed = 42;
   std::int64_t batch_size = 32;
-  std::string dtype = "float32";
+  std::string dtype = "auto";
   std::string device = "auto";
 
   // [dataset]

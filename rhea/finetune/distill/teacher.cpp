@@ -8,6 +8,7 @@
 #include "rhea/eval/scores/teacher_kl.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/tokenizers/tokenizer.h"
 #include "rhea/train/checkpointer.h"
@@ -31,7 +32,7 @@ Pretrained open_teacher(const DistillConfig& config, const Tokenizer& tokenizer)
 }
 
 std::unique_ptr<Model> load_teacher(const DistillConfig& config, const Pretrained& source, at::Device device) {
-  auto teacher = load_model(source, at::kFloat, device, config.training.seq_len);
+  auto teacher = load_for_inference(source, config.training.mixed_precision_param, device, config.training.seq_len);
   const MixedPrecision precision(config.training.mixed_precision_param, *teacher, device);
   log_info("teacher {}: {} parameters", source.name, with_thousands(teacher->num_parameters()));
   return teacher;

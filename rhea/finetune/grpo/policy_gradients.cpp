@@ -33,12 +33,15 @@ std::int64_t items_of(const Rollout& rollout, const GrpoSection& config) {
 }
 
 // Returns whether the layers compute the part within `budget` tokens.
-bool fits_budget(const RolloutPart& part, std::int64_t budget, bool shares_prompts) {
+bool fits_budget(const RolloutPart& part, std::int64_t budget, bool shares_prompts, bool computes_padding) {
   constexpr std::int64_t kMostSharing = 8;  // the final hidden states exist for each row, shared or not
   std::int64_t width = 0, shared = 0;
   for (std::size_t i = 0; i < part.size(); ++i) {
     width = std::max(width, positions_of(*part[i]));
     shared += i > 0 && part[i]->group == part[i - 1]->group ? std::ssize(part[i]->tokens) - 1 : positions_of(*part[i]);
+  }
+  if (computes_padding) {  // the longest padding, of which all others are prefixes
+    shared += width - positions_of(*std::ranges::min(part, {}, [](const Rollout* rollout) { return positions_of(*rollout); }));
   }
   const std::int64_t padded = width * std::ssize(part);
   return shares_prompts ? shared <= budget && padded <= kMostSharing * budget : padded <= budget;
@@ -47,15 +50,16 @@ bool fits_budget(const RolloutPart& part, std::int64_t budget, bool shares_promp
 // Returns at least one part, which may be empty.
 std::vector<RolloutPart> split_rollouts(std::span<const Rollout> rollouts, const GrpoConfig& config, const Model& model) {
   const bool shares_prompts = config.training.share_prefixes && model.supports_positions() && !model.shape().is_recurrent &&
-                              model.device().is_cpu() && model.compute_dtype() != at::kHalf;
+                              (model.device().is_cuda() || model.compute_dtype() != at::kHalf);
+  const bool computes_padding = model.device().is_cuda() && config.grpo.temperature != 1;  // see logprobs_at()
   std::vector<RolloutPart> parts(1);
   for (const Rollout& rollout : rollouts) {
     if (rollout.advantage == 0 && config.grpo.beta == 0) {
       continue;
     }
     parts.back().push_back(&rollout);
-    if (parts.back().size() > 1 &&
-        !fits_budget(parts.back(), config.training.local_batch_size * config.training.seq_len, shares_prompts)) {
+    if (parts.back().size() > 1 && !fits_budget(parts.back(), config.training.local_batch_size * config.training.seq_len,
+                                                shares_prompts, computes_padding)) {
       parts.back().pop_back();
       parts.push_back({&rollout});
     }
@@ -63,7 +67,8 @@ std::vector<RolloutPart> split_rollouts(std::span<const Rollout> rollouts, const
   return parts;
 }
 
-// Each padding token is a document of its own, so that prefix sharing computes all of them once.
+// On a CPU each padding token is a document of its own, so that prefix sharing computes all of them once. A GPU's attention needs
+// memory for each document, so there the padding of a sequence is one.
 Microbatch pack_rollouts(const RolloutPart& part, const GrpoConfig& config, at::Device device) {
   std::int64_t width = 1;
   for (const Rollout* rollout : part) {
@@ -78,6 +83,9 @@ Microbatch pack_rollouts(const RolloutPart& part, const GrpoConfig& config, at::
     std::int64_t* after_prompt = std::ranges::copy(prompt, tokens[row].mutable_data_ptr<std::int64_t>()).out;
     std::copy(completion.begin(), completion.end() - 1, after_prompt);
     std::ranges::copy(completion, labels[row].mutable_data_ptr<std::int64_t>() + prompt.size() - 1);
+    if (device.is_cuda()) {
+      starts[row].fill_(positions_of(*part[row]));
+    }
     std::fill_n(starts[row].mutable_data_ptr<std::int32_t>(), positions_of(*part[row]), 0);
     microbatch.valid_labels += items_of(*part[row], config.grpo);
   }

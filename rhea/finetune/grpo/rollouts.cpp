@@ -3,6 +3,7 @@
 #include "rhea/core/random.h"
 #include "rhea/data/loader/batch.h"
 #include "rhea/eval/tasks/answers.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/tokenizers/text_stream.h"
 
 #include <algorithm>
@@ -29,8 +30,8 @@ void decode_completion(Rollout& rollout, const Tokenizer& tokenizer, std::span<c
 
 std::vector<Rollout> read_prompts(const Microbatch& sequences, std::int64_t first_group, const Tokenizer& tokenizer,
                                   std::span<const std::int32_t> end_tokens) {
-  const at::Tensor all_tokens = sequences.inputs.tokens.to(at::kCPU, at::kInt).contiguous();
-  const at::Tensor all_labels = sequences.labels.to(at::kCPU, at::kInt).contiguous();
+  const at::Tensor all_tokens = ops::on_host(sequences.inputs.tokens).to(at::kInt).contiguous();
+  const at::Tensor all_labels = ops::on_host(sequences.labels).to(at::kInt).contiguous();
   const auto width = static_cast<std::size_t>(all_labels.size(1));
   const auto is_target = [](std::int32_t label) { return label != kIgnoredLabel; };
   std::vector<Rollout> prompts;

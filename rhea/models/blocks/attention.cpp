@@ -75,11 +75,12 @@ class AttentionBlock {
     if (!kind_->rope) {
       return normed;
     }
+    at::Tensor* gathered = context.handover ? context.handover->gathered_rope(rope_) : nullptr;
     if (context.positions.defined()) {
-      return ops::rotary_embedding_at(normed, rope_->cos, rope_->sin, context.positions, args_->rope_layout);
+      return ops::rotary_embedding_at(normed, rope_->cos, rope_->sin, context.positions, args_->rope_layout, gathered);
     }
     return ops::rotary_embedding(normed, rope_->cos, rope_->sin, context.document_starts, context.first_position(),
-                                 args_->rope_layout);
+                                 args_->rope_layout, gathered);
   }
 
   [[nodiscard]] std::vector<at::Tensor> keys_and_values(const ops::Recomputable& x, const Model::Context& context) const {

@@ -13,6 +13,8 @@
 
 namespace rhea {
 
+struct RopeTables;
+
 class Handover {
  public:
   enum class Kind { kKeysAndValues, kLayerInputs };
@@ -26,7 +28,11 @@ class Handover {
 
   [[nodiscard]] const std::vector<at::Tensor>& read(Key key) const;
 
+  // Returns the place where layers with these RoPE tables share the gathered rows on a GPU.
+  at::Tensor* gathered_rope(const RopeTables* tables) { return &gathered_rope_[tables]; }
+
  private:
+  std::map<const RopeTables*, at::Tensor> gathered_rope_;
   std::map<Key, std::vector<at::Tensor>> offered_, leaves_;
 };
 

@@ -49,7 +49,8 @@ class MoeBlock {
     const std::int64_t top_k = args_->moe.top_k;
     const auto [weights, chosen] = route(x, context);
     const at::Tensor order = chosen.flatten().argsort(/*stable=*/true, 0, /*descending=*/false);
-    const at::Tensor counts = at::bincount(chosen.flatten(), {}, args_->moe.experts).cpu();
+    const at::Tensor counts =
+        at::bincount(chosen.flatten().cpu(), {}, args_->moe.experts);  // on a GPU it synchronizes twice more
     const std::span<const std::int64_t> rows(counts.const_data_ptr<std::int64_t>(), counts.numel());
     const ops::Recomputable tokens = gather_tokens(x, order.div(top_k, "floor"));
     const at::Tensor sorted = experts_->dispatch ? experts_->dispatch(tokens, rows) : experts_->compute(tokens, rows);

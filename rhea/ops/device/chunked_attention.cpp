@@ -104,4 +104,9 @@ at::Tensor chunked_attention(const at::Tensor& query, const at::Tensor& key, con
                        [pass](at::TensorList grad) { return pass.backward(grad[0]); })[0];
 }
 
+std::vector<at::Tensor> chunked_attention_backward(const at::Tensor& grad, const at::Tensor& query, const at::Tensor& key,
+                                                   const at::Tensor& value, const at::Tensor& first_keys) {
+  return ChunkedPass(query, key, value, first_keys, kChunkScores).backward(grad);
+}
+
 }  // namespace rhea::ops

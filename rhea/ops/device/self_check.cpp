@@ -1,6 +1,5 @@
 #include "rhea/ops/device/self_check.h"
 
-#include "rhea/core/random.h"
 #include "rhea/ops/activation.h"
 #include "rhea/ops/attention.h"
 #include "rhea/ops/cross_entropy.h"
@@ -9,16 +8,18 @@
 #include "rhea/ops/embedding.h"
 #include "rhea/ops/linear.h"
 #include "rhea/ops/norm.h"
+#include "rhea/ops/paged_attention.h"
 #include "rhea/ops/quantize.h"
 #include "rhea/ops/rotary_embedding.h"
+#include "rhea/ops/tree_attention.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>
-#include <ATen/ops/empty.h>
 #include <c10/core/GradMode.h>
 #include <fmt/format.h>
 
 #include <cmath>
+#include <numeric>
 #include <utility>
 #include <vector>
 
@@ -26,6 +27,9 @@ namespace rhea::ops {
 namespace {
 
 using NamedResults = std::vector<std::pair<std::string, at::Tensor>>;
+
+constexpr std::int64_t kHeads = 4;
+constexpr std::int64_t kKeyHeads = 2;
 
 // Runs the layer on one device, from inputs that are the same on all.
 class CheckedLayer {
@@ -49,7 +53,7 @@ class CheckedLayer {
   }
 
  private:
-  static constexpr std::int64_t kRows = 2, kHeads = 4, kKeyHeads = 2, kVocab = 101;
+  static constexpr std::int64_t kRows = 2, kVocab = 101, kRank = 8;
 
   at::Tensor attention(const at::Tensor& x) {
     const at::Tensor starts = check_.has_documents ? to_device(document_starts(), device_) : at::Tensor();
@@ -60,15 +64,23 @@ class CheckedLayer {
     };
     const at::Tensor query = keep("RoPE", rotary_embedding(project("wq", kHeads), cos, sin, starts, 0));
     const at::Tensor key = rotary_embedding(project("wk", kKeyHeads), cos, sin, starts, 0), value = project("wv", kKeyHeads);
+    if (check_.shares_prefixes) {
+      return keep("attention with shared prefixes", attend_in_tree(query, key, value)).flatten(2);
+    }
     return keep("attention", causal_attention(query, key, value, starts, check_.window)).flatten(2);
   }
 
   at::Tensor feed_forward(const at::Tensor& x) {
-    const at::Tensor kept = keep("dropout", dropout(x, {.probability = check_.dropout, .row_keys = {1, ~std::uint64_t{2}}}));
-    const at::Tensor gate = linear(kept, matrix("w1", dim_));
-    at::Tensor frozen = normal("w3", {dim_, dim_}) / std::sqrt(dim_);
+    const Dropout mask{.probability = check_.dropout, .row_keys = {1, ~std::uint64_t{2}}};
+    const at::Tensor gate = linear(keep("dropout", dropout(x, mask)), matrix("w1", dim_));
+    at::Tensor frozen = check_values("w3", {dim_, dim_}) / std::sqrt(dim_);
     frozen = check_.quantized ? quantize(frozen, *check_.quantized) : frozen;
-    const at::Tensor up = keep("frozen linear", linear(kept, Weight(frozen.to(device_), check_.quantized)));
+    LowRank lora;
+    if (check_.has_lora) {
+      lora = {.down = matrix("lora_A", kRank), .up = weight("lora_B", {dim_, kRank}), .scale = 0.25, .dropout = mask};
+    }
+    const Weight base(frozen.to(device_), check_.quantized);
+    const at::Tensor up = keep("frozen linear", linear(x, base, {}, check_.has_lora ? &lora : nullptr));
     return keep("SwiGLU", swiglu(gate, up));
   }
 
@@ -79,20 +91,27 @@ class CheckedLayer {
     return position - position.remainder(length);
   }
 
-  static at::Tensor normal(const char* name, at::IntArrayRef shape) {
-    const at::Tensor values = at::empty(shape, at::kFloat);
-    fill_normal({values.mutable_data_ptr<float>(), static_cast<std::size_t>(values.numel())}, stream_key(0, name), 0);
-    return values;
+  // Each document but the first continues the first few tokens of the one before it.
+  at::Tensor attend_in_tree(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value) const {
+    constexpr std::int32_t kDocument = 19;
+    constexpr std::int32_t kShared = 5;
+    std::vector<std::int32_t> parents = {-1};
+    for (std::int32_t token = 1; token < kRows * check_.seq_len; ++token) {
+      parents.push_back(token % kDocument == 0 ? token - kDocument + kShared : token - 1);
+    }
+    const auto in_one_sequence = [](const at::Tensor& x) { return x.flatten(0, 1).unsqueeze(0); };
+    return tree_attention(in_one_sequence(query), in_one_sequence(key), in_one_sequence(value), parents, check_.window)
+        .view(query.sizes());
   }
 
   at::Tensor weight(const char* name, at::IntArrayRef shape, double scale = 1) {
-    return weights_.emplace_back(name, (normal(name, shape) * scale).to(device_).requires_grad_()).second;
+    return weights_.emplace_back(name, (check_values(name, shape) * scale).to(device_).requires_grad_()).second;
   }
 
   at::Tensor matrix(const char* name, std::int64_t rows) { return weight(name, {rows, dim_}, 1 / std::sqrt(dim_)); }
 
   at::Tensor keep(std::string name, const at::Tensor& x) {
-    results_.emplace_back(std::move(name), x.detach().cpu().to(at::kDouble));
+    results_.emplace_back(std::move(name), x.detach());
     return x;
   }
 
@@ -108,16 +127,53 @@ double tolerance_of(at::ScalarType dtype) {
   return dtype == at::kBFloat16 ? 5e-2 : 1e-2;
 }
 
-}  // namespace
+// Queries, keys and values [tokens, heads, head_dim] of one sequence.
+struct CheckedCache {
+  CheckedCache(at::Device device, const LayerCheck& check)
+      : query(check_values("query", {check.seq_len, kHeads, check.head_dim}).to(device, check.dtype)),
+        key(check_values("key", {check.seq_len, kKeyHeads, check.head_dim}).to(device, check.dtype)),
+        value(check_values("value", key.sizes()).to(device, check.dtype)) {}
 
-Difference compare_with_cpu(at::Device gpu, const LayerCheck& check) {
+  at::Tensor query, key, value;
+};
+
+NamedResults run_layer(at::Device device, const LayerCheck& check) {
+  return CheckedLayer(device, check).run();
+}
+
+NamedResults run_cached_attention(at::Device device, const LayerCheck& check) {
+  const CheckedCache cache(device, check);
+  const auto attend = [&](std::int64_t queries) {
+    const at::Tensor query = cache.query.narrow(0, 0, queries).unsqueeze(0);
+    return cached_attention(query, cache.key.unsqueeze(0), cache.value.unsqueeze(0), check.window);
+  };
+  return {{"cached prefill", attend(9)}, {"cached decode step", attend(1)}};
+}
+
+// Three requests of different lengths have slots in common.
+NamedResults run_paged_attention(at::Device device, const LayerCheck& check) {
+  const CheckedCache cache(device, check);
+  std::vector<std::int32_t> slots(check.seq_len);
+  std::iota(slots.rbegin(), slots.rend(), 0);
+  const std::span<const std::int32_t> all = slots;
+  const auto attend = [&](std::int64_t queries) {
+    const std::vector<PagedSegment> segments = {{.first_query = 0, .queries = 1, .slots = all},
+                                                {.first_query = 1, .queries = 1, .slots = all.last(all.size() / 3)},
+                                                {.first_query = 2, .queries = queries, .slots = all.first(all.size() / 2)}};
+    return paged_attention(cache.query.narrow(0, 0, 2 + queries), cache.key, cache.value, segments, check.window);
+  };
+  return {{"paged prefill", attend(9)}, {"paged decode step", attend(1)}};
+}
+
+Difference compare_results(NamedResults (*run)(at::Device, const LayerCheck&), at::Device gpu, const LayerCheck& check) {
   LayerCheck in_fp32 = check;
   in_fp32.dtype = at::kFloat;
-  const NamedResults found = CheckedLayer(gpu, check).run(), expected = CheckedLayer(at::kCPU, in_fp32).run();
+  const NamedResults found = run(gpu, check);
+  const NamedResults expected = run(at::kCPU, in_fp32);
   Difference worst;
   for (std::size_t i = 0; i < expected.size() && worst.is_tolerable(); ++i) {
     const auto& [name, reference] = expected[i];
-    const auto error = ((found[i].second - reference).norm() / reference.norm()).item<double>();
+    const double error = relative_difference(found[i].second, reference);
     if (std::isnan(error) || error >= worst.error) {
       worst = {.tensor = name, .error = error, .tolerance = tolerance_of(check.dtype)};
     }
@@ -125,18 +181,40 @@ Difference compare_with_cpu(at::Device gpu, const LayerCheck& check) {
   return worst;
 }
 
+std::string self_check_in(at::Device gpu, at::ScalarType dtype) {
+  const LayerCheck plain{.dtype = dtype};
+  const LayerCheck qlora{
+      .dtype = dtype, .dropout = 0.25, .quantized = GgmlType::kQ4_0, .has_lora = true, .shares_prefixes = true};
+  const LayerCheck long_cache{.dtype = dtype, .seq_len = 600};  // FlashAttention splits its keys
+  for (const Difference& worst : {compare_with_cpu(gpu, plain), compare_with_cpu(gpu, qlora),
+                                  compare_cached_attention(gpu, long_cache), compare_paged_attention(gpu, long_cache)}) {
+    if (!worst.is_tolerable()) {
+      return fmt::format("in {}, the {} differs from the CPU's by {:.2g} (tolerance {:.2g})", c10::getDtypeNames(dtype).first,
+                         worst.tensor, worst.error, worst.tolerance);
+    }
+  }
+  return "";
+}
+
+}  // namespace
+
+Difference compare_with_cpu(at::Device gpu, const LayerCheck& check) {
+  return compare_results(run_layer, gpu, check);
+}
+
+Difference compare_cached_attention(at::Device gpu, const LayerCheck& check) {
+  return compare_results(run_cached_attention, gpu, check);
+}
+
+Difference compare_paged_attention(at::Device gpu, const LayerCheck& check) {
+  return compare_results(run_paged_attention, gpu, check);
+}
+
 std::string self_check(at::Device gpu) {
   try {
-    for (const at::ScalarType dtype : {at::kFloat, at::kBFloat16}) {
-      if (dtype != at::kFloat && !has_fp32_output_matmul(gpu, dtype)) {
-        continue;
-      }
-      if (const Difference worst = compare_with_cpu(gpu, {.dtype = dtype}); !worst.is_tolerable()) {
-        return fmt::format("in {}, the {} differs from the CPU's by {:.2g} (tolerance {:.2g})", c10::getDtypeNames(dtype).first,
-                           worst.tensor, worst.error, worst.tolerance);
-      }
-    }
-    return "";
+    const std::string problem = self_check_in(gpu, at::kFloat);
+    const at::ScalarType reduced = has_fp32_output_matmul(gpu, at::kBFloat16) ? at::kBFloat16 : at::kHalf;
+    return problem.empty() ? self_check_in(gpu, reduced) : problem;
   } catch (const c10::Error& error) {
     const std::string reason = error.what_without_backtrace();
     return reason.substr(0, reason.find('\n'));

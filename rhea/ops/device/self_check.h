@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/core/ggml_type.h"
+#include "rhea/ops/device/difference.h"
 
 #include <c10/core/Device.h>
 #include <c10/core/ScalarType.h>
@@ -20,21 +21,20 @@ struct LayerCheck {
   std::int64_t window = 0;
   double dropout = 0;
   std::optional<GgmlType> quantized = {};  // a type that quantize() writes, for one frozen matrix
-};
-
-struct Difference {
-  std::string tensor;  // an op's output or a weight's gradient
-  double error = 0;    // the L2 norm of the difference, relative to the CPU's tensor
-  double tolerance = 0;
-
-  bool is_tolerable() const { return error <= tolerance; }  // false for NaN
+  bool has_lora = false;                   // on that matrix
+  bool shares_prefixes = false;            // the documents are the branches of a prefix tree
 };
 
 // Returns the first tensor that differs by more than rounding explains, or else the one that differs most. Throws libtorch's
 // errors.
 Difference compare_with_cpu(at::Device gpu, const LayerCheck& check);
 
-// Runs the default check in fp32 and, if the GPU has it, in bf16. Returns what went wrong; empty: nothing.
+// The same for a prefill chunk and a decode step with a KV cache, and with a paged one.
+Difference compare_cached_attention(at::Device gpu, const LayerCheck& check);
+Difference compare_paged_attention(at::Device gpu, const LayerCheck& check);
+
+// Runs small checks of all these, and of the fusions, in fp32 and in the GPU's 16-bit dtype. Returns what went wrong; empty:
+// nothing.
 std::string self_check(at::Device gpu);
 
 }  // namespace rhea::ops

@@ -15,6 +15,9 @@ at::Tensor Magnitude::row_norms(const Weight& weight, const LowRank& adapter) co
   constexpr double kTiny = 1e-24;  // a row of zeros stays zero instead of 0 / 0
   const at::Tensor down = adapter.down.detach(), up = adapter.up.detach();
   const bool has_cache = norms_.defined() && norms_.device() == up.device();
+  if (has_cache && up.is_cuda() && !adapter.up.requires_grad() && !adapter.down.requires_grad()) {
+    return norms_;
+  }
   const bool may_compare = up.is_cpu() || is_inference();  // on a GPU, comparing synchronizes
   if (has_cache && may_compare && up.equal(up_) && down.equal(down_)) {
     return norms_;

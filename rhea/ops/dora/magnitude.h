@@ -15,7 +15,8 @@ class Magnitude {
 
   const at::Tensor& values() const { return values_; }  // [out] fp32
 
-  // Returns |V|, [out] fp32, without forming V. Recomputes it only when the adapter's values have changed.
+  // Returns |V|, [out] fp32, without forming V. Recomputes it only when the adapter's values have changed. On a GPU,
+  // an adapter that requires no gradient must not change.
   at::Tensor row_norms(const Weight& weight, const LowRank& adapter) const;
 
  private:

@@ -4,6 +4,7 @@
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/gemm.h"
+#include "rhea/ops/recurrent/recompute.h"
 #include "rhea/ops/recurrent/vector_kernels.h"
 
 #include <ATen/Parallel.h>
@@ -131,7 +132,8 @@ at::Tensor causal_conv_aten(const at::Tensor& x, const at::Tensor& weight, const
 Recomputable convolve_documents(const at::Tensor& x, const at::Tensor& weight, const Segments& segments,
                                 ConvActivation activation) {
   if (!cpu::has_kernels_for(x)) {
-    return causal_conv_aten(x, weight, segments, activation);
+    const auto op = [=](at::TensorList inputs) { return causal_conv_aten(inputs[0], inputs[1], segments, activation); };
+    return recompute_on_gpu("causal_conv", {x, weight}, op);
   }
   const auto convolution = std::make_shared<const Convolution>(x, weight, segments, activation);
   const std::vector<std::int64_t> shape = x.sizes().vec();
@@ -163,7 +165,7 @@ at::Tensor convolve_after_states(const at::Tensor& x, const at::Tensor& weight, 
     }
   }
   const at::Tensor y = convolve_documents(at::cat(inputs).unsqueeze(0), weight, extended, activation).tensor;
-  return y.squeeze(0).index_select(0, at::tensor(wanted, at::kLong).to(x.device())).view(x.sizes());
+  return y.squeeze(0).index_select(0, to_device(at::tensor(wanted, at::kLong), x.device())).view(x.sizes());
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/gemm.h"
 #include "rhea/ops/recurrent/delta_chunk.h"
+#include "rhea/ops/recurrent/recompute.h"
 
 #include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
@@ -185,7 +186,8 @@ at::Tensor gated_delta_rule(const Recomputable& qkv, const at::Tensor& log_decay
   }
   const std::vector<std::int64_t> shape = {x.size(0), x.size(1), heads.value_heads, heads.value_dim};
   if (!cpu::has_kernels_for(x)) {
-    return delta_rule_aten(x, log_decay, beta, heads, segments).view(shape);
+    const auto op = [=](at::TensorList inputs) { return delta_rule_aten(inputs[0], inputs[1], inputs[2], heads, segments); };
+    return recompute_on_gpu("gated_delta_rule", {x, log_decay, beta}, op).view(shape);
   }
   const at::Tensor decay_rows = token_rows_in_fp32(log_decay), beta_rows = token_rows_in_fp32(beta);
   const at::Tensor y = delta_forward({token_rows_in_fp32(x), decay_rows, beta_rows}, heads, segments).to(x.scalar_type());

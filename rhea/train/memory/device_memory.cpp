@@ -1,6 +1,7 @@
 #include "rhea/train/memory/device_memory.h"
 
 #include "rhea/ops/cpu/prepare_cpu.h"
+#include "rhea/ops/device/capabilities.h"
 
 #include <ATen/Parallel.h>
 #include <c10/core/CachingDeviceAllocator.h>
@@ -40,8 +41,7 @@ FreeMemory free_device_memory(at::Device device, int ranks_here) {
   if (device.is_cpu()) {
     return free_memory(ranks_here, at::get_num_threads());
   }
-  const auto [free, total] = c10::getDeviceAllocator(device.type())->getMemoryInfo(device.index());
-  return {static_cast<double>(free), "on " + device.str()};
+  return {static_cast<double>(ops::available_gpu_bytes(device)), "on " + device.str()};
 }
 
 std::int64_t allocated_device_memory(at::Device device) {

@@ -80,7 +80,8 @@ std::int64_t qat_bytes(const FinetuneConfig& config, const Model& model) {
 }
 
 MemoryPlan plan_recipe(const FinetuneConfig& config, const UnshardedModels& unsharded, const Model& model,
-                       const MemoryPlanOptions& options) {
+                       MemoryPlanOptions options) {
+  options.has_teacher = config.extra_weight_bytes > 0;
   MemoryPlan plan = plan_memory(model, options);
   add_weights(plan, config.extra_weight_bytes);
   if (config.model.qat != "none") {
@@ -110,8 +111,17 @@ MemoryPlan plan_from_base(const FinetuneConfig& config, const UnshardedModels& u
   return plan_recipe(config, unsharded, base, options);
 }
 
-MemoryPlan plan_from_trainable(const FinetuneConfig& config, const Model& model, int ranks, at::Device device) {
-  return plan_recipe(config, config.unsharded_models(), model, memory_plan_options(config, model, ranks, device));
+MemoryPlan plan_run_memory(const TrainConfig& config, const Model& model, int ranks, at::Device device,
+                           std::int64_t merged_batches) {
+  MemoryPlanOptions options = memory_plan_options(config, model, ranks, device);
+  if (merged_batches > 1) {
+    options.local_batch_size *= merged_batches;
+    options.accumulates = merged_batches < options.microbatches;
+  }
+  if (const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config)) {
+    return plan_recipe(*finetune, finetune->unsharded_models(), model, options);
+  }
+  return plan_memory(model, options);
 }
 
 }  // namespace rhea

@@ -10,7 +10,8 @@ namespace rhea {
 MemoryPlan plan_from_base(const FinetuneConfig& config, const UnshardedModels& unsharded, const Model& base, int ranks,
                           at::Device device);
 
-// For a model that is ready to train.
-MemoryPlan plan_from_trainable(const FinetuneConfig& config, const Model& model, int ranks, at::Device device);
+// For a model that is ready to train in any recipe, with `merged_batches` of the configured microbatches at once.
+MemoryPlan plan_run_memory(const TrainConfig& config, const Model& model, int ranks, at::Device device,
+                           std::int64_t merged_batches = 1);
 
 }  // namespace rhea

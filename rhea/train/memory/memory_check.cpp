@@ -29,9 +29,9 @@ namespace {
 // Of free memory. The rest is for whatever else grows meanwhile.
 constexpr double kUsableShare = 0.95;
 
-std::unique_ptr<Model> build_shapes(const PretrainConfig& config) {
+std::unique_ptr<Model> build_shapes(const PretrainConfig& config, at::Device device = at::kCPU) {
   auto model = build_model(config, /*tokenizer_vocab_size=*/0);
-  const MixedPrecision precision(config.training.mixed_precision_param, *model, at::kMeta);  // sets the compute dtype
+  plan_precision(config.training.mixed_precision_param, *model, device);
   return model;
 }
 
@@ -41,7 +41,7 @@ using Planned = std::function<double(const Config&)>;
 
 Planned<PretrainConfig> pretraining_on(const RunPlace& place) {
   return [ranks = place.ranks, device = place.device](const PretrainConfig& config) {
-    const auto model = build_shapes(config);
+    const auto model = build_shapes(config, device);
     return static_cast<double>(plan_memory(*model, memory_plan_options(config, *model, ranks, device)).peak);
   };
 }

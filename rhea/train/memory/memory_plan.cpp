@@ -5,6 +5,7 @@
 #include "rhea/optim/parameter_role.h"
 #include "rhea/parallel/rank_share.h"
 #include "rhea/train/build.h"
+#include "rhea/train/memory/gpu_buffers.h"
 
 #include <fmt/format.h>
 
@@ -160,29 +161,43 @@ std::int64_t kept_for_dense_mask(const ModelShape& shape, const MemoryPlanOption
   return (options.seq_len * (chunks + 1) / (2 * chunks)) + repeated;
 }
 
+// Values that a layer keeps for each token, unless it is recomputed.
+std::int64_t kept_per_token(const Model& model, const MemoryPlanOptions& options) {
+  const std::int64_t kept = kept_on_rank(model.shape(), options.degrees) + kept_for_dense_mask(model.shape(), options);
+  if (!options.is_on_gpu) {
+    return kept;
+  }
+  const std::int64_t tokens =
+      std::max<std::int64_t>(1, num_tokens(options.local_batch_size, options.seq_len) / options.degrees.context);
+  return kept +
+         gpu_kept_by_layer(model, options, tokens) / tokens / static_cast<std::int64_t>(c10::elementSize(options.compute_dtype));
+}
+
 // Values that a stage keeps for each token of a microbatch until its backward pass.
-std::int64_t kept_by_stage(const ModelShape& shape, const PipelineStage& stage, const MemoryPlanOptions& options) {
+std::int64_t kept_by_stage(const Model& model, const PipelineStage& stage, const MemoryPlanOptions& options) {
+  const ModelShape& shape = model.shape();
+  const std::int64_t of_layer = kept_per_token(model, options);
   const std::int64_t between = shape.dim / options.degrees.tensor;
   std::int64_t kept = 2 * between;
   for (std::int64_t layer = 0; layer < shape.layers; ++layer) {
     const bool is_recomputed = options.recompute_every > 0 && layer % options.recompute_every == 0;
-    kept += !stage.has(layer + 1) ? 0
-            : is_recomputed       ? between
-                                  : kept_on_rank(shape, options.degrees) + kept_for_dense_mask(shape, options);
+    if (stage.has(layer + 1)) {
+      kept += is_recomputed ? between : of_layer;
+    }
   }
   return kept;
 }
 
 // A pipeline has several microbatches between forward and backward. Each has its own gradient of the head by then; one of those
 // counts among the gradients.
-std::int64_t activations_on_rank(const ModelShape& shape, const RankShare& share, const MemoryPlanOptions& options,
+std::int64_t activations_on_rank(const Model& model, const RankShare& share, const MemoryPlanOptions& options,
                                  std::int64_t bytes_per_value, std::int64_t head) {
   if (share.stages.size() == 1) {
-    return kept_by_stage(shape, share.stages.front(), options) * bytes_per_value;
+    return kept_by_stage(model, share.stages.front(), options) * bytes_per_value;
   }
   std::vector<double> sizes;
   for (const PipelineStage& stage : share.stages) {
-    sizes.push_back(static_cast<double>(kept_by_stage(shape, stage, options) * bytes_per_value));
+    sizes.push_back(static_cast<double>(kept_by_stage(model, stage, options) * bytes_per_value));
   }
   sizes.back() += static_cast<double>(head);
   const Schedule schedule = build_schedule(options.pipeline.schedule, options.degrees.pipeline, static_cast<int>(sizes.size()),
@@ -203,6 +218,31 @@ std::int64_t frozen_on_rank(const Model& model, const RankShare& share, const Me
                                    static_cast<double>(model.num_parameters()));
 }
 
+// What the passes need beside activations and gradients, in bytes.
+struct PassBuffers {
+  std::int64_t layer = 0, loss = 0, validation = 0;
+};
+
+// Validation keeps the values of one layer at a time.
+PassBuffers pass_buffers(const Model& model, const ModelShape& shape, const MemoryPlanOptions& options) {
+  const std::int64_t tokens = num_tokens(options.local_batch_size, options.seq_len) / options.degrees.context;
+  const std::int64_t scored = num_tokens(options.validation_rows, options.seq_len) / options.degrees.context;
+  const auto value_bytes = static_cast<std::int64_t>(c10::elementSize(options.compute_dtype));
+  const std::int64_t recomputed = options.recompute_every > 0 ? tokens * kept_per_token(model, options) * value_bytes : 0;
+  const std::int64_t scored_layer =
+      scored * (kept_on_rank(model.shape(), options.degrees) + kept_for_dense_mask(shape, options)) * value_bytes;
+  if (options.is_on_gpu) {
+    return {.layer = recomputed + gpu_layer_buffers(model, shape, options, tokens),
+            .loss = gpu_loss_buffers(model, shape, options, tokens, /*trains_head=*/options.frozen_parameters == 0),
+            .validation = std::max(scored_layer + scored * shape.hidden_dim * value_bytes,
+                                   gpu_loss_buffers(model, shape, options, scored, /*trains_head=*/false))};
+  }
+  return {.layer = recomputed + tokens * passing_by_layer(shape, value_bytes),
+          .loss = loss_buffers(shape, tokens, value_bytes),
+          .validation =
+              std::max(scored_layer + scored * widened_factors(shape, value_bytes), loss_buffers(shape, scored, value_bytes))};
+}
+
 MemoryPlan plan_rank(const Model& model, const RankShare& share, const MemoryPlanOptions& options) {
   const ModelParallelDegrees& degrees = options.degrees;
   const ModelShape shape = sliced(model.shape(), degrees.tensor);
@@ -210,7 +250,6 @@ MemoryPlan plan_rank(const Model& model, const RankShare& share, const MemoryPla
   const std::int64_t trained = kFloatBytes * (has_adapter ? model.num_parameters() - options.frozen_parameters
                                                           : share.matrices / options.shards + share.replicated);
   const std::int64_t tokens = num_tokens(options.local_batch_size, options.seq_len) / degrees.context;
-  const std::int64_t validation_tokens = num_tokens(options.validation_rows, options.seq_len) / degrees.context;
   const auto value_bytes = static_cast<std::int64_t>(c10::elementSize(options.compute_dtype));
 
   MemoryPlan plan;
@@ -222,10 +261,9 @@ MemoryPlan plan_rank(const Model& model, const RankShare& share, const MemoryPla
   plan.checkpoint = options.saves_copies ? saved : 0;
 
   const std::int64_t head = has_adapter || share.tables == 0 ? 0 : shape.vocab_size * shape.dim * kFloatBytes;
-  const std::int64_t kept = (kept_on_rank(model.shape(), degrees) + kept_for_dense_mask(shape, options)) * value_bytes;
-  plan.activations = activations_on_rank(model.shape(), share, options, tokens * value_bytes, head);
-  const std::int64_t in_layer = (options.recompute_every > 0 ? kept : 0) + passing_by_layer(shape, value_bytes);
-  plan.buffers = std::max(tokens * in_layer, share.has_head ? loss_buffers(shape, tokens, value_bytes) : 0);
+  plan.activations = activations_on_rank(model, share, options, tokens * value_bytes, head);
+  const PassBuffers buffers = pass_buffers(model, shape, options);
+  plan.buffers = std::max(buffers.layer, share.has_head ? buffers.loss : 0);
 
   const std::int64_t passes = plan.activations + plan.buffers;
   const std::vector<Moment> moments =
@@ -240,14 +278,17 @@ MemoryPlan plan_rank(const Model& model, const RankShare& share, const MemoryPla
   }
   plan.weights = weights + borrowed;
 
-  // Validation finds the gradients of the step before, and keeps the values of one layer at a time.
-  const std::int64_t layer = kept + widened_factors(shape, value_bytes);
-  const std::int64_t validation =
-      trained + borrowed + std::max(validation_tokens * layer, loss_buffers(shape, validation_tokens, value_bytes));
+  // Validation finds the gradients of the step before.
+  const std::int64_t validation = trained + borrowed + buffers.validation;
   // Resuming reads a checkpoint before there are gradients.
   const std::int64_t resuming = options.saves ? saved : 0;
   plan.peak = plan.program + weights + plan.optimizer +
               std::max(plan.checkpoint + std::max(training, options.validation_rows > 0 ? validation : 0), resuming);
+  if (options.is_on_gpu) {
+    const std::int64_t lost = gpu_fragmentation(plan.peak, /*transient=*/training);
+    plan.program += lost;
+    plan.peak += lost;
+  }
   return plan;
 }
 
@@ -303,7 +344,8 @@ MemoryPlanOptions memory_plan_options(const TrainConfig& config, const Model& mo
           .pipeline = parallel_options(config).pipeline,
           .microbatches = std::max<std::int64_t>(microbatches, 1),
           .frozen_shards = shards_frozen_weights(config, device) ? shards : 0,
-          .has_dense_mask = !device.is_cpu() && model_degrees.context > 1};
+          .has_dense_mask = !device.is_cpu() && model_degrees.context > 1,
+          .is_on_gpu = device.is_cuda()};
 }
 
 std::string to_line(const MemoryPlan& plan) {

@@ -49,6 +49,8 @@ struct MemoryPlanOptions {
   std::int64_t microbatches = 1;  // of a step; matters with a pipeline
   int frozen_shards = 0;          // FSDP ranks that share the frozen weights of a slice; 0: every rank has all frozen weights
   bool has_dense_mask = false;    // attention under context parallelism on a GPU
+  bool is_on_gpu = false;
+  bool has_teacher = false;  // whose logits the loss holds too
 };
 
 // With a pipeline, of the rank that needs the most.

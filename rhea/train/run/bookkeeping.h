@@ -38,13 +38,18 @@ struct RunContext : RunParts {
   RunLog log;
   Profiler profiler;
   TrainingClock clock;
-  std::shared_ptr<Evaluator> evaluator;  // deprecated, from build_evaluator(); recipes own a HeldOutEvaluator
-  Objective objective;                   // of validation; cross entropy unless the recipe sets another
-  std::int64_t validation_freq;          // validation.freq, or the multiple of it that validation.max_overhead allows
+  std::shared_ptr<Evaluator> evaluator;             // deprecated, from build_evaluator(); recipes own a HeldOutEvaluator
+  Objective objective;                              // of validation; cross entropy unless the recipe sets another
+  std::int64_t validation_freq;                     // validation.freq, or the multiple of it that validation.max_overhead allows
+  std::optional<std::int64_t> merged_batches = {};  // in each microbatch; chosen by the first to_microbatches()
 };
 
 // Fits the schedule to the length of the run and returns this rank's microbatches; nothing when the epochs are over.
 std::optional<std::vector<Batch>> begin_step(RunContext& run, LrSchedule& schedule);
+
+// Moves a step's batches to the run's device. With training.merge_microbatches on a GPU, it joins as many as the memory plan
+// allows. The first call is a collective.
+std::vector<Microbatch> to_microbatches(std::span<const Batch> batches, RunContext& run);
 
 // Counts the step, then logs, saves and validates if they are due.
 void end_step(RunContext& run, const StepLosses& losses, const StepTotals& totals, Update update, double lr);

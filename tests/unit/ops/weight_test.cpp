@@ -4,7 +4,7 @@
 #include "compare.h"
 #include "rhea/ops/cpu/thin_gemm.h"
 #include "rhea/ops/cross_entropy.h"
-#include "rhea/ops/device/dequantize.h"
+#include "rhea/ops/device/fusions/dequantize.h"
 #include "rhea/ops/gemm.h"
 #include "rhea/ops/linear.h"
 #include "rhea/ops/reference.h"
@@ -56,8 +56,7 @@ class FrozenWeight : public testing::TestWithParam<GgmlType> {};
 
 TEST_P(FrozenWeight, AtenOpsDequantizeToTheSameBits) {
   const Weight weight = random_weight(GetParam(), 7, 512);
-  const at::Tensor values = at::zeros({7, 512});
-  dequantize_into(values, weight.tensor.view(at::kByte), GetParam());
+  const at::Tensor values = dequantize_rows(weight.tensor.view(at::kByte), GetParam(), at::kFloat);
   EXPECT_TRUE(values.equal(weight.unpacked(at::kFloat).to(at::kFloat)));
 }
 
