@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Builds Rhea against a CUDA build of torch, with NCCL, and runs the fast tests with it on the CPU. Needs no GPU or CUDA toolkit.
 
-RHEA_CUDA_PYTHON names a Python that has such a torch. Without it, the test installs one (6 GB) into build-cuda/venv.
+RHEA_CUDA_PYTHON names a Python that has such a torch. Without it, the test installs one (5 GB) into build-cuda/venv.
 """
 
 import os
@@ -14,7 +14,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = ROOT / "build-cuda"
 os.environ.update(RHEA_BIN=str(BUILD / "bin"), CUDA_VISIBLE_DEVICES="")
 os.environ.pop("RHEA_LONG", None)
-sys.path.insert(0, str(ROOT / "tests/e2e"))
+sys.path[:0] = [str(ROOT / "tests/e2e"), str(ROOT / "tests/null_cuda")]
+from null_runtime import cuda_python  # noqa: E402
 from program import losses, require, rhea, scratch, tiny, write_texts  # noqa: E402
 
 
@@ -24,15 +25,6 @@ def run(*command):
 
 def output(*command):
     return subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.PIPE, text=True).stdout
-
-
-def cuda_python():
-    if "RHEA_CUDA_PYTHON" in os.environ:
-        return os.environ["RHEA_CUDA_PYTHON"]
-    python = BUILD / "venv/bin/python"
-    run(sys.executable, "-m", "venv", BUILD / "venv")
-    run(python, "-m", "pip", "install", "--quiet", "--no-compile", "-r", "tools/requirements-cuda.txt")
-    return python
 
 
 def build():

@@ -1,0 +1,283 @@
+#!/usr/bin/env python3
+"""Runs the programs on the CUDA build of libtorch with the null runtime, and checks what they launch, move and allocate.
+
+budgets_test.py [TEST...]
+"""
+
+import contextlib
+import re
+import sys
+import tempfile
+
+from null_runtime import GIB, Process, program, start_ranks
+from program import BIN, require, run_tests
+from replica_job import start_lighthouse
+from workloads import (
+    compared_steps,
+    data,
+    decode_steps,
+    finetuning,
+    first_steps,
+    generation,
+    layers_of,
+    model,
+    training,
+    weight_bytes,
+)
+
+ATTENTION = {75: "_efficient_attention_forward", 89: "_flash_attention_forward", 90: "_flash_attention_forward"}
+FSDP = "parallelism.data_parallel_shard_degree=-1"
+RECOMPUTE = "activation_checkpoint.mode=full"
+TINY = ["model.flavor=debugmodel_2l", "model.vocab_size=300", "training.local_batch_size=1"]
+
+
+def require_at_most(what, found, limit):
+    print(f"  {what}: {found:.4g} (at most {limit:.4g})", flush=True)
+    require(found <= limit, f"{what} is above its budget")
+
+
+def require_plan_holds(folder, label, command, ranks=1, **device):
+    """Returns rank 0. The allocator frees its cache only when memory runs out, so the run must also fit a GPU of the planned size."""
+    processes = first_steps(folder, command, ranks, **device)
+    planned = processes[0].planned_bytes()
+    allocated, reserved = (max(rank.counts().peak(kind) for rank in processes) for kind in ("allocated", "reserved"))
+    print(
+        f"  {label}: {planned / GIB:.2f} GiB planned, {allocated / GIB:.2f} allocated, {reserved / GIB:.2f} reserved", flush=True
+    )
+    require(allocated <= planned <= 1.15 * allocated, f"{label}: the plan is {planned / allocated:.2f} times the peak")
+    if reserved > planned:
+        again = [*command, "training.check_memory=false", f"job.dump_folder={tempfile.mkdtemp(dir=folder)}/run"]
+        first_steps(folder, again, ranks, steps=8, mib=int(planned) >> 20, **device)
+    return processes[0]
+
+
+def the_mock_has_the_contracts_of_the_real_ops(folder):
+    Process(folder, [BIN / "contracts_test"]).finish()
+
+
+def the_self_check_rejects_kernels_that_do_nothing(folder):
+    output = Process(folder, training(folder, "pretrain", *TINY), traces=False).finish(status=1).output()
+    require("cuda:0 failed the self-check" in output, output)
+
+
+def doctor_compiles_and_launches_everything(folder):
+    for capability in ATTENTION:
+        cache = {"PYTORCH_KERNEL_CACHE_PATH": tempfile.mkdtemp(dir=folder)}
+        report = Process(folder, [program(folder, "doctor"), "--gpu"], cache, capability=capability).finish().output()
+        require(len(re.findall(r"ok +\w+, fused", report)) == (6 if capability == 75 else 9), report)
+        require("random Llama 1B" in report and "tokens/s" in report, report)
+
+
+def steps_do_less_than_transformers(folder):
+    for name, kind, recomputes in ("1B", "lora", False), ("8B", "lora", True), ("1B", "full", False):
+        ours, theirs = compared_steps(folder, name, kind, recomputes)
+        step, baseline = ours.training_step(), theirs.training_step()
+        require_at_most(f"{name} {kind}: launches", step.launches / baseline.launches, 0.6)
+        require_at_most(f"{name} {kind}: bytes", step.other_bytes() / baseline.other_bytes(), 0.4)
+        require_at_most(f"{name} {kind}: memory", ours.peak("allocated") / theirs.peak("allocated"), 1)
+
+
+def lora_is_lean_on_each_architecture(folder):
+    for capability, kernel in ATTENTION.items():
+        run = require_plan_holds(folder, f"1B on {capability}", finetuning(folder, "1B"), capability=capability)
+        step = run.counts().training_step()
+        require(step.attention_calls() == {kernel: layers_of("1B")}, f"{capability}: {step.attention_calls()}")
+        require(all(element_bytes == 2 for _, _, element_bytes in step.gemms), f"{capability}: a matmul without tensor cores")
+        require_at_most("launches", step.launches, 2150)
+        require_at_most("GB outside matmuls", step.other_bytes() / 1e9, 10)
+        require_at_most("synchronizations", step.synchronizations, 1)
+
+
+def qlora_and_dropout_are_cheap(folder):
+    plain = first_steps(folder, finetuning(folder, "1B"))[0].counts().training_step()
+    for option in "model.quantize=q4_0", "adapter.dropout=0.05":
+        step = require_plan_holds(folder, option, finetuning(folder, "1B", option)).counts().training_step()
+        require_at_most("modelled cost", step.modelled_cost() / plain.modelled_cost(), 1.3)
+        require_at_most("synchronizations", step.synchronizations, 1)
+
+
+def shared_prefixes_save_matmuls(folder):
+    for capability, kernel in ATTENTION.items():
+        command = ["135M", "training.local_batch_size=2"]
+        runs = [
+            finetuning(folder, *command, f"training.share_prefixes={shares}", records="system") for shares in ("true", "false")
+        ]
+        shared, plain = (first_steps(folder, run, capability=capability)[0].counts().training_step() for run in runs)
+        require(shared.attention_calls() == {kernel: layers_of("135M")}, f"{capability}: {shared.attention_calls()}")
+        require_at_most("FLOPs", sum(gemm[0] for gemm in shared.gemms) / sum(gemm[0] for gemm in plain.gemms), 0.5)
+        require_at_most("synchronizations", shared.synchronizations, 1)
+
+
+def microbatches_grow_with_the_memory(folder):
+    for mib, microbatches in (24000, 1), (10000, 2), (5000, 8):
+        (run,) = first_steps(folder, finetuning(folder, "1B", "training.global_batch_size=8"), mib=mib)
+        calls = run.counts().training_step().attention_calls()
+        require(calls == {ATTENTION[89]: microbatches * layers_of("1B")}, f"{mib} MiB: {calls}\n{run.output()}")
+        require_at_most("peak over plan", run.counts().peak("allocated") / run.planned_bytes(), 1)
+
+
+def planned_runs(folder):
+    """Returns label: (command, synchronizations per step, ranks and device)."""
+    full, accumulate = "adapter.kind=none", ["training.local_batch_size=1", "training.global_batch_size=2"]
+    teacher = f"distill.teacher={model('8B')}"
+    pretrain = ["model.flavor=134M", f"tokenizer.path={model('135M')}", "training.global_batch_size=16"]
+    runs = {
+        "8B": (finetuning(folder, "8B", RECOMPUTE), 1, {}),
+        "8B, 8,192 tokens": (finetuning(folder, "8B", RECOMPUTE, "training.seq_len=8192"), 1, {"capability": 90}),
+        "8B, sharded": (finetuning(folder, "8B", RECOMPUTE, FSDP, "training.seq_len=2048"), 1, {"ranks": 2}),
+        "full": (finetuning(folder, "1B", full), 1, {}),
+        "full, accumulated": (finetuning(folder, "1B", full, *accumulate), 1, {"capability": 90}),
+        "full, recomputed": (finetuning(folder, "1B", full, RECOMPUTE, "training.local_batch_size=8"), 1, {"capability": 75}),
+        "DoRA": (finetuning(folder, "1B", "adapter.kind=dora"), 1, {}),
+        "fp32": (finetuning(folder, "1B", "training.mixed_precision_param=float32"), 1, {}),
+        "Gemma": (finetuning(folder, "gemma"), 1, {}),
+        "Gemma on 75": (finetuning(folder, "gemma"), 1, {"capability": 75}),
+        "experts": (finetuning(folder, "experts", "training.local_batch_size=4"), 1 + layers_of("experts"), {}),
+        "convolutions": (finetuning(folder, "conv", "training.local_batch_size=4"), 1, {}),
+        "delta rule": (finetuning(folder, "delta", "training.local_batch_size=4"), 1, {}),
+        "dpo": (finetuning(folder, "1B", "dpo.loss=orpo", recipe="dpo", records="pairs"), 2, {}),
+        "distill": (finetuning(folder, "1B", teacher, recipe="distill"), 2, {}),
+        "pretrain": (training(folder, "pretrain", *pretrain), 1, {}),
+        "Muon": (training(folder, "pretrain", *pretrain, "optimizer.name=Muon"), 1, {}),
+        "DDP": (training(folder, "pretrain", *pretrain), 1, {"ranks": 2}),
+        "FSDP": (training(folder, "pretrain", *pretrain, FSDP), 1, {"ranks": 2, "capability": 90}),
+    }
+    for kind in "tensor", "pipeline", "context":
+        runs[kind] = training(folder, "pretrain", *pretrain, f"parallelism.{kind}_parallel_degree=2"), 1, {"ranks": 2}
+    return runs
+
+
+def runs_fit_their_plans(folder):
+    for label, (command, synchronizations, device) in planned_runs(folder).items():
+        run = require_plan_holds(folder, label, command, **device)
+        require("Warning:" not in run.output(), run.output())  # of libtorch
+        require_at_most("synchronizations", run.counts().training_step().synchronizations, synchronizations)
+
+
+def uneven_data_fits_the_plan(folder):
+    """The plan cannot know how much of such batches is shared or unlabeled, so it is only an upper bound."""
+    rollouts = ["grpo.rewards=regex", "grpo.regex=[a-z]", "grpo.beta=0.1", "grpo.max_new_tokens=4", "grpo.temperature=0.7"]
+    cases = [("finetune", kind, ["training.local_batch_size=4"]) for kind in ("lines", "chats", "system")]
+    cases.append(("grpo", "prompts", [*rollouts, "training.global_batch_size=2", "training.share_prefixes=false"]))
+    cases.append(("grpo", "prompts", rollouts))
+    for capability in 75, 89:
+        for recipe, records, overrides in cases:
+            commands = [finetuning(folder, "1B", *overrides, recipe=recipe, records=records) for _ in range(2)]
+            with Process(folder, commands[0], capability=capability) as planning:
+                planning.wait_for("GiB at most")
+            first_steps(folder, commands[1], steps=8, mib=(int(planning.planned_bytes()) >> 20) + 100, capability=capability)
+
+
+def fsdp_coalesces_collectives(folder):
+    ranks = first_steps(folder, training(folder, "pretrain", *TINY, "model.flavor=debugmodel", FSDP), ranks=4)
+    collectives, units = ranks[0].counts().training_step().collectives, 6 + 2
+    require_at_most("all-gathers", collectives["AllGather"], 2 * units)
+    require_at_most("reduce-scatters", collectives["ReduceScatter"], units + 1)
+    require({gpu for _, gpu in ranks[3].counts().of("reserved")} == {"3"}, "rank 3 allocated on another GPU")
+
+
+def the_hanging_rank_is_named(folder):
+    command = training(folder, "pretrain", *TINY, FSDP, "comm.train_timeout_seconds=5")
+    with start_ranks(folder, command, 3, hang_at=30) as ranks:
+        for waiting in ranks[0], ranks[2]:
+            status = waiting.process.wait(timeout=50)  # NCCL's watchdog would take 65 s
+            require(status > 0 and "rank 1 hangs" in waiting.output(), f"{status}:\n{waiting.output()}")
+
+
+def recipes_finish_and_resume(folder):
+    """With validation, evaluation and results. Each resumes on another architecture."""
+    recipes = {
+        "finetune": ("chats", ["adapter.kind=dora"]),
+        "dpo": ("pairs", []),
+        "distill": ("chats", [f"distill.teacher={model('135M')}"]),
+        "grpo": ("prompts", ["grpo.rewards=regex", "grpo.regex=[a-z]", "grpo.beta=0.1", "grpo.max_new_tokens=4"]),
+    }
+    whole = ["validation.enable=true", "validation.share=0.02", "checkpoint.enable=true"]
+    commands = {"pretrain": training(folder, "pretrain", *TINY, *whole)}
+    for recipe, (records, own) in recipes.items():
+        commands[recipe] = finetuning(folder, "135M", *whole, "eval.max_new_tokens=4", *own, recipe=recipe, records=records)
+    for recipe, command in commands.items():
+        for steps, capability in (2, 89), (3, 90):
+            run = Process(
+                folder, [*command, f"job.dump_folder={folder}/{recipe}", f"training.steps={steps}"], capability=capability
+            )
+            trained = re.findall(r"step: +(\d+) +loss", run.finish().output())
+        require(trained == ["3"], run.output())
+    step = generation(folder, f"{folder}/finetune").finish().counts().forward_passes(layers_of("135M"))[-1]
+    require_at_most("synchronizations per token with DoRA", step.synchronizations, 2)
+
+
+def replicas_train_together(folder):
+    for recipe in "pretrain_fault_tolerant", "pretrain_diloco", "pretrain_torchft":
+        lighthouse, port = start_lighthouse(f"{folder}/lighthouse.log", "--min_replicas=2", "--bind=127.0.0.1:0")
+        job = [f"fault_tolerance.lighthouse=http://127.0.0.1:{port}", "fault_tolerance.group_size=2", "training.steps=3"]
+        command = training(folder, recipe, *TINY, *job)
+        with contextlib.ExitStack() as stack:
+            stack.callback(lighthouse.kill)
+            replicas = [stack.enter_context(Process(folder, [*command, f"fault_tolerance.replica_id={i}"])) for i in range(2)]
+            for replica in replicas:
+                require(replica.finish().counts().training_step().attention_calls().keys() == {ATTENTION[89]}, replica.output())
+
+
+def a_token_reads_the_weights_once(folder):
+    for name, capability in ("8B", 89), ("8B", 90), ("1B", 75):
+        passes = generation(folder, model(name), capability=capability).finish().counts().forward_passes(layers_of(name))
+        require_at_most("passes for a prompt of 1,000 tokens and 4 new ones", len(passes), 5)  # the self-check may add one
+        one, many = decode_steps(folder, name, capability=capability)
+        for step in passes[-1], one, many:
+            require(step.attention_calls() == {ATTENTION[capability]: layers_of(name)}, f"{capability}: {step.attention_calls()}")
+            require_at_most("synchronizations", step.synchronizations, 2)
+        require_at_most("bytes over weights", max(passes[-1].all_bytes(), one.all_bytes()) / weight_bytes(name), 1.15)
+        require(max(many.gemms)[0] == 32 * max(one.gemms)[0], "the step does not decode 32 requests")
+        require_at_most("change in launches", abs(many.launches / one.launches - 1), 0.1)
+
+
+def other_inference_uses_tensor_cores(folder):
+    path, chats = model("135M"), data(folder, "chats")
+    commands = [
+        ["eval", f"eval.models={path}", f"dataset.path={chats}", "eval.max_examples=8", f"eval.output={folder}/scores"],
+        [
+            "predict",
+            f"predict.model={path}",
+            f"dataset.path={chats}",
+            f"predict.output={folder}/out.jsonl",
+            "predict.max_new_tokens=2",
+        ],
+        ["chat", f"chat.model={path}", "chat.max_new_tokens=4"],
+        *(["generate", f"generate.model={model(name)}", "generate.max_new_tokens=4"] for name in ("experts", "conv", "delta")),
+    ]
+    for name, *arguments in commands:
+        head = Process(folder, [program(folder, name), *arguments], text="Hello\n").finish().counts().gemms[-1]
+        require(head[2] == 2, f"{name} computes logits in fp32")
+
+
+def errors_say_what_to_change(folder):
+    output = generation(folder, model("8B"), mib=8000).finish(status=1).output()
+    require("quantized model" in output and "generate.device=cpu" in output and "local_batch_size" not in output, output)
+    command = training(folder, "pretrain", *TINY, "training.steps=1", "job.device=auto")
+    output = Process(folder, command, driver=12040).finish().output()
+    require("supports CUDA 12.4, but this libtorch needs CUDA 13" in output and "Using the CPU" in output, output)
+
+
+TESTS = [
+    the_mock_has_the_contracts_of_the_real_ops,
+    the_self_check_rejects_kernels_that_do_nothing,
+    doctor_compiles_and_launches_everything,
+    steps_do_less_than_transformers,
+    lora_is_lean_on_each_architecture,
+    qlora_and_dropout_are_cheap,
+    shared_prefixes_save_matmuls,
+    microbatches_grow_with_the_memory,
+    runs_fit_their_plans,
+    uneven_data_fits_the_plan,
+    fsdp_coalesces_collectives,
+    the_hanging_rank_is_named,
+    recipes_finish_and_resume,
+    replicas_train_together,
+    a_token_reads_the_weights_once,
+    other_inference_uses_tensor_cores,
+    errors_say_what_to_change,
+]
+
+if __name__ == "__main__":
+    run_tests(TESTS, sys.argv[1:])
