@@ -37,7 +37,7 @@ def require_at_most(what, found, limit):
 
 
 def require_plan_holds(folder, label, command, ranks=1, **device):
-    """Returns rank 0. The allocator frees its cache only when memory runs out, so the run must also fit a GPU of the planned size."""
+    """Returns rank 0. The allocator frees its cache only when memory runs out, so the run must also fit the planned size."""
     processes = first_steps(folder, command, ranks, **device)
     planned = processes[0].planned_bytes()
     allocated, reserved = (max(rank.counts().peak(kind) for rank in processes) for kind in ("allocated", "reserved"))

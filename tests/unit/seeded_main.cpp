@@ -6,7 +6,9 @@
 namespace {
 
 class SeedEachTest : public testing::EmptyTestEventListener {
-  void OnTestStart(const testing::TestInfo& /*test*/) override { at::manual_seed(0); }
+  void OnTestStart(const testing::TestInfo& /*test*/) override {
+    at::Generator(at::globalContext().defaultGenerator(at::kCPU)).set_current_seed(0);
+  }
 };
 
 }  // namespace

@@ -56,13 +56,15 @@ TEST(PeakFlops, KnowsDevicesByTheirDriversNames) {
   EXPECT_EQ(peak_flops("NVIDIA H20"), 148e12);
   EXPECT_EQ(peak_flops("NVIDIA B200"), 2.25e15);
   EXPECT_EQ(peak_flops("NVIDIA L40S"), 362e12);
+  EXPECT_EQ(peak_flops("NVIDIA GeForce RTX 4090"), 165.2e12);
+  EXPECT_EQ(peak_flops("Tesla T4"), 65e12);
   EXPECT_EQ(peak_flops("AMD Instinct MI300X"), 1300e12);
   EXPECT_EQ(peak_flops("AMD Instinct MI355X"), 2500e12);
   EXPECT_EQ(peak_flops("AMD Instinct MI250X"), 191.5e12);
 }
 
 TEST(PeakFlops, GuessesNothing) {
-  EXPECT_EQ(peak_flops("NVIDIA GeForce RTX 4090"), std::nullopt);
+  EXPECT_EQ(peak_flops("NVIDIA GeForce RTX 4090 Laptop GPU"), std::nullopt);
   EXPECT_EQ(peak_flops("H2000"), std::nullopt);
   EXPECT_EQ(peak_flops(""), std::nullopt);
 }
