@@ -271,6 +271,9 @@ MemoryPlan plan_rank(const Model& model, const RankShare& share, const MemoryPla
                           : shared_backward(whole_matrices(shape, share, value_bytes), options, shape.tied, trained, passes);
   plan.buffers = std::max(plan.buffers, muon.buffers);
   std::int64_t training = trained + muon.buffers, borrowed = 0;  // the optimizer's step has all gradients
+  if (options.is_on_gpu) {
+    training = std::max(training, trained + buffers.layer);  // so has the last backward pass, nearly
+  }
   for (const Moment& moment : moments) {
     training = std::max(training, moment.total());
     borrowed = std::max(borrowed, moment.weights);
