@@ -9,9 +9,11 @@
 
 #include <ATen/Context.h>
 #include <ATen/detail/CUDAHooksInterface.h>
+#include <c10/core/AllocatorConfig.h>
 #include <c10/core/impl/VirtualGuardImpl.h>
 #include <dlfcn.h>
 
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <future>
@@ -25,10 +27,35 @@ void make_current(at::Device gpu) {
   c10::impl::VirtualGuardImpl(at::kCUDA).setDevice(gpu);
 }
 
+// Returns null without a driver.
+template <class Signature>
+Signature* driver_function(const char* name) {
+  void* const driver = at::detail::getCUDAHooks().hasCUDART() ? ::dlopen("libcuda.so.1", RTLD_LAZY) : nullptr;
+  return driver != nullptr ? reinterpret_cast<Signature*>(::dlsym(driver, name)) : nullptr;
+}
+
+// With fixed segments, fragmentation makes runs fail on a GPU that the memory plan fits. Some virtual GPUs cannot map memory, and
+// without NVML, as in some containers, libtorch would crash.
+void use_expandable_segments(at::Device gpu) {
+  constexpr int kSupportsVirtualMemory = 102;  // CU_DEVICE_ATTRIBUTE_VIRTUAL_MEMORY_MANAGEMENT_SUPPORTED
+  if (std::getenv("PYTORCH_ALLOC_CONF") != nullptr || std::getenv("PYTORCH_CUDA_ALLOC_CONF") != nullptr) {
+    return;
+  }
+  if (::dlopen("libnvidia-ml.so.1", RTLD_LAZY) == nullptr) {
+    return;
+  }
+  auto* const get_attribute = driver_function<int(int*, int, int)>("cuDeviceGetAttribute");
+  int is_supported = 0;
+  if (get_attribute != nullptr && get_attribute(&is_supported, kSupportsVirtualMemory, gpu.index()) == 0 && is_supported != 0) {
+    c10::CachingAllocator::setAllocatorSettings("expandable_segments:True");
+  }
+}
+
 std::string problem_of(at::Device gpu) {
   try {
     make_current(gpu);
     at::globalContext().lazyInitDevice(at::kCUDA);
+    use_expandable_segments(gpu);
     at::globalContext().setAllowBF16ReductionCuBLAS(false);  // sums are fp32, as on the CPU
     at::globalContext().setAllowFP16ReductionCuBLAS(false);
     at::globalContext().setSDPUseCuDNN(false);  // it builds a plan for each new length
@@ -48,14 +75,12 @@ std::string problem_of(at::Device gpu) {
 }  // namespace
 
 std::string driver_problem() {
-  const auto& hooks = at::detail::getCUDAHooks();
-  void* const driver = hooks.hasCUDART() ? ::dlopen("libcuda.so.1", RTLD_LAZY) : nullptr;
-  void* const get_version = driver != nullptr ? ::dlsym(driver, "cuDriverGetVersion") : nullptr;
+  auto* const get_version = driver_function<int(int*)>("cuDriverGetVersion");
   int version = 0;
-  if (get_version == nullptr || reinterpret_cast<int (*)(int*)>(get_version)(&version) != 0) {
+  if (get_version == nullptr || get_version(&version) != 0) {
     return "";
   }
-  const long needed = hooks.versionCUDART() / 1000;
+  const long needed = at::detail::getCUDAHooks().versionCUDART() / 1000;
   if (version / 1000 >= needed) {
     return "";
   }

@@ -19,5 +19,9 @@ file(GLOB wheel_headers ${torch_dir}/../nvidia/cu[0-9]*/include)
 target_include_directories(cuda SYSTEM PRIVATE ${wheel_headers})
 target_link_libraries(cuda PRIVATE rhea_options)
 
+add_library(nvidia-ml SHARED nvml.cpp)
+set_target_properties(nvidia-ml PROPERTIES SOVERSION 1)
+target_link_libraries(nvidia-ml PRIVATE rhea_options)
+
 add_library(null_trace SHARED trace.cpp)
 target_link_libraries(null_trace PRIVATE cuda rhea_options torch::torch)

@@ -5,6 +5,7 @@ budgets_test.py [TEST...]
 """
 
 import contextlib
+import os
 import re
 import sys
 import tempfile
@@ -148,7 +149,10 @@ def planned_runs(folder):
 
 
 def runs_fit_their_plans(folder):
+    """RUNS=LABEL;LABEL in the environment selects some."""
     for label, (command, synchronizations, device) in planned_runs(folder).items():
+        if label not in os.environ.get("RUNS", label).split(";"):
+            continue
         run = require_plan_holds(folder, label, command, **device)
         require("Warning:" not in run.output(), run.output())  # of libtorch
         require_at_most("synchronizations", run.counts().training_step().synchronizations, synchronizations)
@@ -201,7 +205,7 @@ def recipes_finish_and_resume(folder):
             run = Process(
                 folder, [*command, f"job.dump_folder={folder}/{recipe}", f"training.steps={steps}"], capability=capability
             )
-            trained = re.findall(r"step: +(\d+) +loss", run.finish().output())
+            trained = re.findall(r"INFO +step: +(\d+) +loss", run.finish().output())
         require(trained == ["3"], run.output())
     step = generation(folder, f"{folder}/finetune").finish().counts().forward_passes(layers_of("135M"))[-1]
     require_at_most("synchronizations per token with DoRA", step.synchronizations, 2)

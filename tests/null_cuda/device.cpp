@@ -153,6 +153,12 @@ cudaError_t cudaGetDriverEntryPointByVersion(const char* name, void** function, 
   return cudaSuccess;
 }
 
+int cuDeviceGetAttribute(int* value, int attribute) {
+  constexpr int kSupportsVirtualMemory = 102;
+  *value = attribute == kSupportsVirtualMemory ? 1 : 0;
+  return 0;
+}
+
 int cuDevicePrimaryCtxGetState(int /*gpu*/, unsigned* flags, int* is_active) {
   *flags = 0;
   *is_active = 1;

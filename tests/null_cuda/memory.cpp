@@ -24,6 +24,16 @@ struct Memory {
   std::map<const char*, Block> blocks;
   std::size_t reserved = 0;  // on the device
 
+  bool reserve(std::size_t bytes) {
+    if (reserved + bytes > total_bytes()) {
+      log_event("full");
+      return false;
+    }
+    reserved += bytes;
+    log_event("reserved " + std::to_string(reserved) + " " + std::to_string(this_thread().gpu));
+    return true;
+  }
+
   void* map(Block block) {
     void* data = ::mmap(nullptr, block.bytes + 1, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     blocks[static_cast<const char*>(data)] = block;
@@ -52,13 +62,29 @@ extern "C" {
 
 int cudaMalloc(void** data, std::size_t bytes) {
   const std::scoped_lock lock(memory().mutex);
-  if (memory().reserved + bytes > total_bytes()) {
-    log_event("full");
+  if (!memory().reserve(bytes)) {
     return this_thread().last_error = kOutOfMemory;
   }
   *data = memory().map({.bytes = bytes, .type = kDevice});
-  memory().reserved += bytes;
-  log_event("reserved " + std::to_string(memory().reserved) + " " + std::to_string(this_thread().gpu));
+  return 0;
+}
+
+// Expandable segments: address space, and pages whose handle is their size. Mapping them does nothing.
+int cuMemAddressReserve(void** data, std::size_t bytes) {
+  const std::scoped_lock lock(memory().mutex);
+  *data = memory().map({.bytes = bytes, .type = kDevice});
+  return 0;
+}
+
+int cuMemCreate(std::size_t* handle, std::size_t bytes) {
+  const std::scoped_lock lock(memory().mutex);
+  *handle = bytes;
+  return memory().reserve(bytes) ? 0 : kOutOfMemory;
+}
+
+int cuMemRelease(std::size_t handle) {
+  const std::scoped_lock lock(memory().mutex);
+  memory().reserved -= handle;
   return 0;
 }
 

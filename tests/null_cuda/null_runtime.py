@@ -54,7 +54,7 @@ def cuda_torch():
 @functools.cache
 def libraries():
     output_of("cmake", "-G", "Ninja", "-S", "tests/null_cuda", "-B", BUILD, f"-DRHEA_TORCH_DIR={cuda_torch()}")
-    output_of("ninja", "-C", BUILD, "cuda", "null_trace", "rhea_nccl")
+    output_of("ninja", "-C", BUILD, "cuda", "nvidia-ml", "null_trace", "rhea_nccl")
     (BUILD / "kernels").mkdir(exist_ok=True)
     return BUILD / "lib"
 

@@ -42,6 +42,19 @@ def layers_of(name):
     return MODELS[name][1]["num_hidden_layers"]
 
 
+def as_published(parameters):
+    """transformers stacks a layer's experts, which checkpoints store one by one."""
+    for name, parameter in parameters:
+        prefix, _, matrix = name.rpartition(".")
+        if not prefix.endswith("experts"):
+            yield name, parameter
+            continue
+        parts = {"gate_up_proj": ["gate_proj", "up_proj"], "down_proj": ["down_proj"]}[matrix]
+        for expert, stacked in enumerate(parameter):
+            for part, weight in zip(parts, stacked.chunk(len(parts)), strict=True):
+                yield f"{prefix}.{expert}.{part}.weight", weight
+
+
 def write_sparse_weights(path, parameters):
     header, end = {}, 0
     for name, parameter in parameters:
@@ -68,7 +81,7 @@ def model(name):
     with torch.device("meta"):
         shapes = AutoModelForCausalLM.from_config(config, dtype=torch.bfloat16)
     config.save_pretrained(folder)
-    write_sparse_weights(folder / "model.safetensors", shapes.named_parameters())
+    write_sparse_weights(folder / "model.safetensors", as_published(shapes.named_parameters()))
     write_tokenizer(folder)
     stamp.write_text(str(MODELS[name]))
     return folder

@@ -151,14 +151,15 @@ MuonBytes muon_bytes(const Model& model, const MemoryPlanOptions& options) {
 }
 
 // Values for each token. On a GPU, context parallelism's attention keeps a row of its mask, and keys and values for each query
-// head. A rank's two chunks see a little over half of the sequence on average.
+// head instead of the gathered ones. A rank's two chunks see a little over half of the sequence on average.
 std::int64_t kept_for_dense_mask(const ModelShape& shape, const MemoryPlanOptions& options) {
   if (!options.has_dense_mask) {
     return 0;
   }
   const std::int64_t chunks = 2 * std::int64_t{options.degrees.context};
   const std::int64_t repeated = (chunks + 1) * shape.heads * shape.head_dim / options.degrees.tensor;
-  return (options.seq_len * (chunks + 1) / (2 * chunks)) + repeated;
+  const std::int64_t gathered = chunks * shape.kv_heads * shape.head_dim / options.degrees.tensor;
+  return (options.seq_len * (chunks + 1) / (2 * chunks)) + repeated - gathered;
 }
 
 // Values that a layer keeps for each token, unless it is recomputed.
