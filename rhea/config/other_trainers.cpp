@@ -22,6 +22,7 @@ constexpr auto kNames = std::to_array<ForeignNames>({
     {"lr_scheduler.total_steps=", "lr_decay_iters"},
     {"lr_scheduler.warmup_steps", "warmup_ratio"},
     {"lr_scheduler.warmup_steps=", "warmup warmup_iters"},
+    {"metrics.enable_wandb", "report_to wandb"},
     {"metrics.log_freq=", "log_every_n_steps log_interval logging_steps"},
     {"model.flavor=", "model model_size"},
     {"optimizer.beta1=", "adam_beta1"},

@@ -59,6 +59,9 @@ void DatasetConfig::declare(KeyTable& keys) {
            "system, history, tools; of instruct: output and the variables of prompt_template; of preference: prompt, chosen, "
            "rejected, input, system, history, tools; of multiple choice: question, choices, answer, context. A column may be "
            "nested: reward_model.ground_truth, output.0");
+  keys.add("columns", &columns, "columns to keep with each example, for your own recipe or a GRPO reward program; *: all");
+  keys.add("weight_column", &weight_column,
+           "the column with each example's weight in the training loss: 2 counts it twice, and 0 leaves it out; empty: none");
   keys.add(
       "prompt_template", &prompt_template,
       "format=instruct: how to write the prompt. alpaca (from the fields instruction and input), a Jinja template such as {{ "
@@ -318,6 +321,8 @@ void MetricsConfig::declare(KeyTable& keys) {
   keys.add("log_freq", &log_freq, "steps between log lines; the files get every step of a run of up to 200 steps", at_least(1));
   keys.add("enable_tensorboard", &enable_tensorboard, "write TensorBoard files");
   keys.add("save_tb_folder", &save_tb_folder, "folder for TensorBoard files, inside job.dump_folder");
+  keys.add("enable_wandb", &enable_wandb, "send the config, metrics and scores to Weights & Biases (docs/trackers.md)");
+  keys.add("enable_mlflow", &enable_mlflow, "send the config, metrics and scores to MLflow (docs/trackers.md)");
   keys.add("disable_color_printing", &disable_color_printing, "do not use colours on the console");
   keys.add("progress_bar", &progress_bar, "show a progress bar; auto: on a terminal", one_of({"auto", "on", "off"}));
   keys.add("final_plot", &final_plot, "draw the loss in the terminal at the end");

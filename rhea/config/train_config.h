@@ -55,6 +55,8 @@ struct DatasetConfig {
   std::string system_prompt = {};
   std::string chat_template_kwargs = {};
   std::string tools = {};
+  std::vector<std::string> columns = {};
+  std::string weight_column = {};
   void declare(KeyTable& keys);
 };
 
@@ -175,6 +177,8 @@ struct MetricsConfig {
   std::string progress_bar = "auto";
   bool final_plot = true;
   std::int64_t final_sample_tokens = 0;
+  bool enable_wandb = false;
+  bool enable_mlflow = false;
   void declare(KeyTable& keys);
 };
 

@@ -9,6 +9,7 @@
 #include "rhea/parallel/pipeline.h"
 #include "rhea/train/memory/device_memory.h"
 #include "rhea/train/mixed_precision.h"
+#include "rhea/train/objectives/label_weights.h"
 #include "rhea/train/objectives/step_counts.h"
 
 #include <ATen/TensorOperators.h>
@@ -43,6 +44,7 @@ struct Accumulation {
   const Objective& objective;
   StepLosses& losses;
   std::vector<ObjectiveSums>& metrics;  // of each microbatch; read after the last, so that a GPU's queue stays full
+  double normalization;                 // of label weights
 
   // FSDP's collectives need a rank even if its own microbatch has nothing to learn from.
   bool computes(const Microbatch& microbatch) const { return layout.shards != nullptr || objective.normalizer(microbatch) > 0; }
@@ -51,13 +53,20 @@ struct Accumulation {
   at::Tensor record(const ObjectiveSums& sums) const {
     std::ranges::transform(sums.metrics, std::back_inserter(metrics.emplace_back().metrics),
                            [](const at::Tensor& metric) { return ops::with_host_copy(metric.detach()); });
-    losses.loss_sum += sums.loss.detach();
-    return precision.scale(sums.loss / static_cast<double>(losses.global_valid_labels * layout.loss_copies()));
+    const at::Tensor loss = normalization == 1 ? sums.loss : sums.loss * normalization;
+    losses.loss_sum += loss.detach();
+    return precision.scale(loss / static_cast<double>(losses.global_valid_labels * layout.loss_copies()));
+  }
+
+  ObjectiveSums evaluate(const Microbatch& microbatch) const {
+    ObjectiveSums sums = objective.evaluate(model, microbatch);
+    require_weights_read(microbatch);
+    return sums;
   }
 
   void forward_backward(const Microbatch& microbatch) const {
     const std::int64_t allocated = allocated_device_memory(model.device());
-    const ObjectiveSums sums = objective.evaluate(model, microbatch);
+    const ObjectiveSums sums = evaluate(microbatch);
     if (!layout.is_sharded() && microbatch.left_out == 0) {  // else matrices come and go, or it is a short one
       losses.activation_bytes =
           std::max(losses.activation_bytes, allocated_device_memory(model.device()) - allocated - head_gradient_bytes(model));
@@ -83,7 +92,7 @@ struct Accumulation {
     std::erase_if(microbatches, [this](const Microbatch* microbatch) { return !computes(*microbatch); });
     begin_pipelined_step(layout);
     layout.pipeline->run(static_cast<int>(microbatches.size()), [&](int i, bool is_last_stage) {
-      const ObjectiveSums sums = objective.evaluate(model, *microbatches[i]);
+      const ObjectiveSums sums = evaluate(*microbatches[i]);
       return is_last_stage ? record(sums) : at::Tensor();
     });
     end_microbatch(layout, model, /*is_last=*/true);
@@ -93,7 +102,14 @@ struct Accumulation {
 }  // namespace
 
 at::Tensor cross_entropy(Model& model, const Microbatch& microbatch) {
-  return model.loss_sum(microbatch.inputs, microbatch.labels);
+  const at::Tensor weights = label_weights(microbatch);
+  if (!weights.defined()) {
+    return model.loss_sum(microbatch.inputs, microbatch.labels);
+  }
+  if (model.shape().has_auxiliary_loss) {
+    fail_usage("dataset.weight_column does not work with a mixture of experts that has a load-balancing loss");
+  }
+  return -(model.token_logprobs(microbatch.inputs, microbatch.labels) * weights).sum();
 }
 
 StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatches, const Layout& layout,
@@ -114,7 +130,8 @@ StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatc
   StepLosses losses = count_step(objective, microbatches, model.device());
   losses.global_valid_labels = std::accumulate(items.begin(), items.end(), std::int64_t{0}) / layout.model_parallel_size();
   std::vector<ObjectiveSums> metrics;
-  const Accumulation accumulation{model, layout, precision, objective, losses, metrics};
+  const double normalization = weight_normalization(microbatches, layout, losses.global_valid_labels);
+  const Accumulation accumulation{model, layout, precision, objective, losses, metrics, normalization};
   const std::vector<const Microbatch*> needed = with_items(microbatches, items);
   layout.pipeline ? accumulation.run_pipelined(needed) : accumulation.run(needed);
   precision.unscale(gradients_of(trained_parameters(model)), *layout.ranks);

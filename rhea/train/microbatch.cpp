@@ -1,11 +1,14 @@
 #include "rhea/train/microbatch.h"
 
+#include "rhea/core/error.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/work_meter.h"
 #include "rhea/data/loader/batch.h"
 #include "rhea/ops/device/host_copy.h"
+#include "rhea/train/objectives/label_weights.h"
 #include "rhea/train/objectives/objective.h"
 
+#include <ATen/ops/empty.h>
 #include <ATen/ops/from_blob.h>
 
 #include <algorithm>
@@ -47,6 +50,14 @@ std::vector<std::uint64_t> hash_rows(const Batch& batch) {
   return hashes;
 }
 
+double sum_of_weights(const Batch& batch) {
+  double sum = 0;
+  for (std::size_t i = 0; i < batch.labels.size(); ++i) {
+    sum += batch.labels[i] == kIgnoredLabel ? 0 : batch.examples[batch.example_of[i]].weight;
+  }
+  return sum;
+}
+
 }  // namespace
 
 Microbatch to_microbatch(const Batch& batch, at::Device device) {
@@ -62,7 +73,31 @@ Microbatch to_microbatch(const Batch& batch, at::Device device) {
   microbatch.valid_labels = batch.valid_labels;
   microbatch.left_out = batch.rows * (batch.seq_len - columns);
   microbatch.row_hashes = hash_rows(batch);
+  if (!batch.example_of.empty()) {
+    microbatch.examples = batch.examples;
+    microbatch.example_of = to_tensor(batch.example_of, batch, columns, at::kInt, at::kCPU);
+  }
+  if (batch.is_weighted) {
+    microbatch.weights = std::make_shared<LabelWeights>(
+        LabelWeights{.values = per_label(microbatch, &ExampleRecord::weight), .sum = sum_of_weights(batch)});
+  }
   return microbatch;
+}
+
+at::Tensor per_label(const Microbatch& microbatch, const std::function<double(const ExampleRecord&)>& value) {
+  if (!microbatch.example_of.defined()) {
+    fail("per_label: this microbatch does not come from a data loader, so it has no examples");
+  }
+  std::vector<float> of_example;
+  of_example.reserve(microbatch.examples.size());
+  for (const ExampleRecord& example : microbatch.examples) {
+    of_example.push_back(static_cast<float>(value(example)));
+  }
+  const at::Tensor indices = microbatch.example_of.contiguous();
+  at::Tensor values = at::empty(indices.sizes(), at::kFloat);
+  std::ranges::transform(std::span(indices.const_data_ptr<std::int32_t>(), indices.numel()), values.mutable_data_ptr<float>(),
+                         [&](std::int32_t index) { return index < 0 ? 0.0F : of_example.at(index); });
+  return microbatch.labels.is_cpu() ? values : ops::to_device(values, microbatch.labels.device());
 }
 
 std::vector<Microbatch> to_microbatches(std::span<const Batch> batches, at::Device device) {

@@ -7,6 +7,7 @@ CPU kernels. Counts host synchronizations. Nothing here shows that a real GPU wo
 
 import dataclasses
 import itertools
+import json
 import os
 import pathlib
 import re
@@ -223,6 +224,16 @@ def shared_prefixes_and_merged_microbatches_change_nothing(folder):
         require(layers == 3 * 2 * microbatches, f"{layers} backward passes of 2 layers in 3 steps")
 
 
+def weights_follow_their_examples_into_merged_microbatches(folder):
+    chats = tiny_base.prepare(folder) / "chats.jsonl"
+    chats.write_text("".join(json.dumps(chat | {"w": i * i}) + "\n" for i, chat in enumerate(tiny_base.read_lines(chats))))
+    arguments = finetuning(folder, "dataset.weight_column=w", "training.global_batch_size=3", "optimizer.lr=3e-3")
+    (cpu,) = launch(folder, *arguments, "job.device=cpu")
+    (gpu,) = launch(folder, *arguments, "training.mixed_precision_param=float32")
+    require_close(gpu, cpu, TOLERANCE["float32"])
+    require_one_synchronization(gpu)
+
+
 def failed_fusions_fall_back(folder):
     tiny_base.prepare(folder)
     arguments = finetuning(folder, "model.quantize=q4_0", "adapter.dropout=0.2")
@@ -314,6 +325,7 @@ TESTS = [
     old_gpus_use_fp16,
     converted_weights_resume_on_the_cpu,
     shared_prefixes_and_merged_microbatches_change_nothing,
+    weights_follow_their_examples_into_merged_microbatches,
     failed_fusions_fall_back,
     a_failed_self_check_stops_or_falls_back,
     fsdp_runs_on_native_collectives,

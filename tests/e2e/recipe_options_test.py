@@ -102,6 +102,8 @@ dataset.chat_date=2001-01-01
 dataset.chat_template_kwargs=nothing
 dataset.system_prompt=nothing
 dataset.tools=nothing
+dataset.columns=nothing
+dataset.weight_column=nothing
 dataset.thinking=true
 dataset.train_on=last
 optimizer.loraplus_lr_ratio=4
@@ -162,6 +164,8 @@ class Recipe:
     def __init__(self, name):
         self.name, self.numbers, self.tested = name, itertools.count(), {"job.dump_folder"}
         self.tested.add("validation.split_by")  # needs repeated prompts: leakage_test.py
+        self.tested.add("training.merge_microbatches")  # needs a GPU: gpu_test.py
+        self.tested |= {"metrics.enable_wandb", "metrics.enable_mlflow"}  # every recipe has a RunLog: trackers_test.py
         self.options = """dataset.path=texts.jsonl dataset.cache_folder=cache dataset.format=text dataset.packing=concat
             dataset.overlong=split dataset.epochs=0 tokenizer.path=base training.seq_len=64 training.local_batch_size=2
             training.steps=6 training.mixed_precision_param=float32 training.max_norm=0.01 optimizer.weight_decay=0.1

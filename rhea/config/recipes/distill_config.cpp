@@ -29,6 +29,9 @@ void DistillConfig::declare(KeyTable& keys) {
 }
 
 void DistillConfig::check_recipe() const {
+  if (!dataset.weight_column.empty()) {
+    fail_usage("rhea distill does not support dataset.weight_column: repeat or remove records instead");
+  }
   refuse_pairs(dataset);
   if (parallelism.pipeline_parallel_degree > 1) {
     fail_usage("rhea distill does not support parallelism.pipeline_parallel_degree > 1: use FSDP or tensor parallelism");

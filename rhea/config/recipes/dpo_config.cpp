@@ -45,6 +45,9 @@ UnshardedModels DpoConfig::unsharded_models() const {
 }
 
 void DpoConfig::check_recipe() const {
+  if (!dataset.weight_column.empty()) {
+    fail_usage("rhea dpo does not support dataset.weight_column: repeat or remove records instead");
+  }
   if (!dataset.format.starts_with("preference")) {
     fail_usage("dataset.format={}: rhea dpo trains on pairs. Use preference, or preference_text for no chat template",
                dataset.format);

@@ -114,6 +114,7 @@ void GrpoConfig::check_recipe() const {
   reject(dataset.overlong != "drop", "dataset.overlong=" + dataset.overlong, "needs whole prompts");
   reject(dataset.train_on == "all", "dataset.train_on=all", "trains on its own completions");
   reject(dataset.epochs < 0, "dataset.epochs=-1", "does not choose the number of epochs");
+  reject(!dataset.weight_column.empty(), "dataset.weight_column", "weights completions by their rewards");
   reject(adapter.dropout > 0, "adapter.dropout", "must train the same policy that it samples from");
   reject(training.target_loss != 0, "training.target_loss", "has a loss that shows no progress");
   constexpr std::string_view kDataParallel = "supports data parallelism only";

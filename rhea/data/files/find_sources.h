@@ -53,6 +53,9 @@ struct SourceOptions {
   // A subset of a Hugging Face dataset (dataset_card.h) or a sheet of a workbook. Applies to the paths that have such.
   std::string subset = {};
   bool subset_must_apply = true;  // to at least one path
+  // Of records: the columns to keep with each document ("*": all), and the one with its weight.
+  std::vector<std::string> columns = {};
+  std::string weight_column = {};
 };
 
 // Marks a folder whose files can all be made again (bford.info/cachedir). Ours hold tokens and tokenizers.

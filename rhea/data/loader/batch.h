@@ -1,6 +1,8 @@
 // One microbatch in host memory. The training loop makes tensors of it.
 #pragma once
 
+#include "rhea/data/loader/example_record.h"
+
 #include <cstdint>
 #include <vector>
 
@@ -17,6 +19,9 @@ struct Batch {
       document_starts;            // [rows, seq_len] where in the row the token's document begins; empty without document_mask
   std::int64_t valid_labels = 0;  // labels that are not kIgnoredLabel
   bool share_prefixes = false;    // as in ModelInputs
+  std::vector<ExampleRecord> examples = {};
+  std::vector<std::int32_t> example_of = {};  // [rows, seq_len] each label's index in `examples`; -1: padding. May be empty
+  bool is_weighted = false;                   // the dataset has a weight column
 };
 
 }  // namespace rhea

@@ -101,4 +101,13 @@ bool FramedDocuments::has_target(std::int64_t number, std::int64_t first, std::i
   return false;
 }
 
+void FramedDocuments::add_example(std::int64_t number, Batch& batch, std::int64_t first, std::int64_t count) const {
+  if (batch.example_of.empty() || count == 0) {
+    return;
+  }
+  const TokenCorpus& corpus = split_.corpus();
+  std::fill_n(batch.example_of.begin() + first, count, static_cast<std::int32_t>(batch.examples.size()));
+  batch.examples.push_back({.document = number, .columns = std::string(corpus.columns(number)), .weight = corpus.weight(number)});
+}
+
 }  // namespace rhea

@@ -3,6 +3,7 @@
 // A framed document is [BOS] + tokens + [EOS], as the options say. Positions in it count BOS and EOS.
 #pragma once
 
+#include "rhea/data/loader/batch.h"
 #include "rhea/data/loader/shuffle.h"
 #include "rhea/data/loader/split.h"
 
@@ -30,6 +31,8 @@ class FramedDocuments {
   std::int64_t ignore_non_targets(std::int64_t number, std::int64_t first, std::span<std::int64_t> labels) const;
   // Whether any of the framed tokens [first, first + count) is a target.
   bool has_target(std::int64_t number, std::int64_t first, std::int64_t count) const;
+  // Adds the document to the batch's examples, as the source of the labels [first, first + count).
+  void add_example(std::int64_t number, Batch& batch, std::int64_t first, std::int64_t count) const;
 
  private:
   bool has_any_target() const;

@@ -99,6 +99,8 @@ class ConcatenatedRows : public RowSource {
       std::copy_n(tokens_.begin() + done + skipped, targets.size(), targets.begin());
       batch.valid_labels +=
           static_cast<std::int64_t>(targets.size()) - documents_.ignore_non_targets(number, token + skipped, targets);
+      const std::int64_t first_label = std::max<std::int64_t>(done - 1, 0);
+      documents_.add_example(number, batch, (row * seq_len_) + first_label, done + count - 1 - first_label);
       done += count;
     }
     const std::int64_t used = std::min(available, seq_len_);

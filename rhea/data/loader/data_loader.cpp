@@ -7,6 +7,7 @@
 #include "rhea/tokenizers/tokenizer.h"
 
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -25,7 +26,7 @@ namespace {
 void yield_to_math() {
 #ifdef __linux__
   constexpr int kNice = 10;  // of one thread: Linux keeps a priority for each
-  setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), kNice);
+  setpriority(PRIO_PROCESS, static_cast<id_t>(syscall(SYS_gettid)), kNice);
 #endif
 }
 
@@ -173,6 +174,8 @@ Batch DataLoader::read_microbatch() {
   const auto size = static_cast<std::size_t>(batch.rows * batch.seq_len);
   batch.tokens.resize(size);
   batch.labels.resize(size);
+  batch.example_of.resize(size, -1);
+  batch.is_weighted = std::ranges::any_of(corpora_, [](const auto& corpus) { return corpus->is_weighted(); });
   batch.document_starts.resize(options_.document_mask ? size : 0);
   for (std::int64_t row = 0; row < batch.rows; ++row) {
     rows_->read_row(batch, row);

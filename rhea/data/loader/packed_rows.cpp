@@ -274,6 +274,7 @@ class PackedRows : public RowSource {
     std::copy(tokens_.begin() + 1, tokens_.end(), labels.begin());
     std::fill_n(batch.document_starts.begin() + first, piece.targets, static_cast<std::int32_t>(at));
     batch.valid_labels += piece.targets - documents_.ignore_non_targets(piece.number, piece.first + 1, labels);
+    documents_.add_example(piece.number, batch, first, piece.targets);
     return at + piece.targets;
   }
 

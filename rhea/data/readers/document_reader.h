@@ -18,8 +18,10 @@ struct DocumentPart {
   std::string text;
   bool continues = false;  // the document of the part before
   bool ends_document = true;
-  std::string place = {};    // of a row: "data.jsonl:12"; of text: its file
-  std::uint64_t offset = 0;  // of text: where the part begins in the file, in decompressed bytes
+  std::string place = {};      // of a row: "data.jsonl:12"; of text: its file
+  std::uint64_t offset = 0;    // of text: where the part begins in the file, in decompressed bytes
+  std::string columns = "{}";  // of a record: those that SourceOptions keeps, as a JSON object
+  double weight = 1;
 };
 
 class DocumentReader {

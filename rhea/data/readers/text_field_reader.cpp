@@ -4,6 +4,7 @@
 #include "rhea/data/readers/document_reader.h"
 #include "rhea/data/readers/field_advice.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/readers/kept_columns.h"
 #include "rhea/data/readers/record_reader.h"
 #include "rhea/data/sample_formats/column_advice.h"
 
@@ -47,26 +48,25 @@ std::string without_schema_nulls(std::string_view json) {
 class TextFieldReader : public DocumentReader {
  public:
   TextFieldReader(const SourceFile& file, const SourceOptions& options)
-      : field_(options.text_field),
-        names_(options.names),
+      : options_(options),
+        field_(options.text_field),
         takes_rows_(options.format != nullptr),
         is_arrow_(file.kind == SourceKind::kParquet || file.kind == SourceKind::kArrow) {
     try {
-      records_ = open_records(file, takes_rows_ ? "" : field_);
+      records_ = open_records(file, takes_rows_ || keeps_columns(options) ? "" : field_);
     } catch (const MissingColumn& missing) {
       const auto column = std::ranges::find(missing.columns(), canonical_field_name(field_), canonical_field_name);
       if (column == missing.columns().end()) {
-        fail("{}{}", missing.what(), text_field_advice(missing.columns(), names_));
+        fail("{}{}", missing.what(), text_field_advice(missing.columns(), options_.names));
       }
       records_ = open_records(file, *column);
     }
   }
 
   bool next(DocumentPart& part) override {
-    if (!records_->next(json_)) {
+    if (!next_record(part)) {
       return false;
     }
-    part = {.text = std::move(part.text), .place = records_->place()};
     if (takes_rows_ && is_arrow_) {
       part.text = without_schema_nulls(json_);
     } else if (takes_rows_) {
@@ -88,6 +88,23 @@ class TextFieldReader : public DocumentReader {
   }
 
  private:
+  // Skips records with the weight 0, so that they take no room in a batch.
+  bool next_record(DocumentPart& part) {
+    while (records_->next(json_)) {
+      part = {.text = std::move(part.text), .place = records_->place()};
+      if (keeps_columns(options_)) {
+        std::string copy = is_arrow_ ? without_schema_nulls(json_) : json_;
+        const JsonView record = parser_.parse(part.place, copy);
+        part.columns = kept_columns(record, options_);
+        part.weight = record_weight(record, options_);
+      }
+      if (part.weight > 0) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   // The format is detected from the first record, so nobody has decided to drop a field that appears only later.
   void check_new_fields(const JsonView& row) {
     const std::vector<std::string_view> names = row.names();
@@ -114,7 +131,7 @@ class TextFieldReader : public DocumentReader {
       const std::string layout = layout_advice(row);
       const std::vector<std::string_view> names = row.names();
       fail("{}: the object has no field \"{}\"; it has {}{}", row.file(), field_, list_fields(row),
-           layout.empty() ? text_field_advice(std::vector<std::string>(names.begin(), names.end()), names_) : layout);
+           layout.empty() ? text_field_advice(std::vector<std::string>(names.begin(), names.end()), options_.names) : layout);
     }
     if (!text->is_string()) {
       fail("{}: the field \"{}\" is not a string", row.file(), field_);
@@ -122,8 +139,8 @@ class TextFieldReader : public DocumentReader {
     return text->string();
   }
 
+  SourceOptions options_;
   std::string field_;
-  SourceOptionNames names_;
   bool takes_rows_, is_arrow_;
   std::unique_ptr<RecordReader> records_;
   std::string json_;

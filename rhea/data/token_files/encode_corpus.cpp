@@ -5,6 +5,8 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/utf8.h"
+#include "rhea/data/readers/field_names.h"
+#include "rhea/data/token_files/document_columns.h"
 
 #include <fmt/ranges.h>
 
@@ -30,8 +32,9 @@ bool begins_texts_with_space(const Tokenizer& tokenizer) {
 struct EncodedDocuments {
   std::uint64_t turn = 0;  // of the bundle
   std::vector<std::int32_t> ids = {};
-  std::vector<std::uint8_t> targets = {};  // as many as ids, or empty: all are targets
-  std::vector<std::size_t> ends = {};      // of documents, in ids
+  std::vector<std::uint8_t> targets = {};         // as many as ids, or empty: all are targets
+  std::vector<std::size_t> ends = {};             // of documents, in ids
+  std::vector<const DocumentPart*> sources = {};  // of each of those documents
 };
 
 // Something to warn of.
@@ -62,6 +65,7 @@ class Encoding {
           } else {
             encode_text(part, encoded);
           }
+          encoded.sources.resize(encoded.ends.size(), &part);
         }
         write(encoded);
       }
@@ -186,10 +190,16 @@ class Encoding {
       ++example_warnings_.try_emplace(warning, Finding{.example = place}).first->second.count;
     }
     for (const std::string& field : example.unused_fields) {
-      if (unused_fields_.size() < kMostFields) {
+      if (unused_fields_.size() < kMostFields && !is_kept(field)) {
         unused_fields_.insert(shortened(field, kLongestName));
       }
     }
+  }
+
+  bool is_kept(const std::string& field) const {
+    return std::ranges::any_of(options_.kept_fields, [&](const std::string& kept) {
+      return kept == "*" || canonical_field_name(kept) == canonical_field_name(field);
+    });
   }
 
   std::vector<std::string> describe_examples() const {
@@ -295,10 +305,13 @@ class Encoding {
       return;
     }
     std::size_t done = 0;
-    for (const std::size_t end : encoded.ends) {
-      append(encoded, done, end, /*ends_document=*/true);
+    for (std::size_t i = 0; i < encoded.ends.size(); ++i) {
+      const bool is_stored = append(encoded, done, encoded.ends[i], /*ends_document=*/true);
+      if (is_stored && options_.columns != nullptr) {
+        options_.columns->add(encoded.sources[i]->columns, encoded.sources[i]->weight);
+      }
       ++documents_written_;
-      done = end;
+      done = encoded.ends[i];
     }
     if (done < encoded.ids.size()) {  // of a document that goes on in the next turn
       append(encoded, done, encoded.ids.size(), /*ends_document=*/false);
@@ -307,7 +320,8 @@ class Encoding {
     turn_came_.notify_all();
   }
 
-  void append(const EncodedDocuments& encoded, std::size_t begin, std::size_t end, bool ends_document) {
+  // Returns false for an empty document, which the writer leaves out.
+  bool append(const EncodedDocuments& encoded, std::size_t begin, std::size_t end, bool ends_document) {
     if (begins_document_ && begin < end && encoded.ids[begin] == options_.bos_id) {
       ++begin;
     }
@@ -328,6 +342,7 @@ class Encoding {
     if (ends_document) {
       writer_.end_document();
     }
+    return !is_empty;
   }
 
   void append_framing(std::optional<std::int32_t> id) {

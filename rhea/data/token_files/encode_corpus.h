@@ -8,12 +8,16 @@
 
 namespace rhea {
 
+class DocumentColumnsWriter;
+
 struct EncodingOptions {
   int threads = 1;
   const SampleFormat* format = nullptr;  // makes samples of the documents, which are rows then
   // Left out where a document begins or ends with it: it will be put there again.
   std::optional<std::int32_t> bos_id = {}, eos_id = {};
-  bool stores_framing = false;  // writes them around each text instead
+  bool stores_framing = false;                // writes them around each text instead
+  DocumentColumnsWriter* columns = nullptr;   // gets the columns and the weight of each document
+  std::vector<std::string> kept_fields = {};  // are not reported as unused
 };
 
 // Reads the documents to their end and writes their ids in order, which do not depend on the number of threads. Memory: about a

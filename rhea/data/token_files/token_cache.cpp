@@ -4,6 +4,7 @@
 #include "rhea/core/file_lock.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/data/readers/kept_columns.h"
 #include "rhea/data/token_files/encode_corpus.h"
 #include "rhea/data/token_files/llmc_shard.h"
 #include "rhea/data/token_files/megatron.h"
@@ -40,6 +41,9 @@ std::string describe(std::span<const SourceFile> files, const SourceOptions& opt
     text += fmt::format("{} {} {}\n", fs::absolute(file.path).lexically_normal().string(), file.size, file.modified);
     text += is_records(file.kind) ? fmt::format("version={} sheet={}\n", kRecordReadingVersion, file.sheet) : "";
   }
+  if (keeps_columns(options)) {
+    text += fmt::format("columns={} weight_column={}\n", options.columns, options.weight_column);
+  }
   return text;
 }
 
@@ -56,13 +60,24 @@ fs::path warnings_of(const fs::path& tokens) {
   return fs::path(tokens).replace_extension(".warnings");
 }
 
+fs::path columns_of(const fs::path& tokens) {
+  return fs::path(tokens).replace_extension(".columns");
+}
+
+std::unique_ptr<const TokenFile> open_cached(const fs::path& path, std::uint64_t key, const SourceOptions& options) {
+  if (!keeps_columns(options)) {
+    return std::make_unique<const TokenFile>(path, key);
+  }
+  return std::make_unique<const TokenFile>(path, key, DocumentColumns(columns_of(path), !options.weight_column.empty()));
+}
+
 // Null if there is no such file, or it is broken.
-std::unique_ptr<const TokenFile> try_open(const fs::path& path, std::uint64_t key) {
+std::unique_ptr<const TokenFile> try_open(const fs::path& path, std::uint64_t key, const SourceOptions& options) {
   if (!fs::exists(path)) {
     return nullptr;
   }
   try {
-    auto file = std::make_unique<const TokenFile>(path, key);
+    auto file = open_cached(path, key, options);
     std::ifstream warnings(warnings_of(path));
     for (std::string line; log_rank() == 0 && std::getline(warnings, line);) {
       log_warning("{}", line);
@@ -81,13 +96,21 @@ void write_cache(const fs::path& path, std::uint64_t key, std::span<const Source
   const int machine_threads = static_cast<int>(std::max(1U, std::thread::hardware_concurrency()));
   log_info("tokenizing {} ({} file{}) into {}", name_of(options), files.size(), files.size() == 1 ? "" : "s", path.string());
   TokenFileWriter writer(unfinished, tokenizer.vocab_size(), key);
+  const auto columns = keeps_columns(options) ? std::make_unique<DocumentColumnsWriter>(columns_of(path)) : nullptr;
+  std::vector<std::string> kept_fields = options.columns;
+  kept_fields.push_back(options.weight_column);
   const auto documents = open_documents(files, options);
   const EncodingReport report = encode_corpus(*documents, tokenizer, writer,
                                               {.threads = threads > 0 ? threads : machine_threads,
                                                .format = options.format.get(),
                                                .bos_id = options.bos_id,
                                                .eos_id = options.eos_id,
-                                               .stores_framing = stores_framing});
+                                               .stores_framing = stores_framing,
+                                               .columns = columns.get(),
+                                               .kept_fields = kept_fields});
+  if (columns != nullptr) {
+    columns->close();
+  }
   writer.close(report);
   write_file_atomically(warnings_of(path), fmt::format("{}", fmt::join(report.warnings, "\n")));
   fs::rename(unfinished, path);
@@ -105,11 +128,11 @@ std::unique_ptr<const TokenFile> open_or_make(std::span<const SourceFile> files,
   prepare_cache(folder);
   // Of several processes (ranks) one makes the file, and the others find it when they get the lock.
   const FileLock lock(fs::path(path) += ".lock");
-  if (auto file = try_open(path, key)) {
+  if (auto file = try_open(path, key, options)) {
     return file;
   }
   write_cache(path, key, files, options, tokenizer, threads, stores_framing);
-  return std::make_unique<const TokenFile>(path, key);
+  return open_cached(path, key, options);
 }
 
 std::vector<std::unique_ptr<const TokenFile>> open_shards(std::span<const SourceFile> shards, const Tokenizer& tokenizer) {
@@ -136,6 +159,9 @@ std::vector<std::unique_ptr<const TokenFile>> open_shards(std::span<const Source
 std::shared_ptr<const TokenCorpus> open_corpus(const SourceOptions& options, const Tokenizer& tokenizer,
                                                const fs::path& cache_folder, int threads) {
   const std::vector<SourceFile> sources = find_sources(options);
+  if (keeps_columns(options) && std::ranges::none_of(sources, is_records, &SourceFile::kind)) {
+    fail_usage("{}: dataset.columns and dataset.weight_column need records, such as JSONL, CSV or Parquet", name_of(options));
+  }
   std::vector<std::unique_ptr<const TokenFile>> files;
   if (sources.front().kind == SourceKind::kTokenShard) {
     files = open_shards(sources, tokenizer);

@@ -28,6 +28,9 @@ TokenCorpus::TokenCorpus(std::string name, std::int64_t vocab_size, std::vector<
     num_tokens_ += file->num_tokens();
     num_targets_ += file->num_targets();
     fingerprints += fmt::format("{} {} {:x};", file->num_documents(), file->num_tokens(), file->fingerprint());
+    if (file->columns().is_weighted()) {
+      fingerprints += fmt::format("weights {:x};", file->columns().hash_of_weights());
+    }
   }
   fingerprint_ = hash_name(fingerprints);
   if (num_tokens_ == 0) {
@@ -61,6 +64,20 @@ TokenSpan TokenCorpus::tokens(std::int64_t document) const {
 TargetSpan TokenCorpus::targets(std::int64_t document) const {
   const std::int64_t file = file_of(document);
   return files_[file]->targets(document - first_document_[file]);
+}
+
+std::string_view TokenCorpus::columns(std::int64_t document) const {
+  const std::int64_t file = file_of(document);
+  return files_[file]->columns().columns(document - first_document_[file]);
+}
+
+double TokenCorpus::weight(std::int64_t document) const {
+  const std::int64_t file = file_of(document);
+  return files_[file]->columns().weight(document - first_document_[file]);
+}
+
+bool TokenCorpus::is_weighted() const {
+  return std::ranges::any_of(files_, [](const auto& file) { return file->columns().is_weighted(); });
 }
 
 }  // namespace rhea

@@ -9,6 +9,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -59,6 +60,10 @@ class TokenCorpus {
   std::int64_t length(std::int64_t document) const;        // in tokens, at least 1
   TokenSpan tokens(std::int64_t document) const;
   TargetSpan targets(std::int64_t document) const;
+  // Returns the columns of the document's record that SourceOptions kept, as a JSON object.
+  std::string_view columns(std::int64_t document) const;
+  double weight(std::int64_t document) const;  // 1 without a weight column
+  bool is_weighted() const;
   std::int64_t num_targets() const { return num_targets_; }
   std::uint64_t fingerprint() const { return fingerprint_; }  // of lengths and targets: tells whether a position fits
   const EncodingReport& report() const;                       // of text; of shards it is empty

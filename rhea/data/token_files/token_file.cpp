@@ -22,8 +22,8 @@ std::uint64_t bytes_of_bits(std::uint64_t count) {
 
 }  // namespace
 
-TokenFile::TokenFile(const std::filesystem::path& path, std::uint64_t key)
-    : mapped_(std::make_unique<const MappedFile>(path)), first_token_(mapped_->bytes().data()) {
+TokenFile::TokenFile(const std::filesystem::path& path, std::uint64_t key, DocumentColumns columns)
+    : mapped_(std::make_unique<const MappedFile>(path)), first_token_(mapped_->bytes().data()), columns_(std::move(columns)) {
   const std::string name = path.string();
   const auto bytes = mapped_->bytes();
   TokenFileTrailer trailer;
@@ -64,6 +64,9 @@ TokenFile::TokenFile(const std::filesystem::path& path, std::uint64_t key)
     if (hash_of(std::span(target_bits_, target_bytes)) != trailer.targets_hash) {
       fail("{}: the loss mask is corrupt", name);
     }
+  }
+  if (!columns_.fits(static_cast<std::int64_t>(trailer.num_documents))) {
+    fail("{}: the file of its columns has another number of documents", name);
   }
   bytes_per_token_ = trailer.bytes_per_token;
   num_documents_ = static_cast<std::int64_t>(trailer.num_documents);

@@ -11,6 +11,7 @@
 
 #include "rhea/core/files.h"
 #include "rhea/core/random.h"
+#include "rhea/data/token_files/document_columns.h"
 #include "rhea/data/token_files/token_corpus.h"
 
 #include <array>
@@ -53,7 +54,7 @@ inline std::uint64_t padded_to_8(std::uint64_t bytes) {
 class TokenFile {
  public:
   // A file of the token cache. Throws Error saying what is broken, or that it has another key.
-  TokenFile(const std::filesystem::path& path, std::uint64_t key);
+  TokenFile(const std::filesystem::path& path, std::uint64_t key, DocumentColumns columns = {});
 
   // Another program's file (llmc_shard.h, megatron.h), whose tokens begin at byte `first`. Document i is tokens
   // [bounds[2 i], bounds[2 i + 1]), and none is empty.
@@ -68,6 +69,7 @@ class TokenFile {
   std::int64_t length(std::int64_t document) const { return end(document) - begin(document); }
   TokenSpan tokens(std::int64_t document) const;
   TargetSpan targets(std::int64_t document) const { return {target_bits_, begin(document)}; }
+  const DocumentColumns& columns() const { return columns_; }
 
  private:
   std::int64_t begin(std::int64_t i) const { return static_cast<std::int64_t>(bounds_[i * stride_]); }
@@ -83,6 +85,7 @@ class TokenFile {
   std::int64_t num_documents_ = 0, num_tokens_ = 0, num_targets_ = 0;
   std::uint64_t fingerprint_ = 0;
   EncodingReport report_;
+  DocumentColumns columns_;
 };
 
 // Writes the cache's format front to back. Nothing counts as written before close() has returned.

@@ -68,6 +68,7 @@ class ChatDocuments {
                     .reference = response_text(*tokenizer_, response(document, end_tokens), end_tokens),
                     .prompt = {chat.tokens.begin(), chat.tokens.begin() + chat.score_from}};
     example.document_hash = document_hash(*document.corpus, document.number);
+    example.columns = document.corpus->columns(document.number);
     example.question = last_user_message(*tokenizer_, example.prompt);
     example.scored.push_back(std::move(chat));
     return example;

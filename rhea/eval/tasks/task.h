@@ -32,6 +32,7 @@ struct Example {
   std::int64_t max_new_tokens = 0;
   std::int64_t bytes = 0, words = 0;  // of a text
   std::uint64_t document_hash = 0;    // of its tokenized document; 0: it is made from templates
+  std::string columns = "{}";         // of its record, as dataset.columns keeps them
 };
 
 struct Task {

@@ -36,12 +36,14 @@ void add_rewards(std::span<Outcome> outcomes, const at::Tensor& rewards, bool ha
 }  // namespace
 
 Rollout rollout_of(const Task& task, std::int64_t i, const Outcome& outcome, const Tokenizer& tokenizer, std::int64_t context) {
+  Example example = task.example(i, context);
   Rollout rollout{.group = i,
-                  .prompt_tokens = task.example(i, context).prompt,
+                  .prompt_tokens = std::move(example.prompt),
                   .prompt = outcome.question,
                   .reference = outcome.reference,
                   .tokens = outcome.generated,
-                  .is_truncated = outcome.is_cut_off};
+                  .is_truncated = outcome.is_cut_off,
+                  .record = {.document = example.index, .columns = std::move(example.columns)}};
   decode_completion(rollout, tokenizer, task.end_tokens);
   return rollout;
 }

@@ -9,6 +9,7 @@
 #include "rhea/core/stop_signal.h"
 
 #include <fcntl.h>
+#include <fmt/ranges.h>
 #include <poll.h>
 #include <sys/wait.h>
 
@@ -57,9 +58,11 @@ std::string in_directory(const std::string& directory, const std::string& comman
 }  // namespace
 
 std::string rollout_json_members(const Rollout& rollout) {
-  return fmt::format(R"("prompt": {}, "completion": {}, "response": {}, "reference": {}, "truncated": {})",
+  return fmt::format(R"("prompt": {}, "completion": {}, "response": {}, "reference": {}, "truncated": {}, "tokens": [{}], )"
+                     R"("columns": {})",
                      json_string(rollout.prompt), json_string(rollout.completion), json_string(rollout.response),
-                     json_string(rollout.reference), rollout.is_truncated);
+                     json_string(rollout.reference), rollout.is_truncated, fmt::join(rollout.tokens, ", "),
+                     rollout.record.columns);
 }
 
 RewardProgram::RewardProgram(std::string command, double timeout_seconds, const std::string& directory)
@@ -92,7 +95,8 @@ std::vector<double> RewardProgram::score(std::span<const Rollout> rollouts) {
   }
   std::string requests, received;
   for (const Rollout& rollout : rollouts) {
-    requests += "{" + rollout_json_members(rollout) + "}\n";
+    requests += fmt::format(R"({{{}, "batch_size": {}}})", rollout_json_members(rollout), rollouts.size());
+    requests += '\n';
   }
   std::string_view unsent = requests;
   std::vector<double> rewards;

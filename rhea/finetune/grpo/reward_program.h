@@ -1,6 +1,7 @@
 // A user's program as the reward function. It runs once for the whole run, reads one JSON object per line,
 //
-//   {"prompt": "2 + 2?", "completion": "4", "response": "4", "reference": "4", "truncated": false}
+//   {"prompt": "2 + 2?", "completion": "4", "response": "4", "reference": "4", "truncated": false, "tokens": [36, 2],
+//    "columns": {}, "batch_size": 64}
 //
 // and answers each with one line, in order: a number, or an object with the member "reward".
 #pragma once

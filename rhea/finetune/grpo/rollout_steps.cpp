@@ -11,8 +11,6 @@
 #include "rhea/finetune/grpo/reward_program.h"
 #include "rhea/pretrained/pretrained.h"
 
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <cmath>
 
@@ -159,8 +157,8 @@ void RolloutLog::save(std::span<const Rollout> rollouts) const {
   }
   std::string lines;
   for (const Rollout& rollout : rollouts) {
-    lines += fmt::format(R"({{"group": {}, "reward": {}, "advantage": {}, {}, "tokens": [{}]}})", rollout.group, rollout.reward,
-                         rollout.advantage, rollout_json_members(rollout), fmt::join(rollout.tokens, ", "));
+    lines += fmt::format(R"({{"group": {}, "reward": {}, "advantage": {}, {}}})", rollout.group, rollout.reward,
+                         rollout.advantage, rollout_json_members(rollout));
     lines += '\n';
   }
   const std::filesystem::path folder = std::filesystem::path(run_->config.job.dump_folder) / "completions";

@@ -47,6 +47,9 @@ std::vector<Rollout> read_prompts(const Microbatch& sequences, std::int64_t firs
     Rollout prompt{.group = first_group + row, .prompt_tokens = {tokens.begin(), tokens.begin() + (first - labels.begin()) + 1}};
     prompt.prompt = last_user_message(tokenizer, prompt.prompt_tokens);
     prompt.reference = response_text(tokenizer, {first, end}, end_tokens);
+    if (sequences.example_of.defined()) {
+      prompt.record = sequences.examples.at(sequences.example_of[row][0].item<std::int32_t>());
+    }
     prompts.push_back(std::move(prompt));
   }
   return prompts;

@@ -24,6 +24,7 @@ struct Rollout {
   bool is_truncated = false;
   double reward = 0;
   double advantage = 0;
+  ExampleRecord record = {};  // of the prompt, with the columns that dataset.columns keeps
 };
 
 struct RolloutOptions {

@@ -37,6 +37,9 @@ std::int64_t batch_checksum(std::span<const Batch> batches) {
   for (const Batch& batch : batches) {
     hash.update(batch.tokens.data(), std::span(batch.tokens).size_bytes());
     hash.update(batch.labels.data(), std::span(batch.labels).size_bytes());
+    for (std::size_t i = 0; batch.is_weighted && i < batch.examples.size(); ++i) {
+      hash.update(&batch.examples[i].weight, sizeof(double));
+    }
   }
   return non_negative_digest(hash);
 }

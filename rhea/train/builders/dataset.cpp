@@ -247,6 +247,8 @@ SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std
   options.subset_must_apply = paths == dataset.path;
   options.text_field = dataset.text_key;
   options.document_start = dataset.document_start;
+  options.columns = dataset.columns;
+  options.weight_column = dataset.weight_column;
   return options;
 }
 

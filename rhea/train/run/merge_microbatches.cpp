@@ -8,6 +8,7 @@
 #include "rhea/train/run/bookkeeping.h"
 
 #include <algorithm>
+#include <iterator>
 
 namespace rhea {
 namespace {
@@ -45,6 +46,10 @@ Batch concatenated(std::span<const Batch> batches) {
     all.tokens.insert(all.tokens.end(), batch.tokens.begin(), batch.tokens.end());
     all.labels.insert(all.labels.end(), batch.labels.begin(), batch.labels.end());
     all.document_starts.insert(all.document_starts.end(), batch.document_starts.begin(), batch.document_starts.end());
+    const auto earlier = static_cast<std::int32_t>(all.examples.size());
+    std::ranges::transform(batch.example_of, std::back_inserter(all.example_of),
+                           [earlier](std::int32_t index) { return index < 0 ? index : index + earlier; });
+    all.examples.insert(all.examples.end(), batch.examples.begin(), batch.examples.end());
   }
   return all;
 }
@@ -54,6 +59,9 @@ Batch concatenated(std::span<const Batch> batches) {
 std::vector<Microbatch> to_microbatches(std::span<const Batch> batches, RunContext& run) {
   if (!run.merged_batches) {
     run.merged_batches = choose_merged_batches(run, std::ssize(batches));
+  }
+  if (*run.merged_batches == 1) {
+    return to_microbatches(batches, run.world.device());
   }
   std::vector<Microbatch> microbatches;
   while (!batches.empty()) {

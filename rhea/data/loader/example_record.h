@@ -1,0 +1,21 @@
+// The dataset record behind some tokens of a batch, with the columns that dataset.columns keeps.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace rhea {
+
+struct ExampleRecord {
+  std::int64_t document = 0;   // its number in its corpus, where skipped records do not count
+  std::string columns = "{}";  // a JSON object
+  double weight = 1;           // from dataset.weight_column
+
+  // Returns a column as a number; true and false are 1 and 0. Throws Error if it is missing or has another type.
+  [[nodiscard]] double number(std::string_view column) const;
+  // Returns a string column, or the JSON text of any other. Throws Error if it is missing.
+  [[nodiscard]] std::string text(std::string_view column) const;
+};
+
+}  // namespace rhea

@@ -1,0 +1,66 @@
+#include "rhea/data/readers/kept_columns.h"
+
+#include "rhea/core/json_string.h"
+#include "rhea/core/lower_case.h"
+#include "rhea/core/printable.h"
+#include "rhea/data/readers/field_names.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+
+namespace rhea {
+namespace {
+
+JsonView required_column(const JsonView& record, const std::string& name, std::string_view key) {
+  const auto cell = record.is_object() ? find_field(record, name) : std::nullopt;
+  if (!cell) {
+    fail_usage("{}: the record has no column {:?} ({}); it has {}", record.file(), name, key,
+               record.is_object() ? list_fields(record) : "none");
+  }
+  return *cell;
+}
+
+}  // namespace
+
+std::string kept_columns(const JsonView& record, const SourceOptions& options) {
+  if (std::ranges::count(options.columns, "*") > 0) {
+    return record.to_json();
+  }
+  std::string members;
+  for (const std::string& name : options.columns) {
+    members += members.empty() ? "" : ",";
+    members += json_string(name) + ":" + required_column(record, name, "dataset.columns").to_json();
+  }
+  return "{" + members + "}";
+}
+
+double record_weight(const JsonView& record, const SourceOptions& options) {
+  if (options.weight_column.empty()) {
+    return 1;
+  }
+  const JsonView cell = required_column(record, options.weight_column, "dataset.weight_column");
+  const double weight = cell_number(cell);
+  if (weight < 0 || !std::isfinite(static_cast<float>(weight))) {
+    cell.refuse("a weight must be a finite number of at least 0, not {}", weight);
+  }
+  return weight;
+}
+
+double cell_number(const JsonView& cell) {
+  std::string text = lower_case(cell.is_string() ? std::string(cell.string()) : cell.to_json());
+  text.erase(0, text.find_first_not_of(" \t"));
+  text.erase(text.find_last_not_of(" \t") + 1);
+  if (text == "true" || text == "false") {
+    return text == "true" ? 1 : 0;
+  }
+  double value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error != std::errc() || end != text.data() + text.size()) {
+    constexpr std::size_t kShown = 40;
+    cell.refuse("expected a number such as 2 or 0.5, not {}", shortened(cell.to_json(), kShown));
+  }
+  return value;
+}
+
+}  // namespace rhea

@@ -1,0 +1,100 @@
+#!/usr/bin/env python3
+"""dataset.weight_column and dataset.columns: columns_test.py [TEST...]"""
+
+import json
+import sys
+
+import numpy as np
+from program import losses, require, run_tests
+from tiny_base import exported, finetune, prepare, require_error
+
+# One step of plain SGD over all records: the change of the weights is the gradient.
+ONE_STEP = """adapter.kind=none adapter.train_tokens=none optimizer.name=SGD optimizer.lr=1 optimizer.weight_decay=0
+    training.max_norm=0 training.steps=1 dataset.epochs=1 training.global_batch_size=32 validation.enable=false""".split()
+
+
+def record(i):
+    return {"system": "Be brief. " * 3, "prompt": f"Is {i} fine?", "response": f"{i * 7} is" + " so" * (i % 4)}
+
+
+def write(path, records):
+    path.write_text("".join(json.dumps(each) + "\n" for each in records))
+    return f"dataset.path={path}"
+
+
+def step_of(folder, name, *overrides):
+    result = finetune(folder, *ONE_STEP, f"job.dump_folder={folder}/{name}", *overrides)
+    require("unused fields" not in result.stderr, result.stderr)
+    return losses(folder / name)[1][0], exported(folder, folder / name)
+
+
+def require_same_step(label, found, expected, start):
+    """Only the order of fp32 sums differs."""
+    require(abs(found[0] - expected[0]) < 1e-5, f"{label}: the loss is {found[0]}, not {expected[0]}")
+    for name, weights in expected[1].items():
+        error, gradient = np.linalg.norm(found[1][name] - weights), np.linalg.norm(weights - start[name])
+        require(error < 1e-3 * gradient, f"{label}: the gradient of {name} is off by {error / gradient}")
+
+
+def weights_leave_out_keep_and_double(folder):
+    folder = prepare(folder)
+    start = exported(folder, folder / "base")
+    expected = step_of(folder, "repeated", write(folder / "repeated.jsonl", [record(i) for i in range(18) for _ in range(i % 3)]))
+    weighted = [write(folder / "weighted.jsonl", [record(i) | {"w": i % 3} for i in range(18)]), "dataset.weight_column=w"]
+    layouts = {
+        "packed": [],
+        "unshared": ["training.share_prefixes=false", "dataset.packing=none", "training.local_batch_size=4"],
+        "fsdp": ["--nproc=2", "parallelism.data_parallel_shard_degree=2"],
+        **{kind: ["--nproc=2", f"parallelism.{kind}_parallel_degree=2"] for kind in ("tensor", "pipeline", "context")},
+    }
+    for label, overrides in layouts.items():
+        require_same_step(label, step_of(folder, label, *weighted, *overrides), expected, start)
+    rows = [f"{record(i)['system']},{record(i)['prompt']},{record(i)['response']}, {i % 3 / 4}\n" for i in range(18)]
+    (folder / "quarters.csv").write_text("system,prompt,response,Weight\n" + "".join(rows))
+    found = step_of(folder, "csv", f"dataset.path={folder}/quarters.csv", "dataset.weight_column=weight")
+    require_same_step("fractions in a CSV file", found, expected, start)
+
+
+def weights_follow_labels_through_concatenation(folder):
+    """All documents fit into one sequence, since a cut would depend on their order."""
+    folder = prepare(folder)
+    texts = [{"text": f"text {i} is" + " long" * i} for i in range(6)]
+    common = ["dataset.format=text", "dataset.packing=concat", "dataset.overlong=split", "training.seq_len=256"]
+    repeated = write(folder / "repeated.jsonl", [text for i, text in enumerate(texts) for _ in range(i % 3)])
+    weighted = write(folder / "weighted.jsonl", [text | {"w": i % 3} for i, text in enumerate(texts)])
+    found = step_of(folder, "weighted", weighted, "dataset.weight_column=w", *common)
+    require_same_step("concat", found, step_of(folder, "repeated", repeated, *common), exported(folder, folder / "base"))
+
+
+def bad_weights_are_rejected(folder):
+    folder = prepare(folder)
+    cases = {"-1": "at least 0", '"many"': "expected a number", "null": "expected a number", '"nan"': "finite"}
+    for value, words in cases.items():
+        path = write(folder / "bad.jsonl", [record(0) | {"w": 1}, record(1) | {"w": json.loads(value)}])
+        result = finetune(folder, path, "dataset.weight_column=w", check=False)
+        require_error(result, words)
+        require_error(result, "bad.jsonl:2")
+    (folder / "notes.txt").write_text("Some notes.")
+    require_error(finetune(folder, f"dataset.path={folder}/notes.txt", "dataset.weight_column=w", check=False), "need records")
+
+
+def other_weights_are_other_data(folder):
+    folder = prepare(folder)
+    path = write(folder / "data.jsonl", [record(i) | {"w": 1} for i in range(18)])
+    finetune(folder, path, "dataset.weight_column=w")
+    next((folder / "cache").glob("*.columns")).write_text("1 {}\n")
+    output = finetune(folder, path, "dataset.weight_column=w", "training.steps=5").stderr
+    require("tokenizes the data again" in output, output)
+    write(folder / "data.jsonl", [record(i) | {"w": 1 + i} for i in range(18)])
+    require_error(finetune(folder, path, "dataset.weight_column=w", "training.steps=6", check=False), "data")
+
+
+TESTS = [
+    weights_leave_out_keep_and_double,
+    weights_follow_labels_through_concatenation,
+    bad_weights_are_rejected,
+    other_weights_are_other_data,
+]
+
+if __name__ == "__main__":
+    run_tests(TESTS, sys.argv[1:])
