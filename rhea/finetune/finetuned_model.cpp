@@ -6,6 +6,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/finetune/export/model_card.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/models/model.h"
 #include "rhea/peft/lora.h"
@@ -157,6 +158,7 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
   tuned.qat_type = trained_qat_type(config, model);
   const bool has_adapter = config.adapter.kind != "none";
   if (has_adapter) {
+    remove_model_card(folder / "adapter");
     save_adapter(folder / "adapter", model, tuned, config.adapter.dropout);
     log_info("the adapter is in {}, for PEFT", (folder / "adapter").string());
     if (!base.quantization.empty()) {
@@ -174,6 +176,7 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
     warn_of_dependent_adapters(config, record);
     const at::ScalarType dtype = result_dtype(config, model);
     merge_lora(model, dtype);
+    remove_model_card(folder / "model");
     save_pretrained(folder / "model", model, tuned, dtype);
     add_files_of(folder, "model", record.files);
     log_info("saved the model to {} (Hugging Face format)", (folder / "model").string());

@@ -5,6 +5,7 @@
 #include "rhea/core/log.h"
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/answers.h"
+#include "rhea/finetune/export/model_card.h"
 #include "rhea/finetune/finetuned_model.h"
 #include "rhea/finetune/frozen_model.h"
 #include "rhea/finetune/selection/selection_files.h"
@@ -71,6 +72,7 @@ void compare_with_base(const FinetuneConfig& config, const Pretrained& base, con
   if (parts.world.rank() != 0) {
     return;
   }
+  write_model_cards(config, base, parts);  // now with scores
   const Task& task = *evaluator.task();
   if (task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels) {
     print_answers(config.result, task, parts.tokenizer, {*untuned, evaluator.base_outcomes()}, {tuned, evaluator.outcomes()});
@@ -103,6 +105,7 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
       record.files = {kEvalResultsName, kEvalExamplesName};
     }
     save_results(config, model, base, std::move(record));
+    write_model_cards(config, base, parts);
   }
   if (evaluates) {
     parts.world.group().barrier();  // saving takes rank 0 long

@@ -1,0 +1,224 @@
+#include "rhea/finetune/export/model_card.h"
+
+#include "rhea/config/finetune_config.h"
+#include "rhea/config/run_config.h"
+#include "rhea/core/files.h"
+#include "rhea/core/hash.h"
+#include "rhea/core/json_string.h"
+#include "rhea/core/json_view.h"
+#include "rhea/core/log.h"
+#include "rhea/core/printable.h"
+#include "rhea/data/loader/data_loader.h"
+#include "rhea/data/loader/token_hash.h"
+#include "rhea/finetune/finetune_parts.h"
+#include "rhea/finetune/selection/selection_files.h"
+#include "rhea/hub/hub.h"
+#include "rhea/hub/hub_name.h"
+#include "rhea/pretrained/pretrained.h"
+#include "rhea/pretrained/result_step.h"
+#include "rhea/train/build.h"
+#include "rhea/train/progress.h"
+#include "rhea/train/training_state.h"
+
+#include <algorithm>
+#include <filesystem>
+
+namespace rhea {
+namespace {
+
+struct Card {
+  std::string repository;  // of the base; empty: it is not from the hub
+  std::string method;      // "LoRA adapter"
+  std::string recipe;
+  std::vector<std::string> hub_datasets;
+  bool chats = false;
+  std::string training;  // the sections after the usage example
+};
+
+// A base that is a run or an adapter has other weights than the repository below it.
+std::string base_repository(const FinetuneConfig& config) {
+  const auto name = std::filesystem::exists(config.model.path) ? std::nullopt : parse_model_name(config.model.path);
+  return name && name->repository.find('/') != std::string::npos ? name->repository : "";
+}
+
+std::vector<std::string> hub_datasets_of(const DatasetConfig& dataset) {
+  std::vector<std::string> names;
+  for (const std::string& path : dataset.path) {
+    if (is_hub_dataset(path)) {
+      names.push_back(parse_dataset_name(path).repository);
+    }
+  }
+  return names;
+}
+
+std::string card_metadata(const Card& card, bool is_adapter, bool is_merged) {
+  std::string text = fmt::format("---\nlibrary_name: {}\npipeline_tag: text-generation\n", is_adapter ? "peft" : "transformers");
+  if (!card.repository.empty()) {
+    text += fmt::format("base_model: {}\nbase_model_relation: {}\n", json_string(card.repository),
+                        is_adapter ? "adapter" : "finetune");
+  }
+  text += card.hub_datasets.empty() ? "" : "datasets:\n";
+  for (const std::string& name : card.hub_datasets) {
+    text += fmt::format("- {}\n", json_string(name));
+  }
+  text += fmt::format("tags:\n- rhea\n- {}\n", card.recipe == "finetune" ? "sft" : card.recipe);
+  return text + (is_adapter || is_merged ? "- lora\n---\n" : "---\n");
+}
+
+std::string usage_example(const Card& card, bool is_adapter) {
+  std::string code = is_adapter ? "from peft import PeftModel\n" : "";
+  code +=
+      "from transformers import AutoModelForCausalLM, AutoTokenizer\n\n"
+      "path = \".\"  # this folder, or its name on the hub\n"
+      "tokenizer = AutoTokenizer.from_pretrained(path)\n";
+  if (is_adapter) {
+    code += fmt::format("base = AutoModelForCausalLM.from_pretrained({})\nmodel = PeftModel.from_pretrained(base, path)\n",
+                        json_string(card.repository.empty() ? "BASE_MODEL" : card.repository));
+  } else {
+    code += "model = AutoModelForCausalLM.from_pretrained(path)\n";
+  }
+  if (card.chats) {
+    code +=
+        "messages = [{\"role\": \"user\", \"content\": \"Hello!\"}]\n"
+        "inputs = tokenizer.apply_chat_template(messages, add_generation_prompt=True, return_tensors=\"pt\", return_dict=True)\n";
+  } else {
+    code += "inputs = tokenizer(\"Once upon a time\", return_tensors=\"pt\")\n";
+  }
+  code +=
+      "tokens = model.generate(**inputs, max_new_tokens=64)[0, inputs[\"input_ids\"].shape[1]:]\n"
+      "print(tokenizer.decode(tokens, skip_special_tokens=True))\n";
+  return fmt::format("\n## Usage\n\n```python\n{}```\n", code);
+}
+
+std::string score_cell(const JsonView& metric) {
+  if (!metric.has("value")) {
+    return "n/a";
+  }
+  const bool is_fraction = metric.boolean("is_fraction", false);
+  const auto number = [&](const char* name) {
+    return is_fraction ? fmt::format("{:.1f}", 100 * metric[name].number()) : fmt::format("{:.4g}", metric[name].number());
+  };
+  return number("value") + (metric.has("stderr") ? " ± " + number("stderr") : "") + (is_fraction ? " %" : "");
+}
+
+std::string scores_section(const std::filesystem::path& run, const ResultRecord& record) {
+  if (std::ranges::count(record.files, kEvalResultsName) == 0 || !std::filesystem::exists(run / kEvalResultsName)) {
+    return {};
+  }
+  const JsonFile file(run / kEvalResultsName);
+  const JsonView& results = file.top();
+  if (results["step"].number() != static_cast<double>(record.best_step > 0 ? record.best_step : record.step)) {
+    return {};
+  }
+  const std::vector<JsonView> models = results["models"].items();
+  std::string text = fmt::format(
+      "\n## Scores\n\nOn {} held-out examples, with standard errors.\n\n| metric | base | fine-tuned |\n|---|---|---|\n",
+      results["examples"].number());
+  for (const auto& [name, tuned] : models.back()["metrics"].fields()) {
+    const auto base = models.front()["metrics"].find(name);
+    text += fmt::format("| {} | {} | {} |\n", name, base ? score_cell(*base) : "n/a", score_cell(tuned));
+  }
+  return text;
+}
+
+bool is_free_text(const Key& key) {
+  const bool is_text =
+      std::holds_alternative<std::string*>(key.field) || std::holds_alternative<std::vector<std::string>*>(key.field);
+  return is_text && key.limits.choices.empty() && key.full_name() != "adapter.targets";
+}
+
+std::string settings_block(const FinetuneConfig& config) {
+  std::string lines;
+  const KeyTable keys = keys_of(config);
+  for (const Key& key : keys.keys()) {
+    const bool shapes_weights = key.affects == Affects::kTraining || key.affects == Affects::kLength;
+    if (shapes_weights && key.saved != Saved::kNever && !is_free_text(key)) {
+      lines += fmt::format("{} = {}\n", key.full_name(), to_toml(key.field));
+    }
+  }
+  return fmt::format("\n<details><summary>All settings, except paths and prompts</summary>\n\n```toml\n{}```\n\n</details>\n",
+                     lines);
+}
+
+std::string training_section(const FinetuneConfig& config, const Pretrained& base, const TrainingState& state,
+                             const ResultRecord& record) {
+  std::int64_t documents = 0;
+  for (const auto& corpus : state.loader.corpora()) {
+    documents += corpus->num_documents();
+  }
+  std::string text = "\n## Training\n\n| | |\n|---|---|\n";
+  text += fmt::format("| dataset | {} examples, including held-out ones |\n",
+                      with_thousands(state.loader.options().pairs ? documents / 2 : documents));
+  text += fmt::format("| data fingerprint | `{:016x}` (a hash of the tokens) |\n", hash_of_tokens(state.loader.corpora()));
+  text += fmt::format("| steps | {} |\n", with_thousands(record.step));
+  if (record.best_step > 0) {
+    text += fmt::format("| weights | of step {}, the best on held-out data |\n", with_thousands(record.best_step));
+  }
+  text += fmt::format("| optimizer | {}, peak learning rate {} |\n", config.optimizer.name, config.optimizer.lr);
+  if (!base.quantization.empty()) {
+    text += fmt::format("| base weights during training | quantized to {} |\n", base.quantization);
+  }
+  return text + settings_block(config);
+}
+
+std::string card_text(const Card& card, bool is_adapter) {
+  const bool is_merged = !is_adapter && !card.method.empty();
+  const std::string base =
+      card.repository.empty() ? "a local base model" : fmt::format("[{0}](https://huggingface.co/{0})", card.repository);
+  std::string what = "A full fine-tune of";
+  if (!card.method.empty()) {
+    what = fmt::format(fmt::runtime(is_adapter ? "A {} adapter for" : "A {} adapter merged into"), card.method);
+  }
+  const std::string name = card.repository.substr(card.repository.find('/') + 1);
+  return card_metadata(card, is_adapter, is_merged) +
+         fmt::format("\n# Fine-tuned {}\n\n{} {}, trained with Rhea's `{}` recipe. The base model's license applies.\n",
+                     name.empty() ? "model" : name, what, base, card.recipe) +
+         usage_example(card, is_adapter) + card.training;
+}
+
+constexpr std::string_view kChecksumHead = "\n<!-- Written by Rhea: ";
+
+std::string with_checksum(const std::string& card) {
+  return fmt::format("{}{}{:016x} -->\n", card, kChecksumHead, xxh64(card));
+}
+
+}  // namespace
+
+void remove_model_card(const std::filesystem::path& folder) {
+  const std::filesystem::path path = folder / "README.md";
+  if (!std::filesystem::is_regular_file(path)) {
+    return;
+  }
+  const std::string text = read_file(path);
+  if (text == with_checksum(text.substr(0, text.rfind(kChecksumHead)))) {
+    std::filesystem::remove(path);
+    return;
+  }
+  const std::string kept = fmt::format("{}.README.{:08x}.md", folder.string(), static_cast<std::uint32_t>(xxh64(text)));
+  std::filesystem::rename(path, kept);
+  log_warning("{} gets a new model card. Your edited one is now {}", folder.string(), kept);
+}
+
+void write_model_cards(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts) {
+  const std::filesystem::path run = config.job.dump_folder;
+  const auto record = read_result_record(run);
+  if (!record) {
+    return;
+  }
+  Card card{.repository = base_repository(config),
+            .method = config.adapter.kind == "dora" ? "DoRA" : "LoRA",
+            .recipe = config.job.recipe.empty() || config.job.recipe.starts_with("finetune") ? "finetune" : config.job.recipe,
+            .hub_datasets = hub_datasets_of(config.dataset),
+            .chats = uses_chat_template(resolve_format(config.dataset)),
+            .training = scores_section(run, *record) + training_section(config, base, parts.state, *record)};
+  if (config.adapter.kind == "none") {
+    card.method.clear();
+  }
+  for (const std::string folder : {"adapter/", "model/"}) {
+    if (std::ranges::any_of(record->files, [&](const std::string& name) { return name.starts_with(folder); })) {
+      write_file_atomically(run / folder / "README.md", with_checksum(card_text(card, /*is_adapter=*/folder == "adapter/")));
+    }
+  }
+}
+
+}  // namespace rhea

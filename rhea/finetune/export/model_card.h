@@ -1,0 +1,19 @@
+// README.md in a fine-tune's adapter/ and model/: a model card for the Hugging Face hub.
+#pragma once
+
+#include <filesystem>
+
+namespace rhea {
+
+struct FinetuneConfig;
+struct FinetuneParts;
+struct Pretrained;
+
+// Writes it into the folders that result.json lists, with the scores of eval/results.json if those are of this step. A card holds
+// no training text and no local path, so it has no setting whose value is free text.
+void write_model_cards(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts);
+
+// Takes the card out of a folder that is about to be replaced. One that was edited is kept beside the folder.
+void remove_model_card(const std::filesystem::path& folder);
+
+}  // namespace rhea
