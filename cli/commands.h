@@ -21,7 +21,7 @@ struct Command {
 };
 
 extern const Command kCat, kChat, kCopy, kData, kDocs, kDoctor, kEval, kExport, kFinetune, kGenerate, kLighthouse, kList, kPlot,
-    kPredict, kPretrain, kReport, kResume, kRun, kServe, kTokenize, kValidate;
+    kPredict, kPretrain, kReport, kResume, kRun, kServe, kTokenize, kTrack, kValidate;
 
 int run(Arguments& arguments);  // for the commands that start a recipe
 

@@ -1,5 +1,31 @@
-"""Rhea's native programs, libraries and headers. The package has no Python API."""
+"""Fine-tune, evaluate and export LLMs. This package starts Rhea's native programs, which do all the work."""
+import importlib
 import os
 
 # The installation prefix. Pass it as CMAKE_PREFIX_PATH for find_package(Rhea).
 PREFIX: str = os.path.join(os.path.dirname(os.path.abspath(__file__)), "native")
+
+__all__ = ["PREFIX", "ConfigError", "RheaError", "Run", "distill", "dpo", "evaluate", "finetune", "grpo", "pretrain"]
+
+
+class RheaError(RuntimeError):
+    """Rhea has failed. The message is Rhea's, and `output` is the end of its log."""
+
+    output = ""
+
+
+class ConfigError(RheaError, ValueError):
+    """Rhea has rejected a setting or an input."""
+
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from rhea_llm.api import distill, dpo, evaluate, finetune, grpo, pretrain
+    from rhea_llm.run import Run
+else:
+
+    def __getattr__(name: str) -> object:
+        """Imports the API at its first use, because every `rhea` command imports this file."""
+        if name not in __all__:
+            raise AttributeError(f"module 'rhea_llm' has no attribute {name!r}")
+        return getattr(importlib.import_module("rhea_llm.api"), name)

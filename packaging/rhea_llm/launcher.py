@@ -7,7 +7,7 @@ import os
 import signal
 import sys
 
-from rhea_llm import PREFIX
+from rhea_llm import PREFIX, RheaError
 
 
 def package_folder(name: str) -> str | None:
@@ -33,7 +33,7 @@ def require_torch() -> str:
     folder = package_folder("torch")
     found = f"torch {torch_version(folder)}" if folder else "no torch"
     if folder is None or found != f"torch {expected}":
-        sys.exit(f"ERROR Rhea needs torch {expected}, but this environment has {found}. Run: pip install torch=={expected}")
+        raise RheaError(f"Rhea needs torch {expected}, but this environment has {found}. Run: pip install torch=={expected}")
     return folder
 
 
@@ -48,8 +48,22 @@ def native_environment() -> dict[str, str]:
     return environment
 
 
+def locate() -> tuple[str, dict[str, str]]:
+    """Returns the `rhea` program and its environment. Imported from a checkout, the package uses that checkout's build."""
+    python = {"RHEA_TRACKER_PYTHON": os.environ.get("RHEA_TRACKER_PYTHON") or sys.executable}
+    if os.path.isdir(PREFIX):
+        return os.path.join(PREFIX, "bin/rhea"), native_environment() | python
+    program = os.path.normpath(os.path.join(PREFIX, "../../../build/bin/rhea"))
+    if not os.path.exists(program):
+        raise RheaError(f"{program} is missing. Run: tools/setup.sh && tools/build.sh release programs")
+    return program, dict(os.environ) | python
+
+
 def main() -> None:
     for number in (signal.SIGPIPE, signal.SIGXFSZ):  # Python ignores these, and exec would preserve that
         signal.signal(number, signal.SIG_DFL)
-    program = os.path.join(PREFIX, "bin/rhea")
-    os.execve(program, [program, *sys.argv[1:]], native_environment())
+    try:
+        program, environment = locate()
+    except RheaError as error:
+        sys.exit(f"ERROR {error}")
+    os.execve(program, [program, *sys.argv[1:]], environment)

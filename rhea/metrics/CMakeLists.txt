@@ -1,1 +1,1 @@
-rhea_module(metrics LINK rhea_core)
+rhea_module(metrics LINK rhea_config)

@@ -11,6 +11,7 @@
 
 #include <unistd.h>
 
+#include <cstdlib>
 #include <limits>
 #include <utility>
 
@@ -18,7 +19,8 @@ namespace rhea {
 namespace {
 
 bool shows_progress(ShowProgress wish) {
-  return wish == ShowProgress::kOn || (wish == ShowProgress::kAuto && isatty(STDERR_FILENO) != 0);
+  const bool is_watched = isatty(STDERR_FILENO) != 0 || std::getenv("RHEA_PROGRESS_BAR") != nullptr;  // as by the Python package
+  return wish == ShowProgress::kOn || (wish == ShowProgress::kAuto && is_watched);
 }
 
 }  // namespace

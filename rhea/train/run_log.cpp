@@ -11,6 +11,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/distributed/world.h"
 #include "rhea/metrics/plot.h"
+#include "rhea/metrics/tracker_process.h"
 #include "rhea/models/model.h"
 #include "rhea/ops/peak_speed.h"
 #include "rhea/parallel/frozen_weights.h"
@@ -61,6 +62,17 @@ LoggerOptions logger_options(const TrainConfig& config, const World& world, std:
                                                             : ShowProgress::kAuto;
   options.colour = !config.metrics.disable_color_printing;
   return options;
+}
+
+std::shared_ptr<TrackerProcess> start_trackers(const TrainConfig& config) {
+  std::vector<std::string> names;
+  if (config.metrics.enable_wandb) {
+    names.emplace_back("wandb");
+  }
+  if (config.metrics.enable_mlflow) {
+    names.emplace_back("mlflow");
+  }
+  return names.empty() ? nullptr : std::make_shared<TrackerProcess>(config.job.dump_folder, names);
 }
 
 void warn_of_idle_frozen_weights(const std::string& mode, const Model& model) {
@@ -135,6 +147,9 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
     }
   }
   logger_ = std::make_unique<Logger>(logger_options(config, world, resumed_step));
+  if (world.rank() == 0) {
+    trackers_ = start_trackers(config);  // after the logger has dropped the steps that a resumed run repeats
+  }
   meter_ = ThroughputMeter(monotonic_seconds());
 }
 
@@ -276,6 +291,9 @@ void RunLog::finish(const Progress& progress, const Budget& budget, const std::s
   logger_.reset();
   if (world_.rank() != 0) {
     return;
+  }
+  if (trackers_ && progress.stopped) {
+    trackers_->mark_as_stopped();
   }
   const std::string reason = reason_to_stop(progress, budget);
   const std::string why = progress.stopped ? "stopped by a signal"

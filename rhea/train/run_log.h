@@ -84,7 +84,8 @@ class RunLog {
   std::shared_ptr<ConfigRollback> config_rollback_;
   std::int64_t unprinted_step_ = -1;  // is due only because the run is short
   RunEstimate estimate_;
-  std::int64_t counted_steps_ = 0;  // by this process
+  std::shared_ptr<class TrackerProcess> trackers_;  // null: none
+  std::int64_t counted_steps_ = 0;                  // by this process
 };
 
 }  // namespace rhea

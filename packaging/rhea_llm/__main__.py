@@ -1,0 +1,3 @@
+from rhea_llm.launcher import main
+
+main()

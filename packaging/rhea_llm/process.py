@@ -1,0 +1,114 @@
+"""Runs the `rhea` program: shows its output, answers its requests for rewards, and passes on interrupts."""
+import codecs
+import contextlib
+import ctypes
+import functools
+import os
+import re
+import selectors
+import signal
+import subprocess
+import threading
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+from rhea_llm import ConfigError, RheaError, launcher
+from rhea_llm.display import View, choose_view
+from rhea_llm.reward import Rewards, RewardServer
+
+EXIT_USAGE = 2
+PR_SET_PDEATHSIG = 1
+LOG_HEAD = r"\[rhea\] \S+ \S+"
+
+
+def error_of(status: int, output: str) -> RheaError:
+    messages = re.findall(rf"^{LOG_HEAD} ERROR (.*?)(?=\n{LOG_HEAD} |\Z)", output, re.MULTILINE | re.DOTALL)
+    ending = f"was killed by {signal.Signals(-status).name}" if status < 0 else f"exited with status {status}"
+    message = "\n".join(message.strip() for message in messages) or f"rhea {ending}:\n{output[-2000:]}"
+    error = ConfigError(message) if status == EXIT_USAGE else RheaError(message)
+    error.output = output
+    return error
+
+
+@contextlib.contextmanager
+def interrupts_passed_to(process: subprocess.Popen[bytes]) -> Iterator[list[int]]:
+    """Rhea saves at the first interrupt and stops at the second. Only that one breaks into a reward function."""
+    received: list[int] = []
+
+    def pass_on(number: int, _: object) -> None:
+        received.append(number)
+        process.send_signal(signal.SIGINT)
+        if len(received) > 1 and process.poll() is None:
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                process.wait(0.2)  # it ignores a repetition within a second
+                raise KeyboardInterrupt
+
+    is_main = threading.current_thread() is threading.main_thread()
+    before = signal.signal(signal.SIGINT, pass_on) if is_main else None
+    try:
+        yield received
+    finally:
+        if before is not None:
+            signal.signal(signal.SIGINT, before)
+
+
+def start(arguments: Sequence[str], variables: dict[str, str]) -> subprocess.Popen[bytes]:
+    """The process gets SIGTERM if this one dies, so it saves and exits."""
+    program, environment = launcher.locate()
+    end_with_parent = functools.partial(ctypes.CDLL(None).prctl, PR_SET_PDEATHSIG, int(signal.SIGTERM))
+    files: dict[str, Any] = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+    command = [program, *arguments]
+    return subprocess.Popen(command, env=environment | variables, start_new_session=True, preexec_fn=end_with_parent, **files)
+
+
+def watch(process: subprocess.Popen[bytes], selector: selectors.BaseSelector, view: View) -> None:
+    """Calls the handlers of the selector's files until the process has exited and its output is read."""
+    assert process.stdout
+    output = process.stdout.fileno()
+    decoder = codecs.getincrementaldecoder("utf-8")("replace")
+
+    def read_output() -> None:
+        if chunk := os.read(output, 1 << 16):
+            view.feed(decoder.decode(chunk))
+        else:
+            selector.unregister(output)
+
+    selector.register(output, selectors.EVENT_READ, read_output)
+    while True:
+        has_exited = process.poll() is not None
+        events = selector.select(0 if has_exited else 0.2)
+        for key, _ in events:
+            key.data()
+        view.refresh(is_running=True)
+        if output not in selector.get_map() or (has_exited and not events):
+            process.wait()
+            return
+
+
+def stop(process: subprocess.Popen[bytes]) -> None:
+    """Lets a process that is still running save, if it does so soon."""
+    process.terminate()
+    try:
+        process.communicate(timeout=60)
+    finally:
+        process.kill()
+        process.wait()
+
+
+def rhea(*arguments: str, run: Path | None = None, quiet: bool = False, reward: Rewards | None = None) -> None:
+    """Runs a command to its end. `run`: the folder that it trains in. `quiet`: shows only warnings."""
+    view = choose_view(run, quiet)
+    with contextlib.ExitStack() as stack:
+        selector = stack.enter_context(selectors.DefaultSelector())
+        server = stack.enter_context(RewardServer(reward, selector))
+        process = start(arguments, server.variables | view.variables)
+        stack.callback(view.refresh, is_running=False)
+        stack.callback(stop, process)
+        stack.callback(server.hang_up)
+        interrupts = stack.enter_context(interrupts_passed_to(process))
+        watch(process, selector, view)
+    if interrupts:
+        raise KeyboardInterrupt
+    if process.returncode != 0:
+        raise error_of(process.returncode, view.text()) from server.error

@@ -1,0 +1,87 @@
+"""The folder of a run or an evaluation."""
+import os
+import tempfile
+import tomllib
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any, Self
+
+from rhea_llm import ConfigError, RheaError, run_files
+from rhea_llm.data import Data, StrPath, paths_of
+from rhea_llm.display import report_frame
+from rhea_llm.process import rhea
+from rhea_llm.reward import COMMAND, Rewards
+from rhea_llm.settings import flatten, overrides
+
+RESPONSE_COLUMN = "rhea_response"
+
+
+class Run(os.PathLike[str]):
+    """Opens a folder that Rhea has written. A Run is accepted wherever a model's path is, and a notebook shows its report."""
+
+    def __init__(self, folder: StrPath) -> None:
+        self.folder = Path(folder).absolute()
+        if not any((self.folder / name).exists() for name in ("config.toml", "results.json")):
+            raise FileNotFoundError(f"{self.folder} is not the folder of a run or an evaluation")
+
+    def __fspath__(self) -> str:
+        return str(self.folder)
+
+    def __repr__(self) -> str:
+        return f"Run({str(self.folder)!r})"
+
+    def _repr_html_(self) -> str | None:
+        return report_frame(self.folder)
+
+    @property
+    def config(self) -> dict[str, dict[str, Any]]:
+        """All settings, by section."""
+        return tomllib.loads((self.folder / "config.toml").read_text(encoding="utf-8"))
+
+    @property
+    def metrics(self) -> list[dict[str, Any]]:
+        """A dict per logged step and per validation, ready for pandas.DataFrame()."""
+        return run_files.read_lines(self.folder / "metrics.jsonl")
+
+    @property
+    def scores(self) -> dict[str, dict[str, float]]:
+        """{model: {metric: value}}, where a fine-tune's models are "base" and "tuned". Empty if nothing was evaluated."""
+        return run_files.read_scores(self.folder)
+
+    def predict(self, data: Data, *, dataset: Mapping[str, Any] | None = None, **keys: Any) -> list[str | None]:
+        """Returns a response per record or prompt of a list, or None where there is none. `keys` are those of [predict]."""
+        if isinstance(data, list | tuple) or getattr(data, "ndim", 0) == 1:
+            data = [{"prompt": entry} if isinstance(entry, str) else entry for entry in data]  # type: ignore[union-attr]
+            if not data:
+                return []
+        with tempfile.TemporaryDirectory(prefix="rhea-") as scratch:
+            output = Path(scratch, "responses.jsonl")
+            own = {"predict__model": self, "predict__output": output, "predict__column": RESPONSE_COLUMN}
+            given = flatten({"predict": keys, "dataset": dataset}, dataset__path=paths_of(data, Path(scratch)), **own)
+            rhea("run", "predict", *overrides(given), quiet=True)
+            return [record[RESPONSE_COLUMN] for record in run_files.read_lines(output)]
+
+    def chat(self, messages: str | Sequence[Mapping[str, Any]], **keys: Any) -> str:
+        """Returns the response to a user message or a conversation. Each call loads the model; predict() batches."""
+        if isinstance(messages, str):
+            messages = [{"role": "user", "content": messages}]
+        if not messages or messages[-1].get("role") == "assistant":
+            raise ValueError("the conversation must end with a message for the model to answer")
+        (response,) = self.predict([{"messages": list(messages)}], **keys)
+        if response is None:
+            raise RheaError("the model could not answer this conversation; the warning above says why")
+        return response
+
+    def export(self, destination: StrPath, type: str = "", calibration: StrPath = "", eval: bool = True) -> Path:
+        """Writes a GGUF file if the name ends in .gguf, and else a Hugging Face folder, as `rhea export` does."""
+        options = [f"--{name}={os.fspath(value)}" for name, value in (("type", type), ("calibration", calibration)) if value]
+        rhea("export", str(self.folder), os.fspath(destination), *options, *([] if eval else ["--no-eval"]))
+        return Path(destination)
+
+    def resume(self, *, reward: Rewards | None = None, **sections: Any) -> Self:
+        """Continues from the last checkpoint, with other settings if given. A Python reward must be passed again."""
+        is_in_python = (self.folder / "config.toml").exists() and self.config.get("grpo", {}).get("reward_command") == COMMAND
+        if is_in_python != (reward is not None):
+            raise ConfigError("resume() takes reward=f if and only if the run was trained with a Python function")
+        rhea("resume", str(self.folder), *overrides(flatten(sections)), run=self.folder, reward=reward)
+        return self
