@@ -35,11 +35,12 @@ endif()
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 include(torch)    # imported targets torch::torch and torch::fmt
 include(arrow)    # imported targets arrow::arrow and arrow::parquet, where there is one
+include(gloo)
 include(download)
 include(embed)
 include(markdown_it)
 include(xgrammar) # the static library xgrammar, where it could be downloaded
-include(packages) # the Debian packages' libraries as imported targets
+include(packages) # the other libraries as imported targets
 include(module)   # rhea_module(), rhea_test()
 include(recipe_command)
 

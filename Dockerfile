@@ -2,8 +2,7 @@
 # docker run --rm -it -v "$PWD:/data" rhea finetune model.path=MODEL dataset.path=chats.jsonl
 FROM debian:12-slim AS build
 ARG PIP_EXTRA_INDEX_URL
-COPY tools /src/tools
-RUN /src/tools/setup.sh --system
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates git python3
 COPY . /src
 RUN /src/packaging/build_wheel.sh /dist
 

@@ -55,6 +55,7 @@ print_failures() {
 }
 
 phase setup tools/setup.sh
+source tools/toolchain.sh
 phase "build, test packages" build_and_install_test_packages
 failed=0
 phase lint tools/lint.sh || failed=1

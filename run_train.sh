@@ -29,4 +29,9 @@ export LOG_RANK="${LOG_RANK:-0}"
 config=("${first_run[@]}")
 [ -z "${CONFIG_FILE:-}" ] || config=(--config "$CONFIG_FILE")
 [[ " $* " != *" --config"* ]] || config=() # it was typed
+# The shipped configs name Debian's copy of WordNet.
+wordnet=$("$tree/tools/wordnet_path.sh")
+if [[ $wordnet != /usr/* && ${#config[@]} -gt 0 ]] && "$tree/build/bin/rhea" cat "${config[1]}" 2>/dev/null | grep -F '"/usr/share/dictd/' >/dev/null; then
+  config+=("dataset.path=$wordnet")
+fi
 exec "$tree/build/bin/rhea" run ${recipe:+"$recipe"} --nproc "${NPROC:-${NGPU:-1}}" "${config[@]}" "$@"

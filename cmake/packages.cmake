@@ -1,6 +1,18 @@
-# The libraries that Debian packages bring, each as an imported target. All are required; tools/setup.sh installs them.
+# The libraries from Debian or conda-forge, each as an imported target. All are required; tools/setup.sh installs them.
 find_package(PkgConfig REQUIRED)
-pkg_check_modules(tomlplusplus REQUIRED IMPORTED_TARGET tomlplusplus)
+
+# Makes PkgConfig::NAME of a library that Debian ships compiled, and conda-forge as headers only.
+function(rhea_library_or_headers name module header)
+  pkg_check_modules(${name} QUIET IMPORTED_TARGET ${module})
+  if(NOT ${name}_FOUND)
+    find_path(${name}_headers ${header} REQUIRED)
+    add_library(PkgConfig::${name} INTERFACE IMPORTED)
+    target_include_directories(PkgConfig::${name} INTERFACE ${${name}_headers})
+  endif()
+endfunction()
+
+rhea_library_or_headers(tomlplusplus tomlplusplus toml++/toml.h)
+rhea_library_or_headers(httplib cpp-httplib httplib.h)
 pkg_check_modules(simdjson REQUIRED IMPORTED_TARGET simdjson)
 pkg_check_modules(pcre2 REQUIRED IMPORTED_TARGET libpcre2-8)
 pkg_check_modules(utf8proc REQUIRED IMPORTED_TARGET libutf8proc)

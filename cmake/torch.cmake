@@ -40,8 +40,13 @@ if(RHEA_TORCH_VERSION VERSION_LESS 2.11)
 endif()
 message(STATUS "libtorch ${RHEA_TORCH_VERSION}: ${torch_dir}")
 
+# Through a link, compile commands do not depend on where this version is installed, so ccache can serve pip's temporary builds too.
+set(torch_include ${CMAKE_BINARY_DIR}/torch-${RHEA_TORCH_VERSION}-include)
+file(REMOVE ${torch_include})
+file(CREATE_LINK ${torch_dir}/include ${torch_include} SYMBOLIC)
+
 add_library(torch::torch INTERFACE IMPORTED GLOBAL)
-target_include_directories(torch::torch SYSTEM INTERFACE ${torch_dir}/include ${torch_dir}/include/torch/csrc/api/include)
+target_include_directories(torch::torch SYSTEM INTERFACE ${torch_include} ${torch_include}/torch/csrc/api/include)
 target_compile_definitions(torch::torch INTERFACE USE_DISTRIBUTED USE_C10D_GLOO)
 # The wheel's own OpenMP run-time (libgomp.so.1, next to libtorch) serves our parallel regions too.
 target_compile_options(torch::torch INTERFACE -fopenmp)

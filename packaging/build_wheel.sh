@@ -1,17 +1,29 @@
 #!/usr/bin/env bash
-# Builds the portable wheel of this checkout on Debian. Usage: packaging/build_wheel.sh [OUTPUT_FOLDER [WHEEL]]
-# The default folder is dist/. WHEEL, a wheel that pip has already built on this machine, skips the compilation.
+# Builds the manylinux_2_28 wheel of this checkout, with NCCL. Usage: packaging/build_wheel.sh [OUTPUT_FOLDER] (default: dist/)
+#
+# Needs no root: it uses conda-forge's toolchain, and the CUDA build of torch (5 GB), which it keeps in build-wheel/.
+# RHEA_CUDA_PYTHON names a Python that has tools/requirements-cuda.txt already.
 set -euo pipefail
 tree=$(cd "$(dirname "$0")/.." && pwd)
+output=$(realpath -m "${1:-$tree/dist}")
+work=$tree/build-wheel
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
+cd "$tree"
 
-"$tree/tools/setup.sh" --system
-/usr/bin/python3 -m venv "$scratch/venv"
-"$scratch/venv/bin/pip" install --quiet -r "$tree/packaging/requirements.txt"
-if [ $# -ge 2 ]; then
-  cp "$2" "$scratch"
-else
-  "$scratch/venv/bin/pip" wheel --verbose --no-deps --wheel-dir "$scratch" "$tree"
-fi
-"$scratch/venv/bin/python" "$tree/packaging/repair_wheel.py" "$scratch"/*.whl "${1:-$tree/dist}"
+export RHEA_TOOLCHAIN_DIR=$work/toolchain
+[ ! -d .toolchain ] || RHEA_TOOLCHAIN_DIR=$tree/.toolchain
+tools/install_toolchain.sh "$RHEA_TOOLCHAIN_DIR"
+source tools/toolchain.sh
+
+python=$work/venv/bin/python
+[ -x "$python" ] || python3 -m venv "$work/venv"
+requirements=(-r packaging/requirements.txt -r tools/requirements-arrow.txt)
+[ -n "${RHEA_CUDA_PYTHON:-}" ] || requirements+=(-r tools/requirements-cuda.txt)
+"$python" -m pip install --quiet --no-compile "${requirements[@]}"
+torch=$("${RHEA_CUDA_PYTHON:-$python}" -c "import importlib.util as u; print(u.find_spec('torch').submodule_search_locations[0])")
+
+# The build folder lies directly in the tree, as build/ does, so that both share the compiler cache.
+"$python" -m pip wheel --verbose --no-deps --no-build-isolation --wheel-dir "$scratch" --config-settings=build-dir="$work" \
+  --config-settings=cmake.define.RHEA_TORCH_DIR="$torch" .
+"$python" packaging/repair_wheel.py "$scratch"/*.whl "$RHEA_TOOLCHAIN_DIR" "$output"

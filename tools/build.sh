@@ -2,6 +2,7 @@
 # Configures (once) and builds. Usage: tools/build.sh PRESET [ninja targets...]; RHEA_TORCH_DIR and RHEA_PYTHON as in setup.sh.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source tools/toolchain.sh
 
 preset=$1
 shift

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Chats for the first fine-tuning: questions about words, answered as WordNet (Debian's dict-wn) explains them. One JSON object a line.
+# Chats for the first fine-tuning: questions about words, answered as WordNet explains them. One JSON object a line.
 #
 #   tools/dictionary_chats.sh 500 >chats.jsonl     500 words, spread over the alphabet
 set -euo pipefail
-zcat -q /usr/share/dictd/wn.dict.dz | awk -v wanted="${1:-500}" '
+zcat -q "$("$(dirname "$0")/wordnet_path.sh")" | awk -v wanted="${1:-500}" '
 function quoted(text) { gsub(/\\/, "\\\\", text); gsub(/"/, "\\\"", text); return "\"" text "\"" }
 function finish() {
   sub(/ *\[(syn|ant).*/, "", meaning)       # synonyms

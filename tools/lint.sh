@@ -6,6 +6,7 @@
 #   tools/lint.sh --tidy-all         clang-tidy, also on the exempt files of the library and the programs
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source tools/toolchain.sh
 
 # Lists the files that match the patterns, committed or not. tests/compat holds frozen copies of released code, one folder per commit.
 files() {

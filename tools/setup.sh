@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Takes a fresh Debian 12 or 13 machine to "ready to build": Debian packages, and libtorch from the torch wheel in .venv.
+# Takes a fresh Linux machine to "ready to build": a compiler, libraries, and libtorch from the torch wheel in .venv.
+# They are Debian's packages where those are installed or can be, and else conda-forge's in .toolchain, which needs no root.
 # A second run finds everything there and does nothing.
 #
 #   tools/setup.sh          what building and training need
@@ -7,13 +8,13 @@
 #   tools/setup.sh --system [PACKAGE...]  only the Debian packages, which `pip install .` needs, and any further ones
 #
 # Environment:
+#   RHEA_TOOLCHAIN   system or conda: use only that source.
 #   RHEA_TORCH_DIR   a libtorch that is there already: the folder with include/ and lib/. No wheel is installed.
 #   RHEA_PYTHON      or a Python whose torch package is to be used (a CUDA wheel, for example). The same.
 #   RHEA_PIP_ARGS    more arguments for pip. PyPI's plain torch is a CUDA build of several GB; for the small CPU build
 #                    give PyTorch's CPU index here (--index-url ..., see pytorch.org).
 set -euo pipefail
 cd "$(dirname "$0")/.."
-tools/check_system.sh
 
 requirements=(tools/requirements.txt)
 mapfile -t packages <tools/debian-packages.txt
@@ -40,6 +41,8 @@ missing_packages() {
 
 install_packages() {
   local missing
+  tools/check_system.sh || return 1
+  command -v apt-get >/dev/null || return 0
   missing=$(missing_packages | tr '\n' ' ')
   if [ -z "$missing" ]; then
     return
@@ -49,21 +52,60 @@ install_packages() {
     if ! sudo -n true 2>/dev/null; then
       echo "setup: these Debian packages are missing and installing them needs root. Run:" >&2
       echo "  sudo apt-get update && sudo apt-get install --no-install-recommends $missing" >&2
-      exit 1
+      return 1
     fi
     as_root=(sudo)
   fi
   echo "setup: installing Debian packages: $missing"
-  "${as_root[@]}" apt-get update -qq
-  tools/check_system.sh # again, now that apt knows which versions it would install
+  "${as_root[@]}" apt-get update -qq || return 1
+  tools/check_system.sh || return 1 # again, now that apt knows which versions it would install
   # shellcheck disable=SC2086  # a list of words
   "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $missing >/dev/null
+}
+
+# A checkout keeps its toolchain: .venv and build/ depend on it.
+choose_toolchain() {
+  if [ -n "${RHEA_TOOLCHAIN:-}" ]; then
+    echo "$RHEA_TOOLCHAIN"
+  elif [ -d .toolchain ]; then
+    echo conda
+  elif [ -e build/build.ninja ]; then
+    echo system
+  else
+    echo any
+  fi
+}
+
+install_conda_toolchain() {
+  if [ ! -d .toolchain ] && [ -e build/build.ninja ]; then
+    echo "setup: build/ was compiled with the system's toolchain. Remove it first." >&2
+    exit 1
+  fi
+  tools/install_toolchain.sh "$PWD/.toolchain"
+  python=.toolchain/bin/python3
+}
+
+install_toolchain() {
+  case $(choose_toolchain) in
+    system) install_packages ;;
+    conda) install_conda_toolchain ;;
+    any)
+      if ! install_packages 2>/dev/null; then
+        echo "setup: the system's packages are missing or too old, and cannot be installed (tools/setup.sh --system says why)"
+        install_conda_toolchain
+      fi
+      ;;
+    *)
+      echo "setup: RHEA_TOOLCHAIN must be system or conda, not $RHEA_TOOLCHAIN" >&2
+      exit 2
+      ;;
+  esac
 }
 
 make_venv() {
   if [ ! -x .venv/bin/python ]; then
     echo "setup: making .venv"
-    /usr/bin/python3 -m venv .venv
+    "$python" -m venv .venv
   fi
 }
 
@@ -119,15 +161,26 @@ install_files() {
   touch "$stamp"
 }
 
-if command -v apt-get >/dev/null; then
-  install_packages
-fi
+install_wordnet() {
+  local text
+  text=$(tools/wordnet_path.sh)
+  if [ ! -e "$text" ]; then
+    install_files wordnet
+    .venv/bin/python tools/wordnet_text.py .venv/wordnet/wn/data/wordnet-3.0 "$text.new"
+    mv "$text.new" "$text"
+  fi
+}
+
 if [ "${1:-}" = "--system" ]; then
+  install_packages
   exit 0
 fi
+python=/usr/bin/python3
+install_toolchain
 make_venv
 install_arrow
 install_wheels
+install_wordnet
 if [ "${1:-}" = "--tests" ]; then
   install_files tokenizers
   install_files models

@@ -1,4 +1,4 @@
-# A tag vX.Y.Z builds the wheel, tests it on a system without a compiler and attaches it to a draft release.
+# A tag vX.Y.Z builds the wheel, tests it on other systems and attaches it to a draft release.
 name: release
 on:
   push:
@@ -10,7 +10,6 @@ permissions:
 jobs:
   build:
     runs-on: ubuntu-24.04
-    container: debian:12 # the oldest supported system: it sets the wheel's minimum glibc
     steps:
       - uses: actions/checkout@v4
       - name: Check that the tag matches the version
@@ -27,16 +26,18 @@ jobs:
     runs-on: ubuntu-24.04
     strategy:
       matrix:
-        python: ["3.11", "3.13"]
-    container: python:${{ matrix.python }}-slim
+        image: ["python:3.11-slim", "python:3.13-slim", "quay.io/pypa/manylinux_2_28_x86_64"]
+    container: ${{ matrix.image }}
     steps:
       - uses: actions/checkout@v4
       - uses: actions/download-artifact@v4
         with:
           name: wheel
           path: dist
-      - run: pip install --no-cache-dir dist/*.whl
-      - run: python tests/install/smoke.py
+      - run: |
+          export PATH="/opt/python/cp311-cp311/bin:$PATH" # in the manylinux image
+          pip install --no-cache-dir dist/*.whl
+          python tests/install/smoke.py
 
   release:
     if: github.ref_type == 'tag'

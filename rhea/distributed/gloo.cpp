@@ -1,5 +1,4 @@
-// Debian's gloo headers are older than the Gloo inside libtorch. Never construct a class of gloo's here: its vtable would have
-// the wrong layout (tests/build/no_gloo_classes_test.py checks it).
+// Never construct a class of Gloo's here: the headers only stand in for them (cmake/gloo_declarations.h.in).
 #include "rhea/distributed/gloo.h"
 
 #include "rhea/core/error.h"

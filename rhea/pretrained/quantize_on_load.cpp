@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/system_calls.h"
 #include "rhea/ops/quantize.h"
 
 #include <sys/mman.h>
@@ -57,7 +58,7 @@ void release_pages(const at::Tensor& tensor) {
   }
   const auto page = static_cast<std::uintptr_t>(sysconf(_SC_PAGESIZE));
   const auto begin = std::bit_cast<std::uintptr_t>(tensor.const_data_ptr());
-  madvise(std::bit_cast<void*>(begin / page * page), tensor.nbytes() + (begin % page), MADV_PAGEOUT);  // only a hint
+  madvise(std::bit_cast<void*>(begin / page * page), tensor.nbytes() + (begin % page), kMadvisePageOut);  // only a hint
 }
 
 }  // namespace rhea

@@ -1,4 +1,3 @@
-pkg_check_modules(httplib REQUIRED IMPORTED_TARGET cpp-httplib)
 rhea_module(serve TORCH LINK rhea_inference rhea_pretrained rhea_eval nlohmann_json::nlohmann_json)
 target_link_libraries(rhea_serve PRIVATE PkgConfig::httplib)
 

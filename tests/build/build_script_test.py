@@ -37,6 +37,7 @@ def main():
         for made in ("bin", "tools", "build"):
             (folder / made).mkdir()
         shutil.copy(ROOT / "tools/build.sh", folder / "tools/build.sh")
+        shutil.copy(ROOT / "tools/toolchain.sh", folder / "tools/toolchain.sh")
         stand_in(folder, "cmake", "echo Configuring; echo 'no compiler' >&2; exit 1")
         refused = ended(build(folder, "", stderr=subprocess.STDOUT))
         require(refused == (1, "Configuring\nno compiler\n"), f"when it cannot be configured: {refused}")

@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""tools/setup.sh rejects an unsuitable system before it installs anything. Scripts play the system's programs."""
+"""With RHEA_TOOLCHAIN=system, tools/setup.sh rejects an unsuitable system before it installs anything.
+
+Scripts play the system's programs.
+"""
 import pathlib
 import shutil
 import subprocess
@@ -17,7 +20,8 @@ def run_on(programs, script="setup.sh"):
         for name, body in ({"uname": "echo Linux aarch64"} | programs).items():
             pathlib.Path(folder, name).write_text(f"#!/bin/sh\n{body}\n")
             pathlib.Path(folder, name).chmod(0o755)
-        return subprocess.run([ROOT / "tools" / script], env={"PATH": folder}, capture_output=True, text=True, check=False)
+        environment = {"PATH": folder, "RHEA_TOOLCHAIN": "system"}
+        return subprocess.run([ROOT / "tools" / script], env=environment, capture_output=True, text=True, check=False)
 
 
 class CheckSystem(unittest.TestCase):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""No object of ours holds a gloo class: Debian's headers are of another version than the Gloo inside libtorch, so a vtable
+"""No object of ours holds a gloo class: our headers only stand in for those of the Gloo inside libtorch, so a vtable
 or constructor of ours would have another layout than the library expects.
 
   no_gloo_classes_test.py LIBRHEA

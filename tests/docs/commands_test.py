@@ -42,6 +42,8 @@ EXCEPTIONS = {
     r"^ollama ": "another program, which is not installed",
     r"^cmake --(build|install) ": "a full build takes minutes; tests/install builds against an installation",
     r"^packaging/build_wheel.sh": "a full build takes minutes",
+    r"^hf upload ": "needs an account on the hub",
+    r"enable_wandb|enable_mlflow|^rhea track ": "needs a tracker; tests/python/trackers_test.py runs them",
     r"^docker ": "needs a container engine",
     r"rhea doctor --gpu": "needs a GPU; tests/e2e/gpu_test.py runs it on a stand-in",
     r"--config eval/": "needs the published data set; tests/parity/lm_eval_test.py runs the tasks on local files",
@@ -151,11 +153,11 @@ def make_clone(folder, cache):
         shutil.copytree(ROOT / name, folder / name)
     for name in ("run_train.sh", "run_tests.sh", "CMakePresets.json"):
         shutil.copy(ROOT / name, folder / name)
-    for name in ("rhea", "tests", "benchmarks", ".venv"):
+    for name in ("rhea", "tests", "benchmarks", "packaging", ".venv"):
         (folder / name).symlink_to(ROOT / name)
     for name, body in STAND_INS.items():
         write_program(folder / name, "#!/usr/bin/env bash\n" + body.format(root=ROOT) + "\n")
-    for name in ("dictionary_chats.sh", "larger_number.sh"):
+    for name in ("dictionary_chats.sh", "larger_number.sh", "wordnet_path.sh"):
         shutil.copy(ROOT / "tools" / name, folder / "tools")
     write_program(folder / "build/bin/rhea", RHEA.format(scratch=folder, cache=cache, rhea=BIN / "rhea"))
     write_program(folder / "bin/ctest", CTEST.format(ctest=shutil.which("ctest")))

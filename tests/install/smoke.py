@@ -11,7 +11,7 @@ import tempfile
 import time
 import urllib.request
 
-import pyarrow.parquet
+import rhea_llm
 from commands import run
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -41,7 +41,10 @@ def finetune_a_hub_model_on_parquet():
     hub = Hub({"models/test/base": Repository(files | {"chat_template.jinja": TEMPLATE.encode()})})
     os.environ["HF_ENDPOINT"] = hub.address
     chats = [[{"role": "user", "content": str(i)}, {"role": "assistant", "content": "seven"}] for i in range(200)]
-    pyarrow.parquet.write_table(pyarrow.table({"messages": chats}), "chats.parquet")
+    # pyarrow needs the system's libstdc++, which the oldest test system lacks.
+    script = "import json, sys, pyarrow.parquet as p, pyarrow as a; p.write_table(a.table(json.load(sys.stdin)), 'chats.parquet')"
+    environment = dict(os.environ, LD_LIBRARY_PATH=f"{rhea_llm.PREFIX}/lib")
+    run(sys.executable, "-c", script, input=json.dumps({"messages": chats}), env=environment)
     run("rhea", "finetune", "model.path=test/base", "dataset.path=chats.parquet", "job.dump_folder=tuned", *SHORT,
         "training.steps=25", "optimizer.lr=0.003", "result.answer_tokens=4")
     assert hub.downloads(".safetensors")
@@ -53,6 +56,10 @@ def export_and_chat():
         response = run("rhea", "chat", model, "chat.temperature=0", "chat.max_new_tokens=8", input="12\n")
         assert "seven" in response, response
     assert "true" in run("rhea", "chat", "tuned", "chat.temperature=0", 'chat.schema={"const": true}', input="12\n")
+
+
+def use_the_python_package():
+    assert "seven" in rhea_llm.Run("tuned").chat("12", max_new_tokens=8)
 
 
 def serve_a_fine_tune():
@@ -101,8 +108,8 @@ def main():
     with tempfile.TemporaryDirectory(prefix="rhea-smoke-") as folder:
         os.chdir(folder)
         os.environ.update(XDG_CACHE_HOME=folder, HF_HOME=folder, HF_TOKEN="", OMP_NUM_THREADS="1", no_proxy="127.0.0.1")
-        for step in (pretrain_on_two_ranks, finetune_a_hub_model_on_parquet, export_and_chat, serve_a_fine_tune,
-                     train_with_a_lighthouse, run_a_copied_recipe):
+        for step in (pretrain_on_two_ranks, finetune_a_hub_model_on_parquet, export_and_chat, use_the_python_package,
+                     serve_a_fine_tune, train_with_a_lighthouse, run_a_copied_recipe):
             start = time.monotonic()
             step()
             print(f"{step.__name__}: passed ({time.monotonic() - start:.1f} s)", flush=True)

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Repairs the wheel in WORK_FOLDER/built, installs it in a minimal Debian root and uses it there. Needs root, or sudo.
+"""Builds the portable wheel, and uses it in a root with glibc 2.28 and no compiler, libstdc++ or libcurl. Needs root, or sudo.
 
-    wheel_test.py WORK_FOLDER
+    wheel_test.py WORK_FOLDER [WHEEL]
 
-Leaves the portable wheel in WORK_FOLDER/dist. The Debian root in WORK_FOLDER/root is reused by later runs.
+Leaves the wheel in WORK_FOLDER/dist. With WHEEL, tests that one.
 """
 import os
 import pathlib
@@ -12,78 +12,74 @@ import re
 import shutil
 import sys
 import tempfile
-import time
 import zipfile
 
 from commands import run
+from pip_install_test import build_a_cmake_project
+from roots import in_root
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-SUDO = [] if os.geteuid() == 0 else ["sudo", "-n"]
-# The mounts are private, so they and all processes end with the command.
-ENTER = ('mount -t proc proc "$0/proc" && mount --rbind /dev "$0/dev" && mount --bind "$1" "$0/mnt" && shift && '
-         'exec chroot "$0" env -i HOME=/mnt PATH=/mnt/venv/bin:/usr/bin:/bin PYTHONDONTWRITEBYTECODE=1 "$@"')
+HERE = pathlib.Path(__file__).resolve().parent
+ROOT = HERE.parents[1]
+sys.path[:0] = [str(ROOT / "tests/null_cuda")]
+from null_runtime import cuda_python  # noqa: E402
 
 
-def repair(work):
+def build(work):
     shutil.rmtree(work / "dist", ignore_errors=True)
-    run(ROOT / "packaging/build_wheel.sh", work / "dist", next(work.glob("built/*.whl")))
+    run(ROOT / "packaging/build_wheel.sh", work / "dist", env=dict(os.environ, RHEA_CUDA_PYTHON=str(cuda_python())))
     return next(work.glob("dist/*.whl"))
 
 
 def check_contents(wheel):
     size = wheel.stat().st_size
     print(f"{wheel.name}: {size / 1e6:.1f} MB", flush=True)
-    assert size <= 40e6
+    assert size <= 60e6 and wheel.name.endswith("-py3-none-manylinux_2_28_x86_64.whl")
     with zipfile.ZipFile(wheel) as archive, tempfile.TemporaryDirectory() as folder:
         names = "\n".join(archive.namelist())
         assert not re.search(r"/lib(torch|c10|gomp|arrow|parquet|cud)", names), "a dependency's library is bundled"
-        for license_name in ("libgrpc", "libcpp-httplib", "libcurl", "libedit", "Apache-2.0"):
-            assert f"licenses/third_party/{license_name}" in names, license_name
+        assert "native/lib/librhea_nccl.so" in names and "rhea_llm/py.typed" in names
+        for license_name in ("libgrpc", "cpp-httplib", "libcurl", "libedit", "libstdcxx"):
+            assert f"licenses/third_party/{license_name}/" in names, license_name
         for name in re.findall(r"^rhea_llm/native/(?:bin/.+|lib/.+\.so)$", names, re.MULTILINE):
             for paths in re.findall(r"path: \[(.*)\]", run("readelf", "-d", archive.extract(name, folder))):
                 assert all(path.startswith("$ORIGIN") for path in paths.split(":")), (name, paths)
 
 
-def bootstrap(root):
-    if (root / "usr/bin/python3").exists() and not (root / "debootstrap").exists():
-        return
-    run(ROOT / "tools/setup.sh", "--system", "debootstrap")
-    release = platform.freedesktop_os_release()["VERSION_CODENAME"]
-    run(*SUDO, "debootstrap", "--variant=minbase", "--include=python3-venv,ca-certificates", release, root)
-
-
-def stage(wheel, home):
-    """Downloads on the host, whose pip knows the index and proxy to use."""
-    run(sys.executable, "-m", "pip", "download", "--dest", home / "wheels", wheel)
-    for name in ("install/smoke.py", "install/commands.py", "parity/hub_server.py"):
-        shutil.copy(ROOT / "tests" / name, home)
-
-
-def install_and_use(root, home):
-    def inside(*command, **options):
-        return run(*SUDO, "unshare", "--mount", "--pid", "--kill-child", "sh", "-c", ENTER, root, home, *command, **options)
-
-    packages = inside("dpkg-query", "--show", "--showformat=${Package}\n").split()
-    assert not [name for name in packages if re.fullmatch(r".*-dev|gcc|g\+\+|binutils|libcurl.*", name)], packages
-    inside("tee", "/etc/hosts", input=f"127.0.0.1 localhost {platform.node()}\n")
-    try:
-        inside("python3", "-m", "venv", "/mnt/venv")
-        start = time.monotonic()
-        inside("pip", "install", "--no-cache-dir", "--no-index", "--find-links", "/mnt/wheels", "rhea-llm")
-        print(f"pip install, without downloads: {time.monotonic() - start:.0f} s", flush=True)
-        print(inside("python", "/mnt/smoke.py"), end="")
-    finally:
-        inside("rm", "-rf", "/mnt/venv")  # owned by root
+def make_root(work):
+    """Returns a root with the libraries of glibc 2.28 and libgcc_s, and a folder with Python and a shell."""
+    root, tools, glibc = work / "old-root", work / "tools", work / "glibc"
+    run(ROOT / "tools/conda_create.sh", glibc, "sysroot_linux-64=2.28")
+    run(ROOT / "tools/conda_create.sh", tools, "python=3.11", "pip", "bash", "coreutils")
+    shutil.rmtree(root, ignore_errors=True)
+    for folder in "lib64", "etc", "bin", "tmp":
+        (root / folder).mkdir(parents=True)
+    libraries = [path for path in glibc.glob("*/sysroot/lib64/*.so*") if path.is_file()]
+    for library in [*libraries, tools / "lib/libgcc_s.so.1", tools / "lib/libz.so.1"]:
+        shutil.copy(library, root / "lib64")
+    (root / "bin/sh").symlink_to(tools / "bin/bash")
+    (root / "etc/hosts").write_text(f"127.0.0.1 localhost {platform.node()}\n")
+    return root, tools
 
 
 def main():
     work = pathlib.Path(sys.argv[1]).resolve()
-    wheel = repair(work)
+    wheel = pathlib.Path(sys.argv[2]) if len(sys.argv) > 2 else build(work)
     check_contents(wheel)
-    bootstrap(work / "root")
+    root, tools = make_root(work)
     with tempfile.TemporaryDirectory(dir=work) as home:
-        stage(wheel, pathlib.Path(home))
-        install_and_use(work / "root", home)
+        run(tools / "bin/python", "-m", "venv", f"{home}/venv")
+        run(f"{home}/venv/bin/pip", "install", "--no-compile", wheel)
+        variables = {"HOME": home, "PATH": f"{home}/venv/bin:{tools}/bin", "PYTHONDONTWRITEBYTECODE": 1}
+
+        def inside(*command):
+            return run(*in_root(root, [home, tools, ROOT / "tests"], variables, command))
+
+        assert inside("python", "-c", "import os; print(os.confstr('CS_GNU_LIBC_VERSION'))") == "glibc 2.28\n"
+        print(inside("python", HERE / "smoke.py"), end="")
+        print("on this system, with its compiler:")
+        path = f"{home}/venv/bin:{os.environ['PATH']}"
+        print(run(f"{home}/venv/bin/python", HERE / "smoke.py", env=dict(os.environ, PATH=path)), end="")
+        build_a_cmake_project(pathlib.Path(home, "venv"))
 
 
 if __name__ == "__main__":

@@ -1,5 +1,7 @@
 #include "rhea/ft/replicas/memory_holder.h"
 
+#include "rhea/core/system_calls.h"
+
 #include <sched.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -19,7 +21,7 @@ constexpr std::size_t kStack = 64 << 10;
 // Shares all variables with the process that it waits for, errno too, so it makes system calls only. It is told of the end of
 // each thread that it belongs to; the last one closes the connections.
 int hold(void* parent) {
-  if (syscall(SYS_close_range, 0U, ~0U, 0U) != 0) {  // before Linux 5.9; it would keep the connections open
+  if (syscall(kSysCloseRange, 0U, ~0U, 0U) != 0) {  // before Linux 5.9; it would keep the connections open
     syscall(SYS_exit_group, 0);
   }
   prctl(PR_SET_PDEATHSIG, SIGUSR1);

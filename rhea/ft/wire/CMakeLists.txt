@@ -2,7 +2,6 @@
 find_program(PROTOC protoc REQUIRED)
 find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
 pkg_check_modules(grpc REQUIRED IMPORTED_TARGET grpc++ protobuf)
-pkg_check_modules(httplib REQUIRED IMPORTED_TARGET cpp-httplib)
 
 set(proto ${CMAKE_CURRENT_SOURCE_DIR}/torchft.proto)
 set(generated ${CMAKE_CURRENT_BINARY_DIR}/torchft)

@@ -1,4 +1,5 @@
 // rhea-try-grammar MODULE SECONDS: compiles the structural tag on stdin, and is killed if that takes more CPU time.
+#include "rhea/core/system_calls.h"
 #include "rhea/inference/grammar/grammar_backend.h"
 
 #include <dlfcn.h>
@@ -15,8 +16,8 @@ int main(int count, char** arguments) {
     std::cerr << "rhea-try-grammar: " << (count == 3 ? dlerror() : "only Rhea calls this program") << '\n';
     return 2;
   }
-  close_range(STDOUT_FILENO, ~0U, 0);  // the server's connections
-  prctl(PR_SET_DUMPABLE, 0);           // NOLINT(*-vararg)
+  syscall(rhea::kSysCloseRange, STDOUT_FILENO, ~0U, 0);  // NOLINT(*-vararg): closes the server's connections
+  prctl(PR_SET_DUMPABLE, 0);                             // NOLINT(*-vararg)
   try {
     const unsigned seconds = std::stoi(arguments[2]);
     const rlimit cpu{.rlim_cur = seconds, .rlim_max = seconds};

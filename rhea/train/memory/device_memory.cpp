@@ -5,21 +5,21 @@
 
 #include <ATen/Parallel.h>
 #include <c10/core/CachingDeviceAllocator.h>
-#include <malloc.h>
+#include <dlfcn.h>
 
 namespace rhea {
 namespace {
 
 constexpr auto kAggregate = static_cast<std::size_t>(c10::CachingAllocator::StatType::AGGREGATE);
 
+// mallinfo2() came with glibc 2.33, and the portable build is compiled for 2.28.
 std::int64_t allocated_on_heap() {
-#ifdef __GLIBC__
-#if __GLIBC_PREREQ(2, 33)  // since then
-  const struct mallinfo2 info = mallinfo2();
+  struct HeapInfo {
+    std::size_t arena, ordblks, smblks, hblks, hblkhd, usmblks, fsmblks, uordblks, fordblks, keepcost;
+  };
+  static auto* const read_info = reinterpret_cast<HeapInfo (*)()>(dlsym(RTLD_DEFAULT, "mallinfo2"));
+  const HeapInfo info = read_info != nullptr ? read_info() : HeapInfo{};
   return static_cast<std::int64_t>(info.uordblks + info.hblkhd);
-#endif
-#endif
-  return 0;
 }
 
 }  // namespace
