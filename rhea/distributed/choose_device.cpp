@@ -34,14 +34,14 @@ Signature* driver_function(const char* name) {
   return driver != nullptr ? reinterpret_cast<Signature*>(::dlsym(driver, name)) : nullptr;
 }
 
-// With fixed segments, fragmentation makes runs fail on a GPU that the memory plan fits. Some virtual GPUs cannot map memory, and
-// without NVML, as in some containers, libtorch would crash.
+// With fixed segments, fragmentation makes runs fail on a GPU that the memory plan fits. Some virtual GPUs cannot map memory, nor
+// can WSL's drivers (/dev/dxg), although they claim to. Without NVML, as in some containers, libtorch would crash.
 void use_expandable_segments(at::Device gpu) {
   constexpr int kSupportsVirtualMemory = 102;  // CU_DEVICE_ATTRIBUTE_VIRTUAL_MEMORY_MANAGEMENT_SUPPORTED
   if (std::getenv("PYTORCH_ALLOC_CONF") != nullptr || std::getenv("PYTORCH_CUDA_ALLOC_CONF") != nullptr) {
     return;
   }
-  if (::dlopen("libnvidia-ml.so.1", RTLD_LAZY) == nullptr) {
+  if (::dlopen("libnvidia-ml.so.1", RTLD_LAZY) == nullptr || std::filesystem::exists("/dev/dxg")) {
     return;
   }
   auto* const get_attribute = driver_function<int(int*, int, int)>("cuDeviceGetAttribute");

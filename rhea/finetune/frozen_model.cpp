@@ -27,9 +27,11 @@ std::unique_ptr<Model> load_frozen_model(const Pretrained& base, const Model& tr
                                          std::span<const std::int32_t> trained_tokens) {
   Pretrained unrounded = base;
   unrounded.qat_type.clear();  // the token rows come first
-  auto model = can_share_weights(trained)
-                   ? load_model_sharing(unrounded, trained)
-                   : load_model(unrounded, trained.compute_dtype(), trained.device(), trained.shape().max_seq_len);
+  // In a 16-bit compute dtype, a GPU would round the weights that QAT has yet to quantize.
+  const at::ScalarType load_dtype = base.qat_type.empty() ? trained.compute_dtype() : at::kFloat;
+  auto model = can_share_weights(trained) ? load_model_sharing(unrounded, trained)
+                                          : load_model(unrounded, load_dtype, trained.device(), trained.shape().max_seq_len);
+  model->set_compute_dtype(trained.compute_dtype());
   match_int16_matmuls(*model, trained);
   train_tokens(*model, base, trained_tokens);
   quantize_as_trained(*model, base);

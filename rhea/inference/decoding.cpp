@@ -110,7 +110,9 @@ void check_request(const Request& request, std::int64_t context, std::int64_t vo
 ScoredToken Logprobs::score(std::int64_t row, std::int32_t token, std::int64_t top) const {
   const float largest = largest_.const_data_ptr<float>()[row];
   if (std::isnan(largest)) {
-    fail("the model's output is not a number (NaN): its weights are corrupt, or training diverged");
+    fail(
+        "the model's output is not a number (NaN): its weights are corrupt, training diverged, or it overflows float16 and needs "
+        "the dtype float32");
   }
   const std::span logprobs(rows_.const_data_ptr<float>() + row * rows_.size(1), rows_.size(1));
   const bool is_greedy = logprobs[token] == largest && std::ranges::count(logprobs.first(token), largest) == 0;

@@ -47,7 +47,9 @@ std::ptrdiff_t first_maximum(std::span<const float> logits) {
       continue;
     }
     if (std::isnan(logits[i])) {
-      fail("the model's output is not a number (NaN): its weights are corrupt, or training diverged");
+      fail(
+          "the model's output is not a number (NaN): its weights are corrupt, training diverged, or it overflows float16 and "
+          "needs the dtype float32");
     }
     largest = logits[i];
     best = i;

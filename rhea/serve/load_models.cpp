@@ -143,8 +143,9 @@ std::vector<ServedModel> load_models(const ServeConfig& config, at::Device devic
     served.grammars = std::make_shared<GrammarCompiler>(*served.tokenizer, chat_end_tokens(served));
 
     const auto first = std::ranges::find_if(sources, [&](const NamedSource& other) {
-      const bool holds_its_base = other.source.qat_type.empty();  // otherwise it is merged and quantized
-      return &other == &named || (holds_its_base && has_same_base_weights(other.source, source));
+      const bool holds_its_base = other.source.qat_type.empty();               // otherwise it is merged and quantized
+      const bool needs_stored = device.is_cuda() && !source.qat_type.empty();  // a GPU holds the other's in 16 bits
+      return &other == &named || (holds_its_base && !needs_stored && has_same_base_weights(other.source, source));
     });
     const ServedModel& owner = models[first - sources.begin()];
     served.model = owner.model ? load_model_sharing(source, *owner.model) : load_own_weights(config, source, device);

@@ -8,6 +8,7 @@ CPU kernels. Counts host synchronizations. Nothing here shows that a real GPU wo
 import dataclasses
 import itertools
 import json
+import math
 import os
 import pathlib
 import re
@@ -174,6 +175,14 @@ def other_objectives_match_the_cpu(folder):
         )
 
 
+def a_qat_reference_is_the_policy(folder):
+    """Both must be quantized from the stored fp32 weights. DPO's first loss is then ln 2."""
+    dpo_distill_test.set_up(folder)
+    own = ["adapter.kind=none", "model.qat=Q4_0", "training.mixed_precision_param=bfloat16", "validation.enable=false"]
+    (gpu,) = launch(folder, *dpo_distill_test.arguments("dpo", folder, "unused", "checkpoint.interval=100", *own))
+    require(abs(losses(gpu.run)[1][0] - math.log(2)) < 1e-3, losses(gpu.run))
+
+
 def model_families_match_the_cpu(folder):
     sys.path.insert(0, str(ROOT / "tests/parity"))
     import family_models  # noqa: PLC0415 (it takes seconds)
@@ -335,6 +344,7 @@ TESTS = [
     inference_matches_the_cpu,
     frozen_weights_are_sharded,
     other_objectives_match_the_cpu,
+    a_qat_reference_is_the_policy,
     *([model_families_match_the_cpu] if LONG else []),
 ]
 

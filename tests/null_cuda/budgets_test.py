@@ -191,15 +191,15 @@ def the_hanging_rank_is_named(folder):
 def recipes_finish_and_resume(folder):
     """With validation, evaluation and results. Each resumes on another architecture."""
     recipes = {
-        "finetune": ("chats", ["adapter.kind=dora"]),
+        "finetune": ("chats", ["adapter.kind=dora", "eval.max_new_tokens=4"]),
         "dpo": ("pairs", []),
-        "distill": ("chats", [f"distill.teacher={model('135M')}"]),
+        "distill": ("chats", [f"distill.teacher={model('135M')}", "eval.max_new_tokens=4"]),
         "grpo": ("prompts", ["grpo.rewards=regex", "grpo.regex=[a-z]", "grpo.beta=0.1", "grpo.max_new_tokens=4"]),
     }
     whole = ["validation.enable=true", "validation.share=0.02", "checkpoint.enable=true"]
     commands = {"pretrain": training(folder, "pretrain", *TINY, *whole)}
     for recipe, (records, own) in recipes.items():
-        commands[recipe] = finetuning(folder, "135M", *whole, "eval.max_new_tokens=4", *own, recipe=recipe, records=records)
+        commands[recipe] = finetuning(folder, "135M", *whole, *own, recipe=recipe, records=records)
     for recipe, command in commands.items():
         for steps, capability in (2, 89), (3, 90):
             run = Process(
