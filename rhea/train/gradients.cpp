@@ -131,6 +131,7 @@ StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatc
   losses.global_valid_labels = std::accumulate(items.begin(), items.end(), std::int64_t{0}) / layout.model_parallel_size();
   std::vector<ObjectiveSums> metrics;
   const double normalization = weight_normalization(microbatches, layout, losses.global_valid_labels);
+  losses.weighted_labels = sum_of_weights(microbatches) * normalization;
   const Accumulation accumulation{model, layout, precision, objective, losses, metrics, normalization};
   const std::vector<const Microbatch*> needed = with_items(microbatches, items);
   layout.pipeline ? accumulation.run_pipelined(needed) : accumulation.run(needed);
@@ -149,6 +150,7 @@ StepLosses sum_of(std::span<const StepLosses> steps) {
     sum.loss_sum = sum.loss_sum + step.loss_sum;
     sum.valid_labels += step.valid_labels;
     sum.global_valid_labels += step.global_valid_labels;
+    sum.weighted_labels += step.weighted_labels;
     sum.tokens += step.tokens;
     sum.computed_tokens += step.computed_tokens;
     sum.flops += step.flops;

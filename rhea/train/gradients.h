@@ -32,6 +32,7 @@ struct StepLosses {
   std::int64_t activation_bytes = 0;     // kept for backward at its start, of the largest whole microbatch; 0: not known
   double flops = 0;                      // executed in this rank's forward and backward passes, without recomputation
   NamedMetrics metrics = {};             // an Objective's, summed like the loss
+  double weighted_labels = 0;            // with label weights, what divides loss_sum into this rank's mean; else 0
 };
 
 // Of several steps as if they were one.

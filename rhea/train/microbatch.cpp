@@ -50,7 +50,7 @@ std::vector<std::uint64_t> hash_rows(const Batch& batch) {
   return hashes;
 }
 
-double sum_of_weights(const Batch& batch) {
+double weight_of_labels(const Batch& batch) {
   double sum = 0;
   for (std::size_t i = 0; i < batch.labels.size(); ++i) {
     sum += batch.labels[i] == kIgnoredLabel ? 0 : batch.examples[batch.example_of[i]].weight;
@@ -79,7 +79,7 @@ Microbatch to_microbatch(const Batch& batch, at::Device device) {
   }
   if (batch.is_weighted) {
     microbatch.weights = std::make_shared<LabelWeights>(
-        LabelWeights{.values = per_label(microbatch, &ExampleRecord::weight), .sum = sum_of_weights(batch)});
+        LabelWeights{.values = per_label(microbatch, &ExampleRecord::weight), .sum = weight_of_labels(batch)});
   }
   return microbatch;
 }

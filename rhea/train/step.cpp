@@ -57,7 +57,8 @@ StepTotals compute_global_losses(const StepLosses& losses, const at::Tensor& gra
   const at::Tensor norm = ops::with_host_copy(gradient_norm);  // arrives with the loss: the step's one synchronization
   const auto loss_sum = losses.loss_sum.item<double>();
   const bool diverged = !std::isfinite(loss_sum);
-  const double mean = losses.valid_labels > 0 && !diverged ? loss_sum / static_cast<double>(losses.valid_labels) : kNone;
+  const double labels = losses.weighted_labels > 0 ? losses.weighted_labels : static_cast<double>(losses.valid_labels);
+  const double mean = losses.valid_labels > 0 && !diverged ? loss_sum / labels : kNone;
   at::Tensor sums = at::tensor({loss_sum, static_cast<double>(losses.tokens)}, at::kDouble);
   at::Tensor largest = at::tensor({mean, ops::on_host(norm).item<double>(), seconds, stop_requested() ? 1.0 : 0.0,
                                    diverged ? static_cast<double>(ranks.rank()) : -1.0},

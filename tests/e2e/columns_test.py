@@ -5,7 +5,7 @@ import json
 import sys
 
 import numpy as np
-from program import losses, require, run_tests
+from program import losses, metrics, require, run_tests
 from tiny_base import exported, finetune, prepare, require_error
 
 # One step of plain SGD over all records: the change of the weights is the gradient.
@@ -59,11 +59,26 @@ def weights_follow_labels_through_concatenation(folder):
     """All documents fit into one sequence, since a cut would depend on their order."""
     folder = prepare(folder)
     texts = [{"text": f"text {i} is" + " long" * i} for i in range(6)]
-    common = ["dataset.format=text", "dataset.packing=concat", "dataset.overlong=split", "training.seq_len=256"]
+    common = ["dataset.packing=concat", "dataset.overlong=split", "training.seq_len=256"]
     repeated = write(folder / "repeated.jsonl", [text for i, text in enumerate(texts) for _ in range(i % 3)])
     weighted = write(folder / "weighted.jsonl", [text | {"w": i % 3} for i, text in enumerate(texts)])
     found = step_of(folder, "weighted", weighted, "dataset.weight_column=w", *common)
     require_same_step("concat", found, step_of(folder, "repeated", repeated, *common), exported(folder, folder / "base"))
+
+
+def weights_go_with_other_data_features(folder):
+    folder = prepare(folder)
+    left_out = [{"prompt": "no response", "w": 0}, record(0) | {"system": "Another.", "w": 0}]
+    weighted = [write(folder / "data.jsonl", left_out + [record(i) | {"w": 1 + 99 * (i == 3)} for i in range(18)])]
+    weighted.append("dataset.weight_column=w")
+    finetune(folder, *weighted, f"validation.path={folder}/chats.jsonl", "--nproc=2", "training.global_batch_size=18")
+    recorded = json.loads((folder / "run/adapter/rhea.json").read_text())
+    require(recorded["system_prompt"] == record(0)["system"], "a record that is left out changes the default system prompt")
+    first = next(line for line in metrics(folder / "run") if "loss" in line)
+    require(first["loss"] <= first["max_loss"] < 1.3 * first["loss"], first)  # a random model finds all records alike
+    (folder / "notes.txt").write_text("Some notes. " * 50)
+    mixture = [f"dataset.path={folder}/data.jsonl,{folder}/notes.txt", "dataset.weights=1,1", "validation.enable=false"]
+    finetune(folder, *weighted, *mixture, f"job.dump_folder={folder}/mixture")
 
 
 def bad_weights_are_rejected(folder):
@@ -92,6 +107,7 @@ def other_weights_are_other_data(folder):
 TESTS = [
     weights_leave_out_keep_and_double,
     weights_follow_labels_through_concatenation,
+    weights_go_with_other_data_features,
     bad_weights_are_rejected,
     other_weights_are_other_data,
 ]

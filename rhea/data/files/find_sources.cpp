@@ -227,6 +227,7 @@ std::vector<SourceFile> find_sources(const SourceOptions& options) {
   for (const std::string& path : options.paths) {
     for (const fs::path& file : expand(path, selection)) {
       files.push_back(describe(file));
+      files.back().weight_column = options.weight_column;
       if (files.back().kind == SourceKind::kXlsx) {
         files.back().sheet = options.subset;
       }

@@ -35,11 +35,11 @@ std::string kept_columns(const JsonView& record, const SourceOptions& options) {
   return "{" + members + "}";
 }
 
-double record_weight(const JsonView& record, const SourceOptions& options) {
-  if (options.weight_column.empty()) {
+double record_weight(const JsonView& record, const std::string& weight_column) {
+  if (weight_column.empty()) {
     return 1;
   }
-  const JsonView cell = required_column(record, options.weight_column, "dataset.weight_column");
+  const JsonView cell = required_column(record, weight_column, "dataset.weight_column");
   const double weight = cell_number(cell);
   if (weight < 0 || !std::isfinite(static_cast<float>(weight))) {
     cell.refuse("a weight must be a finite number of at least 0, not {}", weight);

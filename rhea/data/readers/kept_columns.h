@@ -16,7 +16,7 @@ inline bool keeps_columns(const SourceOptions& options) {
 std::string kept_columns(const JsonView& record, const SourceOptions& options);
 
 // Returns 1 without a weight column. Throws Error unless the weight is a finite number of at least 0.
-double record_weight(const JsonView& record, const SourceOptions& options);
+double record_weight(const JsonView& record, const std::string& weight_column);
 
 // Reads a number, a boolean, or the text of either, as in a CSV cell. Throws Error for any other value.
 double cell_number(const JsonView& cell);

@@ -96,7 +96,7 @@ class TextFieldReader : public DocumentReader {
         std::string copy = is_arrow_ ? without_schema_nulls(json_) : json_;
         const JsonView record = parser_.parse(part.place, copy);
         part.columns = kept_columns(record, options_);
-        part.weight = record_weight(record, options_);
+        part.weight = record_weight(record, options_.weight_column);
       }
       if (part.weight > 0) {
         return true;

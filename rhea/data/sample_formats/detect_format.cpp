@@ -4,6 +4,7 @@
 #include "rhea/data/files/input_buffer.h"
 #include "rhea/data/files/text_encoding.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/readers/kept_columns.h"
 #include "rhea/data/readers/record_reader.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/column_advice.h"
@@ -18,10 +19,10 @@ namespace rhea {
 namespace {
 
 // Any other field beside "text" could be the label that the user wants the model to predict.
-bool is_plain_text_record(const JsonView& record) {
+bool is_plain_text_record(const JsonView& record, std::string_view weight_column) {
   constexpr std::string_view kCorpusFields[] = {"text", "title", "source", "author", "language", "lang", "language_score"};
   const auto belongs_to_corpus = [&](std::string_view name) {
-    return is_one_of_fields(name, kCorpusFields) || is_metadata_field(name);
+    return is_one_of_fields(name, kCorpusFields) || is_metadata_field(name) || name == match_field(record, weight_column);
   };
   return match_field(record, "text") && std::ranges::all_of(record.names(), belongs_to_corpus);
 }
@@ -79,7 +80,8 @@ void visit_records(std::span<const SourceFile> files, const std::function<bool(c
     const auto records = is_records(file.kind) ? open_records(file) : nullptr;
     for (std::string json; records != nullptr && records->next(json);) {
       const std::string place = records->place();
-      if (!visit(parser.parse(place, json))) {
+      const JsonView record = parser.parse(place, json);
+      if (record_weight(record, file.weight_column) > 0 && !visit(record)) {
         return;
       }
     }
@@ -93,7 +95,7 @@ DetectedFormat detect_format(std::span<const SourceFile> files, const std::vecto
   const ChatRecordReader reader(column_map);
   DetectedFormat detected{"text", "plain text"};
   visit_records(files, [&](const JsonView& record) {
-    if (!column_map.empty() || !is_plain_text_record(record)) {
+    if (!column_map.empty() || !is_plain_text_record(record, files.front().weight_column)) {
       detected = {"chat", describe_schema(reader.require_schema(record)) + ", rendered with the chat template"};
     } else if (record.names().size() > 1) {
       detected.description += fmt::format(" (of the fields {}, only \"text\" is used)", printable(list_fields(record)));
@@ -116,7 +118,8 @@ bool holds_text(std::span<const SourceFile> files, const std::vector<std::string
   visit_records(files, [&](const JsonView& record) {
     const auto is_there = [&](const auto& entry) { return find_field(record, entry.second).has_value(); };
     const bool is_mapped = !column_map.empty() && std::ranges::all_of(columns.entries(), is_there);
-    is_text = find_field(record, text_field) && !is_mapped && (prefers_text || is_plain_text_record(record));
+    is_text = find_field(record, text_field) && !is_mapped &&
+              (prefers_text || is_plain_text_record(record, files.front().weight_column));
     return false;
   });
   return is_text;

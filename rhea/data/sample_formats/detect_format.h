@@ -10,7 +10,7 @@
 
 namespace rhea {
 
-// Calls `visit` with each record, until it returns false. Files of text are skipped.
+// Calls `visit` with each record, until it returns false. Files of text, and records with the weight 0, are skipped.
 void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit);
 
 struct DetectedFormat {

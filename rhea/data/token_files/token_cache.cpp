@@ -159,9 +159,6 @@ std::vector<std::unique_ptr<const TokenFile>> open_shards(std::span<const Source
 std::shared_ptr<const TokenCorpus> open_corpus(const SourceOptions& options, const Tokenizer& tokenizer,
                                                const fs::path& cache_folder, int threads) {
   const std::vector<SourceFile> sources = find_sources(options);
-  if (keeps_columns(options) && std::ranges::none_of(sources, is_records, &SourceFile::kind)) {
-    fail_usage("{}: dataset.columns and dataset.weight_column need records, such as JSONL, CSV or Parquet", name_of(options));
-  }
   std::vector<std::unique_ptr<const TokenFile>> files;
   if (sources.front().kind == SourceKind::kTokenShard) {
     files = open_shards(sources, tokenizer);

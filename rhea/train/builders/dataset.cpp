@@ -263,6 +263,10 @@ SourceOptions framed_sources(const DatasetConfig& dataset, const std::vector<std
 }
 
 Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer) {
+  const bool keeps_columns = !config.columns.empty() || !config.weight_column.empty();
+  if (keeps_columns && std::ranges::none_of(files_of(config, config.path), is_records, &SourceFile::kind)) {
+    fail_usage("dataset.columns and dataset.weight_column need records, such as JSONL, CSV or Parquet");
+  }
   if (const auto mixed = find_mixed_paths(config)) {
     return build_mixed_dataset(config, *mixed, tokenizer);
   }

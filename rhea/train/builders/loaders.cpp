@@ -155,6 +155,7 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
       framed_sources(resolve_format(config.dataset), section.path.empty() ? config.dataset.path : std::vector{section.path},
                      tokenizer, dataset.format);
   sources.split = section.split;
+  sources.weight_column.clear();  // validation is unweighted
   const auto own = open_corpus(sources, tokenizer, config.dataset.cache_folder);
   warn_of_leakage(config.dataset, dataset, {own}, tokenizer, options);
   return build_validation_loader({own}, tokenizer, dataset.framing, options);

@@ -13,14 +13,19 @@ at::Tensor label_weights(const Microbatch& microbatch) {
   return microbatch.weights->values;
 }
 
+double sum_of_weights(std::span<const Microbatch> microbatches) {
+  double sum = 0;
+  for (const Microbatch& microbatch : microbatches) {
+    sum += microbatch.weights ? microbatch.weights->sum : 0;
+  }
+  return sum;
+}
+
 double weight_normalization(std::span<const Microbatch> microbatches, const Layout& layout, std::int64_t labels) {
   if (microbatches.empty() || microbatches.front().weights == nullptr || labels == 0) {
     return 1;
   }
-  double own = 0;
-  for (const Microbatch& microbatch : microbatches) {
-    own += microbatch.weights ? microbatch.weights->sum : 0;
-  }
+  const double own = sum_of_weights(microbatches);
   const double sum = all_reduce(*layout.ranks, own, ReduceOp::kSum) / static_cast<double>(layout.model_parallel_size());
   return static_cast<double>(labels) / sum;
 }

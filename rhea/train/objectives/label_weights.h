@@ -14,6 +14,9 @@ struct LabelWeights {
   bool is_read = false;  // by label_weights()
 };
 
+// Returns 0 without weights.
+double sum_of_weights(std::span<const Microbatch> microbatches);
+
 // Returns the factor that turns a weighted sum divided by `labels`, the step's valid labels, into the weighted mean. A collective
 // if the microbatches have weights, and else 1.
 double weight_normalization(std::span<const Microbatch> microbatches, const Layout& layout, std::int64_t labels);
