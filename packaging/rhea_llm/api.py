@@ -27,7 +27,9 @@ def train(recipe: str, data: Data | None, output: StrPath, sections: dict[str, A
     held_out = sections.pop("validation_data", None)
     keys = flatten(sections, job__dump_folder=folder, dataset__path=None if data is None else paths_of(data, folder / "data"))
     if held_out is not None:
-        (path,) = paths_of(held_out, folder / "data")
+        path, *others = paths_of(held_out, folder / "data")
+        if others:
+            raise ValueError("validation_data takes one path, which may be a folder or a pattern")
         keys = {"validation.enable": True} | flatten(keys, validation__path=path)
     if reward is not None:
         defaults: dict[str, object] = {"grpo.rewards": "program", "grpo.reward_timeout_seconds": 3600, "dataset.columns": "*"}

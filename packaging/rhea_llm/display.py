@@ -15,7 +15,6 @@ from rhea_llm import launcher
 
 # The progress bar is a line between these two, and an empty one takes it away.
 PIECE = re.compile(r"\r([^\r\n]*)\x1b\[K|(.*)\n")
-KEPT_LINES = 2000
 
 
 class View:
@@ -24,7 +23,7 @@ class View:
     def __init__(self, quiet: bool, has_bar: bool) -> None:
         self.quiet = quiet
         self.variables = {"RHEA_PROGRESS_BAR": "1"} if has_bar else {}
-        self.lines: collections.deque[str] = collections.deque(maxlen=KEPT_LINES)
+        self.lines: collections.deque[str] = collections.deque(maxlen=2000)
         self.unfinished = ""
 
     def feed(self, text: str) -> None:

@@ -24,7 +24,7 @@ LOG_HEAD = r"\[rhea\] \S+ \S+"
 
 def error_of(status: int, output: str) -> RheaError:
     messages = re.findall(rf"^{LOG_HEAD} ERROR (.*?)(?=\n{LOG_HEAD} |\Z)", output, re.MULTILINE | re.DOTALL)
-    ending = f"was killed by {signal.Signals(-status).name}" if status < 0 else f"exited with status {status}"
+    ending = f"was killed by {signal.Signals(-status).name}" if status < 0 else f"stopped early, with status {status}"
     message = "\n".join(message.strip() for message in messages) or f"rhea {ending}:\n{output[-2000:]}"
     error = ConfigError(message) if status == EXIT_USAGE else RheaError(message)
     error.output = output
@@ -88,10 +88,10 @@ def watch(process: subprocess.Popen[bytes], selector: selectors.BaseSelector, vi
 
 def stop(process: subprocess.Popen[bytes]) -> None:
     """Lets a process that is still running save, if it does so soon."""
-    process.terminate()
-    try:
-        process.communicate(timeout=60)
-    finally:
+    if process.poll() is None:
+        process.terminate()
+        with contextlib.suppress(subprocess.TimeoutExpired, KeyboardInterrupt):
+            process.communicate(timeout=60)
         process.kill()
         process.wait()
 
@@ -110,5 +110,6 @@ def rhea(*arguments: str, run: Path | None = None, quiet: bool = False, reward: 
         watch(process, selector, view)
     if interrupts:
         raise KeyboardInterrupt
-    if process.returncode != 0:
+    was_stopped = re.search(r" INFO .*(stopped by a signal|stopped before the results)", view.text())
+    if process.returncode != 0 or was_stopped:
         raise error_of(process.returncode, view.text()) from server.error

@@ -10,9 +10,11 @@ def read_lines(path: Path) -> list[dict[str, Any]]:
 
 
 def read_scores(run: Path) -> dict[str, dict[str, float]]:
-    """Returns {model: {metric: value}} of a run or of an evaluation's folder."""
-    for path in run / "eval/results.json", run / "results.json":
-        if path.exists():
-            models = json.loads(path.read_bytes())["models"]
-            return {model["name"]: {name: metric["value"] for name, metric in model["metrics"].items()} for model in models}
-    return {}
+    """Returns {model: {metric: value}} of an evaluation's folder, or of a run that was not trained further since."""
+    path = run / "results.json"
+    if (run / "result.json").exists():
+        last_step = max((line["step"] for line in read_lines(run / "metrics.jsonl")), default=0)
+        is_current = json.loads((run / "result.json").read_bytes())["step"] >= last_step
+        path = run / "eval/results.json" if is_current else path
+    models = json.loads(path.read_bytes())["models"] if path.exists() else []
+    return {model["name"]: {name: metric["value"] for name, metric in model["metrics"].items()} for model in models}

@@ -186,6 +186,16 @@ def interrupts_and_kills_save_and_leave_no_process(folder):
         require(json.loads(index.read_text()), "the last step was not saved")
 
 
+def a_run_that_others_stop_is_an_error_without_scores(folder):
+    folder = prepare(folder)
+    run = rhea_llm.finetune(folder / "base", folder / "chats.jsonl", folder / "run", **sections(folder))
+    require(run.scores, "a finished run has no scores")
+    process, child = start_script(folder)
+    os.kill(child, signal.SIGTERM)
+    require(process.wait(60) == 1 and "RheaError: rhea stopped early" in (folder / "log").read_text(), "no exception")
+    require(run.scores == {}, "the scores are those of other weights")
+
+
 def the_package_is_thin(_):
     lines = sum(len(path.read_text().splitlines()) for path in (ROOT / "packaging/rhea_llm").rglob("*.py"))
     require(lines < 1000, f"the package has {lines} lines")
@@ -199,6 +209,7 @@ TESTS = [
     a_failing_reward_saves_and_resumes,
     errors_are_exceptions_with_the_programs_message,
     interrupts_and_kills_save_and_leave_no_process,
+    a_run_that_others_stop_is_an_error_without_scores,
     the_package_is_thin,
 ]
 
