@@ -28,10 +28,14 @@ export LOG_RANK="${LOG_RANK:-0}"
 # From here on paths are those of whoever typed them.
 config=("${first_run[@]}")
 [ -z "${CONFIG_FILE:-}" ] || config=(--config "$CONFIG_FILE")
-[[ " $* " != *" --config"* ]] || config=() # it was typed
+name=${config[1]}
+if [[ " $* " =~ \ --config[\ =]([^\ ]*) ]]; then # it was typed
+  name=${BASH_REMATCH[1]}
+  config=()
+fi
 # The shipped configs name Debian's copy of WordNet.
-wordnet=$("$tree/tools/wordnet_path.sh")
-if [[ $wordnet != /usr/* && ${#config[@]} -gt 0 ]] && "$tree/build/bin/rhea" cat "${config[1]}" 2>/dev/null | grep -F '"/usr/share/dictd/' >/dev/null; then
-  config+=("dataset.path=$wordnet")
+debian=/usr/share/dictd/wn.dict.dz
+if [ ! -e "$debian" ] && [[ $("$tree/build/bin/rhea" cat "$name" 2>/dev/null) == *"$debian"* ]]; then
+  config+=("dataset.path=$("$tree/tools/wordnet_path.sh")")
 fi
 exec "$tree/build/bin/rhea" run ${recipe:+"$recipe"} --nproc "${NPROC:-${NGPU:-1}}" "${config[@]}" "$@"

@@ -11,7 +11,7 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 cd "$tree"
 
-export RHEA_TOOLCHAIN_DIR=$work/toolchain
+export RHEA_TOOLCHAIN=conda RHEA_TOOLCHAIN_DIR=$work/toolchain
 [ ! -d .toolchain ] || RHEA_TOOLCHAIN_DIR=$tree/.toolchain
 tools/install_toolchain.sh "$RHEA_TOOLCHAIN_DIR"
 source tools/toolchain.sh

@@ -27,5 +27,5 @@ create() {
 
 echo "setup: installing from conda-forge into $prefix: $*"
 rm -rf "$prefix"
-create "$@"
+create "$@" || { rm -rf "$prefix" && exit 1; }
 touch "$stamp"

@@ -157,7 +157,7 @@ install_files() {
   echo "setup: fetching $(grep -v '^#' "$file" | tr '\n' ' ')into $folder"
   rm -rf "$folder"
   # shellcheck disable=SC2086  # a list of words
-  .venv/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --target "$folder" ${RHEA_PIP_ARGS:-} -r "$file" 2>&1 | grep -v '^WARNING' || [ "${PIPESTATUS[0]}" -eq 0 ]
+  .venv/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --target "$folder" ${RHEA_PIP_ARGS:-} -r "$file" 2>&1 | grep -v '^WARNING' || [ "${PIPESTATUS[0]}" -eq 0 ] || return 1
   touch "$stamp"
 }
 
@@ -165,7 +165,7 @@ install_wordnet() {
   local text
   text=$(tools/wordnet_path.sh)
   if [ ! -e "$text" ]; then
-    install_files wordnet
+    RHEA_PIP_ARGS='' install_files wordnet || install_files wordnet # PyTorch's index, which they may name, does not have it
     .venv/bin/python tools/wordnet_text.py .venv/wordnet/wn/data/wordnet-3.0 "$text.new"
     mv "$text.new" "$text"
   fi

@@ -36,10 +36,9 @@ Value convert(simdjson::dom::element element) {
       }
       return Value::dictionary(std::move(items));
     }
-    case simdjson::dom::element_type::UINT64:
-      jinja::refuse("the integer {} is too large for a 64-bit integer", element.get_uint64().value_unsafe());
+    default:  // UINT64, or in newer versions of simdjson BIGINT
+      jinja::refuse("the integer {} is too large for a 64-bit integer", simdjson::minify(element));
   }
-  return {};
 }
 
 Value from_sharegpt(const JsonView& message) {
