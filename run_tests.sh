@@ -34,8 +34,9 @@ phase() {
 
 build_and_install_test_packages() {
   tools/setup.sh --tests &
-  local installer=$! status=0
-  tools/build.sh release || status=$?
+  local installer=$! status=0 target=all
+  [ "${ctest_arguments[*]}" != "-L fast" ] || target=fast_tests
+  tools/build.sh release "$target" || status=$?
   wait "$installer" && return "$status"
 }
 

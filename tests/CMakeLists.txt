@@ -154,6 +154,11 @@ endif()
 # Labels: fast (`ctest -L fast` takes under a minute), long (only with `./run_tests.sh --long`) and slow (the rest).
 set(fast unit.core unit.config unit.tokenizers unit.hub unit.metrics unit.chat unit.models unit.optim unit.checkpoint unit.inference unit.eval
   unit.train unit.finetune e2e.run_folder build.script build.no_gloo_classes)
+# What the fast tests need.
+set(fast_programs ${fast})
+list(FILTER fast_programs INCLUDE REGEX "^unit\\.")
+list(TRANSFORM fast_programs REPLACE "^unit\\." test_)
+add_custom_target(fast_tests DEPENDS programs ${fast_programs})
 get_property(all DIRECTORY PROPERTY TESTS)
 foreach(name ${all})
   # Tests run in parallel, so idle threads must not spin.

@@ -30,8 +30,7 @@ def output(*command):
 def build():
     log = output("cmake", "--preset", "release", "-B", BUILD, f"-DRHEA_PYTHON={cuda_python()}")
     require("NCCL: that of libtorch" in log, f"the NCCL module is not part of the build:\n{log}")
-    modules = re.findall(r"#\d+: unit\.(\w+)", output("ctest", "--test-dir", BUILD, "-N", "-L", "fast"))
-    run("ninja", "-C", BUILD, "programs", "test_distributed", *(f"test_{module}" for module in modules))
+    run("ninja", "-C", BUILD, "fast_tests", "test_distributed")
 
 
 def check_nccl_module():
