@@ -1,5 +1,6 @@
 #pragma once
 
+#include "rhea/core/log.h"
 #include "rhea/models/model.h"
 #include "rhea/ops/device/capabilities.h"
 
@@ -11,6 +12,13 @@ inline at::ScalarType gpu_dtype(const ModelShape& shape, at::Device gpu) {
     return at::kBFloat16;
   }
   return shape.overflows_float16 ? at::kFloat : at::kHalf;
+}
+
+// Confirms that a GPU is used, and in which precision. Does nothing on a CPU.
+inline void log_gpu_dtype(at::Device device, at::ScalarType dtype) {
+  if (device.is_cuda()) {
+    log_info("computing on {} in {}", device.str(), c10::getDtypeNames(dtype).first);
+  }
 }
 
 }  // namespace rhea

@@ -29,6 +29,7 @@ std::unique_ptr<Model> load_for_inference(const Pretrained& source, std::string_
                                           std::int64_t context) {
   auto model = load_model(source, inference_dtype(dtype, source, device), device, context);
   freeze_adapter(*model);
+  log_gpu_dtype(device, model->compute_dtype());
   return model;
 }
 

@@ -12,6 +12,7 @@
 #include "rhea/distributed/world.h"
 #include "rhea/metrics/plot.h"
 #include "rhea/metrics/tracker_process.h"
+#include "rhea/models/gpu_dtype.h"
 #include "rhea/models/model.h"
 #include "rhea/ops/peak_speed.h"
 #include "rhea/parallel/frozen_weights.h"
@@ -168,6 +169,7 @@ void RunLog::log_head(const Model& model) const {
   log_info("trainable parameters: {} ({:.2f} %)", with_thousands(trainable), percent(trainable, model.num_parameters()));
   log_info("batch: {}", describe_batch(config_.training, data_parallel_degrees(config_.parallelism, world_.size()).size()));
   log_info("planned memory per rank: {}", to_line(plan_));
+  log_gpu_dtype(world_.device(), model.compute_dtype());
   if (const double peak = peak_flops_.value(); peak > 0) {
     log_info("device: {}, {} in matmuls", world_.device_name(), describe_flops_per_second(peak));
   }
