@@ -31,6 +31,19 @@ std::string reason_to_ask(const std::filesystem::path& run, const GrpoSection& g
   return {};
 }
 
+// A response would be compared with an empty text.
+void require_references(const std::string& run, const Task& task) {
+  for (std::int64_t i = 0; i < task.size; ++i) {
+    if (!task.example(i, kWholePrompt).reference.empty()) {
+      return;
+    }
+  }
+  fail_usage(
+      "these prompts have no reference answers, so only the reward of {} can score them: add eval.reward=true, or in Python "
+      "reward=f",
+      run);
+}
+
 }  // namespace
 
 std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& task) {
@@ -39,12 +52,17 @@ std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& tas
   if (!applies && config.eval.reward == "true") {
     fail_usage("eval.reward=true needs a GRPO run among the models, and a task that generates responses");
   }
-  if (!applies || config.eval.reward == "false") {
+  if (!applies) {
+    return std::nullopt;
+  }
+  if (config.eval.reward == "false") {
+    require_references(*run, task);
     return std::nullopt;
   }
   GrpoSection grpo;
   read_saved_config(grpo, std::filesystem::path(*run) / kConfigName);
   if (const std::string reason = reason_to_ask(*run, grpo); config.eval.reward == "auto" && !reason.empty()) {
+    require_references(*run, task);
     log_info("{} is not scored by its reward, because {}. To apply it, add eval.reward=true", *run, reason);
     return std::nullopt;
   }
