@@ -21,9 +21,9 @@ Models: TypeAlias = StrPath | Sequence[StrPath]
 
 
 def train(recipe: str, data: Data | None, output: StrPath, sections: dict[str, Any], reward: Rewards | None = None) -> Run:
-    folder = Path(output).absolute()
+    folder = Path(output).expanduser().absolute()
     if isinstance(sections.get("model"), str | os.PathLike):
-        sections["model"] = {"path": sections["model"]}
+        sections["model"] = {"path": os.path.expanduser(sections["model"])}
     held_out = sections.pop("validation_data", None)
     keys = flatten(sections, job__dump_folder=folder, dataset__path=None if data is None else paths_of(data, folder / "data"))
     if held_out is not None:
@@ -74,10 +74,13 @@ def evaluate(
     if output is None:
         os.makedirs("outputs", exist_ok=True)
         output = tempfile.mkdtemp(prefix="eval-", dir="outputs")
+    output = Path(output).expanduser()
+    if (output / "config.toml").exists():
+        raise ValueError(f"{output} is a training run; the results of an evaluation need a folder of their own")
     with tempfile.TemporaryDirectory(prefix="rhea-") as scratch:
         keys = flatten(
             sections,
-            eval__models=[models] if isinstance(models, str | os.PathLike) else list(models),
+            eval__models=paths_of(models if isinstance(models, str | os.PathLike) else list(models), Path(scratch)),
             eval__output=output,
             eval__reward=None if reward is None else True,
             dataset__path=None if data is None else paths_of(data, Path(scratch)),

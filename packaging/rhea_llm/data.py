@@ -1,6 +1,4 @@
 """Turns data in memory into files for the native programs."""
-import datetime
-import decimal
 import hashlib
 import json
 import math
@@ -16,8 +14,8 @@ Data: TypeAlias = StrPath | Iterable[Any]
 
 
 def plain(value: Any) -> Any:
-    """Returns the value in JSON's types. Missing values become None."""
-    if type(value).__name__ in ("NAType", "NaTType"):
+    """Returns the value in JSON's types. Missing values and binary data become None."""
+    if isinstance(value, bytes) or type(value).__name__ in ("NAType", "NaTType"):
         return None
     if hasattr(value, "tolist"):
         value = value.tolist()
@@ -27,9 +25,14 @@ def plain(value: Any) -> Any:
         return [plain(entry) for entry in value]
     if isinstance(value, float) and not math.isfinite(value):
         return None if math.isnan(value) else str(value)
-    if isinstance(value, datetime.date | datetime.time | datetime.timedelta | decimal.Decimal):
-        return str(value)
     return value
+
+
+def as_typed(column: Any) -> Any:
+    """pandas turns integers into floats beside a NaN, and a float32 0.7 would be written as 0.699999988."""
+    if column.dtype.kind == "f" and column.dtype.itemsize < 8:
+        column = column.map(lambda x: float(f"{x:.7g}"), na_action="ignore").astype("float64")
+    return column.convert_dtypes() if column.dtype.kind == "f" and column.hasnans else column
 
 
 def records_of(data: Any) -> Iterable[Any]:
@@ -38,12 +41,9 @@ def records_of(data: Any) -> Iterable[Any]:
     if hasattr(data, "to_dicts"):
         return list(data.to_dicts())
     if hasattr(data, "itertuples"):
-        if not data.columns.is_unique:
-            raise ValueError(f"the DataFrame repeats the columns {list(data.columns[data.columns.duplicated()])}")
-        return list(data.to_dict("records"))
-    if not isinstance(data, Iterable):
-        raise TypeError(f"expected a path, a list of dicts, a DataFrame or a Dataset, got a {type(data).__name__}")
-    return data
+        frame = data.reset_index() if any(data.index.names) and not set(data.index.names) & set(data.columns) else data
+        return list(frame.apply(as_typed).to_dict("records"))
+    return list(data)
 
 
 def write_jsonl(data: Any, path: Path) -> None:
@@ -51,18 +51,15 @@ def write_jsonl(data: Any, path: Path) -> None:
         for index, record in enumerate(records_of(data)):
             if not isinstance(record, Mapping):
                 raise TypeError(f"record {index} is a {type(record).__name__}; expected a dict such as {{'text': ...}}")
-            try:
-                file.write(json.dumps(plain(record), ensure_ascii=False) + "\n")
-            except (TypeError, UnicodeError) as error:
-                raise ValueError(f"record {index} cannot be written as JSON: {error}") from None
+            file.write(json.dumps(plain(record), ensure_ascii=False, default=str) + "\n")
 
 
 def paths_of(data: Data, folder: Path) -> list[str]:
     """Writes records into `folder`, under a hash of their content: equal data then resumes a run and finds its cached tokens."""
     if isinstance(data, str | os.PathLike):
-        return [os.fspath(data)]
+        return [os.path.expanduser(data)]
     if isinstance(data, list | tuple) and data and all(isinstance(entry, str | os.PathLike) for entry in data):
-        return [os.fspath(entry) for entry in data]
+        return [os.path.expanduser(entry) for entry in data]
     folder.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=folder) as scratch:
         # Parquet keeps a Dataset's schema, by which Rhea knows the nulls that Arrow has added to nested fields.

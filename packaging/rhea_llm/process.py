@@ -22,10 +22,11 @@ PR_SET_PDEATHSIG = 1
 LOG_HEAD = r"\[rhea\] \S+ \S+"
 
 
-def error_of(status: int, output: str) -> RheaError:
+def error_of(status: int, output: str, cause: Exception | None) -> RheaError:
     messages = re.findall(rf"^{LOG_HEAD} ERROR (.*?)(?=\n{LOG_HEAD} |\Z)", output, re.MULTILINE | re.DOTALL)
     ending = f"was killed by {signal.Signals(-status).name}" if status < 0 else f"stopped early, with status {status}"
     message = "\n".join(message.strip() for message in messages) or f"rhea {ending}:\n{output[-2000:]}"
+    message = re.sub(r"grpo.reward_command `.*` [^.]*", lambda _: repr(cause), message) if cause else message
     error = ConfigError(message) if status == EXIT_USAGE else RheaError(message)
     error.output = output
     return error
@@ -112,4 +113,4 @@ def rhea(*arguments: str, run: Path | None = None, quiet: bool = False, reward: 
         raise KeyboardInterrupt
     was_stopped = re.search(r" INFO .*(stopped by a signal|stopped before the results)", view.text())
     if process.returncode != 0 or was_stopped:
-        raise error_of(process.returncode, view.text()) from server.error
+        raise error_of(process.returncode, view.text(), server.error) from server.error

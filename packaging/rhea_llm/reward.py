@@ -17,7 +17,7 @@ Reward: TypeAlias = Callable[..., Iterable[Any]]
 Rewards: TypeAlias = Reward | Sequence[Reward]
 
 # A run saves this command, so it names nothing that changes. Without the variables, the shell prints the advice.
-COMMAND = 'exec "${RHEA_REWARD_PYTHON:?resume this run from Python, with its reward function}" -I "$RHEA_REWARD_SCRIPT"'
+COMMAND = 'exec "${RHEA_REWARD_PYTHON:?the reward is a function that only Python can pass}" -I "$RHEA_REWARD_SCRIPT"'
 
 
 def trl_arguments(rollouts: list[dict[str, Any]]) -> dict[str, list[Any]]:

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Self
 
-from rhea_llm import ConfigError, RheaError, run_files
+from rhea_llm import ConfigError, run_files
 from rhea_llm.data import Data, StrPath, paths_of
 from rhea_llm.display import report_frame
 from rhea_llm.process import rhea
@@ -20,7 +20,7 @@ class Run(os.PathLike[str]):
     """Opens a folder that Rhea has written. A Run is accepted wherever a model's path is, and a notebook shows its report."""
 
     def __init__(self, folder: StrPath) -> None:
-        self.folder = Path(folder).absolute()
+        self.folder = Path(folder).expanduser().absolute()
         if not any((self.folder / name).exists() for name in ("config.toml", "results.json")):
             raise FileNotFoundError(f"{self.folder} is not the folder of a run or an evaluation")
 
@@ -51,7 +51,7 @@ class Run(os.PathLike[str]):
     def predict(self, data: Data, *, dataset: Mapping[str, Any] | None = None, **keys: Any) -> list[str | None]:
         """Returns a response per record or prompt of a list, or None where there is none. `keys` are those of [predict]."""
         if isinstance(data, list | tuple) or getattr(data, "ndim", 0) == 1:
-            data = [{"prompt": entry} if isinstance(entry, str) else entry for entry in data]  # type: ignore[union-attr]
+            data = [entry if isinstance(entry, Mapping) else {"prompt": entry} for entry in data]  # type: ignore[union-attr]
             if not data:
                 return []
         with tempfile.TemporaryDirectory(prefix="rhea-") as scratch:
@@ -68,15 +68,13 @@ class Run(os.PathLike[str]):
         if not messages or messages[-1].get("role") == "assistant":
             raise ValueError("the conversation must end with a message for the model to answer")
         (response,) = self.predict([{"messages": list(messages)}], **keys)
-        if response is None:
-            raise RheaError("the model could not answer this conversation; the warning above says why")
-        return response
+        return response or ""
 
     def export(self, destination: StrPath, type: str = "", calibration: StrPath = "", eval: bool = True) -> Path:
         """Writes a GGUF file if the name ends in .gguf, and else a Hugging Face folder, as `rhea export` does."""
         options = [f"--{name}={os.fspath(value)}" for name, value in (("type", type), ("calibration", calibration)) if value]
-        rhea("export", str(self.folder), os.fspath(destination), *options, *([] if eval else ["--no-eval"]))
-        return Path(destination)
+        rhea("export", str(self.folder), os.path.expanduser(destination), *options, *([] if eval else ["--no-eval"]))
+        return Path(destination).expanduser()
 
     def resume(self, *, reward: Rewards | None = None, **sections: Any) -> Self:
         """Continues from the last checkpoint, with other settings if given. A Python reward must be passed again."""

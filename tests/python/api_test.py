@@ -17,6 +17,7 @@ import numpy as np  # noqa: E402
 import pandas as pd  # noqa: E402
 import rhea_llm  # noqa: E402
 from program import logged_step, require, run_tests, tensors, wait_until_step  # noqa: E402
+from rhea_llm.data import paths_of  # noqa: E402
 from tiny_base import finetune, make_base, prepare, read_lines  # noqa: E402
 
 
@@ -53,6 +54,15 @@ def every_form_of_data_gives_the_weights_of_the_command_line(folder):
     require(len(tensors(run.folder / "adapter")) > 0, "nothing was compared")
 
 
+def a_dataframe_keeps_its_values(folder):
+    columns = {"label": [1, math.nan], "stars": [1.0, 2.0], "small": np.float32([0.7, math.nan]), "image": [b"a", b"b"]}
+    frame = pd.DataFrame(columns | {"id": [2**60 + 1, 0], "bin": pd.cut([1, 2], [0, 1, 2])}, pd.Index(["a", "b"], name="prompt"))
+    (path,) = paths_of(frame, pathlib.Path(folder))
+    first = '{"prompt": "a", "label": 1, "stars": 1.0, "small": 0.7, "image": null, "id": 1152921504606846977, "bin": "(0, 1]"}'
+    lines = pathlib.Path(path).read_text().splitlines()
+    require(lines[0] == first and json.loads(lines[1])["label"] is None, lines)
+
+
 def a_run_does_what_the_commands_do(folder):
     folder = prepare(folder)
     frame = pd.DataFrame({"q": [f"Is {i} fine?" for i in range(40)], "a": "Yes."})
@@ -63,7 +73,7 @@ def a_run_does_what_the_commands_do(folder):
     require([line["step"] for line in run.metrics if "loss" in line] == list(range(1, 31)), run.metrics)
     require(run.scores["tuned"]["loss"] < run.scores["base"]["loss"] and run.config["optimizer"]["lr"] == 0.03, run.scores)
     require(run.chat("Is 77 fine?") == "Yes." and "<iframe" in run._repr_html_(), "no response or report")
-    require(run.predict(["Is 1 fine?", "", "Is 2 fine?"]) == ["Yes.", None, "Yes."], "responses are out of place")
+    require(run.predict(["Is 1 fine?", math.nan, "Is 2 fine?"]) == ["Yes.", None, "Yes."], "responses are out of place")
     require(run.predict(frame[:2]) == run.predict(frame["q"][:2]) == ["Yes."] * 2, "no responses to a DataFrame")
     require(run.chat("Is 1 fine?", schema={"const": True}) == "true", "the schema is ignored")
     require(run.export(folder / "out.gguf", type="Q8_0", eval=False).read_bytes().startswith(b"GGUF"), "no export")
@@ -115,6 +125,8 @@ def rewards_get_the_columns_of_their_record(folder):
     require(len(rollouts) == 32 and len({line["columns"]["bonus"] for line in rollouts}) == 8, rollouts)
     require(all(line["reward"] == 100 * line["columns"]["bonus"] + len(line["completion"]) for line in rollouts), rollouts)
     require(batches[0] == [batches[0][0]] * 4 and run.scores["tuned"]["reward"] >= 100, (batches, run.scores))
+    raises(rhea_llm.ConfigError, "reward=f", lambda: rhea_llm.evaluate(run, chats[:3], folder / "none"))
+    raises(ValueError, "is a training run", lambda: rhea_llm.evaluate(run, output=run))
     again = rhea_llm.evaluate(run, chats[:3], folder / "scores", reward=lambda bonus: bonus, eval={"max_new_tokens": 4})
     require(all(scores["reward"] == 1 for scores in again.scores.values()), again.scores)
 
@@ -130,7 +142,8 @@ def a_failing_reward_saves_and_resumes(folder):
         calls.append(1)
         return length(**arguments) if len(calls) < 4 else 1 / 0
 
-    error = raises(rhea_llm.RheaError, "Step 3 is saved", lambda: grpo(folder, "broken", failing, prompts))
+    words = "ZeroDivisionError('division by zero'). Step 3 is saved"
+    error = raises(rhea_llm.RheaError, words, lambda: grpo(folder, "broken", failing, prompts))
     require(isinstance(error.__cause__, ZeroDivisionError), repr(error.__cause__))
     raises(rhea_llm.ConfigError, "reward=", rhea_llm.Run(folder / "broken").resume)
     resumed = rhea_llm.Run(folder / "broken").resume(reward=length)
@@ -152,7 +165,7 @@ def errors_are_exceptions_with_the_programs_message(folder):
     raises(rhea_llm.RheaError, "nothing.csv", train(folder / "nothing.csv"))
     raises(TypeError, "dataset.path is given twice", train(dataset={"path": "other"}))
     raises(TypeError, "pass one", train(datasets.DatasetDict(train=datasets.Dataset.from_list([{"text": "a"}]))))
-    raises(ValueError, "record 1", train([{"text": "a"}, {"text": b"a"}]))
+    raises(TypeError, "record 1", train([{"text": "a"}, 7]))
     raises(FileNotFoundError, "not the folder of a run", lambda: rhea_llm.Run(folder))
 
 
@@ -203,6 +216,7 @@ def the_package_is_thin(_):
 
 TESTS = [
     every_form_of_data_gives_the_weights_of_the_command_line,
+    a_dataframe_keeps_its_values,
     a_run_does_what_the_commands_do,
     the_other_recipes_run,
     rewards_get_the_columns_of_their_record,

@@ -84,6 +84,10 @@ class TextFieldReader : public DocumentReader {
     if (!new_field_warning_.empty()) {
       all.push_back(new_field_warning_);
     }
+    if (left_out_ > 0) {
+      all.push_back(
+          fmt::format("{} records are left out: they have the weight 0. One of them is {}", left_out_, first_left_out_));
+    }
     return all;
   }
 
@@ -100,6 +104,9 @@ class TextFieldReader : public DocumentReader {
       }
       if (part.weight > 0) {
         return true;
+      }
+      if (left_out_++ == 0) {
+        first_left_out_ = part.place;
       }
     }
     return false;
@@ -147,6 +154,8 @@ class TextFieldReader : public DocumentReader {
   JsonParser parser_;
   std::set<std::string, std::less<>> first_fields_;
   std::string new_field_warning_;
+  std::int64_t left_out_ = 0;
+  std::string first_left_out_;
 };
 
 }  // namespace

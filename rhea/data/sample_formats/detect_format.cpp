@@ -27,6 +27,12 @@ bool is_plain_text_record(const JsonView& record, std::string_view weight_column
   return match_field(record, "text") && std::ranges::all_of(record.names(), belongs_to_corpus);
 }
 
+// Validation files need no weights.
+bool is_left_out(const JsonView& record, const SourceFile& file) {
+  const bool has_weight = !file.weight_column.empty() && record.is_object() && find_field(record, file.weight_column);
+  return has_weight && record_weight(record, file.weight_column) == 0;
+}
+
 // Conversations saved as .txt would otherwise be trained on as raw JSON.
 void reject_records_named_as_text(const SourceFile& file) {
   InputBuffer input(open_utf8_stream(file.path));
@@ -81,7 +87,7 @@ void visit_records(std::span<const SourceFile> files, const std::function<bool(c
     for (std::string json; records != nullptr && records->next(json);) {
       const std::string place = records->place();
       const JsonView record = parser.parse(place, json);
-      if (record_weight(record, file.weight_column) > 0 && !visit(record)) {
+      if (!is_left_out(record, file) && !visit(record)) {
         return;
       }
     }

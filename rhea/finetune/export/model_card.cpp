@@ -155,6 +155,9 @@ std::string training_section(const FinetuneConfig& config, const Pretrained& bas
     text += fmt::format("| weights | of step {}, the best on held-out data |\n", with_thousands(record.best_step));
   }
   text += fmt::format("| optimizer | {}, peak learning rate {} |\n", config.optimizer.name, config.optimizer.lr);
+  if (!config.dataset.weight_column.empty()) {
+    text += "| loss | weighted by example |\n";
+  }
   if (!base.quantization.empty()) {
     text += fmt::format("| base weights during training | quantized to {} |\n", base.quantization);
   }
