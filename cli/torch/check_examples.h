@@ -29,7 +29,7 @@ inline std::unique_ptr<DataLoader> check_examples(const TrainConfig& config, con
   }
   Pretrained base;
   if (const auto eos = tokenizer.eos_id()) {
-    base.end_tokens = {*eos};
+    base.end_tokens.push_back(*eos);
   }
   learn_answer_end(base, config.dataset, dataset, tokenizer);
   if (const auto* grpo = dynamic_cast<const GrpoConfig*>(&config)) {

@@ -17,7 +17,9 @@ Member to_member(const torchft::QuorumMember& message) {
 }
 
 void write(const Member& member, torchft::QuorumMember& message) {
-  message.ParseFromString(member.message);  // also what a later version of torchft has added
+  if (!message.ParseFromString(member.message)) {  // also what a later version of torchft has added
+    message.Clear();
+  }
   message.set_replica_id(member.replica_id);
   message.set_address(member.address);
   message.set_store_address(member.store_address);

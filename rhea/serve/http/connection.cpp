@@ -59,6 +59,10 @@ bool Connection::is_writable() const {
   return !failure_ && wait_for(POLLOUT, kWritePatience);
 }
 
+time_t Connection::duration() const {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - accepted_).count();
+}
+
 ssize_t Connection::read(char* data, std::size_t size) {
   // cpp-httplib reads headers, chunk sizes and trailers byte by byte, and keeps them whatever their size.
   line_bytes_ = size == 1 ? line_bytes_ + 1 : 0;

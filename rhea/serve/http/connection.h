@@ -31,7 +31,11 @@ class Connection final : public httplib::Stream {
   void evict();
 
   [[nodiscard]] bool is_readable() const override;
-  [[nodiscard]] bool is_writable() const override;
+  // Which of these four are virtual depends on the version of cpp-httplib.
+  [[nodiscard]] bool is_writable() const;
+  [[nodiscard]] bool wait_readable() const { return is_readable(); }
+  [[nodiscard]] bool wait_writable() const { return is_writable(); }
+  [[nodiscard]] time_t duration() const;  // milliseconds
   ssize_t read(char* data, std::size_t size) override;
   ssize_t write(const char* data, std::size_t size) override;
   void get_remote_ip_and_port(std::string& ip, int& port) const override;
