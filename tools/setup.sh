@@ -185,4 +185,5 @@ if [ "${1:-}" = "--tests" ]; then
   install_files tokenizers
   install_files models
   tools/install_ollama.sh
+  tools/install_trackers.sh
 fi

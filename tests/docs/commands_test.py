@@ -157,7 +157,7 @@ def make_clone(folder, cache):
         (folder / name).symlink_to(ROOT / name)
     for name, body in STAND_INS.items():
         write_program(folder / name, "#!/usr/bin/env bash\n" + body.format(root=ROOT) + "\n")
-    for name in ("dictionary_chats.sh", "larger_number.sh", "wordnet_path.sh"):
+    for name in ("dictionary_chats.sh", "larger_number.sh", "toolchain.sh", "wordnet_path.sh"):
         shutil.copy(ROOT / "tools" / name, folder / "tools")
     write_program(folder / "build/bin/rhea", RHEA.format(scratch=folder, cache=cache, rhea=BIN / "rhea"))
     write_program(folder / "bin/ctest", CTEST.format(ctest=shutil.which("ctest")))

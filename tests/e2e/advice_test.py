@@ -156,6 +156,10 @@ def advice_on_a_reward_program(folder):
     rhea(*command, *advised(rhea(*command, cwd=folder), "not scored by its reward"), cwd=folder)
     model = json.loads(pathlib.Path(folder, "scores/results.json").read_text())["models"][-1]
     require(model["metrics"]["reward"]["value"] == 0.25, model)
+    command = ["eval", "run", write(folder, "b.jsonl", [{"prompt": "Tea?"}]), "eval.output=prompts"]
+    rhea(*command, *advised(rhea(*command, cwd=folder, check=False), "can score them"), cwd=folder)
+    model = json.loads(pathlib.Path(folder, "prompts/results.json").read_text())["models"][-1]
+    require(model["metrics"]["reward"]["value"] == 0.25, model)
 
 
 def advice_on_sequences(folder):

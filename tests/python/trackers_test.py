@@ -163,7 +163,6 @@ TESTS = [
 ]
 
 if __name__ == "__main__":
-    subprocess.run([ROOT / "tools/install_trackers.sh"], check=True)
     os.environ.update(NO_TELEMETRY, WANDB_MODE="offline", RHEA_TRACKER_PYTHON=str(PYTHON), no_proxy="127.0.0.1")
     with scratch() as name, Server(name) as mlflow:
         eventually(lambda: mlflow.ask("experiments/get?experiment_id=0"), "MLflow")

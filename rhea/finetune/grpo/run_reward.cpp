@@ -39,8 +39,8 @@ void require_references(const std::string& run, const Task& task) {
     }
   }
   fail_usage(
-      "these prompts have no reference answers, so only the reward of {} can score them: add eval.reward=true, or in Python "
-      "reward=f",
+      "these prompts have no reference answers, so only the reward of {} can score them: add eval.reward=true "
+      "(in Python, pass the function as `reward`)",
       run);
 }
 
