@@ -1,1 +1,1 @@
-rhea_module(core HOT LINK PkgConfig::simdjson PkgConfig::utf8proc)
+rhea_module(core HOT LINK PkgConfig::simdjson PkgConfig::utf8proc ${CMAKE_DL_LIBS})
