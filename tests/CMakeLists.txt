@@ -125,7 +125,7 @@ rhea_script_test(e2e.wrong_input e2e/wrong_input_test.py)
 rhea_scalable_test(docs.commands docs/commands_test.py)
 rhea_script_test(build.script build/build_script_test.py)
 rhea_script_test(build.install install/install_test.py ${CMAKE_BINARY_DIR})
-rhea_script_test(build.no_gloo_classes build/no_gloo_classes_test.py $<TARGET_FILE:rhea>)
+rhea_script_test(build.no_gloo_classes build/no_gloo_classes_test.py $<TARGET_FILE:rhea> ${CMAKE_NM})
 
 # Each file in suites/ registers the tests of one area.
 file(GLOB suites CONFIGURE_DEPENDS suites/*.cmake)

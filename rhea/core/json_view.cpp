@@ -189,7 +189,7 @@ JsonParser::~JsonParser() = default;
 
 JsonView JsonParser::parse(const std::string& file, std::string& text, bool has_long_integers) {
   auto error = impl_->parse(text);
-  if (error == simdjson::NUMBER_ERROR && has_long_integers) {
+  if (error && has_long_integers) {  // which error that is depends on the version of simdjson
     text = with_long_integers_as_reals(text);
     error = impl_->parse(text);
   }

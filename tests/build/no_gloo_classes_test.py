@@ -2,7 +2,7 @@
 """No object of ours holds a gloo class: our headers only stand in for those of the Gloo inside libtorch, so a vtable
 or constructor of ours would have another layout than the library expects.
 
-  no_gloo_classes_test.py LIBRHEA
+  no_gloo_classes_test.py LIBRHEA NM
 """
 import re
 import subprocess
@@ -10,7 +10,7 @@ import sys
 
 
 def main():
-    symbols = subprocess.run(["nm", "--demangle", sys.argv[1]], capture_output=True, text=True, check=True).stdout
+    symbols = subprocess.run([sys.argv[2], "--demangle", sys.argv[1]], capture_output=True, text=True, check=True).stdout
     ours = [line for line in symbols.splitlines() if re.match(r"^[0-9a-f]+ [A-Za-z] ", line)]
     if not any("rhea::ProcessGroup" in line for line in ours):
         sys.exit(f"{sys.argv[1]}: not one symbol of rhea::ProcessGroup; is this librhea.so?")
