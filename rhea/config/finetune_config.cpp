@@ -18,6 +18,7 @@ void check_qat(const FinetuneConfig& config) {
   const ParallelismConfig& parallelism = config.parallelism;
   const std::initializer_list<std::pair<std::string_view, bool>> obstacles = {
       {"adapter.kind=dora", config.adapter.kind == "dora"},
+      {"training.dtype=bfloat16", config.training.dtype == "bfloat16"},
       {"adapter.dropout", config.adapter.dropout > 0},
       {"a 16-bit result.dtype", config.result.dtype != "auto" && config.result.dtype != "float32"},
       {"parallelism.data_parallel_shard_degree", parallelism.data_parallel_shard_degree != 1},
@@ -71,7 +72,7 @@ void ResultConfig::declare(KeyTable& keys) {
            at_least(0));
   keys.add("answer_tokens", &answer_tokens, "length of these answers", at_least(1));
   keys.add("dtype", &dtype,
-           "dtype of model/; auto: float32 after full fine-tuning, whose updates 16 bits would round away, and bfloat16 for a "
+           "dtype of model/; auto: training.dtype after full fine-tuning, and bfloat16 for a "
            "merged adapter",
            one_of({"auto", "float32", "bfloat16", "float16"}));
   keys.set_affects(Affects::kResults);
@@ -115,13 +116,15 @@ void FinetuneConfig::declare(KeyTable& keys) {
 
 double FinetuneConfig::result_bytes(double parameters, double trained_parameters) const {
   const bool is_full = adapter.kind == "none";
-  const double trained_bytes = sizeof(float) * trained_parameters;
+  const bool trains_fp32 = training.dtype == "float32";
+  const double trained_bytes = (trains_fp32 ? 4 : 2) * trained_parameters;
   double bytes = 0;
   if (!is_full) {
     bytes += 2 * trained_bytes;  // adapter/ and adapter.gguf
   }
   if (result_name() == "model") {
-    const bool is_fp32 = result.dtype == "float32" || (result.dtype == "auto" && (is_full || model.qat != "none"));
+    const bool is_fp32 =
+        result.dtype == "float32" || (result.dtype == "auto" && ((is_full && trains_fp32) || model.qat != "none"));
     bytes += parameters * (is_fp32 ? 4 : 2);
   }
   if (eval.keep_best || eval.patience > 0 || training.find_length) {
@@ -187,6 +190,10 @@ void check_plan(const FinetuneConfig& config) {
   }
   if (adapter.kind == "none" && config.training.mixed_precision_param == "int16") {
     fail_usage("training.mixed_precision_param=int16 applies to frozen weights, and adapter.kind=none has none: use auto");
+  }
+  if (adapter.kind != "none" && config.training.dtype != "float32") {
+    fail_usage(
+        "training.dtype applies to full fine-tuning, and an adapter is always float32: leave it out, or add adapter.kind=none");
   }
   if (config.result.dtype != "auto" && config.result_name() != "model") {
     fail_usage("result.dtype applies to model/: add result.merged_model=true. An adapter is always saved in float32");

@@ -107,6 +107,12 @@ void DatasetConfig::declare(KeyTable& keys) {
            "with epochs=-1 and without eval.find_length: the passes over a dataset of at most 200 steps, or as many as make 30 "
            "steps; 0: 2, or 6 if the examples average at most 12 target tokens",
            between(0, 30));
+  keys.add("streaming", &streaming,
+           "pre-training: fetch and tokenize the files while training, a window at a time, instead of all before the first step");
+  keys.add("streaming_window_mb", &streaming_window_mb,
+           "streaming: MB of files, as stored, whose documents are shuffled together; a window has at least one file, and the "
+           "cache holds the tokens of four",
+           between(1, 1 << 20));
   keys.add("prefetch", &prefetch, "steps of data to prepare in advance; a larger number hides a slow disk but takes memory",
            between(1, 1024));
   keys.add("cache_folder", &cache_folder, "folder for trained tokenizers and tokenized data, shared by all runs", {},
@@ -133,8 +139,12 @@ void TrainingConfig::declare(KeyTable& keys) {
   keys.add("max_norm", &max_norm,
            "clip gradients to this norm; smaller values tame spikes but slow down learning; 0: no clipping", at_least(0));
   keys.add("norm_type", &norm_type, "the norm that max_norm limits", one_of({"2", "inf"}));
+  keys.add("dtype", &dtype,
+           "dtype of the trained matrices and their gradients; bfloat16 halves their memory and rounds updates stochastically. "
+           "For pre-training and full fine-tuning with AdamW or AdamW8bit",
+           one_of({"float32", "bfloat16"}));
   keys.add("mixed_precision_param", &mixed_precision_param,
-           "precision of activations and matmuls; trained weights are always float32. int16: float32 with int16 matmuls for "
+           "precision of activations and matmuls. int16: float32 with int16 matmuls for "
            "frozen weights, for LoRA on CPUs; auto: the fastest on this device",
            one_of({"float32", "bfloat16", "float16", "int16", "auto"}));
   keys.add("accumulate_unsharded", &accumulate_unsharded,
@@ -156,8 +166,9 @@ void TrainingConfig::declare(KeyTable& keys) {
 void OptimizerConfig::declare(KeyTable& keys) {
   keys.section("optimizer", "How gradients change the weights");
   keys.add("name", &name,
-           "the optimizer; Muon updates the matrices of the layers and leaves embeddings, head and vectors to AdamW",
-           one_of({"AdamW", "SGD", "Muon"}));
+           "the optimizer; AdamW8bit keeps its moments in a quarter of the memory; Muon updates the matrices of the layers and "
+           "leaves embeddings, head and vectors to AdamW",
+           one_of({"AdamW", "AdamW8bit", "SGD", "Muon"}));
   keys.add("lr", &lr, "peak learning rate; if it is too high the loss diverges, if it is too low the loss falls slowly",
            at_least(0));
   keys.add("beta1", &beta1, "AdamW: decay of the average gradient; closer to 1 is smoother but reacts later", below_one());

@@ -57,6 +57,8 @@ struct DatasetConfig {
   std::string tools = {};
   std::vector<std::string> columns = {};
   std::string weight_column = {};
+  bool streaming = false;
+  std::int64_t streaming_window_mb = 256;
   void declare(KeyTable& keys);
 };
 
@@ -77,6 +79,7 @@ struct TrainingConfig {
   bool share_prefixes = true;
   bool find_length = false;  // its key is eval.find_length, which only fine-tuning has
   bool merge_microbatches = false;
+  std::string dtype = "float32";
   void declare(KeyTable& keys);
 };
 
@@ -99,6 +102,7 @@ struct OptimizerConfig {
   std::string muon_adjust_lr = "match_rms_adamw";
   std::string muon_dtype = "float32";
   void declare(KeyTable& keys);
+  bool is_adamw() const { return name == "AdamW" || name == "AdamW8bit"; }
 };
 
 struct LrSchedulerConfig {

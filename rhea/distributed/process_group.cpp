@@ -76,11 +76,13 @@ void all_reduce_sum(ProcessGroup& group, std::vector<at::Tensor>& tensors) {
     return;
   }
   std::int64_t largest = 0, total = 0;
+  at::ScalarType dtype = tensors.front().scalar_type();
   for (const at::Tensor& tensor : tensors) {
+    dtype = c10::promoteTypes(dtype, tensor.scalar_type());
     largest = std::max(largest, tensor.numel());
     total += tensor.numel();
   }
-  at::Tensor buffer = at::empty({std::min(total, std::max(largest, kBucketElements))}, tensors.front().options());
+  at::Tensor buffer = at::empty({std::min(total, std::max(largest, kBucketElements))}, tensors.front().options().dtype(dtype));
   std::vector<at::Tensor> members;
   std::int64_t elements = 0;
   for (const at::Tensor& tensor : tensors) {

@@ -58,10 +58,11 @@ void write_first_values(const Parameter& parameter, const at::Tensor& to, std::u
     default: break;
   }
   // Drawn on the CPU in fp32, then copied: the bits must not depend on the device.
-  at::Tensor values = to.is_cpu() ? to : at::empty(to.sizes(), at::TensorOptions(at::kFloat));
+  const bool is_direct = to.is_cpu() && to.scalar_type() == at::kFloat;
+  at::Tensor values = is_direct ? to : at::empty(to.sizes(), at::TensorOptions(at::kFloat));
   draw_shard(parameter, {values.mutable_data_ptr<float>(), static_cast<std::size_t>(values.numel())},
              stream_key(seed, parameter.name));
-  if (!to.is_cpu()) {
+  if (!is_direct) {
     to.copy_(values);
   }
 }
@@ -93,7 +94,7 @@ at::Tensor Parameter::shard_of(const at::Tensor& full) const {
 
 void materialize(Parameter& parameter, at::Device device, std::uint64_t seed) {
   at::Tensor& kept = parameter.shard.defined() ? parameter.shard : parameter.tensor;
-  kept = at::empty(kept.sizes(), at::TensorOptions(at::kFloat).device(device));
+  kept = at::empty(kept.sizes(), at::TensorOptions(parameter.trained_dtype).device(device));
   if (!device.is_meta()) {
     write_first_values(parameter, kept, seed);
   }

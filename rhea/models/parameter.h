@@ -47,11 +47,11 @@ struct Parameter {
   std::string name;  // "layers.0.attention.wq.weight"
   std::vector<std::int64_t> shape;
   Initializer initializer;
-  // On the meta device until it has values. What is trained is an fp32 leaf that requires grad; a frozen weight has any floating
+  // On the meta device until it has values. What is trained is a leaf of trained_dtype; a frozen weight has any floating
   // dtype, or is the blocks of quantised numbers that `blocks` names.
   at::Tensor tensor;
   std::optional<GgmlType> blocks = {};
-  // Where it is trained and only some rows are kept here (rhea/parallel): these, fp32, and the first of them. `tensor` then has
+  // Where it is trained and only some rows are kept here (rhea/parallel): these, and the first of them. `tensor` then has
   // memory only while the model computes with it.
   at::Tensor shard = {};
   std::int64_t first_row = 0;
@@ -65,6 +65,7 @@ struct Parameter {
   // Maps the stored weight to the one that the model computes with, like torch.nn.utils.parametrize. Empty: the identity.
   std::function<ops::Weight(const ops::Weight& stored)> parametrization = {};
   at::Tensor first_stored = {};  // of a frozen matrix that was converted on load: its first values as stored, for fingerprints
+  at::ScalarType trained_dtype = at::kFloat;  // of the values and the gradient while it is trained: fp32 or bf16
 
   bool is_trained() const { return tensor.requires_grad(); }
   bool is_sharded() const { return is_trained() && shard.defined(); }

@@ -1,8 +1,8 @@
 # Highway includes the file of a kernel once for each instruction set, so it must be compiled alone.
-file(GLOB kernels CONFIGURE_DEPENDS cpu/*.cpp recurrent/*_kernels.cpp)
+file(GLOB kernels CONFIGURE_DEPENDS cpu/*.cpp */*_kernels.cpp)
 set_source_files_properties(${kernels} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-# Fused multiply-adds would make quantized weights depend on the CPU.
-set_source_files_properties(cpu/scale_search.cpp PROPERTIES COMPILE_OPTIONS -ffp-contract=off)
+# Fused multiply-adds would make quantized weights and moments depend on the CPU.
+set_source_files_properties(cpu/scale_search.cpp adamw/adamw_kernels.cpp PROPERTIES COMPILE_OPTIONS -ffp-contract=off)
 rhea_module(ops TORCH HOT LINK rhea_config PkgConfig::highway)
 # NVRTC compiles these at run time.
 foreach(name dequantize dropout swiglu)

@@ -127,12 +127,19 @@ void backward_token_rows(const TokenRows& replaced, const at::Tensor& grad_logit
   sums.grad_hidden.index_copy_(0, index, grad.mm(replaced.values.detach()));
 }
 
+// Returns the dtype of the head's gradient, if it needs one.
+std::optional<at::ScalarType> wanted_gradient(const at::Tensor& head, const at::Tensor& hidden) {
+  return needs_gradient({head}) ? std::optional(gradient_dtype(head, hidden.scalar_type())) : std::nullopt;
+}
+
 // token_weights [tokens] scale each token's gradient; undefined: 1.
 Sums run(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels, std::int64_t ignore_index, bool wants_hidden,
-         bool wants_weight, const VocabularySlice& slice, const at::Tensor& token_weights = {}) {
+         std::optional<at::ScalarType> weight_gradient, const VocabularySlice& slice, const at::Tensor& token_weights = {}) {
+  const bool wants_weight = weight_gradient.has_value();
   const Weight weight = head_for_blocks(head, hidden.scalar_type());
   const std::int64_t vocab = weight.rows(), dim = weight.columns();
-  const bool is_frozen = !wants_weight && (weight.blocks || weight.int16_matmuls || weight.tensor.scalar_type() != at::kFloat);
+  const bool is_compact = (!wants_weight || weight_gradient == at::kBFloat16) &&
+                          (weight.blocks || weight.int16_matmuls || weight.tensor.scalar_type() != at::kFloat);
   const at::ScalarType dtype = hidden.scalar_type(), wide = sum_dtype(dtype);
   const auto options = hidden.options().dtype(wide);
   Sums sums{.loss = at::zeros({}, options), .grad_hidden = {}, .grad_weight = {}};
@@ -147,17 +154,20 @@ Sums run(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels,
   const at::Tensor host_labels = on_host(labels), host_valid = host_labels.ne(ignore_index).nonzero().squeeze(1);
   const at::Tensor valid = to_device(host_valid, labels.device());
   const std::int64_t count = valid.size(0), per_rank = slice.total / slice.ranks;
-  const std::int64_t step =
-      hidden.is_cuda() ? gpu_block_tokens(per_rank, kCrossEntropyBytesPerLogit, wants_weight) : block_tokens(per_rank, is_frozen);
+  const std::int64_t step = hidden.is_cuda() ? gpu_block_tokens(per_rank, kCrossEntropyBytesPerLogit, wants_weight)
+                                             : block_tokens(per_rank, is_compact);
   if (count == 0) {
-    sums.grad_weight = wants_weight ? at::zeros({vocab, dim}, options) : at::Tensor();
+    sums.grad_weight = wants_weight ? at::zeros({vocab, dim}, options.dtype(*weight_gradient)) : at::Tensor();
     return sums;
   }
   check_labels(host_labels.index_select(0, host_valid), slice.total);
   const std::int64_t num_blocks = (count + step - 1) / step;
-  // Of a head that is trained, or fp32, the factors are packed once for all blocks; of a frozen one there is no copy.
+  if (weight_gradient == at::kBFloat16) {
+    sums.grad_weight = at::zeros({vocab, dim}, options.dtype(at::kBFloat16));
+  }
+  // An fp32 head, or its FSDP copy, is packed once for all blocks. Of a compact one there is no copy.
   std::optional<PreparedFactor> to_logits, to_hidden;
-  if (!is_frozen) {
+  if (!is_compact) {
     to_logits.emplace(weight.tensor.t(), dtype, num_blocks);
     if (wants_hidden) {
       to_hidden.emplace(weight.tensor, dtype, num_blocks);
@@ -191,7 +201,7 @@ Sums run(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels,
       const at::Tensor& to_each = block.grad_logits;
       sums.grad_hidden.index_add_(0, index, to_hidden ? multiply(to_each, *to_hidden, wide) : multiply_by(to_each, weight, wide));
     }
-    if (wants_weight && begin == 0) {
+    if (wants_weight && !sums.grad_weight.defined()) {
       sums.grad_weight = multiply(block.grad_logits.t(), rows, wide);
     } else if (wants_weight) {
       multiply_add(sums.grad_weight, block.grad_logits.t(), rows);
@@ -230,11 +240,11 @@ at::Tensor linear_cross_entropy(const at::Tensor& hidden, const Weight& head, co
   const at::Tensor& weight = head.tensor;
   check_head_shapes("linear_cross_entropy", hidden, head, labels);
   const at::Tensor token_rows = head.token_rows ? head.token_rows->values : at::Tensor();
-  const bool wants_hidden = needs_gradient({hidden, token_rows}), wants_weight = needs_gradient({weight});
+  const bool wants_hidden = needs_gradient({hidden, token_rows});
   Sums sums;
   {
     const WorkScope scope(Work::kLoss, [&] { return logits_amount(hidden, weight.size(0)); });
-    sums = run(hidden.detach(), head, labels, ignore_index, wants_hidden, wants_weight, slice);
+    sums = run(hidden.detach(), head, labels, ignore_index, wants_hidden, wanted_gradient(weight, hidden), slice);
   }
   const auto hidden_dtype = hidden.scalar_type();
   // In place, and moved out: this is called once, and autograd copies gradients that others still hold.
@@ -253,13 +263,14 @@ at::Tensor token_logprobs(const at::Tensor& hidden, const Weight& head, const at
                           std::int64_t ignore_index) {
   check_head_shapes("token_logprobs", hidden, head, labels);
   const at::Tensor token_rows = head.token_rows ? head.token_rows->values : at::Tensor();
-  const bool wants_hidden = needs_gradient({hidden, token_rows}), wants_weight = needs_gradient({head.tensor});
+  const bool wants_hidden = needs_gradient({hidden, token_rows});
+  const auto weight_gradient = wanted_gradient(head.tensor, hidden);
   const at::Tensor saved = hidden.detach();
   const Weight weight = head.detached();
   const auto run_blocks = [=](bool has_gradients, const at::Tensor& token_weights) {
     const WorkScope scope(Work::kLoss, [&] { return logits_amount(saved, weight.rows()); });
-    return run(saved, weight, labels, ignore_index, has_gradients && wants_hidden, has_gradients && wants_weight, slice,
-               token_weights);
+    return run(saved, weight, labels, ignore_index, has_gradients && wants_hidden, has_gradients ? weight_gradient : std::nullopt,
+               slice, token_weights);
   };
   auto backward = [run_blocks, dtype = hidden.scalar_type()](at::TensorList grad) {
     const Sums sums = run_blocks(/*has_gradients=*/true, -grad[0]);

@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/device/host_copy.h"
+#include "rhea/ops/gemm.h"
 #include "rhea/ops/gradient.h"
 
 #include <ATen/Parallel.h>
@@ -74,25 +75,30 @@ void add_rows_by_aten(const at::Tensor& rows, const at::Tensor& ids, const at::T
   const auto [distinct, place, counts] = at::_unique2(on_host(ids), /*sorted=*/true, /*return_inverse=*/true);
   const std::int64_t padding = -1;
   const at::Tensor sums = at::embedding_dense_backward(rows, to_device(place, ids.device()), distinct.size(0), padding, false);
-  table.index_add_(0, to_device(distinct, ids.device()), sums);
+  const at::Tensor index = to_device(distinct, ids.device());
+  if (table.scalar_type() == at::kFloat) {
+    table.index_add_(0, index, sums);
+  } else {
+    table.index_copy_(0, index, sums.add_(table.index_select(0, index)).to(table.scalar_type()));
+  }
 }
 
-// Adds to the table, fp32 and contiguous.
+// Adds to the table, which is contiguous, and fp32 or bf16.
 void add_rows(const at::Tensor& grad, const at::Tensor& ids, const at::Tensor& table) {
   const at::Tensor rows = grad.reshape({-1, grad.size(-1)}).contiguous();
-  if (!cpu::has_kernels_for(rows)) {
+  if (!cpu::has_kernels_for(rows) || table.scalar_type() != at::kFloat) {
     add_rows_by_aten(rows.to(at::kFloat), ids, table);
   } else {
     cpu::with_element_type(rows.scalar_type(), [&]<class T>(T) { sum_rows<T>(rows, ids, table); });
   }
 }
 
-at::Tensor backward(const at::Tensor& grad, const at::Tensor& ids, std::int64_t vocab) {
+at::Tensor backward(const at::Tensor& grad, const at::Tensor& ids, std::int64_t vocab, at::ScalarType dtype) {
   const WorkScope scope(Work::kEmbedding, [&] {
     const double table = static_cast<double>(vocab * grad.size(-1)) * sizeof(float);
     return WorkAmount{.bytes = bytes_of(grad, 1).bytes + table};
   });
-  at::Tensor table = at::zeros({vocab, grad.size(-1)}, grad.options().dtype(at::kFloat));
+  at::Tensor table = at::zeros({vocab, grad.size(-1)}, grad.options().dtype(dtype));
   add_rows(grad, ids, table);
   return table;
 }
@@ -127,9 +133,10 @@ TiedEmbedding tied_embedding(const at::Tensor& tokens, const Weight& weight, at:
     const WorkScope scope(Work::kEmbedding);
     rows = table.unpacked_rows(ids, dtype).view(shape);
   }
+  const at::ScalarType of_table = gradient_dtype(weight.tensor);
   const auto outputs = with_gradient("embedding", {weight.tensor}, {rows, table.tensor}, [=](at::TensorList grad) {
     return std::vector{!grad[0].defined()   ? grad[1]
-                       : !grad[1].defined() ? backward(grad[0], ids, vocab)
+                       : !grad[1].defined() ? backward(grad[0], ids, vocab, of_table)
                                             : tied_backward(grad[0], grad[1], ids)};
   });
   return {weight.token_rows ? apply_token_rows(outputs[0], tokens, *weight.token_rows) : outputs[0],

@@ -160,8 +160,22 @@ at::Tensor product(const at::Tensor& a, const at::Tensor& b, at::ScalarType dtyp
   return result;
 }
 
+// Works on some rows at a time, so that no fp32 tensor has the size of the sums.
+void add_to_bfloat16(const at::Tensor& sums, const at::Tensor& a, const at::Tensor& b) {
+  constexpr std::int64_t kBlockSums = std::int64_t{1} << 22;
+  const std::int64_t step = std::max<std::int64_t>(256, kBlockSums / std::max<std::int64_t>(1, b.size(1)));
+  for (std::int64_t row = 0; row < a.size(0); row += step) {
+    const at::Tensor part = sums.narrow(0, row, std::min(step, a.size(0) - row));
+    const at::Tensor wide = part.to(at::kFloat);
+    add_product(wide, a.narrow(0, row, part.size(0)), b);
+    part.copy_(wide);
+  }
+}
+
 void add_product(const at::Tensor& sums, const at::Tensor& a, const at::Tensor& b) {
-  if (sums.scalar_type() == at::kFloat && can_be_packed(a.scalar_type(), b, a.size(0))) {
+  if (sums.scalar_type() == at::kBFloat16 && (sums.is_cpu() || a.scalar_type() != at::kBFloat16)) {
+    add_to_bfloat16(sums, a, b);
+  } else if (sums.scalar_type() == at::kFloat && can_be_packed(a.scalar_type(), b, a.size(0))) {
     cpu::packed_gemm(with_unit_stride(a), b, /*accumulate=*/true, sums);
   } else if (b.scalar_type() != a.scalar_type()) {
     add_product(sums, a, b.to(a.scalar_type()));
@@ -189,6 +203,12 @@ WorkScope product_scope(const at::Tensor& a, std::int64_t columns, const LowRank
 
 at::ScalarType sum_dtype(at::ScalarType dtype) {
   return dtype == at::kDouble ? at::kDouble : at::kFloat;
+}
+
+at::ScalarType gradient_dtype(const at::Tensor& weight, at::ScalarType compute_dtype) {
+  const bool has_own_dtype = weight.requires_grad() && weight.is_leaf();
+  const at::ScalarType dtype = has_own_dtype ? weight.grad_dtype().value_or(weight.scalar_type()) : weight.scalar_type();
+  return dtype == at::kBFloat16 ? dtype : sum_dtype(compute_dtype);
 }
 
 PreparedFactor::PreparedFactor(const at::Tensor& b, at::ScalarType dtype, std::int64_t num_products) {

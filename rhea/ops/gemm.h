@@ -39,10 +39,14 @@ at::Tensor multiply(const at::Tensor& a, const at::Tensor& b, at::ScalarType dty
 // The same into result [m, n], which has contiguous rows. On the CPU only.
 void multiply_into(const at::Tensor& result, const at::Tensor& a, const at::Tensor& b, const LowRankTerm* term);
 
-// sums [m, n] += a b; sums are fp32 (fp64 for fp64 factors) and contiguous.
+// sums [m, n] += a b; sums are contiguous, and fp32 (fp64 for fp64 factors) or the bf16 gradient of a weight.
 void multiply_add(const at::Tensor& sums, const at::Tensor& a, const at::Tensor& b);
 
 // The dtype that sums over `dtype` are kept in.
 at::ScalarType sum_dtype(at::ScalarType dtype);
+
+// Returns bf16 for a weight that is trained in bf16, and otherwise the dtype of sums over `compute_dtype`. FSDP's bf16 copies of
+// fp32 weights have fp32 gradients.
+at::ScalarType gradient_dtype(const at::Tensor& weight, at::ScalarType compute_dtype = at::kFloat);
 
 }  // namespace rhea::ops

@@ -57,11 +57,11 @@ at::Tensor grouped_linear(const Recomputable& x, const Weight& weights, std::spa
   if (needs_gradient({weights.tensor})) {
     saved_x = x.recompute ? x.recompute : [kept = x.tensor.detach()] { return kept; };
   }
-  auto backward = [=, wants_x = needs_gradient({x.tensor}), in = rows.size(1),
+  auto backward = [=, wants_x = needs_gradient({x.tensor}), in = rows.size(1), of_weights = gradient_dtype(weights.tensor, dtype),
                    weight_shape = weights.tensor.sizes().vec()](at::TensorList grad_outputs) {
     const at::Tensor grad = grad_outputs[0].contiguous(), inputs = saved_x ? saved_x() : at::Tensor();
     const at::Tensor grad_x = wants_x ? at::empty({grad.size(0), in}, grad.options()) : at::Tensor();
-    const at::Tensor grad_weights = saved_x ? at::zeros(weight_shape, grad.options().dtype(sum_dtype(dtype))) : at::Tensor();
+    const at::Tensor grad_weights = saved_x ? at::zeros(weight_shape, grad.options().dtype(of_weights)) : at::Tensor();
     for (const Group& group : groups) {
       if (wants_x) {
         group.of(grad_x).copy_(multiply_by(group.of(grad), group.weight, dtype));

@@ -130,7 +130,7 @@ KlDivergence linear_kl_divergence(const LazyLogits& student, const LazyLogits& t
     sums.grad_token_rows = token_rows.defined() ? zeros(token_rows.sizes()) : at::Tensor();
   }
   if (needs_gradient({weight})) {
-    sums.grad_weight = zeros(weight.sizes());
+    sums.grad_weight = at::zeros(weight.sizes(), hidden.options().dtype(gradient_dtype(weight)));
   }
   run_kl_blocks(student, teacher, mask, options, sums);
 

@@ -151,6 +151,7 @@ at::Tensor plain_linear(const Recomputable& x, const Weight& weight, const at::T
     saved_x = x.recompute ? x.recompute : [rows] { return rows; };
   }
   const auto bias_dtype = bias.defined() ? bias.scalar_type() : dtype;
+  const at::ScalarType of_weight = gradient_dtype(weight.tensor, dtype);
   auto backward = [=](at::TensorList grad_outputs) {
     std::vector<at::Tensor> grads(5);
     const at::Tensor grad = grad_outputs[0].reshape({-1, out});
@@ -160,7 +161,7 @@ at::Tensor plain_linear(const Recomputable& x, const Weight& weight, const at::T
     }
     const at::Tensor x_rows = saved_x ? saved_x().reshape({-1, in}) : at::Tensor();
     if (wanted.weight) {
-      grads[1] = multiply(grad.t(), x_rows, wide);
+      grads[1] = multiply(grad.t(), x_rows, of_weight);
     }
     if (wanted.bias) {
       grads[2] = grad.sum(0, false, wide).to(bias_dtype);

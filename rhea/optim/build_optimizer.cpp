@@ -34,8 +34,8 @@ void check_options(const OptimizerOptions& options) {
   if (options.decay != "all" && options.decay != "matrices") {
     fail_usage(R"(optimizer.decay: expected "all" or "matrices", found "{}")", options.decay);
   }
-  if (options.name != "AdamW" && options.name != "SGD" && options.name != "Muon") {
-    fail_usage(R"(optimizer.name: expected "AdamW", "SGD" or "Muon", found "{}")", options.name);
+  if (options.name != "AdamW" && options.name != "AdamW8bit" && options.name != "SGD" && options.name != "Muon") {
+    fail_usage(R"(optimizer.name: expected "AdamW", "AdamW8bit", "SGD" or "Muon", found "{}")", options.name);
   }
 }
 
@@ -64,6 +64,12 @@ void require_effect(const OptimizerOptions& options, const std::vector<NamedTens
   }
 }
 
+bool is_compact(const OptimizerOptions& options, const at::Tensor& parameter) {
+  const bool has_fewer_bits =
+      options.name == "AdamW8bit" || (options.name == "AdamW" && parameter.scalar_type() == at::kBFloat16);
+  return has_fewer_bits && parameter.dim() >= 2;
+}
+
 void add_to_group(std::vector<ParameterGroup>& groups, const ParameterGroup& settings, NamedTensor parameter) {
   const auto found = std::ranges::find_if(groups, [&](const ParameterGroup& group) {
     return group.rule == settings.rule && group.weight_decay == settings.weight_decay && group.lr_scale == settings.lr_scale;
@@ -78,11 +84,13 @@ std::unique_ptr<Optimizer> build_optimizer(const OptimizerOptions& options, std:
   require_effect(options, parameters);
   const auto elementwise = options.name == "SGD" ? sgd(options) : adamw(options);
   const auto orthogonalizing = muon(options.muon);
+  const auto compact = compact_adamw(options);
   std::vector<ParameterGroup> groups;
   for (NamedTensor& parameter : parameters) {
     const bool uses_muon = options.name == "Muon" && is_hidden_matrix(parameter);
     const bool decays = options.decay == "all" || parameter.tensor.dim() >= 2;
-    const ParameterGroup settings{.rule = uses_muon ? orthogonalizing : elementwise,
+    const auto& usual = is_compact(options, parameter.tensor) ? compact : elementwise;
+    const ParameterGroup settings{.rule = uses_muon ? orthogonalizing : usual,
                                   .parameters = {},
                                   .weight_decay = decays ? options.weight_decay : 0,
                                   .lr_scale = (uses_muon ? options.muon_lr_ratio : 1) *

@@ -9,6 +9,7 @@
 #include <ATen/ops/zeros.h>
 #include <c10/core/GradMode.h>
 
+#include <algorithm>
 #include <array>
 #include <cmath>
 #include <numeric>
@@ -29,11 +30,16 @@ double num_bytes(at::TensorList tensors) {
   return bytes;
 }
 
+double square(float x) {
+  return static_cast<double>(x) * x;
+}
+
 // Blocks have a fixed size, so that the sum does not depend on the number of threads either.
+template <class T>
 double sum_of_squares(const at::Tensor& gradient) {
   constexpr std::int64_t kBlock = 1 << 16, kLanes = 16;
   const at::Tensor values = gradient.contiguous();
-  const float* x = values.const_data_ptr<float>();
+  const T* x = values.const_data_ptr<T>();
   const std::int64_t count = values.numel(), blocks = (count + kBlock - 1) / kBlock;
   std::vector<double> sums(static_cast<std::size_t>(blocks));
   at::parallel_for(0, blocks, 1, [&](std::int64_t begin, std::int64_t end) {
@@ -43,11 +49,11 @@ double sum_of_squares(const at::Tensor& gradient) {
       std::int64_t i = block * kBlock;
       for (; i + kLanes <= last; i += kLanes) {
         for (std::int64_t lane = 0; lane < kLanes; ++lane) {
-          lanes[lane] += static_cast<double>(x[i + lane]) * x[i + lane];
+          lanes[lane] += square(x[i + lane]);
         }
       }
       for (; i < last; ++i) {
-        lanes[0] += static_cast<double>(x[i]) * x[i];
+        lanes[0] += square(x[i]);
       }
       sums[block] = std::accumulate(lanes.begin(), lanes.end(), 0.0);
     }
@@ -62,7 +68,9 @@ at::Tensor part_of_norm_on_gpu(at::TensorList gradients, double p) {
   if (filled.empty()) {
     return at::zeros({}, gradients[0].options().dtype(at::kDouble));
   }
-  const at::Tensor norms = at::stack(at::_foreach_norm(filled, p)).to(at::kDouble);
+  const bool has_bfloat16 = std::ranges::count(filled, at::kBFloat16, &at::Tensor::scalar_type) > 0;
+  const auto dtype = has_bfloat16 ? std::optional(at::kFloat) : std::nullopt;
+  const at::Tensor norms = at::stack(at::_foreach_norm(filled, p, dtype)).to(at::kDouble);
   return p == 2.0 ? norms.square().sum() : norms.max();
 }
 
@@ -100,7 +108,9 @@ at::Tensor part_of_norm(at::TensorList gradients, double p) {
     if (p != 2.0) {
       total = total.maximum(at::linalg_vector_norm(gradient, p).to(at::kDouble));
     } else if (gradient.is_cpu() && gradient.scalar_type() == at::kFloat) {
-      total += sum_of_squares(gradient);
+      total += sum_of_squares<float>(gradient);
+    } else if (gradient.is_cpu() && gradient.scalar_type() == at::kBFloat16) {
+      total += sum_of_squares<at::BFloat16>(gradient);
     } else {
       total += at::linalg_vector_norm(gradient, 2.0, std::nullopt, false, at::kDouble).square();
     }

@@ -7,6 +7,7 @@
 #include <ATen/ops/zeros_like.h>
 #include <c10/core/GradMode.h>
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -22,7 +23,9 @@ void check(const std::vector<ParameterGroup>& groups) {
       if (!names.insert(name).second) {
         fail("optimizer: two parameters are named {}", name);
       }
-      if (!tensor.is_leaf() || !tensor.is_contiguous() || tensor.scalar_type() != at::kFloat) {
+      const bool has_dtype =
+          tensor.scalar_type() == at::kFloat || (tensor.scalar_type() == at::kBFloat16 && group.rule->rounds_stochastically());
+      if (!tensor.is_leaf() || !tensor.is_contiguous() || !has_dtype) {
         fail("optimizer: parameter {} must be a contiguous float32 leaf, found {}{}{}", name, c10::toString(tensor.scalar_type()),
              tensor.is_contiguous() ? "" : ", not contiguous", tensor.is_leaf() ? "" : ", not a leaf");
       }
@@ -41,12 +44,23 @@ void check(const std::vector<ParameterGroup>& groups) {
 WorkAmount amount_of(const GroupUpdate& update) {
   double bytes = 0;
   for (const at::Tensor& parameter : update.parameters) {
-    bytes += static_cast<double>(parameter.nbytes()) * (3.0 + 2.0 * static_cast<double>(update.state.size()));
+    bytes += 3.0 * static_cast<double>(parameter.nbytes());
+  }
+  for (const std::vector<at::Tensor>& tensors : update.state) {
+    for (const at::Tensor& state : tensors) {
+      bytes += 2.0 * static_cast<double>(state.nbytes());
+    }
   }
   return {.bytes = bytes};
 }
 
 }  // namespace
+
+std::vector<at::Tensor> UpdateRule::initial_state(const at::Tensor& parameter) const {
+  std::vector<at::Tensor> state(state_names().size());
+  std::ranges::generate(state, [&] { return at::zeros_like(parameter, at::kFloat); });
+  return state;
+}
 
 Optimizer::Optimizer(std::vector<ParameterGroup> groups) {
   check(groups);
@@ -56,20 +70,22 @@ Optimizer::Optimizer(std::vector<ParameterGroup> groups) {
     }
     Group group{.options = std::move(options), .state = {}};
     group.state.resize(group.options.rule->state_names().size());
-    for (auto& tensors : group.state) {
-      for (const NamedTensor& parameter : group.options.parameters) {
-        tensors.push_back(at::zeros_like(parameter.tensor.detach()));
+    for (const auto& [name, parameter] : group.options.parameters) {
+      const std::vector<at::Tensor> state = group.options.rule->initial_state(parameter.detach());
+      for (std::size_t kept = 0; kept < group.state.size(); ++kept) {
+        group.state[kept].push_back(state.at(kept));
       }
+      group.indices.push_back({.row_stride = parameter.dim() > 0 ? parameter.size(-1) : 1});
     }
     groups_.push_back(std::move(group));
   }
-  step_ = at::zeros({}, groups_.front().options.parameters.front().tensor.options().requires_grad(false));
+  step_ = at::zeros({}, groups_.front().options.parameters.front().tensor.options().dtype(at::kFloat).requires_grad(false));
 }
 
 void Optimizer::step(double lr) {
   const c10::AutoGradMode no_grad(false);
   step_.add_(1);
-  for (const auto& [options, state] : groups_) {
+  for (const auto& [options, state, indices] : groups_) {
     GroupUpdate update;
     update.state.resize(state.size());
     update.step = step_;
@@ -82,6 +98,7 @@ void Optimizer::step(double lr) {
       }
       update.names.push_back(name);
       update.parameters.push_back(parameter);
+      update.indices.push_back(indices[i]);
       // The fused kernels walk memory front to back.
       update.gradients.push_back(parameter.grad().contiguous());
       for (std::size_t kept = 0; kept < state.size(); ++kept) {
@@ -105,7 +122,7 @@ void Optimizer::zero_grad() {
 
 std::vector<NamedTensor> Optimizer::named_state() const {
   std::vector<NamedTensor> named = {{"step", step_}};
-  for (const auto& [options, state] : groups_) {
+  for (const auto& [options, state, indices] : groups_) {
     const std::vector<std::string> kept = options.rule->state_names();
     for (std::size_t k = 0; k < kept.size(); ++k) {
       for (std::size_t i = 0; i < options.parameters.size(); ++i) {
@@ -126,6 +143,16 @@ TensorMap Optimizer::state() const {
 
 void Optimizer::load_state(const TensorMap& saved) {
   check_and_copy(saved, named_state(), "the saved optimizer state");
+}
+
+void Optimizer::place_shard(std::string_view name, ops::ElementIndex index) {
+  for (Group& group : groups_) {
+    for (std::size_t i = 0; i < group.indices.size(); ++i) {
+      if (group.options.parameters[i].name == name) {
+        group.indices[i] = index;
+      }
+    }
+  }
 }
 
 void Optimizer::wrap_rules(const std::function<std::shared_ptr<const UpdateRule>(const ParameterGroup&)>& wrap) {

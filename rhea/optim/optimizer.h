@@ -8,11 +8,13 @@
 // An Optimizer updates groups of parameters, each by its own rule: adamw(), sgd(), muon(), or one that you write
 // (docs/new_optimizer.md).
 //
-// Parameters are contiguous fp32 leaves, all on one device; their gradients are fp32. State lives on that device and is
-// allocated at construction. Results are the same bits every time on one machine with one number of threads.
+// Parameters are contiguous leaves, all on one device: fp32, or bf16 if their rule rounds stochastically. Gradients have their
+// dtype. State lives on that device and is allocated at construction.
+// Results are the same bits every time on one machine with one number of threads.
 // One thread at a time.
 #pragma once
 
+#include "rhea/ops/adamw/adamw_step.h"
 #include "rhea/optim/named_tensor.h"
 
 #include <functional>
@@ -31,6 +33,7 @@ struct GroupUpdate {
   at::Tensor step;                             // updates made, this one included: an fp32 scalar
   double lr = 0;
   double weight_decay = 0;
+  std::vector<ops::ElementIndex> indices = {};  // where each parameter's elements are in the unsharded tensor
 };
 
 class UpdateRule {
@@ -48,6 +51,10 @@ class UpdateRule {
   // Both defaults find out by calling apply() on small matrices named `name`. Override them if apply() has side effects, draws
   // random numbers or treats small matrices differently.
   virtual bool is_per_parameter(std::string_view name) const;
+  // Returns a parameter's state before the first step, as in state_names(). The default is fp32 zeros of its shape.
+  virtual std::vector<at::Tensor> initial_state(const at::Tensor& parameter) const;
+  // Declares whether the rule takes bf16 parameters, whose small updates rounding to nearest would lose.
+  virtual bool rounds_stochastically() const { return false; }
 };
 
 struct ParameterGroup {
@@ -59,7 +66,7 @@ struct ParameterGroup {
 
 class Optimizer {
  public:
-  // Throws Error if there is no parameter, two have one name, or one is not a contiguous fp32 leaf on the device of the others.
+  // Throws Error if there is no parameter, two have one name, or one is not such a leaf on the device of the others.
   explicit Optimizer(std::vector<ParameterGroup> groups);
 
   // One update of every parameter that has a gradient; the others keep their value and state.
@@ -80,10 +87,14 @@ class Optimizer {
   // Replaces the rule of each group with what `wrap` returns for it: a rule with the same state_names().
   void wrap_rules(const std::function<std::shared_ptr<const UpdateRule>(const ParameterGroup&)>& wrap);
 
+  // Tells where a shard lies in its full tensor, so that stochastic rounding does not depend on the layout.
+  void place_shard(std::string_view name, ops::ElementIndex index);
+
  private:
   struct Group {
     ParameterGroup options;
     std::vector<std::vector<at::Tensor>> state;  // [as in state_names()][parameter]
+    std::vector<ops::ElementIndex> indices = {};
   };
   std::vector<NamedTensor> named_state() const;
 
@@ -99,7 +110,7 @@ struct MuonOptions {
 };
 
 struct OptimizerOptions {
-  std::string name = "AdamW";  // "AdamW", "SGD", or "Muon": for the matrices of numbered layers, with AdamW for the rest
+  std::string name = "AdamW";  // or "AdamW8bit", "SGD", "Muon": for the matrices of numbered layers, with AdamW for the rest
   double beta1 = 0.9;          // AdamW: decay of the first moment, [0, 1)
   double beta2 = 0.95;         // AdamW: decay of the second moment, [0, 1)
   double eps = 1e-8;           // AdamW: added to the root of the second moment
@@ -117,6 +128,8 @@ struct OptimizerOptions {
 // PyTorch's fused kernels, one pass over memory a step. They use beta1, beta2 and eps, or momentum.
 std::shared_ptr<const UpdateRule> adamw(const OptimizerOptions& options);
 std::shared_ptr<const UpdateRule> sgd(const OptimizerOptions& options);
+// AdamW with stochastic rounding, for matrices that are bf16, or whose moments are 8-bit by options.name.
+std::shared_ptr<const UpdateRule> compact_adamw(const OptimizerOptions& options);
 // Orthogonalizes the momentum, as torch.optim.Muon. For matrices only.
 std::shared_ptr<const UpdateRule> muon(const MuonOptions& options);
 

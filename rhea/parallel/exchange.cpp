@@ -1,5 +1,6 @@
 #include "rhea/parallel/exchange.h"
 
+#include "rhea/ops/gemm.h"
 #include "rhea/ops/gradient.h"
 #include "rhea/parallel/expert_parallel.h"
 #include "rhea/parallel/frozen_weights.h"
@@ -29,7 +30,7 @@ void allocate_memory(const at::Tensor& whole) {
   storage->set_data_ptr_noswap(storage->allocator()->allocate(storage->nbytes()));
 }
 
-// What the model computes with. The gradient is fp32 whatever the dtype.
+// What the model computes with. The gradient has the shard's dtype.
 at::Tensor closed_leaf(const Parameter& parameter, at::ScalarType dtype) {
   std::vector<std::int64_t> shape = parameter.shard.sizes().vec();
   shape.front() = parameter.local_shape().front();
@@ -40,8 +41,8 @@ at::Tensor closed_leaf(const Parameter& parameter, at::ScalarType dtype) {
     return whole;
   }
   whole.set_requires_grad(true);
-  if (dtype != at::kFloat) {
-    whole.set_grad_dtype(at::kFloat);
+  if (dtype != parameter.trained_dtype) {
+    whole.set_grad_dtype(parameter.trained_dtype);
   }
   return whole;
 }
@@ -51,7 +52,7 @@ at::Tensor closed_leaf(const Parameter& parameter, at::ScalarType dtype) {
 at::Tensor gradient_or_zeros(const at::Tensor& leaf) {
   at::Tensor& gradient = leaf.mutable_grad();
   if (!gradient.defined()) {
-    gradient = at::zeros(leaf.sizes(), leaf.options().dtype(at::kFloat).requires_grad(false));
+    gradient = at::zeros(leaf.sizes(), leaf.options().dtype(ops::gradient_dtype(leaf)).requires_grad(false));
   }
   return gradient;
 }
@@ -90,7 +91,8 @@ void Exchange::build_units() {
     if (is_sharded() && parameter.placement.is_present) {
       // The gradient of a tied table passes through a tensor of the table's dtype.
       const bool is_tied = is_head && (unit == 0 || parameter.placement.is_copy);
-      parameter.tensor = closed_leaf(parameter, is_tied ? at::kFloat : model_.compute_dtype());
+      const bool keeps_dtype = is_tied || parameter.trained_dtype != at::kFloat;
+      parameter.tensor = closed_leaf(parameter, keeps_dtype ? parameter.trained_dtype : model_.compute_dtype());
     } else if (has_shards_) {
       parameter.tensor = parameter.shard;
     }

@@ -189,6 +189,26 @@ SlicedMatrixRule::Parameters parameters_to_gather(const ParameterGroup& group, c
   return found;
 }
 
+ops::ElementIndex element_index(const Parameter& parameter) {
+  const std::vector<std::int64_t> offset = parameter.shard_offset();
+  std::int64_t first = 0;
+  for (std::size_t dim = 0; dim < offset.size(); ++dim) {
+    first = (first * parameter.shape[dim]) + offset[dim];
+  }
+  return {.first = first, .row_stride = parameter.shape.back()};
+}
+
+void require_whole_blocks(const Parameter& parameter) {
+  const Placement& placement = parameter.placement;
+  const bool splits_rows = placement.size > 1 && placement.dim + 1 == std::ssize(parameter.shape);
+  if (splits_rows && parameter.shape.back() % (placement.size * ops::kMomentBlock) != 0) {
+    fail_usage(
+        "optimizer.name=AdamW8bit keeps blocks of {} columns, which tensor parallelism would cut in {} ({} columns on {} ranks). "
+        "Use AdamW, or FSDP",
+        ops::kMomentBlock, parameter.name, parameter.shape.back(), placement.size);
+  }
+}
+
 bool is_wrapped(const UpdateRule* rule) {
   return dynamic_cast<const FullMatrixRule*>(rule) != nullptr || dynamic_cast<const SlicedMatrixRule*>(rule) != nullptr;
 }
@@ -198,6 +218,15 @@ bool is_wrapped(const UpdateRule* rule) {
 void shard_optimizer(Optimizer& optimizer, const Model& model, const Layout& layout) {
   if (!layout.is_sharded()) {
     return;
+  }
+  const TensorMap state = optimizer.state();
+  for (const Parameter& parameter : model.parameters()) {
+    if (parameter.is_sharded()) {
+      optimizer.place_shard(parameter.name, element_index(parameter));
+    }
+    if (parameter.is_sharded() && state.contains(parameter.name + ".exp_avg_scale")) {
+      require_whole_blocks(parameter);
+    }
   }
   optimizer.wrap_rules([&](const ParameterGroup& group) {
     std::shared_ptr<const UpdateRule> rule = group.rule;

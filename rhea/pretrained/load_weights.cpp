@@ -110,7 +110,8 @@ void load_frozen_weights(Model& model, const Pretrained& source, at::Device devi
 
 void train_weights(Model& model) {
   for (Parameter& parameter : model.parameters()) {
-    at::Tensor values = parameter.stored_weight().unpacked(at::kFloat);
+    const at::Tensor stored = parameter.tensor;
+    at::Tensor values = parameter.stored_weight().unpacked(parameter.trained_dtype);
     const bool is_sharded = parameter.shard.defined();
     if (is_sharded) {
       values = parameter.shard_of(values);
@@ -118,9 +119,12 @@ void train_weights(Model& model) {
     }
     at::Tensor& kept = is_sharded ? parameter.shard : parameter.tensor;
     // A copy in any case: the mapped file cannot be written to.
-    kept = values.to(at::kFloat, /*non_blocking=*/false, /*copy=*/true, at::MemoryFormat::Contiguous);
+    kept = values.to(parameter.trained_dtype, /*non_blocking=*/false, /*copy=*/true, at::MemoryFormat::Contiguous);
     kept.set_requires_grad(true);
     parameter.blocks.reset();
+    if (stored.is_cpu()) {
+      release_pages(stored);
+    }
   }
 }
 

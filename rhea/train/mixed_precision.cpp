@@ -34,7 +34,9 @@ at::ScalarType choose_dtype(std::string_view name, const Model& model, at::Devic
   }
   const at::ScalarType fastest = gpu_dtype(model.shape(), device);
   if (name == "auto" || name == "default") {
-    return fastest;
+    // ATen cannot unscale bf16 gradients.
+    const bool trains_bfloat16 = std::ranges::count(model.parameters(), at::kBFloat16, &Parameter::trained_dtype) > 0;
+    return fastest == at::kHalf && trains_bfloat16 ? at::kFloat : fastest;
   }
   if (name == "bfloat16" && fastest != at::kBFloat16) {
     log_warning("this GPU has no bfloat16 tensor cores: the precision \"auto\" avoids their slow emulation");

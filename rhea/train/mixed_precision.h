@@ -1,5 +1,5 @@
 // Mixed precision as one value that the steps share: the precision of activations, and the scale that keeps fp16
-// gradients from vanishing. Weights are fp32 always.
+// gradients from vanishing. The weights keep Parameter::trained_dtype.
 #pragma once
 
 #include "rhea/optim/loss_scale.h"

@@ -92,6 +92,13 @@ void restore_values(const TrainingState& state, const json& values, const std::v
   }
 }
 
+// Returns the place of the scales of 8-bit moments.
+SomeRows in_blocks(SomeRows rows) {
+  rows.first_column /= ops::kMomentBlock;
+  rows.all_columns = (rows.all_columns + ops::kMomentBlock - 1) / ops::kMomentBlock;
+  return rows;
+}
+
 void require_same_base(const TrainingState& state, const std::string& values_json, const std::string& source) {
   const std::string base = with_values(values_json, [](const json& values) { return values.value("base", ""); });
   if (base != state.base) {
@@ -132,7 +139,8 @@ Snapshot gather(const TrainingState& state, const std::string& request, bool mod
     }
     for (const auto& [name, tensor] : snapshot.optimizer) {  // "PARAMETER.exp_avg" has the rows of the parameter
       if (const auto rows = snapshot.sharded.find(name.substr(0, name.rfind('.'))); rows != snapshot.sharded.end()) {
-        snapshot.sharded[name] = rows->second;
+        const bool has_blocks = tensor.dim() == 2 && (name.ends_with(".exp_avg_scale") || name.ends_with(".exp_avg_sq_scale"));
+        snapshot.sharded[name] = has_blocks ? in_blocks(rows->second) : rows->second;
       }
     }
   }

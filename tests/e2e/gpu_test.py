@@ -138,6 +138,15 @@ def pretraining_matches_the_cpu(folder):
     compare_with_cpu(folder, pretraining(folder, "model.name=gpt2", "model.document_mask=false"), "float16")
 
 
+def six_bytes_per_parameter_match_the_cpu(folder):
+    compact = ["training.dtype=bfloat16", "optimizer.name=AdamW8bit", "model.tie_embeddings=true"]
+    for precision, capability in ("bfloat16", 89), ("auto", 75):
+        arguments = pretraining(folder, *compact, f"training.mixed_precision_param={precision}")
+        (gpu,), (cpu,) = launch(folder, *arguments, capability=capability), launch(folder, *arguments, "job.device=cpu")
+        require(gpu.events, "it did not run on the GPU")
+        require_close(gpu, cpu, TOLERANCE["bfloat16"])
+
+
 def qlora_keeps_weights_quantized(folder):
     tiny_base.prepare(folder)
     rhea("export", f"{folder}/base", f"{folder}/base.gguf", "--type", "Q4_0")
@@ -330,6 +339,7 @@ def inference_matches_the_cpu(folder):
 
 TESTS = [
     pretraining_matches_the_cpu,
+    six_bytes_per_parameter_match_the_cpu,
     qlora_keeps_weights_quantized,
     memory_check_counts_frozen_weights_once,
     old_gpus_use_fp16,

@@ -121,6 +121,7 @@ def planned_runs(folder):
     """Returns label: (command, synchronizations per step, ranks and device)."""
     full, accumulate = "adapter.kind=none", ["training.local_batch_size=1", "training.global_batch_size=2"]
     teacher = f"distill.teacher={model('8B')}"
+    compact = ["training.dtype=bfloat16", "optimizer.name=AdamW8bit"]
     pretrain = ["model.flavor=134M", f"tokenizer.path={model('135M')}", "training.global_batch_size=16"]
     runs = {
         "8B": (finetuning(folder, "8B", RECOMPUTE), 1, {}),
@@ -129,6 +130,9 @@ def planned_runs(folder):
         "full": (finetuning(folder, "1B", full), 1, {}),
         "full, accumulated": (finetuning(folder, "1B", full, *accumulate), 1, {"capability": 90}),
         "full, recomputed": (finetuning(folder, "1B", full, RECOMPUTE, "training.local_batch_size=8"), 1, {"capability": 75}),
+        "full, 6 bytes": (finetuning(folder, "1B", full, *compact), 2, {}),
+        "full, 6 bytes on 75": (finetuning(folder, "1B", full, *compact, *accumulate), 2, {"capability": 75}),
+        "8B, 6 bytes, sharded": (finetuning(folder, "8B", full, *compact, RECOMPUTE, FSDP), 2, {"ranks": 2, "mib": 40000}),
         "DoRA": (finetuning(folder, "1B", "adapter.kind=dora"), 1, {}),
         "fp32": (finetuning(folder, "1B", "training.mixed_precision_param=float32"), 1, {}),
         "Gemma": (finetuning(folder, "gemma"), 1, {}),

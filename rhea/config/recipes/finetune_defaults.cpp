@@ -113,7 +113,7 @@ bool finds_length_by_default(const FinetuneConfig& config, const KeyTable& keys)
   const bool has_budget =
       training.max_tokens > 0 || training.max_seconds > 0 || training.max_flops > 0 || training.target_loss > 0;
   const bool has_length = std::ranges::any_of(kLengthKeys, [&keys](const char* name) { return keys.is_given(name); });
-  const bool is_tuned = config.adapter.kind != "none" && config.optimizer.name == "AdamW";
+  const bool is_tuned = config.adapter.kind != "none" && config.optimizer.is_adamw();
   return config.dependent_defaults.finds_length && is_tuned && !has_budget && !has_length &&
          obstacle_to_finding_length(config).empty();
 }
@@ -220,6 +220,9 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
   if (!keys.is_given("training.merge_microbatches")) {
     config.training.merge_microbatches = !keys.is_given("training.local_batch_size") && !config.unsharded_models().generates;
   }
+  if (config.training.dtype == "bfloat16" && !keys.is_given("checkpoint.async_mode")) {
+    config.checkpoint.async_mode = "disabled";  // its copy of the state would take most of the memory that was saved
+  }
   adopt_prompt_settings(config, keys, saved);
   resolve_validation(config, keys, saved);
   resolve_find_length(config, keys, saved);
@@ -239,7 +242,7 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
   }
   if (saved && saved->adapter.kind != "none") {
     adopt_tuned_keys(config, keys, *saved);
-  } else if (!saved && config.optimizer.name == "AdamW") {
+  } else if (!saved && config.optimizer.is_adamw()) {
     adopt_tuned_keys(config, keys, with_tuned_defaults(config, keys));
   }
 }

@@ -21,10 +21,14 @@ std::int64_t non_negative_digest(const Xxh64& hash) {
 }  // namespace
 
 std::int64_t weight_checksum(const Model& model) {
-  // A wrapping int32 sum runs on the tensor's device at memory speed; a wider accumulator would copy the tensor first.
+  // A wrapping integer sum runs on the tensor's device at memory speed; a wider accumulator would copy the tensor first.
   std::vector<at::Tensor> sums;
   for (const Parameter& parameter : model.parameters()) {
-    sums.push_back(parameter.kept().detach().view(at::kInt).sum(at::kInt));
+    if (parameter.is_trained()) {
+      const at::Tensor values = parameter.kept().detach();
+      const at::ScalarType bits = values.element_size() == 2 ? at::kShort : at::kInt;
+      sums.push_back(values.view(bits).sum(bits).to(at::kInt));
+    }
   }
   const at::Tensor all = at::stack(sums).cpu();
   Xxh64 hash;

@@ -6,6 +6,7 @@
 
 #include "rhea/ops/cpu/convert-inl.h"
 #include "rhea/ops/cpu/dropout_kernel.h"
+#include "rhea/ops/cpu/random_bits-inl.h"
 
 #include <algorithm>
 
@@ -16,18 +17,6 @@ namespace HWY_NAMESPACE {
 using Lanes = hn::ScalableTag<float>;
 using Bits = hn::RebindToUnsigned<Lanes>;
 constexpr std::int64_t kLanes = hn::MaxLanes(Lanes());
-
-// 32 random bits for each index: the mixing function triple32 (Wellons, "Prospecting for hash functions", 2018), which takes in
-// half of the key before each of the first two multiplications. With two of them alone, neighbours are dropped together too
-// rarely. Philox would cost several times the pass over memory.
-HWY_INLINE hn::Vec<Bits> random_bits(Bits d, std::uint32_t first, std::uint64_t key) {
-  auto x = hn::Add(hn::Iota(d, first), hn::Set(d, static_cast<std::uint32_t>(key)));
-  x = hn::Mul(hn::Xor(x, hn::ShiftRight<17>(x)), hn::Set(d, 0xED5AD4BBU));
-  x = hn::Xor(hn::Xor(x, hn::ShiftRight<11>(x)), hn::Set(d, static_cast<std::uint32_t>(key >> 32)));
-  x = hn::Mul(x, hn::Set(d, 0xAC4C1B51U));
-  x = hn::Mul(hn::Xor(x, hn::ShiftRight<15>(x)), hn::Set(d, 0x31848BABU));
-  return hn::Xor(x, hn::ShiftRight<14>(x));
-}
 
 template <class T>
 void drop_elements(std::int64_t n, std::int64_t first, std::uint64_t key, double probability, const T* x, T* y) {

@@ -1,6 +1,7 @@
 #include "rhea/train/memory/gpu_buffers.h"
 
 #include "rhea/models/decoder.h"
+#include "rhea/ops/adamw/adamw_step.h"
 #include "rhea/ops/device/attention/varlen_batch.h"
 #include "rhea/ops/device/loss_blocks.h"
 
@@ -21,8 +22,12 @@ std::int64_t delta_rule_width(const Model& model) {
   return decoder != nullptr && decoder->args().has_mixer(Mixer::kDeltaNet) ? decoder->args().delta_net.qkv_width() : 0;
 }
 
+bool is_gathered_in_compute_dtype(const MemoryPlanOptions& options) {
+  return options.shards > 1 && options.weight_dtype == at::kFloat;
+}
+
 std::int64_t converted_weights(const Model& model, const MemoryPlanOptions& options) {
-  if (options.compute_dtype == at::kFloat || options.shards > 1) {  // FSDP all-gathers them in the compute dtype
+  if (options.compute_dtype == options.weight_dtype || is_gathered_in_compute_dtype(options)) {
     return 0;
   }
   if (options.frozen_parameters > 0) {
@@ -41,8 +46,8 @@ std::int64_t converted_head(const Model& model, const ModelShape& shape, const M
   const Parameter& head = model.output_weight();
   const std::int64_t elements = shape.vocab_size * shape.dim;
   if (options.frozen_parameters == 0) {
-    const bool is_gathered_converted = options.shards > 1 && !shape.tied;
-    return options.compute_dtype == at::kFloat || is_gathered_converted ? 0 : elements;
+    const bool is_gathered_converted = is_gathered_in_compute_dtype(options) && !shape.tied;
+    return options.compute_dtype == options.weight_dtype || is_gathered_converted ? 0 : elements;
   }
   if (head.blocks) {
     return std::min(elements, kDequantizedPanel);
@@ -79,6 +84,11 @@ std::int64_t gpu_loss_buffers(const Model& model, const ModelShape& shape, const
   const std::int64_t hidden = (tokens + block) * shape.dim * (kFp32Bytes + compute_bytes(options));
   return block * shape.vocab_size * (per_logit + slopes) + hidden +
          converted_head(model, shape, options) * compute_bytes(options);
+}
+
+std::int64_t gpu_optimizer_buffers(const MemoryPlanOptions& options) {
+  const bool is_compact = options.has_8bit_moments || options.weight_dtype != at::kFloat;
+  return is_compact ? ops::kAdamWChunkElements * ops::kAdamWChunkBytesPerElement : 0;
 }
 
 std::int64_t gpu_fragmentation(std::int64_t peak, std::int64_t transient) {

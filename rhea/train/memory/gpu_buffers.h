@@ -18,4 +18,7 @@ std::int64_t gpu_loss_buffers(const Model& model, const ModelShape& shape, const
 // What the caching allocator loses between blocks, at a peak of which `transient` is freed in every step.
 std::int64_t gpu_fragmentation(std::int64_t peak, std::int64_t transient);
 
+// Returns the temporaries of an update in bf16 or 8 bits.
+std::int64_t gpu_optimizer_buffers(const MemoryPlanOptions& options);
+
 }  // namespace rhea

@@ -149,6 +149,19 @@ Found<Config> with_same_model(const Config& config, const RunPlace& place, const
   return found ? found : with_shorter_rows(shared, place, planned);
 }
 
+// Tries 8-bit moments, with bf16 weights and gradients where the run allows them.
+template <class Config>
+Found<Config> with_fewer_bits(Config config, const RunPlace& place, const Planned<Config>& planned, bool takes_bfloat16) {
+  if (!config.optimizer.is_adamw()) {
+    return std::nullopt;
+  }
+  config.optimizer.name = "AdamW8bit";
+  if (takes_bfloat16 && config.training.mixed_precision_param != "float16") {
+    config.training.dtype = "bfloat16";
+  }
+  return with_same_model(config, place, planned);
+}
+
 Found<PretrainConfig> with_smaller_model(const PretrainConfig& config, const RunPlace& place) {
   if (config.model.custom || config.parallelism.model_parallel_size() > 1) {  // another size may not split so
     return std::nullopt;
@@ -244,6 +257,9 @@ RunPlace run_place_here(int ranks, int ranks_here, at::Device device) {
 std::string overrides_that_fit(const PretrainConfig& config, const RunPlace& place) {
   auto found = with_same_model(config, place, pretraining_on(place));
   if (!found) {
+    found = with_fewer_bits(config, place, pretraining_on(place), /*takes_bfloat16=*/config.copies_of_weights() == 0);
+  }
+  if (!found) {
     found = with_smaller_model(config, place);
   }
   return found ? overrides(config, *found) : "";
@@ -281,8 +297,12 @@ void check_memory(const FinetuneConfig& config, Model& model, const RunPlace& pl
   }
   auto found = with_same_model(config, place, planned);
   if (!found && config.adapter.kind == "none") {
+    found = with_fewer_bits(config, place, planned, /*takes_bfloat16=*/config.model.qat == "none");
+  }
+  if (!found && config.adapter.kind == "none") {
     FinetuneConfig with_adapter = config;
     with_adapter.adapter.kind = "lora";
+    with_adapter.training.dtype = "float32";
     found = with_same_model(with_adapter, place, planned);
   }
   refuse(place, planned(config), found ? overrides(config, *found) + " fits" : "choose a smaller model");

@@ -2,6 +2,7 @@
 
 #include "rhea/config/train_config.h"
 #include "rhea/models/model.h"
+#include "rhea/ops/adamw/adamw_step.h"
 #include "rhea/optim/parameter_role.h"
 #include "rhea/parallel/rank_share.h"
 #include "rhea/train/build.h"
@@ -19,6 +20,18 @@ constexpr std::int64_t kFloatBytes = 4;
 
 // Measured: libtorch's code and tables, the tokenizer, the buffers that its matrix products keep.
 constexpr std::int64_t kProgram = std::int64_t{160} << 20;
+
+std::int64_t weight_bytes(const MemoryPlanOptions& options) {
+  return static_cast<std::int64_t>(c10::elementSize(options.weight_dtype));
+}
+
+std::int64_t optimizer_bytes(const MemoryPlanOptions& options, std::int64_t parameters) {
+  if (!options.has_8bit_moments) {
+    return parameters * kFloatBytes * options.optimizer_slots;
+  }
+  const std::int64_t moment = parameters + (parameters / ops::kMomentBlock * kFloatBytes);
+  return (2 * moment) + (parameters * kFloatBytes * (options.optimizer_slots - 2));
+}
 
 // At most so many that their bytes can be counted, which no memory holds.
 std::int64_t num_tokens(std::int64_t rows, std::int64_t seq_len) {
@@ -64,10 +77,12 @@ std::int64_t passing_by_layer(const ModelShape& shape, std::int64_t value_bytes)
   return gradients * value_bytes + widened_factors(shape, value_bytes);
 }
 
-// The head and its loss work on a block of logits at a time. In other precisions than float32 they hold the weight in it, twice.
-std::int64_t loss_buffers(const ModelShape& shape, std::int64_t tokens, std::int64_t value_bytes) {
+// The head and its loss work on a block of logits at a time. In other precisions than float32 they hold an fp32 weight in it,
+// twice.
+std::int64_t loss_buffers(const ModelShape& shape, const MemoryPlanOptions& options, std::int64_t tokens,
+                          std::int64_t value_bytes) {
   constexpr std::int64_t kLogits = std::int64_t{64} << 20, kRows = 1024;
-  const std::int64_t weight = value_bytes < kFloatBytes ? 2 * shape.vocab_size * shape.dim * value_bytes : 0;
+  const std::int64_t weight = value_bytes < weight_bytes(options) ? 2 * shape.vocab_size * shape.dim * value_bytes : 0;
   return weight + std::min(kLogits, std::min(tokens, kRows) * shape.vocab_size * kFloatBytes) + tokens * shape.dim * kFloatBytes;
 }
 
@@ -80,19 +95,20 @@ struct Moment {
 // The model's whole matrices in bytes, as they are when their layer computes.
 struct Wholes {
   std::int64_t layer, head, all;                               // weights, in the precision that they travel in
-  std::int64_t layer_gradient, table_gradient, all_gradients;  // float32
+  std::int64_t layer_gradient, table_gradient, all_gradients;  // in the dtype that is trained
 };
 
-Wholes whole_matrices(const ModelShape& shape, const RankShare& share, std::int64_t value_bytes) {
+Wholes whole_matrices(const ModelShape& shape, const RankShare& share, std::int64_t value_bytes,
+                      std::int64_t trained_bytes = kFloatBytes) {
   const std::int64_t table = share.tables > 0 ? shape.vocab_size * shape.dim : 0;
   const std::int64_t all = share.matrices - share.foreign_experts + share.replicated;
   const std::int64_t layer = share.largest_layer;
   return {.layer = layer * value_bytes,
-          .head = table * (shape.tied ? kFloatBytes : value_bytes),
+          .head = table * (shape.tied ? trained_bytes : value_bytes),
           .all = all * value_bytes,
-          .layer_gradient = layer * kFloatBytes,
-          .table_gradient = table * kFloatBytes,
-          .all_gradients = all * kFloatBytes};
+          .layer_gradient = layer * trained_bytes,
+          .table_gradient = table * trained_bytes,
+          .all_gradients = all * trained_bytes};
 }
 
 // Bytes that arrive while a tensor of so many is summed over ranks.
@@ -239,17 +255,18 @@ PassBuffers pass_buffers(const Model& model, const ModelShape& shape, const Memo
                                    gpu_loss_buffers(model, shape, options, scored, /*trains_head=*/false))};
   }
   return {.layer = recomputed + tokens * passing_by_layer(shape, value_bytes),
-          .loss = loss_buffers(shape, tokens, value_bytes),
-          .validation =
-              std::max(scored_layer + scored * widened_factors(shape, value_bytes), loss_buffers(shape, scored, value_bytes))};
+          .loss = loss_buffers(shape, options, tokens, value_bytes),
+          .validation = std::max(scored_layer + scored * widened_factors(shape, value_bytes),
+                                 loss_buffers(shape, options, scored, value_bytes))};
 }
 
 MemoryPlan plan_rank(const Model& model, const RankShare& share, const MemoryPlanOptions& options) {
   const ModelParallelDegrees& degrees = options.degrees;
   const ModelShape shape = sliced(model.shape(), degrees.tensor);
   const bool has_adapter = options.frozen_parameters > 0;
-  const std::int64_t trained = kFloatBytes * (has_adapter ? model.num_parameters() - options.frozen_parameters
-                                                          : share.matrices / options.shards + share.replicated);
+  const std::int64_t parameters =
+      has_adapter ? model.num_parameters() - options.frozen_parameters : share.matrices / options.shards + share.replicated;
+  const std::int64_t trained = weight_bytes(options) * parameters;
   const std::int64_t tokens = num_tokens(options.local_batch_size, options.seq_len) / degrees.context;
   const auto value_bytes = static_cast<std::int64_t>(c10::elementSize(options.compute_dtype));
 
@@ -257,23 +274,24 @@ MemoryPlan plan_rank(const Model& model, const RankShare& share, const MemoryPla
   plan.program = kProgram;
   const MuonBytes muon = options.uses_muon ? muon_bytes(model, options) : MuonBytes();
   const std::int64_t muon_here = has_adapter ? muon.matrices : muon.matrices / shape.layers * share.layers / degrees.tensor;
-  plan.optimizer = trained * options.optimizer_slots - muon_here / options.shards;
+  plan.optimizer = optimizer_bytes(options, parameters) - muon_here / options.shards;
   const std::int64_t weights = trained + frozen_on_rank(model, share, options), saved = trained + plan.optimizer;
   plan.checkpoint = options.saves_copies ? saved : 0;
 
-  const std::int64_t head = has_adapter || share.tables == 0 ? 0 : shape.vocab_size * shape.dim * kFloatBytes;
+  const std::int64_t head = has_adapter || share.tables == 0 ? 0 : shape.vocab_size * shape.dim * weight_bytes(options);
   plan.activations = activations_on_rank(model, share, options, tokens * value_bytes, head);
   const PassBuffers buffers = pass_buffers(model, shape, options);
   plan.buffers = std::max(buffers.layer, share.has_head ? buffers.loss : 0);
 
   const std::int64_t passes = plan.activations + plan.buffers;
-  const std::vector<Moment> moments =
-      options.shards == 1 ? plain_backward(options, head, trained, passes)
-                          : shared_backward(whole_matrices(shape, share, value_bytes), options, shape.tied, trained, passes);
+  const Wholes whole = whole_matrices(shape, share, std::min(value_bytes, weight_bytes(options)), weight_bytes(options));
+  const std::vector<Moment> moments = options.shards == 1 ? plain_backward(options, head, trained, passes)
+                                                          : shared_backward(whole, options, shape.tied, trained, passes);
   plan.buffers = std::max(plan.buffers, muon.buffers);
   std::int64_t training = trained + muon.buffers, borrowed = 0;  // the optimizer's step has all gradients
   if (options.is_on_gpu) {
     training = std::max(training, trained + buffers.layer);  // so has the last backward pass, nearly
+    training = std::max(training, trained + gpu_optimizer_buffers(options));
   }
   for (const Moment& moment : moments) {
     training = std::max(training, moment.total());
@@ -324,6 +342,7 @@ MemoryPlanOptions memory_plan_options(const TrainConfig& config, const Model& mo
   check_parallelism(model, model_degrees, parallel_options(config).pipeline);
   const int shards = degrees.fsdp_size(model_degrees.context);
   const std::int64_t microbatches = config.training.global_batch_size / (config.training.local_batch_size * degrees.size());
+  const bool trains_bfloat16 = config.training.dtype == "bfloat16";  // never with float16
   const bool has_pipeline = model_degrees.pipeline > 1;
   return {.frozen_parameters = has_trained ? frozen : 0,
           .frozen_bytes = has_trained ? frozen_bytes : 0,
@@ -334,7 +353,7 @@ MemoryPlanOptions memory_plan_options(const TrainConfig& config, const Model& mo
           .shards = has_adapter ? 1 : shards,
           .keeps_whole_weights = config.parallelism.fsdp_reshard_after_forward == "never" || has_pipeline,
           .keeps_whole_gradients = config.training.accumulate_unsharded || has_pipeline,
-          .compute_dtype = model.compute_dtype(),
+          .compute_dtype = trains_bfloat16 && model.compute_dtype() == at::kHalf ? at::kFloat : model.compute_dtype(),
           .recompute_every = recompute_every(config.activation_checkpoint),
           .optimizer_slots = (is_adam                         ? 2
                               : config.optimizer.momentum > 0 ? 1
@@ -349,7 +368,9 @@ MemoryPlanOptions memory_plan_options(const TrainConfig& config, const Model& mo
           .microbatches = std::max<std::int64_t>(microbatches, 1),
           .frozen_shards = shards_frozen_weights(config, device) ? shards : 0,
           .has_dense_mask = !device.is_cpu() && model_degrees.context > 1,
-          .is_on_gpu = device.is_cuda()};
+          .is_on_gpu = device.is_cuda(),
+          .weight_dtype = trains_bfloat16 ? at::kBFloat16 : at::kFloat,
+          .has_8bit_moments = config.optimizer.name == "AdamW8bit"};
 }
 
 std::string to_line(const MemoryPlan& plan) {

@@ -50,7 +50,9 @@ struct MemoryPlanOptions {
   int frozen_shards = 0;          // FSDP ranks that share the frozen weights of a slice; 0: every rank has all frozen weights
   bool has_dense_mask = false;    // attention under context parallelism on a GPU
   bool is_on_gpu = false;
-  bool has_teacher = false;  // whose logits the loss holds too
+  bool has_teacher = false;                  // whose logits the loss holds too
+  at::ScalarType weight_dtype = at::kFloat;  // of trained weights and their gradients
+  bool has_8bit_moments = false;             // in two of the slots
 };
 
 // With a pipeline, of the rank that needs the most.

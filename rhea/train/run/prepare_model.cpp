@@ -10,6 +10,11 @@ namespace {
 template <class... Ranks>
 PreparedModel configure_over(Model& model, const TrainConfig& config, at::Device device, const Ranks&... ranks) {
   model.set_recompute_every(recompute_every(config.activation_checkpoint));
+  for (Parameter& parameter : model.parameters()) {
+    if (config.training.dtype == "bfloat16" && parameter.shape.size() > 1) {
+      parameter.trained_dtype = at::kBFloat16;
+    }
+  }
   return {.precision = MixedPrecision(config.training.mixed_precision_param, model, device),
           .layout = parallelize(model, ranks..., parallel_options(config))};
 }

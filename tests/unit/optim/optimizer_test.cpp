@@ -230,7 +230,8 @@ std::string refusal(const OptimizerOptions& options, std::vector<NamedTensor> pa
 }
 
 TEST(Optimizer, RefusesWrongOptions) {
-  EXPECT_PRED_FORMAT2(testing::IsSubstring, "optimizer.name: expected \"AdamW\", \"SGD\" or \"Muon\", found \"Adam\"",
+  EXPECT_PRED_FORMAT2(testing::IsSubstring,
+                      "optimizer.name: expected \"AdamW\", \"AdamW8bit\", \"SGD\" or \"Muon\", found \"Adam\"",
                       refusal({.name = "Adam"}));
   EXPECT_PRED_FORMAT2(testing::IsSubstring, "optimizer.beta1: expected a number in [0, 1), found 1", refusal({.beta1 = 1.0}));
   EXPECT_PRED_FORMAT2(testing::IsSubstring, "optimizer.beta2", refusal({.beta2 = -0.1}));

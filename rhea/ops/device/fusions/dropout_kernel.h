@@ -1,6 +1,6 @@
 // Compiled by NVRTC: see fusion.h.
 
-// The hash of cpu/dropout_kernel.cpp.
+// The hash of cpu/random_bits-inl.h.
 inline int dropout_hash(unsigned x, unsigned key) {
   x = (x ^ (x >> 17)) * 0xED5AD4BBU;
   x = (x ^ (x >> 11) ^ key) * 0xAC4C1B51U;

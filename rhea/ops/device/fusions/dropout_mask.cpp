@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/ops/device/fusions/fusion.h"
 #include "rhea/ops/device/host_copy.h"
+#include "rhea/ops/device/random_bits.h"
 
 #include <ATen/ops/arange.h>
 #include <ATen/ops/tensor.h>
@@ -16,11 +17,6 @@ constexpr const char* kDropoutSource =
 #include "fusion_text/dropout.inc"
     ;
 
-// x ^= x >> bits, with the logical shift that ATen has only for unsigned types that lack arithmetic.
-const at::Tensor& xor_shift(const at::Tensor& x, int bits) {
-  return x.bitwise_xor_(x.bitwise_right_shift(bits).bitwise_and_((1 << (32 - bits)) - 1));
-}
-
 // An element is dropped if its hash, as a signed number, is below this.
 std::int32_t drop_limit(const Dropout& options) {
   return static_cast<std::int32_t>((options.probability - 0.5) * 0x1p32);
@@ -33,10 +29,7 @@ at::Tensor dropout_mask(const at::Tensor& x, const Dropout& options) {
   }
   const at::Tensor keys = to_device(at::tensor(halves, at::kInt).view({-1, 2}), x.device());
   const at::Tensor bits = at::arange(x.numel() / x.size(0), keys.options()).add(keys.narrow(1, 0, 1));
-  xor_shift(bits, 17).mul_(static_cast<std::int32_t>(0xED5AD4BBU));
-  xor_shift(bits, 11).bitwise_xor_(keys.narrow(1, 1, 1)).mul_(static_cast<std::int32_t>(0xAC4C1B51U));
-  xor_shift(bits, 15).mul_(static_cast<std::int32_t>(0x31848BABU));
-  return xor_shift(bits, 14).lt(drop_limit(options)).view(x.sizes());
+  return to_random_bits(bits, keys.narrow(1, 1, 1)).lt(drop_limit(options)).view(x.sizes());
 }
 
 bool has_whole_words(const at::Tensor& x) {
