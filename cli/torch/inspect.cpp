@@ -10,6 +10,7 @@
 #include <rhea/core/printable.h>
 #include <rhea/data/loader/bos_eos_framing.h>
 #include <rhea/data/loader/inspect.h>
+#include <rhea/data/streaming/file_stream.h>
 #include <rhea/models/model.h>
 #include <rhea/train/build.h>
 #include <rhea/train/builders/dataset.h>
@@ -104,6 +105,11 @@ void inspect(TrainConfig& config, std::unique_ptr<Tokenizer> tokenizer, std::int
   config.dataset.epochs = 1;
   Data data{.tokenizer = std::move(tokenizer), .dataset = {}};
   data.dataset = build_dataset(config.dataset, *data.tokenizer);
+  for (const auto& stream : std::exchange(data.dataset.streams, {})) {
+    const StreamWindow first = stream->windows(/*shuffle_key=*/std::nullopt).front();
+    fmt::print("stream      only its first {} file{} shown\n", first.size(), first.size() == 1 ? " is" : "s are");
+    data.dataset.corpora.push_back(stream->open({.window = first, .neighbors = {}, .is_urgent = true}, /*stop=*/{}));
+  }
   print_statistics(config, data);
   const bool has_pairs = config.dataset.format.starts_with("preference");
   if (has_pairs && config.job.recipe != "dpo") {

@@ -138,7 +138,7 @@ void validate(PretrainConfig& config, const Plan& plan) {
   print_data(config, data);
   if (!config.dataset.path.empty() && resolve_format(config.dataset).format != "text") {
     check_examples(config, *cli::tokenizer_of_run(config), *model, batch_parts);
-  } else if (!config.dataset.path.empty()) {
+  } else if (!config.dataset.path.empty() && !config.dataset.streaming) {
     check_first_documents(config.dataset);
   }
   check_memory(config, plan.place(device));

@@ -92,6 +92,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   DataLoaderOptions options = config.held_out ? held_out_options(*config.held_out) : DataLoaderOptions();
   options.pairs = format.starts_with("preference");
   DatasetConfig data = config.dataset;
+  data.streaming = false;
   data.train_on = options.pairs ? "last" : data.train_on;
   const Dataset dataset = build_dataset(data, tokenizer);
   if (config.held_out && config.held_out->split_by == "prompt_text") {

@@ -4,6 +4,7 @@
 #include "rhea/core/file_lock.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/core/stop_signal.h"
 #include "rhea/hub/checksum.h"
 #include "rhea/hub/partial_file.h"
 #include "rhea/hub/progress.h"
@@ -55,14 +56,19 @@ std::unique_ptr<FileLock> lock(const BlobDownload& one) {
   return std::make_unique<FileLock>(one.lock);
 }
 
-void receive_rest(HubApi& api, const std::string& commit, PartialFile& part, DownloadProgress& progress) {
+void receive_rest(HubApi& api, const std::string& commit, PartialFile& part, DownloadProgress& progress,
+                  const std::stop_token& stop) {
   Retries retries(kDownloadTries);
   std::uint64_t furthest = part.size();
   while (!part.has_all()) {
     HttpRequest request = api.request_for(commit, part.file().path);
     request.first_byte = part.size();
     request.receive = [&](std::uint64_t offset, std::string_view bytes) { progress.add(part.write(offset, bytes)); };
+    request.gives_up = [&stop] { return stop.stop_requested(); };
     HttpReply reply = api.client().get(request);
+    if (stop.stop_requested()) {
+      throw Stopped("the download is no longer needed");
+    }
     if (part.has_all()) {
       return;
     }
@@ -73,7 +79,7 @@ void receive_rest(HubApi& api, const std::string& commit, PartialFile& part, Dow
       furthest = part.size();
       retries.start_over();
     }
-    if (!retries.wait(reply)) {
+    if (!retries.wait(reply, stop)) {
       fail_download(api, part.file(), reply);
     }
   }
@@ -88,7 +94,7 @@ void download(HubApi& api, const std::string& commit, const BlobDownload& one, D
   for (bool is_continued = true; is_continued;) {
     PartialFile part(incomplete(one.blob), one.file);
     is_continued = part.size() > 0;
-    receive_rest(api, commit, part, progress);
+    receive_rest(api, commit, part, progress, one.stop);
     if (part.is_intact()) {
       part.move_to(one.blob);
       return;
@@ -116,6 +122,12 @@ void fail_download(HubApi& api, const RepositoryFile& file, const HttpReply& rep
                 file.path);
   }
   api.refuse(reply);
+}
+
+void download_quietly(HubApi& api, const std::string& commit, const BlobDownload& one) {
+  make_folder(one.blob.parent_path());
+  DownloadProgress hidden;
+  download(api, commit, one, hidden);
 }
 
 void download_blobs(HubApi& api, const std::string& commit, const std::string& name, const std::vector<BlobDownload>& downloads) {

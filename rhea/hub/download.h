@@ -4,6 +4,7 @@
 #include "rhea/hub/api.h"
 
 #include <filesystem>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,7 @@ struct BlobDownload {
   RepositoryFile file;
   std::filesystem::path blob;  // where it belongs
   std::filesystem::path lock;  // held meanwhile, as huggingface_hub does
+  std::stop_token stop = {};   // ends the download with Stopped
 };
 
 // Reports a failed request for a file by throwing Error.
@@ -21,5 +23,8 @@ struct BlobDownload {
 // Downloads them one after the other, and says how far it is. Each is complete and has the right checksum, or is absent; what has
 // arrived of it stays beside it (.incomplete), and the next download begins there.
 void download_blobs(HubApi& api, const std::string& commit, const std::string& name, const std::vector<BlobDownload>& downloads);
+
+// The same for one file, without a word: for downloads beside a training loop.
+void download_quietly(HubApi& api, const std::string& commit, const BlobDownload& one);
 
 }  // namespace rhea

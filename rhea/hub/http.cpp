@@ -207,7 +207,7 @@ std::string HttpReply::failure() const {
   return problem.empty() ? fmt::format("the server answers with status {}", status) : problem;
 }
 
-bool Retries::wait(const HttpReply& reply) {
+bool Retries::wait(const HttpReply& reply, const std::stop_token& stop) {
   using Clock = std::chrono::steady_clock;
   constexpr int kLongestWish = 300;  // seconds
   if (tried_ >= most_ || !reply.is_temporary()) {
@@ -220,7 +220,7 @@ bool Retries::wait(const HttpReply& reply) {
              reply.status == 429 ? " (rate limit; it is higher with HF_TOKEN than without)" : "");
   }
   for (const auto end = Clock::now() + pause; Clock::now() < end;) {
-    if (stop_requested()) {
+    if (stop_requested() || stop.stop_requested()) {
       throw_stopped();
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(20));

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <string_view>
 
@@ -54,7 +55,7 @@ class Retries {
  public:
   explicit Retries(int most) : most_(most) {}
   // Waits, and returns whether to try again. Throws Stopped when the program is asked to stop.
-  bool wait(const HttpReply& reply);
+  bool wait(const HttpReply& reply, const std::stop_token& stop = {});
   void start_over() { tried_ = 0; }
 
  private:

@@ -40,6 +40,21 @@ bool is_gguf_model(const std::vector<RepositoryFile>& files) {
   return files.back().path.ends_with(".gguf");
 }
 
+HubName dataset_at(const std::string& path, const std::string& commit) {
+  HubName name = parse_dataset_name(path);
+  name.revision = commit.empty() ? name.revision : commit;
+  return name;
+}
+
+const RepositoryFile& listed_file(const HubSnapshot& snapshot, const fs::path& file) {
+  const std::string path = file.lexically_relative(snapshot.folder()).string();
+  const auto found = std::ranges::lower_bound(snapshot.files(), path, {}, &RepositoryFile::path);
+  if (found == snapshot.files().end() || found->path != path) {
+    fail("{}: the dataset has no file {}", snapshot.name().text, path);
+  }
+  return *found;
+}
+
 }  // namespace
 
 bool looks_like_hub_name(const std::string& name) {
@@ -87,7 +102,10 @@ bool is_hub_dataset(const std::string& path) {
   return path.starts_with(kDatasets);
 }
 
-HubDataset::HubDataset(const std::string& path) : snapshot_(std::make_unique<HubSnapshot>(parse_dataset_name(path))) {
+HubDataset::HubDataset(const std::string& path) : HubDataset(path, "") {}
+
+HubDataset::HubDataset(const std::string& path, const std::string& commit)
+    : snapshot_(std::make_unique<HubSnapshot>(dataset_at(path, commit))) {
   const HubName& name = snapshot_->name();
   const std::string script = name.repository.substr(name.repository.find('/') + 1) + ".py";  // loads old data sets in Python
   std::vector<fs::path> inside, matching;
@@ -117,6 +135,26 @@ HubDataset::HubDataset(const std::string& path) : snapshot_(std::make_unique<Hub
 }
 
 HubDataset::~HubDataset() = default;
+
+const std::string& HubDataset::path() const {
+  return snapshot_->name().text;
+}
+
+const std::string& HubDataset::commit() const {
+  return snapshot_->commit();
+}
+
+std::uint64_t HubDataset::size(const fs::path& file) const {
+  return listed_file(*snapshot_, file).size;
+}
+
+const std::string& HubDataset::checksum(const fs::path& file) const {
+  return listed_file(*snapshot_, file).etag();
+}
+
+fs::path HubDataset::fetch(const fs::path& file, const fs::path& destination, std::stop_token stop) const {
+  return snapshot_->fetch(listed_file(*snapshot_, file), destination, std::move(stop));
+}
 
 void HubDataset::download(const std::vector<fs::path>& files) const {
   const std::set<fs::path> paths(files.begin(), files.end());

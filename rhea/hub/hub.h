@@ -10,9 +10,11 @@
 // downloaded until then is kept, and the next call continues from there. Any thread and any number of processes may call at once.
 #pragma once
 
+#include <cstdint>
 #include <filesystem>
 #include <functional>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -49,7 +51,11 @@ bool is_hub_dataset(const std::string& path);
 class HubDataset {
  public:
   explicit HubDataset(const std::string& path);
+  HubDataset(const std::string& path, const std::string& commit);  // empty: the path's revision
   ~HubDataset();
+
+  const std::string& path() const;  // as it was given
+  const std::string& commit() const;
 
   // What the path names if that is a folder (with subfolders); empty if it names files.
   const std::filesystem::path& folder() const { return folder_; }
@@ -57,6 +63,12 @@ class HubDataset {
   const std::vector<std::filesystem::path>& files() const { return files_; }
   // Afterwards these are on disk.
   void download(const std::vector<std::filesystem::path>& files) const;
+  // Return what the hub lists for one of files().
+  std::uint64_t size(const std::filesystem::path& file) const;
+  const std::string& checksum(const std::filesystem::path& file) const;
+  // Returns one of files() if it is in the cache. Otherwise downloads it to `destination` and returns that.
+  std::filesystem::path fetch(const std::filesystem::path& file, const std::filesystem::path& destination,
+                              std::stop_token stop) const;
 
  private:
   std::unique_ptr<HubSnapshot> snapshot_;

@@ -35,7 +35,7 @@ DownloadProgress::DownloadProgress(std::uint64_t total)
 void DownloadProgress::add(std::int64_t bytes) {
   done_ += bytes;
   const double time = monotonic_seconds();
-  if (time - said_ < (bar_ ? kSecondsBetweenDraws : kSecondsBetweenLines)) {
+  if (total_ == 0 || time - said_ < (bar_ ? kSecondsBetweenDraws : kSecondsBetweenLines)) {
     return;
   }
   said_ = time;

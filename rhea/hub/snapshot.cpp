@@ -130,6 +130,18 @@ void HubSnapshot::preview(const std::vector<RepositoryFile>& parts, const std::f
   }
 }
 
+fs::path HubSnapshot::fetch(const RepositoryFile& file, const fs::path& destination, std::stop_token stop) const {
+  if (fs::exists(folder_ / file.path)) {
+    return folder_ / file.path;
+  }
+  if (settings_.is_offline) {
+    fail("{}: {} is not in the cache, and HF_HUB_OFFLINE is set: unset it to download it", name_.text, file.path);
+  }
+  HubApi api(name_, settings_);
+  download_quietly(api, commit_, {file, destination, destination.string() + ".lock", std::move(stop)});
+  return destination;
+}
+
 void HubSnapshot::download(const std::vector<RepositoryFile>& files) const {
   std::vector<RepositoryFile> unlinked;
   std::vector<BlobDownload> missing;

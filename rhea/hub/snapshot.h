@@ -12,6 +12,7 @@
 
 #include <filesystem>
 #include <functional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,9 @@ class HubSnapshot {
   const std::vector<RepositoryFile>& files() const { return files_; }
   // Afterwards they are in the folder.
   void download(const std::vector<RepositoryFile>& files) const;
+  const std::string& commit() const { return commit_; }
+  // Returns the file in the folder if it is there. Otherwise downloads it to `destination`, outside the cache, and returns that.
+  std::filesystem::path fetch(const RepositoryFile& file, const std::filesystem::path& destination, std::stop_token stop) const;
   // Calls preview_gguf() if any of the parts would have to be downloaded.
   void preview(const std::vector<RepositoryFile>& parts, const std::function<void(const std::filesystem::path&)>& check) const;
 

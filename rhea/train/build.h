@@ -64,9 +64,10 @@ std::unique_ptr<Tokenizer> build_tokenizer(const TokenizerConfig& config, const 
 struct Dataset {
   Corpora corpora;  // what is trained on, documents held out for validation included
   FramingOptions framing;
-  std::shared_ptr<const SampleFormat> format;  // null: text
+  std::shared_ptr<const SampleFormat> format;                   // null: text
+  std::vector<std::shared_ptr<const FileStream>> streams = {};  // with dataset.streaming, in place of the corpora
 };
-// Tokenised once, then mapped from a cache.
+// Tokenised once, then mapped from a cache. With dataset.streaming, the tokenizer must outlive the dataset and its loader.
 Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer);
 
 // Returns the config with dataset.format=auto replaced by the detected format. Throws UsageError for unknown columns, and for

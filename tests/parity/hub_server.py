@@ -38,6 +38,8 @@ class Hub:
 
     def __init__(self, repositories, certificate=None):
         self.repositories = repositories
+        self.earlier = {}  # like `repositories`: a commit that is no longer main
+        self.page_size = 3  # files in each page of a list
         self.requests = []  # (method, path, headers) of both servers
         self.break_after = None  # bytes, after which a large file's connection breaks
         self.ignore_ranges = False
@@ -127,6 +129,8 @@ class HubHandler(Handler):
         """The repository, or None when the request has been refused."""
         token = (self.headers.get("Authorization") or "").removeprefix("Bearer ")
         repository = self.hub.repositories.get(name)
+        if name in self.hub.earlier and revision == self.hub.earlier[name].commit:
+            repository = self.hub.earlier[name]
         if token and token != TOKEN:
             self.refuse(401, message="Invalid credentials in Authorization header")
         elif repository is None:
@@ -146,15 +150,14 @@ class HubHandler(Handler):
         if what == "revision":
             described = {"id": name.partition("/")[2], "sha": repository.commit, "private": False, "tags": [], "downloads": 0, "likes": 0}
             return self.answer(200, json.dumps(described).encode())
-        # Pages of three files.
         entries = list(repository.tree())
         if repository.gated and not self.headers.get("Authorization"):
             entries = [entry | {"lfs": entry["lfs"] | {"oid": "*" * 64}} if "lfs" in entry else entry for entry in entries]
         begin = int(urllib.parse.parse_qs(self.path.partition("?")[2]).get("cursor", ["0"])[0])
         headers = {}
-        if begin + 3 < len(entries):
-            headers["Link"] = f'<{self.hub.address}{self.path.partition("?")[0]}?cursor={begin + 3}>; rel="next"'
-        return self.answer(200, json.dumps(entries[begin : begin + 3]).encode(), **headers)
+        if begin + self.hub.page_size < len(entries):
+            headers["Link"] = f'<{self.hub.address}{self.path.partition("?")[0]}?cursor={begin + self.hub.page_size}>; rel="next"'
+        return self.answer(200, json.dumps(entries[begin : begin + self.hub.page_size]).encode(), **headers)
 
     def send_file(self, name, revision, file):
         repository = self.find(name, revision, needs_access=True)

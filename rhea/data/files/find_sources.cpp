@@ -131,24 +131,23 @@ void download_card(const HubDataset& dataset) {
   }
 }
 
-// Downloads only the files of the split.
-std::vector<fs::path> expand_hub_dataset(const std::string& path, FolderSelection& selection) {
-  const HubDataset dataset(path);
+// Returns the files of the split, and downloads only the card.
+std::vector<fs::path> choose_hub_files(const HubDataset& dataset, FolderSelection& selection) {
   if (!dataset.folder().empty()) {
     download_card(dataset);
   } else if (!selection.split.empty()) {
-    refuse_split_of_file(path, selection.split);
+    refuse_split_of_file(dataset.path(), selection.split);
   }
-  const std::vector<fs::path> files =
-      dataset.folder().empty() ? dataset.files() : selection.choose(dataset.folder(), dataset.files());
-  dataset.download(files);
-  return files;
+  return dataset.folder().empty() ? dataset.files() : selection.choose(dataset.folder(), dataset.files());
 }
 
 // The files that a path of the configuration stands for.
 std::vector<fs::path> expand(const std::string& path, FolderSelection& selection) {
   if (is_hub_dataset(path)) {
-    return expand_hub_dataset(path, selection);
+    const HubDataset dataset(path);
+    std::vector<fs::path> files = choose_hub_files(dataset, selection);
+    dataset.download(files);
+    return files;
   }
   std::vector<fs::path> found = fs::exists(path) ? std::vector<fs::path>{path} : expand_pattern(path);
   sort_files(found);
@@ -170,6 +169,12 @@ std::vector<fs::path> expand(const std::string& path, FolderSelection& selection
     fail_usage("{}: the folder has no files", path);
   }
   return files;
+}
+
+void require_subset_applied(const SourceOptions& options, const FolderSelection& selection) {
+  if (!options.subset.empty() && options.subset_must_apply && !selection.found_subsets) {
+    fail_usage("dataset.subset = {:?} needs an .xlsx file, or a dataset with `configs:` in its README.md", options.subset);
+  }
 }
 
 }  // namespace
@@ -237,9 +242,8 @@ std::vector<SourceFile> find_sources(const SourceOptions& options) {
       }
     }
   }
-  const bool has_sheets = std::ranges::find(files, SourceKind::kXlsx, &SourceFile::kind) != files.end();
-  if (!options.subset.empty() && options.subset_must_apply && !selection.found_subsets && !has_sheets) {
-    fail_usage("dataset.subset = {:?} needs an .xlsx file, or a dataset with `configs:` in its README.md", options.subset);
+  if (std::ranges::count(files, SourceKind::kXlsx, &SourceFile::kind) == 0) {
+    require_subset_applied(options, selection);
   }
   const auto is_shard = [](const SourceFile& file) { return file.kind == SourceKind::kTokenShard; };
   const auto shard = std::find_if(files.begin(), files.end(), is_shard);
@@ -256,6 +260,29 @@ std::vector<SourceFile> find_sources(const SourceOptions& options) {
         "to be detected",
         other->path.string());
   }
+  return files;
+}
+
+std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisions& pinned) {
+  std::vector<ListedFile> files;
+  FolderSelection selection{.subset = options.subset, .split = options.split};
+  for (const std::string& path : options.paths) {
+    if (!is_hub_dataset(path)) {
+      for (const fs::path& file : expand(path, selection)) {
+        files.push_back({.file = describe(file)});
+      }
+      continue;
+    }
+    const auto hub = std::make_shared<const HubDataset>(path, pinned.contains(path) ? pinned.at(path) : "");
+    for (const fs::path& file : choose_hub_files(*hub, selection)) {
+      files.push_back(
+          {.file = {.path = file, .kind = kind_of(file), .size = hub->size(file)}, .hub = hub, .checksum = hub->checksum(file)});
+    }
+  }
+  if (files.empty()) {
+    fail_usage("the dataset has no files");
+  }
+  require_subset_applied(options, selection);
   return files;
 }
 

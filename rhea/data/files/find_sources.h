@@ -22,6 +22,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -29,6 +30,7 @@
 
 namespace rhea {
 
+class HubDataset;
 class SampleFormat;
 
 // What messages call the options that they advise to change, as typed before a value. A command may have names of its own.
@@ -85,5 +87,17 @@ SourceKind kind_of(const std::filesystem::path& path);
 // The files of each path in turn, sorted (those of a saved data set in its own order). Throws UsageError for a path without
 // files, for incomplete shards, and for a mixture of text and shards.
 std::vector<SourceFile> find_sources(const SourceOptions& options);
+
+// A file of a dataset that need not be on disk yet.
+struct ListedFile {
+  SourceFile file;
+  std::shared_ptr<const HubDataset> hub = {};  // null: it is a local file
+  std::string checksum = {};                   // on the hub
+};
+
+using Revisions = std::map<std::string, std::string>;  // the commit of each path on the hub
+
+// Returns the same files without downloading them. A path in `pinned` is listed at that commit.
+std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisions& pinned = {});
 
 }  // namespace rhea

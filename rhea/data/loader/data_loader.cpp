@@ -4,8 +4,10 @@
 #include "rhea/core/random.h"
 #include "rhea/core/work_meter.h"
 #include "rhea/data/loader/row_mixture.h"
+#include "rhea/data/streaming/streamed_rows.h"
 #include "rhea/tokenizers/tokenizer.h"
 
+#include <fmt/ranges.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -103,17 +105,15 @@ void DataLoader::reset(const Corpora& corpora, const DataLoaderOptions& options)
   prefetcher_.reset();
   options_ = options;
   corpora_ = corpora;
+  streams_.clear();
   packing_summary_.clear();
   num_documents_ = num_tokens_ = 0;
   std::vector<std::unique_ptr<RowSource>> sources;
   for (std::size_t i = 0; i < corpora.size(); ++i) {
-    DataLoaderOptions own = options;  // corpora with the same number of documents have different orders
-    own.seed = i == 0 ? options.seed : stream_key(options.seed, fmt::format("corpus {}", i));
-    FramedDocuments documents(corpora[i], own);
+    FramedDocuments documents(corpora[i], options_of_source(i));
     num_documents_ += documents.split().num_documents();
     num_tokens_ += documents.split().num_tokens();
-    sources.push_back(options.packing == Packing::kConcat ? build_concatenated_rows(std::move(documents), options)
-                                                          : build_packed_rows(std::move(documents), options));
+    sources.push_back(build_rows(std::move(documents), options));
     if (const std::string summary = sources.back()->summary(); !summary.empty()) {
       packing_summary_ += fmt::format("{}{}{}", packing_summary_.empty() ? "" : "; ",
                                       corpora.size() > 1 ? corpora[i]->name() + ": " : "", summary);
@@ -127,7 +127,51 @@ void DataLoader::reset(const Corpora& corpora, const DataLoaderOptions& options)
 DataLoader::DataLoader(std::shared_ptr<const TokenCorpus> corpus, const DataLoaderOptions& options)
     : DataLoader(Corpora{std::move(corpus)}, options) {}
 
-DataLoader::~DataLoader() = default;
+DataLoader::DataLoader(FileStreams streams, const DataLoaderOptions& options) : options_(options), streams_(std::move(streams)) {
+  check(options, streams_.size());
+  if (options.effective_split() != Split::kAll) {
+    fail_usage("data loader: a stream cannot hold out documents");
+  }
+  open_streams();
+}
+
+// The prefetcher may be waiting for a download.
+DataLoader::~DataLoader() {
+  stop_streams_.request_stop();
+}
+
+// Sources with the same number of documents have different orders.
+DataLoaderOptions DataLoader::options_of_source(std::size_t index) const {
+  DataLoaderOptions options = options_;
+  options.seed = index == 0 ? options_.seed : stream_key(options_.seed, fmt::format("corpus {}", index));
+  return options;
+}
+
+void DataLoader::open_streams() {
+  prefetcher_.reset();
+  position_ = {.seq_len = options_.seq_len};
+  std::vector<std::unique_ptr<RowSource>> sources;
+  std::vector<std::string> descriptions;
+  for (std::size_t i = 0; i < streams_.size(); ++i) {
+    sources.push_back(build_streamed_rows(streams_[i], options_of_source(i), stop_streams_.get_token()));
+    descriptions.push_back(streams_[i]->description());
+    position_.revisions.merge(streams_[i]->revisions());
+  }
+  rows_ = std::make_unique<RowMixture>(std::move(sources), options_.weights);
+  position_.stream =
+      fmt::format("{}, {}, weights {}", fmt::join(descriptions, " and "), describe_order(options_), options_.weights);
+}
+
+// A dataset may have got new commits since the position was saved.
+void DataLoader::pin_revisions(const DataPosition& position) {
+  if (!is_streaming() || position.revisions.empty() || position.revisions == position_.revisions) {
+    return;
+  }
+  for (auto& stream : streams_) {
+    stream = stream->at(position.revisions);
+  }
+  open_streams();
+}
 
 std::optional<std::vector<Batch>> DataLoader::next_step() {
   if (prefetcher_ == nullptr) {
@@ -184,12 +228,14 @@ Batch DataLoader::read_microbatch() {
 }
 
 std::vector<RowPlace> DataLoader::places_of(const DataPosition& position) const {
-  return position.rows == 0 ? std::vector<RowPlace>(corpora_.size()) : position.corpora;
+  return position.rows == 0 ? std::vector<RowPlace>(corpora_.size() + streams_.size()) : position.corpora;
 }
 
 void DataLoader::seek(DataPosition position) {
+  pin_revisions(position);
   if (position.stream.empty()) {
     position.stream = position_.stream;
+    position.revisions = position_.revisions;
   }
   if (position.stream != position_.stream) {
     fail(
@@ -221,12 +267,16 @@ std::optional<std::int64_t> DataLoader::steps_left() const {
   if (options_.epochs == 0) {
     return std::nullopt;
   }
+  if (is_streaming()) {
+    const auto has_ended = [this](const RowPlace& place) { return place.epoch >= options_.epochs; };
+    return std::ranges::count_if(position_.corpora, has_ended) == std::ssize(streams_) ? std::optional<std::int64_t>(0)
+                                                                                       : std::nullopt;
+  }
   const std::int64_t rows = std::max<std::int64_t>(num_rows_ - position_.rows, 0);
   return (rows + global_batch_size() - 1) / global_batch_size();
 }
 
-std::unique_ptr<DataLoader> build_dataloader(const Corpora& corpora, const Tokenizer& tokenizer, FramingOptions framing,
-                                             DataLoaderOptions options) {
+DataLoaderOptions with_framing(DataLoaderOptions options, const Tokenizer& tokenizer, FramingOptions framing) {
   options.bos_id = framing.add_bos ? tokenizer.bos_id() : std::nullopt;
   options.eos_id = framing.add_eos ? tokenizer.eos_id() : std::nullopt;
   if (framing.add_bos && !options.bos_id) {
@@ -235,7 +285,12 @@ std::unique_ptr<DataLoader> build_dataloader(const Corpora& corpora, const Token
   if (framing.add_eos && !options.eos_id) {
     fail_usage("the tokenizer has no EOS token; set dataset.add_eos=false");
   }
-  return std::make_unique<DataLoader>(corpora, options);
+  return options;
+}
+
+std::unique_ptr<DataLoader> build_dataloader(const Corpora& corpora, const Tokenizer& tokenizer, FramingOptions framing,
+                                             DataLoaderOptions options) {
+  return std::make_unique<DataLoader>(corpora, with_framing(std::move(options), tokenizer, framing));
 }
 
 std::unique_ptr<DataLoader> build_validation_loader(const Corpora& corpora, const Tokenizer& tokenizer, FramingOptions framing,

@@ -29,12 +29,14 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <utility>
 #include <vector>
 
 namespace rhea {
 
+class FileStream;
 class RowMixture;
 class Tokenizer;
 
@@ -43,6 +45,8 @@ class DataLoader {
   // Throws UsageError for impossible options, and for a split without a document or a target.
   DataLoader(const Corpora& corpora, const DataLoaderOptions& options);
   DataLoader(std::shared_ptr<const TokenCorpus> corpus, const DataLoaderOptions& options);
+  // Reads streams instead of corpora (rhea/data/streaming/file_stream.h). It holds out no documents.
+  DataLoader(std::vector<std::shared_ptr<const FileStream>> streams, const DataLoaderOptions& options);
   DataLoader(const DataLoader&) = delete;
   DataLoader& operator=(const DataLoader&) = delete;
   ~DataLoader();
@@ -61,13 +65,14 @@ class DataLoader {
   void seek(DataPosition position);
   void rewind() { seek({}); }  // to the beginning: another validation pass
 
-  // Until the epochs are over; of packed rows, about. Nothing: they never are.
+  // Until the epochs are over; of packed rows, about. Nothing: they never are, or a stream has not reached its end.
   std::optional<std::int64_t> steps_left() const;
 
   // Rows of a step, of all ranks.
   std::int64_t global_batch_size() const { return options_.world * options_.microbatches * options_.local_batch_size; }
 
   const Corpora& corpora() const { return corpora_; }
+  bool is_streaming() const { return !streams_.empty(); }  // then it has no corpora
   const DataLoaderOptions& options() const { return options_; }
 
   // Seconds that next_step() has waited for data since this was last asked.
@@ -88,12 +93,17 @@ class DataLoader {
   };
   class Prefetcher;
 
+  void open_streams();
+  void pin_revisions(const DataPosition& position);
+  DataLoaderOptions options_of_source(std::size_t index) const;
   std::vector<RowPlace> places_of(const DataPosition& position) const;
   std::optional<Step> read_step();
   Batch read_microbatch();
 
   DataLoaderOptions options_;
   Corpora corpora_;
+  std::vector<std::shared_ptr<const FileStream>> streams_;
+  std::stop_source stop_streams_;
   std::string packing_summary_;
   std::unique_ptr<RowMixture> rows_;
   std::int64_t num_rows_ = 0;                        // of all epochs
@@ -108,6 +118,8 @@ struct FramingOptions {
   bool add_bos = true;
   bool add_eos = true;
 };
+// Returns the options with the tokens that `framing` asks for.
+DataLoaderOptions with_framing(DataLoaderOptions options, const Tokenizer& tokenizer, FramingOptions framing);
 std::unique_ptr<DataLoader> build_dataloader(const Corpora& corpora, const Tokenizer& tokenizer, FramingOptions framing,
                                              DataLoaderOptions options);
 

@@ -30,13 +30,10 @@ std::string describe_rows(const TokenCorpus& corpus, const DataLoaderOptions& op
   if (may_group && !first_with_same_prompt(corpus, options).empty()) {
     split += options.prompt_texts != nullptr ? " by prompt text" : " by prompt";
   }
-  const auto token = [](std::optional<std::int32_t> id) { return id ? std::to_string(*id) : std::string("none"); };
   const bool masked = corpus.num_targets() < corpus.num_tokens();
-  return fmt::format("{} documents, {} tokens{} (hash {:016x}), documents: {}, {}, BOS {}, EOS {}{}", corpus.num_documents(),
-                     corpus.num_tokens(), masked ? fmt::format(", {} of them targets", corpus.num_targets()) : "",
-                     corpus.fingerprint(), split,
-                     options.shuffle ? fmt::format("shuffled by seed {}", options.seed) : "not shuffled", token(options.bos_id),
-                     token(options.eos_id), describe_packing(options));
+  return fmt::format("{} documents, {} tokens{} (hash {:016x}), documents: {}, {}", corpus.num_documents(), corpus.num_tokens(),
+                     masked ? fmt::format(", {} of them targets", corpus.num_targets()) : "", corpus.fingerprint(), split,
+                     describe_order(options));
 }
 
 void check_weights(std::span<const double> weights, std::size_t num_corpora) {
@@ -88,6 +85,12 @@ void check(const DataLoaderOptions& options, std::size_t num_corpora) {
 
 std::string_view fate_of_overlong(Overlong overlong) {
   return overlong == Overlong::kSplit ? "split" : overlong == Overlong::kTruncate ? "truncated" : "dropped";
+}
+
+std::string describe_order(const DataLoaderOptions& options) {
+  const auto token = [](std::optional<std::int32_t> id) { return id ? std::to_string(*id) : std::string("none"); };
+  return fmt::format("{}, BOS {}, EOS {}{}", options.shuffle ? fmt::format("shuffled by seed {}", options.seed) : "not shuffled",
+                     token(options.bos_id), token(options.eos_id), describe_packing(options));
 }
 
 std::string describe_stream(const Corpora& corpora, const DataLoaderOptions& options) {

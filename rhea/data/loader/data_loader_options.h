@@ -65,4 +65,7 @@ std::string_view fate_of_overlong(Overlong overlong);
 // What the rows depend on, for the comparison of a saved position with this loader.
 std::string describe_stream(const Corpora& corpora, const DataLoaderOptions& options);
 
+// The part of it that is the same for each corpus: order, framing and packing.
+std::string describe_order(const DataLoaderOptions& options);
+
 }  // namespace rhea

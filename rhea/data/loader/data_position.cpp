@@ -19,7 +19,23 @@ RowPlace place_in(const JsonView& json) {
           .document = number_in(json, "document"),
           .token = number_in(json, "token"),
           .served = json.has("served") ? number_in(json, "served") : 0,  // earlier versions did not write it
-          .rows = number_in(json, "rows")};
+          .rows = number_in(json, "rows"),
+          .window = json.has("window") ? number_in(json, "window") : 0};
+}
+
+std::string window_json(const RowPlace& place) {
+  return place.window == 0 ? "" : fmt::format(R"(,"window":{})", place.window);
+}
+
+std::string revisions_json(const DataPosition& position) {
+  std::vector<std::string> entries;
+  for (const auto& [path, commit] : position.revisions) {
+    std::string& entry = entries.emplace_back();
+    append_json_string(path, entry);
+    entry += ':';
+    append_json_string(commit, entry);
+  }
+  return entries.empty() ? "" : fmt::format(R"(,"revisions":{{{}}})", fmt::join(entries, ","));
 }
 
 }  // namespace
@@ -30,11 +46,12 @@ std::string to_json(const DataPosition& position) {
   std::string json = fmt::format(R"({{"epoch":{},"document":{},"token":{},"served":{},"seq_len":{},"rows":{},"stream":)",
                                  only.epoch, only.document, only.token, only.served, position.seq_len, position.rows);
   append_json_string(position.stream, json);
+  json += window_json(only) + revisions_json(position);
   if (position.corpora.size() > 1) {
     std::vector<std::string> places;
-    for (const auto& [epoch, document, token, served, rows] : position.corpora) {
-      places.push_back(
-          fmt::format(R"({{"epoch":{},"document":{},"token":{},"served":{},"rows":{}}})", epoch, document, token, served, rows));
+    for (const RowPlace& place : position.corpora) {
+      places.push_back(fmt::format(R"({{"epoch":{},"document":{},"token":{},"served":{},"rows":{}{}}})", place.epoch,
+                                   place.document, place.token, place.served, place.rows, window_json(place)));
     }
     json += fmt::format(R"(,"corpora":[{}])", fmt::join(places, ","));
   }
@@ -49,6 +66,11 @@ DataPosition data_position_from_json(std::string_view text) {
   DataPosition position = {.seq_len = json.has("seq_len") ? number_in(json, "seq_len") : 0,
                            .rows = number_in(json, "rows"),
                            .stream = std::string(json["stream"].string())};
+  if (json.has("revisions")) {
+    for (const auto& [path, commit] : json["revisions"].fields()) {
+      position.revisions.emplace(path, commit.string());
+    }
+  }
   if (!json.has("corpora")) {
     position.corpora = {place_in(json)};
     return position;

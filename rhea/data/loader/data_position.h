@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,13 +16,15 @@ struct RowPlace {
   std::int64_t token = 0;     // in that document, BOS and EOS counted; of packed rows: the row in the window
   std::int64_t served = 0;    // rows since then, in shuffled order; of packed rows in pieces: since the epoch began
   std::int64_t rows = 0;      // that the corpus has given so far
+  std::int64_t window = 0;    // of a stream, in its epoch; document, token and served count within it
 };
 
 struct DataPosition {
-  std::vector<RowPlace> corpora = {};  // the place in each; none at the very beginning
-  std::int64_t seq_len = 0;            // of these rows; 0 in checkpoints from before rows were shuffled
-  std::int64_t rows = 0;               // so far, of all ranks together
-  std::string stream = {};             // what the rows depend on: data, seed, framing; empty at the very beginning
+  std::vector<RowPlace> corpora = {};                 // the place in each; none at the very beginning
+  std::int64_t seq_len = 0;                           // of these rows; 0 in checkpoints from before rows were shuffled
+  std::int64_t rows = 0;                              // so far, of all ranks together
+  std::string stream = {};                            // what the rows depend on: data, seed, framing; empty at the very beginning
+  std::map<std::string, std::string> revisions = {};  // of a stream: the commit of each path on the hub
 };
 
 std::string to_json(const DataPosition& position);

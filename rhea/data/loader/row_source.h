@@ -41,4 +41,10 @@ std::unique_ptr<RowSource> build_concatenated_rows(FramedDocuments documents, co
 // Whole documents: packed_rows.cpp. Throws UsageError if no document has a target in a row, or one is too long to split.
 std::unique_ptr<RowSource> build_packed_rows(FramedDocuments documents, const DataLoaderOptions& options);
 
+// Returns the one of these two that options.packing names.
+inline std::unique_ptr<RowSource> build_rows(FramedDocuments documents, const DataLoaderOptions& options) {
+  return options.packing == Packing::kConcat ? build_concatenated_rows(std::move(documents), options)
+                                             : build_packed_rows(std::move(documents), options);
+}
+
 }  // namespace rhea

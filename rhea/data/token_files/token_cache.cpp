@@ -5,6 +5,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/readers/kept_columns.h"
+#include "rhea/data/token_files/cache_files.h"
 #include "rhea/data/token_files/encode_corpus.h"
 #include "rhea/data/token_files/llmc_shard.h"
 #include "rhea/data/token_files/megatron.h"
@@ -47,14 +48,6 @@ std::string describe(std::span<const SourceFile> files, const SourceOptions& opt
   return text;
 }
 
-void prepare_cache(const fs::path& folder) {
-  require_writable_folder(folder, "the folder for cached tokens");
-  if (!fs::exists(folder / kCacheTag)) {
-    write_file_atomically(folder / kCacheTag,
-                          "Signature: 8a477f597d28d172789f06886806bc55\n# Tokens and tokenizers of Rhea's runs.\n");
-  }
-}
-
 // The warnings from when the tokens were made lie beside them, a line each.
 fs::path warnings_of(const fs::path& tokens) {
   return fs::path(tokens).replace_extension(".warnings");
@@ -89,18 +82,20 @@ std::unique_ptr<const TokenFile> try_open(const fs::path& path, std::uint64_t ke
   }
 }
 
-void write_cache(const fs::path& path, std::uint64_t key, std::span<const SourceFile> files, const SourceOptions& options,
-                 const Tokenizer& tokenizer, int threads, bool stores_framing) {
-  const auto start = std::chrono::steady_clock::now();
+struct TokenCounts {
+  std::int64_t documents = 0;
+  std::int64_t tokens = 0;
+};
+
+TokenCounts write_cache(const fs::path& path, std::uint64_t key, DocumentReader& documents, const SourceOptions& options,
+                        const Tokenizer& tokenizer, int threads, bool stores_framing) {
   const fs::path unfinished = fs::path(path) += kUnfinishedSuffix;
   const int machine_threads = static_cast<int>(std::max(1U, std::thread::hardware_concurrency()));
-  log_info("tokenizing {} ({} file{}) into {}", name_of(options), files.size(), files.size() == 1 ? "" : "s", path.string());
   TokenFileWriter writer(unfinished, tokenizer.vocab_size(), key);
   const auto columns = keeps_columns(options) ? std::make_unique<DocumentColumnsWriter>(columns_of(path)) : nullptr;
   std::vector<std::string> kept_fields = options.columns;
   kept_fields.push_back(options.weight_column);
-  const auto documents = open_documents(files, options);
-  const EncodingReport report = encode_corpus(*documents, tokenizer, writer,
+  const EncodingReport report = encode_corpus(documents, tokenizer, writer,
                                               {.threads = threads > 0 ? threads : machine_threads,
                                                .format = options.format.get(),
                                                .bos_id = options.bos_id,
@@ -115,15 +110,19 @@ void write_cache(const fs::path& path, std::uint64_t key, std::span<const Source
   write_file_atomically(warnings_of(path), fmt::format("{}", fmt::join(report.warnings, "\n")));
   fs::rename(unfinished, path);
   sync_folder(path.parent_path());
-  const std::chrono::duration<double> seconds = std::chrono::steady_clock::now() - start;
-  log_info("{} documents, {} tokens in {:.1f} s", writer.num_documents(), writer.num_tokens(), seconds.count());
+  return {.documents = writer.num_documents(), .tokens = writer.num_tokens()};
+}
+
+std::uint64_t key_of_tokens(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
+                            bool stores_framing) {
+  return hash_name(
+      fmt::format("{}tokenizer={:x}{}", describe(files, options), tokenizer.hash(), stores_framing ? " framed" : ""));
 }
 
 std::unique_ptr<const TokenFile> open_or_make(std::span<const SourceFile> files, const SourceOptions& options,
                                               const Tokenizer& tokenizer, const fs::path& folder, int threads,
                                               bool stores_framing = false) {
-  const std::uint64_t key =
-      hash_name(fmt::format("{}tokenizer={:x}{}", describe(files, options), tokenizer.hash(), stores_framing ? " framed" : ""));
+  const std::uint64_t key = key_of_tokens(files, options, tokenizer, stores_framing);
   const fs::path path = folder / fmt::format("{:016x}.tokens", key);
   prepare_cache(folder);
   // Of several processes (ranks) one makes the file, and the others find it when they get the lock.
@@ -131,7 +130,11 @@ std::unique_ptr<const TokenFile> open_or_make(std::span<const SourceFile> files,
   if (auto file = try_open(path, key, options)) {
     return file;
   }
-  write_cache(path, key, files, options, tokenizer, threads, stores_framing);
+  const auto start = std::chrono::steady_clock::now();
+  log_info("tokenizing {} ({} file{}) into {}", name_of(options), files.size(), files.size() == 1 ? "" : "s", path.string());
+  const TokenCounts counts = write_cache(path, key, *open_documents(files, options), options, tokenizer, threads, stores_framing);
+  const std::chrono::duration<double> seconds = std::chrono::steady_clock::now() - start;
+  log_info("{} documents, {} tokens in {:.1f} s", counts.documents, counts.tokens, seconds.count());
   return open_cached(path, key, options);
 }
 
@@ -155,6 +158,28 @@ std::vector<std::unique_ptr<const TokenFile>> open_shards(std::span<const Source
 }
 
 }  // namespace
+
+void prepare_cache(const fs::path& folder) {
+  require_writable_folder(folder, "the folder for cached tokens");
+  if (!fs::exists(folder / kCacheTag)) {
+    write_file_atomically(folder / kCacheTag,
+                          "Signature: 8a477f597d28d172789f06886806bc55\n# Tokens and tokenizers of Rhea's runs.\n");
+  }
+}
+
+std::uint64_t tokens_key(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer) {
+  return key_of_tokens(files, options, tokenizer, /*stores_framing=*/false);
+}
+
+std::unique_ptr<const TokenFile> find_tokens(const fs::path& path, std::uint64_t key, const SourceOptions& options) {
+  return try_open(path, key, options);
+}
+
+std::unique_ptr<const TokenFile> write_tokens(const fs::path& path, std::uint64_t key, DocumentReader& documents,
+                                              const SourceOptions& options, const Tokenizer& tokenizer, int threads) {
+  write_cache(path, key, documents, options, tokenizer, threads, /*stores_framing=*/false);
+  return open_cached(path, key, options);
+}
 
 std::shared_ptr<const TokenCorpus> open_corpus(const SourceOptions& options, const Tokenizer& tokenizer,
                                                const fs::path& cache_folder, int threads) {

@@ -9,6 +9,7 @@
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/mixed_layouts.h"
 #include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/streaming/file_stream.h"
 #include "rhea/data/token_files/mixed_corpus.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/pretrained/recorded_prompt.h"
@@ -212,6 +213,28 @@ Dataset build_mixed_dataset(const DatasetConfig& config, const MixedPaths& mixed
   return {.corpora = open_or_explain(config, open), .framing = framing(chats, tokenizer), .format = format};
 }
 
+// All paths are one stream, unless they have weights.
+Dataset build_streamed_dataset(const DatasetConfig& config, const Tokenizer& tokenizer) {
+  constexpr std::uint64_t kBytesPerMb = 1'000'000;
+  Dataset dataset{.corpora = {}, .framing = framing(config, tokenizer), .format = nullptr};
+  const auto add = [&](const std::vector<std::string>& paths) {
+    const StreamOptions options{.sources = framed_sources(config, paths, tokenizer, nullptr),
+                                .cache_folder = config.cache_folder,
+                                .window_bytes = static_cast<std::uint64_t>(config.streaming_window_mb) * kBytesPerMb};
+    dataset.streams.push_back(std::make_shared<const FileStream>(options, tokenizer));
+    log_info("{}: {}", fmt::join(paths, ", "), dataset.streams.back()->description());
+  };
+  if (config.weights.empty()) {
+    add(config.path);
+    return dataset;
+  }
+  list_sources(source_options(config, config.path));  // rejects a subset that none of the paths has
+  for (const std::string& path : config.path) {
+    add({path});
+  }
+  return dataset;
+}
+
 }  // namespace
 
 bool mixes_chats_and_text(const DatasetConfig& dataset) {
@@ -263,6 +286,9 @@ SourceOptions framed_sources(const DatasetConfig& dataset, const std::vector<std
 }
 
 Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer) {
+  if (config.streaming) {
+    return build_streamed_dataset(config, tokenizer);
+  }
   const bool keeps_columns = !config.columns.empty() || !config.weight_column.empty();
   if (keeps_columns && std::ranges::none_of(files_of(config, config.path), is_records, &SourceFile::kind)) {
     fail_usage("dataset.columns and dataset.weight_column need records, such as JSONL, CSV or Parquet");
@@ -351,9 +377,15 @@ void require_embeddings(const Dataset& dataset, const Tokenizer& tokenizer, cons
 
 DataPlan plan_data(const TrainConfig& config) {
   DataPlan plan;
-  for (const SourceFile& file : find_sources(source_options(config.dataset, config.dataset.path))) {
+  const SourceOptions sources = source_options(config.dataset, config.dataset.path);
+  const auto count = [&plan](const SourceFile& file) {
     ++plan.files;
     plan.bytes += file.size;
+  };
+  if (config.dataset.streaming) {
+    std::ranges::for_each(list_sources(sources), count, &ListedFile::file);
+  } else {
+    std::ranges::for_each(find_sources(sources), count);
   }
   if (!config.tokenizer.path.empty()) {
     const auto tokenizer = load_tokenizer(config.tokenizer.path);

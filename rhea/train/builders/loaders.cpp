@@ -121,6 +121,10 @@ double held_out_share(const ValidationConfig& validation, const Corpora& corpora
 std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
                                              const BatchDimInfo& batch_dim) {
   DataLoaderOptions options = loader_options(config, dataset, tokenizer, batch_dim);
+  if (!dataset.streams.empty()) {
+    options.epochs = config.dataset.epochs;
+    return std::make_unique<DataLoader>(dataset.streams, with_framing(options, tokenizer, dataset.framing));
+  }
   if (holds_out_examples(config.validation)) {
     options.split = Split::kTraining;
     options.held_out_share = held_out_share(config.validation, dataset.corpora, options.pairs);

@@ -37,6 +37,9 @@ std::unique_ptr<Tokenizer> build_tokenizer(const PretrainConfig& config, const s
         config.tokenizer, of_model,
         ". To switch to the new one anyway, and begin the data anew, add checkpoint.exclude_from_loading=tokenizer,data");
   }
+  if (config.dataset.streaming) {
+    fail_usage("dataset.streaming needs tokenizer.path: training a tokenizer would read the whole dataset");
+  }
   if (config.dataset.format == "auto" && resolve_format(config.dataset).format != "text") {
     fail_usage("the dataset is not plain text, so it needs tokenizer.path: a tokenizer can only be trained on plain text");
   }

@@ -1,5 +1,6 @@
 #include "rhea/train/run/bookkeeping.h"
 
+#include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/train/build.h"
 #include "rhea/train/run/held_out.h"
@@ -8,6 +9,7 @@
 #include "rhea/train/sample.h"
 #include "rhea/train/validate.h"
 
+#include <algorithm>
 #include <cmath>
 
 namespace rhea {
@@ -47,6 +49,31 @@ void run_validation(RunContext& run) {
   }
 }
 
+// If the stream fails on any rank, all ranks stop before this step, so that they can save.
+std::optional<std::vector<Batch>> next_streamed_step(RunContext& run) {
+  DataLoader& loader = run.state.loader;
+  const DataPosition position = loader.position();
+  std::optional<std::vector<Batch>> batches;
+  std::string failure;
+  bool has_failed = true;
+  try {
+    batches = loader.next_step();
+    has_failed = false;
+  } catch (const Stopped&) {  // NOLINT(bugprone-empty-catch): a signal is no failure of the data
+  } catch (const std::exception& error) {
+    failure = error.what();
+  }
+  ProcessGroup& ranks = run.world.group();
+  ranks.barrier();  // a download may take longer than a step may
+  if (all_reduce(ranks, static_cast<std::int64_t>(has_failed), ReduceOp::kMax) == 0) {
+    return batches;
+  }
+  loader.seek(position);
+  run.state.progress.stopped = true;
+  run.data_failure = std::ranges::max(all_gather(ranks, failure));
+  return std::nullopt;
+}
+
 }  // namespace
 
 RunContext::RunContext(RunFolder& folder, const RunParts& parts)
@@ -65,7 +92,7 @@ std::optional<std::vector<Batch>> begin_step(RunContext& run, LrSchedule& schedu
   run.clock.start_once();
   run.profiler.begin_step(run.state.progress.step + 1);
   plan_run_length(run.state.progress, run.budget, run.state.loader.steps_left(), schedule);
-  return run.state.loader.next_step();
+  return run.state.loader.is_streaming() ? next_streamed_step(run) : run.state.loader.next_step();
 }
 
 void log_step(RunContext& run, const StepLosses& losses, const StepTotals& totals, double lr) {
@@ -104,6 +131,9 @@ void end_run(RunContext& run, bool saves) {
   run.profiler.finish(run.state.model.compute_dtype());
   if (const std::int64_t tokens = run.config.metrics.final_sample_tokens; tokens > 0 && !progress.stopped) {
     print_sample(run.state.model, run.layout, run.tokenizer, tokens, static_cast<std::uint64_t>(run.config.debug.seed));
+  }
+  if (!run.data_failure.empty()) {
+    fail("the data for step {} could not be read: {}", progress.step + 1, run.data_failure);
   }
 }
 

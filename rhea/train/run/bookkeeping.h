@@ -42,9 +42,11 @@ struct RunContext : RunParts {
   Objective objective;                              // of validation; cross entropy unless the recipe sets another
   std::int64_t validation_freq;                     // validation.freq, or the multiple of it that validation.max_overhead allows
   std::optional<std::int64_t> merged_batches = {};  // in each microbatch; chosen by the first to_microbatches()
+  std::string data_failure = {};                    // why a stream gave no next step; end_run() throws it after saving
 };
 
-// Fits the schedule to the length of the run and returns this rank's microbatches; nothing when the epochs are over.
+// Fits the schedule to the length of the run and returns this rank's microbatches; nothing when the epochs are over,
+// or when a stream has failed. With a stream it is a collective.
 std::optional<std::vector<Batch>> begin_step(RunContext& run, LrSchedule& schedule);
 
 // Moves a step's batches to the run's device. With training.merge_microbatches on a GPU, it joins as many as the memory plan

@@ -71,6 +71,7 @@ TrainedExamples trained_in(const fs::path& checkpoint, const RunData& run, bool 
   if (!holds_out_examples(run.config.validation)) {
     return {};
   }
+  dataset.streaming = false;
   dataset.cache_folder = run.config.dataset.cache_folder;
   const Corpora corpora = reopen_dataset(dataset, run.tokenizer);
   if (corpora.empty()) {

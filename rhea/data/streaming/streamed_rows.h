@@ -1,0 +1,13 @@
+// The sequences of a FileStream. Each window is an epoch of the usual packing, and the next window is prepared meanwhile.
+#pragma once
+
+#include "rhea/data/loader/row_source.h"
+#include "rhea/data/streaming/file_stream.h"
+
+namespace rhea {
+
+// Seeking reads no file. Reading a sequence waits for its window, and throws if that cannot be prepared or `stop` is requested.
+std::unique_ptr<RowSource> build_streamed_rows(std::shared_ptr<const FileStream> stream, const DataLoaderOptions& options,
+                                               std::stop_token stop);
+
+}  // namespace rhea

@@ -1,0 +1,165 @@
+#!/usr/bin/env python3
+"""dataset.streaming against a mock hub on loopback. tests/unit/data/streaming_test.cpp checks the documents themselves."""
+
+import gzip
+import json
+import os
+import pathlib
+import random
+import re
+import signal
+import subprocess
+import sys
+
+from program import BIN, LONG, ROOT, WORDS, logged_step, losses, require, rhea, run_tests, tensors, tiny, wait_until_step
+from tiny_base import require_error, write_tokenizer
+
+sys.path.insert(0, str(ROOT / "tests/parity"))
+from hub_server import Hub, Repository
+
+NAME = "datasets/org/web"
+
+
+def web_files(count, documents=6):
+    generator = random.Random(1)
+
+    def content():
+        texts = (" ".join(generator.choices(WORDS, k=generator.randint(30, 60))) for _ in range(documents))
+        return "".join(json.dumps({"text": text}) + "\n" for text in texts).encode()
+
+    return {f"data/train-{i:05}-of-{count:05}.jsonl": content() for i in range(count)}
+
+
+class Stream:
+    """A hub with one dataset, and runs that stream it. Each run has caches of its own."""
+
+    def __init__(self, folder, files):
+        self.folder = pathlib.Path(folder)
+        self.hub = Hub({NAME: Repository(files)})
+        self.hub.page_size = 1000
+        write_tokenizer(self.folder)
+
+    def environment(self, name):
+        return {"HF_ENDPOINT": self.hub.address, "HF_HOME": f"{self.folder}/{name}-hf", "no_proxy": "127.0.0.1"}
+
+    def arguments(self, name, *overrides):
+        common = tiny(self.folder, job__dump_folder=self.folder / name, dataset__path=f"hf://{NAME}", training__seq_len=128)
+        settings = "dataset.streaming=true checkpoint.enable=true checkpoint.interval=10 training.global_batch_size=8"
+        own = [f"tokenizer.path={self.folder}/tokenizer.json", f"dataset.cache_folder={self.folder}/{name}-cache"]
+        return [*common, *settings.split(), *own, "lr_scheduler.total_steps=1000", *overrides]
+
+    def train(self, name, *overrides, ranks=1, **options):
+        return rhea("run", "pretrain", "--nproc", ranks, *self.arguments(name, *overrides), env=self.environment(name), **options)
+
+    def start(self, name, *overrides):
+        with open(self.folder / f"{name}.log", "a") as log:
+            command = [BIN / "rhea", "pretrain", *self.arguments(name, *overrides)]
+            return subprocess.Popen(command, env={**os.environ, "OMP_NUM_THREADS": "2", **self.environment(name)}, stderr=log)
+
+    def fetched(self):
+        """Returns the files that were asked for since the last call."""
+        files = {path.rpartition("/")[2] for path in self.hub.downloads(".jsonl")}
+        self.hub.requests.clear()
+        return files
+
+    def weights(self, name, step):
+        return tensors(self.folder / name / f"checkpoint/step-{step}")
+
+    def forget(self, name):
+        """As on another machine."""
+        subprocess.run(["rm", "-r", self.folder / f"{name}-cache", self.folder / f"{name}-hf"], check=True)
+
+
+def training_starts_before_the_files_are_fetched(folder):
+    stream = Stream(folder, web_files(1000))
+    stream.train("run", "training.steps=2")
+    fetched = stream.fetched()
+    require(8 <= len(fetched) <= 24, f"fetched {len(fetched)} files")
+    require(max(fetched) > "train-00100", "the files are not shuffled")
+    require(not list(stream.folder.glob("run-hf/**/blobs/*")), "the hub's cache grows")
+
+
+def kills_and_dropped_connections_change_no_bit(folder):
+    kills = 10 if LONG else 3
+    steps = f"training.steps={30 * (kills + 1)}"
+    stream = Stream(folder, web_files(1000))
+    stream.train("calm", steps)
+    stream.hub.break_after = 700
+    for kill in range(kills):
+        process = stream.start("killed", steps)
+        wait_until_step(process, stream.folder / "killed", (30 * kill) + random.randint(5, 30))
+        process.send_signal(signal.SIGTERM if kill == 1 else signal.SIGKILL)
+        process.wait()
+    stream.train("killed", steps)
+    last = 30 * (kills + 1)
+    require(stream.weights("killed", last) == stream.weights("calm", last), "the weights differ")
+
+
+def a_resume_keeps_its_revision_and_skips_earlier_files(folder):
+    files = web_files(200)
+    stream = Stream(folder, files)
+    stream.train("calm", "training.steps=70")
+    stream.fetched()
+    stream.train("moved", "training.steps=1")
+    first_windows = stream.fetched()
+    stream.train("moved", "training.steps=60")
+    stream.forget("moved")
+    stream.fetched()
+    stream.hub.earlier[NAME] = stream.hub.repositories[NAME]
+    stream.hub.repositories[NAME] = Repository(files | {"data/train-00200-of-00200.jsonl": b'{"text": "new"}\n'})
+    stream.train("moved", "training.steps=70", ranks=2)
+    require(not first_windows & stream.fetched(), "earlier files were read again")
+    calm, moved = losses(stream.folder / "calm"), losses(stream.folder / "moved")
+    require(all(abs(moved[step][0] - calm[step][0]) < 1e-5 for step in range(1, 71)), "two ranks got other sequences")
+
+
+def a_failed_download_saves_and_stops(folder):
+    stream = Stream(folder, web_files(200))
+    stream.train("calm", "training.steps=150")
+    stream.train("run", "training.steps=15")
+    stream.hub.status = 403
+    result = stream.train("run", "training.steps=150", "checkpoint.interval=1000", ranks=2 if LONG else 1, check=False)
+    require_error(result, "could not be read")
+    step = logged_step(stream.folder / "run")
+    require(15 < step < 150 and (stream.folder / f"run/checkpoint/step-{step}").exists(), f"step {step}:\n{result.stderr}")
+    stream.hub.status = None
+    stream.train("run", "training.steps=150")
+    require(LONG or stream.weights("run", 150) == stream.weights("calm", 150), "the weights differ")
+
+
+def an_epoch_of_a_folder_ends_and_the_cache_stays_small(folder):
+    stream = Stream(folder, {})
+    (stream.folder / "web").mkdir()
+    for name, content in web_files(600, documents=1).items():
+        (stream.folder / "web" / f"{name.partition('/')[2]}.gz").write_bytes(gzip.compress(content))
+    local = [f"dataset.path={folder}/web", "dataset.epochs=1", "training.steps=1000", "training.global_batch_size=32"]
+    local += ["validation.enable=true", f"validation.path={folder}/texts.jsonl", "validation.steps=1"]
+    result = stream.train("run", *local)
+    require(30 < logged_step(stream.folder / "run") < 60, result.stderr)
+    require(len(list(stream.folder.glob("run-cache/stream-*/*.tokens"))) <= 4, "windows stay in the cache")
+    require("nothing to do" in stream.train("run", *local).stderr, "it goes on")
+    next((stream.folder / "web").iterdir()).unlink()
+    require_error(stream.train("run", *local, "dataset.epochs=2", check=False), "have changed since")
+
+
+def commands_look_at_the_beginning_only(folder):
+    stream = Stream(folder, web_files(100))
+    shown = rhea("validate", *stream.arguments("run"), env=stream.environment("run")).stdout
+    require(re.search(r"data +100 files", shown) and not stream.fetched(), shown)
+    shown = rhea("data", "inspect", *stream.arguments("run"), env=stream.environment("run")).stdout
+    require("only its first 8 files" in shown and len(stream.fetched()) == 8, shown)
+    for words, setting in {"needs tokenizer.path": "tokenizer.path=", "cannot hold out": "validation.enable=true"}.items():
+        require_error(stream.train("run", setting, check=False), words)
+
+
+TESTS = [
+    training_starts_before_the_files_are_fetched,
+    kills_and_dropped_connections_change_no_bit,
+    a_resume_keeps_its_revision_and_skips_earlier_files,
+    a_failed_download_saves_and_stops,
+    an_epoch_of_a_folder_ends_and_the_cache_stays_small,
+    commands_look_at_the_beginning_only,
+]
+
+if __name__ == "__main__":
+    run_tests(TESTS, sys.argv[1:])
