@@ -6,7 +6,7 @@
 #include "rhea/config/recipe_name.h"
 #include "rhea/config/recipes/predict_config.h"
 #include "rhea/config/serve_config.h"
-#include "rhea/ft/config/fault_tolerant_config.h"
+#include "rhea/ft/config/finetune_replica_config.h"
 
 #include <algorithm>
 #include <string>
@@ -124,6 +124,7 @@ std::string section_documentation(const DocumentedKeys& section) {
 const std::vector<Recipe>& builtin_recipes() {
   static const std::vector<Recipe> recipes = with_finetune_recipes({
       recipe_of<PretrainConfig>("pretrain", "pre-train a language model from scratch, or continue pre-training"),
+      recipe_of<FinetuneReplicaConfig>("finetune_fault_tolerant", "fine-tune with replicas that may fail and rejoin"),
       recipe_of<FaultTolerantConfig>("pretrain_fault_tolerant", "pre-train with replica groups that may fail and rejoin"),
       recipe_of<FaultTolerantConfig>("pretrain_torchft", "pre-train as a replica group of a torchft job"),
       recipe_of<DilocoConfig>("pretrain_diloco", "pre-train with DiLoCo or Local SGD over slow networks"),
@@ -146,6 +147,9 @@ bool Recipe::check(std::span<const std::string> arguments) const {
 }
 
 std::string recipe_of_config(const std::filesystem::path& config) {
+  if (finetune_recipe_of(config) == find_finetune_recipe("finetune") && configures_replica_groups(config)) {
+    return "finetune_fault_tolerant";
+  }
   if (std::string declared = declared_recipe(config); !declared.empty()) {
     return declared;
   }

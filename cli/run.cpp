@@ -147,7 +147,8 @@ bool configures_fault_tolerance(const std::string& argument) {
   return argument.starts_with("fault_tolerance.") || argument.starts_with("--fault_tolerance.");
 }
 
-// Without RECIPE, the config names it. As in torchtitan, a fault_tolerance setting makes any pre-training config a replica.
+// Without RECIPE, the config names it. As in torchtitan, a fault_tolerance setting makes any config of pretrain or finetune a
+// replica.
 void infer_recipe(Arguments& arguments) {
   const bool is_setting = arguments[0].find('=') != std::string::npos && !std::filesystem::exists(arguments[0]);
   if (!arguments[0].starts_with('-') && !is_setting) {
@@ -159,8 +160,8 @@ void infer_recipe(Arguments& arguments) {
     return;
   }
   std::string recipe = recipe_of_config(find_config(config));
-  if (recipe == "pretrain" && std::ranges::any_of(arguments, configures_fault_tolerance)) {
-    recipe = "pretrain_fault_tolerant";
+  if ((recipe == "pretrain" || recipe == "finetune") && std::ranges::any_of(arguments, configures_fault_tolerance)) {
+    recipe += "_fault_tolerant";
   }
   arguments.insert(arguments.begin(), recipe);
 }
@@ -173,7 +174,10 @@ bool check_settings(const Recipe& recipe, const Arguments& arguments) {
     if (std::string_view(error.what()).find("no section \"fault_tolerance\"") == std::string_view::npos) {
       throw;
     }
-    fail_usage("{}\nOnly pre-training can be fault tolerant, with: rhea run pretrain_fault_tolerant", error.what());
+    fail_usage(
+        "{}\nThe fault-tolerant recipes are: rhea run pretrain_fault_tolerant, and rhea run finetune_fault_tolerant "
+        "(docs/fault_tolerance.md)",
+        error.what());
   }
 }
 

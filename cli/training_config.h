@@ -6,7 +6,7 @@
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/shipped_files.h"
-#include "rhea/ft/config/fault_tolerant_config.h"
+#include "rhea/ft/config/finetune_replica_config.h"
 
 #include <algorithm>
 
@@ -63,12 +63,15 @@ void with_training_config(std::vector<std::string> arguments, const Use& use) {
   const auto any_file = [&](bool (*configures)(const std::filesystem::path&)) {
     return std::ranges::any_of(files, [&](const std::string& name) { return configures(find_config(name)); });
   };
-  if (const FinetuneRecipe* recipe = find_finetuning(files, arguments)) {
-    return use(*recipe->make_config());
-  }
   const auto any_setting = [&](std::string_view start) {
     return std::ranges::any_of(arguments, [start](const std::string& argument) { return argument.starts_with(start); });
   };
+  if (const FinetuneRecipe* recipe = find_finetuning(files, arguments)) {
+    const bool has_replicas = any_file(configures_replica_groups) || any_setting("fault_tolerance.");
+    const std::unique_ptr<FinetuneConfig> config =
+        has_replicas && recipe->name == "finetune" ? std::make_unique<FinetuneReplicaConfig>() : recipe->make_config();
+    return use(*config);
+  }
   if (any_file(configures_diloco) || any_setting("job.recipe=pretrain_diloco")) {
     return use(DilocoConfig());
   }

@@ -3,6 +3,7 @@
 
 Groups 0 and 1 and the lighthouse share a switch, groups 2 and 3 another one, and a cable joins the two.
 """
+import contextlib
 import os
 import subprocess
 
@@ -57,26 +58,35 @@ def cut(job, port, lost):
     job.require_equal_weights()
 
 
-def main():
+@contextlib.contextmanager
+def namespaces():
+    """Builds the network, and yields whether the system allows it."""
     made = []
     try:
         for name in (HUB, *GROUPS):
             result = subprocess.run(["ip", "netns", "add", name], capture_output=True, text=True)
             if result.returncode:
                 print(f"no network namespaces here: {result.stderr.strip()}")
+                yield False
                 return
             made.append(name)
         build_network()
-        with scratch() as folder:
-            write_texts(folder)
-            job = NetworkJob(folder, "cut", 4)
-            if LONG:
-                cut(job, "port3", [3])
-            cut(job, "cable", [2, 3])
-            job.end()
+        yield True
     finally:
         for name in made:
             subprocess.run(["ip", "netns", "delete", name])
+
+
+def main():
+    with namespaces() as has_network, scratch() as folder:
+        if not has_network:
+            return
+        write_texts(folder)
+        job = NetworkJob(folder, "cut", 4)
+        if LONG:
+            cut(job, "port3", [3])
+        cut(job, "cable", [2, 3])
+        job.end()
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 # The long.* variants run with RHEA_LONG=1, which repeats each kind of failure.
-foreach(name replicas diloco torchft cut_network)
+foreach(name replicas diloco torchft cut_network finetune_replicas)
   rhea_script_test(e2e.${name} e2e/${name}_test.py)
   rhea_script_test(long.e2e.${name} e2e/${name}_test.py)
 endforeach()

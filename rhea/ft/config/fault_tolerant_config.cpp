@@ -46,12 +46,12 @@ void resolve_initial_run(CheckpointConfig& checkpoint) {
 void FaultToleranceConfig::declare(KeyTable& keys) {
   constexpr std::int64_t kMost = 1 << 20;
   keys.section("fault_tolerance", "Replica groups that may fail and rejoin");
-  keys.add("enable", &enable, "train with the other replica groups; false is rejected: the pretrain recipe trains alone");
+  keys.add("enable", &enable, "train with the other replica groups; false is rejected: pretrain and finetune train alone");
   keys.add("group_size", &group_size,
            "replica groups of the job. A step takes a microbatch for each of their ranks, or what training.global_batch_size "
            "says, and the live groups divide them",
            between(1, kMost));
-  keys.add("replica_id", &replica_id, "the number of this group, from 0; it writes to job.dump_folder/replica-N",
+  keys.add("replica_id", &replica_id, "the number of this group, from 0; in pre-training it writes to job.dump_folder/replica-N",
            between(0, kMost));
   keys.add("lighthouse", &lighthouse,
            "where `rhea lighthouse` runs; default: TORCHFT_LIGHTHOUSE in the environment, or http://localhost:29510");
@@ -103,6 +103,10 @@ bool configures_replica_groups(const std::filesystem::path& config) {
 }
 
 std::string shared_settings(const FaultTolerantConfig& config) {
+  return learning_settings(config);
+}
+
+std::string learning_settings(const TrainConfig& config) {
   std::string text;
   const KeyTable keys = keys_of(config);
   for (const Key& key : keys.keys()) {
@@ -138,20 +142,28 @@ std::string differences(const std::string& own, const std::string& others) {
   return text;
 }
 
-void check(const FaultTolerantConfig& config) {
-  check(static_cast<const PretrainConfig&>(config));
-  if (!config.fault_tolerance.enable) {
-    fail_usage("fault_tolerance.enable = false: to train without other replica groups, run the pretrain recipe");
+void check_replica(const FaultToleranceConfig& config, const OptimizerConfig& optimizer, const char* plain_recipe) {
+  if (!config.enable) {
+    fail_usage("fault_tolerance.enable = false: to train without other replica groups, run the {} recipe", plain_recipe);
   }
-  if (config.fault_tolerance.replica_id >= config.fault_tolerance.group_size) {
-    fail_usage("fault_tolerance.replica_id = {} must be less than fault_tolerance.group_size = {}",
-               config.fault_tolerance.replica_id, config.fault_tolerance.group_size);
+  if (config.replica_id >= config.group_size) {
+    fail_usage("fault_tolerance.replica_id = {} must be less than fault_tolerance.group_size = {}", config.replica_id,
+               config.group_size);
   }
-  // DiLoCo's replicas share only the outer update, which is elementwise.
-  if (config.optimizer.name == "Muon" && dynamic_cast<const DilocoConfig*>(&config) == nullptr) {
+  if (optimizer.name == "Muon") {
     fail_usage(
         "optimizer.name=Muon: replicas must compute bitwise identical updates, but Muon's matmuls depend on the CPU and the "
         "number of threads. Use AdamW, or the pretrain_diloco recipe");
+  }
+}
+
+void check(const FaultTolerantConfig& config) {
+  check(static_cast<const PretrainConfig&>(config));
+  // DiLoCo's replicas share only the outer update, which is elementwise.
+  const bool is_diloco = dynamic_cast<const DilocoConfig*>(&config) != nullptr;
+  check_replica(config.fault_tolerance, is_diloco ? OptimizerConfig() : config.optimizer, "pretrain");
+  if (is_diloco && config.training.dtype != "float32") {
+    fail_usage("training.dtype=bfloat16 would round DiLoCo's outer updates away: leave it out");
   }
 }
 
@@ -187,6 +199,7 @@ FaultTolerantConfig for_this_torchft_group(const FaultTolerantConfig& config, in
   // What only one group would know, or Python's AdamW does not do.
   const std::pair<bool, const char*> refused[] = {
       {config.optimizer.name != "AdamW", "optimizer.name"},
+      {config.training.dtype != "float32", "training.dtype"},
       {config.optimizer.decay_parameters != "all", "optimizer.decay_parameters"},
       {config.optimizer.embedding_lr_ratio != 1, "optimizer.embedding_lr_ratio"},
       {config.optimizer.skip_loss_zscore > 0, "optimizer.skip_loss_zscore"},
@@ -199,6 +212,7 @@ FaultTolerantConfig for_this_torchft_group(const FaultTolerantConfig& config, in
       {config.parallelism.tensor_parallel_degree > 1, "parallelism.tensor_parallel_degree"},
       {config.parallelism.pipeline_parallel_degree > 1, "parallelism.pipeline_parallel_degree"},
       {config.parallelism.context_parallel_degree > 1, "parallelism.context_parallel_degree"},
+      {config.dataset.streaming, "dataset.streaming"},
       {config.dataset.epochs > 0, "dataset.epochs"},
       {config.validation.enable, "validation.enable"}};
   for (const auto& [is_set, key] : refused) {

@@ -47,11 +47,14 @@ bool configures_diloco(const std::filesystem::path& config);
 // What all groups of a job must have alike, as "section.key = value" on each line: all that changes what the model learns, but no
 // paths.
 std::string shared_settings(const FaultTolerantConfig& config);
+std::string learning_settings(const TrainConfig& config);  // the same of any recipe
 // "optimizer.lr = 0.0008 (here 0.0001)" for each line in which another group's settings differ.
 std::string differences(const std::string& own, const std::string& others);
 
 // Throws UsageError naming the keys and numbers.
 void check(const FaultTolerantConfig& config);
+// The part of it for any recipe whose replicas make the same updates. `plain_recipe` trains without replicas.
+void check_replica(const FaultToleranceConfig& config, const OptimizerConfig& optimizer, const char* plain_recipe);
 
 // As one of the groups runs it, which has so many ranks: it logs to job.dump_folder/replica-N, shares the checkpoints with the
 // others, and a step has a microbatch for each rank of each group unless training.global_batch_size says otherwise.

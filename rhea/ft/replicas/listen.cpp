@@ -32,7 +32,7 @@ std::vector<at::Tensor> take_gradients(const Model& model) {
 double bytes_of_gradients(const Model& model) {
   double bytes = 0;
   for (const NamedTensor& parameter : trained_parameters(model)) {
-    bytes += 4.0 * static_cast<double>(parameter.tensor.numel());
+    bytes += static_cast<double>(parameter.tensor.nbytes());
   }
   return bytes;
 }
@@ -79,6 +79,9 @@ void Replicas::listen() {
       return;
     }
     restore_part(state_, checkpoint);
+    if (functions_.adopt_files) {
+      functions_.adopt_files(checkpoint);
+    }
     has_state = true;
     has_other_weights_ = false;
     log_info("got the state after step {} from {}; steps to replay: {}", source_->step, source_->names, heard.size());

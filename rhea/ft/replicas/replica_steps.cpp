@@ -24,14 +24,9 @@ void require_update_without_collectives(const TrainingState& state) {
 
 }  // namespace
 
-std::unique_ptr<Replicas> build_replicas(const FaultTolerantConfig& config, RunContext& run, ReplicaMesh& mesh,
-                                         LrSchedule& schedule, std::function<StepTotals(std::span<const Microbatch>)> compute,
-                                         std::function<Update(const StepTotals&)> update) {
-  const bool is_on_gpus = run.world.device().is_cuda() && run.world.size() > 1;
-  if (config.comm.collectives == "native" || (config.comm.collectives == "auto" && is_on_gpus)) {
-    log_warning("comm.collectives has no effect: this recipe sends all tensors through Gloo, because its ranks come and go");
-  }
-  require_update_without_collectives(run.state);
+StepFunctions step_functions(RunContext& run, LrSchedule& schedule,
+                             std::function<StepTotals(std::span<const Microbatch>)> compute,
+                             std::function<Update(const StepTotals&)> update) {
   StepFunctions functions;
   functions.goes_on = [&run] { return should_continue_training(run.state.progress, run.budget); };
   functions.read = [&run, &schedule] {
@@ -45,6 +40,18 @@ std::unique_ptr<Replicas> build_replicas(const FaultTolerantConfig& config, RunC
     progress.stopped = false;  // it was another group that stopped
     progress.loss = run.log.is_due(progress, run.budget) ? totals.loss : progress.loss;
   };
+  return functions;
+}
+
+std::unique_ptr<Replicas> build_replicas(const FaultTolerantConfig& config, RunContext& run, ReplicaMesh& mesh,
+                                         LrSchedule& schedule, std::function<StepTotals(std::span<const Microbatch>)> compute,
+                                         std::function<Update(const StepTotals&)> update) {
+  const bool is_on_gpus = run.world.device().is_cuda() && run.world.size() > 1;
+  if (config.comm.collectives == "native" || (config.comm.collectives == "auto" && is_on_gpus)) {
+    log_warning("comm.collectives has no effect: this recipe sends all tensors through Gloo, because its ranks come and go");
+  }
+  require_update_without_collectives(run.state);
+  StepFunctions functions = step_functions(run, schedule, std::move(compute), std::move(update));
   return std::make_unique<Replicas>(replica_options(config), run.world, mesh, run.layout, run.state, std::move(functions));
 }
 

@@ -12,6 +12,11 @@ std::unique_ptr<Replicas> build_replicas(const FaultTolerantConfig& config, RunC
                                          LrSchedule& schedule, std::function<StepTotals(std::span<const Microbatch>)> compute,
                                          std::function<Update(const StepTotals&)> update);
 
+// The part of build_replicas() that makes a step of these two functions.
+StepFunctions step_functions(RunContext& run, LrSchedule& schedule,
+                             std::function<StepTotals(std::span<const Microbatch>)> compute,
+                             std::function<Update(const StepTotals&)> update);
+
 // Computes the gradients of the next step with the current quorum, and retries the same batch whenever a group fails. Returns
 // nothing when the run is over.
 std::optional<StepTotals> compute_with_quorum(RunContext& run, Replicas& replicas, LrSchedule& schedule);

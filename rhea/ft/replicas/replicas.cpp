@@ -69,13 +69,17 @@ Quorum to_quorum(const std::string& text) {
 }  // namespace
 
 ReplicaOptions replica_options(const FaultTolerantConfig& config) {
+  return replica_options(config, config.fault_tolerance);
+}
+
+ReplicaOptions replica_options(const TrainConfig& config, const FaultToleranceConfig& replica) {
   const char* named = std::getenv("TORCHFT_LIGHTHOUSE");
-  const std::string& lighthouse = config.fault_tolerance.lighthouse;
+  const std::string& lighthouse = replica.lighthouse;
   return {.lighthouse = !lighthouse.empty() ? lighthouse
                         : named != nullptr  ? named
                                             : "http://localhost:29510",
-          .name = fmt::format("replica-{}", config.fault_tolerance.replica_id),
-          .settings = shared_settings(config),
+          .name = fmt::format("replica-{}", replica.replica_id),
+          .settings = learning_settings(config),
           .microbatches = config.training.global_batch_size / config.training.local_batch_size,
           .folder = std::filesystem::path(config.job.dump_folder) / "state",
           .timeout = std::chrono::seconds(config.comm.train_timeout_seconds),
@@ -251,8 +255,10 @@ void Replicas::meet(const Quorum& quorum) {
 // disk, and from others than the next one as far as there are enough.
 void Replicas::hand_out_state(const Quorum& quorum) {
   const std::vector<const Member*> sources = furthest(quorum);
-  // Groups that train alone for some steps have states of their own for their optimizers, which do not fit together.
-  const std::size_t at_once = state_.outer_optimizer != nullptr ? 1 : std::min<std::size_t>(2, sources.size());
+  // Groups that train alone for some steps have states of their own for their optimizers, which do not fit together. Nor
+  // do the files of different groups.
+  const bool states_differ = state_.outer_optimizer != nullptr || functions_.files;
+  const std::size_t at_once = states_differ ? 1 : std::min<std::size_t>(2, sources.size());
   workers_ = std::ssize(sources);
   source_.reset();
   names_.clear();
@@ -291,7 +297,13 @@ void Replicas::hand_out_state(const Quorum& quorum) {
     try_to_copy([&] { copies_->wait(); });  // an earlier copy's failure must not count against this one
     copied_step_ = state_.progress.step;
     network_->set_failed_step(-1);
-    try_to_copy([&] { copies_->save(copied_step_, gather_part(state_)); });
+    try_to_copy([&] {
+      Snapshot copy = gather_part(state_);
+      if (functions_.files) {
+        copy.files = functions_.files();
+      }
+      copies_->save(copied_step_, copy);
+    });
   }
 }
 

@@ -36,6 +36,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -48,7 +49,9 @@ class Pulse;
 class CheckpointManager;
 class Network;
 class World;
+struct FaultToleranceConfig;
 struct FaultTolerantConfig;
+struct TrainConfig;
 
 struct ReplicaOptions {
   std::string lighthouse;                // "http://host:port"
@@ -58,9 +61,11 @@ struct ReplicaOptions {
   std::filesystem::path folder;          // for copies of the state that other groups ask for
   std::chrono::seconds timeout;          // after which a group that hangs in a step counts as lost
   std::filesystem::path tokenizer = {};  // the run's copy, which RunLog writes; hashed at the first step
+  bool has_own_checkpoints = false;      // otherwise one group saves for all
 };
 
 ReplicaOptions replica_options(const FaultTolerantConfig& config);
+ReplicaOptions replica_options(const TrainConfig& config, const FaultToleranceConfig& replica);
 
 // A step of the recipe. A group that comes back makes the others' steps with the same functions.
 struct StepFunctions {
@@ -68,6 +73,9 @@ struct StepFunctions {
   std::function<std::optional<std::vector<Batch>>()> read;        // of the whole step; nothing: the data is over
   std::function<StepTotals(std::span<const Microbatch>)> add_up;  // gradients, and all that groups say to each other
   std::function<void(const StepTotals&)> update;                  // with the gradients that are there
+  // Optional: files that travel with the state, and what takes them from the folder of a state that was restored.
+  std::function<std::map<std::string, std::string>()> files = {};
+  std::function<void(const std::filesystem::path&)> adopt_files = {};
 };
 
 class Replicas {
@@ -87,8 +95,8 @@ class Replicas {
   // Computes this group's part of a step's batches. Nothing when a group was lost or outvoted; other errors pass through.
   std::optional<StepTotals> attempt(std::span<const Batch> batches);
 
-  // Whether this group writes the checkpoints, which all of them share.
-  bool saves() const { return saves_; }
+  // Whether this group writes checkpoints: its own, or those that all of them share.
+  bool saves() const { return saves_ || options_.has_own_checkpoints; }
 
   // Whether this process was asked to stop by the end of the last attempt. The others know, and do not count on it any more.
   bool is_leaving() const { return is_leaving_; }

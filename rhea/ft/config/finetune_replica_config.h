@@ -1,0 +1,25 @@
+// The configuration of the finetune_fault_tolerant recipe: that of finetune, and who trains together.
+#pragma once
+
+#include "rhea/config/finetune_config.h"
+#include "rhea/ft/config/fault_tolerant_config.h"
+
+namespace rhea {
+
+struct FinetuneReplicaConfig : FinetuneConfig {
+  FaultToleranceConfig fault_tolerance;
+
+  FinetuneReplicaConfig();  // with the defaults of finetune
+  void declare(KeyTable& keys) override;
+  [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<FinetuneReplicaConfig>(); }
+  void check_recipe() const override;
+};
+
+// Returns the config with a microbatch for each replica in a step, unless training.global_batch_size is set. Throws UsageError
+// for several ranks.
+FinetuneReplicaConfig for_this_replica(FinetuneReplicaConfig config, int ranks);
+
+// Also has the settings of evaluation, which decide when the run ends and which weights it keeps.
+std::string shared_settings(const FinetuneReplicaConfig& config);
+
+}  // namespace rhea

@@ -1,0 +1,1 @@
+rhea_module(finetune_replicas TORCH LINK rhea_replicas rhea_finetune)

@@ -1,0 +1,152 @@
+#!/usr/bin/env python3
+"""finetune_fault_tolerant: replicas with folders of their own end with the result of finetune, however often they are killed.
+
+Each has a network namespace where the system allows them.
+"""
+
+import atexit
+import json
+import pathlib
+import random
+import sys
+
+import numpy as np
+from safetensors.numpy import load_file
+
+import tiny_base
+from cut_network_test import NetworkJob, namespaces
+from program import LONG, losses, require, rhea, run_tests
+from replica_job import Job
+from tiny_base import read_lines, require_error
+
+
+class FinetuneJob(Job):
+    recipe = "finetune_fault_tolerant"
+
+    def __init__(self, folder, name, settings, replicas=3, network=False):
+        if network:
+            self.host, self.prefixes = NetworkJob.host, NetworkJob.prefixes
+        self.folder, self.groups, self.processes, self.launcher, self.min_replicas = (
+            pathlib.Path(folder, name),
+            replicas,
+            [],
+            [],
+            1,
+        )
+        atexit.register(self.end)
+        self.start_lighthouse()
+        lighthouse = f"fault_tolerance.lighthouse=http://{self.host}:{self.port}"
+        self.arguments = [*settings, lighthouse, f"fault_tolerance.group_size={replicas}"]
+        self.processes = [self.start(number) for number in range(replicas)]
+
+    def start(self, number, *overrides):
+        own = [f"job.dump_folder={self.run(number)}", f"dataset.cache_folder={self.folder}/cache-{number}"]
+        return super().start(number, *own, *overrides)
+
+    def wait_for_the_end(self):
+        self.wait_for(lambda: all(process.poll() == 0 for process in self.processes), "the end")
+        self.require_equal_weights()
+        self.end()
+
+
+def prepare(folder, examples=400):
+    """Responses that cannot all be learned, so that the held-out loss has a minimum."""
+    tiny_base.make_base(f"{folder}/base")
+    generator = random.Random(0)
+    records = ({"prompt": f"Is {i} fine?", "completion": "".join(generator.choices("abcd", k=8))} for i in range(examples))
+    pathlib.Path(folder, "chats.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records))
+    base = [f"model.path={folder}/base", f"dataset.path={folder}/chats.jsonl", f"dataset.cache_folder={folder}/cache"]
+    batch = "training.seq_len=64 training.global_batch_size=3 training.mixed_precision_param=float32"
+    return base + f"{batch} checkpoint.interval=25 metrics.log_freq=1 metrics.final_plot=false eval.max_new_tokens=4".split()
+
+
+def require_result_of_finetune(folder, job, settings, result="adapter/adapter_model.safetensors"):
+    alone = pathlib.Path(folder, "alone")
+    rhea("finetune", *settings, f"job.dump_folder={alone}")
+    expected, seen = losses(alone), set()
+    for run in map(job.run, range(job.groups)):
+        found = losses(run)
+        seen |= found.keys()
+        require(max(found) == max(expected), f"{run} ended at step {max(found)}, not {max(expected)}")
+        worst = max(abs(found[step][0] - expected[step][0]) for step in found)
+        require(worst < 1e-5, f"{run}: the losses differ by {worst:.1e}")
+        history, of_alone = read_lines(run / "eval/history.jsonl"), read_lines(alone / "eval/history.jsonl")
+        require([entry["step"] for entry in history] == [entry["step"] for entry in of_alone], f"{history}\n{of_alone}")
+        require([path.name for path in run.glob("best/*")] == [path.name for path in alone.glob("best/*")], "other best weights")
+        weights, wanted = load_file(run / result), load_file(alone / result)
+        require(all(np.allclose(weights[name], wanted[name], atol=1e-4) for name in wanted), f"{run}: other weights")
+        require((run / "eval/results.json").exists(), f"{run} was not evaluated")
+    require(len(seen) >= len(expected) - 2, f"only {len(seen)} of {len(expected)} steps were compared")
+
+
+def kills_do_not_change_the_result(folder):
+    kills = 20 if LONG else 3
+    settings = [
+        *prepare(folder),
+        "adapter.dropout=0.1",
+        "optimizer.lr=2e-4",
+        "dataset.epochs=0",
+        f"training.steps={60 * kills + 60}",
+    ]
+    settings += ["eval.freq=20", "eval.keep_best=true"]
+    with namespaces() as has_network:
+        job = FinetuneJob(folder, "killed", settings, network=has_network)
+        job.wait_for_steps()
+        for kill in range(kills):
+            job.kill(kill % 3)
+            job.heal(kill % 3)
+        job.wait_for_the_end()
+    heals = sum(job.log(number).count("got the state") for number in range(3))
+    require(heals >= kills, f"only {heals} heals")
+    require_result_of_finetune(folder, job, settings)
+
+
+def a_new_machine_takes_over_the_length_search(folder):
+    """The replica that ends the run has seen none of the evaluations that decide its length."""
+    settings = [*prepare(folder, examples=300), "optimizer.lr=1e-3"]
+    job = FinetuneJob(folder, "search", settings, replicas=2)
+    job.wait_for(lambda: list(job.run(0).glob("best/step-*")), "the first check")
+    job.kill(1)
+    for path in sorted(job.run(1).rglob("*"), reverse=True):
+        if path.is_file() and path != job.run(1) / "config.toml":
+            path.unlink()
+        elif path.is_dir():
+            path.rmdir()
+    job.heal(1)
+    job.wait_for_the_end()
+    require("got the state" in job.log(1) and "improve too slowly" in job.log(1), job.tail(1))
+    require_result_of_finetune(folder, job, settings)
+    require(rhea("generate", job.run(1), "Is 3 fine?", "generate.max_new_tokens=2").returncode == 0, "no generation")
+    require("nothing to do" in rhea("resume", job.run(1)).stderr, "the finished run goes on")
+
+
+def another_base_is_rejected(folder):
+    settings = [*prepare(folder), "adapter.kind=none", "dataset.epochs=0", "training.steps=1000000", "training.dtype=bfloat16"]
+    tiny_base.make_base(f"{folder}/other", seed=1)
+    job = FinetuneJob(folder, "bases", settings, replicas=2)
+    job.wait_for_steps()
+    job.kill(1)
+    stranger = job.start(1, f"model.path={folder}/other", f"job.dump_folder={folder}/stranger")
+    require(stranger.wait(60) == 2 and "the base model's fingerprint" in job.tail(1), job.tail(1))
+    job.heal(1)
+    job.require_equal_weights()
+    job.end()
+
+
+def other_recipes_point_here(folder):
+    settings = [*prepare(folder), f"job.dump_folder={folder}/run"]
+    for recipe in "finetune", "dpo":
+        require_error(rhea(recipe, *settings, "fault_tolerance.replica_id=0", check=False), "rhea run finetune_fault_tolerant")
+    require_error(rhea("run", "finetune_fault_tolerant", "--nproc=2", *settings, check=False), "has one process")
+    require("optimizer" in rhea("validate", *settings, "fault_tolerance.group_size=3").stdout, "not validated")
+
+
+TESTS = [
+    kills_do_not_change_the_result,
+    a_new_machine_takes_over_the_length_search,
+    another_base_is_rejected,
+    other_recipes_point_here,
+]
+
+if __name__ == "__main__":
+    run_tests(TESTS, sys.argv[1:])
