@@ -34,6 +34,7 @@ dataset.packing=best_fit dataset.overlong=truncate
 dataset.add_bos=false
 dataset.add_eos=false
 dataset.shuffle=false
+dataset.streaming=true
 dataset.path=book.txt dataset.epochs=1
 dataset.path=other/texts.jsonl training.steps=99 dataset.epochs=-1 dataset.small_dataset_epochs=30
 training.local_batch_size=1
@@ -48,6 +49,8 @@ training.max_norm=0
 training.norm_type=inf
 dataset.path=alike.jsonl dataset.packing=best_fit training.share_prefixes=false
 training.mixed_precision_param=bfloat16
+training.dtype=bfloat16
+optimizer.name=AdamW8bit
 {SGD}
 {SGD} optimizer.momentum=0.9
 optimizer.lr=0.01
@@ -165,6 +168,7 @@ class Recipe:
         self.name, self.numbers, self.tested = name, itertools.count(), {"job.dump_folder"}
         self.tested.add("validation.split_by")  # needs repeated prompts: leakage_test.py
         self.tested.add("training.merge_microbatches")  # needs a GPU: gpu_test.py
+        self.tested.add("dataset.streaming_window_mb")  # streaming_test.py
         self.tested |= {"metrics.enable_wandb", "metrics.enable_mlflow"}  # every recipe has a RunLog: trackers_test.py
         self.options = """dataset.path=texts.jsonl dataset.cache_folder=cache dataset.format=text dataset.packing=concat
             dataset.overlong=split dataset.epochs=0 tokenizer.path=base training.seq_len=64 training.local_batch_size=2

@@ -64,7 +64,7 @@ def overrides(folder):
         ("an infinite learning rate", USAGE, r"optimizer\.lr: expected a number", "optimizer.lr=inf"),
         ("a negative learning rate", USAGE, r"optimizer\.lr: expected a number of at least 0", "optimizer.lr=-1"),
         ("a beta of one", USAGE, r"optimizer\.beta2: expected .*below 1", "optimizer.beta2=1"),
-        ("an unknown optimizer", USAGE, r"optimizer\.name: expected one of AdamW, SGD, Muon", "optimizer.name=Adam"),
+        ("an unknown optimizer", USAGE, r"optimizer\.name: expected one of AdamW, AdamW8bit, SGD, Muon", "optimizer.name=Adam"),
         ("an unknown precision", USAGE, r"mixed_precision_param: expected one of", "training.mixed_precision_param=float8"),
         ("an unknown family", USAGE, r"model\.name: .*llama33", "model.name=llama33"),
         ("an unknown size", USAGE, r'model\.flavor: llama3 has no size "9B"', "model.flavor=9B"),

@@ -125,7 +125,7 @@ def rewards_get_the_columns_of_their_record(folder):
     require(len(rollouts) == 32 and len({line["columns"]["bonus"] for line in rollouts}) == 8, rollouts)
     require(all(line["reward"] == 100 * line["columns"]["bonus"] + len(line["completion"]) for line in rollouts), rollouts)
     require(batches[0] == [batches[0][0]] * 4 and run.scores["tuned"]["reward"] >= 100, (batches, run.scores))
-    raises(rhea_llm.ConfigError, "reward=f", lambda: rhea_llm.evaluate(run, chats[:3], folder / "none"))
+    raises(rhea_llm.ConfigError, "the function as `reward`", lambda: rhea_llm.evaluate(run, chats[:3], folder / "none"))
     raises(ValueError, "is a training run", lambda: rhea_llm.evaluate(run, output=run))
     again = rhea_llm.evaluate(run, chats[:3], folder / "scores", reward=lambda bonus: bonus, eval={"max_new_tokens": 4})
     require(all(scores["reward"] == 1 for scores in again.scores.values()), again.scores)

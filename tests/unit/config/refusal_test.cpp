@@ -80,7 +80,8 @@ TEST(Refusal, OnTheCommandLine) {
       {{"dataset.weights=1,x"}, "dataset.weights: expected a list of numbers, each above 0, got [\"1\", \"x\"]"},
       {{"dataset.weights=1,nan"}, "dataset.weights: expected a list of numbers, each above 0, got [1.0, nan]"},
       {{"job.device=gpu"}, "job.device: expected one of auto, cpu, cuda, got \"gpu\"; did you mean \"cpu\"?"},
-      {{"optimizer.name=adamw"}, "optimizer.name: expected one of AdamW, SGD, Muon, got \"adamw\"; did you mean \"AdamW\"?"},
+      {{"optimizer.name=adamw"},
+       "optimizer.name: expected one of AdamW, AdamW8bit, SGD, Muon, got \"adamw\"; did you mean \"AdamW\"?"},
       {{"activation_checkpoint.mode=op"}, "activation_checkpoint.mode: expected one of none, full, selective, got \"op\""},
       {{"checkpoint.exclude_from_loading=data,optimiser"},
        "checkpoint.exclude_from_loading: expected a list of optimizer, lr_scheduler, data, tokenizer, got [\"data\", "

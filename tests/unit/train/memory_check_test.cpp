@@ -123,8 +123,14 @@ TEST(OverridesThatFit, ShortenRowsWhereRecomputingIsNotEnough) {
 TEST(OverridesThatFit, TakeTheLargestModelThatFits) {
   EXPECT_NE(proposal({"model.flavor=405B", "checkpoint.enable=false"}, place(300)).find("model.flavor=13B"), std::string::npos);
   EXPECT_NE(proposal({"model.flavor=8B", "checkpoint.enable=false"}, place(6)).find("model.flavor=134M"), std::string::npos);
-  EXPECT_NE(proposal({"model.name=gpt2", "model.flavor=1.5B", "checkpoint.enable=false"}, place(10)).find("model.flavor=350M"),
+  EXPECT_NE(proposal({"model.name=gpt2", "model.flavor=1.5B", "checkpoint.enable=false"}, place(8)).find("model.flavor=350M"),
             std::string::npos);
+}
+
+TEST(OverridesThatFit, TakeFewerBitsBeforeASmallerModel) {
+  const std::string found = proposal({"model.name=gpt2", "model.flavor=1.5B", "checkpoint.enable=false"}, place(10));
+  EXPECT_NE(found.find("training.dtype=bfloat16 optimizer.name=AdamW8bit"), std::string::npos) << found;
+  EXPECT_EQ(found.find("model.flavor"), std::string::npos) << found;
 }
 
 TEST(OverridesThatFit, KeepRoomForTheTokenizer) {
