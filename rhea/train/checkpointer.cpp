@@ -88,6 +88,10 @@ fs::path Checkpointer::path_of(std::int64_t step) const {
 }
 
 std::optional<std::int64_t> Checkpointer::load(const TrainingState& state) {
+  const auto& parameters = state.model.parameters();
+  if (config_.training.dtype == "bfloat16" && std::ranges::count(parameters, at::kBFloat16, &Parameter::trained_dtype) == 0) {
+    fail_usage("training.dtype=bfloat16 needs a recipe that calls prepare_model() or configure_model(), and this one does not");
+  }
   shard_optimizer(state.optimizer, state.model, layout_);
   world_.wait_for_all();  // data may have taken some ranks long
   const StartingPoint& start = folder_.start();

@@ -33,6 +33,7 @@ class FinetuneJob(Job):
             [],
             1,
         )
+        self.losses_at_kills = []
         atexit.register(self.end)
         self.start_lighthouse()
         lighthouse = f"fault_tolerance.lighthouse=http://{self.host}:{self.port}"
@@ -42,6 +43,11 @@ class FinetuneJob(Job):
     def start(self, number, *overrides):
         own = [f"job.dump_folder={self.run(number)}", f"dataset.cache_folder={self.folder}/cache-{number}"]
         return super().start(number, *own, *overrides)
+
+    def kill(self, number):
+        """Keeps what it logged, since a restart drops the steps after its checkpoint."""
+        super().kill(number)
+        self.losses_at_kills.append({step: (line["loss"],) for step, line in self.logged(number).items()})
 
     def wait_for_the_end(self):
         self.wait_for(lambda: all(process.poll() == 0 for process in self.processes), "the end")
@@ -64,12 +70,12 @@ def require_result_of_finetune(folder, job, settings, result="adapter/adapter_mo
     alone = pathlib.Path(folder, "alone")
     rhea("finetune", *settings, f"job.dump_folder={alone}")
     expected, seen = losses(alone), set()
-    for run in map(job.run, range(job.groups)):
-        found = losses(run)
+    for found in [*job.losses_at_kills, *(losses(job.run(number)) for number in range(job.groups))]:
         seen |= found.keys()
-        require(max(found) == max(expected), f"{run} ended at step {max(found)}, not {max(expected)}")
-        worst = max(abs(found[step][0] - expected[step][0]) for step in found)
-        require(worst < 1e-5, f"{run}: the losses differ by {worst:.1e}")
+        worst = max((abs(found[step][0] - expected[step][0]) for step in found), default=0)
+        require(worst < 1e-5, f"the losses differ by {worst:.1e}")
+    for run in map(job.run, range(job.groups)):
+        require(max(losses(run)) == max(expected), f"{run} ended at step {max(losses(run))}, not {max(expected)}")
         history, of_alone = read_lines(run / "eval/history.jsonl"), read_lines(alone / "eval/history.jsonl")
         require([entry["step"] for entry in history] == [entry["step"] for entry in of_alone], f"{history}\n{of_alone}")
         require([path.name for path in run.glob("best/*")] == [path.name for path in alone.glob("best/*")], "other best weights")
@@ -133,6 +139,18 @@ def another_base_is_rejected(folder):
     job.end()
 
 
+def other_held_out_examples_are_rejected(folder):
+    settings = [*prepare(folder), "dataset.epochs=0", "training.steps=1000000", f"validation.path={folder}/valid.jsonl"]
+    for name, completion in ("valid", "abc"), ("older", "abd"):
+        pathlib.Path(folder, f"{name}.jsonl").write_text(json.dumps({"prompt": "Is it fine?", "completion": completion}) + "\n")
+    job = FinetuneJob(folder, "held_out", settings, replicas=2)
+    job.wait_for_steps()
+    job.kill(1)
+    stranger = job.start(1, f"validation.path={folder}/older.jsonl", f"job.dump_folder={folder}/stranger")
+    require(stranger.wait(60) == 2 and "held-out tokens" in job.tail(1), job.tail(1))
+    job.end()
+
+
 def other_recipes_point_here(folder):
     settings = [*prepare(folder), f"job.dump_folder={folder}/run"]
     for recipe in "finetune", "dpo":
@@ -145,6 +163,7 @@ TESTS = [
     kills_do_not_change_the_result,
     a_new_machine_takes_over_the_length_search,
     another_base_is_rejected,
+    other_held_out_examples_are_rejected,
     other_recipes_point_here,
 ]
 

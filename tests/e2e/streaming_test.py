@@ -113,6 +113,13 @@ def a_resume_keeps_its_revision_and_skips_earlier_files(folder):
     require(all(abs(moved[step][0] - calm[step][0]) < 1e-5 for step in range(1, 71)), "two ranks got other sequences")
 
 
+def another_window_size_is_rejected(folder):
+    stream = Stream(folder, web_files(20))
+    stream.train("run", "training.steps=2", "dataset.streaming_window_mb=1000")
+    result = stream.train("run", "training.steps=4", "dataset.streaming_window_mb=1024", check=False)
+    require_error(result, "have changed since")
+
+
 def a_failed_download_saves_and_stops(folder):
     stream = Stream(folder, web_files(200))
     stream.train("calm", "training.steps=150")
@@ -156,6 +163,7 @@ TESTS = [
     training_starts_before_the_files_are_fetched,
     kills_and_dropped_connections_change_no_bit,
     a_resume_keeps_its_revision_and_skips_earlier_files,
+    another_window_size_is_rejected,
     a_failed_download_saves_and_stops,
     an_epoch_of_a_folder_ends_and_the_cache_stays_small,
     commands_look_at_the_beginning_only,

@@ -93,7 +93,8 @@ std::shared_ptr<const FileStream> FileStream::at(const Revisions& pinned) const 
 
 std::string FileStream::description() const {
   std::uint64_t bytes = 0;
-  std::string identity = fmt::format("{} {}", options_.sources.text_field, options_.sources.document_start);
+  const SourceOptions& sources = options_.sources;
+  std::string identity = fmt::format("{} {} {}", sources.text_field, sources.document_start, options_.window_bytes);
   for (const ListedFile& listed : files_) {
     bytes += listed.file.size;
     identity += fmt::format(" {} {} {}", listed.file.path.filename().string(), listed.file.size, listed.checksum);

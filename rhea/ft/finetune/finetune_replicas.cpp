@@ -5,6 +5,8 @@
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/data/loader/data_loader.h"
+#include "rhea/data/loader/token_hash.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/models/model.h"
 #include "rhea/pretrained/provenance.h"
@@ -53,6 +55,14 @@ std::string describe_base(const Provenance& plan, const Model& model) {
       uses_int16_matmuls(model) ? "int16" : std::string(c10::getDtypeNames(model.compute_dtype()).first);
   return fmt::format("the base model's fingerprint = {}\ntraining.mixed_precision_param = {}\n", plan.base_fingerprint,
                      precision);
+}
+
+// Each replica decides from its own copy of these examples which step is best, and when to end.
+std::string describe_held_out(const DataLoader* validation) {
+  if (validation == nullptr) {
+    return "";
+  }
+  return fmt::format("held-out tokens = hash {:016x}\n", hash_of_tokens(validation->corpora()));
 }
 
 }  // namespace
@@ -112,7 +122,7 @@ std::unique_ptr<Replicas> build_replicas(const FinetuneReplicaConfig& config, co
                                          std::function<StepTotals(std::span<const Microbatch>)> compute,
                                          std::function<Update(const StepTotals&)> update) {
   ReplicaOptions options = replica_options(config, config.fault_tolerance);
-  options.settings = shared_settings(config) + describe_base(plan, run.state.model);
+  options.settings = shared_settings(config) + describe_base(plan, run.state.model) + describe_held_out(run.validation);
   options.has_own_checkpoints = true;
   StepFunctions functions = step_functions(run, schedule, std::move(compute), std::move(update));
   functions.update = [&evaluator, replay = std::move(functions.update)](const StepTotals& totals) {

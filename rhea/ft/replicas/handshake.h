@@ -13,10 +13,10 @@ class World;
 struct Layout;
 struct TrainingState;
 
-// Returns lines to append to shared_settings(): hashes of the tokenizer in this folder, the dataset and the current weights.
-// Collective over the ranks of one replica.
+// Returns lines to append to shared_settings(): hashes of the tokenizer in this folder, the dataset and the current weights, if
+// `compares_weights`. Collective over the ranks of one replica.
 std::string describe_inputs(const std::filesystem::path& tokenizer, const TrainingState& state, const World& world,
-                            const Layout& layout);
+                            const Layout& layout, bool compares_weights);
 
 // Compares the members with the majority of `leaders`, the members at the latest step. Throws UsageError if `own_settings`
 // differ or there is no majority, and Error if another member has to leave first.

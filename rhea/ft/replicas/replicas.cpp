@@ -119,7 +119,9 @@ bool Replicas::all_say(bool yes) const {
 
 bool Replicas::begin_step() {
   if (handshake_.empty()) {
-    handshake_ = options_.settings + describe_inputs(options_.tokenizer, state_, world_, layout_);
+    // Replicas that saved the same step in different quorums differ by rounding.
+    const bool compares_weights = !options_.has_own_checkpoints || state_.progress.step == 0;
+    handshake_ = options_.settings + describe_inputs(options_.tokenizer, state_, world_, layout_, compares_weights);
   }
   while (functions_.goes_on()) {
     if (agreed_ == Wish::kWaitForMe && mesh_.met() != nullptr) {
