@@ -32,7 +32,7 @@ class Connection final : public httplib::Stream {
 
   [[nodiscard]] bool is_readable() const override;
   // Which of these four are virtual depends on the version of cpp-httplib.
-  [[nodiscard]] bool is_writable() const;
+  [[nodiscard]] virtual bool is_writable() const final;  // NOLINT(modernize-use-override): compiles with each version
   [[nodiscard]] bool wait_readable() const { return is_readable(); }
   [[nodiscard]] bool wait_writable() const { return is_writable(); }
   [[nodiscard]] time_t duration() const;  // milliseconds
