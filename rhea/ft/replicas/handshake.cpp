@@ -55,7 +55,6 @@ const ft::Member* find_majority_member(const std::vector<const ft::Member*>& lea
 
 std::string describe_inputs(const std::filesystem::path& tokenizer, const TrainingState& state, const World& world,
                             const Layout& layout, bool compares_weights) {
-  const std::vector<std::string> shards = all_gather(world.group(), std::to_string(weight_checksum(state.model)));
   std::string text;
   if (world.rank() == 0 && std::filesystem::exists(tokenizer)) {
     text = fmt::format("tokenizer = hash {:016x}\n", load_tokenizer(tokenizer)->hash());
@@ -63,6 +62,7 @@ std::string describe_inputs(const std::filesystem::path& tokenizer, const Traini
   text += fmt::format("dataset = {}\n", state.loader.position().stream);
   text += fmt::format("dataset tokens = hash {:016x}\n", hash_of_tokens(state.loader.corpora()));
   if (compares_weights) {
+    const std::vector<std::string> shards = all_gather(world.group(), std::to_string(weight_checksum(state.model)));
     text += fmt::format("{} (step {}, world size {}, shard degree {}) = hash {:016x}\n", kInitialWeights, state.progress.step,
                         world.size(), layout.shards != nullptr ? layout.shards->size() : 1,
                         xxh64(fmt::to_string(fmt::join(shards, " "))));
