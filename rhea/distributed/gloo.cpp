@@ -30,6 +30,19 @@ using Clock = std::chrono::steady_clock;
 constexpr std::chrono::seconds kForever = std::chrono::hours(24 * 365);
 constexpr int kCollectiveTags = 1 << 24;  // those of send() and recv() follow
 
+[[noreturn]] void fail_for_loss(std::string_view what, std::string_view group, int size, Loss loss) {
+  constexpr std::string_view kGoOn = "Run the same command again to resume from the last checkpoint";
+  if (loss.hangs) {
+    throw Error(fmt::format("rank {} hangs: the others waited for it during the {} of \"{}\" ({} ranks) for longer than "
+                            "comm.train_timeout_seconds. {}",
+                            loss.rank, what, group, size, kGoOn),
+                kExitPeerLost);
+  }
+  throw Error(fmt::format("rank {} ended or was killed during the {} of \"{}\" ({} ranks); the last lines of its log say why. {}",
+                          loss.rank, what, group, size, kGoOn),
+              kExitPeerLost);
+}
+
 class GlooGroup : public ProcessGroup {
  public:
   GlooGroup(c10::intrusive_ptr<c10d::Backend> backend, std::string name, const GlooOptions& options)
@@ -306,19 +319,7 @@ class GlooGroup : public ProcessGroup {
     }
   }
 
-  [[noreturn]] void fail_lost(std::string_view what, Loss loss) const {
-    constexpr std::string_view kGoOn = "Run the same command again to resume from the last checkpoint";
-    if (loss.hangs) {
-      throw Error(fmt::format("rank {} hangs: the others waited for it during the {} of \"{}\" ({} ranks) for longer than "
-                              "comm.train_timeout_seconds. {}",
-                              loss.rank, what, name_, size(), kGoOn),
-                  kExitPeerLost);
-    }
-    throw Error(
-        fmt::format("rank {} ended or was killed during the {} of \"{}\" ({} ranks); the last lines of its log say why. {}",
-                    loss.rank, what, name_, size(), kGoOn),
-        kExitPeerLost);
-  }
+  [[noreturn]] void fail_lost(std::string_view what, Loss loss) const { fail_for_loss(what, name_, size(), loss); }
 
   // The watch knows a moment later than Gloo.
   [[noreturn]] void fail_broken(std::string_view what, const std::exception& error, Clock::duration waited) const {
@@ -400,7 +401,15 @@ c10::intrusive_ptr<c10d::Backend> make_gloo_backend(const std::shared_ptr<c10d::
 
 std::shared_ptr<ProcessGroup> make_gloo_group(const std::shared_ptr<c10d::Store>& store, const std::string& name, int rank,
                                               int size, const GlooOptions& options) {
-  return std::make_shared<GlooGroup>(make_gloo_backend(store, name, rank, size, options), name, options);
+  try {
+    return std::make_shared<GlooGroup>(make_gloo_backend(store, name, rank, size, options), name, options);
+  } catch (const std::exception&) {
+    // A rank that has all its connections goes on, and may end while the others still make theirs.
+    if (const auto lost = options.watch->lost(std::chrono::seconds(2))) {
+      fail_for_loss("setup", name, size, *lost);
+    }
+    throw;
+  }
 }
 
 }  // namespace rhea

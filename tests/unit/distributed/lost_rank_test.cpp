@@ -14,6 +14,7 @@
 
 #include <cerrno>
 #include <csignal>
+#include <cstdlib>
 #include <string>
 #include <thread>
 
@@ -42,50 +43,65 @@ void die_after(std::chrono::milliseconds time) {
   }).detach();
 }
 
+// The loss may come while another rank still connects.
+void expect_loss_in_world(int lost, const std::function<void(const World&)>& work) {
+  expect_loss(lost, [&] { work(World({.device = "cpu"})); });
+}
+
 TEST(LostRank, AllOthersLeaveALargeAllReduce) {
   const std::vector<int> ends = run_ranks(4, [] {
-    const World world({.device = "cpu"});
-    if (world.rank() == 2) {
-      die_after(std::chrono::milliseconds(100));
-    }
-    at::Tensor tensor = at::ones({kLargeMessage});
-    expect_loss(2, [&] { world.group().all_reduce(tensor, ReduceOp::kSum); });
+    expect_loss_in_world(2, [](const World& world) {
+      if (world.rank() == 2) {
+        die_after(std::chrono::milliseconds(100));
+      }
+      at::Tensor tensor = at::ones({kLargeMessage});
+      for (;;) {
+        world.group().all_reduce(tensor, ReduceOp::kSum);
+      }
+    });
   });
   EXPECT_EQ(ends, (std::vector<int>{0, 0, kKilled, 0}));
 }
 
 TEST(LostRank, RankZeroIsMissedLikeAnyOther) {
   const std::vector<int> ends = run_ranks(3, [] {
-    const World world({.device = "cpu"});
-    if (world.rank() == 0) {
-      die_after(std::chrono::milliseconds(100));
-    }
-    at::Tensor tensor = at::ones({kLargeMessage});
-    expect_loss(0, [&] { world.group().broadcast(tensor, 0); });  // half a message cannot be woken
+    expect_loss_in_world(0, [](const World& world) {
+      if (world.rank() == 0) {
+        die_after(std::chrono::milliseconds(100));
+      }
+      at::Tensor tensor = at::ones({kLargeMessage});
+      for (;;) {
+        world.group().broadcast(tensor, 0);  // half a message cannot be woken
+      }
+    });
   });
   EXPECT_EQ(ends, (std::vector<int>{kKilled, 0, 0}));
 }
 
 TEST(LostRank, GroupsWithoutItEndToo) {
   const std::vector<int> ends = run_ranks(4, [] {
-    const World world({.device = "cpu"});
-    const Mesh mesh(world.ranks(), {{"dp_replicate", 2}, {"tp", 2}});
-    if (world.rank() == 3) {
-      die_after(std::chrono::milliseconds(100));
-    }
-    expect_loss(3, [&] { mesh.group("tp").barrier(); });  // ranks 0 and 1 meet here without the others
+    expect_loss_in_world(3, [](const World& world) {
+      const Mesh mesh(world.ranks(), {{"dp_replicate", 2}, {"tp", 2}});
+      if (world.rank() == 3) {
+        die_after(std::chrono::milliseconds(100));
+      }
+      for (;;) {
+        mesh.group("tp").barrier();  // ranks 0 and 1 meet here without the others
+      }
+    });
   });
   EXPECT_EQ(ends, (std::vector<int>{0, 0, 0, kKilled}));
 }
 
 TEST(LostRank, AnErrorIsALossToTheOthers) {
   const std::vector<int> ends = run_ranks(3, [] {
+    if (std::string(std::getenv("RANK")) != "1") {
+      expect_loss_in_world(1, [](const World& world) { world.group().barrier(); });
+      return;
+    }
     try {
       const World world({.device = "cpu"});
-      if (world.rank() == 1) {
-        fail("the disk is full");
-      }
-      expect_loss(1, [&] { world.group().barrier(); });
+      fail("the disk is full");
     } catch (const Error& error) {
       EXPECT_STREQ(error.what(), "the disk is full");
     }
