@@ -59,14 +59,18 @@ HWY_INLINE FloatVector load_moment(const std::uint8_t* from, const float* scale)
   return times(hn::Mul(square, square), *scale);
 }
 
-HWY_INLINE void store_weight(FloatVector x, WordVector /*noise*/, float* to) {
+using BlockFloats = std::array<float, kMomentBlock>;
+using BlockNoise = std::array<std::uint32_t, kMomentBlock>;
+
+HWY_INLINE void store_weight(FloatVector x, const std::uint32_t* /*noise*/, float* to) {
   hn::StoreU(x, Floats(), to);
 }
 
 // Adds 16 random bits below the last place, and cuts there.
-HWY_INLINE void store_weight(FloatVector x, WordVector noise, at::BFloat16* to) {
+HWY_INLINE void store_weight(FloatVector x, const std::uint32_t* noise, at::BFloat16* to) {
   const hn::Rebind<std::uint16_t, Floats> narrow;
-  const WordVector bits = hn::ShiftRight<16>(hn::Add(hn::BitCast(Words(), x), hn::And(noise, hn::Set(Words(), 0xFFFF))));
+  const WordVector low_bits = hn::And(hn::LoadU(Words(), noise), hn::Set(Words(), 0xFFFF));
+  const WordVector bits = hn::ShiftRight<16>(hn::Add(hn::BitCast(Words(), x), low_bits));
   hn::StoreU(hn::DemoteTo(narrow, hn::BitCast(Ints(), bits)), narrow, reinterpret_cast<std::uint16_t*>(to));
 }
 
@@ -76,32 +80,69 @@ HWY_INLINE FloatVector round_by(FloatVector x, WordVector byte, float largest) {
   return hn::Min(hn::Floor(hn::Add(x, offset)), hn::Set(Floats(), largest));
 }
 
+// Adding 1.5 * 2^23 leaves a small whole number in the low bits. ConvertTo and DemoteTo would check for overflow.
 template <class Code>
 HWY_INLINE void store_codes(FloatVector codes, Code* to) {
-  const hn::Rebind<Code, Floats> narrow;
-  hn::StoreU(hn::DemoteTo(narrow, hn::ConvertTo(Ints(), codes)), narrow, to);
+  const hn::Rebind<std::uint8_t, Floats> narrow;
+  const WordVector bits = hn::BitCast(Words(), hn::Add(codes, hn::Set(Floats(), 0x1.8p23F)));
+  hn::StoreU(hn::TruncateTo(narrow, bits), narrow, reinterpret_cast<std::uint8_t*>(to));
 }
 
 // The updated moments of a block before they are rounded.
 struct FreshMoments {
-  std::array<float, kMomentBlock> first;
-  std::array<float, kMomentBlock> root;  // of the second moment
-  std::array<std::uint32_t, kMomentBlock> noise;
+  BlockFloats first;
+  BlockFloats root;  // of the second moment
+  BlockNoise noise;
+  float largest_first;
+  float largest_root;
 };
 
-// Returns the largest magnitude, but at least a number whose reciprocal is safe.
-HWY_INLINE float largest_of(const std::array<float, kMomentBlock>& values) {
-  FloatVector largest = hn::Set(Floats(), kLeastMomentRange);
+template <class Weight, class First, class Second>
+HWY_INLINE void update_moments(const AdamWBlock<Weight, First, Second>& block, const AdamWStep& step, FreshMoments& fresh) {
+  const Floats d;
+  FloatVector largest_first = hn::Set(d, kLeastMomentRange);
+  FloatVector largest_root = largest_first;
   for (std::int64_t i = 0; i < kMomentBlock; i += kWidth) {
-    largest = hn::Max(largest, hn::Abs(hn::LoadU(Floats(), &values[i])));
+    const FloatVector gradient = load_floats(d, block.gradient + i);
+    const FloatVector first =
+        hn::Add(times(load_moment(block.first + i, block.first_scale), step.beta1), times(gradient, step.first_gain));
+    const FloatVector second = hn::Add(times(load_moment(block.second + i, block.second_scale), step.beta2),
+                                       times(hn::Mul(gradient, gradient), step.second_gain));
+    const FloatVector root = hn::Sqrt(second);
+    hn::StoreU(first, d, &fresh.first[i]);
+    hn::StoreU(root, d, &fresh.root[i]);
+    largest_first = hn::Max(largest_first, hn::Abs(first));
+    largest_root = hn::Max(largest_root, root);
+    if constexpr (std::is_same_v<First, float>) {
+      hn::StoreU(first, d, block.first + i);
+      hn::StoreU(second, d, block.second + i);
+    }
   }
-  return hn::GetLane(hn::MaxOfLanes(Floats(), largest));
+  fresh.largest_first = hn::GetLane(hn::MaxOfLanes(d, largest_first));
+  fresh.largest_root = hn::GetLane(hn::MaxOfLanes(d, largest_root));
+}
+
+HWY_INLINE void draw_noise(std::uint32_t index, std::uint64_t key, BlockNoise& noise) {
+  for (std::int64_t i = 0; i < kMomentBlock; i += kWidth) {
+    hn::StoreU(random_bits(Words(), index + static_cast<std::uint32_t>(i), key), Words(), &noise[i]);
+  }
+}
+
+template <class Weight>
+HWY_INLINE void update_weights(const FreshMoments& fresh, const AdamWStep& step, Weight* weights) {
+  const Floats d;
+  for (std::int64_t i = 0; i < kMomentBlock; i += kWidth) {
+    const FloatVector divisor = hn::Add(times(hn::LoadU(d, &fresh.root[i]), step.root_correction), hn::Set(d, step.eps));
+    const FloatVector direction = hn::Div(hn::LoadU(d, &fresh.first[i]), divisor);
+    const FloatVector weight = hn::Sub(times(load_floats(d, weights + i), step.shrink), times(direction, step.step_size));
+    store_weight(weight, &fresh.noise[i], weights + i);
+  }
 }
 
 template <class Block>
 HWY_INLINE void quantize_moments(const FreshMoments& fresh, const Block& block) {
-  const float first_unit = largest_of(fresh.first) / (kLargestFirstCode * kLargestFirstCode);
-  const float root_unit = largest_of(fresh.root) / (kLargestSecondCode * kLargestSecondCode);
+  const float first_unit = fresh.largest_first / (kLargestFirstCode * kLargestFirstCode);
+  const float root_unit = fresh.largest_root / (kLargestSecondCode * kLargestSecondCode);
   *block.first_scale = first_unit;
   *block.second_scale = root_unit * root_unit;
   const float per_first_unit = 1 / first_unit;
@@ -118,30 +159,13 @@ HWY_INLINE void quantize_moments(const FreshMoments& fresh, const Block& block) 
   }
 }
 
+// Several short loops: in one long loop the processor would wait for the square roots and the division.
 template <class Weight, class First, class Second>
-HWY_INLINE void update_block(const AdamWBlock<Weight, First, Second>& block, const AdamWStep& step) {
-  const Floats d;
-  [[maybe_unused]] FreshMoments fresh;  // NOLINT(cppcoreguidelines-pro-type-member-init): the loop fills it
-  for (std::int64_t i = 0; i < kMomentBlock; i += kWidth) {
-    const FloatVector gradient = load_floats(d, block.gradient + i);
-    const FloatVector first =
-        hn::Add(times(load_moment(block.first + i, block.first_scale), step.beta1), times(gradient, step.first_gain));
-    const FloatVector second = hn::Add(times(load_moment(block.second + i, block.second_scale), step.beta2),
-                                       times(hn::Mul(gradient, gradient), step.second_gain));
-    const FloatVector root = hn::Sqrt(second);
-    const FloatVector direction = hn::Div(first, hn::Add(times(root, step.root_correction), hn::Set(d, step.eps)));
-    const FloatVector weight = hn::Sub(times(load_floats(d, block.weight + i), step.shrink), times(direction, step.step_size));
-    const WordVector noise = random_bits(Words(), block.index + static_cast<std::uint32_t>(i), step.key);
-    store_weight(weight, noise, block.weight + i);
-    if constexpr (std::is_same_v<First, float>) {
-      hn::StoreU(first, d, block.first + i);
-      hn::StoreU(second, d, block.second + i);
-    } else {
-      hn::StoreU(first, d, &fresh.first[i]);
-      hn::StoreU(root, d, &fresh.root[i]);
-      hn::StoreU(noise, Words(), &fresh.noise[i]);
-    }
-  }
+HWY_INLINE void update_block(const AdamWBlock<Weight, First, Second> block, const AdamWStep& step) {
+  FreshMoments fresh;  // NOLINT(cppcoreguidelines-pro-type-member-init): the loops fill it
+  update_moments(block, step, fresh);
+  draw_noise(block.index, step.key, fresh.noise);
+  update_weights(fresh, step, block.weight);
   if constexpr (!std::is_same_v<First, float>) {
     quantize_moments(fresh, block);
   }

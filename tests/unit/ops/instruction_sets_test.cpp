@@ -1,13 +1,16 @@
 // Every instruction set that this processor has and the kernels were compiled for, not only the best one.
 #include "compare.h"
 #include "rhea/ops/activation.h"
+#include "rhea/ops/adamw/adamw_step.h"
 #include "rhea/ops/attention.h"
 #include "rhea/ops/cross_entropy.h"
 #include "rhea/ops/norm.h"
+#include "rhea/ops/quantize.h"
 #include "rhea/ops/reference.h"
 #include "rhea/ops/rotary_embedding.h"
 
 #include <ATen/ops/arange.h>
+#include <ATen/ops/zeros.h>
 #include <gtest/gtest.h>
 
 namespace rhea::ops {
@@ -55,6 +58,38 @@ TEST(InstructionSets, CrossEntropy) {
                          [](const auto& in) { return reference::linear_cross_entropy(in[0], in[1], in[2], -100); },
                          {random_tensor({90, 16}, 1), random_tensor({333, 16}, 2), at::arange(90, at::kLong).mul(3)},
                          kFloatTolerance);
+}
+
+void expect_same_bits_on_each(const std::function<at::Tensor()>& compute) {
+  const at::Tensor best = compute();
+  on_each_instruction_set([&] { EXPECT_TRUE(compute().equal(best)); });
+}
+
+TEST(InstructionSets, QuantizeToTheSameBits) {
+  const at::Tensor weight = random_tensor({256, 1024}, 1);
+  for (const GgmlType type : {GgmlType::kQ4_K, GgmlType::kQ6_K}) {
+    expect_same_bits_on_each([&] { return quantize(weight, type); });
+  }
+}
+
+TEST(InstructionSets, AdamW8bitUpdatesToTheSameBits) {
+  expect_same_bits_on_each([] {
+    const at::Tensor weight = random_tensor({24, 200}, 1);
+    const at::Tensor first = at::zeros({24, 200}, at::kChar);
+    const at::Tensor second = at::zeros({24, 200}, at::kByte);
+    const at::Tensor scales = at::zeros({2, 24, 4});
+    for (std::uint64_t step = 2; step < 5; ++step) {
+      adamw_step({weight, random_tensor({24, 200}, step), first, second, scales[0], scales[1]}, {.beta1 = 0.9F,
+                                                                                                 .beta2 = 0.99F,
+                                                                                                 .first_gain = 0.1F,
+                                                                                                 .second_gain = 0.01F,
+                                                                                                 .eps = 1e-8F,
+                                                                                                 .shrink = 0.99F,
+                                                                                                 .step_size = 0.1F,
+                                                                                                 .key = step});
+    }
+    return weight;
+  });
 }
 
 }  // namespace
