@@ -1,5 +1,6 @@
 #include "rhea/checkpoint/store.h"
 
+#include "rhea/checkpoint/mapped_pages.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
@@ -219,8 +220,10 @@ class TensorFiles {
   void copy(const std::string& name, const TensorRecord& record, const at::Tensor& part,
             const std::vector<std::int64_t>& offset) {
     for (const Slice& slice : record.slices) {
-      if (const auto common = overlap(part, offset, open(slice.file).view(name), slice)) {
+      const at::Tensor saved = open(slice.file).view(name);
+      if (const auto common = overlap(part, offset, saved, slice)) {
         common->first.copy_(common->second);
+        unmap_pages(saved);
       }
     }
   }
@@ -232,7 +235,7 @@ class TensorFiles {
     }
     SafetensorsFile opened(folder_ / file);
     if (!is_checked_) {
-      check_hash(folder_, file, index_, opened.xxh64());
+      check_hash(folder_, file, index_, xxh64_of_file(folder_ / file));
     }
     return files_.emplace(file, std::move(opened)).first->second;
   }
@@ -339,9 +342,7 @@ void check_files(const fs::path& step_folder, const CheckpointIndex& index, int 
   int number = 0;
   for (const std::string& name : names) {
     if (number++ % readers == reader) {
-      const MappedFile file(step_folder / name);
-      const auto bytes = file.bytes();
-      check_hash(step_folder, name, index, xxh64({reinterpret_cast<const char*>(bytes.data()), bytes.size()}));
+      check_hash(step_folder, name, index, xxh64_of_file(step_folder / name));
     }
   }
 }

@@ -9,6 +9,7 @@
 #include "rhea/finetune/finetuned_model.h"
 #include "rhea/finetune/frozen_model.h"
 #include "rhea/finetune/selection/selection_files.h"
+#include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/optim/optimizer.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/parallel/full_weights.h"
@@ -96,6 +97,7 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
     return;
   }
   parts.state.optimizer.zero_grad();  // makes room for the base model
+  ops::cpu::trim_large_blocks();
   const bool evaluates = evaluator.task().has_value();
   const auto gathered = gather_for_saving(config, base, parts, evaluates);
   Model& model = gathered ? *gathered : parts.state.model;

@@ -107,6 +107,15 @@ def peak_is_as_planned(folder):
         require(abs(measured / planned - 1) < 0.05, f"{ranks} ranks, {shards} shards {settings}: {planned} GiB planned, {measured:.3f} taken")
 
 
+def resuming_takes_no_more(folder):
+    arguments = small(folder, **{**LARGE, "checkpoint__enable": "true"}, checkpoint__async_mode="disabled", job__dump_folder=f"{folder}/resumed")
+    for steps in (2, 4):
+        said = run(None, [*arguments, f"training.steps={steps}"])
+        require(said.returncode == 0, said.stderr)
+    peaks = {line["step"]: line["memory_gib"] for line in metrics(f"{folder}/resumed") if "memory_gib" in line}
+    require(peaks[4] < 1.05 * peaks[2], f"the peaks of the first and the resumed run: {peaks}")
+
+
 def ranks_share_what_one_cannot_hold(folder):
     """Under `ulimit -v` of 2 GiB."""
     with ulimit(2) as limit:
@@ -129,6 +138,8 @@ def main():
         plans_alike(folder)
         peak_is_as_planned(folder)
         ranks_share_what_one_cannot_hold(folder)
+        if LONG:
+            resuming_takes_no_more(folder)
 
 
 if __name__ == "__main__":

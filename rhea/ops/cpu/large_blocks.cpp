@@ -1,6 +1,7 @@
 #include "rhea/ops/cpu/large_blocks.h"
 
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <iterator>
@@ -56,6 +57,18 @@ std::size_t LargeBlocks::allocated() const {
     sum += bytes;
   }
   return sum;
+}
+
+void LargeBlocks::trim() {
+  const auto page = static_cast<std::size_t>(sysconf(_SC_PAGESIZE));  // may be larger than kBlockStep
+  const std::lock_guard lock(mutex_);
+  for (const auto& [address, bytes] : holes_) {
+    const std::uintptr_t begin = rounded_up(address, page);
+    const std::uintptr_t end = (address + bytes) / page * page;
+    if (begin < end) {
+      madvise(reinterpret_cast<void*>(begin), end - begin, MADV_DONTNEED);  // NOLINT(performance-no-int-to-ptr)
+    }
+  }
 }
 
 // Far from where memory grows. For the blocks of a training step this wastes less than the smallest hole: 2 % instead of 6 %.

@@ -11,12 +11,13 @@
 
 namespace rhea::ops::cpu {
 
-// Keeps what is released for the next blocks and returns nothing to the system. Any thread may call it.
+// Keeps what is released for the next blocks and returns nothing to the system unless asked. Any thread may call it.
 class LargeBlocks {
  public:
   void* allocate(std::size_t bytes);  // aligned to 4 KiB; nullptr if the system has no more
   void release(void* block);          // nothing happens for nullptr
   std::size_t allocated() const;      // bytes
+  void trim();                        // gives the memory of released blocks back to the system
 
  private:
   using Blocks = std::map<std::uintptr_t, std::size_t>;  // address, bytes

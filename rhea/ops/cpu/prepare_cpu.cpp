@@ -168,6 +168,10 @@ void use_reusing_allocator() {
   c10::SetCPUAllocator(&allocator, /*priority=*/1);
 }
 
+void trim_large_blocks() {
+  large_blocks().trim();
+}
+
 std::size_t allocated_in_large_blocks() {
   return large_blocks().allocated();
 }

@@ -24,6 +24,9 @@ void use_reusing_allocator();
 // Bytes of tensors that are not on the heap (large_blocks.h).
 std::size_t allocated_in_large_blocks();
 
+// Gives the memory of freed large tensors back to the system, before a phase that needs it for mapped files.
+void trim_large_blocks();
+
 // The CPUs that this process may run on, by its affinity, or OpenMP's places where it binds threads to them (OMP_PROC_BIND).
 std::set<int> usable_cpus();
 

@@ -302,8 +302,8 @@ MemoryPlan plan_rank(const Model& model, const RankShare& share, const MemoryPla
 
   // Validation finds the gradients of the step before.
   const std::int64_t validation = trained + borrowed + buffers.validation;
-  // Resuming reads a checkpoint before there are gradients.
-  const std::int64_t resuming = options.saves ? saved : 0;
+  // Resuming maps one tensor at a time, before there are gradients. The largest is a moment of the embedding.
+  const std::int64_t resuming = options.saves ? std::min(saved, shape.vocab_size * shape.dim * 4) : 0;
   plan.peak = plan.program + weights + plan.optimizer +
               std::max(plan.checkpoint + std::max(training, options.validation_rows > 0 ? validation : 0), resuming);
   if (options.is_on_gpu) {

@@ -27,6 +27,19 @@ TEST(LargeBlocks, NeighboursThatWereReleasedMakeRoomForALargerOne) {
   blocks.release(nullptr);
 }
 
+TEST(LargeBlocks, TrimmingDropsOnlyWhatWasReleased) {
+  LargeBlocks blocks;
+  auto* const kept = static_cast<char*>(blocks.allocate(kMib));
+  auto* const freed = static_cast<char*>(blocks.allocate(kMib));
+  std::memset(kept, 1, kMib);
+  std::memset(freed, 1, kMib);
+  blocks.release(freed);
+  blocks.trim();
+  ASSERT_EQ(blocks.allocate(kMib), freed);
+  EXPECT_EQ(std::count(freed, freed + kMib, 1), 0);
+  EXPECT_EQ(std::count(kept, kept + kMib, 1), static_cast<std::ptrdiff_t>(kMib));
+}
+
 TEST(LargeBlocks, NeverOverlap) {
   LargeBlocks blocks;
   struct Block {

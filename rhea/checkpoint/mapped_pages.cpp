@@ -1,0 +1,44 @@
+#include "rhea/checkpoint/mapped_pages.h"
+
+#include "rhea/core/files.h"
+#include "rhea/core/hash.h"
+
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <bit>
+
+namespace rhea {
+namespace {
+
+// Only for a read-only mapping of a file: other memory would lose its contents.
+void unmap_range(const void* data, std::size_t bytes) {
+  const auto page = static_cast<std::uintptr_t>(sysconf(_SC_PAGESIZE));
+  const auto begin = std::bit_cast<std::uintptr_t>(data);
+  madvise(std::bit_cast<void*>(begin / page * page), bytes + (begin % page), MADV_DONTNEED);
+}
+
+}  // namespace
+
+std::uint64_t xxh64_of_file(const std::filesystem::path& path) {
+  constexpr std::size_t kPieceBytes = std::size_t{16} << 20;
+  const MappedFile file(path);
+  const auto bytes = file.bytes();
+  Xxh64 hash;
+  for (std::size_t begin = 0; begin < bytes.size(); begin += kPieceBytes) {
+    const auto piece = bytes.subspan(begin, std::min(kPieceBytes, bytes.size() - begin));
+    hash.update(piece.data(), piece.size());
+    unmap_range(piece.data(), piece.size());
+  }
+  return hash.digest();
+}
+
+void unmap_pages(const at::Tensor& view) {
+  const bool is_copy = view.storage().resizable();
+  if (!is_copy) {
+    unmap_range(view.const_data_ptr(), view.nbytes());
+  }
+}
+
+}  // namespace rhea
