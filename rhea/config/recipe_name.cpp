@@ -14,6 +14,9 @@ bool is_training_recipe(const std::string& name) {
 }
 
 void require_known_recipe(const std::string& name) {
+  if (name.starts_with("finetune_")) {
+    fail_usage("job.recipe = {}: write \"finetune\". The config's other sections then select the variant", name);
+  }
   if (!name.empty() && !is_training_recipe(name)) {
     fail_usage("job.recipe: there is no training recipe {:?}; rhea ls lists them", name);
   }
