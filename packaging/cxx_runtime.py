@@ -1,17 +1,16 @@
-"""Lets ELF files rely on a bundled libstdc++ that is newer than manylinux_2_28's.
+"""Lets ELF files rely on a bundled libstdc++ and libgcc that are newer than manylinux_2_28's.
 
-The manylinux toolchain links the newer parts of libstdc++ statically, but conda-forge's libraries come linked already. So the
-wheel ships their libstdc++.so.6, which libtorch then uses too: two C++ runtimes in one process would not share exceptions. A
-symbol version tells what a file needs from the *system*, so the newer ones are removed. Such symbols bind to their
-default version.
+The manylinux toolchain links their newer parts statically, but conda-forge's libraries come linked already. So the wheel
+ships both, and libtorch then uses them too: two C++ runtimes in one process would not share exceptions. A symbol version tells
+what a file needs from the *system*, so the newer ones are removed. Such symbols bind to their default version.
 """
 import struct
 from pathlib import Path
 
 from elftools.elf.elffile import ELFFile
 
-LIBRARY = "libstdc++.so.6"
-NEWEST_IN_POLICY = {"GLIBCXX": (3, 4, 24), "CXXABI": (1, 3, 11)}
+LIBRARIES = ["libstdc++.so.6", "libgcc_s.so.1"]
+NEWEST_IN_POLICY = {"GLIBCXX": (3, 4, 24), "CXXABI": (1, 3, 11), "GCC": (7, 0, 0)}
 UNVERSIONED = 1  # VER_NDX_GLOBAL
 VERNEED_COUNT, VERNEED_AUX, VERNAUX_NEXT = 2, 8, 12  # offsets of vn_cnt, vn_aux and vna_next
 
@@ -23,7 +22,7 @@ def is_too_new(version: str) -> bool:
 
 
 def unlink_versions(elf: ELFFile, data: bytearray) -> set[int]:
-    """Takes the newer versions out of libstdc++'s list in .gnu.version_r. Returns their indices."""
+    """Takes the newer versions out of the runtime's lists in .gnu.version_r. Returns their indices."""
     section = elf.get_section_by_name(".gnu.version_r")
     removed: set[int] = set()
     need_at = section["sh_offset"] if section else 0
@@ -31,7 +30,7 @@ def unlink_versions(elf: ELFFile, data: bytearray) -> set[int]:
         kept = []
         version_at = need_at + need["vn_aux"]
         for version in versions:
-            if need.name == LIBRARY and is_too_new(version.name):
+            if need.name in LIBRARIES and is_too_new(version.name):
                 removed.add(version["vna_other"])
             else:
                 kept.append(version_at)

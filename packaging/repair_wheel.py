@@ -53,8 +53,9 @@ def elf_files(unpacked: Path) -> list[Path]:
 def bundle_cxx_runtime(unpacked: Path, toolchain: Path) -> None:
     """Programs find it first through their RPATH, and everything that they load then uses it."""
     libraries = unpacked / "rhea_llm/native/lib"
-    shutil.copy(toolchain / "lib" / cxx_runtime.LIBRARY, libraries)
-    run("x86_64-conda-linux-gnu-strip", "--strip-debug", libraries / cxx_runtime.LIBRARY)
+    for name in cxx_runtime.LIBRARIES:
+        shutil.copy(toolchain / "lib" / name, libraries)
+        run("x86_64-conda-linux-gnu-strip", "--strip-debug", libraries / name)
     for path in elf_files(unpacked):
         kept = [entry for entry in run("patchelf", "--print-rpath", path).strip().split(":") if entry.startswith("$ORIGIN")]
         entries = dict.fromkeys([f"$ORIGIN/{os.path.relpath(libraries, path.parent)}", *kept])
@@ -89,7 +90,7 @@ def copy_licenses(package: dict[str, Any], toolchain: Path, folder: Path) -> Non
 
 
 def add_licenses(unpacked: Path, toolchain: Path) -> None:
-    packages = owning_packages([*(unpacked / "rhea_llm.libs").iterdir(), Path(cxx_runtime.LIBRARY)], toolchain)
+    packages = owning_packages([*(unpacked / "rhea_llm.libs").iterdir(), *map(Path, cxx_runtime.LIBRARIES)], toolchain)
     folder = next(unpacked.glob("*.dist-info")) / "licenses/third_party"
     for package in packages:
         copy_licenses(package, toolchain, folder)

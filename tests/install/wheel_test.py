@@ -38,7 +38,7 @@ def check_contents(wheel):
         names = "\n".join(archive.namelist())
         assert not re.search(r"/lib(torch|c10|gomp|arrow|parquet|cud)", names), "a dependency's library is bundled"
         assert "native/lib/librhea_nccl.so" in names and "rhea_llm/py.typed" in names
-        for license_name in ("libgrpc", "cpp-httplib", "libcurl", "libedit", "libstdcxx"):
+        for license_name in ("libgrpc", "cpp-httplib", "libcurl", "libedit", "libstdcxx", "libgcc"):
             assert f"licenses/third_party/{license_name}/" in names, license_name
         for name in re.findall(r"^rhea_llm/native/(?:bin/.+|lib/.+\.so)$", names, re.MULTILINE):
             for paths in re.findall(r"path: \[(.*)\]", run("readelf", "-d", archive.extract(name, folder))):
@@ -57,6 +57,7 @@ def make_root(work):
     for library in [*libraries, tools / "lib/libgcc_s.so.1", tools / "lib/libz.so.1"]:
         shutil.copy(library, root / "lib64")
     (root / "bin/sh").symlink_to(tools / "bin/bash")
+    (root / "bin/env").symlink_to(tools / "bin/env")  # in_root() starts with it
     (root / "etc/hosts").write_text(f"127.0.0.1 localhost {platform.node()}\n")
     return root, tools
 
