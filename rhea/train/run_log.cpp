@@ -298,7 +298,7 @@ void RunLog::finish(const Progress& progress, const Budget& budget, const std::s
     trackers_->mark_as_stopped();
   }
   const std::string reason = reason_to_stop(progress, budget);
-  const std::string why = progress.stopped ? "stopped by a signal"
+  const std::string why = progress.stopped ? "stopped by " + stop_cause_
                           : reason.empty() ? "the dataset's epochs are over"
                                            : "reached " + reason;
   log_info("training ended after step {}: {}, {} tokens in {:.1f} s", progress.step, why, with_thousands(progress.tokens),

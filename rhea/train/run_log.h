@@ -52,6 +52,8 @@ class RunLog {
   // Returns a function that shows this activity in the progress bar, given the fraction that is done; empty without a bar.
   std::function<void(double)> show_activity(std::string activity);
 
+  // Names the cause of progress.stopped, if it is not a signal.
+  void set_stop_cause(std::string cause) { stop_cause_ = std::move(cause); }
   // Says why and where training ended, with the loss curve where it is wanted. Closes the files.
   void finish(const Progress& progress, const Budget& budget, const std::string& last_checkpoint);
 
@@ -86,6 +88,7 @@ class RunLog {
   RunEstimate estimate_;
   std::shared_ptr<class TrackerProcess> trackers_;  // null: none
   std::int64_t counted_steps_ = 0;                  // by this process
+  std::string stop_cause_ = "a signal";
 };
 
 }  // namespace rhea

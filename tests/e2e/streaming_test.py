@@ -149,6 +149,30 @@ def an_epoch_of_a_folder_ends_and_the_cache_stays_small(folder):
     require_error(stream.train("run", *local, "dataset.epochs=2", check=False), "have changed since")
 
 
+def a_run_continues_once_a_corrupt_file_is_repaired(folder):
+    stream = Stream(folder, {})
+    (stream.folder / "web").mkdir()
+    for name, content in web_files(40).items():
+        (stream.folder / "web" / f"{name.partition('/')[2]}.gz").write_bytes(gzip.compress(content))
+    first, *_, emptied, last = sorted((stream.folder / "web").iterdir())
+    emptied.write_bytes(b"")
+    local = [f"dataset.path={folder}/web", "dataset.shuffle=false", "dataset.epochs=1", "training.steps=1000"]
+    stream.train("calm", *local)
+    whole = last.read_bytes()
+    last.write_bytes(whole[:100])
+    result = stream.train("run", *local, check=False)
+    require_error(result, "cut short")
+    require("stopped by unreadable data" in result.stderr, result.stderr)
+    last.write_bytes(whole)
+    trained = first.read_bytes()
+    first.write_bytes(whole + whole)
+    require_error(stream.train("run", *local, check=False), "have changed since")
+    first.write_bytes(trained)
+    require("training has not reached" in stream.train("run", *local).stderr, "no warning")
+    step = logged_step(stream.folder / "calm")
+    require(stream.weights("run", step) == stream.weights("calm", step), "the weights differ")
+
+
 def commands_look_at_the_beginning_only(folder):
     stream = Stream(folder, web_files(100))
     shown = rhea("validate", *stream.arguments("run"), env=stream.environment("run")).stdout
@@ -166,6 +190,7 @@ TESTS = [
     another_window_size_is_rejected,
     a_failed_download_saves_and_stops,
     an_epoch_of_a_folder_ends_and_the_cache_stays_small,
+    a_run_continues_once_a_corrupt_file_is_repaired,
     commands_look_at_the_beginning_only,
 ]
 

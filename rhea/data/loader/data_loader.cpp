@@ -1,6 +1,8 @@
 #include "rhea/data/loader/data_loader.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/hash.h"
+#include "rhea/core/log.h"
 #include "rhea/core/random.h"
 #include "rhea/core/work_meter.h"
 #include "rhea/data/loader/row_mixture.h"
@@ -173,6 +175,20 @@ void DataLoader::pin_revisions(const DataPosition& position) {
   open_streams();
 }
 
+std::string DataLoader::hash_of_files_read(const std::vector<RowPlace>& places) const {
+  std::string identity = fmt::format("{}, weights {}", describe_order(options_), options_.weights);
+  for (std::size_t i = 0; i < streams_.size(); ++i) {
+    identity += describe_files_read(*streams_[i], options_of_source(i), places.at(i));
+  }
+  return fmt::format("{:016x}", xxh64(identity));
+}
+
+// So a run that a corrupt file has stopped continues once that file is repaired.
+bool DataLoader::differs_only_in_unread_files(const DataPosition& position) const {
+  return is_streaming() && position.corpora.size() == streams_.size() &&
+         position.files_read == hash_of_files_read(position.corpora);
+}
+
 std::optional<std::vector<Batch>> DataLoader::next_step() {
   if (prefetcher_ == nullptr) {
     prefetcher_ = std::make_unique<Prefetcher>(*this);
@@ -183,6 +199,9 @@ std::optional<std::vector<Batch>> DataLoader::next_step() {
   waited_ += std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
   if (!step) {
     return std::nullopt;
+  }
+  if (is_streaming() && !std::ranges::equal(step->next, position_.corpora, {}, windows_read, windows_read)) {
+    position_.files_read = hash_of_files_read(step->next);
   }
   position_.corpora = std::move(step->next);
   position_.rows += global_batch_size();
@@ -236,6 +255,11 @@ void DataLoader::seek(DataPosition position) {
   if (position.stream.empty()) {
     position.stream = position_.stream;
     position.revisions = position_.revisions;
+  }
+  if (position.stream != position_.stream && differs_only_in_unread_files(position)) {
+    log_warning(
+        "files that training has not reached have changed since this run was saved; it continues with their new contents");
+    position.stream = position_.stream;
   }
   if (position.stream != position_.stream) {
     fail(

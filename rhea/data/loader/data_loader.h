@@ -95,6 +95,8 @@ class DataLoader {
 
   void open_streams();
   void pin_revisions(const DataPosition& position);
+  std::string hash_of_files_read(const std::vector<RowPlace>& places) const;
+  bool differs_only_in_unread_files(const DataPosition& position) const;
   DataLoaderOptions options_of_source(std::size_t index) const;
   std::vector<RowPlace> places_of(const DataPosition& position) const;
   std::optional<Step> read_step();

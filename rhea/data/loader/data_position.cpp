@@ -47,6 +47,10 @@ std::string to_json(const DataPosition& position) {
                                  only.epoch, only.document, only.token, only.served, position.seq_len, position.rows);
   append_json_string(position.stream, json);
   json += window_json(only) + revisions_json(position);
+  if (!position.files_read.empty()) {
+    json += R"(,"files_read":)";
+    append_json_string(position.files_read, json);
+  }
   if (position.corpora.size() > 1) {
     std::vector<std::string> places;
     for (const RowPlace& place : position.corpora) {
@@ -70,6 +74,9 @@ DataPosition data_position_from_json(std::string_view text) {
     for (const auto& [path, commit] : json["revisions"].fields()) {
       position.revisions.emplace(path, commit.string());
     }
+  }
+  if (json.has("files_read")) {
+    position.files_read = json["files_read"].string();
   }
   if (!json.has("corpora")) {
     position.corpora = {place_in(json)};

@@ -25,6 +25,7 @@ struct DataPosition {
   std::int64_t rows = 0;                              // so far, of all ranks together
   std::string stream = {};                            // what the rows depend on: data, seed, framing; empty at the very beginning
   std::map<std::string, std::string> revisions = {};  // of a stream: the commit of each path on the hub
+  std::string files_read = {};  // of a stream: as `stream`, but without the contents of files that training has not reached
 };
 
 std::string to_json(const DataPosition& position);

@@ -93,14 +93,28 @@ std::shared_ptr<const FileStream> FileStream::at(const Revisions& pinned) const 
 
 std::string FileStream::description() const {
   std::uint64_t bytes = 0;
+  StreamWindow all;
+  for (const ListedFile& listed : files_) {
+    bytes += listed.file.size;
+    all.push_back(all.size());
+  }
+  return fmt::format("a stream of {} files, {} (hash {:016x}), in windows of {}", files_.size(), bytes_text(bytes),
+                     xxh64(identity_of({all})), bytes_text(options_.window_bytes));
+}
+
+std::string FileStream::identity_of(const std::vector<StreamWindow>& windows) const {
   const SourceOptions& sources = options_.sources;
   std::string identity = fmt::format("{} {} {}", sources.text_field, sources.document_start, options_.window_bytes);
   for (const ListedFile& listed : files_) {
-    bytes += listed.file.size;
-    identity += fmt::format(" {} {} {}", listed.file.path.filename().string(), listed.file.size, listed.checksum);
+    identity += " " + listed.file.path.filename().string();
   }
-  return fmt::format("a stream of {} files, {} (hash {:016x}), in windows of {}", files_.size(), bytes_text(bytes),
-                     xxh64(identity), bytes_text(options_.window_bytes));
+  for (const StreamWindow& window : windows) {
+    identity += ";";
+    for (const std::size_t index : window) {
+      identity += fmt::format(" {} {} {}", index, files_[index].file.size, files_[index].checksum);
+    }
+  }
+  return identity;
 }
 
 std::vector<StreamWindow> FileStream::windows(std::optional<std::uint64_t> shuffle_key) const {
@@ -157,6 +171,9 @@ std::vector<SourceFile> FileStream::fetch(const StreamWindow& window, const fs::
   std::vector<SourceFile> files;
   for (const std::size_t index : window) {
     const ListedFile& listed = files_[index];
+    if (listed.file.size == 0) {
+      continue;  // has no documents, though most formats would call it corrupt
+    }
     SourceFile& file = files.emplace_back(listed.file);
     if (listed.hub != nullptr) {
       file.path = listed.hub->fetch(file.path, folder / std::to_string(index) / file.path.filename(), stop);

@@ -34,6 +34,8 @@ class FileStream {
   [[nodiscard]] std::shared_ptr<const FileStream> at(const Revisions& pinned) const;
   // Returns what the documents and their order depend on. It names no local path.
   [[nodiscard]] std::string description() const;
+  // Returns the settings, all file names, and the sizes and checksums of the files in these windows.
+  [[nodiscard]] std::string identity_of(const std::vector<StreamWindow>& windows) const;
 
   // Without a key, the files stay sorted.
   [[nodiscard]] std::vector<StreamWindow> windows(std::optional<std::uint64_t> shuffle_key) const;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <future>
+#include <limits>
 #include <thread>
 
 namespace rhea {
@@ -15,6 +16,11 @@ struct WindowNumber {
   std::int64_t window = 0;
   bool operator==(const WindowNumber&) const = default;
 };
+
+std::vector<StreamWindow> windows_in(const FileStream& stream, const DataLoaderOptions& options, std::int64_t epoch) {
+  const std::uint64_t key = stream_key(options.seed, fmt::format("order of files {}", epoch));
+  return stream.windows(options.shuffle ? std::optional(key) : std::nullopt);
+}
 
 // Prepares a window on a thread, which its destructor or the loader's token stops.
 class WindowJob {
@@ -93,10 +99,7 @@ class StreamedRows final : public RowSource {
  private:
   [[nodiscard]] bool is_after_end(WindowNumber number) const { return options_.epochs > 0 && number.epoch >= options_.epochs; }
 
-  [[nodiscard]] std::vector<StreamWindow> windows_of(std::int64_t epoch) const {
-    const std::uint64_t key = stream_key(options_.seed, fmt::format("order of files {}", epoch));
-    return stream_->windows(options_.shuffle ? std::optional(key) : std::nullopt);
-  }
+  [[nodiscard]] std::vector<StreamWindow> windows_of(std::int64_t epoch) const { return windows_in(*stream_, options_, epoch); }
 
   [[nodiscard]] WindowNumber after(WindowNumber number) const {
     if (number.window + 1 < std::ssize(windows_of(number.epoch))) {
@@ -174,6 +177,20 @@ class StreamedRows final : public RowSource {
 std::unique_ptr<RowSource> build_streamed_rows(std::shared_ptr<const FileStream> stream, const DataLoaderOptions& options,
                                                std::stop_token stop) {
   return std::make_unique<StreamedRows>(std::move(stream), options, std::move(stop));
+}
+
+std::size_t windows_read(const RowPlace& place) {
+  if (place.epoch > 0) {
+    return std::numeric_limits<std::size_t>::max();
+  }
+  const bool has_begun = place.document > 0 || place.token > 0 || place.served > 0;
+  return static_cast<std::size_t>(place.window) + (has_begun ? 1 : 0);
+}
+
+std::string describe_files_read(const FileStream& stream, const DataLoaderOptions& options, const RowPlace& place) {
+  std::vector<StreamWindow> windows = windows_in(stream, options, /*epoch=*/0);
+  windows.resize(std::min(windows.size(), windows_read(place)));
+  return stream.identity_of(windows);
 }
 
 }  // namespace rhea

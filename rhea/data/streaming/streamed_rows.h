@@ -10,4 +10,10 @@ namespace rhea {
 std::unique_ptr<RowSource> build_streamed_rows(std::shared_ptr<const FileStream> stream, const DataLoaderOptions& options,
                                                std::stop_token stop);
 
+// Returns how many windows the sequences before `place` come from; after the first epoch, the largest number.
+std::size_t windows_read(const RowPlace& place);
+
+// Returns what the sequences before `place` and the order of the remaining files depend on.
+std::string describe_files_read(const FileStream& stream, const DataLoaderOptions& options, const RowPlace& place);
+
 }  // namespace rhea

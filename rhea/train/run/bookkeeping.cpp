@@ -71,6 +71,9 @@ std::optional<std::vector<Batch>> next_streamed_step(RunContext& run) {
   loader.seek(position);
   run.state.progress.stopped = true;
   run.data_failure = std::ranges::max(all_gather(ranks, failure));
+  if (!run.data_failure.empty()) {
+    run.log.set_stop_cause("unreadable data");
+  }
   return std::nullopt;
 }
 
