@@ -77,7 +77,7 @@ void require_same_inputs(const std::string& own_settings, const std::vector<cons
     if (const std::string found = conflicts(own_settings, other->settings); !found.empty()) {
       fail_usage(
           "{} trains with different settings or inputs: {}. Give all replicas the same settings, dataset, tokenizer and "
-          "checkpoint.initial_load_path",
+          "starting weights (model.path or checkpoint.initial_load_path)",
           ft::name_of(other->replica_id), found);
     }
   }

@@ -297,7 +297,12 @@ void check_memory(const FinetuneConfig& config, Model& model, const RunPlace& pl
   }
   auto found = with_same_model(config, place, planned);
   if (!found && config.adapter.kind == "none") {
-    found = with_fewer_bits(config, place, planned, /*takes_bfloat16=*/config.model.qat == "none");
+    const bool takes_bfloat16 = config.model.qat == "none";
+    FinetuneConfig compact = config;
+    if (takes_bfloat16 && config.checkpoint.enable) {
+      compact.checkpoint.async_mode = "disabled";  // the default of a new run in bf16
+    }
+    found = with_fewer_bits(compact, place, planned, takes_bfloat16);
   }
   if (!found && config.adapter.kind == "none") {
     FinetuneConfig with_adapter = config;
