@@ -109,22 +109,6 @@ void write_by_columns(const at::Tensor& result, const at::Tensor& a, const at::T
   }
 }
 
-void write_product(const at::Tensor& result, const at::Tensor& a, const at::Tensor& b, const LowRankTerm* term);
-
-// A block of rows at a time, so that the sums stay in the cache until they are rounded.
-void write_in_other_dtype(const at::Tensor& result, const at::Tensor& a, const at::Tensor& b, const LowRankTerm* term) {
-  constexpr std::int64_t kBlockSums = std::int64_t{1} << 21;
-  const std::int64_t rows = a.size(0);
-  const std::int64_t step = std::max<std::int64_t>(512, kBlockSums / std::max<std::int64_t>(1, b.size(1)));
-  const at::Tensor sums = at::empty({std::min(step, rows), b.size(1)}, a.options());
-  for (std::int64_t row = 0; row < rows; row += step) {
-    const std::int64_t count = std::min(step, rows - row);
-    const LowRankTerm part = term == nullptr ? LowRankTerm() : LowRankTerm{term->left.narrow(0, row, count), term->right};
-    write_product(sums.narrow(0, 0, count), a.narrow(0, row, count), b, term == nullptr ? nullptr : &part);
-    result.narrow(0, row, count).copy_(sums.narrow(0, 0, count));
-  }
-}
-
 // result [m, n] = a b + term on the CPU, rounded once. result has contiguous rows.
 void write_product(const at::Tensor& result, const at::Tensor& a, const at::Tensor& b, const LowRankTerm* term) {
   const at::ScalarType dtype = result.scalar_type(), from = a.scalar_type();
@@ -140,7 +124,9 @@ void write_product(const at::Tensor& result, const at::Tensor& a, const at::Tens
     const LowRankTerm wide = term == nullptr ? LowRankTerm() : LowRankTerm{term->left.to(at::kFloat), term->right.to(at::kFloat)};
     write_product(result, a.to(at::kFloat), b.to(at::kFloat), term == nullptr ? nullptr : &wide);
   } else if (dtype != from) {
-    write_in_other_dtype(result, a, b, term);
+    const at::Tensor sums = at::empty(result.sizes(), a.options());
+    write_product(sums, a, b, term);
+    result.copy_(sums);
   } else {
     write_by_columns(result, a, b);
     if (term != nullptr) {
