@@ -109,7 +109,7 @@ std::string FileStream::identity_of(const std::vector<StreamWindow>& windows) co
     identity += " " + listed.file.path.filename().string();
   }
   for (const StreamWindow& window : windows) {
-    identity += ";";
+    identity += ';';
     for (const std::size_t index : window) {
       identity += fmt::format(" {} {} {}", index, files_[index].file.size, files_[index].checksum);
     }
