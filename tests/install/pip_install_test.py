@@ -15,8 +15,8 @@ ROOT = HERE.parents[1]
 def install(venv):
     commit = run("git", "rev-parse", "HEAD", cwd=ROOT).strip()
     run(sys.executable, "-m", "venv", venv)
-    # With a build folder in pip's clone, the compiler cache of this checkout serves it.
-    environment = dict(os.environ, SKBUILD_BUILD_DIR="build")
+    # With a build folder in pip's clone and CMake's name for the compiler, the compiler cache of this checkout serves it.
+    environment = dict(os.environ, SKBUILD_BUILD_DIR="build", CXX=os.environ.get("CXX", "c++"))
     run(venv / "bin/pip", "install", "--no-compile", f"git+{ROOT.as_uri()}@{commit}", cwd=venv, env=environment)
     version = run(venv / "bin/rhea", "--version")
     assert f"({commit[:7]})" in version, version
