@@ -113,6 +113,9 @@ def resuming_takes_no_more(folder):
         said = run(None, [*arguments, f"training.steps={steps}"])
         require(said.returncode == 0, said.stderr)
     peaks = {line["step"]: line["memory_gib"] for line in metrics(f"{folder}/resumed") if "memory_gib" in line}
+    with ulimit(2.9) as limit:  # enough to train, but not to map the checkpoint
+        refused = run(limit, [*arguments, "training.steps=6"])
+    require(refused.returncode == 2 and "GiB are free" in refused.stderr, refused.stderr)
     require(peaks[4] < 1.05 * peaks[2], f"the peaks of the first and the resumed run: {peaks}")
 
 

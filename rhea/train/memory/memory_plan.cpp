@@ -10,6 +10,8 @@
 
 #include <fmt/format.h>
 
+#include <sys/resource.h>
+
 #include <algorithm>
 #include <vector>
 
@@ -260,6 +262,12 @@ PassBuffers pass_buffers(const Model& model, const ModelShape& shape, const Memo
                                  loss_buffers(shape, options, scored, value_bytes))};
 }
 
+// A checkpoint that is being loaded takes address space, but little memory.
+bool has_address_space_limit() {
+  rlimit limit{};
+  return getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
+}
+
 MemoryPlan plan_rank(const Model& model, const RankShare& share, const MemoryPlanOptions& options) {
   const ModelParallelDegrees& degrees = options.degrees;
   const ModelShape shape = sliced(model.shape(), degrees.tensor);
@@ -302,8 +310,8 @@ MemoryPlan plan_rank(const Model& model, const RankShare& share, const MemoryPla
 
   // Validation finds the gradients of the step before.
   const std::int64_t validation = trained + borrowed + buffers.validation;
-  // Resuming maps one tensor at a time, before there are gradients. The largest is a moment of the embedding.
-  const std::int64_t resuming = options.saves ? std::min(saved, shape.vocab_size * shape.dim * 4) : 0;
+  // Resuming maps a checkpoint before there are gradients.
+  const std::int64_t resuming = options.saves ? saved : 0;
   plan.peak = plan.program + weights + plan.optimizer +
               std::max(plan.checkpoint + std::max(training, options.validation_rows > 0 ? validation : 0), resuming);
   if (options.is_on_gpu) {
@@ -360,7 +368,7 @@ MemoryPlanOptions memory_plan_options(const TrainConfig& config, const Model& mo
                                                               : 0) +
                              config.copies_of_weights(),
           .validation_rows = config.validation.enable ? config.validation.local_batch_size : 0,
-          .saves = device.is_cpu() && config.checkpoint.enable,
+          .saves = device.is_cpu() && config.checkpoint.enable && has_address_space_limit(),
           .saves_copies = device.is_cpu() && config.checkpoint.enable && config.checkpoint.async_mode == "async",
           .uses_muon = config.optimizer.name == "Muon",
           .degrees = model_degrees,
