@@ -21,9 +21,8 @@ void unmap_range(const void* data, std::size_t bytes) {
 
 }  // namespace
 
-std::uint64_t xxh64_of_file(const std::filesystem::path& path) {
+std::uint64_t xxh64_of_file(const MappedFile& file) {
   constexpr std::size_t kPieceBytes = std::size_t{16} << 20;
-  const MappedFile file(path);
   const auto bytes = file.bytes();
   Xxh64 hash;
   for (std::size_t begin = 0; begin < bytes.size(); begin += kPieceBytes) {

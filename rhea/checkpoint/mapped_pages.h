@@ -4,12 +4,13 @@
 #include <ATen/core/Tensor.h>
 
 #include <cstdint>
-#include <filesystem>
 
 namespace rhea {
 
+class MappedFile;
+
 // Returns the checksum of a file, with a few megabytes of it in memory at a time.
-std::uint64_t xxh64_of_file(const std::filesystem::path& path);
+std::uint64_t xxh64_of_file(const MappedFile& file);
 
 // Unmaps the pages behind a tensor from SafetensorsFile::view(). It stays readable, and they stay in the page cache for other
 // ranks.

@@ -1,5 +1,6 @@
 #include "rhea/checkpoint/safetensors.h"
 
+#include "rhea/checkpoint/mapped_pages.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
@@ -220,7 +221,7 @@ at::Tensor SafetensorsFile::view(const std::string& name) const {
 }
 
 std::uint64_t SafetensorsFile::xxh64() const {
-  return rhea::xxh64(text_of(*file_));
+  return xxh64_of_file(*file_);
 }
 
 }  // namespace rhea

@@ -235,7 +235,7 @@ class TensorFiles {
     }
     SafetensorsFile opened(folder_ / file);
     if (!is_checked_) {
-      check_hash(folder_, file, index_, xxh64_of_file(folder_ / file));
+      check_hash(folder_, file, index_, opened.xxh64());
     }
     return files_.emplace(file, std::move(opened)).first->second;
   }
@@ -342,7 +342,7 @@ void check_files(const fs::path& step_folder, const CheckpointIndex& index, int 
   int number = 0;
   for (const std::string& name : names) {
     if (number++ % readers == reader) {
-      check_hash(step_folder, name, index, xxh64_of_file(step_folder / name));
+      check_hash(step_folder, name, index, xxh64_of_file(MappedFile(step_folder / name)));
     }
   }
 }
