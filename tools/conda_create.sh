@@ -11,10 +11,11 @@ if [ -e "$stamp" ]; then
 fi
 
 create() {
-  local installer
+  local installer options=(--yes)
+  [ -t 1 ] || options+=(--quiet)
   for installer in micromamba mamba conda "${MAMBA_EXE:-}" "${CONDA_EXE:-}"; do
     if command -v "$installer" >/dev/null; then
-      "$installer" create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge "$@"
+      "$installer" create "${options[@]}" --prefix "$prefix" --override-channels --channel conda-forge "$@"
       return
     fi
   done
@@ -25,7 +26,7 @@ create() {
   python3 "$(dirname "$0")/conda_install.py" "$prefix" "$@"
 }
 
-echo "setup: installing from conda-forge into $prefix: $*"
+echo "setup: installing from conda-forge into $prefix"
 rm -rf "$prefix"
 create "$@" || { rm -rf "$prefix" && exit 1; }
 touch "$stamp"

@@ -33,7 +33,7 @@ async def install(prefix: str, specs: list[str]) -> None:
     rattler = importlib.import_module("rattler")
     matches = [rattler.MatchSpec(spec) for spec in specs]
     packages = await rattler.solve(["conda-forge"], matches, virtual_packages=rattler.VirtualPackage.detect())
-    await rattler.install(packages, prefix, show_progress=False)
+    await rattler.install(packages, prefix, show_progress=sys.stdout.isatty())
 
 
 def main() -> None:
