@@ -11,11 +11,17 @@ import shutil
 import subprocess
 import sys
 
+import pytest
+
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 from program import BIN, LONG, ROOT, require, run_tests
 
-API = ROOT / "tests/compat/35987b3/api"
 LIBRARY_HEADERS = ["ATen/core/Tensor.h", "filesystem", "fmt/format.h", "functional", "map", "span", "variant"]
+
+
+@pytest.fixture(params=["35987b3", "ead3562"])
+def api(request):
+    return ROOT / "tests/compat" / request.param / "api"
 
 
 def install_headers(prefix, tree=ROOT):
@@ -29,9 +35,9 @@ def installed_headers(prefix):
     return pathlib.Path(prefix, "include")
 
 
-def released_headers_are_installed(folder):
+def released_headers_are_installed(folder, api):
     include = installed_headers(folder)
-    missing = [name for name in (API / "installed_headers.txt").read_text().split() if not (include / "rhea" / name).exists()]
+    missing = [name for name in (api / "installed_headers.txt").read_text().split() if not (include / "rhea" / name).exists()]
     require(not missing, f"not installed any more: {missing}. Add forwarders to compat/, or lines to cmake/public_headers.txt")
 
 
@@ -49,12 +55,13 @@ def compiler_command(include):
     return [*(word for word in words if not word.startswith("-I")), f"-I{include}", "-O0", "-w"]
 
 
-def each_header_provides_its_declarations(folder):
-    command, source = compiler_command(installed_headers(folder)), API / "declarations.cpp"
+@pytest.mark.long
+def each_header_provides_its_declarations(folder, api):
+    command, source = compiler_command(installed_headers(folder)), api / "declarations.cpp"
     libraries = pathlib.Path(folder, "libraries.h")
     libraries.write_text("".join(f"#include <{name}>\n" for name in LIBRARY_HEADERS))
     subprocess.run([*command, "-x", "c++-header", libraries], check=True)
-    sections = re.findall(r"SECTION == (\d+).*\n#include <(.+)>", "".join(part.read_text() for part in API.glob("*.inc")))
+    sections = re.findall(r"SECTION == (\d+).*\n#include <(.+)>", "".join(part.read_text() for part in api.glob("*.inc")))
     require(len(sections) >= 127, f"found only {len(sections)} sections in {source}")
     failures = []
     for number, header in sections:

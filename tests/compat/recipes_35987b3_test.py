@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
-"""Runs the frozen recipes of 35987b3 beside the current ones, with every config key of that release. With RHEA_LONG=1, it instead
-compiles and runs the programs of that release's documentation.
+"""Runs the frozen recipes of 35987b3 and later releases beside the current ones, with every config key of their release.
 
-    recipes_35987b3_test.py [TEST ...]
+The long suite compiles and runs the programs of each release's documentation.
 """
 import json
 import math
@@ -11,6 +10,7 @@ import re
 import subprocess
 import sys
 
+import pytest
 from recipes_test import VALIDATION, compare, keys, lighthouse, run, tiny
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
@@ -19,12 +19,17 @@ import tiny_base
 from program import BIN, LONG, ROOT, losses, require, rhea, run_tests, tensors
 from server import CHAT, Server, user
 
-RELEASE = "35987b3"
+LATER_RELEASES = ["ead3562"]
 SELECTION = ["validation.enable=true", "eval.freq=2", "eval.keep_best=true", "eval.patience=2", "training.steps=12"]
 
 
-def frozen(recipe):
-    return BIN / f"{RELEASE}-{recipe}"
+@pytest.fixture(params=["35987b3", *LATER_RELEASES])
+def release(request):
+    return request.param
+
+
+def frozen(release, recipe):
+    return BIN / f"{release}-{recipe}"
 
 
 def evaluations(dump):
@@ -32,11 +37,11 @@ def evaluations(dump):
     return {line["step"]: line["metrics"] for line in lines}
 
 
-def compare_finetunes(folder, recipe, settings, result="adapter"):
-    """The frozen recipe has no line that evaluates: end_step and write_results must do that. Returns its dump folder."""
+def compare_finetunes(folder, release, recipe, settings, result="adapter"):
+    """Returns the frozen recipe's dump folder. In 35987b3's, no line evaluates: end_step and write_results must do that."""
     old, new = (pathlib.Path(folder, f"{result}-{name}") for name in ("frozen", "current"))
-    for program, dump in ((frozen(recipe), old), (recipe, new)):
-        run(program, *keys(RELEASE, recipe), *settings, f"job.dump_folder={dump}")
+    for program, dump in ((frozen(release, recipe), old), (recipe, new)):
+        run(program, *keys(release, recipe), *settings, f"job.dump_folder={dump}")
     require(losses(old) == losses(new), f"{recipe}: logged {losses(new)}, but the frozen recipe logged {losses(old)}")
     require(evaluations(old) == evaluations(new), f"{recipe}: scored {evaluations(new)}, but frozen {evaluations(old)}")
     steps = sorted(evaluations(old))
@@ -54,60 +59,63 @@ def require_early_stop(dump):
     require(written["step"] == 2, f"{dump.name}: the results are those of step {written['step']}")
 
 
-def pretrain_matches(folder):
-    compare(f"{folder}/run", RELEASE, "pretrain", [*keys(RELEASE, "pretrain"), *tiny(folder), *VALIDATION])
+def pretrain_matches(folder, release):
+    compare(f"{folder}/run", release, "pretrain", [*keys(release, "pretrain"), *tiny(folder), *VALIDATION])
 
 
-def replica_recipes_match(folder):
+# These three recipes are the same files in both releases, so the second differs only in its keys.
+@pytest.mark.parametrize("release", ["35987b3", pytest.param("ead3562", marks=pytest.mark.long)])
+def replica_recipes_match(folder, release):
     configs = {
-        "pretrain_fault_tolerant": keys(RELEASE, "pretrain_fault_tolerant"),
-        "pretrain_torchft": keys(RELEASE, "pretrain_fault_tolerant"),
-        "pretrain_diloco": [*keys(RELEASE, "pretrain_diloco"), "fault_tolerance.sync_steps=2"],
+        "pretrain_fault_tolerant": keys(release, "pretrain_fault_tolerant"),
+        "pretrain_torchft": keys(release, "pretrain_fault_tolerant"),
+        "pretrain_diloco": [*keys(release, "pretrain_diloco"), "fault_tolerance.sync_steps=2"],
     }
     for recipe, config in configs.items():
-        compare(f"{folder}/{recipe}", RELEASE, recipe, [*config, *tiny(folder)], lighthouse)
+        compare(f"{folder}/{recipe}", release, recipe, [*config, *tiny(folder)], lighthouse)
 
 
-def finetune_stops_early_and_keeps_the_best(folder):
+def finetune_stops_early_and_keeps_the_best(folder, release):
     tiny_base.prepare(folder)
     tiny_base.write_chats(f"{folder}/held_out.jsonl", count=4, answer="Q" * 40)  # training makes this answer less likely
     settings = tiny_base.settings(folder, *SELECTION, f"validation.path={folder}/held_out.jsonl", "eval.metric=loss")
     settings += ["optimizer.lr=0.003", "eval.max_new_tokens=4"]
-    require_early_stop(compare_finetunes(folder, "finetune", [*settings, "adapter.dropout=0.1"]))
-    require_early_stop(compare_finetunes(folder, "finetune", [*settings, "adapter.kind=none"], result="model"))
+    require_early_stop(compare_finetunes(folder, release, "finetune", [*settings, "adapter.dropout=0.1"]))
+    require_early_stop(compare_finetunes(folder, release, "finetune", [*settings, "adapter.kind=none"], result="model"))
 
 
-def dpo_stops_early_and_keeps_the_best(folder):
+def dpo_stops_early_and_keeps_the_best(folder, release):
     tiny_base.prepare(folder)
     for name, chosen, rejected in (("pairs", "Yes.", "No."), ("reversed", "No.", "Yes.")):
         pairs = [{"prompt": f"Are {i} {name} fine?", "chosen": chosen, "rejected": rejected} for i in range(8)]
         grpo_setup.write_records(f"{folder}/{name}.jsonl", pairs)
     data = [f"dataset.path={folder}/pairs.jsonl", f"validation.path={folder}/reversed.jsonl"]
-    require_early_stop(compare_finetunes(folder, "dpo", tiny_base.settings(folder, *SELECTION, *data, "optimizer.lr=0.003")))
+    settings = tiny_base.settings(folder, *SELECTION, *data, "optimizer.lr=0.003")
+    require_early_stop(compare_finetunes(folder, release, "dpo", settings))
 
 
-def distill_selects_by_divergence(folder):
+def distill_selects_by_divergence(folder, release):
     tiny_base.prepare(folder)
     teacher = tiny_base.make_base(f"{folder}/teacher", seed=1)
     settings = tiny_base.settings(folder, *SELECTION, f"distill.teacher={teacher}", "validation.share=0.2", "optimizer.lr=0.003")
-    dump = compare_finetunes(folder, "distill", settings)
+    dump = compare_finetunes(folder, release, "distill", settings)
     divergences = {step: metrics["kl"]["value"] for step, metrics in evaluations(dump).items()}
     require(min(divergences, key=divergences.get) == 12 and (dump / "best/step-12").exists(), f"distill: {divergences}")
 
 
-def grpo_stops_early_and_keeps_the_best(folder):
+def grpo_stops_early_and_keeps_the_best(folder, release):
     root = grpo_setup.prepare(folder)
     # This learning rate changes no greedy completion, and without references no loss breaks the tie.
     grpo_setup.write_records(root / "prompts.jsonl", [{"prompt": each["prompt"]} for each in grpo_setup.prompts()])
     settings = grpo_setup.settings(root, *SELECTION, "validation.share=0.2", "optimizer.lr=1e-6", "grpo.beta=0.1")
-    dump = compare_finetunes(folder, "grpo", settings)
+    dump = compare_finetunes(folder, release, "grpo", settings)
     require_early_stop(dump)
     require("reward" in evaluations(dump)[2], f"grpo scored {evaluations(dump)[2]}")
 
 
-def served_answer(program, folder):
+def served_answer(program, folder, release):
     log = pathlib.Path(folder, "serve.log")
-    command = [BIN / "rhea", "run", program, *keys(RELEASE, "serve"), f"serve.models={folder}/base", "serve.port=0"]
+    command = [BIN / "rhea", "run", program, *keys(release, "serve"), f"serve.models={folder}/base", "serve.port=0"]
     with log.open("w") as file, subprocess.Popen(command, stderr=file) as process:
         try:
             request = {"messages": user("Hi"), "max_tokens": 6, "temperature": 0}
@@ -116,7 +124,7 @@ def served_answer(program, folder):
             process.terminate()
 
 
-def inference_recipes_match(folder):
+def inference_recipes_match(folder, release):
     tiny_base.prepare(folder, tied=False)  # a tied model only repeats the last token
     settings = {
         "generate": [f"generate.model={folder}/base", "generate.prompt=the", "generate.max_new_tokens=6"],
@@ -124,14 +132,15 @@ def inference_recipes_match(folder):
         "eval": [f"eval.models={folder}/base", f"dataset.path={folder}/chats.jsonl", "eval.max_new_tokens=4"],
     }
     for recipe, own in settings.items():
-        old, new = (run(each, *keys(RELEASE, recipe), *own, input="Hi\n", cwd=folder).stdout for each in (frozen(recipe), recipe))
+        programs = (frozen(release, recipe), recipe)
+        old, new = (run(each, *keys(release, recipe), *own, input="Hi\n", cwd=folder).stdout for each in programs)
         require(old.strip() and old == new, f"{recipe}: {old!r} and {new!r}")
-    old, new = (served_answer(program, folder) for program in (frozen("serve"), "serve"))
+    old, new = (served_answer(program, folder, release) for program in (frozen(release, "serve"), "serve"))
     require(old and old == new, f"serve: {old!r} and {new!r}")
 
 
-def run_documented(folder, name, *settings):
-    source = ROOT / "tests/compat" / RELEASE / "docs" / f"{name}.cpp"
+def run_documented(folder, release, name, *settings):
+    source = ROOT / "tests/compat" / release / "docs" / f"{name}.cpp"
     return rhea("run", source, *settings, cwd=folder, env={"XDG_CACHE_HOME": folder}, timeout=900)
 
 
@@ -140,20 +149,21 @@ def require_falling_loss(name, dump):
     require(logged[20][0] < logged[1][0], f"{name}: the loss did not fall: {logged}")
 
 
-def documented_programs_train(folder):
-    result = run_documented(folder, "counting")
+@pytest.mark.long
+def documented_programs_train(folder, release):
+    result = run_documented(folder, release, "counting")
     values = [float(value) for value in re.findall(r"loss (\S+)", result.stdout + result.stderr)]
     require(len(values) == 20 and values[-1] < values[0] / 2, f"counting: {values}")
     for name in ("pretrain_edited", "z_loss", "new_model", "new_optimizer"):
-        run_documented(folder, name, *tiny(folder), f"job.dump_folder={name}")
+        run_documented(folder, release, name, *tiny(folder), f"job.dump_folder={name}")
         require_falling_loss(name, f"{folder}/{name}")
 
     tiny_base.prepare(folder)
-    run_documented(folder, "z_loss_finetune", *tiny_base.settings(folder, "training.steps=20"))
+    run_documented(folder, release, "z_loss_finetune", *tiny_base.settings(folder, "training.steps=20"))
     require_falling_loss("z_loss_finetune", f"{folder}/run")
 
     root = grpo_setup.prepare(f"{folder}/grpo")
-    run_documented(folder, "grpo_lambda", *grpo_setup.settings(root))
+    run_documented(folder, release, "grpo_lambda", *grpo_setup.settings(root))
     rewards = grpo_setup.curve(root / "run", "train_reward")
     require(len(rewards) == 4 and all(math.isclose(each, 1) for each in rewards), f"all responses are short, but got {rewards}")
 
@@ -167,6 +177,36 @@ TESTS = [
     grpo_stops_early_and_keeps_the_best,
     inference_recipes_match,
 ]
+
+
+@pytest.mark.parametrize("release", LATER_RELEASES)
+def test_fault_tolerant_finetune_matches(tmp_path, release):
+    recipe = "finetune_fault_tolerant"
+    settings = tiny_base.settings(tiny_base.prepare(tmp_path), "training.steps=20", "checkpoint.interval=20", "eval.enable=false")
+    compare(tmp_path / "run", release, recipe, [*keys(release, recipe), *settings], lighthouse)
+
+
+@pytest.mark.parametrize("release", LATER_RELEASES)
+def test_predict_matches(tmp_path, release):
+    tiny_base.prepare(tmp_path, tied=False)
+    settings = [*keys(release, "predict"), "predict.model=base", "dataset.path=chats.jsonl", "predict.max_new_tokens=4"]
+    run(frozen(release, "predict"), *settings, "predict.output=frozen.jsonl", cwd=tmp_path)
+    run("predict", *settings, "predict.output=current.jsonl", cwd=tmp_path)
+    rows = tiny_base.read_lines(tmp_path / "frozen.jsonl")
+    assert any(row["response"] for row in rows)
+    assert tiny_base.read_lines(tmp_path / "current.jsonl") == rows
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("release", LATER_RELEASES)
+def test_documented_loss_reads_columns(tmp_path, release):
+    tiny_base.prepare(tmp_path)
+    records = [{"prompt": f"Is {i} fine?", "response": "Yes.", "source": "forum", "votes": 5} for i in range(24)]
+    grpo_setup.write_records(tmp_path / "chats.jsonl", records)
+    run_documented(str(tmp_path), release, "column_loss", *tiny_base.settings(tmp_path, "dataset.columns=source,votes"))
+    tiny_base.finetune(tmp_path, f"job.dump_folder={tmp_path}/plain")
+    assert losses(tmp_path / "run")[1][0] == pytest.approx(losses(tmp_path / "plain")[1][0] / 2, rel=1e-5)
+
 
 if __name__ == "__main__":
     run_tests([documented_programs_train] if LONG else TESTS, sys.argv[1:])

@@ -1,0 +1,3 @@
+#if (!defined(SECTION) || SECTION == 107)
+#include <rhea/recipe.h>
+#endif
