@@ -3,6 +3,7 @@
 import contextlib
 import json
 import math
+import os
 import pathlib
 import re
 import subprocess
@@ -10,11 +11,15 @@ import sys
 import tarfile
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
 from program import BIN, ROOT, losses, require, run_tests, tensors
 
 VERSIONS = ROOT / "tests/data/versions"
 # Runs record the absolute paths of their inputs. This folder exists on every Debian system and holds no checkout.
 MOUNT_POINT = "/var/local"
+TRACKER_PYTHON = ROOT / ".venv/trackers/bin/python"
+PREDICT = ["predict", "base", "dataset.path=questions.jsonl", "--output", "answers.jsonl", "predict.max_new_tokens=3",
+           "predict.batch_size=2", "predict.dtype=float32"]
 
 
 @contextlib.contextmanager
@@ -40,12 +45,24 @@ class Workspace:
         with tarfile.open(VERSIONS / archive) as files:
             files.extractall(self.folder)
 
-    def rhea(self, *arguments):
+    def mounted(self, *command):
         script = f'mount --bind "$0" {MOUNT_POINT} && cd {MOUNT_POINT} && exec "$@"'
-        result = subprocess.run(["unshare", "-rm", "sh", "-c", script, self.folder, BIN / "rhea", *arguments],
-                                capture_output=True, text=True, timeout=120)
-        require(result.returncode == 0, f"rhea {' '.join(arguments)} exited with {result.returncode}:\n{result.stderr}")
+        return ["unshare", "-rm", "sh", "-c", script, self.folder, *command]
+
+    def run(self, *command, env=None):
+        result = subprocess.run(self.mounted(*command), capture_output=True, text=True, timeout=120, env=env)
+        require(result.returncode == 0, f"{' '.join(map(str, command))} exited with {result.returncode}:\n{result.stderr}")
         return result
+
+    def rhea(self, *arguments):
+        return self.run(BIN / "rhea", *arguments)
+
+    def python(self, code):
+        """Runs code with the rhea_llm of the checkout that built the programs, and with W&B offline."""
+        package = {"PYTHONPATH": str(BIN.parents[1] / "packaging"), "RHEA_TRACKER_PYTHON": str(TRACKER_PYTHON)}
+        offline = {"WANDB_MODE": "offline", "WANDB_ERROR_REPORTING": "false"}
+        caches = dict.fromkeys(["XDG_CACHE_HOME", "WANDB_CONFIG_DIR"], f"{MOUNT_POINT}/cache")
+        return self.run(sys.executable, "-c", f"import rhea_llm\n{code}", env=os.environ | package | offline | caches)
 
     def together(self, commands):
         with ThreadPoolExecutor(len(commands)) as pool:
@@ -209,6 +226,79 @@ def report_opens_evaluations_of_35987b3(folder):
         models = json.loads((workspace.folder / results).read_text())["models"]
         for shown in ("Q" * 30, *(f"{model['metrics']['loss']['value']:.3f}" for model in models)):
             require(shown in page, f"the report of {source} does not show {shown}")
+
+
+def finish_length_search(workspace):
+    log = workspace.rhea("resume", "search").stderr
+    run = workspace.folder / "search"
+    steps = {
+        "resumed": int(re.search(r"after step (\d+)", log)[1]),
+        "checked": sorted(history(run)),
+        "selected": json.loads((run / "eval/results.json").read_text())["step"],
+    }
+    return {"steps": steps, "losses": losses(run), "text": workspace.generate("search")}
+
+
+def finish_python_run(workspace):
+    code = "run = rhea_llm.Run('python'); print(run.scores['tuned']['loss']); run.resume(training={'steps': 8})"
+    score = float(workspace.python(code).stdout.splitlines()[0])
+    newest = max(workspace.folder.glob("python/wandb/offline-run-*/*.wandb"))
+    records = json.loads(subprocess.check_output([TRACKER_PYTHON, ROOT / "tests/python/wandb_records.py", newest]))
+    sent = {"ids": sorted(set(records["ids"])), "steps": [row["_step"] for row in records["history"]]}
+    return {"score": score, "sent": sent, "losses": losses(workspace.folder / "python")}
+
+
+def finish_predictions(workspace):
+    log = workspace.rhea(*PREDICT).stderr
+    return {"resumed": re.findall(r"resuming after (\d+)", log), "rows": (workspace.folder / "answers.jsonl").read_text()}
+
+
+@pytest.fixture
+def ead3562(tmp_path):
+    workspace = Workspace(tmp_path)
+    workspace.extract("ead3562/runs.tar.xz")
+    return workspace
+
+
+def expected_of(workspace, run):
+    return json.loads((workspace.folder / "expected.json").read_text())[run]
+
+
+def approximately(logged, tolerance=1e-4):
+    """A different CPU may sum in a different order."""
+    return {int(step): pytest.approx(tuple(values), rel=tolerance) for step, values in logged.items()}
+
+
+# With QAT and bf16 weights, another order of summation can round a weight to its other neighbor.
+# Without their optimizer state, these two runs differ by over 0.1.
+@pytest.mark.parametrize(
+    ("run", "tolerance"), [("qat", 2e-2), ("compact", 5e-3), ("streaming", 1e-4), ("weighted", 1e-4), ("replicas", 1e-4)]
+)
+def test_run_of_ead3562_generates_and_resumes(ead3562, run, tolerance):
+    expected = expected_of(ead3562, run)
+    assert ead3562.generate(expected["model"]) == expected["text"]
+    check_resume(ead3562, run, expected["losses"], rel_tol=tolerance)
+
+
+def test_length_search_of_ead3562_finds_the_same_length(ead3562):
+    expected = expected_of(ead3562, "search")
+    found = finish_length_search(ead3562)
+    assert found["steps"] == expected["steps"]
+    assert found["losses"] == approximately(expected["losses"], tolerance=1e-2)  # rounding errors grow over 68 steps
+    assert found["text"] == expected["text"]
+    assert not list(ead3562.folder.rglob("*.earlier"))
+
+
+def test_python_run_of_ead3562_continues_its_tracked_run(ead3562):
+    expected = expected_of(ead3562, "python")
+    found = finish_python_run(ead3562)
+    assert found["score"] == expected["score"]
+    assert found["sent"] == expected["sent"]
+    assert found["losses"] == approximately(expected["losses"])
+
+
+def test_unfinished_predictions_of_ead3562_resume(ead3562):
+    assert finish_predictions(ead3562) == expected_of(ead3562, "predict")
 
 
 TESTS = [

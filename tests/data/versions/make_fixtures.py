@@ -6,14 +6,16 @@
 It goes to tests/data/versions/COMMIT/runs.tar.xz. FIXTURES says which runs each release contributes.
 
 The archive holds the data, tiny base models, and runs that stopped after step 4. Its expected.json has what the release
-generated from each run, and the losses it reached when it resumed them to step 8.
+generated from each run, and the losses it reached when it resumed them to step 8. Those in FINISHERS end in their own way.
 
 The runs record absolute paths, some of them in checksummed files. So they are written, and later tested, in a scratch folder
 mounted at the same place in a private mount namespace.
 """
 import json
+import os
 import pathlib
 import shutil
+import subprocess
 import sys
 import tarfile
 
@@ -22,8 +24,10 @@ import xxhash
 from safetensors.numpy import load_file, save_file
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "e2e"))
-from program import WORDS, require, rhea, scratch, write_texts
-from versions_test import MOUNT_POINT, VERSIONS, Workspace, lighthouse
+import versions_test
+from program import BIN, WORDS, logged_step, require, rhea, scratch, write_texts
+from server import wait_for
+from versions_test import MOUNT_POINT, PREDICT, VERSIONS, Workspace, lighthouse
 
 DIM, VOCAB, EXPERTS = 16, 300, 8
 BYTE_TOKENS = slice(4, 260)  # get small logits, so that greedy text is readable
@@ -144,7 +148,93 @@ def train_35987b3(workspace):
     return [*runs, "moe"]
 
 
-FIXTURES = {"b81f442": train_b81f442, "35987b3": train_35987b3}
+def write_inputs_of_ead3562(folder):
+    write_base(folder / "wide_base", folder / "texts.jsonl", dim=32)  # one block of q4_0
+    weighted = [{"prompt": word, "completion": " ".join(WORDS[i : i + 3]), "w": 2 ** (i % 4)} for i, word in enumerate(WORDS)]
+    write_records(folder / "weighted.jsonl", weighted)
+    random = np.random.default_rng(0)
+    noise = [{"prompt": f"Q{i}", "completion": " ".join(random.choice(WORDS[:4], 3))} for i in range(200)]
+    write_records(folder / "noise.jsonl", noise)
+    write_records(folder / "questions.jsonl", [{"id": i, "prompt": word} for i, word in enumerate(WORDS * 8)])
+    (folder / "stream").mkdir()
+    for number in range(24):  # so short that the resumed run crosses into another window
+        write_records(folder / f"stream/{number:02}.jsonl", [{"text": " ".join(random.choice(WORDS, 14))}])
+
+
+def interrupt(workspace, arguments, is_due):
+    with subprocess.Popen(workspace.mounted(BIN / "rhea", *arguments)) as process:
+        wait_for(is_due, f"the moment to stop rhea {arguments[0]}")
+        process.terminate()
+
+
+def start_length_search(workspace):
+    settings = ["model.path=base", "dataset.path=noise.jsonl", "dataset.cache_folder=cache", "job.dump_folder=search",
+                "adapter.rank=2", "optimizer.lr=0.01", "training.seq_len=64", "training.global_batch_size=2",
+                "training.mixed_precision_param=float32", "metrics.log_freq=1", "result.answers=0", "eval.max_new_tokens=4"]
+    run = workspace.folder / "search"
+    interrupt(workspace, ["finetune", *settings], lambda: list(run.glob("best/step-*")))
+    checks = [step for step in versions_test.history(run) if step > 0]
+    require(len(checks) == 1, f"the search stopped too late, at step {logged_step(run)}; try again")
+
+
+def start_predictions(workspace):
+    for name in ("base/model.safetensors", "questions.jsonl"):
+        os.utime(workspace.folder / name, (0, 0))  # as in the archive: predict compares modification times
+    progress = workspace.folder / "answers.jsonl.unfinished/.progress.json"
+    interrupt(workspace, PREDICT, progress.exists)
+    require(progress.exists(), "predict finished before it was stopped; try again")
+
+
+def start_python_run(workspace):
+    records = [{"prompt": word, "response": " ".join(WORDS[i : i + 3])} for i, word in enumerate(WORDS)]
+    settings = [*COMMON, "dataset.epochs=0", "training.seq_len=64", "adapter.rank=2", "result.answers=0",
+                "validation.enable=true", "eval.max_new_tokens=4", "metrics.enable_wandb=true"]
+    keys = dict(setting.split("=") for setting in settings)
+    workspace.python(f"rhea_llm.finetune('base', {records[4:]}, 'python', validation_data={records[:4]}, **{keys})")
+    for path in list(workspace.folder.glob("python/wandb/**/*")):
+        if path.name != "rhea_next_step" and (path.is_symlink() or path.is_file()):
+            path.unlink()  # the client's own files name the host
+
+
+def train_ead3562(workspace):
+    write_inputs_of_ead3562(workspace.folder)
+    lora = [*FINETUNE, "adapter.rank=2", "result.answers=0"]
+    runs = {
+        "qat": ["finetune", *lora, "model.path=wide_base", "model.qat=q4_0"],
+        "compact": ["finetune", *FINETUNE, "model.path=wide_base", "adapter.kind=none", "result.answers=0",
+                    "training.dtype=bfloat16", "optimizer.name=AdamW8bit"],
+        "weighted": ["finetune", *lora, "dataset.path=weighted.jsonl", "dataset.weight_column=w"],
+    }
+    for run, arguments in runs.items():
+        workspace.rhea(*arguments, f"job.dump_folder={run}")
+    stream = [*PRETRAIN, "model.flavor=debugmodel_tiny", "tokenizer.path=base", "dataset.path=stream", "dataset.streaming=true"]
+    workspace.rhea("pretrain", *stream, "checkpoint.last_save_model_only=true", "job.dump_folder=initial")
+    prune(workspace.folder / "initial/checkpoint/step-4")
+    initial = f"checkpoint.initial_load_path={MOUNT_POINT}/initial/checkpoint/step-4"
+    workspace.rhea("pretrain", *stream, initial, "job.dump_folder=streaming")
+    with lighthouse() as address:
+        workspace.together([["run", "finetune_fault_tolerant", *lora, address, "fault_tolerance.group_size=2",
+                             f"fault_tolerance.replica_id={i}", f"job.dump_folder=replicas/replica-{i}"] for i in range(2)])
+    start_length_search(workspace)
+    start_predictions(workspace)
+    start_python_run(workspace)
+    return [*runs, "streaming", "replicas", *FINISHERS]
+
+
+FIXTURES = {"b81f442": train_b81f442, "35987b3": train_35987b3, "ead3562": train_ead3562}
+FINISHERS = {
+    "search": versions_test.finish_length_search,
+    "predict": versions_test.finish_predictions,
+    "python": versions_test.finish_python_run,
+}
+
+
+def finish(workspace, run):
+    """Returns the run's entry of expected.json."""
+    if run in FINISHERS:
+        return FINISHERS[run](workspace)
+    model = run if (workspace.folder / run / "checkpoint").exists() else f"{run}/replica-0"
+    return {"model": model, "text": workspace.generate(model), "losses": workspace.resume(run)}
 
 
 def anonymous(entry):
@@ -162,8 +252,9 @@ def main(release):
         write_chats(workspace.folder / "chats.jsonl")
         runs = FIXTURES[release](workspace)
         shutil.copytree(workspace.folder, saved, ignore=shutil.ignore_patterns("cache", "*.lock"))  # locks name the host
-        expected = {run: {"text": workspace.generate(run), "losses": workspace.resume(run)} for run in runs}
-        require(workspace.generate("base") != expected["lora"]["text"], "the text would not show that the adapter is applied")
+        expected = {run: finish(workspace, run) for run in runs}
+        adapted = expected["lora" if "lora" in runs else "weighted"]
+        require(workspace.generate("base") != adapted["text"], "the text would not show that the adapter is applied")
         (saved / "expected.json").write_text(json.dumps(expected))
         archive.parent.mkdir(exist_ok=True)
         with tarfile.open(archive, "w:xz") as files:
