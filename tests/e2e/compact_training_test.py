@@ -6,6 +6,8 @@ import json
 import pathlib
 import sys
 
+import numpy as np
+import safetensors
 import tiny_base
 from program import LONG, losses, require, rhea, run_tests, small, tensors, tiny
 from tiny_base import require_error
@@ -13,6 +15,7 @@ from tiny_base import require_error
 BF16, EIGHT_BITS = "training.dtype=bfloat16", "optimizer.name=AdamW8bit"
 BOTH = [BF16, EIGHT_BITS]
 FSDP = "parallelism.data_parallel_shard_degree=-1"
+EVERY_STEP = ["checkpoint.interval=1", "checkpoint.keep_latest_k=0"]
 RUN_NUMBERS = itertools.count()
 # Relative, of the loss and the gradient norm. docs/optimizers.md states the first.
 BF16_TOLERANCE, FP32_TOLERANCE = 5e-3, 2e-4
@@ -33,16 +36,42 @@ def require_close(found, expected, tolerance):
     require(worst <= tolerance, f"{found}\n{expected}")
 
 
+def as_float32(tensor):
+    if tensor["dtype"] == "BF16":
+        return (np.frombuffer(tensor["data"], np.uint16).astype(np.uint32) << 16).view(np.float32)
+    return np.frombuffer(tensor["data"], np.float32)
+
+
+def weights(run, step):
+    (path,) = run.glob(f"checkpoint/step-{step}/model*.safetensors")
+    return {name: as_float32(tensor) for name, tensor in safetensors.deserialize(path.read_bytes())}
+
+
+def weight_changes(run):
+    first, last = weights(run, 1), weights(run, max(losses(run)))
+    return {name: last[name] - first[name] for name in first}
+
+
+def require_same_updates(found, expected):
+    """Projects each tensor's change on the expected one. Stochastic rounding is unbiased, so its noise averages out."""
+    found, expected = weight_changes(found), weight_changes(expected)
+    ratios = {name: found[name] @ change / (change @ change) for name, change in expected.items()}
+    worst = max(ratios, key=lambda name: abs(ratios[name] - 1))
+    print(f"  {worst} makes {ratios[worst]:.3f} of its change")
+    require(all(abs(ratio - 1) < 0.2 for ratio in ratios.values()), f"{worst} makes {ratios[worst]:.3f} of its change")
+
+
 def saved_dtypes(run, section):
     index = json.loads(max(run.glob("checkpoint/step-*/index.json")).read_text())
     return {(tensor["dtype"], len(tensor["shape"]) > 1) for tensor in index[section].values()}
 
 
 def each_setting_trains_and_resumes(folder):
-    plain = pretrain(folder)
+    plain = pretrain(folder, *EVERY_STEP)
     for settings in [BF16], [EIGHT_BITS], BOTH:
-        run = pretrain(folder, *settings)
+        run = pretrain(folder, *settings, *EVERY_STEP)
         require_close(run, plain, 2 * BF16_TOLERANCE)
+        require_same_updates(run, plain)
         require(saved_dtypes(run, "model") == {("BF16" if BF16 in settings else "F32", True), ("F32", False)}, settings)
         require((("I8", True) in saved_dtypes(run, "optimizer")) == (EIGHT_BITS in settings), settings)
         resumed = pretrain(folder, *settings, "training.steps=3")
@@ -53,8 +82,10 @@ def each_setting_trains_and_resumes(folder):
 def other_models_and_precisions_train(folder):
     models = [["model.name=gpt2"], ["model.name=qwen3_moe", "model.flavor=debugmodel"], ["model.tie_embeddings=true"]]
     for settings in *models, ["training.mixed_precision_param=bfloat16", "activation_checkpoint.mode=full"]:
-        short = [*settings, "training.steps=3"]
-        require_close(pretrain(folder, *short, *BOTH), pretrain(folder, *short), 3 * BF16_TOLERANCE)
+        short = [*settings, "training.steps=3", *EVERY_STEP]
+        run, plain = pretrain(folder, *short, *BOTH), pretrain(folder, *short)
+        require_close(run, plain, 3 * BF16_TOLERANCE)
+        require_same_updates(run, plain)
 
 
 def batch_splits_and_layouts_agree(folder):

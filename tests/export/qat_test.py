@@ -106,6 +106,15 @@ def export_is_what_was_evaluated(folder):
     require(warnings_of(export(folder / "q4_k_m", folder / "x.gguf", "Q4_0", "--no-eval"), "second time"), "no warning")
 
 
+def require_calibration_helps(folder, name):
+    exact, calibrated, nearest = (folder / f"{name}{kind}.gguf" for kind in ("-F32", "", "-nearest"))
+    export(folder / f"{name}-plain", nearest, "Q4_0", "--calibration", "none", "--no-eval")
+    task = [f"eval.teacher={exact}", f"dataset.path={folder}/chats.jsonl", "eval.max_examples=8", "eval.max_new_tokens=1"]
+    before, after = (found["kl"] for found in scores(folder, nearest, calibrated, *task))
+    print(f"  {name}: calibration leaves {after / before:.2f} of the KL divergence")
+    require(after < 0.8 * before, f"{name}: the KL divergence is {after} with calibration and {before} without")
+
+
 def families(folder):
     folder = pathlib.Path(folder)
     write_task(folder / "chats.jsonl", 40)
@@ -123,6 +132,7 @@ def families(folder):
         for tensor, values in values_of(folder / f"{name}.gguf").items():
             error = np.linalg.norm(values - exact[tensor])
             require(error <= 0.4 * np.linalg.norm(exact[tensor]), f"{name}: calibration has moved {tensor}")
+        require_calibration_helps(folder, name)
 
 
 def resume_and_layouts(folder):
