@@ -3,10 +3,14 @@
 
 import json
 import sys
+import time
 
 import numpy as np
+import pytest
+from finetune_replicas_test import FinetuneJob
 from program import losses, metrics, require, run_tests
-from tiny_base import exported, finetune, prepare, require_error
+from safetensors.numpy import load_file
+from tiny_base import exported, finetune, prepare, require_error, settings
 
 # One step of plain SGD over all records: the change of the weights is the gradient.
 ONE_STEP = """adapter.kind=none adapter.train_tokens=none optimizer.name=SGD optimizer.lr=1 optimizer.weight_decay=0
@@ -102,6 +106,46 @@ def other_weights_are_other_data(folder):
     require("tokenizes the data again" in output, output)
     write(folder / "data.jsonl", [record(i) | {"w": 1 + i} for i in range(18)])
     require_error(finetune(folder, path, "dataset.weight_column=w", "training.steps=6", check=False), "data")
+
+
+def direction_of_epoch(folder, name, *overrides):
+    """At this constant, small rate, the steps of an epoch add up to the gradient over all records."""
+    rate = ["optimizer.lr=1e-4", "lr_scheduler.warmup_steps=0", "lr_scheduler.decay_ratio=0"]
+    finetune(folder, *ONE_STEP, *rate, "training.steps=8", "dataset.packing=none", f"job.dump_folder={folder}/{name}", *overrides)
+    start, end = (load_file(folder / model / "model.safetensors") for model in ("base", f"{name}/model"))
+    change = np.concatenate([(end[tensor] - start[tensor]).ravel() for tensor in sorted(start)])
+    return change / np.linalg.norm(change)
+
+
+@pytest.mark.xfail(strict=True, raises=AssertionError, reason="the loss is divided by the sum of the weights in its step")
+def test_weights_apply_with_one_example_per_step(tmp_path):
+    records = [{"prompt": f"Q{i}", "response": ["abcd", "wxyz"][i % 2], "w": [8, 1 / 8][i % 2]} for i in range(8)]
+    weighted = [write(prepare(tmp_path) / "weighted.jsonl", records), "dataset.weight_column=w"]
+    together = direction_of_epoch(tmp_path, "together", *weighted)
+    one_by_one = direction_of_epoch(tmp_path, "one_by_one", *weighted, "training.global_batch_size=1")
+    assert together @ one_by_one > 0.99
+
+
+@pytest.fixture
+def weighted_job(tmp_path):
+    data = write(prepare(tmp_path) / "weighted.jsonl", [record(i) | {"w": 1 + i % 3} for i in range(18)])
+    endless = ["training.steps=1000000", "checkpoint.interval=1000000", "validation.enable=false"]
+    job = FinetuneJob(tmp_path, "job", settings(tmp_path, data, "dataset.weight_column=w", *endless), replicas=2)
+    job.kill(1)  # while it loads, so that it joins late
+    yield job
+    job.end()
+
+
+@pytest.mark.xfail(strict=True, raises=AssertionError, reason="a healing replica skips the all-reduce of the example weights")
+def test_a_replica_heals_with_weights(weighted_job):
+    job = weighted_job
+    job.wait_for_steps([0])
+    job.processes[1] = job.start(1)
+    job.wait_for(lambda: "fetching the state" in job.log(1), "the start of healing")
+    goal, deadline = job.step(0) + 3, time.monotonic() + 5
+    job.wait_for(lambda: job.step(1) >= goal or time.monotonic() > deadline, "further steps")
+    job.require_equal_weights()
+    assert job.step(1) >= goal
 
 
 TESTS = [
