@@ -12,7 +12,7 @@ import numpy as np
 import tiny_base
 from program import LONG, require, rhea, run_tests
 from safetensors.numpy import load_file, save_file
-from server import CHAT, TEXT, edit_json, serve, user
+from server import CHAT, TEXT, edit_json, serve, user, wait_for
 
 HELLO = {"messages": user("Hello"), "max_tokens": 4}
 ENDLESS = {"prompt": "Hi", "max_tokens": 1_000_000, "ignore_eos": True}
@@ -65,9 +65,23 @@ def disconnects_free_the_queue(folder):
         streamed, whole = (server.begin(TEXT, ENDLESS | {"stream": stream}) for stream in (True, False))
         server.wait_for_load(requests=2, sequences=2)
         server.process.send_signal(signal.SIGINT)
-        require("shutting down" in read_all(streamed), "a stream ends without an error event")
+        events = read_all(streamed)
+        require("shutting down" in events, f"a stream ends without an error event: {events[-300:]!r}")
         require(read_all(whole).startswith("HTTP/1.1 503"), "a request ends without status 503")
         server.process.wait(timeout=60)
+
+
+def test_a_response_that_begins_during_shutdown_has_its_body(tmp_path):
+    """A stream's body is written in the same way, but only tokenizing takes long enough to stop the server before it."""
+    with serve(tiny_base.make_base(tmp_path / "tiny"), "serve.max_body_mib=8") as server:
+        idle = server.memory_mib()
+        connection = server.begin("/tokenize", {"prompt": "a" * 7 * MIB})
+        wait_for(lambda: server.memory_mib() > idle + 50, "the tokenizer to start")
+        server.process.send_signal(signal.SIGINT)
+        head, _, body = read_all(connection).partition("\r\n\r\n")
+        server.process.wait(timeout=60)
+    assert head.startswith("HTTP/1.1 200")
+    assert f"Content-Length: {len(body)}" in head.splitlines()
 
 
 def broken_models(folder):

@@ -12,17 +12,26 @@ ConnectionThreads::ConnectionThreads(std::size_t max_connections, Handler handle
     : max_connections_(max_connections), handler_(std::move(handler)) {}
 
 ConnectionThreads::~ConnectionThreads() {
-  const std::scoped_lock lock(mutex_);
+  close();
+}
+
+void ConnectionThreads::close() {
+  std::unique_lock lock(mutex_);
+  is_closed_ = true;
   for (const Entry& entry : entries_) {
     if (entry.connection) {
       entry.connection->evict();
     }
   }
+  closed_.wait(lock, [this] { return std::ranges::all_of(entries_, [](const Entry& entry) { return !entry.connection; }); });
 }
 
 void ConnectionThreads::start(std::unique_ptr<Connection> connection) {
   std::unique_lock lock(mutex_);
   make_room(lock);
+  if (is_closed_) {
+    return;
+  }
   Entry& entry = entries_.emplace_back();
   entry.connection = std::move(connection);
   try {
@@ -57,7 +66,7 @@ void ConnectionThreads::serve(Entry& entry) {
   }
   const std::scoped_lock lock(mutex_);
   entry.connection.reset();
-  closed_.notify_one();
+  closed_.notify_all();
 }
 
 }  // namespace rhea::serve

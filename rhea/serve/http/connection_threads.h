@@ -20,11 +20,12 @@ class ConnectionThreads {
   ConnectionThreads(std::size_t max_connections, Handler handler);
   ConnectionThreads(const ConnectionThreads&) = delete;
   ConnectionThreads& operator=(const ConnectionThreads&) = delete;
-  // Evicts all connections and waits for their threads.
   ~ConnectionThreads();
 
   // Waits while max_connections are open, and makes room by evicting the oldest one that waits for its client.
   void start(std::unique_ptr<Connection> connection);
+  // Evicts all connections and waits until they are answered. From then on, start() drops its connection.
+  void close();
 
  private:
   struct Entry {
@@ -37,7 +38,8 @@ class ConnectionThreads {
 
   std::size_t max_connections_;
   Handler handler_;
-  std::mutex mutex_;  // guards the entries
+  std::mutex mutex_;  // guards is_closed_ and the entries
+  bool is_closed_ = false;
   std::condition_variable closed_;
   std::list<Entry> entries_;  // oldest first; last, because its threads use the members above
 };
