@@ -56,6 +56,7 @@ class HttpServer::Listener : private httplib::Server {
 
   ~Listener() override {
     if (thread_.joinable()) {
+      connections_.close();  // after stop(), cpp-httplib sends the headers of a stream but not its body
       stop();
       thread_.join();
     }
