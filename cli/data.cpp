@@ -9,7 +9,7 @@
 namespace rhea::cli {
 namespace {
 
-constexpr std::string_view kUsage =
+constexpr std::string_view kDataUsage =
     "usage: rhea data inspect [CONFIG] [--rows N] [--tokens N] [section.key=value ...]\n\n"
     "Shows a dataset as the model will see it: the number of documents and tokens, their lengths, the padding, and the first\n"
     "sequences. Text that the model reads but does not learn to write is grey (or between \u2039 and \u203A without colours).\n"
@@ -21,7 +21,7 @@ constexpr std::string_view kUsage =
 int data(Arguments& arguments) {
   if (arguments[0] != "inspect") {
     fail_usage("rhea data: there is no command \"{}\"{}\n{}", arguments[0],
-               did_you_mean(arguments[0], std::vector<std::string>{"inspect"}), usage_line(kUsage));
+               did_you_mean(arguments[0], std::vector<std::string>{"inspect"}), usage_line(kDataUsage));
   }
   arguments.erase(arguments.begin());
   const std::string rows = take_option(arguments, "--rows", "2"), tokens = take_option(arguments, "--tokens", "512");
@@ -31,9 +31,9 @@ int data(Arguments& arguments) {
   take_values(arguments, "--restarts");
   Arguments options = arguments;
   std::erase_if(options, [](const std::string& argument) { return argument.find('.') != std::string::npos; });  // settings
-  refuse_unknown_options(options, std::vector<std::string>{"--rows", "--tokens", "--config"}, kUsage);
+  refuse_unknown_options(options, std::vector<std::string>{"--rows", "--tokens", "--config"}, kDataUsage);
   if (arguments.empty()) {
-    fail_usage("rhea data inspect needs a configuration, or model.path and dataset.path\n{}", usage_line(kUsage));
+    fail_usage("rhea data inspect needs a configuration, or model.path and dataset.path\n{}", usage_line(kDataUsage));
   }
   name_leading_config(arguments);
   with_training_config(arguments, [&](auto&& config) {
@@ -49,6 +49,6 @@ int data(Arguments& arguments) {
 
 }  // namespace
 
-constexpr Command kData = {"data", "show a dataset as the model will see it", kUsage, data};
+constexpr Command kData = {"data", "show a dataset as the model will see it", kDataUsage, data};
 
 }  // namespace rhea::cli

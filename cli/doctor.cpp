@@ -48,7 +48,7 @@ std::string rendezvous() {
   return text + (complete ? "  -> complete\n" : "  -> incomplete: WORLD_SIZE needs RANK, MASTER_ADDR and MASTER_PORT too\n");
 }
 
-constexpr std::string_view kUsage =
+constexpr std::string_view kDoctorUsage =
     "usage: rhea doctor [--gpu]\n\n"
     "Shows this machine's CPU, memory, disk, GPUs and matmul throughput, and whether a launcher such as\n"
     "torchrun has set the variables that processes need to find each other.\n\n"
@@ -57,7 +57,7 @@ constexpr std::string_view kUsage =
 
 int doctor(Arguments& arguments) {
   const bool checks_gpu = take_flag(arguments, "--gpu");
-  require_count(arguments, 0, kUsage);
+  require_count(arguments, 0, kDoctorUsage);
   const double disk = static_cast<double>(std::filesystem::space(".").available) / (1 << 30);
   print(
       fmt::format("machine\n"
@@ -76,6 +76,6 @@ int doctor(Arguments& arguments) {
 
 }  // namespace
 
-constexpr Command kDoctor = {"doctor", "show this machine's hardware and speed", kUsage, doctor, /*needs_arguments=*/false};
+constexpr Command kDoctor = {"doctor", "show this machine's hardware and speed", kDoctorUsage, doctor, /*needs_arguments=*/false};
 
 }  // namespace rhea::cli

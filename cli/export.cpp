@@ -7,7 +7,7 @@
 namespace rhea::cli {
 namespace {
 
-constexpr std::string_view kUsage =
+constexpr std::string_view kExportUsage =
     "usage: rhea export MODEL DEST [--type TYPE] [--calibration FILE] [--no-eval]\n\n"
     "Writes a model for other programs. MODEL is anything that rhea chat takes; an adapter is merged into its base.\n\n"
     "  rhea export outputs/mine mine.gguf --type Q4_K_M   for llama.cpp, LM Studio and Ollama\n"
@@ -23,8 +23,8 @@ int export_model(Arguments& arguments) {
   const std::string type = take_option(arguments, "--type");
   const std::string calibration = take_option(arguments, "--calibration");
   const bool skips_eval = take_flag(arguments, "--no-eval");
-  refuse_unknown_options(arguments, {}, kUsage);
-  require_count(arguments, 2, kUsage);
+  refuse_unknown_options(arguments, {}, kExportUsage);
+  require_count(arguments, 2, kExportUsage);
   if (std::filesystem::exists(arguments[1])) {
     fail_usage("{} exists already; name a new file or folder, which Rhea will make", arguments[1]);
   }
@@ -33,6 +33,6 @@ int export_model(Arguments& arguments) {
 
 }  // namespace
 
-constexpr Command kExport = {"export", "write a model for llama.cpp, Ollama or transformers", kUsage, export_model};
+constexpr Command kExport = {"export", "write a model for llama.cpp, Ollama or transformers", kExportUsage, export_model};
 
 }  // namespace rhea::cli

@@ -4,7 +4,7 @@
 namespace rhea::cli {
 namespace {
 
-constexpr std::string_view kUsage =
+constexpr std::string_view kLighthouseUsage =
     "usage: rhea lighthouse --min_replicas N [options]\n\n"
     "Runs the quorum server for fault-tolerant training, in which replica groups may fail and rejoin. It replaces "
     "torchft_lighthouse\n"
@@ -22,6 +22,6 @@ int lighthouse(Arguments& arguments) {
 
 }  // namespace
 
-constexpr Command kLighthouse = {"lighthouse", "run the quorum server for fault-tolerant training", kUsage, lighthouse};
+constexpr Command kLighthouse = {"lighthouse", "run the quorum server for fault-tolerant training", kLighthouseUsage, lighthouse};
 
 }  // namespace rhea::cli

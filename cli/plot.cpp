@@ -13,16 +13,16 @@
 namespace rhea::cli {
 namespace {
 
-constexpr std::string_view kUsage =
+constexpr std::string_view kPlotUsage =
     "usage: rhea plot RUN... [--svg FILE]\n\n"
     "Plots the loss, validation loss, learning rate and tokens per second of one or more runs. RUN is a run's folder or its\n"
     "metrics.jsonl. The plots appear in the terminal; with --svg they are written to an SVG file.\n";
 
 int plot(Arguments& arguments) {
   const std::string svg = take_option(arguments, "--svg");
-  refuse_unknown_options(arguments, std::vector<std::string>{"--svg"}, kUsage);
+  refuse_unknown_options(arguments, std::vector<std::string>{"--svg"}, kPlotUsage);
   if (arguments.empty()) {
-    fail_usage("rhea plot needs at least one run; {}", usage_line(kUsage));
+    fail_usage("rhea plot needs at least one run; {}", usage_line(kPlotUsage));
   }
   const std::vector<std::filesystem::path> runs(arguments.begin(), arguments.end());
   if (!svg.empty()) {
@@ -37,6 +37,6 @@ int plot(Arguments& arguments) {
 
 }  // namespace
 
-constexpr Command kPlot = {"plot", "plot the loss, learning rate and speed of runs", kUsage, plot};
+constexpr Command kPlot = {"plot", "plot the loss, learning rate and speed of runs", kPlotUsage, plot};
 
 }  // namespace rhea::cli

@@ -8,7 +8,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::string_view kUsage =
+constexpr std::string_view kReportUsage =
     "usage: rhea report RUN... [--output FILE] [--examples N]\n\n"
     "Writes one self-contained HTML file with the curves, scores, settings and examples of one or more runs. RUN is a run's\n"
     "folder, finished or not, or the output folder of rhea eval.\n\n"
@@ -28,9 +28,9 @@ void check_output(const fs::path& output) {
 int write_report(Arguments& arguments) {
   const fs::path output = take_option(arguments, "--output", "report.html");
   const std::int64_t examples = parse_integer("--examples", take_option(arguments, "--examples", "100"), 0, 1'000'000);
-  refuse_unknown_options(arguments, std::vector<std::string>{"--output", "--examples"}, kUsage);
+  refuse_unknown_options(arguments, std::vector<std::string>{"--output", "--examples"}, kReportUsage);
   if (arguments.empty()) {
-    fail_usage("rhea report needs at least one run; {}", usage_line(kUsage));
+    fail_usage("rhea report needs at least one run; {}", usage_line(kReportUsage));
   }
   check_output(output);
   const std::vector<report::Run> runs = report::read_runs(std::vector<fs::path>(arguments.begin(), arguments.end()));
@@ -40,6 +40,7 @@ int write_report(Arguments& arguments) {
 
 }  // namespace
 
-constexpr Command kReport = {"report", "write an HTML report with the curves, scores and examples of runs", kUsage, write_report};
+constexpr Command kReport = {"report", "write an HTML report with the curves, scores and examples of runs", kReportUsage,
+                             write_report};
 
 }  // namespace rhea::cli

@@ -21,7 +21,7 @@
 namespace rhea::cli {
 namespace {
 
-constexpr const char* kUsage =
+constexpr const char* kRunUsage =
     "usage: rhea run RECIPE [--nproc N] [--restarts N] [--config CONFIG] [section.key=value ...]\n\n"
     "RECIPE is a built-in recipe (rhea ls), a .cpp file of your own, which is built first, or any other program.\n"
     "Without RECIPE, rhea run --config CONFIG starts the recipe that the config names in job.recipe.\n"
@@ -121,20 +121,21 @@ void wait_for_leftovers() {
 
 // A job that fails at once each time is started more and more rarely.
 int launch_again(const LaunchOptions& options, int restarts) {
-  using Clock = std::chrono::steady_clock;
+  using std::chrono::steady_clock;
   constexpr std::chrono::seconds kSoon{60}, kLongestPause{300};
   std::chrono::seconds pause{0};
   prctl(PR_SET_CHILD_SUBREAPER, 1);  // for wait_for_leftovers()
   for (int restart = 1;; ++restart) {
-    const auto begin = Clock::now();
+    const auto begin = steady_clock::now();
     const int status = launch(options);
     if (restart > restarts || !can_go_on(status)) {
       return status;
     }
     wait_for_leftovers();
-    pause = Clock::now() - begin > kSoon ? std::chrono::seconds(0) : std::min(kLongestPause, 2 * pause + std::chrono::seconds(1));
+    pause = steady_clock::now() - begin > kSoon ? std::chrono::seconds(0)
+                                                : std::min(kLongestPause, 2 * pause + std::chrono::seconds(1));
     log_warning("starting the job again in {} s (restart {} of {})", pause.count(), restart, restarts);
-    for (const auto end = Clock::now() + pause; Clock::now() < end && stop_requests().count == 0;) {
+    for (const auto end = steady_clock::now() + pause; steady_clock::now() < end && stop_requests().count == 0;) {
       std::this_thread::sleep_for(std::chrono::milliseconds(50));
     }
     if (stop_requests().count > 0) {
@@ -197,7 +198,7 @@ int run(Arguments& arguments) {
   const int ranks = static_cast<int>(parse_integer("--nproc", take_option(arguments, "--nproc", "1"), 1, kMostRanks));
   const int restarts = static_cast<int>(parse_integer("--restarts", take_option(arguments, "--restarts", "0"), 0, kMostRestarts));
   if (arguments.empty() || arguments[0] == "--help" || arguments[0] == "-h") {
-    print(kUsage);
+    print(kRunUsage);
     return arguments.empty() ? kExitUsage : kExitDone;
   }
   infer_recipe(arguments);

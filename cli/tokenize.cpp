@@ -21,7 +21,7 @@
 namespace rhea::cli {
 namespace {
 
-constexpr std::string_view kUsage =
+constexpr std::string_view kTokenizeUsage =
     "usage: rhea tokenize TOKENIZER TEXT                       show the tokens of a text and their ids\n"
     "       rhea tokenize TOKENIZER --count PATH...            count documents, bytes and tokens\n"
     "       rhea tokenize TOKENIZER --output FOLDER PATH...    tokenize a dataset into shards, for dataset.path=FOLDER\n"
@@ -73,22 +73,22 @@ Options parse(Arguments arguments) {
     options.train = parse_integer("--train", entries, kLeastEntries, 1 << 24);
   }
   options.special_tokens = take_values(arguments, "--special");
-  refuse_unknown_options(arguments, kOptions, kUsage);
+  refuse_unknown_options(arguments, kOptions, kTokenizeUsage);
   if (options.train > 0) {
     if (options.output.empty() || options.count || arguments.empty()) {
-      fail_usage("rhea tokenize --train: expected --output FOLDER and paths\n{}", usage_line(kUsage));
+      fail_usage("rhea tokenize --train: expected --output FOLDER and paths\n{}", usage_line(kTokenizeUsage));
     }
     options.sources.paths = std::move(arguments);
     return options;
   }
   if (!options.special_tokens.empty()) {
-    fail_usage("rhea tokenize: --special works only with --train\n{}", usage_line(kUsage));
+    fail_usage("rhea tokenize: --special works only with --train\n{}", usage_line(kTokenizeUsage));
   }
   if (options.count && !options.output.empty()) {
-    fail_usage("rhea tokenize: --count and --output cannot be combined\n{}", usage_line(kUsage));
+    fail_usage("rhea tokenize: --count and --output cannot be combined\n{}", usage_line(kTokenizeUsage));
   }
   if (arguments.size() < 2) {
-    fail_usage("rhea tokenize: expected a tokenizer, then a text or paths\n{}", usage_line(kUsage));
+    fail_usage("rhea tokenize: expected a tokenizer, then a text or paths\n{}", usage_line(kTokenizeUsage));
   }
   options.tokenizer = arguments.front();
   options.sources.paths.assign(arguments.begin() + 1, arguments.end());
@@ -280,7 +280,7 @@ int tokenize(Arguments& arguments) {
 
 }  // namespace
 
-constexpr Command kTokenize = {"tokenize", "show or count tokens, tokenize a dataset in advance, or train a tokenizer", kUsage,
-                               tokenize};
+constexpr Command kTokenize = {"tokenize", "show or count tokens, tokenize a dataset in advance, or train a tokenizer",
+                               kTokenizeUsage, tokenize};
 
 }  // namespace rhea::cli

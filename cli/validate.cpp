@@ -11,7 +11,7 @@
 namespace rhea::cli {
 namespace {
 
-constexpr std::string_view kUsage =
+constexpr std::string_view kValidateUsage =
     "usage: rhea validate [CONFIG] [--world N] [--nproc M] [--memory GIB] [section.key=value ...]\n\n"
     "Checks a configuration without training: the settings, the data files, whether the tokenizer fits the model, and whether\n"
     "the run fits in free memory. Prints the number of parameters, and the memory and compute that training needs.\n"
@@ -20,10 +20,10 @@ constexpr std::string_view kUsage =
     "--nproc M     M of them are on each machine (default: 1; without --world: all, on this machine)\n"
     "--memory GIB  what each of them may use, instead of its share of what is free on this machine\n";
 
-constexpr int kMostRanks = 1 << 20;
+constexpr int kMostPlannedRanks = 1 << 20;
 
 int take_ranks(Arguments& arguments, std::string_view name, const std::string& otherwise) {
-  return static_cast<int>(parse_integer(name, take_option(arguments, name, otherwise), 1, kMostRanks));
+  return static_cast<int>(parse_integer(name, take_option(arguments, name, otherwise), 1, kMostPlannedRanks));
 }
 
 // "0" without the option.
@@ -43,7 +43,7 @@ int validate(Arguments& arguments) {
   const std::string memory = take_memory(arguments);
   take_values(arguments, "--restarts");  // a launcher option that does not change the plan
   if (arguments.empty()) {
-    fail_usage("rhea validate needs a configuration\n{}", usage_line(kUsage));
+    fail_usage("rhea validate needs a configuration\n{}", usage_line(kValidateUsage));
   }
   if (ranks_here > ranks) {
     fail_usage("--nproc {}: a machine cannot have more ranks than there are, {}", ranks_here, ranks);
@@ -68,7 +68,7 @@ int validate(Arguments& arguments) {
 
 }  // namespace
 
-constexpr Command kValidate = {"validate", "check a configuration and show how much memory and compute it needs", kUsage,
+constexpr Command kValidate = {"validate", "check a configuration and show how much memory and compute it needs", kValidateUsage,
                                validate};
 
 }  // namespace rhea::cli

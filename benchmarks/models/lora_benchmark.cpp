@@ -96,7 +96,7 @@ int main(int argc, char** argv) {
   for (Parameter& parameter : model->parameters()) {
     parameter.int16_matmuls = dtype == "int16";
   }
-  const auto optimizer = build_optimizer({}, add_low_rank(*model));
+  const auto optimizer = build_optimizer(OptimizerOptions{}, add_low_rank(*model));
   const at::Tensor tokens = at::randint(0, model->shape().vocab_size, {rows, length}, at::kLong);
   std::vector<double> seconds, cpu_seconds;
   for (int step = 0; step < std::atoi(argv[5]); ++step) {

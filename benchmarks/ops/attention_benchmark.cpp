@@ -90,4 +90,5 @@ int main(int argc, char** argv) {
     run(shape, at::kFloat);
     run(shape, at::kBFloat16);
   }
+  return 0;
 }

@@ -1,6 +1,7 @@
 // The keys of recipes/eval.cpp, and of evaluation during fine-tuning.
 #pragma once
 
+#include "rhea/config/task_config.h"
 #include "rhea/config/train_config.h"
 
 #include <cstdint>
@@ -9,18 +10,6 @@
 #include <vector>
 
 namespace rhea {
-
-// The keys of [eval] that both recipes have.
-struct ScoringConfig {
-  std::string kind = "auto";
-  std::int64_t max_examples = 0;
-  std::int64_t max_new_tokens = 0;
-  bool constrain = false;
-  std::int64_t batch_size = 32;
-
- protected:
-  void declare_keys(KeyTable& keys);
-};
 
 struct EvaluatorConfig : ScoringConfig {
   EvaluatorConfig() { max_examples = 200; }
@@ -42,20 +31,6 @@ struct EvalSection : ScoringConfig {
   std::string teacher = {};
   std::string reward = "auto";
   std::string schema = {};
-  void declare(KeyTable& keys);
-};
-
-// How records become prompts, as in a task of lm-eval. Templates are Jinja over a record's fields.
-struct TaskConfig {
-  std::string prompt, answer, text, description;
-  std::vector<std::string> choices;
-  bool chat = false;
-  std::int64_t few_shot = 0;
-  std::string few_shot_path, few_shot_split;
-  std::string sampler = "random";
-  std::vector<std::string> stop, ignore, replace;
-  std::string extract, extract_last;
-  bool ignore_case = false;
   void declare(KeyTable& keys);
 };
 

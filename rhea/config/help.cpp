@@ -1,6 +1,7 @@
 // The key table as people read it: --help and docs/config.md.
 #include "rhea/config/parse.h"
 #include "rhea/core/error.h"
+#include "rhea/core/printable.h"
 
 #include <fmt/format.h>
 

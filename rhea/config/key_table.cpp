@@ -4,6 +4,7 @@
 #include "rhea/config/text_value.h"
 #include "rhea/core/did_you_mean.h"
 #include "rhea/core/error.h"
+#include "rhea/core/printable.h"
 
 #include <fmt/ranges.h>
 

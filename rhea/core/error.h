@@ -4,8 +4,6 @@
 // Errors never cross a thread: a thread catches, stores, and the owner rethrows.
 #pragma once
 
-#include "rhea/core/printable.h"
-
 #include <fmt/format.h>
 
 #include <stdexcept>
@@ -21,12 +19,10 @@ enum ExitStatus : int { kExitDone = 0, kExitFailed = 1, kExitUsage = 2, kExitPee
 class Error : public std::runtime_error {
  public:
   // What the message quotes may come from anywhere: it is made printable, and one of gigabytes loses its middle.
-  explicit Error(const std::string& message, ExitStatus status = kExitFailed)
-      : std::runtime_error(shortened(printable(message), kLongestMessage)), status_(status) {}
+  explicit Error(const std::string& message, ExitStatus status = kExitFailed);
   ExitStatus status() const { return status_; }
 
  private:
-  static constexpr std::size_t kLongestMessage = 32 << 10;
   ExitStatus status_;
 };
 
@@ -36,16 +32,24 @@ class UsageError : public Error {
   explicit UsageError(const std::string& message) : Error(message, kExitUsage) {}
 };
 
+// Implement fail() and fail_usage() out of line, so that each of their many calls compiles to little code.
+[[noreturn]] void vfail(fmt::string_view format, fmt::format_args args);
+[[noreturn]] void vfail_usage(fmt::string_view format, fmt::format_args args);
+
 // Throws an Error (exit 1) with a formatted message: fail("{}: no such file", path).
 template <class... Args>
 [[noreturn]] void fail(fmt::format_string<Args...> format, Args&&... args) {
-  throw Error(fmt::format(format, std::forward<Args>(args)...));
+  vfail(format.get(), fmt::make_format_args(args...));
 }
 
 // Throws a UsageError (exit 2) with a formatted message.
 template <class... Args>
 [[noreturn]] void fail_usage(fmt::format_string<Args...> format, Args&&... args) {
-  throw UsageError(fmt::format(format, std::forward<Args>(args)...));
+  vfail_usage(format.get(), fmt::make_format_args(args...));
 }
 
 }  // namespace rhea
+
+#if __has_include(<rhea/deprecated/error.h>)  // see compat/README.md
+#include <rhea/deprecated/error.h>
+#endif

@@ -3,6 +3,7 @@
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/printable.h"
 #include "rhea/data/token_files/token_corpus.h"
 #include "rhea/peft/trainable_tokens.h"
 #include "rhea/train/build.h"

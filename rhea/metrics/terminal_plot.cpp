@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::array<std::string_view, 6> kTerminalColours = {"\033[34m", "\033[33m", "\033[32m",
                                                               "\033[35m", "\033[36m", "\033[31m"};
-constexpr std::string_view kReset = "\033[0m";
+constexpr std::string_view kResetColor = "\033[0m";
 constexpr std::string_view kMarkers = "*o+x#@%&";
 
 // Dots in cells of 2 by 4, each cell of the line that drew into it last.
@@ -89,7 +89,7 @@ struct Style {
     if (!colour || from == to) {
       return "";
     }
-    return to < 0 ? kReset : kTerminalColours[to % kTerminalColours.size()];
+    return to < 0 ? kResetColor : kTerminalColours[to % kTerminalColours.size()];
   }
 };
 

@@ -3,6 +3,7 @@
 
 #include "rhea/models/decoder.h"
 #include "rhea/models/gpt2.h"
+#include "rhea/models/model_args.h"
 
 #include <cstdint>
 #include <memory>
@@ -22,9 +23,6 @@ struct ModelOptions {
   bool qk_norm = false;
   std::optional<bool> tied = std::nullopt;  // unset: the size's own
 };
-
-// A model's shape, whatever class it has.
-using ModelArgs = std::variant<DecoderArgs, Gpt2Args>;
 
 // Throws UsageError for an unknown family or size (with the nearest names) and for an option that the family does not have.
 ModelArgs model_args(const ModelOptions& options);

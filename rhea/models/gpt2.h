@@ -5,6 +5,7 @@
 #pragma once
 
 #include "rhea/models/model.h"
+#include "rhea/models/model_args.h"
 #include "rhea/ops/gradient.h"
 
 #include <cstdint>
@@ -13,16 +14,6 @@
 #include <vector>
 
 namespace rhea {
-
-struct Gpt2Args {
-  std::int64_t dim = 768;
-  std::int64_t layers = 12;
-  std::int64_t heads = 12;
-  std::int64_t vocab_size = 50257;
-  double norm_eps = 1e-5;
-  std::int64_t max_seq_len = 1024;
-  bool operator==(const Gpt2Args&) const = default;
-};
 
 class Gpt2 : public Model {
  public:

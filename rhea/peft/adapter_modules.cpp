@@ -5,6 +5,7 @@
 #include "rhea/ops/dora/magnitude.h"
 #include "rhea/peft/lora.h"
 
+#include <ATen/TensorOperators.h>
 #include <ATen/ops/cat.h>
 #include <ATen/ops/zeros.h>
 #include <c10/core/GradMode.h>

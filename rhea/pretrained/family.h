@@ -6,7 +6,7 @@
 #pragma once
 
 #include "rhea/core/json_view.h"
-#include "rhea/models/build_model.h"
+#include "rhea/models/model_args.h"
 #include "rhea/pretrained/name_table.h"
 
 #include <nlohmann/json_fwd.hpp>

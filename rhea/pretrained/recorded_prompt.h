@@ -2,7 +2,6 @@
 #pragma once
 
 #include "rhea/chat/chat_template.h"
-#include "rhea/config/train_config.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -10,6 +9,8 @@
 #include <string>
 
 namespace rhea {
+
+struct DatasetConfig;
 
 // Resolves dataset.thinking=auto for data in a chat format. Thinking is on if the template renders reasoning for one of the first
 // records. Prompts have no responses, so they keep the mode of the fine-tune that `tokenizer` belongs to, else the template's.

@@ -3,7 +3,7 @@
 
 #include <cstdio>
 
-int main() {
+int main(int /*argc*/, char** /*argv*/) {
   rhea::LineEditor editor(">>> ");
   while (const auto message = editor.read()) {
     std::fputs("message=", stdout);
@@ -12,4 +12,5 @@ int main() {
     }
     std::puts(";");
   }
+  return 0;
 }

@@ -178,4 +178,5 @@ int main(int argc, char** argv) {
   }
   const auto tokenizer = load_tokenizer(argv[2]);
   test::answer_for_each(argc - 3, argv + 3, [&](const fs::path& path) { read(argv[1], path, argv[2], *tokenizer); });
+  return 0;
 }

@@ -65,7 +65,7 @@ Json answer(const rhea::JsonView& request) {
 
 }  // namespace
 
-int main() {
+int main(int /*argc*/, char** /*argv*/) {
   const std::string name = "request";
   rhea::JsonParser parser;
   for (std::string line; std::getline(std::cin, line);) {
@@ -77,4 +77,5 @@ int main() {
     }
     std::cout << result.dump() << std::endl;
   }
+  return 0;
 }

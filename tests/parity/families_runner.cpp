@@ -120,4 +120,5 @@ int main(int argc, char** argv) {
       fmt::print(stderr, "{}: {}\n", folder, error.what());  // the script reports the missing outputs
     }
   }
+  return 0;
 }

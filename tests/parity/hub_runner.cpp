@@ -29,4 +29,5 @@ int main(int count, char** arguments) {
     std::fprintf(stderr, "%s\n", error.what());
     return error.status();
   }
+  return 0;
 }

@@ -57,8 +57,8 @@ std::vector<at::Tensor> train(Model& model, const SafetensorsFile& input, std::i
   const at::Tensor tokens = input.load("tokens"), labels = input.load("labels");
   const auto alone = single_rank_group();
   MixedPrecision precision("float32", model, at::kCPU);
-  const auto optimizer =
-      build_optimizer({.beta2 = 0.999, .weight_decay = 0.01, .loraplus_lr_ratio = loraplus}, trained_parameters(model));
+  const auto optimizer = build_optimizer(OptimizerOptions{.beta2 = 0.999, .weight_decay = 0.01, .loraplus_lr_ratio = loraplus},
+                                         trained_parameters(model));
   std::vector<at::Tensor> losses;
   for (std::int64_t step = 0; step < steps; ++step) {
     const Microbatch batch{

@@ -62,7 +62,8 @@ void run(const char* input_path, const char* output_path) {
   const std::int64_t steps = std::stoll(metadata.at("steps")), rows = std::stoll(metadata.at("rows"));
   const LrSchedule schedule(
       {.warmup_steps = std::stoll(metadata.at("warmup")), .decay_ratio = std::stod(metadata.at("decay_ratio"))}, steps);
-  const auto optimizer = build_optimizer({.beta1 = 0.9, .beta2 = 0.95, .weight_decay = 0.1}, named_parameters(*model));
+  const auto optimizer =
+      build_optimizer(OptimizerOptions{.beta1 = 0.9, .beta2 = 0.95, .weight_decay = 0.1}, named_parameters(*model));
   std::vector<at::Tensor> losses, norms;
   for (std::int64_t step = 0; step < steps; ++step) {
     optimizer->zero_grad();

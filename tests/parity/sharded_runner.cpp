@@ -41,7 +41,8 @@ void run(const char* input_path, const char* output_path) {
     kept.copy_(input.load("weights." + parameter.name).narrow(0, parameter.first_row, kept.size(0)));
   }
 
-  const auto optimizer = build_optimizer({.beta1 = 0.9, .beta2 = 0.95, .weight_decay = 0.1}, trained_parameters(*model));
+  const auto optimizer =
+      build_optimizer(OptimizerOptions{.beta1 = 0.9, .beta2 = 0.95, .weight_decay = 0.1}, trained_parameters(*model));
   Progress progress;
   std::vector<double> losses, norms;
   for (std::int64_t i = world.rank(); i < tokens.size(0); i += world.size()) {

@@ -26,4 +26,5 @@ int main(int, char** argv) {
     std::cerr << error.what() << "\n";
     return 1;
   }
+  return 0;
 }

@@ -3,6 +3,7 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/lower_case.h"
+#include "rhea/core/printable.h"
 #include "rhea/core/text.h"
 
 #include <algorithm>

@@ -1,6 +1,7 @@
 #include "rhea/data/sample_formats/detect_format.h"
 
 #include "rhea/chat/normalize/message_fields.h"
+#include "rhea/core/printable.h"
 #include "rhea/data/files/input_buffer.h"
 #include "rhea/data/files/text_encoding.h"
 #include "rhea/data/readers/field_names.h"

@@ -1,7 +1,7 @@
 // From generated tokens to an answer, and its comparison with the reference.
 #pragma once
 
-#include "rhea/config/eval_config.h"
+#include "rhea/config/task_config.h"
 #include "rhea/tokenizers/text/regex.h"
 #include "rhea/tokenizers/tokenizer.h"
 

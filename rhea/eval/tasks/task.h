@@ -1,7 +1,7 @@
 // An evaluation task: examples as token ids for one model, and how their responses are judged.
 #pragma once
 
-#include "rhea/config/eval_config.h"
+#include "rhea/config/task_config.h"
 #include "rhea/data/loader/data_loader_options.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -80,3 +80,7 @@ std::map<std::string, std::int64_t> find_labels(const ScoringConfig& config, std
 void check_generation_settings(const Task& task, const ScoringConfig& config);
 
 }  // namespace rhea
+
+#if __has_include(<rhea/deprecated/task.h>)  // see compat/README.md
+#include <rhea/deprecated/task.h>
+#endif

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/chat/chat_template.h"
+#include "rhea/config/eval_config.h"
 #include "rhea/eval/tasks/task.h"
 
 #include <memory>

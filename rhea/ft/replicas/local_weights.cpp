@@ -4,6 +4,7 @@
 #include "rhea/ft/config/fault_tolerant_config.h"
 #include "rhea/optim/optimizer.h"
 
+#include <ATen/TensorOperators.h>
 #include <ATen/ops/zeros.h>
 #include <ATen/ops/zeros_like.h>
 #include <c10/core/GradMode.h>

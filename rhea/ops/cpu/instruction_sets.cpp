@@ -8,10 +8,12 @@
 namespace rhea::ops::cpu {
 namespace {
 
+constexpr bool kOmitsAvx512 = (RHEA_OMITTED_TARGETS & HWY_AVX3) != 0;
+
 // Before any kernel is chosen: while the program is loaded.
 const bool held_to_avx2 = [] {
   const char* capability = std::getenv("ATEN_CPU_CAPABILITY");
-  const bool held = capability != nullptr && std::string_view(capability) == "avx2";
+  const bool held = kOmitsAvx512 || (capability != nullptr && std::string_view(capability) == "avx2");
   if (held) {
     hwy::DisableTargets(HWY_AVX2 - 1);  // the better a target, the lower its bit
   }
@@ -41,7 +43,15 @@ bool has_amx() {
   static const bool supported = multiplies_bfloat16() && __builtin_cpu_supports("amx-bf16");
   return supported;
 }
+
+bool lacks_avx512_kernels() {
+  return kOmitsAvx512 && __builtin_cpu_supports("avx512bw");
+}
 #else
+bool lacks_avx512_kernels() {
+  return false;
+}
+
 bool has_amx() {
   return false;
 }

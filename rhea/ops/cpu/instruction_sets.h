@@ -5,10 +5,16 @@
 // processors compute.
 #pragma once
 
-// Left out: vectors of unknown length, which cannot be kept in arrays, and sets that cost our kernels only compile time: what
+// Targets that this build leaves out (cmake/simd.cmake). Without AVX3, all kernels are held to AVX2 as above.
+#ifndef RHEA_OMITTED_TARGETS
+#define RHEA_OMITTED_TARGETS 0
+#endif
+
+// Always left out: vectors of unknown length, which cannot be kept in arrays, and sets that cost only compile time: what
 // comes after AVX3 (a better set has a lower bit) is for integers and cryptography, and processors with SSSE3 alone are ancient.
 // NOLINTNEXTLINE(cppcoreguidelines-macro-usage): Highway reads it
-#define HWY_DISABLED_TARGETS (HWY_SVE | HWY_SVE2 | HWY_SVE_256 | HWY_SVE2_128 | HWY_RVV | (HWY_AVX3 - 1) | HWY_SSSE3)
+#define HWY_DISABLED_TARGETS \
+  (HWY_SVE | HWY_SVE2 | HWY_SVE_256 | HWY_SVE2_128 | HWY_RVV | (HWY_AVX3 - 1) | HWY_SSSE3 | RHEA_OMITTED_TARGETS)
 
 namespace rhea::ops::cpu {
 
@@ -23,5 +29,8 @@ bool has_amx();
 
 // Whether it also accumulates int16 dot products in one instruction (AVX512-VNNI).
 bool has_avx512_vnni();
+
+// Returns whether the CPU has AVX-512 but this build has no kernels for it.
+bool lacks_avx512_kernels();
 
 }  // namespace rhea::ops::cpu

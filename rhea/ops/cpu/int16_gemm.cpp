@@ -14,30 +14,26 @@
 namespace rhea::ops::cpu {
 namespace {
 
-constexpr std::int64_t kChunk = Int16Kernels::kChunkColumns;
+constexpr std::int64_t kChunkColumns = Int16Kernels::kChunkColumns;
 constexpr std::int64_t kMaxRange = 2048;  // a quantized chunk of the weight then stays in the L2 cache
-
-std::int64_t divide_up(std::int64_t n, std::int64_t step) {
-  return (n + step - 1) / step;
-}
 
 // Returns the length of the fewest equal parts of `size` that are multiples of 32 and at most `limit`.
 std::int64_t even_part(std::int64_t size, std::int64_t limit) {
-  return divide_up(divide_up(size, 32), divide_up(size, limit)) * 32;
+  return at::divup(at::divup(size, 32), at::divup(size, limit)) * 32;
 }
 
 InnerRange inner_range(std::int64_t first, std::int64_t size) {
   const std::int64_t depth = even_part(size, InnerRange::kMaxDepth);
-  return {.first = first, .size = size, .blocks = divide_up(size, depth), .depth = depth};
+  return {.first = first, .size = size, .blocks = at::divup(size, depth), .depth = depth};
 }
 
 // Returns where each chunk of columns starts, and where the last one ends. If the last round of chunks would leave half of the
 // threads idle, its chunks are half as wide.
 std::vector<std::int64_t> chunk_starts(std::int64_t columns, std::int64_t threads) {
-  const std::int64_t in_last_round = columns % (threads * kChunk);
-  const std::int64_t narrow_from = 2 * in_last_round <= threads * kChunk ? columns - in_last_round : columns;
+  const std::int64_t in_last_round = columns % (threads * kChunkColumns);
+  const std::int64_t narrow_from = 2 * in_last_round <= threads * kChunkColumns ? columns - in_last_round : columns;
   std::vector<std::int64_t> starts;
-  for (std::int64_t first = 0; first < columns; first += first < narrow_from ? kChunk : kChunk / 2) {
+  for (std::int64_t first = 0; first < columns; first += first < narrow_from ? kChunkColumns : kChunkColumns / 2) {
     starts.push_back(first);
   }
   starts.push_back(columns);
@@ -74,7 +70,7 @@ struct Int16Matmul {
     const std::vector<std::int64_t> starts = chunk_starts(result.size(1), at::get_num_threads());
     const std::int64_t chunks = std::ssize(starts) - 1;
     const std::int64_t threads = std::min<std::int64_t>(at::get_num_threads(), chunks);
-    const Int16Buffer packed(threads, kChunk, range);
+    const Int16Buffer packed(threads, kChunkColumns, range);
     const auto pack = transposed ? kernels.pack_weight_rows : kernels.pack_weight_columns;
     std::atomic<std::int64_t> next = 0;  // balances threads that wake late or share their core
     at::parallel_for(0, threads, 1, [&](std::int64_t thread, std::int64_t /*end*/) {
@@ -89,8 +85,8 @@ struct Int16Matmul {
 
   Int16Buffer pack_tiles(const InnerRange& range) const {
     const std::int64_t rows = a.size(0), step = kernels.tile_rows;
-    Int16Buffer tiles(divide_up(rows, step), step, range);
-    at::parallel_for(0, divide_up(rows, step), 16, [&](std::int64_t begin, std::int64_t end) {
+    Int16Buffer tiles(at::divup(rows, step), step, range);
+    at::parallel_for(0, at::divup(rows, step), 16, [&](std::int64_t begin, std::int64_t end) {
       for (std::int64_t i = begin; i < end; ++i) {
         const float* first = a.const_data_ptr<float>() + i * step * a.stride(0);
         kernels.pack_tile(first, a.stride(0), std::min(step, rows - i * step), range, tiles[i]);
@@ -103,10 +99,10 @@ struct Int16Matmul {
                         std::int64_t width) const {
     const std::int64_t rows = result.size(0), columns = result.size(1), step = kernels.tile_rows;
     const std::int64_t rank = range.first == 0 && term.left.defined() ? term.left.size(1) : 0;
-    std::vector<float> right(static_cast<std::size_t>(rank * kChunk));
+    std::vector<float> right(static_cast<std::size_t>(rank * kChunkColumns));
     const float* all_right = rank > 0 ? term.right.const_data_ptr<float>() : nullptr;
     for (std::int64_t r = 0; r < rank; ++r) {
-      std::copy_n(all_right + r * columns + first, width, right.begin() + r * kChunk);
+      std::copy_n(all_right + r * columns + first, width, right.begin() + r * kChunkColumns);
     }
     const float* left = rank > 0 ? term.left.const_data_ptr<float>() : nullptr;
     float* c = result.mutable_data_ptr<float>() + first;

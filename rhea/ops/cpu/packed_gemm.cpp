@@ -20,8 +20,8 @@
 namespace rhea::ops::cpu {
 namespace {
 
-// A block of a (kRows x kDepth) and a panel of b (kDepth x kColumns) fit the second-level cache together.
-constexpr std::int64_t kRows = 128, kDepth = 1024;
+// A block of a (kTaskRows x kDepth) and a panel of b (kDepth x kColumns) fit the second-level cache together.
+constexpr std::int64_t kTaskRows = 128, kDepth = 1024;
 template <class T>
 constexpr std::int64_t kColumns = std::is_same_v<T, float> ? 64 : 128;
 constexpr std::int64_t kCopyStride = kDepth + 32;  // of copied rows: a power of two would put all on the same cache sets
@@ -113,7 +113,7 @@ template <class T>
 void multiply_part(std::int64_t rows, std::int64_t columns, std::int64_t depth, const typename RowBlock<T>::Columns& left,
                    const T* right, bool accumulate, float* sums, std::int64_t sums_stride) {
   for (std::int64_t row = 0, height = 0; row < rows; row += height) {
-    height = next_part(rows - row, kRows);
+    height = next_part(rows - row, kTaskRows);
     at::native::cpublas::brgemm(height, columns, depth, left.stride, columns, sums_stride, accumulate,
                                 left.first + row * left.stride, right, sums + row * sums_stride);
   }
@@ -202,13 +202,14 @@ std::int64_t task_columns(std::int64_t row_blocks, std::int64_t n) {
 
 template <class T>
 void run(const at::Tensor& a, const PackedFactor& b, bool accumulate, const at::Tensor& c, const PackedTerm* term = nullptr) {
-  const std::int64_t row_blocks = blocks(c.size(0), kRows), columns = task_columns<T>(row_blocks, b.n);
+  const std::int64_t row_blocks = blocks(c.size(0), kTaskRows), columns = task_columns<T>(row_blocks, b.n);
   const std::int64_t column_blocks = blocks(b.n, columns);
   at::parallel_for(0, row_blocks * column_blocks, grain_for(c.size(0), b.k, b.n), [&](std::int64_t begin, std::int64_t end) {
     const ReleaseKernel release;
     for (std::int64_t task = begin; task < end; ++task) {
-      const std::int64_t row = task / column_blocks * kRows, column = task % column_blocks * columns;
-      run_task<T>(a, b, accumulate, c, term, {row, std::min(kRows, c.size(0) - row), column, std::min(columns, b.n - column)});
+      const std::int64_t row = task / column_blocks * kTaskRows, column = task % column_blocks * columns;
+      run_task<T>(a, b, accumulate, c, term,
+                  {row, std::min(kTaskRows, c.size(0) - row), column, std::min(columns, b.n - column)});
     }
   });
 }
@@ -288,8 +289,8 @@ void run_chunk(const at::Tensor& a, std::int64_t first, const at::Tensor& b, T* 
     for (std::int64_t column = 0; column < n; column += kColumns<T>) {
       pack_panel(b, first + begin, depth.size, column, std::min(kColumns<T>, n - column), packed + column * height);
     }
-    for (std::int64_t row = 0; row < m; row += kRows) {
-      const std::int64_t rows = std::min(kRows, m - row);
+    for (std::int64_t row = 0; row < m; row += kTaskRows) {
+      const std::int64_t rows = std::min(kTaskRows, m - row);
       RowBlock<T> block(a, row, rows);
       const auto left = columns_at(block, begin, depth);
       for (std::int64_t column = 0; column < n; column += kColumns<T>) {
@@ -303,16 +304,16 @@ void run_chunk(const at::Tensor& a, std::int64_t first, const at::Tensor& b, T* 
 
 // A small c of long sums, as of the gradient of a small weight: there would be little to do for more than one thread, or parts of
 // a would be copied for each of them. So the sums are cut, by their length alone, and added up in order.
-constexpr std::int64_t kChunk = 2 * kDepth;
+constexpr std::int64_t kChunkDepth = 2 * kDepth;
 template <class T>
 bool pays_to_cut_sums(const at::Tensor& a, const at::Tensor& b) {
   constexpr std::int64_t kFewParts = 8;
-  return a.size(1) >= 2 * kChunk && blocks(a.size(0), kRows) * blocks(b.size(1), kMaxTaskColumns) <= kFewParts;
+  return a.size(1) >= 2 * kChunkDepth && blocks(a.size(0), kTaskRows) * blocks(b.size(1), kMaxTaskColumns) <= kFewParts;
 }
 
 template <class T>
 void run_chunks(const at::Tensor& a, const at::Tensor& b, bool accumulate, const at::Tensor& c, const PackedTerm* term) {
-  const std::int64_t k = a.size(1), count = blocks(k, kChunk);
+  const std::int64_t k = a.size(1), count = blocks(k, kChunkDepth);
   const at::Tensor partial = at::empty({count, a.size(0), b.size(1)}, c.options().dtype(at::kFloat));
   // Threads take the chunks in turn, so that a short last chunk goes to one that has an extra chunk.
   const std::int64_t lanes = std::min<std::int64_t>(count, at::get_num_threads());
@@ -321,8 +322,8 @@ void run_chunks(const at::Tensor& a, const at::Tensor& b, bool accumulate, const
     const auto packed = std::make_unique_for_overwrite<T[]>(kDepth * b.size(1));
     for (std::int64_t lane = begin; lane < end; ++lane) {
       for (std::int64_t chunk = lane; chunk < count; chunk += lanes) {
-        const std::int64_t first = chunk * kChunk;
-        run_chunk<T>(a.narrow(1, first, std::min(kChunk, k - first)), first, b, packed.get(), partial[chunk]);
+        const std::int64_t first = chunk * kChunkDepth;
+        run_chunk<T>(a.narrow(1, first, std::min(kChunkDepth, k - first)), first, b, packed.get(), partial[chunk]);
       }
     }
   });

@@ -1,5 +1,7 @@
 #include "rhea/ops/cpu/prepare_cpu.h"
 
+#include "rhea/core/log.h"
+#include "rhea/ops/cpu/instruction_sets.h"
 #include "rhea/ops/cpu/large_blocks.h"
 
 #include <ATen/Context.h>
@@ -187,6 +189,10 @@ void prepare_cpu(int processes) {
   use_reusing_allocator();
   at::globalContext().setFlushDenormal(true);  // threads that are started later inherit it
   share_cores(processes);
+  if (lacks_avx512_kernels()) {
+    log_info(
+        "Rhea was built on a CPU without AVX-512. For faster CPU kernels here: RHEA_SIMD=all tools/build.sh release programs");
+  }
 }
 
 }  // namespace rhea::ops::cpu

@@ -21,10 +21,6 @@ namespace {
 constexpr std::int64_t kGroup = 32;
 constexpr std::int64_t kGrainProducts = 1 << 16;  // worth starting a thread for
 
-std::int64_t divide_up(std::int64_t n, std::int64_t step) {
-  return (n + step - 1) / step;
-}
-
 // The packed GEMM overtakes these kernels where it multiplies in bf16 or int16, and for plain weights once packing is amortized.
 std::int64_t max_rows(const at::Tensor& x, const Weight& weight) {
   if (!is_inference()) {
@@ -44,7 +40,7 @@ at::Tensor padded(const at::Tensor& x) {
   if (x.size(1) % kGroup == 0) {
     return (x.scalar_type() == at::kFloat ? x : x.to(at::kFloat)).contiguous();
   }
-  at::Tensor result = at::zeros({x.size(0), divide_up(x.size(1), kGroup) * kGroup}, x.options().dtype(at::kFloat));
+  at::Tensor result = at::zeros({x.size(0), at::divup(x.size(1), kGroup) * kGroup}, x.options().dtype(at::kFloat));
   result.narrow(1, 0, x.size(1)).copy_(x);
   return result;
 }
@@ -53,8 +49,8 @@ at::Tensor padded(const at::Tensor& x) {
 template <class Multiply>
 void split_weight(const at::Tensor& x, std::int64_t out, const Multiply& multiply) {
   constexpr std::int64_t kRows = QuantizedKernels::kRowMultiple;
-  const std::int64_t grain = divide_up(kGrainProducts, std::max<std::int64_t>(1, kRows * x.numel()));
-  at::parallel_for(0, divide_up(out, kRows), grain,
+  const std::int64_t grain = at::divup(kGrainProducts, std::max<std::int64_t>(1, kRows * x.numel()));
+  at::parallel_for(0, at::divup(out, kRows), grain,
                    [&](std::int64_t begin, std::int64_t end) { multiply(begin * kRows, std::min(end * kRows, out)); });
 }
 
@@ -77,7 +73,7 @@ void multiply_float(const at::Tensor& x, const Weight& weight, float* y) {
   constexpr std::int64_t kBlockFloats = 1 << 16, kMinBlockRows = 32;  // a block of x stays in the L2 cache
   const std::int64_t count = x.size(0), stride = x.size(1), out = weight.rows();
   const std::int64_t block_rows = std::max(kMinBlockRows, kBlockFloats / std::max(kGroup, stride));
-  const std::int64_t step = divide_up(count, divide_up(count, block_rows));
+  const std::int64_t step = at::divup(count, at::divup(count, block_rows));
   const auto multiply = weight_kernels(weight.type()).multiply;
   const WeightRows rows = weight.cpu_rows();
   const float* from = x.const_data_ptr<float>();
@@ -108,7 +104,7 @@ bool is_thin(const at::Tensor& x, const Weight& weight) {
 }
 
 void add_thin_low_rank(const at::Tensor& y, const at::Tensor& u, const at::Tensor& up, double scale) {
-  constexpr std::int64_t kBlock = LowRankUpdate::kBlockColumns;
+  constexpr std::int64_t kUpdateColumns = LowRankUpdate::kBlockColumns;
   const at::Tensor factor = (up.scalar_type() == at::kFloat ? up : up.to(at::kFloat)).contiguous();
   const LowRankUpdate update{.u = u.const_data_ptr<float>(),
                              .up = factor.const_data_ptr<float>(),
@@ -117,10 +113,10 @@ void add_thin_low_rank(const at::Tensor& y, const at::Tensor& u, const at::Tenso
                              .columns = y.size(1),
                              .rank = u.size(1),
                              .scale = static_cast<float>(scale)};
-  const std::int64_t grain = divide_up(kGrainProducts, std::max<std::int64_t>(1, kBlock * u.numel()));
-  at::parallel_for(0, divide_up(update.columns, kBlock), grain, [&update](std::int64_t begin, std::int64_t end) {
+  const std::int64_t grain = at::divup(kGrainProducts, std::max<std::int64_t>(1, kUpdateColumns * u.numel()));
+  at::parallel_for(0, at::divup(update.columns, kUpdateColumns), grain, [&update](std::int64_t begin, std::int64_t end) {
     for (std::int64_t block = begin; block < end; ++block) {
-      add_low_rank_block(update, block * kBlock);
+      add_low_rank_block(update, block * kUpdateColumns);
     }
   });
 }

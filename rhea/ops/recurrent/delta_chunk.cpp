@@ -8,7 +8,7 @@ namespace rhea::ops::cpu {
 namespace {
 
 constexpr float kUnitNormEps = 1e-6F;
-constexpr std::int64_t kCacheLine = 16;  // floats
+constexpr std::int64_t kFloatsPerCacheLine = 16;  // floats
 
 LeftOperand as_is(Rows matrix) {
   return {.data = matrix.data, .row_stride = matrix.stride, .column_stride = 1};
@@ -19,8 +19,8 @@ LeftOperand as_transposed(Rows matrix) {
 }
 
 void transpose_rows(Rows from, std::int64_t rows, std::int64_t columns, Rows to) {
-  for (std::int64_t first = 0; first < rows; first += kCacheLine) {
-    const std::int64_t end = std::min(first + kCacheLine, rows);
+  for (std::int64_t first = 0; first < rows; first += kFloatsPerCacheLine) {
+    const std::int64_t end = std::min(first + kFloatsPerCacheLine, rows);
     for (std::int64_t column = 0; column < columns; ++column) {
       for (std::int64_t row = first; row < end; ++row) {
         to[column][row] = from[row][column];
@@ -60,11 +60,11 @@ DeltaChunk::DeltaChunk(std::int64_t key_dim, std::int64_t value_dim)
 
 // Rows are aligned, and padded so that a column does not map to a few cache sets.
 Rows DeltaChunk::allocate(std::int64_t rows, std::int64_t columns) {
-  const std::int64_t stride = (columns / kCacheLine + 1) * kCacheLine;
-  std::vector<float>& buffer = buffers_.emplace_back(rows * stride + kCacheLine);
+  const std::int64_t stride = (columns / kFloatsPerCacheLine + 1) * kFloatsPerCacheLine;
+  std::vector<float>& buffer = buffers_.emplace_back(rows * stride + kFloatsPerCacheLine);
   void* data = buffer.data();
   std::size_t space = buffer.size() * sizeof(float);
-  return {.data = static_cast<float*>(std::align(kCacheLine * sizeof(float), 1, data, space)), .stride = stride};
+  return {.data = static_cast<float*>(std::align(kFloatsPerCacheLine * sizeof(float), 1, data, space)), .stride = stride};
 }
 
 void DeltaChunk::normalize(Rows from, float length, Rows to, PerToken& factors) const {
@@ -93,7 +93,7 @@ void DeltaChunk::compute_decays(Rows log_decay) {
 
 // Computes whole vectors. Nothing reads the columns beyond tokens_.
 void DeltaChunk::pair_products(Rows left, Rows right_transposed, std::int64_t depth, Rows products) const {
-  const std::int64_t columns = (tokens_ + kCacheLine - 1) / kCacheLine * kCacheLine;
+  const std::int64_t columns = (tokens_ + kFloatsPerCacheLine - 1) / kFloatsPerCacheLine * kFloatsPerCacheLine;
   zero_rows(products, tokens_, columns);
   kernels_.add_matmul({.m = tokens_, .n = columns, .k = depth}, as_is(left), right_transposed, products);
 }

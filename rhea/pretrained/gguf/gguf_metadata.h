@@ -2,7 +2,7 @@
 #pragma once
 
 #include "rhea/core/gguf_writer.h"
-#include "rhea/models/build_model.h"
+#include "rhea/models/model_args.h"
 
 #include <fmt/format.h>
 

@@ -6,6 +6,8 @@
 #include <cmath>
 #include <vector>
 
+#include <fmt/ranges.h>
+
 namespace rhea {
 namespace {
 

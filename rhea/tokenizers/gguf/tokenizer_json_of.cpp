@@ -11,6 +11,8 @@
 #include <algorithm>
 #include <unordered_map>
 
+#include <fmt/ranges.h>
+
 namespace rhea {
 namespace {
 

@@ -17,7 +17,7 @@
 namespace rhea {
 namespace {
 
-class MappedStackTest : public testing::Test {
+class MappedStackTest : public ::testing::Test {
  protected:
   MappedStackTest() {
     std::mt19937 random(1);  // NOLINT(*-msc*,*-random-generator-seed)

@@ -16,6 +16,7 @@ WorkAmount some_flops() {
 
 TEST(WorkMeter, CountsAScopeWithoutTheScopesInside) {
   WorkMeter meter;
+  const auto start = std::chrono::steady_clock::now();
   {
     const WorkRecording recording(&meter);
     const WorkScope loss(Work::kLoss);
@@ -27,7 +28,8 @@ TEST(WorkMeter, CountsAScopeWithoutTheScopesInside) {
   }
   EXPECT_GE(total_of(meter.totals(), Work::kMatmul).seconds, 0.030);
   EXPECT_GE(total_of(meter.totals(), Work::kLoss).seconds, 0.005);
-  EXPECT_LT(total_of(meter.totals(), Work::kLoss).seconds, 0.030);
+  const double elapsed = std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
+  EXPECT_LE(total_of(meter.totals(), Work::kLoss).seconds, elapsed - 0.030);
   EXPECT_EQ(total_of(meter.totals(), Work::kMatmul).amount.flops, 100);
   EXPECT_EQ(total_of(meter.totals(), Work::kMatmul).scopes, 1);
   EXPECT_EQ(total_of(meter.totals(), Work::kAttention).scopes, 0);

@@ -11,7 +11,7 @@
 namespace rhea {
 namespace {
 
-std::unique_ptr<Model> materialized(const ModelOptions& options, std::uint64_t seed = 42) {
+std::unique_ptr<Model> initialized(const ModelOptions& options, std::uint64_t seed = 42) {
   auto model = build_model(options);
   model->materialize(at::kCPU, seed);
   return model;
@@ -35,7 +35,7 @@ void expect_std(const at::Tensor& tensor, double std) {
 }
 
 TEST(Initialization, LlamaDepthScaled) {
-  const auto model = materialized({.flavor = "debugmodel"});
+  const auto model = initialized({.flavor = "debugmodel"});
   expect_std(weight(*model, "tok_embeddings.weight"), 1.0);
   for (const int layer : {0, 3, 5}) {
     const std::string prefix = "layers." + std::to_string(layer);
@@ -55,13 +55,13 @@ TEST(Initialization, LlamaDepthScaled) {
 }
 
 TEST(Initialization, LlamaWholeDepthVariant) {
-  const auto model = materialized({.flavor = "debugmodel", .depth_init = false});
+  const auto model = initialized({.flavor = "debugmodel", .depth_init = false});
   expect_std(weight(*model, "layers.0.attention.wo.weight"), 0.02 / std::sqrt(12.0));
   expect_std(weight(*model, "layers.5.feed_forward.w2.weight"), 0.02 / std::sqrt(12.0));
 }
 
 TEST(Initialization, Gpt2) {
-  const auto model = materialized({.family = "gpt2", .flavor = "debugmodel"});
+  const auto model = initialized({.family = "gpt2", .flavor = "debugmodel"});
   expect_std(weight(*model, "wte.weight"), 0.02);
   expect_std(weight(*model, "h.3.attn.c_proj.weight"), 0.02 / std::sqrt(8.0));
   EXPECT_EQ(weight(*model, "h.0.attn.c_attn.bias").abs().max().item<double>(), 0.0);
@@ -69,11 +69,11 @@ TEST(Initialization, Gpt2) {
 
 TEST(Initialization, DependsOnSeedAndNameOnly) {
   at::set_num_threads(1);
-  const auto one = materialized({.flavor = "debugmodel_2l"});
+  const auto one = initialized({.flavor = "debugmodel_2l"});
   at::set_num_threads(2);
-  const auto two = materialized({.flavor = "debugmodel_2l"});
-  const auto deeper = materialized({.flavor = "debugmodel"});
-  const auto other_seed = materialized({.flavor = "debugmodel_2l"}, 43);
+  const auto two = initialized({.flavor = "debugmodel_2l"});
+  const auto deeper = initialized({.flavor = "debugmodel"});
+  const auto other_seed = initialized({.flavor = "debugmodel_2l"}, 43);
   const std::string wq = "layers.1.attention.wq.weight";
   EXPECT_TRUE(at::equal(weight(*one, wq), weight(*two, wq)));
   EXPECT_TRUE(at::equal(weight(*one, wq), weight(*deeper, wq)));

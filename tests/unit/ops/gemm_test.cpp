@@ -13,13 +13,13 @@
 namespace rhea::ops {
 namespace {
 
-struct Case {
+struct GemmCase {
   std::int64_t m, k, n;
 };
 
-constexpr Case kCases[] = {{1, 2, 1},        {3, 5, 7},        {16, 16, 16},    {130, 66, 17},   {257, 1026, 129},
-                           {31, 2050, 1030}, {64, 33, 64},     {70, 1, 33},     {140, 2049, 40}, {5, 24, 8200},
-                           {515, 1027, 133}, {300, 1601, 530}, {260, 6149, 137}};  // 128 rows and more are packed in fp32
+constexpr GemmCase kCases[] = {{1, 2, 1},        {3, 5, 7},        {16, 16, 16},    {130, 66, 17},   {257, 1026, 129},
+                               {31, 2050, 1030}, {64, 33, 64},     {70, 1, 33},     {140, 2049, 40}, {5, 24, 8200},
+                               {515, 1027, 133}, {300, 1601, 530}, {260, 6149, 137}};  // 128 rows and more are packed in fp32
 
 at::Tensor random(std::int64_t rows, std::int64_t columns, bool transposed, at::ScalarType dtype) {
   const at::Tensor x = transposed ? at::randn({columns, rows}).t() : at::randn({rows, columns});
@@ -37,7 +37,7 @@ class Gemm : public testing::TestWithParam<at::ScalarType> {};
 TEST_P(Gemm, IsExactInAllLayouts) {
   constexpr double kFloatSums = 1e-6;  // fp32 sums of any order: some roundings of 2^-24 of the sum of absolute values
   constexpr double kBFloat16 = 4e-3;   // and one rounding to 8 bits, 2^-9
-  for (const Case& size : kCases) {
+  for (const GemmCase& size : kCases) {
     for (const bool a_transposed : {false, true}) {
       for (const bool b_transposed : {false, true}) {
         const at::Tensor a = random(size.m, size.k, a_transposed, GetParam()),
@@ -86,7 +86,7 @@ TEST_P(Gemm, GivesTheSameBitsWithAnyNumberOfThreads) {
   const bool is_ours = cpu::has_packed_gemm(GetParam() == at::kBFloat16 ? at::kBFloat16 : at::kFloat);
   const double tolerance = is_ours ? 0.0 : 1e-5;
   const int threads = at::get_num_threads();
-  for (const Case& size : {Case{130, 771, 1030}, Case{1100, 771, 1030}, Case{140, 6150, 65}}) {
+  for (const GemmCase& size : {GemmCase{130, 771, 1030}, GemmCase{1100, 771, 1030}, GemmCase{140, 6150, 65}}) {
     const at::Tensor a = random(size.m, size.k, /*transposed=*/size.k > 6000, GetParam()),
                      b = random(size.k, size.n, /*transposed=*/size.k < 6000, GetParam());
     at::set_num_threads(1);

@@ -13,12 +13,12 @@
 namespace rhea::ops {
 namespace {
 
-at::Tensor op(const std::vector<at::Tensor>& in) {
+at::Tensor linear_op(const std::vector<at::Tensor>& in) {
   return linear(in[0], in[1], in[2]);
 }
 
-// What the op multiplies by: fp32 weights under bf16 activations are rounded first, and gradients pass through that.
-at::Tensor plain(const std::vector<at::Tensor>& in) {
+// What the linear_op multiplies by: fp32 weights under bf16 activations are rounded first, and gradients pass through that.
+at::Tensor plain_linear(const std::vector<at::Tensor>& in) {
   return reference::linear(in[0], in[1], in[2]);
 }
 
@@ -29,17 +29,19 @@ at::Tensor rounded(const at::Tensor& x) {
 TEST(Linear, MatchesTheReference) {
   const at::Tensor weight = random_tensor({33, 47}, 1), bias = random_tensor({33}, 2);
   for (const at::Tensor& b : {at::Tensor(), bias}) {
-    expect_matches(op, plain, {random_tensor({3, 5, 47}, 3), weight, b}, kFloatTolerance);
-    expect_matches(op, plain, {random_tensor({47}, 3), weight, b}, kFloatTolerance);
-    expect_matches(op, plain, {random_tensor({3, 5, 47}, 3, at::kBFloat16), rounded(weight), b}, kBFloat16Tolerance);
+    expect_matches(linear_op, plain_linear, {random_tensor({3, 5, 47}, 3), weight, b}, kFloatTolerance);
+    expect_matches(linear_op, plain_linear, {random_tensor({47}, 3), weight, b}, kFloatTolerance);
+    expect_matches(linear_op, plain_linear, {random_tensor({3, 5, 47}, 3, at::kBFloat16), rounded(weight), b},
+                   kBFloat16Tolerance);
   }
-  expect_matches(op, plain, {random_tensor({3, 5, 47}, 3, at::kBFloat16), weight.to(at::kBFloat16), bias.to(at::kBFloat16)},
+  expect_matches(linear_op, plain_linear,
+                 {random_tensor({3, 5, 47}, 3, at::kBFloat16), weight.to(at::kBFloat16), bias.to(at::kBFloat16)},
                  2 * kBFloat16Tolerance);
 }
 
 TEST(Linear, TakesStridedInput) {
-  expect_matches(op, plain, {random_tensor({5, 3, 47}, 3).transpose(0, 1), random_tensor({33, 47}, 1), at::Tensor()},
-                 kFloatTolerance);
+  expect_matches(linear_op, plain_linear,
+                 {random_tensor({5, 3, 47}, 3).transpose(0, 1), random_tensor({33, 47}, 1), at::Tensor()}, kFloatTolerance);
 }
 
 TEST(Linear, GradientOfMasterWeightsIsNotRounded) {
@@ -59,8 +61,8 @@ TEST(Linear, FrozenWeightsGetNoGradient) {
 
 class CrossEntropy : public testing::Test {
  protected:
-  static at::Tensor op(const std::vector<at::Tensor>& in) { return linear_cross_entropy(in[0], in[1], in[2]); }
-  static at::Tensor plain(const std::vector<at::Tensor>& in) {
+  static at::Tensor linear_op(const std::vector<at::Tensor>& in) { return linear_cross_entropy(in[0], in[1], in[2]); }
+  static at::Tensor plain_linear(const std::vector<at::Tensor>& in) {
     return reference::linear_cross_entropy(in[0], in[1], in[2], -100);
   }
   static at::Tensor labels(std::int64_t count, std::int64_t vocab, std::int64_t ignore_every) {
@@ -81,8 +83,8 @@ TEST_F(CrossEntropy, MatchesTheReference) {
       if (count == 1 && ignore_every > 0) {
         continue;
       }
-      expect_matches(op, plain, {hidden, weight, y}, kFloatTolerance);
-      expect_matches(op, plain, {hidden.to(at::kBFloat16), rounded(weight), y}, kBFloat16Tolerance);
+      expect_matches(linear_op, plain_linear, {hidden, weight, y}, kFloatTolerance);
+      expect_matches(linear_op, plain_linear, {hidden.to(at::kBFloat16), rounded(weight), y}, kBFloat16Tolerance);
     }
   }
 }
@@ -90,7 +92,7 @@ TEST_F(CrossEntropy, MatchesTheReference) {
 // With the same number of threads: MKL may share out a product's sums among them.
 TEST_F(CrossEntropy, GivesTheSameBitsAgain) {
   const std::vector<at::Tensor> inputs = {random_tensor({700, 32}, 1), random_tensor({501, 32}, 2), labels(700, 501, 5)};
-  const auto first = run_with_gradients(op, inputs), again = run_with_gradients(op, inputs);
+  const auto first = run_with_gradients(linear_op, inputs), again = run_with_gradients(linear_op, inputs);
   for (std::size_t i = 0; i < 3; ++i) {
     EXPECT_TRUE(at::equal(first[i], again[i])) << "result " << i;
   }

@@ -11,7 +11,7 @@
 namespace rhea {
 namespace {
 
-constexpr float kInfinity = std::numeric_limits<float>::infinity();
+constexpr float kFloatInfinity = std::numeric_limits<float>::infinity();
 
 at::Tensor run_step(LossScaler& scaler, float gradient) {
   const std::vector<at::Tensor> gradients = {at::full({3}, gradient), at::full({2, 2}, 1.0)};
@@ -32,7 +32,7 @@ TEST(LossScaler, ScalesAndUnscales) {
 
 TEST(LossScaler, GrowsAfterTheIntervalAndBacksOffAtOnce) {
   LossScaler scaler({.initial = 16, .growth_interval = 3}, at::kCPU);
-  const std::vector<float> gradients = {1, 1, 1, 1, kInfinity, 1, 1, std::numeric_limits<float>::quiet_NaN(), 1, 1, 1};
+  const std::vector<float> gradients = {1, 1, 1, 1, kFloatInfinity, 1, 1, std::numeric_limits<float>::quiet_NaN(), 1, 1, 1};
   const std::vector<double> scales = {16, 16, 32, 32, 16, 16, 16, 8, 8, 8, 16};
   for (std::size_t i = 0; i < gradients.size(); ++i) {
     const bool finite = std::isfinite(gradients[i]);
@@ -43,7 +43,7 @@ TEST(LossScaler, GrowsAfterTheIntervalAndBacksOffAtOnce) {
 
 TEST(LossScaler, StateRoundTrip) {
   LossScaler scaler({.initial = 16, .growth_interval = 3}, at::kCPU);
-  run_step(scaler, kInfinity);
+  run_step(scaler, kFloatInfinity);
   run_step(scaler, 1);
   run_step(scaler, 1);
   LossScaler resumed({.initial = 16, .growth_interval = 3}, at::kCPU);

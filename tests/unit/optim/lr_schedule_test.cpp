@@ -12,7 +12,7 @@ namespace rhea {
 namespace {
 
 // A few units in the last place of values up to 1.
-constexpr double kTolerance = 1e-15;
+constexpr double kFactorTolerance = 1e-15;
 
 std::vector<double> factors(const LrScheduleOptions& options, std::int64_t total) {
   const LrSchedule schedule(options, total);
@@ -26,7 +26,7 @@ std::vector<double> factors(const LrScheduleOptions& options, std::int64_t total
 void expect_near(const std::vector<double>& found, const std::vector<double>& expected) {
   ASSERT_EQ(found.size(), expected.size());
   for (std::size_t i = 0; i < found.size(); ++i) {
-    EXPECT_NEAR(found[i], expected[i], kTolerance) << "step " << i;
+    EXPECT_NEAR(found[i], expected[i], kFactorTolerance) << "step " << i;
   }
 }
 

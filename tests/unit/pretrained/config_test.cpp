@@ -1,6 +1,7 @@
 // config.json: what is not understood is refused by name, and what Rhea writes describes the same model.
 #include "../core/temporary_folder.h"
 #include "rhea/core/error.h"
+#include "rhea/models/build_model.h"
 #include "rhea/pretrained/hf/config_json.h"
 
 #include <gtest/gtest.h>

@@ -74,7 +74,7 @@ Result step(const Microbatch& batch, std::int64_t first, std::int64_t rows, std:
   for (const NamedTensor& parameter : named_parameters(*model)) {
     result.gradients.push_back(parameter.tensor.grad().clone());
   }
-  const auto optimizer = build_optimizer({.name = "SGD", .weight_decay = 0.1}, named_parameters(*model));
+  const auto optimizer = build_optimizer(OptimizerOptions{.name = "SGD", .weight_decay = 0.1}, named_parameters(*model));
   optimizer->step(0.5);
   for (const NamedTensor& parameter : named_parameters(*model)) {
     result.weights.push_back(parameter.tensor.detach());

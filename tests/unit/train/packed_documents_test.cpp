@@ -13,37 +13,38 @@
 namespace rhea {
 namespace {
 
-constexpr std::int64_t kVocab = 97, kSeqLen = 32;
+constexpr std::int64_t kPackedVocab = 97, kPackedSeqLen = 32;
 
-std::unique_ptr<Model> small_model() {
-  auto model = build_model({.family = "llama3", .flavor = "debugmodel_2l", .vocab_size = kVocab, .max_seq_len = kSeqLen});
+std::unique_ptr<Model> model_for_packing() {
+  auto model =
+      build_model({.family = "llama3", .flavor = "debugmodel_2l", .vocab_size = kPackedVocab, .max_seq_len = kPackedSeqLen});
   model->materialize(at::kCPU, 7);
   return model;
 }
 
-// Lengths 1 to kSeqLen + 1: none is over-long.
+// Lengths 1 to kPackedSeqLen + 1: none is over-long.
 test::Documents some_documents() {
-  test::Documents documents = test::distinct_documents(40, 11, kSeqLen + 1);
-  documents.push_back(std::vector<std::int32_t>(kSeqLen + 1, 5));
+  test::Documents documents = test::distinct_documents(40, 11, kPackedSeqLen + 1);
+  documents.push_back(std::vector<std::int32_t>(kPackedSeqLen + 1, 5));
   for (auto& document : documents) {
     for (std::int32_t& token : document) {
-      token = token * 31 % static_cast<std::int32_t>(kVocab);
+      token = token * 31 % static_cast<std::int32_t>(kPackedVocab);
     }
   }
   return documents;
 }
 
-class Packings : public testing::TestWithParam<Packing> {
+class Packings : public ::testing::TestWithParam<Packing> {
  protected:
   std::vector<Batch> batches() const {
     const test::Folder folder;
     DataLoaderOptions options;
-    options.seq_len = kSeqLen;
+    options.seq_len = kPackedSeqLen;
     options.local_batch_size = 3;
     options.epochs = 1;
     options.document_mask = true;
     options.packing = GetParam();
-    DataLoader loader(test::make_corpus(folder, documents_, kVocab), options);
+    DataLoader loader(test::make_corpus(folder, documents_, kPackedVocab), options);
     std::vector<Batch> batches;
     while (auto step = loader.next_step()) {
       batches.push_back(std::move(step->at(0)));
@@ -56,7 +57,7 @@ class Packings : public testing::TestWithParam<Packing> {
 
 TEST_P(Packings, EachDocumentHasTheLogitsThatItHasAlone) {
   const c10::NoGradGuard no_grad;
-  const auto model = small_model();
+  const auto model = model_for_packing();
   std::int64_t compared = 0;
   for (const Batch& batch : batches()) {
     const Microbatch microbatch = to_microbatch(batch, at::kCPU);
@@ -64,8 +65,8 @@ TEST_P(Packings, EachDocumentHasTheLogitsThatItHasAlone) {
     const double scale = packed.abs().max().item<double>();
     const std::span starts(batch.document_starts);
     for (std::int64_t row = 0; row < batch.rows; ++row) {
-      const auto of_row = starts.subspan(row * kSeqLen, kSeqLen);
-      for (std::int64_t first = 0, last = 0; first < kSeqLen; first = last) {
+      const auto of_row = starts.subspan(row * kPackedSeqLen, kPackedSeqLen);
+      for (std::int64_t first = 0, last = 0; first < kPackedSeqLen; first = last) {
         last = std::upper_bound(of_row.begin(), of_row.end(), of_row[first]) - of_row.begin();
         const at::Tensor alone =
             model->hidden_states({microbatch.inputs.tokens.narrow(0, row, 1).narrow(1, first, last - first).contiguous(), {}});
@@ -84,7 +85,7 @@ class WholePackings : public Packings {};
 
 TEST_P(WholePackings, TheLossIsThatOfTheDocumentsOneByOne) {
   const c10::NoGradGuard no_grad;
-  const auto model = small_model();
+  const auto model = model_for_packing();
   double packed = 0, alone = 0;
   std::int64_t packed_targets = 0, alone_targets = 0;
   for (const Batch& batch : batches()) {
@@ -124,7 +125,7 @@ TEST(Microbatch, LeavesOutWhatComesAfterTheLastTarget) {
   EXPECT_EQ(microbatch.inputs.tokens.sizes(), microbatch.labels.sizes());
   EXPECT_EQ(microbatch.inputs.document_starts.sizes(), microbatch.labels.sizes());
 
-  auto model = build_model({.family = "llama3", .flavor = "debugmodel_2l", .vocab_size = kVocab, .max_seq_len = kLong});
+  auto model = build_model({.family = "llama3", .flavor = "debugmodel_2l", .vocab_size = kPackedVocab, .max_seq_len = kLong});
   model->materialize(at::kCPU, 7);
   const auto whole = [](const std::vector<std::int64_t>& values) { return at::tensor(values).view({2, kLong}); };
   const double expected = model->loss_sum({whole(batch.tokens), {}}, whole(batch.labels)).item<double>();
@@ -134,8 +135,8 @@ TEST(Microbatch, LeavesOutWhatComesAfterTheLastTarget) {
   EXPECT_EQ(to_microbatch(batch, at::kCPU).num_computed(), 2 * 64);  // other ranks may need this one to compute with them
 }
 
-INSTANTIATE_TEST_SUITE_P(All, Packings, testing::Values(Packing::kConcat, Packing::kFirstFit, Packing::kBestFit));
-INSTANTIATE_TEST_SUITE_P(All, WholePackings, testing::Values(Packing::kFirstFit, Packing::kBestFit));
+INSTANTIATE_TEST_SUITE_P(All, Packings, ::testing::Values(Packing::kConcat, Packing::kFirstFit, Packing::kBestFit));
+INSTANTIATE_TEST_SUITE_P(All, WholePackings, ::testing::Values(Packing::kFirstFit, Packing::kBestFit));
 
 }  // namespace
 }  // namespace rhea

@@ -27,7 +27,7 @@ class OptimizerStep : public ::testing::Test {
     model_ = build_model({.flavor = "debugmodel_2l", .vocab_size = 64, .max_seq_len = 16});
     model_->materialize(at::kCPU, 3);
     precision_.emplace(precision_name, *model_, at::kCPU);
-    optimizer_ = build_optimizer({.name = "SGD"}, named_parameters(*model_));
+    optimizer_ = build_optimizer(OptimizerOptions{.name = "SGD"}, named_parameters(*model_));
     batch_.inputs.tokens = at::arange(16, at::kLong).unsqueeze(0);
     batch_.labels = batch_.inputs.tokens + 1;
     batch_.valid_labels = 16;

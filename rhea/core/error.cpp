@@ -1,0 +1,23 @@
+#include "rhea/core/error.h"
+
+#include "rhea/core/printable.h"
+
+namespace rhea {
+namespace {
+
+constexpr std::size_t kLongestMessage = 32 << 10;
+
+}  // namespace
+
+Error::Error(const std::string& message, ExitStatus status)
+    : std::runtime_error(shortened(printable(message), kLongestMessage)), status_(status) {}
+
+void vfail(fmt::string_view format, fmt::format_args args) {
+  throw Error(fmt::vformat(format, args));
+}
+
+void vfail_usage(fmt::string_view format, fmt::format_args args) {
+  throw UsageError(fmt::vformat(format, args));
+}
+
+}  // namespace rhea
