@@ -20,19 +20,23 @@ endif()
 option(RHEA_BUILD_TESTS "Build the tests" ON)
 set(RHEA_SANITIZE "" CACHE STRING "Sanitizers for our code, as -fsanitize takes them: address,undefined or thread")
 
+set(CMAKE_CXX_COMPILER_LAUNCHER sh ${CMAKE_SOURCE_DIR}/cmake/compile.sh ${CMAKE_SOURCE_DIR})
 find_program(CCACHE ccache)
 if(CCACHE)
-  # Sloppy as its manual asks for with precompiled headers. With relative paths, clones in other folders share the cache.
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros
-      CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} ${CCACHE})
+  list(APPEND CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
   add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 endif()
+# g++ collects garbage only above twice this many KiB, which saves a tenth of its time.
+add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=500000>)
+set(CMAKE_LINK_DEPENDS_NO_SHARED ON) # an edit inside librhea.so relinks no program
 
 if(SKBUILD) # pip is building the wheel: use torch and pyarrow from its build environment
   set(RHEA_PYTHON ${Python_EXECUTABLE})
 endif()
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
+include(jobs)
+include(units)
 include(torch)    # imported targets torch::torch and torch::fmt
 include(arrow)    # imported targets arrow::arrow and arrow::parquet, where there is one
 include(gloo)
@@ -41,14 +45,14 @@ include(embed)
 include(markdown_it)
 include(xgrammar) # the static library xgrammar, where it could be downloaded
 include(packages) # the other libraries as imported targets
-include(module)   # rhea_module(), rhea_test()
+include(module)   # rhea_module()
+include(programs) # rhea_program()
 include(recipe_command)
 
 add_subdirectory(rhea)
 add_subdirectory(cli)
 add_subdirectory(recipes)
 if(RHEA_BUILD_TESTS)
-  enable_testing()
   add_subdirectory(tests)
   add_subdirectory(benchmarks)
 endif()

@@ -18,6 +18,7 @@ class Measurement:
     seconds: float
     peak_gib: float
     output: str
+    cpu_seconds: float
 
 
 def measure(command: Sequence[str | Path]) -> Measurement:
@@ -32,4 +33,4 @@ def measure(command: Sequence[str | Path]) -> Measurement:
         output = log.read()
     if process.returncode != 0:
         sys.exit(f"{' '.join(map(str, command))} failed:\n{output}")
-    return Measurement(seconds, usage.ru_maxrss / 2**20, output)
+    return Measurement(seconds, usage.ru_maxrss / 2**20, output, usage.ru_utime + usage.ru_stime)

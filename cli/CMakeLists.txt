@@ -1,10 +1,10 @@
 # rhea itself never sees libtorch; the programs in torch/ do, and are started by it.
 file(GLOB cli_sources CONFIGURE_DEPENDS *.cpp own_recipe/*.cpp report/*.cpp)
 list(REMOVE_ITEM cli_sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
-add_library(rhea_cli STATIC ${cli_sources})
+rhea_module_units(cli ${cli_sources})
+add_library(rhea_cli STATIC ${units})
 target_link_libraries(rhea_cli PUBLIC rhea_fault_tolerant_config rhea_data rhea_metrics)
-rhea_use_precompiled(rhea_cli light)
-set_target_properties(rhea_cli PROPERTIES UNITY_BUILD OFF) # each command has a kUsage of its own
+set_target_properties(rhea_cli PROPERTIES RHEA_LEVEL ${RHEA_COLD_LEVEL})
 add_executable(rhea-cli main.cpp)
 set_target_properties(rhea-cli PROPERTIES OUTPUT_NAME rhea)
 target_compile_definitions(rhea-cli PRIVATE RHEA_VERSION="${PROJECT_VERSION}")
@@ -20,7 +20,8 @@ endif()
 foreach(name validate doctor inspect export)
   rhea_program(${name} torch/${name}.cpp)
 endforeach()
-target_sources(rhea-doctor PRIVATE torch/gpu_report.cpp torch/gpu_training.cpp)
+rhea_unit(gpu_report torch/gpu_report.cpp torch/gpu_training.cpp)
+target_sources(rhea_programs PRIVATE ${unit})
 
 # The only program with gRPC in it.
 add_executable(rhea-lighthouse lighthouse/main.cpp)

@@ -8,4 +8,3 @@ add_custom_command(OUTPUT ${commit_source}
   COMMENT "Looking up the commit"
   VERBATIM)
 add_library(rhea_commit STATIC ${commit_source})
-set_target_properties(rhea_commit PROPERTIES UNITY_BUILD OFF)

@@ -1,13 +1,8 @@
 # g++ 12 warns of std::string's own code: of -Wrestrict always (GCC bug 105651), of the two others where headers are precompiled.
 set(RHEA_WARNINGS -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wno-restrict -Wno-stringop-overflow -Wno-array-bounds)
 
-# Off for users: a newer compiler's warnings must not stop their build. run_tests.sh sets the environment variable. It only applies
-# to a new build folder, because changing the flag recompiles everything.
-set(werror_default "$ENV{RHEA_WERROR}")
-if(EXISTS ${CMAKE_BINARY_DIR}/build.ninja)
-  set(werror_default ON) # a configured folder without this option in its cache was compiled with -Werror
-endif()
-option(RHEA_WERROR "Treat compiler warnings as errors" ${werror_default})
+# Off by default: a newer compiler's warnings must not stop a user's build. A test fails on them instead (compile.sh).
+option(RHEA_WERROR "Treat compiler warnings as errors" $ENV{RHEA_WERROR})
 if(RHEA_WERROR)
   list(APPEND RHEA_WARNINGS -Werror)
 endif()
@@ -15,11 +10,14 @@ endif()
 # Each file of ours includes the operators that it uses, not all 2,000. Projects that use an installation need not (torch.cmake).
 target_compile_definitions(torch::torch INTERFACE AT_PER_OPERATOR_HEADERS)
 
-# A target's optimization level is its property RHEA_LEVEL: 2 for HOT modules, 0 for tests, else the default.
+# A target's optimization level is its property RHEA_LEVEL: 2 for hot code, the cold level for code that only sets up or calls
+# other code, 0 for tests, else the default. Each level compiles about a quarter faster than the next.
 option(RHEA_QUICK_BUILD "Optimize only the kernels and tokenizers, for shorter edit-and-test cycles" OFF)
 set(RHEA_DEFAULT_LEVEL 1)
+set(RHEA_COLD_LEVEL g)
 if(RHEA_QUICK_BUILD)
   set(RHEA_DEFAULT_LEVEL 0)
+  set(RHEA_COLD_LEVEL 0)
 endif()
 set(own_level $<TARGET_PROPERTY:RHEA_LEVEL>)
 
@@ -38,70 +36,54 @@ if(RHEA_SANITIZE)
 endif()
 
 include(precompile)
-rhea_precompiled_set(light HEADERS ${light_headers})
-rhea_precompiled_set(torch LINK torch::torch HEADERS ${light_headers} ${torch_headers})
+rhea_precompiled_set(torch LEVEL ${RHEA_COLD_LEVEL} LINK torch::torch nlohmann_json::nlohmann_json
+                     HEADERS ${light_headers} ${torch_headers} <nlohmann/json.hpp>)
 
-# rhea_module(NAME [TORCH] [HOT] [LINK targets...]): the folder's *.cpp files (and those of its sub-folders) become the static
-# library rhea_NAME. HOT: its own loops take time, so it is optimised further; the others compile a quarter faster without that.
-# A module that does not say TORCH does not see libtorch, so programs made of such modules start in a
-# millisecond.
+# Compiles the sources that read the training config as cold code, and all others too if IS_COLD. Only cold sources that include
+# libtorch get its precompiled headers.
+function(rhea_set_cold_sources target is_cold)
+  get_target_property(sources ${target} SOURCES)
+  foreach(source ${sources})
+    rhea_find_includes(${source})
+    if(is_cold OR unit_header_config IN_LIST includes)
+      set_property(SOURCE ${source} APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Release>:-O${RHEA_COLD_LEVEL}>)
+      if(ATen/core/Tensor.h IN_LIST includes)
+        rhea_use_precompiled(${target} torch)
+        continue()
+      endif()
+    endif()
+    set_property(SOURCE ${source} PROPERTY SKIP_PRECOMPILE_HEADERS ON)
+  endforeach()
+endfunction()
+
+# rhea_module(NAME [TORCH] [HOT | COLD] [FOLDERS folders...] [ALONE sources...] [LINK targets...]): the *.cpp files below the current
+# folder, or below FOLDERS, become the static library rhea_NAME.
+#   TORCH  it sees libtorch. Programs made of the other modules start in a millisecond.
+#   HOT    its own loops take time.
+#   COLD   it leaves the loops over weights and text to other modules.
+#   ALONE  sources that cannot share a unit.
 function(rhea_module name)
-  cmake_parse_arguments(arg "TORCH;HOT" "" "LINK" ${ARGN})
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
-  file(GLOB loaded_at_run_time ${CMAKE_CURRENT_SOURCE_DIR}/module/*.cpp) # a library of its own
-  list(REMOVE_ITEM sources ${loaded_at_run_time})
-  if(NOT sources)
-    add_library(rhea_${name} INTERFACE)
-    target_link_libraries(rhea_${name} INTERFACE rhea_options ${arg_LINK})
-    return()
+  cmake_parse_arguments(arg "TORCH;HOT;COLD" "" "FOLDERS;ALONE;LINK" ${ARGN})
+  if(NOT arg_FOLDERS)
+    set(arg_FOLDERS ${CMAKE_CURRENT_SOURCE_DIR})
   endif()
-  add_library(rhea_${name} STATIC ${sources})
+  list(TRANSFORM arg_FOLDERS APPEND /*.cpp OUTPUT_VARIABLE patterns)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${patterns})
+  file(GLOB loaded_at_run_time module/*.cpp) # a library of its own
+  list(REMOVE_ITEM sources ${loaded_at_run_time} ${arg_ALONE})
+  rhea_module_units(${name} ${sources})
+  add_library(rhea_${name} STATIC ${units} ${arg_ALONE})
   target_link_libraries(rhea_${name} PUBLIC rhea_options ${arg_LINK})
   if(arg_HOT AND NOT (RHEA_QUICK_BUILD AND name MATCHES "^(chat|data)$"))
     set_target_properties(rhea_${name} PROPERTIES RHEA_LEVEL 2)
+    set_property(GLOBAL APPEND PROPERTY RHEA_HOT_MODULES rhea_${name})
+  else()
+    rhea_set_cold_sources(rhea_${name} ${arg_COLD})
   endif()
   if(arg_TORCH)
     target_link_libraries(rhea_${name} PUBLIC torch::torch)
-    rhea_use_precompiled(rhea_${name} torch)
     set_property(GLOBAL APPEND PROPERTY RHEA_TORCH_MODULES rhea_${name})
   else()
-    rhea_use_precompiled(rhea_${name} light)
     set_property(GLOBAL APPEND PROPERTY RHEA_LIGHT_MODULES rhea_${name})
   endif()
-endfunction()
-
-# rhea_torch_program(NAME SOURCE targets...): a program that sees libtorch.
-function(rhea_torch_program name source)
-  add_executable(${name} ${source})
-  target_link_libraries(${name} PRIVATE ${ARGN})
-  rhea_use_precompiled(${name} torch)
-endfunction()
-
-# rhea_program(NAME SOURCE): rhea-NAME, which people get: `ninja programs` builds all of them, and cmake --install installs them.
-add_custom_target(programs)
-function(rhea_program name source)
-  rhea_torch_program(rhea-${name} ${source} rhea rhea_options)
-  add_dependencies(programs rhea-${name})
-  set_property(GLOBAL APPEND PROPERTY RHEA_PROGRAMS rhea-${name})
-endfunction()
-
-# rhea_test(MODULE [extra targets...]): tests/unit/MODULE/*_test.cpp become the program test_MODULE.
-function(rhea_test module)
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/unit/${module}/*.cpp)
-  if(NOT sources)
-    return()
-  endif()
-  add_executable(test_${module} ${sources})
-  set_target_properties(test_${module} PROPERTIES RHEA_LEVEL 0 UNITY_BUILD OFF) # so that each test can have its own small_model()
-  target_link_libraries(test_${module} PRIVATE rhea_${module} ${ARGN})
-  get_property(torch_modules GLOBAL PROPERTY RHEA_TORCH_MODULES)
-  if(rhea_${module} IN_LIST torch_modules)
-    target_link_libraries(test_${module} PRIVATE seeded_gtest_main GTest::gtest)
-    rhea_use_precompiled(test_${module} torch_tests)
-  else()
-    target_link_libraries(test_${module} PRIVATE GTest::gtest_main)
-    rhea_use_precompiled(test_${module} tests)
-  endif()
-  add_test(NAME unit.${module} COMMAND test_${module} --gtest_brief=1)
-  set_tests_properties(unit.${module} PROPERTIES WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} TIMEOUT 600)
 endfunction()

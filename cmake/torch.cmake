@@ -33,6 +33,7 @@ set(torch_library ${torch_dir}/lib/libtorch_cpu.so)
 if(NOT EXISTS ${torch_library})
   message(FATAL_ERROR "No libtorch in ${torch_dir}: ${torch_library} is not there.")
 endif()
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${torch_library}) # it may be replaced by the CUDA build
 file(STRINGS ${torch_dir}/include/torch/headeronly/version.h version_lines REGEX "#define TORCH_VERSION_M(AJOR|INOR) ")
 string(REGEX REPLACE ".*MAJOR ([0-9]+).*MINOR ([0-9]+).*" "\\1.\\2" RHEA_TORCH_VERSION "${version_lines}")
 if(RHEA_TORCH_VERSION VERSION_LESS 2.11)

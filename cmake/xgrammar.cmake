@@ -35,15 +35,32 @@ if(NOT EXISTS ${xgrammar_dir}/unpacked)
 endif()
 
 # Its own CMake project would take -O3 with link-time optimization, which makes the first build minutes longer.
-file(GLOB sources ${xgrammar_dir}/cpp/*.cc ${xgrammar_dir}/cpp/converter_ext/*.cc ${xgrammar_dir}/cpp/support/*.cc)
-add_library(xgrammar STATIC EXCLUDE_FROM_ALL ${sources})
-set_target_properties(xgrammar PROPERTIES CXX_STANDARD 17 UNITY_BUILD OFF EXPORT_COMPILE_COMMANDS OFF)
+function(xgrammar_unit name)
+  list(TRANSFORM ARGN REPLACE ".+" "#include <\\0>\n" OUTPUT_VARIABLE lines)
+  list(JOIN lines "" text)
+  # Two of the sources define this constant.
+  string(REGEX REPLACE "[^\n]*minimax_m3[^\n]*" "#define kStringCacheKey kMinimaxKey\n\\0\n#undef kStringCacheKey" text "${text}")
+  rhea_write_unit(xgrammar.${name} "${text}")
+  target_sources(xgrammar PRIVATE ${unit})
+  set(unit ${unit} PARENT_SCOPE)
+endfunction()
+
+add_library(xgrammar STATIC EXCLUDE_FROM_ALL)
+set(cpp ${xgrammar_dir}/cpp)
+file(GLOB sources RELATIVE ${cpp} ${cpp}/*.cc ${cpp}/converter_ext/*.cc ${cpp}/support/*.cc)
+set(per_token earley_parser.cc grammar_matcher.cc)
+# Rhea has no grammars in Lark's syntax, whose converter is a tenth of the library.
+list(REMOVE_ITEM sources ${per_token} lark_converter.cc)
+file(CONFIGURE OUTPUT ${cpp}/no_lark.inc CONTENT [[
+xgrammar::Grammar xgrammar::LarkToGrammar(const std::string&, const std::optional<TokenizerInfo>&, const std::vector<NamedGrammar>&) {
+  throw std::runtime_error("this build has no Lark grammars");
+}
+]])
+xgrammar_unit(compiler ${sources} no_lark.inc)
+xgrammar_unit(matcher ${per_token})
+set_source_files_properties(${unit} PROPERTIES COMPILE_OPTIONS -O2)
+set_target_properties(xgrammar PROPERTIES CXX_STANDARD 17 EXPORT_COMPILE_COMMANDS OFF)
 target_compile_options(xgrammar PRIVATE -Og -w -fsigned-char -fvisibility=hidden)
-target_precompile_headers(xgrammar PRIVATE <algorithm> <functional> <iomanip> <map> <memory> <optional> <set> <sstream>
-                                           <unordered_map> <unordered_set> <variant> <vector>)
 target_compile_definitions(xgrammar PRIVATE XGRAMMAR_ENABLE_CPPTRACE=0 XGRAMMAR_ENABLE_INTERNAL_CHECK=0 XGRAMMAR_LOG_CUSTOMIZE=1)
 target_include_directories(xgrammar SYSTEM PUBLIC ${xgrammar_dir}/include ${xgrammar_dir}/3rdparty/dlpack/include
-                                           PRIVATE ${xgrammar_dir}/3rdparty/picojson)
-# These two run for every token.
-set_source_files_properties(${xgrammar_dir}/cpp/earley_parser.cc ${xgrammar_dir}/cpp/grammar_matcher.cc
-                            PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)
+                                           PRIVATE ${cpp} ${xgrammar_dir}/3rdparty/picojson)

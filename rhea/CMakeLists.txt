@@ -30,7 +30,11 @@ get_property(light_modules GLOBAL PROPERTY RHEA_LIGHT_MODULES)
 get_property(torch_modules GLOBAL PROPERTY RHEA_TORCH_MODULES)
 add_library(rhea SHARED)
 set_target_properties(rhea PROPERTIES LINKER_LANGUAGE CXX)
-foreach(module ${light_modules} ${torch_modules})
+# The linker keeps the first copy of a template's code, which should be the most optimized.
+get_property(modules GLOBAL PROPERTY RHEA_HOT_MODULES)
+list(APPEND modules ${torch_modules} ${light_modules})
+list(REMOVE_DUPLICATES modules)
+foreach(module ${modules})
   # All objects, used here or not; the archive after them adds nothing but the libraries that the module needs.
   target_sources(rhea PRIVATE $<TARGET_OBJECTS:${module}>)
   target_link_libraries(rhea PRIVATE ${module})

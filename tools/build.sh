@@ -1,35 +1,83 @@
 #!/usr/bin/env bash
-# Configures (once) and builds. Usage: tools/build.sh PRESET [ninja targets...]; RHEA_TORCH_DIR and RHEA_PYTHON as in setup.sh.
+# Configures and builds. Usage: tools/build.sh PRESET [ninja targets...]
+#
+# Environment, which the build folder remembers: RHEA_SIMD (cmake/simd.cmake), RHEA_TORCH_DIR and RHEA_PYTHON (setup.sh).
+# CMAKE_BUILD_PARALLEL_LEVEL sets the number of jobs.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source tools/toolchain.sh
 
+if [ "$#" = 0 ]; then
+  echo "usage: tools/build.sh PRESET [TARGET...], such as: tools/build.sh release programs" >&2
+  exit 2
+fi
 preset=$1
 shift
 folder=build
 [ "$preset" = release ] || folder=build-$preset
+jobs=$(tools/count_jobs.sh)
 
-named_torch=()
-[ -z "${RHEA_TORCH_DIR:-}" ] || named_torch+=("-DRHEA_TORCH_DIR=$RHEA_TORCH_DIR")
-[ -z "${RHEA_PYTHON:-}" ] || named_torch+=("-DRHEA_PYTHON=$RHEA_PYTHON")
-if [ ! -e "$folder/build.ninja" ] || [ "${#named_torch[@]}" -gt 0 ]; then
-  said=$(cmake --preset "$preset" "${named_torch[@]}" 2>&1) || {
-    printf '%s\n' "$said" >&2
+# Shows CMake's warnings, and all of its output if it fails.
+configure() {
+  local output
+  [ ! -t 1 ] || echo "build: configuring $folder/"
+  if ! output=$(cmake "$@" 2>&1); then
+    printf '%s\n' "$output" >&2
     exit 1
-  }
+  fi
+  sed -n '/^CMake Warning/,/^$/p' <<<"$output" >&2
+}
+
+settings=()
+for name in RHEA_SIMD RHEA_TORCH_DIR RHEA_PYTHON; do
+  [ -z "${!name:-}" ] || settings+=("-D$name=${!name}")
+done
+if [ ! -e "$folder/build.ninja" ]; then
+  configure --preset "$preset" "${settings[@]}"
+elif [ "${#settings[@]}" -gt 0 ] || [ "$jobs" != "$(cat "$folder/jobs.txt" 2>/dev/null)" ]; then
+  configure -B "$folder" "${settings[@]}"
 fi
 
-# Line by line, as they come; nothing when there is nothing to build. (ninja -n cannot tell that: it takes every check of the
-# lists of files for one that found new ones.)
-show_lines() {
-  local line said=
-  while IFS= read -r line; do
-    case $line in
-    "ninja: Entering directory"* | "ninja: no work to do." | *"Re-checking globbed directories..."*) continue ;;
-    esac
-    [ -n "$said" ] || echo "build: $folder"
-    said=1
-    printf '%s\n' "$line"
-  done
+# ninja -n cannot tell whether there is work: it takes every check of the lists of files for one that found new ones.
+drop_idle_lines() {
+  grep --line-buffered --text -vE '^ninja: (Entering directory|no work to do)|Re-checking globbed directories' || true
 }
-NINJA_STATUS="[%f/%t %es] " ninja -C "$folder" "$@" | show_lines
+
+show_lines() {
+  local line
+  IFS= read -r line || return 0
+  printf 'build: %s\n%s\n' "$folder" "$line"
+  cat
+}
+
+# Rewrites one line every second. The compiler's messages scroll above it.
+show_progress() {
+  local line='' part status steps=starting
+  while true; do
+    status=0
+    IFS= read -r -t 1 part || status=$?
+    line+=$part # a timeout may fall inside a line
+    if [ "$status" = 1 ]; then
+      break
+    elif [ "$status" = 0 ]; then
+      if [[ $line =~ ^\[([0-9]+)/([0-9]+)\  ]]; then
+        steps="${BASH_REMATCH[1]} of ${BASH_REMATCH[2]} steps"
+      elif [[ $line != "-- "* ]]; then
+        printf '\r\033[K%s\n' "$line"
+      fi
+      line=
+    fi
+    printf '\r\033[Kbuild: %s, %d at a time, %d:%02d elapsed' "$steps" "$jobs" $((SECONDS / 60)) $((SECONDS % 60))
+  done
+  if [ "$steps" = starting ]; then
+    printf '\r\033[K'
+  else
+    echo
+  fi
+}
+
+show=show_lines
+if [ -t 1 ] && [ "${TERM:-dumb}" != dumb ]; then
+  show=show_progress
+fi
+NINJA_STATUS="[%f/%t %es] " ninja -C "$folder" -j "$jobs" "$@" | drop_idle_lines | "$show"

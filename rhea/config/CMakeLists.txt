@@ -1,1 +1,1 @@
-rhea_module(config LINK rhea_core PkgConfig::tomlplusplus yaml-cpp)
+rhea_module(config COLD LINK rhea_core PkgConfig::tomlplusplus yaml-cpp)

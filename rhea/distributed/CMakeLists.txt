@@ -1,1 +1,1 @@
-rhea_module(distributed TORCH LINK rhea_config rhea_ops)
+rhea_module(distributed TORCH COLD LINK rhea_config rhea_ops)

@@ -1,1 +1,1 @@
-rhea_module(finetune TORCH LINK rhea_train rhea_eval)
+rhea_module(finetune TORCH COLD LINK rhea_train rhea_eval)

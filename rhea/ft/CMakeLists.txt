@@ -1,6 +1,4 @@
 add_subdirectory(lighthouse)
 add_subdirectory(wire)
 add_subdirectory(config)
-add_subdirectory(replicas)
-add_subdirectory(torchft)
-add_subdirectory(finetune)
+rhea_module(replicas TORCH COLD FOLDERS replicas torchft finetune LINK rhea_finetune rhea_lighthouse rhea_fault_tolerant_config)

@@ -1,1 +1,1 @@
-rhea_module(metrics LINK rhea_config)
+rhea_module(metrics COLD LINK rhea_config)

@@ -1,1 +1,1 @@
-rhea_module(peft TORCH LINK rhea_models rhea_checkpoint rhea_tokenizers)
+rhea_module(peft TORCH COLD LINK rhea_models rhea_checkpoint rhea_tokenizers)

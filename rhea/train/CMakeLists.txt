@@ -1,1 +1,1 @@
-rhea_module(train TORCH LINK rhea_pretrained rhea_models rhea_optim rhea_distributed rhea_parallel rhea_checkpoint rhea_data rhea_metrics)
+rhea_module(train TORCH COLD LINK rhea_pretrained rhea_models rhea_optim rhea_distributed rhea_parallel rhea_checkpoint rhea_data rhea_metrics)

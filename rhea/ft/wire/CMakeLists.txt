@@ -1,7 +1,7 @@
 # torchft's protocol. The wheel of libtorch has headers of another protobuf, so nothing here may see libtorch.
 find_program(PROTOC protoc REQUIRED)
 find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
-pkg_check_modules(grpc REQUIRED IMPORTED_TARGET grpc++ protobuf)
+include(grpc)
 
 set(proto ${CMAKE_CURRENT_SOURCE_DIR}/torchft.proto)
 set(generated ${CMAKE_CURRENT_BINARY_DIR}/torchft)
@@ -10,20 +10,20 @@ add_custom_command(OUTPUT ${messages} DEPENDS ${proto} VERBATIM
   COMMAND ${PROTOC} -I ${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${CMAKE_CURRENT_BINARY_DIR} --grpc_out=${CMAKE_CURRENT_BINARY_DIR}
           --plugin=protoc-gen-grpc=${GRPC_CPP_PLUGIN} ${proto})
 
-add_library(rhea_wire_messages STATIC ${messages})
+rhea_write_unit(wire_messages "#include <torchft.pb.cc>\n#include <torchft.grpc.pb.cc>\n")
+add_library(rhea_wire_messages STATIC ${unit} ${generated}.pb.h ${generated}.grpc.pb.h)
 target_include_directories(rhea_wire_messages SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_DIR})
-target_link_libraries(rhea_wire_messages PUBLIC PkgConfig::grpc)
+target_link_libraries(rhea_wire_messages PUBLIC grpc::grpc)
 target_compile_options(rhea_wire_messages PRIVATE $<$<CONFIG:Release>:-O${RHEA_DEFAULT_LEVEL}>)
 
-file(GLOB sources CONFIGURE_DEPENDS *.cpp)
-add_library(rhea_wire STATIC ${sources})
+file(GLOB sources CONFIGURE_DEPENDS *.cpp module/*.cpp)
+rhea_unit(wire ${sources})
+add_library(rhea_wire OBJECT ${unit})
 target_link_libraries(rhea_wire PUBLIC rhea_lighthouse PRIVATE rhea_wire_messages PkgConfig::httplib)
-rhea_use_precompiled(rhea_wire light)
+target_compile_options(rhea_wire PRIVATE -fvisibility=hidden)
 
 # librhea_wire.so (wire.h). It shares nothing with its host but interfaces.
-file(GLOB module_sources CONFIGURE_DEPENDS module/*.cpp)
-add_library(rhea_wire_module MODULE ${module_sources} http_server.cpp messages.cpp)
+add_library(rhea_wire_module MODULE)
 set_target_properties(rhea_wire_module PROPERTIES OUTPUT_NAME rhea_wire)
-target_link_libraries(rhea_wire_module PRIVATE rhea_options rhea_core rhea_wire_messages PkgConfig::httplib)
-target_compile_options(rhea_wire_module PRIVATE -fvisibility=hidden)
+target_link_libraries(rhea_wire_module PRIVATE rhea_wire)
 target_link_options(rhea_wire_module PRIVATE -Wl,--exclude-libs,ALL)

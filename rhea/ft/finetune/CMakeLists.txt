@@ -1,1 +1,0 @@
-rhea_module(finetune_replicas TORCH LINK rhea_replicas rhea_finetune)

@@ -1,1 +1,0 @@
-rhea_module(replicas TORCH LINK rhea_train rhea_hub rhea_lighthouse rhea_fault_tolerant_config)

@@ -1,1 +1,0 @@
-rhea_module(torchft TORCH LINK rhea_replicas)

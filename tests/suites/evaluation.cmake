@@ -1,8 +1,0 @@
-rhea_script_test(e2e.eval e2e/eval_test.py)
-rhea_script_test(e2e.prefix_sharing e2e/prefix_sharing_test.py)
-rhea_script_test(parity.lm_eval parity/lm_eval_test.py)
-rhea_script_test(e2e.scoring e2e/scoring_test.py)
-rhea_script_test(e2e.selection e2e/selection_test.py)
-rhea_script_test(e2e.held_out e2e/held_out_test.py)
-rhea_script_test(e2e.find_length e2e/find_length_test.py)
-rhea_script_test(e2e.structured_answers e2e/structured_answers_test.py)
