@@ -3,13 +3,12 @@
 
     clang_tidy.py FILE...
 
-Parsing library headers takes most of clang-tidy's time, so neighboring sources are checked as one translation unit. They
-are concatenated rather than included, because some checks only look at the main file. If a batch fails, its files are checked
-one by one: that gives the real line numbers, and clears files whose local names merely collide.
+Parsing library headers takes most of clang-tidy's time, so the sources of a module are checked as one translation unit. They are
+concatenated rather than included, because some checks only look at the main file. A batch that has passed with the same inputs
+is skipped.
 """
 import functools
 import json
-import os
 import re
 import shlex
 import subprocess
@@ -20,17 +19,27 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
+from tidy_cache import TidyCache
+
 ROOT = Path(__file__).resolve().parents[1]
-DATABASE = ROOT / "build/compile_commands.json"
+BUILD = ROOT / "build"
+DATABASE = BUILD / "compile_commands.json"
+CLANG_TIDY = ROOT / ".venv/bin/clang-tidy"
+CONFIG = ROOT / ".clang-tidy"
+EXTRA_FLAGS = ("-Werror", "-Wno-pass-failed", "-fno-openmp")  # clang-tidy ships without omp.h
 # Undefining a macro makes readability-duplicate-include forget the includes of the previous file.
-SEPARATOR = "\n#undef RHEA_NEXT_FILE\n"
-
-Flags = tuple[str, ...]
+SEPARATOR = "#undef RHEA_NEXT_FILE"
 
 
-class Unit(NamedTuple):
-    name: Path
-    flags: Flags
+class Target(NamedTuple):
+    name: str
+    flags: tuple[str, ...]
+    in_namespaces: bool = False  # programs, as cmake/programs.cmake compiles them
+
+
+class Line(NamedTuple):
+    text: str
+    origin: str = ""
 
 
 @functools.cache
@@ -39,85 +48,123 @@ def quoted_includes(path: Path) -> list[Path]:
     return [(folder / name).resolve() for name in names for folder in (path.parent, ROOT)]
 
 
-def read_units() -> dict[Path, Unit]:
-    """Maps each source of the build to its unit: a unity file, whose sources are known to compile together, or its folder."""
-    units: dict[Path, Unit] = {}
+def target_of_command(command: str) -> Target:
+    words = shlex.split(command)
+    if "-Winvalid-pch" in words:  # followed by -include HEADER, which clang would have to parse
+        start = words.index("-Winvalid-pch")
+        del words[start : start + 3]
+    output = words.index("-o")
+    return Target(words[output + 1].partition(".dir/")[0], tuple(words[1:output]))
+
+
+def read_targets() -> dict[Path, Target]:
+    """Maps each source of the build to its target."""
+    targets: dict[Path, Target] = {}
     for entry in json.loads(DATABASE.read_text(encoding="utf-8")):
-        words, path = shlex.split(entry["command"]), Path(entry["file"]).resolve()
-        flags = tuple(words[1 : words.index("-o")])
-        if path.parent.name == "Unity":
-            units |= dict.fromkeys(quoted_includes(path), Unit(path, flags))
-        else:
-            units[path] = Unit(path.parent, flags)
-    return units
+        path = Path(entry["file"]).resolve()
+        target = target_of_command(entry["command"])
+        for source in quoted_includes(path) if path.parent.name == "units" else [path]:
+            if source.parent == path.parent / "programs":
+                original = source.read_text(encoding="utf-8").split('"')[1]  # from its #line
+                targets[(BUILD / original).resolve()] = target._replace(in_namespaces=True)
+            elif source.suffix == ".cpp" and source.exists():
+                targets.setdefault(source, target)
+    return targets
 
 
-def unit_of(path: Path, units: dict[Path, Unit]) -> Unit:
-    """Returns the file's unit. A file outside the build takes the flags of a source that includes it, or else of a recipe."""
-    if path in units:
-        return units[path]
-    users = (source for source in units if source.exists() and path in quoted_includes(source))
-    return Unit(Path(*path.parts[: len(ROOT.parts) + 1]), units[next(users, ROOT / "recipes/pretrain.cpp")].flags)
+def target_of(path: Path, targets: dict[Path, Target]) -> Target:
+    """Returns the file's target. A header takes that of a source that includes it, and any other file a recipe's flags."""
+    if path in targets:
+        return targets[path]
+    for source, target in targets.items():
+        if path in quoted_includes(source) and not is_kernel(source):
+            return target
+    top_folder = Path(*path.parts[: len(ROOT.parts) + 1])
+    return Target(str(top_folder), targets[ROOT / "recipes/pretrain.cpp"].flags)
 
 
-def source_text(path: Path) -> str:
-    return f'#include "{path}"\n' if path.suffix == ".h" else path.read_text(encoding="utf-8")
+def is_kernel(path: Path) -> bool:
+    return "#define HWY_TARGET_INCLUDE" in path.read_text(encoding="utf-8")
 
 
-def make_batches(files: list[Path]) -> list[tuple[list[Path], Flags]]:
-    """Groups files by unit, largest batch first. A header is checked through a file that includes it, if any does."""
-    units = read_units()
+def make_batches(files: set[Path]) -> list[tuple[Target, list[Path]]]:
+    """Groups files by target, largest batch first. A header is checked through a file that includes it, if any does."""
+    targets = read_targets()
     included = {header for path in files for header in quoted_includes(path) if header != path}
-    groups: dict[Unit, list[Path]] = defaultdict(list)
-    for path in sorted(set(files) - included):
-        unit = unit_of(path, units)
-        stands_alone = re.search(r"^int main\(|HWY_TARGET_INCLUDE", source_text(path), re.MULTILINE)
-        groups[Unit(path, unit.flags) if stands_alone else unit].append(path)
-    return sorted(((group, unit.flags) for unit, group in groups.items()), key=lambda batch: -len(batch[0]))
+    batches: dict[Target, list[Path]] = defaultdict(list)
+    for path in sorted(files - included):
+        target = target_of(path, targets)
+        if is_kernel(path):  # it includes itself
+            target = target._replace(name=str(path))
+        batches[target].append(path)
+    return sorted(batches.items(), key=lambda batch: -len(batch[1]))
 
 
-def run_clang_tidy(batch: list[Path], flags: Flags, header_filter: str) -> str:
-    """Returns the findings in one translation unit, or an empty string."""
+def lines_of(path: Path) -> list[Line]:
+    if path.suffix == ".h":
+        return [Line(f'#include "{path}"', f"{path}:1")]
+    return [Line(text, f"{path}:{number}") for number, text in enumerate(path.read_text(encoding="utf-8").split("\n"), 1)]
+
+
+def concatenate(target: Target, batch: list[Path]) -> list[Line]:
+    result: list[Line] = []
+    for number, path in enumerate(batch):
+        lines = lines_of(path)
+        if target.in_namespaces:
+            includes = [line for line in lines if line.text.startswith("#include ")]
+            body = [line for line in lines if line not in includes]
+            lines = [*includes, Line(f"namespace program_{number} {{"), *body, Line("}")]
+        result += [*lines, Line(SEPARATOR)]
+    return result
+
+
+@functools.cache
+def describe_tool() -> str:
+    return subprocess.check_output([CLANG_TIDY, "--version"], text=True) + CONFIG.read_text(encoding="utf-8")
+
+
+def header_filter(files: set[Path]) -> str:
+    return "|".join(re.escape(f"/{path.parent.name}/{path.name}") + "$" for path in files if path.suffix == ".h") or "^$"
+
+
+def check_batch(target: Target, batch: list[Path], cache: TidyCache) -> str | None:
+    """Returns the findings, an empty string if there are none, or None if the batch was skipped."""
+    lines = concatenate(target, batch)
+    text = "".join(f"{line.text}\n" for line in lines)
+    flags = [*target.flags, *sorted({f"-iquote{path.parent}" for path in batch}), *EXTRA_FLAGS]
+    description = "\n".join([describe_tool(), *flags, text])
+    if cache.has_passed(description):
+        return None
     with tempfile.TemporaryDirectory(prefix="rhea-tidy-") as folder:
-        source = batch[0]
-        if len(batch) > 1 or source.suffix == ".h":
-            source = Path(folder) / "batch.cpp"
-            source.write_text(SEPARATOR.join(map(source_text, batch)), encoding="utf-8")
-        command = [f"{ROOT}/.venv/bin/clang-tidy", "--quiet", f"--config-file={ROOT}/.clang-tidy",
-                   f"--header-filter={header_filter}", str(source), "--", *flags, *(f"-iquote{path.parent}" for path in batch),
-                   "-Wno-pass-failed", "-Wno-ignored-gch", "-fno-openmp"]  # clang-tidy ships without omp.h
+        source = Path(folder, "batch.cpp")
+        source.write_text(text, encoding="utf-8")
+        depfile = Path(folder, "batch.d")
+        options = ["--quiet", f"--config-file={CONFIG}", f"--header-filter={header_filter(cache.checked)}"]
+        command = [str(CLANG_TIDY), *options, str(source), "--", *flags, f"-Wp,-MD,{depfile}"]
         result = subprocess.run(command, capture_output=True, text=True, check=False)
-    if result.returncode == 0:
-        return ""
-    return result.stdout or f"{batch[0]}: clang-tidy exited with {result.returncode}\n{result.stderr}"
-
-
-def check_batch(batch: list[Path], flags: Flags, header_filter: str) -> str:
-    together = run_clang_tidy(batch, flags, header_filter)
-    if not together or len(batch) == 1:
-        return together
-    findings = "".join(run_clang_tidy([path], flags, header_filter) for path in batch)
-    if not findings:
-        reason = together.splitlines()[0].partition("error: ")[2]
-        print(f"note: {batch[0].parent} was checked file by file, which is slower: {reason}", flush=True)
-    return findings
+        if result.returncode == 0:
+            cache.record_pass(description, depfile)
+            return ""
+    findings = re.sub(rf"{re.escape(str(source))}:(\d+)", lambda place: lines[int(place[1]) - 1].origin, result.stdout)
+    return findings or f"{batch[0]}: clang-tidy exited with {result.returncode}\n{result.stderr}"
 
 
 def main() -> None:
-    files = sorted({Path(name).resolve() for name in sys.argv[1:]})
+    files = {Path(name).resolve() for name in sys.argv[1:]}
     if not files:
         sys.exit(__doc__)
     if not DATABASE.exists():
         sys.exit(f"{DATABASE} is missing: run tools/build.sh release first")
-    if wrong := [str(path) for path in files if path.suffix not in (".h", ".cpp") or not path.is_file()]:
+    if wrong := [str(path) for path in sorted(files) if path.suffix not in (".h", ".cpp") or not path.is_file()]:
         sys.exit(f"expected existing .h or .cpp files, got {', '.join(wrong)}")
-    header_filter = "|".join(f"/{re.escape(path.parent.name)}/{re.escape(path.name)}$" for path in files if path.suffix == ".h")
-    batches, failed = make_batches(files), 0
-    with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        for findings in pool.map(lambda batch: check_batch(batch[0], batch[1], header_filter or "^$"), batches):
-            print(findings, end="", flush=True)
-            failed += bool(findings)
-    print(f"clang-tidy: {len(files)} files in {len(batches)} batches, {failed} with findings")
+    cache = TidyCache(ROOT, files)
+    results = []
+    with ThreadPoolExecutor(int(subprocess.check_output([ROOT / "tools/count_jobs.sh"]))) as pool:
+        for findings in pool.map(lambda batch: check_batch(batch[0], batch[1], cache), make_batches(files)):
+            print(findings or "", end="", flush=True)
+            results.append(findings)
+    failed = sum(map(bool, results))
+    print(f"clang-tidy: {len(files)} files in {len(results)} batches, {results.count(None)} unchanged, {failed} with findings")
     sys.exit(1 if failed else 0)
 
 
