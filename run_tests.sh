@@ -1,21 +1,24 @@
 #!/usr/bin/env bash
-# Sets up, builds, lints and tests, then prints the slowest tests, the failures and the time of each phase.
+# Sets up, builds, lints and tests, then prints the failures, the slowest tests and the time of each phase.
 #
-#   ./run_tests.sh            what CI runs
-#   ./run_tests.sh --long     also the long.* tests: full sizes, more repetitions, the live Hugging Face hub
-#   ./run_tests.sh -L fast    other arguments go to ctest, and clang-tidy is skipped
+#   ./run_tests.sh                 the short suite
+#   ./run_tests.sh --long          then the long suite: full sizes, more repetitions, the live Hugging Face hub
+#   ./run_tests.sh -L fast         about a minute of tests
+#   ./run_tests.sh -R e2e.resume   the tests whose name matches. Those of the long suite begin with "long."
+#
+# Other arguments go to pytest, such as a file, -k WORD or --last-failed.
 set -euo pipefail
 cd "$(dirname "$0")"
-export RHEA_WERROR=${RHEA_WERROR:-ON} # applies to a new build folder
+unset PYTHONDONTWRITEBYTECODE # the packages are installed without bytecode
 
-selection=(--label-exclude long)
-ctest_arguments=()
+with_long=
+arguments=()
 for argument in "$@"; do
-  if [ "$argument" = --long ]; then
-    selection=()
-  else
-    ctest_arguments+=("$argument")
-  fi
+  case $argument in
+    --long) with_long=1 ;;
+    -h | --help) exec sed -n '2,/^set /s/^# \?//p' run_tests.sh ;;
+    *) arguments+=("$argument") ;;
+  esac
 done
 
 summary=
@@ -33,26 +36,23 @@ phase() {
 }
 
 build_and_install_test_packages() {
-  tools/setup.sh --tests &
+  mkdir -p build
+  tools/setup.sh --tests >build/setup.log 2>&1 & # its lines would break the build's progress line
   local installer=$! status=0 target=all
-  [ "${ctest_arguments[*]}" != "-L fast" ] || target=fast_tests
+  [ "${arguments[*]}" != "-L fast" ] || target=fast_tests
   tools/build.sh release "$target" || status=$?
+  tail --lines=+1 --follow --sleep-interval=0.1 --pid="$installer" build/setup.log
   wait "$installer" && return "$status"
 }
 
-run_ctest() {
-  local log=build/tests.log status=0
-  ctest --test-dir build --parallel "$(nproc)" --output-on-failure --no-tests=error --output-junit tests.xml \
-    "${selection[@]}" "${ctest_arguments[@]}" 2>&1 | tee "$log" || status=$?
-  printf '\nSlowest tests (all timings are in build/tests.xml):\n'
-  sed -nE 's/^ *[0-9]+\/[0-9]+ Test +#[0-9]+: ([^ ]+) .* ([0-9.]+) sec.*/\2 s  \1/p' "$log" | sort -rn | sed -n 1,10p
-  return "$status"
-}
-
-# Repeats the beginning of each failed test's output, which a long log would bury.
-print_failures() {
-  awk '/^ *([0-9]+\/[0-9]+ Test|Start) +#?[0-9]+: / { left = /\*\*\*(Failed|Timeout|Exception)/ ? 40 : 0 }
-       left > 0 && !/: passed \(/ { print substr($0, 1, 240); left-- }' build/tests.log
+ran_tests=
+run_pytest() {
+  local status=0 nothing_selected=5
+  .venv/bin/pytest --durations=10 "$@" "${arguments[@]}" || status=$?
+  if [ "$status" != "$nothing_selected" ]; then
+    ran_tests=1
+    return "$status"
+  fi
 }
 
 phase setup tools/setup.sh
@@ -60,9 +60,13 @@ source tools/toolchain.sh
 phase "build, test packages" build_and_install_test_packages
 failed=0
 phase lint tools/lint.sh || failed=1
-phase ctest run_ctest || failed=1
-if [ "${#ctest_arguments[@]}" = 0 ]; then
-  phase clang-tidy tools/lint.sh --tidy || failed=1
+RHEA_LONG=0 phase tests run_pytest --junitxml=build/tests.xml --numprocesses="$(tools/count_jobs.sh)" || failed=1
+if [ -n "$with_long" ]; then
+  # One at a time, because several of them are whole builds.
+  RHEA_LONG=1 phase "long tests" run_pytest --junitxml=build/long-tests.xml || failed=1
 fi
-print_failures
+if [ -z "$ran_tests" ]; then
+  echo "run_tests.sh: no test matches ${arguments[*]}. Names are AREA.FILE, and long.* needs --long." >&2
+  failed=1
+fi
 exit "$failed"

@@ -1,17 +1,14 @@
-#!/usr/bin/env python3
-"""Cross-compiles the kernel tests for aarch64 and runs a selection under qemu-user.
-
-    aarch64_test.py [NINJA_ARGUMENT...]    with `programs`, also cross-compiles those and trains a tiny model
-"""
+"""Cross-compiles the kernel tests for aarch64 and runs a selection under qemu-user."""
 import os
 import pathlib
 import re
 import subprocess
-import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-from program import losses, rhea, scratch, tiny, write_texts  # noqa: E402
+import pytest
+from program import losses, rhea, scratch, tiny, write_texts
+
+pytestmark = [pytest.mark.named("aarch64"), pytest.mark.long, pytest.mark.timeout(7200)]
 
 BUILD = ROOT / "build-aarch64"
 # Every family of kernels, at small shapes: emulating all of test_ops takes more than 20 minutes.
@@ -54,15 +51,15 @@ def check_programs():
     assert worst < 1e-4  # fp32 sums in another order
 
 
-def main():
-    subprocess.run([ROOT / "tools/cross_aarch64.sh", "test_ops", *sys.argv[1:]], check=True)
+def test_kernels():
+    subprocess.run([ROOT / "tools/cross_aarch64.sh", "test_ops"], check=True)
     describe_cpu(BUILD / "sysroot")
     output = emulate("test_ops", "--gtest_filter=" + ":".join(SELECTION))
     for pattern in SELECTION:
         assert re.search(r"OK \] " + pattern.replace("*", ".*"), output), f"no test matches {pattern}"
-    if "programs" in sys.argv:
-        check_programs()
 
 
-if __name__ == "__main__":
-    main()
+def test_programs():
+    subprocess.run([ROOT / "tools/cross_aarch64.sh", "programs"], check=True)
+    describe_cpu(BUILD / "sysroot")
+    check_programs()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """With RHEA_TOOLCHAIN=system, tools/setup.sh rejects an unsuitable system before it installs anything.
 
 Scripts play the system's programs.
@@ -43,7 +42,3 @@ class CheckSystem(unittest.TestCase):
 
     def test_accepts_a_fresh_system_with_apt(self):
         self.assertEqual(run_on(APT, "check_system.sh").returncode, 0)
-
-
-if __name__ == "__main__":
-    unittest.main()

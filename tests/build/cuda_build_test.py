@@ -1,22 +1,18 @@
-#!/usr/bin/env python3
 """Builds Rhea against a CUDA build of torch, with NCCL, and runs the fast tests with it on the CPU. Needs no GPU or CUDA toolkit.
 
 RHEA_CUDA_PYTHON names a Python that has such a torch. Without it, the test installs one (5 GB) into build-cuda/venv.
 """
 
-import os
-import pathlib
 import re
 import subprocess
-import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+import pytest
+from null_runtime import cuda_python
+from program import ROOT, losses, require, rhea, run_pytest, scratch, tiny, write_texts
+
+pytestmark = [pytest.mark.named("cuda_build"), pytest.mark.long, pytest.mark.timeout(7200)]
+
 BUILD = ROOT / "build-cuda"
-os.environ.update(RHEA_BIN=str(BUILD / "bin"), CUDA_VISIBLE_DEVICES="")
-os.environ.pop("RHEA_LONG", None)
-sys.path[:0] = [str(ROOT / "tests/e2e"), str(ROOT / "tests/null_cuda")]
-from null_runtime import cuda_python  # noqa: E402
-from program import losses, require, rhea, scratch, tiny, write_texts  # noqa: E402
 
 
 def run(*command):
@@ -48,13 +44,11 @@ def check_two_ranks_train():
     require(found[20][0] < found[1][0], f"the loss did not fall: {found}")
 
 
-def main():
+def test_cuda_build(monkeypatch):
+    monkeypatch.setattr("program.BIN", BUILD / "bin")
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "")
     build()
     check_nccl_module()
-    run("ctest", "--test-dir", BUILD, "--output-on-failure", "--no-tests=error", "-L", "fast")
+    run_pytest("-L", "fast", RHEA_BIN=str(BUILD / "bin"), RHEA_LONG="0")
     run(BUILD / "bin/test_distributed", "--gtest_brief=1", "--gtest_filter=NativeGroup.*")
     check_two_ranks_train()
-
-
-if __name__ == "__main__":
-    main()

@@ -1,20 +1,15 @@
-#!/usr/bin/env python3
 """Every header that a release installed is still installed. With RHEA_LONG=1, it checks instead that each public header
 provides its declarations when it is included alone, from the installation.
-
-    headers_test.py [TEST ...]
 """
 import pathlib
 import re
 import shlex
 import shutil
 import subprocess
-import sys
 
 import pytest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
-from program import BIN, LONG, ROOT, require, run_tests
+from program import BIN, ROOT, require
 
 LIBRARY_HEADERS = ["ATen/core/Tensor.h", "filesystem", "fmt/format.h", "functional", "map", "span", "variant"]
 
@@ -70,8 +65,3 @@ def each_header_provides_its_declarations(folder, api):
         if result.returncode != 0:
             failures.append(f"{header}:\n{result.stderr}")
     require(not failures, "\n".join(failures))
-
-
-if __name__ == "__main__":
-    tests = [released_headers_are_installed, a_listed_header_must_exist]
-    run_tests([each_header_provides_its_declarations] if LONG else tests, sys.argv[1:])

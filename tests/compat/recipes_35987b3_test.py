@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs the frozen recipes of 35987b3 and later releases beside the current ones, with every config key of their release.
 
 The long suite compiles and runs the programs of each release's documentation.
@@ -8,15 +7,13 @@ import math
 import pathlib
 import re
 import subprocess
-import sys
 
 import pytest
 from recipes_test import VALIDATION, compare, keys, lighthouse, run, tiny
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 import grpo_setup
 import tiny_base
-from program import BIN, LONG, ROOT, losses, require, rhea, run_tests, tensors
+from program import BIN, ROOT, losses, require, rhea, tensors
 from server import CHAT, Server, user
 
 LATER_RELEASES = ["ead3562"]
@@ -168,17 +165,6 @@ def documented_programs_train(folder, release):
     require(len(rewards) == 4 and all(math.isclose(each, 1) for each in rewards), f"all responses are short, but got {rewards}")
 
 
-TESTS = [
-    pretrain_matches,
-    replica_recipes_match,
-    finetune_stops_early_and_keeps_the_best,
-    dpo_stops_early_and_keeps_the_best,
-    distill_selects_by_divergence,
-    grpo_stops_early_and_keeps_the_best,
-    inference_recipes_match,
-]
-
-
 @pytest.mark.parametrize("release", LATER_RELEASES)
 def test_fault_tolerant_finetune_matches(tmp_path, release):
     recipe = "finetune_fault_tolerant"
@@ -206,7 +192,3 @@ def test_documented_loss_reads_columns(tmp_path, release):
     run_documented(str(tmp_path), release, "column_loss", *tiny_base.settings(tmp_path, "dataset.columns=source,votes"))
     tiny_base.finetune(tmp_path, f"job.dump_folder={tmp_path}/plain")
     assert losses(tmp_path / "run")[1][0] == pytest.approx(losses(tmp_path / "plain")[1][0] / 2, rel=1e-5)
-
-
-if __name__ == "__main__":
-    run_tests([documented_programs_train] if LONG else TESTS, sys.argv[1:])

@@ -1,16 +1,10 @@
-#!/usr/bin/env python3
-"""Runs the frozen recipes of earlier releases beside the current ones, with every config key of those releases.
-
-    recipes_test.py [TEST ...]
-"""
+"""Runs the frozen recipes of earlier releases beside the current ones, with every config key of those releases."""
 import contextlib
 import json
 import pathlib
 import re
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
-from program import BIN, ROOT, losses, metrics, require, rhea, run_tests, small, tensors
+from program import BIN, ROOT, losses, metrics, require, rhea, small, tensors
 from replica_job import start_lighthouse
 
 # Accumulation and active clipping, so that every step of the loop affects the weights.
@@ -132,18 +126,3 @@ def replica_recipes_match(folder):
     }
     for recipe, config in configs.items():
         compare(f"{folder}/{recipe}", "b81f442", recipe, [*config, *tiny(folder)], lighthouse)
-
-
-TESTS = [
-    pretrain_matches,
-    e799f44_pretrain_matches_on_two_ranks,
-    e799f44_pretrain_rejects_fsdp,
-    e799f44_pretrain_resumes,
-    e799f44_documented_programs_train,
-    generate_and_chat_match,
-    finetune_matches,
-    replica_recipes_match,
-]
-
-if __name__ == "__main__":
-    run_tests(TESTS, sys.argv[1:])

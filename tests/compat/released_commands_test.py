@@ -1,17 +1,14 @@
-#!/usr/bin/env python3
-"""Runs the rhea commands in e799f44's documentation, each page in a scratch folder. Training runs get a tiny model.
-
-    released_commands_test.py [PAGE ...]
-"""
+"""Runs the rhea commands in e799f44's documentation, each page in a scratch folder. Training runs get a tiny model."""
 import json
 import os
 import pathlib
 import random
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
-from program import BIN, ROOT, require, scratch
+import pytest
+from program import BIN, ROOT
+
+pytestmark = [pytest.mark.named("compat.commands"), pytest.mark.long]
 
 
 def texts():
@@ -45,16 +42,10 @@ def run_page(page, folder, cache):
             yield f"{command}\nexited with {result.returncode}:\n{result.stderr.decode(errors='replace')[-1000:]}"
 
 
-def main():
-    pages = json.loads((ROOT / "tests/compat/e799f44/commands.json").read_text(encoding="utf-8"))
-    failures = []
-    with scratch() as cache:
-        for name in sys.argv[1:] or pages:
-            with scratch() as folder:
-                failures += run_page(pages[name], folder, cache)
-            print(f"{name}: {len(pages[name]['commands'])} commands", flush=True)
-    require(not failures, "\n".join(failures))
+PAGES = json.loads((ROOT / "tests/compat/e799f44/commands.json").read_text(encoding="utf-8"))
 
 
-if __name__ == "__main__":
-    main()
+@pytest.mark.parametrize("name", PAGES)
+def test_page(tmp_path, session_folder, name):
+    failures = run_page(PAGES[name], str(tmp_path), str(session_folder / "released_tokens"))
+    assert not failures, "\n".join(failures)

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Holds the documentation to the program: its commands run, its links lead somewhere, its keys exist.
 
 Each page with commands gets a scratch folder that looks like a clone in which everything is built. Blocks marked bash
@@ -10,12 +9,9 @@ first. Blocks marked diff are edits of recipes/pretrain.cpp, or of recipes/NAME.
 that the page makes with `rhea cp`, so its commands run the edited recipe. If the page resumes a run, resuming must be exact.
 If it shards the edited recipe, the losses must be those of one rank.
 
-    commands_test.py [PAGE.md ...]   all pages, or the commands of these only
-
 What takes long or needs the network is replaced by a stand-in that checks what can be checked (see STAND_INS and
 RHEA). What cannot be run at all is listed in EXCEPTIONS and MEASUREMENTS, with the reason.
 """
-import concurrent.futures
 import contextlib
 import json
 import os
@@ -25,14 +21,15 @@ import shlex
 import shutil
 import subprocess
 import sys
-import tempfile
 import time
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / name) for name in ("e2e", "parity")]
-import program  # noqa: E402
-import server  # noqa: E402
-import tiny_base  # noqa: E402
-from hub_server import Hub, Repository  # noqa: E402
+import program
+import pytest
+import server
+import tiny_base
+from hub_server import Hub, Repository
+
+pytestmark = pytest.mark.scalable
 
 ROOT, BIN = program.ROOT, program.BIN
 
@@ -63,10 +60,11 @@ GIVEN_RUNS = {
 # The address that pages give for `rhea serve`.
 DOCUMENTED_URL = "http://127.0.0.1:8000"
 
-# Runs the tests that -R names. Any other selection may hold this very test, so it is only listed, and must not be empty.
-CTEST = """#!/usr/bin/env bash
-[[ " $* " != *" -R "* ]] || exec "{ctest}" --no-tests=error "$@"
-"{ctest}" --show-only "$@" | grep "^Total Tests: [1-9]"
+# Runs the tests that -R names. Any other selection may hold this very test, so only the options are checked.
+PYTEST = """#!/usr/bin/env bash
+[[ " $* " = *" -R "* ]] || set -- "$@" --collect-only -R unit.config
+options=(--junitxml "$PWD/tests.xml" --basetemp "$PWD/pytest" -o "cache_dir=$PWD/pytest-cache")
+cd "{root}" && exec env -u PYTEST_XDIST_WORKER RHEA_LONG=0 "{python}" -m pytest "$@" "${{options[@]}}"
 """
 
 # lm-eval, with a local task in the place of the published one.
@@ -118,8 +116,6 @@ STAND_INS = {
     "bin/git": '[ "$1" = clone ]',
 }
 
-HUB = None  # started by main()
-
 # config.json of the models in configs/finetune, as far as their size depends on it.
 SHAPES = {
     "Qwen/Qwen3-0.6B": {"model_type": "qwen3", "hidden_size": 1024, "intermediate_size": 3072, "num_hidden_layers": 28,
@@ -153,17 +149,24 @@ def make_clone(folder, cache):
         shutil.copytree(ROOT / name, folder / name)
     for name in ("run_train.sh", "run_tests.sh", "CMakePresets.json"):
         shutil.copy(ROOT / name, folder / name)
-    for name in ("rhea", "tests", "benchmarks", "packaging", ".venv"):
+    for name in ("rhea", "tests", "benchmarks", "packaging"):
         (folder / name).symlink_to(ROOT / name)
     for name, body in STAND_INS.items():
         write_program(folder / name, "#!/usr/bin/env bash\n" + body.format(root=ROOT) + "\n")
-    for name in ("dictionary_chats.sh", "larger_number.sh", "toolchain.sh", "wordnet_path.sh"):
+    for name in ("count_jobs.sh", "dictionary_chats.sh", "larger_number.sh", "toolchain.sh", "wordnet_path.sh"):
         shutil.copy(ROOT / "tools" / name, folder / "tools")
     write_program(folder / "build/bin/rhea", RHEA.format(scratch=folder, cache=cache, rhea=BIN / "rhea"))
-    write_program(folder / "bin/ctest", CTEST.format(ctest=shutil.which("ctest")))
-    (folder / "build/CTestTestfile.cmake").write_text(f'subdirs("{BIN.parent}")\n')  # so that its logs stay in the clone
+    write_venv(folder / ".venv")
     write_lm_eval(folder)
     write_texts(folder)
+
+
+def write_venv(venv):
+    write_program(venv / "bin/pytest", PYTEST.format(root=ROOT, python=sys.executable))
+    for path in [*ROOT.glob(".venv/*"), *ROOT.glob(".venv/bin/*")]:
+        link = venv / path.relative_to(ROOT / ".venv")
+        if not link.exists():
+            link.symlink_to(path)
 
 
 def write_lm_eval(folder):
@@ -223,7 +226,6 @@ def write_texts(folder):
 
 def environment(folder):
     values = dict(os.environ, OMP_NUM_THREADS="1", NO_COLOR="1", XDG_CACHE_HOME=str(folder / "xdg"))
-    values |= {"HF_ENDPOINT": HUB.address, "HF_TOKEN": "", "no_proxy": "127.0.0.1"}
     values["PATH"] = os.pathsep.join([str(folder / "bin"), str(folder / "build/bin"), values["PATH"]])
     home = pathlib.Path.home()
     values.setdefault("CCACHE_DIR", str(home / ".ccache" if (home / ".ccache").is_dir() else home / ".cache/ccache"))
@@ -475,26 +477,40 @@ def check_generated_page(documentation):
     return []
 
 
-def main():
-    global HUB
-    HUB = start_hub()
-    hub_cache = tempfile.TemporaryDirectory()
-    os.environ |= {"HF_ENDPOINT": HUB.address, "HF_HOME": hub_cache.name, "HF_TOKEN": "", "no_proxy": "127.0.0.1"}
-    pages = markdown_files()
-    documentation = program.rhea("docs").stdout
-    keys = known_keys(documentation)
-    program.require(len(keys) > 50, f"found only {len(keys)} keys in what `rhea docs` prints")
-    problems = check_generated_page(documentation) + check_configs()
-    for page in pages:
-        problems += check_links(page) + check_keys(page, keys)
-    wanted = [page for page in pages if len(sys.argv) < 2 or page.name in sys.argv[1:]]
-    with_commands = [page for page in wanted if re.search(r"^```(bash|sh|console|diff)", page.read_text(encoding="utf-8"), re.MULTILINE)]
-    with program.scratch() as cache, concurrent.futures.ThreadPoolExecutor(2) as pool:
-        for found in pool.map(lambda page: check_commands(page, cache), with_commands):
-            problems += found
-    if problems:
-        sys.exit("\n".join(problems))
+def has_commands(page):
+    return re.search(r"^```(bash|sh|console|diff)", page.read_text(encoding="utf-8"), re.MULTILINE)
 
 
-if __name__ == "__main__":
-    main()
+@pytest.fixture(scope="module")
+def hub():
+    with program.scratch() as home, contextlib.closing(start_hub()) as started:
+        os.environ |= {"HF_ENDPOINT": started.address, "HF_HOME": home, "HF_TOKEN": "", "no_proxy": "127.0.0.1"}
+        yield
+
+
+@pytest.fixture(scope="module")
+def token_cache():
+    with program.scratch() as folder:
+        yield folder
+
+
+def test_the_key_reference_is_current():
+    assert not check_generated_page(program.rhea("docs").stdout)
+
+
+def test_shipped_configs_are_valid(hub):
+    problems = check_configs()
+    assert not problems, "\n".join(problems)
+
+
+def test_links_and_keys_exist():
+    keys = known_keys(program.rhea("docs").stdout)
+    assert len(keys) > 50
+    problems = [problem for page in markdown_files() for problem in check_links(page) + check_keys(page, keys)]
+    assert not problems, "\n".join(problems)
+
+
+@pytest.mark.parametrize("page", [str(page.relative_to(ROOT)) for page in markdown_files() if has_commands(page)])
+def test_commands(hub, token_cache, page):
+    problems = check_commands(ROOT / page, token_cache)
+    assert not problems, "\n".join(problems)

@@ -1,22 +1,17 @@
-#!/usr/bin/env python3
 """The example of docs/new_family.md against transformers and llama.cpp.
-
-    new_family_test.py PRETRAINED_RUNNER GGUF_RUNNER
 
 Both runners are linked with the page's file and row, and with no other change.
 """
 
 import json
-import pathlib
 import shutil
 import subprocess
-import sys
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / name) for name in ("e2e", "parity")]
-import gguf  # noqa: E402
-import gguf_model_test  # noqa: E402
-import pretrained_test  # noqa: E402
-from program import require, scratch  # noqa: E402
+import gguf
+import gguf_model_test
+import pretrained_test
+import pytest
+from program import BIN, require
 
 FAMILY = "seed_oss"
 
@@ -41,13 +36,15 @@ def check_gguf(runner, folder):
     require(architecture == FAMILY, f"written as {architecture}")
 
 
-def main():
-    pretrained_test.CASES[FAMILY] = dict(model_type=FAMILY)
-    gguf_model_test.CASES[FAMILY] = {}
-    with scratch() as root:
-        check_folders(sys.argv[1], pathlib.Path(root, "hf"))
-        check_gguf(sys.argv[2], pathlib.Path(root, "gguf"))
+@pytest.fixture(autouse=True)
+def add_the_family(monkeypatch):
+    monkeypatch.setitem(pretrained_test.CASES, FAMILY, dict(model_type=FAMILY))
+    monkeypatch.setitem(gguf_model_test.CASES, FAMILY, {})
 
 
-if __name__ == "__main__":
-    main()
+def test_folders(tmp_path):
+    check_folders(BIN / "new_family_pretrained_runner", tmp_path / "hf")
+
+
+def test_gguf(tmp_path):
+    check_gguf(BIN / "new_family_gguf_runner", tmp_path / "gguf")

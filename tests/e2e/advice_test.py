@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Pastes each setting that a message about data or evaluation advises into a shell, and checks that it works.
 
 A whole run also fails for any message in the sources that has a setting and that no case has followed.
@@ -7,10 +6,9 @@ A whole run also fails for any message in the sources that has a setting and tha
 import json
 import pathlib
 import shlex
-import sys
 
 from advice import Advice, messages_with_settings
-from program import logged_step, require, rhea, run_tests, tiny, write_texts
+from program import logged_step, require, rhea, tiny, write_texts
 from record_files import assistant, run, scores, user, write
 from tiny_base import CHATML, make_base, require_error
 from user_data_test import write_workbook
@@ -276,7 +274,7 @@ def advice_on_evaluation(folder):
         follow(folder, [*short, *task, setting], {"would have no effect": "exact_match"}, "eval")
 
 
-def require_all_followed():
+def test_all_advice_is_followed(whole_file):
     messages = messages_with_settings()
     stale = [mention for mention in MENTIONS if not any(mention in literal for literal in messages)]
     require(not stale, f"no message has these words any more: {stale}")
@@ -284,27 +282,3 @@ def require_all_followed():
     missed = [f"{messages[literal]}: {literal}" for literal in advising if not any(each.is_from(literal) for each in followed)]
     require(not missed, "no case follows the advice of:\n" + "\n".join(missed))
     print(f"followed {len(followed)} pieces of advice, from all {len(advising)} messages that give some")
-
-
-TESTS = [
-    advice_on_chats,
-    advice_on_columns,
-    advice_on_mixtures,
-    advice_on_files,
-    advice_on_pairs,
-    advice_on_rewards,
-    advice_on_a_reward_program,
-    advice_on_sequences,
-    advice_on_templates,
-    advice_on_framing,
-    advice_on_changed_data,
-    advice_on_qat,
-    advice_on_earlier_pairs,
-    advice_on_changed_pretraining,
-    advice_on_evaluation,
-]
-
-if __name__ == "__main__":
-    run_tests(TESTS, sys.argv[1:])
-    if not sys.argv[1:]:
-        require_all_followed()

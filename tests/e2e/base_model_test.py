@@ -3,13 +3,12 @@
 import json
 import re
 import shutil
-import sys
 import tomllib
 
 import numpy as np
 from safetensors.numpy import load_file, save_file
 
-from program import losses, require, rhea, run_tests, small
+from program import losses, require, rhea, small
 from tiny_base import contents, exported, finetune, make_base, prepare, require_error, same_weights, settings, write_chats
 
 
@@ -236,25 +235,3 @@ def escape_sequences_stay_text(folder):
     require("\x1b" not in result.stdout + result.stderr and r"\x1b[31m" in result.stdout, repr(result.stdout))
     response = rhea("chat", root / "run", "chat.temperature=0", input="\x1b[2J3?\n").stdout
     require(response.strip() == r"\x1b[31m", repr(response))
-
-
-if __name__ == "__main__":
-    TESTS = [
-        an_output_never_replaces_an_input,
-        the_default_learning_rate_follows_the_adapter,
-        validate_and_the_run_choose_the_same_defaults,
-        an_adapter_rejects_a_changed_base,
-        a_pretraining_run_keeps_the_base_checkpoint,
-        a_full_finetune_keeps_the_base_checkpoint,
-        runs_survive_further_training_of_their_starting_adapter,
-        a_hub_base_is_pinned_to_its_commit,
-        a_full_finetune_exports_its_master_weights,
-        a_finished_run_keeps_its_record,
-        a_finished_run_knows_its_inputs_by_content,
-        settings_that_mislead_get_a_warning,
-        any_checkpoint_opens,
-        targets_take_hugging_face_names,
-        unusual_peft_adapters_load_or_explain,
-        escape_sequences_stay_text,
-    ]
-    run_tests(TESTS, sys.argv[1:])

@@ -5,12 +5,12 @@ import json
 import pathlib
 import re
 import shutil
-import sys
 import tomllib
 
+import pytest
 from safetensors.numpy import load_file
 
-from program import losses, require, rhea, run_tests, scratch, tensors
+from program import losses, require, rhea, scratch, tensors
 from tiny_base import contents, finetune, prepare, read_lines, settings, warnings_of
 
 # Replaces main() in a copy of the finetune recipe. Compiling is slow, so the environment chooses how it adds its key.
@@ -79,6 +79,12 @@ int main(int argc, char** argv) {
 EXISTING_SECTION = "result"
 
 
+@pytest.fixture(scope="module")
+def workshop():
+    with scratch() as name:
+        yield pathlib.Path(name)
+
+
 class OwnRecipe:
     """mine.cpp in a working directory that the tests share, so that it is compiled once."""
 
@@ -111,7 +117,7 @@ def named_changes(result):
     return set(re.findall(r"(\w+\.\w+) = ", result.stderr.partition("the run continues with other settings:")[2].split("\n")[0]))
 
 
-def a_finished_run_refuses_keys_that_change_training(folder, _):
+def a_finished_run_refuses_keys_that_change_training(folder):
     root = prepare(folder)
     finetune(root, "validation.share=0.2")
     before = contents(root / "run")
@@ -123,7 +129,7 @@ def a_finished_run_refuses_keys_that_change_training(folder, _):
     require(contents(root / "run") == before, "the finished run was changed")
 
 
-def a_finished_run_rewrites_its_results(folder, _):
+def a_finished_run_rewrites_its_results(folder):
     root = prepare(folder)
     finetune(root, "validation.share=0.4", "eval.kind=generation")
     run = root / "run"
@@ -139,7 +145,7 @@ def a_finished_run_rewrites_its_results(folder, _):
     require("nothing to do" in rhea("resume", run).stderr, "the results are written again without a change")
 
 
-def a_continuing_run_names_every_changed_key(folder, _):
+def a_continuing_run_names_every_changed_key(folder):
     root = prepare(folder)
     finetune(root)
     changes = ["training.steps=6", "optimizer.lr=0.01", "validation.freq=3", "eval.freq=2", "eval.keep_best=true",
@@ -233,22 +239,3 @@ def a_changed_source_is_used_with_a_warning(folder, workshop):
     for result in (resumed, started_again):
         require("second source" in result.stdout, f"the edit has no effect:\n{result.stdout}")
         require(source_warnings(result), f"no warning that the source has changed:\n{result.stderr}")
-
-
-if __name__ == "__main__":
-    TESTS = [
-        a_finished_run_refuses_keys_that_change_training,
-        a_finished_run_rewrites_its_results,
-        a_continuing_run_names_every_changed_key,
-        a_subclass_with_its_own_section_resumes,
-        a_subclass_with_a_key_in_an_existing_section_resumes,
-        a_wrapper_with_its_own_section_resumes,
-        a_wrapper_with_a_key_in_an_existing_section_resumes,
-        a_sweep_over_an_own_key_is_refused_in_one_folder,
-        a_continuing_run_names_its_own_key,
-        a_copied_recipe_resumes_from_any_directory,
-        the_run_keeps_the_source_of_its_recipe,
-        a_changed_source_is_used_with_a_warning,  # last, because the next test would compile the first source again
-    ]
-    with scratch() as WORKSHOP:
-        run_tests(TESTS, sys.argv[1:], pathlib.Path(WORKSHOP))

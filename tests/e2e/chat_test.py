@@ -1,8 +1,4 @@
-#!/usr/bin/env python3
-"""rhea chat as people use it: at a terminal, and from a pipe.
-
-    chat_test.py MODEL.gguf
-"""
+"""rhea chat as people use it: at a terminal, and from a pipe."""
 import os
 import pathlib
 import pty
@@ -10,14 +6,19 @@ import re
 import select
 import signal
 import subprocess
-import sys
 import time
 
+import pytest
 from program import BIN, require, rhea, scratch
 
 # One thread, or the two would wait for each other while other tests have the cores.
-os.environ["OMP_NUM_THREADS"] = "1"
 GREEDY = ["chat.temperature=0", "chat.max_new_tokens=2000"]
+
+
+@pytest.fixture
+def model(smollm2_gguf):
+    signal.signal(signal.SIGTTOU, signal.SIG_IGN)
+    return str(smollm2_gguf)
 
 
 class Terminal:
@@ -101,15 +102,3 @@ def keeps_thoughts_apart(model):
         require(said == "\n", f"thoughts in a pipe: {said!r}")
         refused = rhea("chat", model, *options, "chat.thinking=false", input="Hello\n", check=False)
         require(refused.returncode == 2 and "always thinks before it answers" in refused.stderr, f"{refused}")
-
-
-def main(model):
-    begin = time.time()
-    for test in (from_a_pipe, at_a_terminal, remembers_and_forgets, keeps_thoughts_apart):
-        test(model)
-        print(f"{test.__name__}: passed ({time.time() - begin:.1f} s)", flush=True)
-
-
-if __name__ == "__main__":
-    signal.signal(signal.SIGTTOU, signal.SIG_IGN)
-    main(sys.argv[1])

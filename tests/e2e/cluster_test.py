@@ -1,19 +1,20 @@
-#!/usr/bin/env python3
-"""Interactive Slurm shells, and file systems without flock().
-
-  cluster_test.py NO_FLOCK_LIBRARY [TEST...]
-"""
+"""Interactive Slurm shells, and file systems without flock()."""
 import fcntl
 import os
 import pathlib
 import subprocess
-import sys
 import termios
 
-from program import BIN, losses, require, rhea, run_tests, tiny
+import pytest
+from program import BIN, losses, require, rhea, tiny
 
 
-def an_interactive_slurm_shell_is_one_rank(folder, _):
+@pytest.fixture
+def no_flock():
+    return str(BIN.parent / "lib/libno_flock.so")
+
+
+def an_interactive_slurm_shell_is_one_rank(folder):
     """A nested srun inherits the same variables but has no terminal: its tasks must not train separately."""
     command = [BIN / "rhea", "run", "pretrain", *tiny(folder, training__steps=2)]
     slurm = {"SLURM_STEP_NUM_TASKS": "4", "SLURM_PROCID": "0", "SLURM_PTY_PORT": "1"}
@@ -30,7 +31,3 @@ def ranks_share_a_token_cache_without_flock(folder, no_flock):
     result = rhea("run", "pretrain", "--nproc", 2, *tiny(folder, training__steps=2), env=environment)
     require(len(losses(f"{folder}/run")) == 2 and "cannot lock" not in result.stderr, result.stderr)
     require(not list(pathlib.Path(folder).rglob("*.lease")), "a lease was not released")
-
-
-if __name__ == "__main__":
-    run_tests([an_interactive_slurm_shell_is_one_rank, ranks_share_a_token_cache_without_flock], sys.argv[2:], sys.argv[1])

@@ -1,14 +1,12 @@
-#!/usr/bin/env python3
 """dataset.weight_column and dataset.columns: columns_test.py [TEST...]"""
 
 import json
-import sys
 import time
 
 import numpy as np
 import pytest
 from finetune_replicas_test import FinetuneJob
-from program import losses, metrics, require, run_tests
+from program import losses, metrics, require
 from safetensors.numpy import load_file
 from tiny_base import exported, finetune, prepare, require_error, settings
 
@@ -146,15 +144,3 @@ def test_a_replica_heals_with_weights(weighted_job):
     job.wait_for(lambda: job.step(1) >= goal or time.monotonic() > deadline, "further steps")
     job.require_equal_weights()
     assert job.step(1) >= goal
-
-
-TESTS = [
-    weights_leave_out_keep_and_double,
-    weights_follow_labels_through_concatenation,
-    weights_go_with_other_data_features,
-    bad_weights_are_rejected,
-    other_weights_are_other_data,
-]
-
-if __name__ == "__main__":
-    run_tests(TESTS, sys.argv[1:])

@@ -1,16 +1,17 @@
-#!/usr/bin/env python3
 """training.dtype=bfloat16 and optimizer.name=AdamW8bit: learning, resuming, batch splits, layouts and results."""
 
 import itertools
 import json
 import pathlib
-import sys
 
 import numpy as np
+import pytest
 import safetensors
 import tiny_base
-from program import LONG, losses, require, rhea, run_tests, small, tensors, tiny
+from program import LONG, losses, require, rhea, small, tensors, tiny
 from tiny_base import require_error
+
+pytestmark = pytest.mark.scalable
 
 BF16, EIGHT_BITS = "training.dtype=bfloat16", "optimizer.name=AdamW8bit"
 BOTH = [BF16, EIGHT_BITS]
@@ -135,17 +136,3 @@ def impossible_settings_are_rejected(folder):
 def the_memory_error_names_them(folder):
     result = rhea("validate", "--config", "llama3/1B", "training.local_batch_size=1", "--memory", 12, check=False)
     require_error(result, f"{BF16} {EIGHT_BITS}")
-
-
-TESTS = [
-    each_setting_trains_and_resumes,
-    other_models_and_precisions_train,
-    batch_splits_and_layouts_agree,
-    checkpoints_reshard,
-    a_full_finetune_saves_the_matrices_that_it_trained,
-    impossible_settings_are_rejected,
-    the_memory_error_names_them,
-]
-
-if __name__ == "__main__":
-    run_tests(TESTS, sys.argv[1:])

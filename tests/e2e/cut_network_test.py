@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Four replica groups whose network is cut 3:1 and 2:2. Each has a network namespace of its own.
 
 Groups 0 and 1 and the lighthouse share a switch, groups 2 and 3 another one, and a cable joins the two.
@@ -7,8 +6,11 @@ import contextlib
 import os
 import subprocess
 
+import pytest
 from program import require, scratch, write_texts
 from replica_job import LONG, Job
+
+pytestmark = pytest.mark.scalable
 
 HUB = f"rhea-{os.getpid()}-hub"
 GROUPS = [f"rhea-{os.getpid()}-{number}" for number in range(4)]
@@ -77,17 +79,13 @@ def namespaces():
             subprocess.run(["ip", "netns", "delete", name])
 
 
-def main():
+def test_a_cut_network_heals():
     with namespaces() as has_network, scratch() as folder:
         if not has_network:
-            return
+            pytest.skip("no network namespaces here")
         write_texts(folder)
         job = NetworkJob(folder, "cut", 4)
         if LONG:
             cut(job, "port3", [3])
         cut(job, "cable", [2, 3])
         job.end()
-
-
-if __name__ == "__main__":
-    main()

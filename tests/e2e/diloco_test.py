@@ -1,18 +1,16 @@
-#!/usr/bin/env python3
-"""Groups that train alone for some steps: the recipe pretrain_diloco.
-
-  diloco_test.py [TEST...]
-"""
+"""Groups that train alone for some steps: the recipe pretrain_diloco."""
 import json
 import os
 import pathlib
 import signal
 import struct
-import sys
 import time
 
-from program import require, rhea, run_tests, tensors, tiny
+import pytest
+from program import require, rhea, tensors, tiny
 from replica_job import LONG, Job
+
+pytestmark = pytest.mark.scalable
 
 
 class DilocoJob(Job):
@@ -102,7 +100,3 @@ def failures_cost_no_quality(folder):
         print(f"  {fragments} fragments, {rounds} rounds: loss {wanted:.3f} ({halfway:.3f} halfway), with failures {found:.3f}")
         require(halfway - wanted > 0.05, "the loss has saturated, so lost work would not show")
         require(found - wanted < (halfway - wanted) / 4, "the failures cost more than a quarter of the second half's progress")
-
-
-if __name__ == "__main__":
-    run_tests([one_plain_step_is_data_parallel_training, a_failure_in_the_barrier_splits_no_group, failures_cost_no_quality], sys.argv[1:])

@@ -8,11 +8,13 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import time
 
-from program import BIN, LONG, logged_step, losses, metrics, require, rhea, run_tests, tensors, wait_until_step
+import pytest
+from program import BIN, LONG, logged_step, losses, metrics, require, rhea, tensors, wait_until_step
 from tiny_base import exported, make_base, prepare, require_error, settings
+
+pytestmark = pytest.mark.scalable
 
 WITHOUT_BF16 = {"ATEN_CPU_CAPABILITY": "avx2", "MKL_ENABLE_INSTRUCTIONS": "AVX2", "ONEDNN_MAX_CPU_ISA": "AVX2"}
 SPLITS = {
@@ -324,24 +326,3 @@ def killed_runs_end_with_the_same_weights(folder):
             len(ours) > 20 and ours == theirs and losses(run) == losses(f"{run}-whole"),
             f"{recipe}: other bits after {kills} kills",
         )
-
-
-if __name__ == "__main__":
-    run_tests(
-        [
-            results_do_not_depend_on_the_split,
-            the_reference_is_the_starting_model,
-            unusable_pairs_are_counted,
-            runs_learn_and_open_in_other_commands,
-            eval_reads_pairs_as_the_dpo_run_did,
-            two_pairs_prove_nothing,
-            a_common_system_prompt_is_kept,
-            any_model_can_teach,
-            the_memory_plan_includes_the_teacher,
-            the_memory_plan_includes_unsharded_models,
-            int16_references_round_as_the_policy_does,
-            wrong_use_is_rejected,
-            killed_runs_end_with_the_same_weights,
-        ],
-        sys.argv[1:],
-    )

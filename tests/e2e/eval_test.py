@@ -5,10 +5,9 @@ import math
 import pathlib
 import signal
 import subprocess
-import sys
 
 import numpy as np
-from program import BIN, require, rhea, run_tests, tensors, wait_until_step
+from program import BIN, require, rhea, tensors, wait_until_step
 from scipy import stats
 from tiny_base import exported, finetune, make_base, prepare, same_weights, settings
 
@@ -298,20 +297,4 @@ def a_run_that_was_still_improving_says_how_to_continue(folder):
         after["step"] > before["step"]
         and after["models"][1]["metrics"]["loss"]["value"] < before["models"][1]["metrics"]["loss"]["value"],
         after,
-    )
-
-
-if __name__ == "__main__":
-    run_tests(
-        [
-            a_fine_tune_is_compared_with_its_base,
-            every_format_gets_its_metrics,
-            common_layouts_are_read,
-            each_run_gets_its_own_prompts,
-            bad_input_is_rejected,
-            evaluating_leaves_the_weights_bitwise_identical,
-            the_best_weights_are_kept_and_training_stops_early,
-            a_run_that_was_still_improving_says_how_to_continue,
-        ],
-        sys.argv[1:],
     )

@@ -8,11 +8,10 @@ import random
 import re
 import shutil
 import subprocess
-import sys
 import termios
 import tomllib
 
-from program import BIN, losses, metrics, require, rhea, run_tests, tensors
+from program import BIN, losses, metrics, require, rhea, tensors
 from tiny_base import prepare, read_lines, require_error, write_chats
 
 
@@ -228,19 +227,3 @@ def the_verdict_admits_a_model_that_only_guesses(folder):
     (root / "chats.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records))
     result = train(root, "run", "training.steps=1")
     require("not above the majority baseline" in " ".join(result.stdout.split()), result.stdout)
-
-
-TESTS = [
-    the_rate_decays_from_the_plateau,
-    the_best_weights_are_kept,
-    a_resumed_run_ends_with_the_same_bits,
-    every_layout_finds_the_same_length,
-    explicit_settings_keep_their_meaning,
-    too_few_examples_get_a_fixed_length,
-    the_held_out_set_and_its_cost_are_capped,
-    the_terminal_tells_the_time_and_the_verdict,
-    the_verdict_admits_a_model_that_only_guesses,
-]
-
-if __name__ == "__main__":
-    run_tests(TESTS, sys.argv[1:])

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """finetune_fault_tolerant: replicas with folders of their own end with the result of finetune, however often they are killed.
 
 Each has a network namespace where the system allows them.
@@ -8,16 +7,18 @@ import atexit
 import json
 import pathlib
 import random
-import sys
 
 import numpy as np
+import pytest
 from safetensors.numpy import load_file
 
 import tiny_base
 from cut_network_test import NetworkJob, namespaces
-from program import LONG, losses, require, rhea, run_tests
+from program import LONG, losses, require, rhea
 from replica_job import Job
 from tiny_base import read_lines, require_error
+
+pytestmark = pytest.mark.scalable
 
 
 class FinetuneJob(Job):
@@ -157,15 +158,3 @@ def other_recipes_point_here(folder):
         require_error(rhea(recipe, *settings, "fault_tolerance.replica_id=0", check=False), "rhea run finetune_fault_tolerant")
     require_error(rhea("run", "finetune_fault_tolerant", "--nproc=2", *settings, check=False), "has one process")
     require("optimizer" in rhea("validate", *settings, "fault_tolerance.group_size=3").stdout, "not validated")
-
-
-TESTS = [
-    kills_do_not_change_the_result,
-    a_new_machine_takes_over_the_length_search,
-    another_base_is_rejected,
-    other_held_out_examples_are_rejected,
-    other_recipes_point_here,
-]
-
-if __name__ == "__main__":
-    run_tests(TESTS, sys.argv[1:])

@@ -1,8 +1,5 @@
-#!/usr/bin/env python3
 """Fine-tuning as people use it, on a tiny random model of transformers with a ChatML tokenizer: killed and resumed, opened by
 PEFT, transformers and llama.cpp, refused where it would go wrong.
-
-  finetune_test.py [KILLS]     4 by default, 30 in the long suite
 """
 import json
 import os
@@ -10,19 +7,26 @@ import pathlib
 import random
 import signal
 import subprocess
-import sys
 import time
 
+import pytest
 import torch
 from peft import PeftModel
 from tokenizers import ByteLevelBPETokenizer, Tokenizer
 from transformers import AutoModelForCausalLM, AutoTokenizer, LlamaConfig, LlamaForCausalLM, PreTrainedTokenizerFast
 
-from program import BIN, LONG, logged_step, metrics, require, rhea, run_tests, tensors, wait_until_step
+from program import BIN, logged_step, metrics, repeats, require, rhea, tensors, wait_until_step
+
+pytestmark = pytest.mark.scalable
 
 STEPS = 24
 CHATML = ("{% for m in messages %}{{ '<|im_start|>' + m.role + '\\n' + m.content + '<|im_end|>\\n' }}{% endfor %}"
           "{% if add_generation_prompt %}{{ '<|im_start|>assistant\\n' }}{% endif %}")
+
+
+@pytest.fixture
+def kills():
+    return repeats(short=4, long=30)
 
 
 def make_tokenizer():
@@ -93,7 +97,7 @@ def killed_runs_end_with_the_same_bits(folder, kills):
     require(saved <= 4 * size, f"a checkpoint holds {saved} bytes of tensors, the adapter {size}")
 
 
-def other_programs_say_the_same(folder, _):
+def other_programs_say_the_same(folder):
     prepare(folder)
     rhea("finetune", *settings(folder, result__merged_model="true"))
     question = "What comes after 7?"
@@ -115,7 +119,7 @@ def other_programs_say_the_same(folder, _):
     require(worst < 2**-8, f"the merged model is {worst} off, more than bfloat16 rounds")
 
 
-def all_weights_can_be_trained(folder, _):
+def all_weights_can_be_trained(folder):
     prepare(folder)
     rhea("finetune", *settings(folder, adapter__kind="none", training__steps=12, optimizer__weight_decay=0))
     require(not (pathlib.Path(folder) / "run/adapter").exists(), "a full fine-tune wrote an adapter")
@@ -131,7 +135,7 @@ def all_weights_can_be_trained(folder, _):
     require(after < 0.75 * before, f"the loss of a response went from {before} to {after}")
 
 
-def ranks_are_one(folder, _):
+def ranks_are_one(folder):
     """Adapters and all weights learn the same on one rank, on two copies and on two shards."""
     prepare(folder)
     for kind in ("lora", "none"):
@@ -147,7 +151,7 @@ def ranks_are_one(folder, _):
             require(os.path.exists(f"{run}/{'adapter' if kind == 'lora' else 'model'}"), f"{run} left no result")
 
 
-def a_result_is_that_of_the_newest_step(folder, _):
+def a_result_is_that_of_the_newest_step(folder):
     """A run that was stopped right before it wrote its result writes it when it is started again."""
     prepare(folder)
     run = pathlib.Path(folder) / "run"
@@ -163,7 +167,7 @@ def a_result_is_that_of_the_newest_step(folder, _):
     require("nothing to do" in rhea("finetune", *settings(folder, training__steps=4)).stderr, "a run that has its result trains again")
 
 
-def a_new_run_leaves_the_old_result_alone(folder, _):
+def a_new_run_leaves_the_old_result_alone(folder):
     prepare(folder)
     run = pathlib.Path(folder) / "run"
     once = dict(checkpoint__enable="false", training__steps=2)
@@ -173,7 +177,7 @@ def a_new_run_leaves_the_old_result_alone(folder, _):
     require(tensors(run / "earlier-1/adapter") == first != tensors(run / "adapter"), "the first run's adapter is gone")
 
 
-def a_base_model_learns_to_stop(folder, _):
+def a_base_model_learns_to_stop(folder):
     """A model without a chat template, whose end token never ends a chat: what ends the answers now belongs to the result."""
     make_model(f"{folder}/base", eos_token_id=0)
     base = pathlib.Path(folder) / "base"
@@ -190,7 +194,7 @@ def a_base_model_learns_to_stop(folder, _):
     rhea("chat", f"{folder}/run/adapter", "chat.max_new_tokens=2", input="Hello\n")  # the template came along
 
 
-def long_texts_are_trained_on_whole(folder, _):
+def long_texts_are_trained_on_whole(folder):
     prepare(folder)
     with open(f"{folder}/book.txt", "w", encoding="utf-8") as file:
         file.write(" ".join(f"Word {i} of a book." for i in range(1000)))
@@ -200,7 +204,7 @@ def long_texts_are_trained_on_whole(folder, _):
     require(tokens > 5000, f"only {tokens} tokens of a book were trained on")
 
 
-def what_would_go_wrong_is_refused(folder, _):
+def what_would_go_wrong_is_refused(folder):
     prepare(folder)
     make_model(f"{folder}/other", seed=1)
     rhea("finetune", *settings(folder, training__steps=2))
@@ -215,10 +219,3 @@ def what_would_go_wrong_is_refused(folder, _):
     refused("no layer is named", adapter__targets="wx", job__dump_folder=f"{folder}/new")
     refused("at most 512 tokens", training__seq_len=1024, job__dump_folder=f"{folder}/new")
     refused("leave out adapter.dropout", adapter__kind="none", adapter__dropout=0.1, job__dump_folder=f"{folder}/new")
-
-
-if __name__ == "__main__":
-    KILLS = int(sys.argv[1]) if len(sys.argv) > 1 and sys.argv[1].isdigit() else 30 if LONG else 4
-    TESTS = [ranks_are_one, killed_runs_end_with_the_same_bits, other_programs_say_the_same, all_weights_can_be_trained, a_result_is_that_of_the_newest_step,
-             a_new_run_leaves_the_old_result_alone, a_base_model_learns_to_stop, long_texts_are_trained_on_whole, what_would_go_wrong_is_refused]
-    run_tests(TESTS, [name for name in sys.argv[1:] if not name.isdigit()], KILLS)

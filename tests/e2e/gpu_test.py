@@ -1,8 +1,5 @@
-#!/usr/bin/env python3
 """Runs the programs on a mock CUDA device (tests/mock_cuda), which computes with ATen's CPU ops, and compares them with the tuned
 CPU kernels. Counts host synchronizations. Nothing here shows that a real GPU works.
-
-  gpu_test.py LIBMOCK_CUDA [TEST...]
 """
 
 import dataclasses
@@ -15,15 +12,17 @@ import re
 import shutil
 import socket
 import subprocess
-import sys
 import unittest.mock
 
 import dpo_distill_test
 import grpo_setup
+import pytest
 import tiny_base
-from program import BIN, LONG, ROOT, losses, require, rhea, run_tests, tiny
+from program import BIN, LONG, losses, require, rhea, tiny
 
-MOCK = pathlib.Path(sys.argv[1]).resolve()
+pytestmark = [pytest.mark.scalable, pytest.mark.usefixtures("mock_cuda")]
+
+MOCK = BIN.parent / "lib/libmock_cuda.so"
 RUN_NUMBERS = itertools.count()
 # Relative. fp32 differs in the order of its sums; the others are rounded at other places, by 2^-9 or 2^-12 each time.
 TOLERANCE = {"float32": 2e-5, "bfloat16": 2e-2, "float16": 3e-3}
@@ -193,8 +192,8 @@ def a_qat_reference_is_the_policy(folder):
     require(abs(losses(gpu.run)[1][0] - math.log(2)) < 1e-4, losses(gpu.run))
 
 
+@pytest.mark.long
 def model_families_match_the_cpu(folder):
-    sys.path.insert(0, str(ROOT / "tests/parity"))
     import family_models  # noqa: PLC0415 (it takes seconds)
 
     tiny_base.prepare(folder)
@@ -335,29 +334,3 @@ def inference_matches_the_cpu(folder):
     (gpu,), (cpu,) = launch(folder, *arguments), launch(folder, *arguments, "generate.device=cpu")
     texts = [rank.output[rank.output.index("Is it fine?") :].splitlines()[0] for rank in (gpu, cpu)]
     require(gpu.events and texts[0] == texts[1], f"{gpu.output}\n{cpu.output}")
-
-
-TESTS = [
-    pretraining_matches_the_cpu,
-    six_bytes_per_parameter_match_the_cpu,
-    qlora_keeps_weights_quantized,
-    memory_check_counts_frozen_weights_once,
-    old_gpus_use_fp16,
-    converted_weights_resume_on_the_cpu,
-    shared_prefixes_and_merged_microbatches_change_nothing,
-    weights_follow_their_examples_into_merged_microbatches,
-    failed_fusions_fall_back,
-    a_failed_self_check_stops_or_falls_back,
-    fsdp_runs_on_native_collectives,
-    model_parallelism_runs_on_native_collectives,
-    without_nccl_gloo_carries_tensors,
-    doctor_reports,
-    inference_matches_the_cpu,
-    frozen_weights_are_sharded,
-    other_objectives_match_the_cpu,
-    a_qat_reference_is_the_policy,
-    *([model_families_match_the_cpu] if LONG else []),
-]
-
-if __name__ == "__main__":
-    run_tests(TESTS, sys.argv[2:])

@@ -12,9 +12,12 @@ import time
 
 import numpy as np
 
+import pytest
 from grpo_setup import completions, curve, grpo, prepare, prompts, settings, write_records
-from program import BIN, LONG, logged_step, require, rhea, run_tests, tensors, wait_until_step
+from program import BIN, LONG, logged_step, require, rhea, tensors, wait_until_step
 from tiny_base import CHATML, require_error
+
+pytestmark = pytest.mark.scalable
 
 # Rewards long completions. While the file `fault` exists, it holds a statement to run after 40 requests.
 PROGRAM = """
@@ -231,19 +234,3 @@ def wrong_input_is_rejected(folder):
         require_error(grpo(root, *overrides.split(), check=False), words)
     grpo(root, "grpo.rewards=exact_match", f"dataset.path={root}/unnamed.jsonl", "dataset.column_map=answer=truth")
     require(json.dumps(completions(root / "run", 1)).count('"reference": "1"') == 16, "the column map was ignored")
-
-
-if __name__ == "__main__":
-    TESTS = [
-        it_learns_without_references,
-        the_commands_of_finetune_work,
-        the_best_weights_are_chosen_by_reward,
-        rollouts_start_from_the_generation_prompt,
-        a_hung_program_ends_with_rhea,
-        the_split_does_not_matter,
-        killed_runs_end_with_the_same_weights,
-        a_failing_program_saves_and_stops,
-        large_requests_do_not_block,
-        wrong_input_is_rejected,
-    ]
-    run_tests(TESTS, sys.argv[1:])

@@ -3,11 +3,10 @@
 import json
 import re
 import shutil
-import sys
 
 import xxhash
 
-from program import metrics, require, rhea, run_tests
+from program import metrics, require, rhea
 from tiny_base import finetune, prepare, read_lines, require_error, settings, warnings_of, write_chats
 
 NEW_SPLIT = "checkpoint.exclude_from_loading=data"
@@ -160,18 +159,3 @@ def a_larger_share_adds_no_trained_pairs(folder):
     result = rhea("resume", run, "validation.share=0.5", NEW_SPLIT, f"training.steps={EPOCH + 1}")
     require(evaluated(run) == unseen, f"{len(evaluated(run))} pairs are evaluated; only {len(unseen)} are unseen")
     require(validated_tokens(run)[EPOCH + 1] == tokens and warnings_of(result, "trained on"), result.stderr)
-
-
-if __name__ == "__main__":
-    TESTS = [
-        a_larger_share_adds_no_trained_examples,
-        the_smallest_share_counts,
-        after_training_on_everything_nothing_is_held_out,
-        a_new_run_inherits_what_was_trained_on,
-        a_new_run_inherits_that_nothing_is_left,
-        other_data_is_held_out_in_full,
-        a_run_without_a_record_is_read_from_its_config,
-        a_named_validation_set_is_checked_too,
-        a_larger_share_adds_no_trained_pairs,
-    ]
-    run_tests(TESTS, sys.argv[1:])

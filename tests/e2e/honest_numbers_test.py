@@ -2,8 +2,8 @@
 
 import functools
 import json
+import os
 import pathlib
-import sys
 
 import numpy as np
 from scipy import stats
@@ -11,19 +11,18 @@ from sklearn.metrics import f1_score
 from tensorboard.backend.event_processing.event_accumulator import EventAccumulator
 
 import grpo_setup
-from browser import open_page, screenshot
+from browser import screenshot
 from grpo_setup import write_records
-from program import ROOT, metrics, require, rhea, run_tests, scratch, tiny
+from program import metrics, require, rhea, tiny
 from tiny_base import make_base, read_lines, require_error, warnings_of
 
 RESPONSES = {"a": "-$8", "b": "1/2", "c": "7{,}500", "d": "#### 4\n9", "e": "Bern", "f": "e\u0301"}
-ROOT_OF_PARROT = scratch()
 
 
 @functools.cache
 def parrot():
     """Returns a run of 150 steps that has learned RESPONSES by heart."""
-    root = pathlib.Path(ROOT_OF_PARROT.name)
+    root = pathlib.Path(os.environ["RHEA_TEST_SESSION"], "parrot")
     make_base(root / "base", tied=False)
     write_records(root / "train.jsonl", [{"prompt": key * 3, "response": text} for key, text in RESPONSES.items()] * 4)
     rhea("finetune", "model.path=base", "dataset.path=train.jsonl", "validation.path=train.jsonl", "dataset.cache_folder=cache",
@@ -52,7 +51,7 @@ def grpo(folder, pairs, reward, *overrides, **options):
                            "grpo.max_new_tokens=12", "eval.kind=generation", *overrides, **options)
 
 
-def rewards_and_metrics_agree(folder, _):
+def rewards_and_metrics_agree(folder):
     numbers = [("a", "-8"), ("a", "8"), ("b", "0.5"), ("b", "2"), ("c", "7500"), ("c", "500"), ("d", "2 + 2\n#### 4"), ("d", "9")]
     texts = [("e", ["Berne", "Bern"]), ("e", ["Berne", "Chur"]), ("f", "\u00e9"), ("f", "e")]
     for pairs, reward, metric in ((numbers, "number", "number_match"), (texts, "exact_match", "exact_match")):
@@ -70,7 +69,7 @@ def rewards_and_metrics_agree(folder, _):
     require("number_match" not in results["models"][0]["metrics"], "some references are not numbers")
 
 
-def doubtful_references_get_a_message(folder, _):
+def doubtful_references_get_a_message(folder):
     ambiguous = [("a", "3,5"), ("b", "1.125")]
     require_error(grpo(folder, ambiguous, "number", check=False), 'example 2 has the answer "1.125", but that is ambiguous')
     require('example 2 has the answer "1.125"' in evaluate(folder, ambiguous)[2], "rhea eval does not mention it")
@@ -120,7 +119,7 @@ def the_report_shows_what_the_terminal_does(folder, page):
     page.set_viewport_size({"width": 1200, "height": 900})
 
 
-def only_short_runs_record_every_step(folder, _):
+def only_short_runs_record_every_step(folder):
     for steps, recorded in ((12, list(range(1, 13))), (201, [1, *range(10, 201, 10), 201])):
         run = f"{folder}/run{steps}"
         log = rhea("pretrain", *tiny(folder, training__steps=steps, metrics__log_freq=10, job__dump_folder=run)).stderr
@@ -128,23 +127,10 @@ def only_short_runs_record_every_step(folder, _):
         require(log.count("grad_norm:") == 2 + steps // 10, log)
 
 
-def tensorboard_gets_the_recipes_metrics(folder, _):
+def tensorboard_gets_the_recipes_metrics(folder):
     grpo(folder, [("a", "-8"), ("b", "2")] * 2, "number", "metrics.enable_tensorboard=true")
     events = EventAccumulator(str(next(pathlib.Path(folder, "run/tb").iterdir()))).Reload()
     step, validation = metrics(f"{folder}/run")
     for tag, value in (("train_metrics/reward", step["train_reward"]), ("train_metrics/length", step["train_length"]),
                        ("validation_metrics/mean_reward", validation["validation_mean_reward"])):
         require(np.isclose(events.Scalars(tag)[0].value, value), f"{tag}: {events.Scalars(tag)}, not {value}")
-
-
-if __name__ == "__main__":
-    TESTS = [
-        rewards_and_metrics_agree,
-        doubtful_references_get_a_message,
-        labels_get_intervals_macro_f1_and_a_baseline,
-        the_report_shows_what_the_terminal_does,
-        only_short_runs_record_every_step,
-        tensorboard_gets_the_recipes_metrics,
-    ]
-    with ROOT_OF_PARROT, open_page(ROOT / "tests") as shared_page:
-        run_tests(TESTS, sys.argv[1:], shared_page)

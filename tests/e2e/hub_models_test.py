@@ -1,27 +1,35 @@
-#!/usr/bin/env python3
 """Published models by their names, downloaded from the Hugging Face hub itself: Rhea says what transformers says, and teaches them.
 Where the hub cannot be reached, or lacks a model, this test is skipped.
 """
 import json
 import os
-import pathlib
-import sys
 
-from program import ROOT, require, rhea, scratch
+import pytest
+from program import require, rhea
 
-sys.path.insert(0, str(ROOT / "tests/parity"))
-import llama_cpp  # noqa: E402
+import llama_cpp
 
-SKIPPED = 77  # as tests/CMakeLists.txt has it
+pytestmark = pytest.mark.long
+
 CHAT, TEXT = "HuggingFaceTB/SmolLM2-135M-Instruct", "openai-community/gpt2"
 TOKENS = 40
+
+
+@pytest.fixture
+def folder(tmp_path):
+    return tmp_path
+
+
+@pytest.fixture(scope="module", autouse=True)
+def download_models():
+    for model in (CHAT, TEXT):
+        download(model)
 
 
 def download(model):
     said = rhea("generate", model, "Once", "generate.max_new_tokens=1", check=False, timeout=600).stderr
     if "cannot be reached" in said or "denies access" in said:
-        print(f"skipped: {said}")
-        sys.exit(SKIPPED)
+        pytest.skip(said)
 
 
 def answer_of_transformers(name, prompt):
@@ -72,11 +80,3 @@ def learns_to_chat(folder):
     server = llama_cpp.start(folder / "base.gguf", context=512, adapter=folder / "run/adapter.gguf")
     theirs = llama_cpp.continuation(server, f"<|endoftext|>### Instruction:\n{question}\n\n### Response:\n", TOKENS).strip()
     require(theirs == answer, f"llama.cpp with the adapter answers {theirs!r}")
-
-
-if __name__ == "__main__":
-    for MODEL in (CHAT, TEXT):
-        download(MODEL)
-    says_what_transformers_says()
-    with scratch() as FOLDER:
-        learns_to_chat(pathlib.Path(FOLDER))

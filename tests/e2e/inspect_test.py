@@ -1,12 +1,19 @@
-#!/usr/bin/env python3
 """rhea data inspect: statistics and rows of chats, text and pairs; what it refuses."""
 import json
-import pathlib
 import re
 
-from program import require, rhea, scratch, write_texts
+import pytest
+from program import require, rhea, write_texts
 
 TEMPLATE = "{% for m in messages %}{{ m.role }}: {% if m.role == 'assistant' %}{% generation %}{{ m.content }}.{% endgeneration %}{% else %}{{ m.content }} {% endif %}{% endfor %}"
+
+
+@pytest.fixture
+def folder(tmp_path):
+    write_texts(tmp_path)
+    rhea("tokenize", "--train", 400, "--output", tmp_path / "model", tmp_path / "texts.jsonl")
+    (tmp_path / "model/chat_template.jinja").write_text(TEMPLATE)
+    return tmp_path
 
 
 def inspect(folder, *arguments, check=True):
@@ -49,18 +56,6 @@ def refuses(folder):
     require("usage: rhea data inspect" in rhea("data", "--help").stdout, "no help")
 
 
-def main():
-    with scratch() as name:
-        folder = pathlib.Path(name)
-        write_texts(folder)
-        rhea("tokenize", "--train", 400, "--output", folder / "model", folder / "texts.jsonl")
-        (folder / "model/chat_template.jinja").write_text(TEMPLATE)
-        shows_chats(folder)
-        shows_text(folder)
-        shows_pairs(folder)
-        refuses(folder)
-    print("rhea data inspect shows and refuses what it should")
-
-
-if __name__ == "__main__":
-    main()
+def test_chats_are_shown_or_rejected(folder):
+    shows_chats(folder)
+    refuses(folder)

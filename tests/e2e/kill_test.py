@@ -1,20 +1,19 @@
-#!/usr/bin/env python3
 """A run killed with SIGKILL at random moments, in the middle of saving too, and resumed each time, ends with the same
 bits as one that was never killed: weights, optimizer state, losses.
-
-  kill_test.py [KILLS]     9 by default, 50 in the long suite
 """
 import os
 import pathlib
 import random
 import signal
 import subprocess
-import sys
 import time
 
-from program import BIN, LONG, logged_step, losses, require, rhea, scratch, tensors, tiny, wait_until_step, write_texts
+import pytest
+from program import BIN, logged_step, losses, repeats, require, rhea, scratch, tensors, tiny, wait_until_step, write_texts
 
-KILLS = int(sys.argv[1]) if len(sys.argv) > 1 else 50 if LONG else 9
+pytestmark = pytest.mark.scalable
+
+KILLS = repeats(short=9, long=50)
 STEPS = 100 + 10 * KILLS
 
 
@@ -40,8 +39,7 @@ def during_a_save(process, run):
         time.sleep(0.001)
 
 
-def main():
-    random.seed(int(os.environ.get("SEED", "1")))
+def test_killed_runs_end_bitwise_identical():
     os.environ["OMP_NUM_THREADS"] = "2"
     with scratch() as folder:
         write_texts(folder)
@@ -63,7 +61,3 @@ def main():
         different = [name for name in ours if ours[name] != theirs[name]]
         require(not different, f"{len(different)} tensors differ after {KILLS} kills: {different[:3]}")
         print(f"{KILLS} kills, {len(ours)} tensors and {len(losses(whole))} losses bit for bit the same")
-
-
-if __name__ == "__main__":
-    main()

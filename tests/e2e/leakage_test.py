@@ -4,11 +4,10 @@ import json
 import math
 import re
 import shutil
-import sys
 
 import grpo_setup
 from grpo_setup import write_records
-from program import require, rhea, run_tests
+from program import require, rhea
 from tiny_base import finetune, prepare, read_lines, require_error, settings, warnings_of, write_chats
 
 
@@ -253,26 +252,3 @@ def a_question_is_not_its_own_example(folder):
         evaluate(root, root / "base", *task, f"task.few_shot_path={root}/{pool}.jsonl")
         found.append(read_lines(root / "out/examples.jsonl")[0]["outputs"][0]["choice_logprobs"])
     require(found[0] == found[1], f"the question saw itself: {found}")
-
-
-if __name__ == "__main__":
-    TESTS = [
-        one_prompt_stays_on_one_side,
-        a_shared_greeting_is_not_the_prompt,
-        white_space_and_masks_do_not_part_a_prompt,
-        duplicate_pairs_are_counted_as_pairs,
-        the_texts_of_a_mixture_are_accounted_for,
-        few_prompts_keep_the_share,
-        a_shared_instruction_is_split_by_example,
-        a_run_without_the_key_keeps_its_split,
-        trained_examples_are_counted_under_any_name,
-        runs_are_compared_on_what_all_held_out,
-        lists_of_answers_keep_the_split,
-        a_response_that_is_an_array_is_not_a_list_of_answers,
-        a_reference_that_removes_number_match_is_named,
-        examples_that_differ_before_the_last_message_are_new,
-        grpo_keeps_the_system_prompt_of_its_base,
-        a_grpo_run_is_scored_by_its_rewards,
-        a_question_is_not_its_own_example,
-    ]
-    run_tests(TESTS, sys.argv[1:])

@@ -1,14 +1,12 @@
-#!/usr/bin/env python3
-"""Types at the chat's line editor through a pseudo-terminal, in the C locale.
-
-    line_editor_test.py RUNNER
-"""
+"""Types at the chat's line editor through a pseudo-terminal, in the C locale."""
 import os
 import pty
 import re
 import select
-import sys
 import termios
+
+import pytest
+from program import BIN
 
 UP, LEFT, HOME, DELETE = "\x1b[A", "\x1b[D", "\x1b[H", "\x1b[3~"
 LONG = "a long pasted line\n" * 150 + "the end"
@@ -58,6 +56,6 @@ def check(runner, terminal_type):
     os.close(terminal)
 
 
-if __name__ == "__main__":
-    for name in ("xterm", "unknown-terminal"):
-        check(sys.argv[1], name)
+@pytest.mark.parametrize("terminal", ["xterm", "unknown-terminal"])
+def test_editing(terminal):
+    check(str(BIN / "line_editor_runner"), terminal)

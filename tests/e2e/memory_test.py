@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs that do not fit into memory are refused before they allocate it, with settings that fit: typed behind the command, they train."""
 import contextlib
 import os
@@ -7,9 +6,18 @@ import re
 import resource
 import subprocess
 
-from program import BIN, LONG, metrics, require, rhea, scratch, small, write_texts
+import pytest
+from program import BIN, LONG, metrics, require, rhea, small, write_texts
+
+pytestmark = pytest.mark.scalable
 
 GIB = 1 << 30
+
+
+@pytest.fixture
+def folder(folder):
+    write_texts(folder, documents=3000)
+    return folder
 
 
 @contextlib.contextmanager
@@ -107,6 +115,7 @@ def peak_is_as_planned(folder):
         require(abs(measured / planned - 1) < 0.05, f"{ranks} ranks, {shards} shards {settings}: {planned} GiB planned, {measured:.3f} taken")
 
 
+@pytest.mark.long
 def resuming_takes_no_more(folder):
     arguments = small(folder, **{**LARGE, "checkpoint__enable": "true"}, checkpoint__async_mode="disabled", job__dump_folder=f"{folder}/resumed")
     for steps in (2, 4):
@@ -129,21 +138,14 @@ def ranks_share_what_one_cannot_hold(folder):
         require(four.returncode == 0, f"four ranks do not train it, status {four.returncode}:\n{four.stderr}")
 
 
-def main():
-    with scratch() as folder:
-        write_texts(folder, documents=3000)
-        for name, gib, *rest in LIMITED:
-            with control_group(gib) as group, ulimit(gib + 2) as address_space:
-                check(name, group or address_space, *rest, folder)
-        for name, gib, kind in (("ulimit -v", 0.9, resource.RLIMIT_AS), ("ulimit -d", 0.5, resource.RLIMIT_DATA)):
-            with ulimit(gib, kind) as limit:
-                check(name, limit, [], dict(training__local_batch_size=5000), r"training\.local_batch_size=\d+", folder)
-        plans_alike(folder)
-        peak_is_as_planned(folder)
-        ranks_share_what_one_cannot_hold(folder)
-        if LONG:
-            resuming_takes_no_more(folder)
+@pytest.mark.parametrize("case", LIMITED, ids=lambda case: case[0])
+def test_the_proposal_fits_a_cgroup(folder, case):
+    name, gib, *rest = case
+    with control_group(gib) as group, ulimit(gib + 2) as address_space:
+        check(name, group or address_space, *rest, folder)
 
 
-if __name__ == "__main__":
-    main()
+@pytest.mark.parametrize(("name", "gib", "kind"), [("ulimit -v", 0.9, resource.RLIMIT_AS), ("ulimit -d", 0.5, resource.RLIMIT_DATA)])
+def test_the_proposal_fits_a_ulimit(folder, name, gib, kind):
+    with ulimit(gib, kind) as limit:
+        check(name, limit, [], dict(training__local_batch_size=5000), r"training\.local_batch_size=\d+", folder)

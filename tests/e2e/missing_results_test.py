@@ -1,9 +1,8 @@
 """rhea resume writes whichever result of a finished fine-tune is missing."""
 
 import shutil
-import sys
 
-from program import as_root, fill, losses, require, rhea, run_tests, small_disk
+from program import as_root, fill, losses, require, rhea, small_disk
 from tiny_base import contents, finetune, prepare, warnings_of
 
 ADAPTER = ["adapter", "adapter.gguf"]
@@ -115,15 +114,3 @@ def too_little_room_is_announced_before_training(folder):
         result = train_large_adapter(root, disk / "run", check=False)
     require(warnings_of(result, SPACE_WARNING), f"no warning:\n{result.stderr}")
     require(result.stderr.index(SPACE_WARNING) < result.stderr.index("step:  1"), f"the warning is late:\n{result.stderr}")
-
-
-if __name__ == "__main__":
-    TESTS = [
-        results_of_an_adapter_are_restored,
-        results_of_a_full_fine_tune_are_restored,
-        results_are_restored_from_the_best_weights,
-        results_that_cannot_exist_are_not_missing,
-        a_full_disk_fails_the_run_until_there_is_room,
-        too_little_room_is_announced_before_training,
-    ]
-    run_tests(TESTS, sys.argv[1:])

@@ -6,14 +6,16 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import time
 
 import numpy as np
+import pytest
 import tiny_base
-from program import BIN, LONG, losses, metrics, require, rhea, run_tests, tensors, tiny, wait_until_step
+from program import BIN, LONG, losses, metrics, require, rhea, tensors, tiny, wait_until_step
 from replica_job import Job
 from sharded_test import require_close
+
+pytestmark = pytest.mark.scalable
 
 KEYS = {"dp": "data_parallel_replicate", "fsdp": "data_parallel_shard", "tp": "tensor_parallel", "pp": "pipeline_parallel",
         "cp": "context_parallel", "ep": "expert_parallel"}  # fmt: skip
@@ -178,9 +180,3 @@ def replica_groups_compose(folder):
             job.heal(1)
             job.require_equal_weights()
             job.end()
-
-
-if __name__ == "__main__":
-    tests = [any_layout_resumes_in_any_other, resuming_is_bitwise, muon_validation_and_samples_work, lora_agrees]
-    tests += [full_finetuning_agrees, frozen_weights_can_be_sharded, impossible_layouts_are_rejected, validate_ranks_layouts]
-    run_tests([*tests, experts_resume_and_finetune, a_killed_rank_ends_the_job, replica_groups_compose], sys.argv[1:])

@@ -1,20 +1,14 @@
-#!/usr/bin/env python3
-"""Models from Ollama's store, split GGUF models, and hub models that are rejected before their weights are downloaded.
-
-  model_sources_test.py [TEST...]
-"""
+"""Models from Ollama's store, split GGUF models, and hub models that are rejected before their weights are downloaded."""
 import functools
 import hashlib
 import json
 import pathlib
-import sys
 
 import gguf
 import numpy
-from program import ROOT, require, rhea, run_tests, scratch, tiny, write_texts
+from program import require, rhea, scratch, tiny, write_texts
 
-sys.path.insert(0, str(ROOT / "tests/parity"))
-from hub_server import Hub, Repository  # noqa: E402
+from hub_server import Hub, Repository
 
 HUB = Hub({})
 
@@ -150,8 +144,3 @@ def validate_looks_at_the_weights_that_are_used(folder):
     result = validate("org/both:Q4_K_M")
     require(result.returncode == 0, result.stdout + result.stderr)
     require_error(validate("org/pickle"), ".safetensors")
-
-
-if __name__ == "__main__":
-    run_tests([ollama_names_are_found, split_models_are_read, unsupported_models_are_not_downloaded,
-               validate_looks_at_the_weights_that_are_used], sys.argv[1:])

@@ -1,10 +1,8 @@
-#!/usr/bin/env python3
 """Pre-trains a mixture of experts from the shipped config."""
 
 import math
-import sys
 
-from program import ROOT, losses, require, rhea, run_tests, tiny
+from program import ROOT, losses, require, rhea, tiny
 
 CONFIG = ROOT / "configs/qwen3_moe/debugmodel.toml"
 STEPS = 12
@@ -30,7 +28,3 @@ def training_does_not_depend_on_the_batch_split(folder):
     for step in range(1, 5):  # later, rounding may send a token to another expert
         for found, expected in zip(split[step], whole[step], strict=True):
             require(math.isclose(found, expected, rel_tol=1e-4), f"step {step}: {split[step]}, expected {whole[step]}")
-
-
-if __name__ == "__main__":
-    run_tests([training_does_not_depend_on_the_batch_split], sys.argv[1:])

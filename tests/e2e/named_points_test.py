@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A replica group dies at each point of a step that matters, one after the other, and comes back each time.
 
 The recipe is a frozen release of pretrain_fault_tolerant.cpp, which spells out every point, edited to kill itself there.
@@ -6,7 +5,7 @@ The recipe is a frozen release of pretrain_fault_tolerant.cpp, which spells out 
 import os
 import pathlib
 
-from program import ROOT, require, rhea, run_tests
+from program import ROOT, require, rhea
 from replica_job import LIMIT, Job
 
 # Each is the text in the recipe before which the group dies.
@@ -63,7 +62,3 @@ def a_group_may_die_anywhere(folder):
         job.require_equal_weights()
         print(f"  died {point}: the others went on, and it came back", flush=True)
     job.end()
-
-
-if __name__ == "__main__":
-    run_tests([a_group_may_die_anywhere], [])

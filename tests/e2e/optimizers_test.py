@@ -1,16 +1,15 @@
-"""Muon and LoRA+ in the recipes: one loss on any layout, resuming, and where they are rejected.
-
-optimizers_test.py [TEST...]
-"""
+"""Muon and LoRA+ in the recipes: one loss on any layout, resuming, and where they are rejected."""
 
 import shutil
-import sys
 
 import numpy as np
+import pytest
 import tiny_base
 from diloco_test import DilocoJob, weights
-from program import LONG, losses, require, rhea, run_tests, tensors, tiny
+from program import LONG, losses, require, rhea, tensors, tiny
 from sharded_test import LAYOUTS, SAVED, STEPS, require_close, train
+
+pytestmark = pytest.mark.scalable
 
 MUON = dict(optimizer__name="Muon")
 
@@ -75,15 +74,3 @@ def loraplus_scales_the_first_step_of_lora_b(folder):
         require(any(values) and np.array_equal(np.multiply(values, factor), found[4][name]), f"{name} is not scaled by {factor}")
     result = tiny_base.finetune(folder, "adapter.kind=none", "optimizer.loraplus_lr_ratio=4", check=False)
     tiny_base.require_error(result, "needs adapter.kind=lora")
-
-
-if __name__ == "__main__":
-    tests = [
-        loraplus_scales_the_first_step_of_lora_b,
-        recipes_with_equal_replicas_reject_muon,
-        muon_has_one_loss_and_resumes_on_any_layout,
-        muon_resumes_bitwise,
-        switching_the_optimizer_needs_a_fresh_state,
-        diloco_runs_muon_on_shards,
-    ]
-    run_tests(tests, sys.argv[1:])

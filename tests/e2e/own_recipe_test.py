@@ -1,17 +1,12 @@
-#!/usr/bin/env python3
-"""Recipes and programs of one's own: what is started is always made of the files as they are now, and built only when needed.
-
-    own_recipe_test.py [NAME]     only the tests whose name contains NAME
-"""
+"""Recipes and programs of one's own: what is started is always made of the files as they are now, and built only when needed."""
 import os
 import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import time
 
-from program import BIN, require, scratch
+from program import BIN, require
 from server import wait_for
 
 BUILDING = re.compile(r"\bbuilding ")
@@ -198,17 +193,3 @@ def test_programs_start_as_they_are(folder):
     recipe.answer(6)
     recipe.source.chmod(0o755)
     require(run("mine.cpp") == ["6"], "a source that is called executable")
-
-
-def main():
-    wanted = sys.argv[1] if len(sys.argv) > 1 else ""
-    tests = [(name, test) for name, test in globals().items() if name.startswith("test_") and wanted in name]
-    for name, test in tests:
-        with scratch() as folder:
-            test(folder)
-        print(f"{name[5:].replace('_', ' ')}: good", flush=True)
-    require(tests, f"no test is called {wanted}")
-
-
-if __name__ == "__main__":
-    main()

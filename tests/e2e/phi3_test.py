@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Phi-3: a fine-tune keeps the LongRoPE factors that it was trained with, and a GGUF file keeps its family.
 
 The oracle for LongRoPE is a twin of the base model whose two lists of factors are the same, so that no context can change them.
@@ -6,10 +5,9 @@ The oracle for LongRoPE is a twin of the base model whose two lists of factors a
 
 import json
 import pathlib
-import sys
 
 import numpy as np
-from program import require, rhea, run_tests
+from program import require, rhea
 from safetensors.numpy import load_file, save_file
 from server import TEXT, edit_json, serve
 from tiny_base import exported, finetune, make_base, prepare, require_error, same_weights
@@ -142,16 +140,3 @@ def a_gguf_file_stays_phi3_and_takes_adapters_with_llama_names(folder):
     for whole, parts in FUSED.items():
         expected = np.concatenate([as_llama[f"model.layers.1.{part}.weight"] for part in parts])
         require(np.array_equal(as_phi3[f"model.layers.1.{whole}.weight"], expected), f"{whole} differs")
-
-
-if __name__ == "__main__":
-    run_tests(
-        [
-            long_factors_hold_for_short_contexts,
-            short_factors_hold_for_long_contexts,
-            more_training_keeps_the_factors,
-            a_run_without_a_record_has_the_factors_of_its_seq_len,
-            a_gguf_file_stays_phi3_and_takes_adapters_with_llama_names,
-        ],
-        sys.argv[1:],
-    )

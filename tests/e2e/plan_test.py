@@ -1,11 +1,9 @@
-#!/usr/bin/env python3
 """`rhea validate` plans for many ranks: what they send is what the network counts, and the layout that it proposes fits."""
 import re
 import subprocess
-import sys
 import time
 
-from program import BIN, require, rhea, run_tests, small
+from program import BIN, require, rhea, small
 
 GIB = 1 << 30
 # In a network of its own, whose loopback counts only this job.
@@ -51,7 +49,7 @@ def traffic_is_as_planned(folder):
         require(abs(measured / planned - 1) < 0.03, f"{replicas} x {shards} {settings}: {planned:.0f} bytes planned, {measured:.0f} sent")
 
 
-def large_models_are_planned_at_once(_):
+def large_models_are_planned_at_once():
     """Without their data and tokenizers."""
     for model, memory in (("8B", 80), ("70B", 141)):
         for world in (8, 64, 512):
@@ -65,7 +63,3 @@ def large_models_are_planned_at_once(_):
                 said = rhea(*arguments, *proposal[1].split())
             traffic = re.search(r"traffic .*", said.stdout)[0]
             print(f"  {model} on {world} ranks of {memory} GiB, {took:.2f} s: {proposal[1] if proposal else 'as it is'}; {traffic}")
-
-
-if __name__ == "__main__":
-    run_tests([traffic_is_as_planned, large_models_are_planned_at_once], sys.argv[1:])

@@ -1,10 +1,8 @@
-#!/usr/bin/env python3
 """training.mixed_precision_param=int16 and auto in fine-tuning."""
 import pathlib
 import platform
-import sys
 
-from program import losses, require, rhea, run_tests, tensors
+from program import losses, require, rhea, tensors
 from tiny_base import finetune, prepare, settings
 
 KEY = "training.mixed_precision_param"
@@ -57,8 +55,3 @@ def int16_needs_frozen_weights(folder):
     pretrain = rhea("pretrain", "--config", "llama3/first_run", f"{KEY}=int16", f"job.dump_folder={folder}/new", check=False)
     for result in (full, pretrain):
         require(result.returncode == 2 and "applies to frozen weights" in result.stderr, result.stderr)
-
-
-if __name__ == "__main__":
-    run_tests([int16_follows_float32, int16_resumes_and_recomputes_bitwise, the_default_avoids_emulated_bfloat16,
-               a_saved_run_keeps_its_precision, int16_needs_frozen_weights], sys.argv[1:])

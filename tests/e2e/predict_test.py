@@ -2,12 +2,11 @@
 
 import csv
 import json
-import os
 import subprocess
-import sys
 
 import tiny_base
-from program import BIN, require, rhea, run_tests
+from processes import peak_kib
+from program import BIN, require, rhea
 from server import CHAT, serve, user, wait_for
 from tiny_base import read_lines, require_error
 
@@ -137,20 +136,6 @@ def memory_stays_flat(folder):
     peaks = []
     for count in (600, 6000):
         write_rows(root / f"{count}.jsonl", ({"prompt": f"Q{i}", "notes": "x" * 10000} for i in range(count)))
-        _, status, usage = os.wait4(start(root, f"{count}.jsonl", f"{count}.csv", "predict.max_new_tokens=2").pid, 0)
-        require(status == 0, f"predict ended with {status}")
-        peaks.append(usage.ru_maxrss)
+        settings = [f"dataset.path={count}.jsonl", "--output", f"{count}.csv", "predict.max_new_tokens=2"]
+        peaks.append(peak_kib(BIN / "rhea", "predict", "base", *settings, cwd=root))
     require(peaks[1] < 1.1 * peaks[0], f"the peak grows with the rows: {peaks} KiB")
-
-
-TESTS = [
-    rows_keep_their_columns_and_get_the_servers_response,
-    a_fine_tune_reads_its_columns_and_its_output_trains,
-    a_response_is_never_a_formula,
-    bad_rows_are_reported_and_nothing_is_overwritten,
-    a_killed_run_ends_with_the_same_file,
-    memory_stays_flat,
-]
-
-if __name__ == "__main__":
-    run_tests(TESTS, sys.argv[1:])

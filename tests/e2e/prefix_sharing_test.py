@@ -2,10 +2,9 @@
 
 import json
 import pathlib
-import sys
 
 import numpy as np
-from program import metrics, require, run_tests, tensors
+from program import metrics, require, tensors
 from tiny_base import finetune, make_base
 
 FSDP = ["--nproc", "2", "parallelism.data_parallel_shard_degree=2"]
@@ -68,7 +67,3 @@ def sharing_is_exact(folder):
         errors = [np.linalg.norm(weights[key] - plain[key]) / np.linalg.norm(plain[key]) for key in plain]
         require(max(errors) < 1e-5, f"{name}: the weights differ by {max(errors)}")
         require((max(errors) == 0) == (name == "dropout"), f"{name}: sharing must apply exactly when there is no dropout")
-
-
-if __name__ == "__main__":
-    run_tests([sharing_is_exact], sys.argv[1:])

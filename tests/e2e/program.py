@@ -63,14 +63,27 @@ def tiny(folder, **overrides):
     return small(folder, **{"model__flavor": "debugmodel_tiny", **overrides})
 
 
+def repeats(short, long):
+    """Returns how often to repeat a random failure: RHEA_REPEATS, or the suite's number."""
+    return int(os.environ.get("RHEA_REPEATS", long if LONG else short))
+
+
+def run_pytest(*arguments, under=(), **variables):
+    """Runs tests in a new process, with these environment variables, and behind the words of `under`."""
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")} | variables
+    with scratch() as folder:
+        options = [f"--basetemp={folder}/tmp", "-o", f"cache_dir={folder}/cache"]
+        subprocess.run([*under, sys.executable, "-m", "pytest", *options, *arguments], cwd=ROOT, env=environment, check=True)
+
+
 def as_root(test):
     """Mounting needs root, or a name space in which one is."""
     @functools.wraps(test)
-    def run(folder):
+    def run(**fixtures):
         if os.geteuid() == 0:
-            test(folder)
+            test(**fixtures)
         else:
-            subprocess.run(["unshare", "-rm", sys.executable, sys.argv[0], test.__name__], check=True)
+            run_pytest(f"{test.__code__.co_filename}::{test.__name__}", under=["unshare", "-rm"])
     return run
 
 
@@ -92,8 +105,17 @@ def fill(disk, leave):
         file.write(bytes(shutil.disk_usage(disk).free - leave))
 
 
+def with_fork_server(environment):
+    """Returns the environment in which `rhea` forks a single rank from a loaded program (tests/harness/fork_server.cpp)."""
+    library, session = BIN.parent / "lib/libfork_server.so", os.environ.get("RHEA_TEST_SESSION")
+    if not session or not library.exists() or "LD_PRELOAD" in environment or environment.get("RHEA_FORK") == "0":
+        return environment
+    shared = {name: value for name, value in sorted(environment.items()) if not name.startswith("PYTEST_")}
+    return shared | {"LD_PRELOAD": str(library), "RHEA_FORK_SERVERS": session}
+
+
 def rhea(*arguments, check=True, timeout=300, env=None, cwd=None, input=None):
-    environment = {"OMP_NUM_THREADS": "2", **os.environ, **(env or {})}
+    environment = with_fork_server({"OMP_NUM_THREADS": "2", **os.environ, **(env or {})})
     result = subprocess.run([BIN / "rhea", *map(str, arguments)], capture_output=True, text=True, timeout=timeout, env=environment, cwd=cwd, input=input)
     if check and result.returncode != 0:
         sys.exit(f"rhea {' '.join(map(str, arguments))}\nended with {result.returncode}:\n{result.stdout}{result.stderr}")
@@ -145,18 +167,3 @@ def tensors(checkpoint):
 def require(condition, message):
     if not condition:
         sys.exit(message)
-
-
-def run_tests(tests, chosen, *arguments):
-    """Each in a scratch folder with texts; only those that are named, if any are."""
-    names = [test.__name__ for test in tests]
-    unknown = [name for name in chosen or [] if name not in names]
-    require(not unknown, f"no test is named {', '.join(unknown)}; the tests are: {', '.join(names)}")
-    for test in tests:
-        if chosen and test.__name__ not in chosen:
-            continue
-        with scratch() as folder:
-            write_texts(folder)
-            begin = time.time()
-            test(folder, *arguments)
-            print(f"{test.__name__}: passed ({time.time() - begin:.1f} s)", flush=True)

@@ -1,8 +1,4 @@
-#!/usr/bin/env python3
-"""Several ranks: one that fails ends the job, whoever started it, and two hosts find each other.
-
-  ranks_test.py [FAILURES]     4 by default, 20 in the long suite
-"""
+"""Several ranks: one that fails ends the job, whoever started it, and two hosts find each other."""
 import os
 import pathlib
 import random
@@ -14,10 +10,24 @@ import subprocess
 import sys
 import time
 
-from program import BIN, LONG, ROOT, losses, metrics, require, rhea, scratch, small, tiny, write_texts
+import pytest
+from program import BIN, LONG, ROOT, losses, metrics, repeats, require, rhea, small, tiny
+
+pytestmark = pytest.mark.scalable
 
 # What may take this long hangs.
 LIMIT = 60
+
+
+@pytest.fixture
+def failures():
+    return repeats(short=4, long=20)
+
+
+@pytest.fixture
+def folder(folder):
+    rhea("run", "pretrain", *tiny(folder, training__steps=1, job__dump_folder=f"{folder}/first"))  # fills the cache
+    return folder
 
 
 def wait_for_a_step(run, processes):
@@ -258,21 +268,3 @@ def two_hosts_find_each_other(folder):
     finally:
         for name in names.values():
             ip("netns", "delete", name)
-
-
-def main():
-    failures = int(sys.argv[1]) if len(sys.argv) > 1 else 20 if LONG else 4
-    random.seed(int(os.environ.get("SEED", "1")))
-    with scratch() as folder:
-        write_texts(folder)
-        rhea("run", "pretrain", *tiny(folder, training__steps=1, job__dump_folder=f"{folder}/first"))  # fills the cache
-        for test in (interfaces_are_chosen, all_launchers_give_the_same_losses, two_hosts_find_each_other, output_that_nobody_reads, survivors_leave_by_themselves,
-                     a_rank_is_lost_in_the_middle_of_a_message, a_rank_hangs_during_a_sharded_save, killed_jobs_start_again):
-            print(test.__name__, flush=True)
-            test(folder)
-        print(failed_ranks_end_the_job.__name__, flush=True)
-        failed_ranks_end_the_job(folder, failures)
-
-
-if __name__ == "__main__":
-    main()

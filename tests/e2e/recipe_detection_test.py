@@ -1,12 +1,11 @@
 """A config without job.recipe selects its recipe by the keys that it sets, not by what its strings contain."""
 
 import pathlib
-import sys
 import textwrap
 import tomllib
 
 from grpo_setup import write_records
-from program import require, rhea, run_tests
+from program import require, rhea
 from tiny_base import prepare, settings
 
 # Each would select another recipe if it were a key or a section.
@@ -60,8 +59,3 @@ def a_multi_line_template_trains(folder):
         rhea("run", "--config", config, *settings(root, f"dataset.path={root}/sums.jsonl", f"job.dump_folder={run}"))
         saved = tomllib.loads((run / "config.toml").read_text())
         require((saved["job"]["recipe"], saved["dataset"]["prompt_template"]) == ("finetune", template), f"{name}: {saved}")
-
-
-if __name__ == "__main__":
-    run_tests([lines_of_a_string_select_no_recipe, keys_after_a_string_select_the_recipe, a_multi_line_template_trains],
-              sys.argv[1:])

@@ -1,7 +1,4 @@
-"""Gives a training recipe each option that all recipes have, and expects an effect or an error that names the option.
-
-recipe_options_test.py RECIPE
-"""
+"""Gives a training recipe each option that all recipes have, and expects an effect or an error that names the option."""
 
 import contextlib
 import functools
@@ -12,10 +9,10 @@ import pathlib
 import signal
 import socket
 import subprocess
-import sys
 import time
 import tomllib
 
+import pytest
 from program import BIN, metrics, require, rhea, scratch, tensors, write_texts
 from replica_job import start_lighthouse
 from tiny_base import CHATML, make_base
@@ -361,13 +358,6 @@ def check_rendezvous_timeout(recipe):
     recipe.tested.add("comm.init_timeout_seconds")
 
 
-def check_all_keys_are_listed(recipe):
-    config = tomllib.loads(next(recipe.run()[1].rglob("config.toml")).read_text())
-    keys = {f"{name}.{key}" for name in config.keys() - OWN_SECTIONS for key in config[name]}
-    missing = keys - recipe.tested
-    require(not missing, f"add these keys to this test: {sorted(missing)}")
-
-
 def prepare_chats():
     """GRPO reads only the prompts of the pairs. A random tied model would repeat one token."""
     make_base("untied", tied=False)
@@ -387,7 +377,8 @@ def check_lines(recipe):
             recipe.expect(line, training)
         for option in "dataset.add_bos=false", "dataset.add_eos=false":
             recipe.expect(option, lambda result, _: "have no effect" in result.stderr)
-        replaced = set(recipe.tested)
+        replaced = {key_of(line.split()[-1]) for line in CHANGES_CHATS.strip().splitlines()}
+        replaced |= {"dataset.add_bos", "dataset.add_eos"}
     for lines, observe in (CHANGES_TRAINING, training), (REJECTED, None):
         for line in lines.strip().splitlines():
             option = line.split()[-1]
@@ -395,7 +386,14 @@ def check_lines(recipe):
                 recipe.expect(line, observe)
 
 
-def main():
+def check_all_keys_are_listed(recipe, whole_file):
+    config = tomllib.loads(next(recipe.run()[1].rglob("config.toml")).read_text())
+    keys = {f"{name}.{key}" for name in config.keys() - OWN_SECTIONS for key in config[name]}
+    missing = keys - recipe.tested
+    require(not missing, f"add these keys to this test: {sorted(missing)}")
+
+
+def prepare_recipe(name):
     write_texts(".")
     os.mkdir("other")
     write_texts("other", documents=30, seed=2)
@@ -403,26 +401,25 @@ def main():
     pathlib.Path("book.txt").write_text("the quick brown fox jumps over a lazy dog " * 10)
     make_base("base")
     make_base("teacher", seed=1)
-    recipe = Recipe(sys.argv[1])
+    recipe = Recipe(name)
     if recipe.reads_chats:
         prepare_chats()
     result, folder = recipe.run("training.steps=3")
     require(result.returncode == 0, result.stderr)
     os.symlink(next(folder.rglob("checkpoint/step-3")), "start")
-    check_lines(recipe)
-    check_bookkeeping(recipe)
-    check_fsdp(recipe)
-    check_collectives(recipe)
-    check_pipeline(recipe)
-    check_colors(recipe)
-    check_prefetch(recipe)
-    check_train_timeout(recipe)
-    check_rendezvous_timeout(recipe)
-    check_all_keys_are_listed(recipe)
-    print(f"{recipe.name}: {len(recipe.tested)} options have an effect or are rejected")
+    return recipe
 
 
-if __name__ == "__main__":
-    with scratch() as name:
-        os.chdir(name)
-        main()
+def recipes(names, *marks):
+    return [pytest.param(name, marks=[pytest.mark.named(f"options.{name}"), *marks]) for name in names.split()]
+
+
+# The long suite's recipes take their common options through the same parts as finetune or pretrain_fault_tolerant.
+RECIPES = recipes("pretrain finetune dpo grpo pretrain_fault_tolerant")
+RECIPES += recipes("distill pretrain_diloco pretrain_torchft", pytest.mark.long)
+
+
+@pytest.fixture(scope="module", params=RECIPES)
+def recipe(request):
+    with scratch() as folder, contextlib.chdir(folder):
+        yield prepare_recipe(request.param)

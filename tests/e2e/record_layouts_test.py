@@ -1,11 +1,9 @@
-#!/usr/bin/env python3
 """The layouts in which other tools keep pairs, chats, prompts and multiple choice, read by every command alike."""
 
 import json
 import pathlib
-import sys
 
-from program import metrics, require, rhea, run_tests, tiny
+from program import metrics, require, rhea, tiny
 from record_files import assistant, chatml, run, scores, shown_documents, user, write
 from tiny_base import require_error, warnings_of
 
@@ -224,25 +222,3 @@ def checks_without_training_see_what_the_run_sees(folder):
     require(shown == [f"<|endoftext|>Tea?{text}<|endoftext|>" for text in PAIR.values()], shown)
     write(folder, "texts.jsonl", [{"text": "Notes."}, {"body": "More."}])
     require_error(rhea("validate", *tiny(folder), check=False), "texts.jsonl:2")
-
-
-TESTS = [
-    pairs_of_other_trainers_load,
-    a_map_names_nested_fields,
-    empty_cells_are_skipped_by_every_format,
-    a_text_that_only_stops_earlier_is_a_pair,
-    earlier_pair_runs_keep_their_tokens,
-    unpaired_preferences_are_named,
-    chats_of_other_tools_load,
-    each_file_has_one_reading_of_its_answers,
-    a_list_of_answers_is_the_reference,
-    chats_and_texts_train_together,
-    validate_and_inspect_reject_what_the_run_rejects,
-    what_only_resembles_a_list_of_answers_is_named,
-    spreadsheet_habits_are_not_misread,
-    answers_count_as_numbered_columns_do,
-    checks_without_training_see_what_the_run_sees,
-]
-
-if __name__ == "__main__":
-    run_tests(TESTS, sys.argv[1:])

@@ -1,8 +1,4 @@
-#!/usr/bin/env python3
-"""Replicas never train together on different inputs or weights, and start from the right folders.
-
-  replica_checks_test.py [TEST...]
-"""
+"""Replicas never train together on different inputs or weights, and start from the right folders."""
 import json
 import mmap
 import os
@@ -10,9 +6,8 @@ import pathlib
 import re
 import shutil
 import signal
-import sys
 
-from program import losses, require, rhea, run_tests, tensors, tiny
+from program import losses, require, rhea, tensors, tiny
 from replica_job import LIMIT, Job
 
 LOWEST_BIT, TOP_EXPONENT_BIT, SIGN_BIT = 0, 30, 31
@@ -186,9 +181,3 @@ def a_run_folder_gives_the_initial_weights(folder):
     found = Job(folder, "job", 1, steps=2, optimizer__lr=0, checkpoint__initial_load_path=base).finish()
     wanted = tensors(base / "checkpoint/step-2")
     require(all(found[name] == wanted[name] for name in wanted if name.startswith("model:")), "the weights were not loaded")
-
-
-if __name__ == "__main__":
-    run_tests([a_job_may_be_named_like_a_replica, a_run_folder_gives_the_initial_weights, different_inputs_are_rejected,
-               a_tie_at_the_start_stops_both, a_weight_tie_stops_both, a_flipped_bit_is_found,
-               diloco_drops_the_round_of_a_corrupt_replica], sys.argv[1:])

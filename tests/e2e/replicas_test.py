@@ -1,8 +1,4 @@
-#!/usr/bin/env python3
-"""Replica groups that are killed and come back end where a run without failures ends.
-
-  replicas_test.py [TEST...]
-"""
+"""Replica groups that are killed and come back end where a run without failures ends."""
 import contextlib
 import os
 import pathlib
@@ -11,14 +7,16 @@ import re
 import signal
 import socket
 import subprocess
-import sys
 import time
 import urllib.error
 import urllib.parse
 import urllib.request
 
-from program import as_root, losses, metrics, require, rhea, run_tests, tensors, tiny, write_texts
+import pytest
+from program import as_root, losses, metrics, require, rhea, tensors, tiny, write_texts
 from replica_job import LIMIT, LONG, Job
+
+pytestmark = pytest.mark.scalable
 
 
 def without_failures_they_are_ranks(folder):
@@ -259,11 +257,3 @@ def survivors_do_not_grow(folder):
     job.wait_for(lambda: all(now <= before + slack for now, before, slack in zip(resources(job.processes[0]), first, (2, 2, 20))),
                  "the group that was always there to release its resources")
     job.end()
-
-
-if __name__ == "__main__":
-    random.seed(int(os.environ.get("SEED", "1")))
-    run_tests([without_failures_they_are_ranks, one_lost_rank_ends_its_group, a_group_that_is_stopped_comes_back,
-               a_group_stopped_during_the_rendezvous_is_left_out, others_are_refused, the_page_ends_a_group,
-               another_group_gives_its_state, without_a_copy_the_rejoin_fails_at_once, steps_do_not_need_the_lighthouse,
-               each_row_is_taken_once, survivors_do_not_grow, killed_groups_come_back], sys.argv[1:])

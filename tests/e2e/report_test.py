@@ -4,11 +4,10 @@ import json
 import os
 import pathlib
 import statistics
-import sys
 import tarfile
 
-from browser import open_page, screenshot
-from program import ROOT, require, rhea, run_tests, tiny
+from browser import screenshot
+from program import ROOT, require, rhea, tiny
 from tiny_base import make_base
 
 MARKUP = "</title></svg></dd><script>alert(1)</script><img src=x onerror=alert(2)>&amp;\"'"
@@ -212,7 +211,7 @@ def real_evaluation(folder, page):
     equal(page.locator("article", has_text=MARKUP).count(), 40)
 
 
-def wrong_use(folder, _):
+def wrong_use(folder):
     def rejects(message, *arguments):
         result = rhea("report", *arguments, cwd=folder, check=False)
         require(result.returncode in (1, 2) and message in result.stderr, f"{arguments}: {result.stderr}")
@@ -233,10 +232,3 @@ def wrong_use(folder, _):
         (run / "eval/results.json").write_text(json.dumps(results | change))
         rejects(message, run)
     require(not pathlib.Path(folder, "report.html").exists(), "a failed command left a report")
-
-
-if __name__ == "__main__":
-    tests = [fine_tune, several_runs, markup_is_text, evaluation_folders, unfinished_runs, current_and_old_runs,
-             real_evaluation, wrong_use]
-    with open_page(ROOT / "tests") as shared_page:
-        run_tests(tests, sys.argv[1:], shared_page)

@@ -5,9 +5,8 @@ import pathlib
 import shutil
 import socket
 import subprocess
-import sys
 
-from program import BIN, losses, require, rhea, run_tests, small, tensors, write_texts
+from program import BIN, losses, require, rhea, small, tensors, write_texts
 from tiny_base import require_error
 
 
@@ -61,14 +60,3 @@ def a_config_names_its_recipe(folder):
     config.write_text("# [adapter] and sync_steps are only words here\n")
     rhea("run", "--config", config, *small(folder, training__steps=1))
     require('recipe = "pretrain"' in pathlib.Path(folder, "run/config.toml").read_text(), "the run does not name its recipe")
-
-
-if __name__ == "__main__":
-    TESTS = [
-        any_corrupt_file_falls_back,
-        ranks_must_share_the_folder,
-        a_recipe_path_may_have_spaces,
-        data_may_change_twice,
-        a_config_names_its_recipe,
-    ]
-    run_tests(TESTS, sys.argv[1:])

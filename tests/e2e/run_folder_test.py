@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What people do with a run once it is there: go on with it, and let it write, by naming its folder."""
 import pathlib
 import re
@@ -13,7 +12,7 @@ def refused(message, *arguments, **options):
     require(result.returncode == 2 and re.search(message, result.stderr), f"{arguments}: expected a refusal with {message}\n{result}")
 
 
-def main():
+def test_a_run_resumes_generates_and_chats_by_its_folder():
     with scratch() as name:
         folder = pathlib.Path(name)
         write_texts(folder)
@@ -53,7 +52,3 @@ def main():
         answered = rhea("chat", run, f"chat.template={plain}", "chat.max_new_tokens=5", input="the quick\n").stdout
         require(len(answered) > 1, "no answer of a model without a chat template of its own")
         print("a run goes on, writes and chats when its folder is named")
-
-
-if __name__ == "__main__":
-    main()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Which recipe and how many ranks ./run_train.sh starts, and torchtitan's command for two fault-tolerant replicas."""
 
 import atexit
@@ -7,9 +6,8 @@ import pathlib
 import shutil
 import socket
 import subprocess
-import sys
 
-from program import BIN, ROOT, losses, require, rhea, run_tests, tiny
+from program import BIN, ROOT, losses, require, rhea, tiny
 from replica_job import start_lighthouse
 from server import wait_for
 
@@ -85,7 +83,3 @@ def torchtitans_command_trains_two_replicas(folder):
         require(process.wait(timeout=120) == 0, pathlib.Path(folder, f"{number}.log").read_text())
     first, second = (losses(f"{folder}/run/replica-{number}") for number in range(2))
     require(list(first) == [1, 2, 3] and first == second, f"the replicas' losses: {first}, {second}")
-
-
-if __name__ == "__main__":
-    run_tests([the_config_names_the_recipe, torchtitans_command_trains_two_replicas], sys.argv[1:])

@@ -2,11 +2,10 @@
 
 import json
 import math
-import sys
 
 import grpo_setup
 from grpo_setup import write_records
-from program import metrics, require, rhea, run_tests
+from program import metrics, require, rhea
 from tiny_base import CHATML, CHATML_WITH_BOS, finetune, make_base, prepare, read_lines, write_chats
 
 
@@ -99,14 +98,3 @@ def a_grpo_run_is_scored_against_its_own_references(folder):
         require(scored == rewarded == {f"Say {i}.": str(i) for i in numbers}, f"{name}: scores {scored}, rewards {rewarded}")
     on_text = evaluate(root, root / "solution", f"dataset.path={root}/texts.jsonl", "eval.max_examples=2")
     require(json.loads((on_text / "results.json").read_text())["task"] == "text", "other data is not detected as usual")
-
-
-if __name__ == "__main__":
-    TESTS = [
-        chats_are_framed_as_in_training,
-        texts_are_framed_as_in_training,
-        rhea_eval_scores_plain_text_as_lm_eval_does,
-        the_response_does_not_depend_on_the_reference,
-        a_grpo_run_is_scored_against_its_own_references,
-    ]
-    run_tests(TESTS, sys.argv[1:])

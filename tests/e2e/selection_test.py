@@ -4,10 +4,9 @@ import json
 import math
 import re
 import shutil
-import sys
 
 import grpo_setup
-from program import losses, require, rhea, run_tests, tensors
+from program import losses, require, rhea, tensors
 from tiny_base import exported, finetune, prepare, read_lines, require_error, same_weights
 
 # At this rate, a few steps undo all that the model has learned.
@@ -279,25 +278,3 @@ def an_edited_reward_program_selects_the_weights(folder):
         script.write_text("while read -r line; do echo 0.25; done")
         rhea("resume", run, "training.steps=10", "eval.keep_best=true")
         require(history(run, "reward") == {5: 0.25, 10: 0.25}, f"{name}: stale rewards remain: {history(run, 'reward')}")
-
-
-if __name__ == "__main__":
-    TESTS = [
-        the_resumed_weights_compete_for_the_best,
-        the_resumed_weights_lose_to_better_ones,
-        the_best_weights_are_scored_again_on_other_examples,
-        unchanged_settings_keep_the_history,
-        a_changed_metric_selects_by_the_new_one,
-        the_best_by_an_earlier_metric_wins_again,
-        weights_that_another_run_started_from_stay,
-        a_rejected_resume_changes_nothing,
-        a_run_that_stopped_early_needs_more_patience,
-        training_past_an_early_stop_keeps_the_best,
-        the_only_copy_of_the_best_weights_is_not_replaced,
-        scores_of_other_weights_are_set_aside,
-        without_keep_best_the_last_step_is_written,
-        an_edited_reward_program_selects_the_weights,
-        a_corrected_reward_selects_the_weights,
-        rewards_of_another_scorer_do_not_count,
-    ]
-    run_tests(TESTS, sys.argv[1:])

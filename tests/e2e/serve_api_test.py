@@ -1,17 +1,17 @@
-#!/usr/bin/env python3
 """The API of `rhea serve`, through the real openai client with strict response validation."""
 
 import concurrent.futures
 import json
 import pathlib
 import re
-import sys
-import warnings
 
 import openai
+import pytest
 import tiny_base
-from program import LONG, WORDS, require, rhea, run_tests
+from program import LONG, WORDS, require, rhea
 from server import CHAT, TEXT, edit_json, serve, user
+
+pytestmark = [pytest.mark.named("serve.api"), pytest.mark.scalable]
 
 TOOLS = [{"type": "function", "function": {"name": "weather", "parameters": {"type": "object"}}}]
 TOOL_TEMPLATE = (
@@ -221,8 +221,3 @@ def fine_tune_beside_its_base(folder):
 def printable(text):
     """Drops what is not visible ASCII, and the escapes that rhea chat prints for control characters."""
     return re.sub(r"\\x[0-9a-f]{2}|[^!-~]", "", text)
-
-
-if __name__ == "__main__":
-    warnings.simplefilter("ignore", DeprecationWarning)  # of client.completions
-    run_tests([openai_client, same_text_alone_and_among_others, fine_tune_beside_its_base], sys.argv[1:])

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Access checks, limits, failures and shutdown of `rhea serve`, and its memory under mixed load."""
 
 import concurrent.futures
@@ -6,13 +5,15 @@ import gzip
 import json
 import random
 import signal
-import sys
 
 import numpy as np
+import pytest
 import tiny_base
-from program import LONG, require, rhea, run_tests
+from program import LONG, require, rhea
 from safetensors.numpy import load_file, save_file
 from server import CHAT, TEXT, edit_json, serve, user, wait_for
+
+pytestmark = [pytest.mark.named("serve.limits"), pytest.mark.scalable]
 
 HELLO = {"messages": user("Hello"), "max_tokens": 4}
 ENDLESS = {"prompt": "Hi", "max_tokens": 1_000_000, "ignore_eos": True}
@@ -158,7 +159,3 @@ def memory_is_flat_under_mixed_load(folder):
     print(f"{memory[0]:.1f} MiB after the warm-up, {memory[1]:.1f} MiB after {count} more requests")
     # The heap keeps its high-water mark, which depends on how many of the 8 clients send a large body at the same time.
     require(memory[1] - memory[0] < 8, "memory grows")
-
-
-if __name__ == "__main__":
-    run_tests([access_checks, disconnects_free_the_queue, broken_models, memory_is_flat_under_mixed_load], sys.argv[1:])

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`rhea serve` under large requests and slow clients, and its answers to requests of the wrong form."""
 
 import collections
@@ -7,12 +6,14 @@ import contextlib
 import json
 import select
 import socket
-import sys
 import time
 
+import pytest
 import tiny_base
-from program import LONG, require, run_tests
+from program import LONG, require
 from server import CHAT, TEXT, edit_json, serve, user, wait_for
+
+pytestmark = [pytest.mark.named("serve.load"), pytest.mark.scalable]
 
 HELLO = {"messages": user("Hello"), "max_tokens": 1}
 HEAD = f"POST {CHAT} HTTP/1.1\r\nHost: localhost\r\n".encode()
@@ -172,18 +173,3 @@ def system_messages_merge_if_the_template_demands_it(folder):
         for messages in ([system, developer, *user("Hi")], [system, *user("Hi"), developer]):
             require(abs(first_logprob("picky", messages) - expected) < 1e-5, "not merged")  # the cache changes the rounding
             require(abs(first_logprob("plain", messages) - expected) > 1e-4, "merged without need")
-
-
-if __name__ == "__main__":
-    run_tests(
-        [
-            large_requests_take_bounded_memory,
-            long_prompts_are_judged_by_their_tokens,
-            a_full_queue_rejects_before_parsing,
-            slow_senders_block_nobody,
-            requests_have_a_deadline,
-            errors_speak_of_the_request,
-            system_messages_merge_if_the_template_demands_it,
-        ],
-        sys.argv[1:],
-    )

@@ -1,15 +1,16 @@
-#!/usr/bin/env python3
 """The chat page of `rhea serve` in Chromium. RHEA_SCREENSHOTS=FOLDER saves screenshots."""
 
 import json
 import re
-import sys
 
+import pytest
 import tiny_base
 from browser import open_page, screenshot
 from playwright.sync_api import expect
-from program import require, run_tests
+from program import require
 from server import edit_json, serve, user
+
+pytestmark = pytest.mark.named("serve.page")
 
 MARKUP = "<script>alert(1)</script><img src=x onerror=alert(2)> & <b>bold</b>"
 TUNED = "<i>tuned</i>"
@@ -128,7 +129,3 @@ def markdown_and_history(folder):
         expect(send(page, "Four").locator(".note")).to_contain_text(["tokens in"] * 2)
         of_base = next(body for body in bodies[-2:] if body["model"] != "tuned")
         require((of_base["messages"][0]["content"], of_base["tools"]) == ("Be <b>brief</b>.", json.loads(tools)), f"{of_base}")
-
-
-if __name__ == "__main__":
-    run_tests([chat_page, markdown_and_history], sys.argv[1:])

@@ -1,9 +1,7 @@
 """What precedes the first step is not training time, which training.max_seconds limits."""
 
-import sys
-
 from grpo_setup import write_records
-from program import metrics, require, rhea, run_tests
+from program import metrics, require, rhea
 from tiny_base import prepare, settings
 
 
@@ -37,8 +35,3 @@ def the_reference_pass_is_announced(folder):
     said = dpo(folder, 8).stderr
     before_its_end = said[: said.index("reference log-probs of")]
     require("computing the reference log-probs" in before_its_end, f"the pass begins in silence:\n{said}")
-
-
-if __name__ == "__main__":
-    run_tests([the_reference_pass_is_not_training_time, scoring_the_base_is_not_training_time, the_reference_pass_is_announced],
-              sys.argv[1:])

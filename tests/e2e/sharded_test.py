@@ -1,11 +1,12 @@
-#!/usr/bin/env python3
 """Ranks that share one model: a run goes on in any other layout, and what it leaves can be used like any model."""
 import os
 import pathlib
 import shutil
-import sys
 
-from program import LONG, as_root, fill, losses, require, rhea, run_tests, small_disk, tiny
+import pytest
+from program import LONG, as_root, fill, losses, require, rhea, small_disk, tiny
+
+pytestmark = pytest.mark.scalable
 
 # Ranks, copies of the model, ranks that share each.
 LAYOUTS = {"one rank": (1, 1, 1), "2 copies": (2, 2, 1), "2 shards": (2, 1, 2), "3 shards": (3, 1, 3), "2 x 2": (4, 2, 2)}
@@ -92,12 +93,3 @@ def a_full_disk_costs_a_checkpoint(folder):
         os.unlink(disk / "filler")
         said = train(folder, run, "2 shards", STEPS + 2).stderr
         require(f"after step {STEPS}" in said, said)
-
-
-def main():
-    run_tests([each_rank_writes_its_part, the_model_can_be_used_like_any_other, all_precisions_and_options_train, a_full_disk_costs_a_checkpoint,
-               any_layout_goes_on_in_any_other], sys.argv[1:])
-
-
-if __name__ == "__main__":
-    main()

@@ -1,12 +1,11 @@
-#!/usr/bin/env python3
 """A group that comes back gets its state over a slow connection. In a network namespace of its own, where only that is slow."""
 import http.client
 import os
 import shutil
 import subprocess
-import sys
 
-from program import require, scratch, write_texts
+import pytest
+from program import require, run_pytest, scratch, write_texts
 from replica_job import Job
 
 SLOW, FAST = "100kbit", "1gbit"  # the state takes 45 s, or no time
@@ -77,25 +76,21 @@ def others_train_on(folder):
     job.end()
 
 
-def main():
-    if "--inside" not in sys.argv:
+def test_others_train_while_the_state_is_slow():
+    if "RHEA_OWN_NETWORK" not in os.environ:
         inside = ["unshare", "-n" if os.geteuid() == 0 else "-rn"]
         if subprocess.run([*inside, "true"], capture_output=True).returncode:
-            print("no network namespaces here")
-            return
-        sys.exit(subprocess.run([*inside, sys.executable, __file__, "--inside"]).returncode)
+            pytest.skip("no network namespaces here")
+        if subprocess.run([*inside, "tc", "qdisc", "add", "dev", "lo", "root", "htb"]).returncode in (1, 2):
+            pytest.skip("no traffic control here")
+        run_pytest(__file__, under=inside, RHEA_OWN_NETWORK="1")
+        return
     require(shutil.which("tc"), "tc is not on PATH; tools/setup.sh --tests installs it")
     subprocess.run(["ip", "link", "set", "lo", "mtu", "1500", "up"], check=True)
     classes = [("qdisc", "add", "dev", "lo", "root", "handle", "1:", "htb", "default", "10"), ("class", "add", "dev", "lo", "parent", "1:", "classid", "1:10", "htb", "rate", "10gbit"),
                ("class", "add", "dev", "lo", "parent", "1:", "classid", "1:20", "htb", "rate", SLOW)]
     for arguments in classes:
-        if (result := tc(*arguments)).returncode:
-            print(f"no traffic control here: {result.stderr.strip()}")
-            return
+        tc(*arguments).check_returncode()
     with scratch() as folder:
         write_texts(folder)
         others_train_on(folder)
-
-
-if __name__ == "__main__":
-    main()

@@ -1,8 +1,5 @@
-#!/usr/bin/env python3
 """Stopping as people and batch systems do it: a signal to every process of the group, at any moment. The work is saved, the
 status is 0, and the run that goes on ends with the bits of one that was never stopped.
-
-  stop_test.py [MOMENTS]     on a pseudo-terminal, for one and two ranks each; 3 by default, 40 in the long suite
 """
 import functools
 import os
@@ -14,10 +11,18 @@ import subprocess
 import sys
 import time
 
-from program import BIN, LONG, logged_step, losses, require, rhea, run_tests, tensors, tiny
+import pytest
+from program import BIN, logged_step, losses, repeats, require, rhea, tensors, tiny
+
+pytestmark = pytest.mark.scalable
 
 STEPS_BETWEEN = 12  # two stops, at most
 SPARE_STEPS = 40  # the run must still be training when the last stop comes
+
+
+@pytest.fixture
+def moments():
+    return repeats(short=3, long=40)
 
 
 def overrides(folder, run, **more):
@@ -119,7 +124,7 @@ def by_a_batch_system(folder, moments):
         at_any_moment(folder, ranks, moments, lambda terminal: os.killpg(terminal.process, signal.SIGTERM), "SIGTERM")
 
 
-def by_a_lost_connection(folder, _):
+def by_a_lost_connection(folder):
     at_any_moment(folder, 2, 1, lambda terminal: os.killpg(terminal.process, signal.SIGHUP), "SIGHUP")
 
 
@@ -130,7 +135,7 @@ def wait_for_step(run, process):
         time.sleep(0.02)
 
 
-def with_a_pipeline(folder, _):
+def with_a_pipeline(folder):
     """Ctrl-C ends `tee` at once: what is written to it afterwards must not end the run."""
     run = f"{folder}/piped"
     words = " ".join(overrides(folder, run, training__steps=100000))
@@ -141,7 +146,7 @@ def with_a_pipeline(folder, _):
     require(last_step(run) >= max(losses(run)), f"the last step is {max(losses(run))}, the last checkpoint of {last_step(run)}")
 
 
-def by_timeout(folder, _):
+def by_timeout(folder):
     """timeout(1) signals its child and then the whole group: still one wish."""
     run = f"{folder}/timed"
     result = subprocess.run(["timeout", "--preserve-status", "5", BIN / "rhea", "run", "pretrain", *overrides(folder, run, training__steps=100000)],
@@ -150,7 +155,7 @@ def by_timeout(folder, _):
     require(last_step(run) >= max(losses(run)), f"the last step is {max(losses(run))}, the last checkpoint of {last_step(run)}")
 
 
-def a_second_signal_ends_it(folder, _):
+def a_second_signal_ends_it(folder):
     for ranks in (1, 2):
         run = f"{folder}/twice-{ranks}"
         more = dict(model__flavor="debugmodel_2l", training__steps=100000, training__global_batch_size=32768)  # a step takes minutes
@@ -167,7 +172,7 @@ def a_second_signal_ends_it(folder, _):
         require(terminal.wait(seconds=20) == 128 + signal.SIGINT, f"{ranks} ranks: the second signal did not end the run")
 
 
-def while_preparing(folder, _):
+def while_preparing(folder):
     """Of a large corpus, only what is at hand is finished."""
     path = f"{folder}/large.txt"
     with open(path, "w", encoding="utf-8") as file:
@@ -184,17 +189,3 @@ def while_preparing(folder, _):
     status = terminal.wait(seconds=20)
     said = terminal.said.decode(errors="replace")
     require(status == 0 and "stopped before the first step" in said and "step:" not in said, f"status {status}:\n{said}")
-
-
-def main():
-    moments = int(sys.argv[1]) if len(sys.argv) > 1 and sys.argv[1].isdigit() else 40 if LONG else 3
-    chosen = [name for name in sys.argv[1:] if not name.isdigit()]
-    signal.signal(signal.SIGINT, signal.SIG_DFL)  # a background job of a shell is started with it ignored
-    os.environ["OMP_NUM_THREADS"] = "1"  # bits depend on it
-    random.seed(int(os.environ.get("SEED", "1")))
-    tests = [on_a_terminal, by_a_batch_system, by_a_lost_connection, with_a_pipeline, by_timeout, a_second_signal_ends_it, while_preparing]
-    run_tests(tests, chosen, moments)
-
-
-if __name__ == "__main__":
-    main()

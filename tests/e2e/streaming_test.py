@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """dataset.streaming against a mock hub on loopback. tests/unit/data/streaming_test.cpp checks the documents themselves."""
 
 import gzip
@@ -9,13 +8,14 @@ import random
 import re
 import signal
 import subprocess
-import sys
 
-from program import BIN, LONG, ROOT, WORDS, logged_step, losses, require, rhea, run_tests, tensors, tiny, wait_until_step
+import pytest
+from program import BIN, LONG, WORDS, logged_step, losses, require, rhea, tensors, tiny, wait_until_step
 from tiny_base import require_error, write_tokenizer
 
-sys.path.insert(0, str(ROOT / "tests/parity"))
 from hub_server import Hub, Repository
+
+pytestmark = pytest.mark.scalable
 
 NAME = "datasets/org/web"
 
@@ -181,18 +181,3 @@ def commands_look_at_the_beginning_only(folder):
     require("only its first 8 files" in shown and len(stream.fetched()) == 8, shown)
     for words, setting in {"needs tokenizer.path": "tokenizer.path=", "cannot hold out": "validation.enable=true"}.items():
         require_error(stream.train("run", setting, check=False), words)
-
-
-TESTS = [
-    training_starts_before_the_files_are_fetched,
-    kills_and_dropped_connections_change_no_bit,
-    a_resume_keeps_its_revision_and_skips_earlier_files,
-    another_window_size_is_rejected,
-    a_failed_download_saves_and_stops,
-    an_epoch_of_a_folder_ends_and_the_cache_stays_small,
-    a_run_continues_once_a_corrupt_file_is_repaired,
-    commands_look_at_the_beginning_only,
-]
-
-if __name__ == "__main__":
-    run_tests(TESTS, sys.argv[1:])

@@ -1,9 +1,8 @@
 """JSON answers and tool calls get strict metrics as their headline, and the report marks the fields that differ."""
 
 import json
-import sys
 
-from program import require, rhea, run_tests
+from program import require, rhea
 from tiny_base import finetune, prepare, read_lines, require_error
 
 LEARN = [
@@ -63,7 +62,3 @@ def tool_calls_are_scored_by_tool_and_arguments(folder):
     _, scores = train_parrot(folder, references[0], references, "tool_call_match")
     expected = {"tool_call_match": 1 / 4, "right_tool": 2 / 4, "argument_precision": 1 / 4, "argument_recall": 1 / 3}
     require(expected.items() <= scores.items(), f"{scores} instead of {expected}")
-
-
-if __name__ == "__main__":
-    run_tests([json_answers_are_scored_as_values, tool_calls_are_scored_by_tool_and_arguments], sys.argv[1:])

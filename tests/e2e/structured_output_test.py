@@ -3,21 +3,21 @@
 import concurrent.futures
 import enum
 import json
-import os
 import pathlib
 import random
-import sys
 from typing import Annotated, Literal
 
 import jsonschema
 import openai
 import pydantic
+import pytest
 import tiny_base
-from program import LONG, require, rhea, run_tests
+from program import LONG, require, rhea
 from serve_api_test import connect
 from server import CHAT, edit_json, serve, user
 
-os.environ.update(OPENAI_AGENTS_DISABLE_TRACING="1", LANGSMITH_TRACING="false", LANGCHAIN_TRACING_V2="false")
+pytestmark = [pytest.mark.named("serve.structured_output"), pytest.mark.scalable]
+
 
 RESPONSES = "/v1/responses"
 HERMES = (
@@ -236,9 +236,3 @@ def chat_and_eval_take_a_schema(folder):
         found = json.loads((root / "out/results.json").read_text())["models"][0]["metrics"]["valid_json"]["value"]
         require(found == valid, f"valid_json is {found} with {settings}")
     tiny_base.require_error(rhea(*common, 'eval.schema={"if": {}}', cwd=root, check=False), 'eval.schema: #: the keyword "if"')
-
-
-if __name__ == "__main__":
-    run_tests(
-        [random_schemas_are_obeyed, what_cannot_be_enforced_is_named, clients_work, chat_and_eval_take_a_schema], sys.argv[1:]
-    )

@@ -1,15 +1,14 @@
-#!/usr/bin/env python3
 """rhea tokenize: what it shows, counts and trains, and that training on its shards is training on the text, also when it was
 killed and went on."""
 import json
 import os
-import pathlib
 import random
 import signal
 import subprocess
 import time
 
-from program import BIN, losses, require, rhea, scratch, small, write_texts
+import pytest
+from program import BIN, losses, require, rhea, small, write_texts
 
 
 def shows_and_counts(folder, tokenizer):
@@ -118,21 +117,21 @@ def refuses(folder, tokenizer):
         require(result.returncode in (1, 2) and message in result.stderr, f"{arguments}: {result.returncode} {result.stderr}")
 
 
-def main():
-    with scratch() as folder:
-        folder = pathlib.Path(folder)
-        (folder / "large").mkdir()
-        write_texts(folder)
-        rhea("run", "pretrain", *small(folder, training__steps=1, job__dump_folder=folder / "first"))
-        tokenizer = folder / "first"  # a run's folder has one
-        shows_and_counts(folder, tokenizer)
-        shards_are_the_text(folder, tokenizer / "tokenizer")
-        unfit_shards_are_refused(folder, tokenizer / "tokenizer")
-        goes_on_after_kills(folder, tokenizer)
-        trains(folder, tokenizer / "tokenizer")
-        refuses(folder, tokenizer)
-        print("shown, counted, encoded, resumed, refused")
+@pytest.fixture
+def folder(tmp_path):
+    (tmp_path / "large").mkdir()
+    write_texts(tmp_path)
+    return tmp_path
 
 
-if __name__ == "__main__":
-    main()
+@pytest.fixture
+def tokenizer(folder):
+    rhea("run", "pretrain", *small(folder, training__steps=1, job__dump_folder=folder / "first"))
+    return folder / "first"  # a run's folder has one
+
+
+def test_shards_and_trained_tokenizers(folder, tokenizer):
+    shards_are_the_text(folder, tokenizer / "tokenizer")
+    unfit_shards_are_refused(folder, tokenizer / "tokenizer")
+    trains(folder, tokenizer / "tokenizer")
+    refuses(folder, tokenizer)

@@ -1,8 +1,4 @@
-#!/usr/bin/env python3
-"""Replica groups of ours beside those of torchft (PyPI), which are Python programs, in one quorum.
-
-  torchft_test.py [TEST...]
-"""
+"""Replica groups of ours beside those of torchft (PyPI), which are Python programs, in one quorum."""
 import array
 import atexit
 import contextlib
@@ -14,10 +10,12 @@ import subprocess
 import sys
 import time
 
-from program import BIN, ROOT, require, run_tests, tensors, tiny
+import pytest
+from program import BIN, ROOT, require, tensors, tiny
 from replica_job import LONG, start_lighthouse
 
-os.environ["RUST_LOG"] = "error"
+pytestmark = pytest.mark.scalable
+
 LIMIT = 120
 ENDLESS = 10**6
 
@@ -155,7 +153,3 @@ def two_of_ours_under_torchfts_lighthouse(folder):
         for group in groups:
             require(group.process.wait(LIMIT) == 0, f"{group.name}:\n{group.text()[-3000:]}")
             require("checksum mismatch" not in group.text(), f"{group.name} says that weights differ:\n{group.text()[-3000:]}")
-
-
-if __name__ == "__main__":
-    run_tests([under_our_lighthouse, under_torchfts_lighthouse, two_of_ours_under_torchfts_lighthouse], sys.argv[1:])

@@ -1,7 +1,6 @@
 """Untrained chat tokens are detected and trained, with PEFT's trainable_token_indices as the oracle."""
 
 import json
-import sys
 
 import numpy as np
 import torch
@@ -9,7 +8,7 @@ from peft import PeftModel
 from tokenizers import Tokenizer
 from transformers import LlamaForCausalLM
 
-from program import losses, require, rhea, run_tests
+from program import losses, require, rhea
 from tiny_base import exported, finetune, prepare, write_chats
 
 
@@ -47,12 +46,3 @@ def a_step_equals_that_of_peft(folder):
         theirs = model.merge_and_unload().state_dict()
         for name, ours in exported(root, root / "run").items():
             require(np.allclose(ours, theirs[name].numpy(), atol=1e-5), f"tied={tied}: {name} differs from PEFT's")
-
-
-if __name__ == "__main__":
-    TESTS = [
-        a_base_model_learns_to_stop,
-        trained_embeddings_stay_frozen,
-        a_step_equals_that_of_peft,
-    ]
-    run_tests(TESTS, sys.argv[1:])

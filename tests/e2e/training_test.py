@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What a training run promises, seen from outside: determinism, resuming, ranks, memory, stopping, files."""
 import json
 import os
@@ -9,7 +8,10 @@ import subprocess
 import sys
 import time
 
-from program import BIN, LONG, ROOT, losses, metrics, require, rhea, run_tests, small, tiny, write_texts
+import pytest
+from program import BIN, LONG, ROOT, losses, metrics, require, rhea, small, tiny, write_texts
+
+pytestmark = pytest.mark.scalable
 
 
 def same_bits_twice(folder):
@@ -199,7 +201,7 @@ def writes_what_it_says(folder):
     wanted = {"step", "loss", "max_loss", "grad_norm", "lr", "tokens", "tps", "mfu", "memory_gib", "time"}
     require(wanted <= lines[0].keys(), f"metrics.jsonl lacks {wanted - lines[0].keys()}")
     require(sum("validation_loss" in line for line in lines) == 2, "no two validation lines")
-    subprocess.run([sys.executable, ROOT / "tests/parity/tensorboard_test.py", run], check=True)
+    subprocess.run([sys.executable, ROOT / "tests/parity/compare_tensorboard.py", run], check=True)
     trace = json.loads((run / "profile_traces/iteration_10/rank0_trace.json").read_text())
     require(any("mm" in event.get("name", "") for event in trace["traceEvents"]), "no matrix product in the trace")
     text = rhea("run", "generate", f"generate.model={run}", "generate.prompt=the quick", "generate.max_new_tokens=8").stdout
@@ -211,12 +213,5 @@ def writes_what_it_says(folder):
     require(losses(f"{folder}/again") == losses(run), "config.toml gives another run")
 
 
-def main():
-    tests = [same_bits_twice, two_ranks_are_one, resumes_on_other_ranks, packs_whole_documents, mixes_data_sets, memory_does_not_grow_with_microbatches, stops_on_a_signal_and_goes_on,
-             a_dead_rank_ends_the_job, all_precisions_and_options_train, skips_outliers, tells_where_the_time_went, budgets_end_the_run, says_when_nothing_was_trained,
-             keeps_the_chat_template, writes_what_it_says]
-    run_tests(tests, sys.argv[1:])
-
-
-if __name__ == "__main__":
-    main()
+def test_resumes_on_other_ranks(folder):
+    resumes_on_other_ranks(folder)

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A folder that already holds something. Each command goes on correctly, or is refused with a sentence that says what to type; and
 then nothing in the folder has changed."""
 import json
@@ -8,10 +7,9 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import time
 
-from program import BIN, as_root, fill, losses, require, rhea, run_tests, small_disk, tiny
+from program import BIN, as_root, fill, losses, require, rhea, small_disk, tiny
 
 
 def contents(folder):
@@ -216,13 +214,3 @@ def data_beside_it(folder):
     said = run(folder, cwd=texts, **{**values, "training__steps": 8}).stderr
     require("after step 6" in said and "(1 files)" not in said, f"the run read its own files:\n{said}")
     refused(folder, r"job\.dump_folder = .* is also in dataset\.path", dataset__path=texts, job__dump_folder=texts)
-
-
-def main():
-    tests = [the_same_command_again, another_experiment, a_model_keeps_its_tokenizer, going_back_once, another_place, without_checkpoints, weights_only,
-             what_a_kill_leaves, nothing_is_left_of_a_refusal, broken_checkpoints, a_running_process, disks, data_beside_it]
-    run_tests(tests, sys.argv[1:])
-
-
-if __name__ == "__main__":
-    main()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Data files as people save them, through `rhea data inspect`, `rhea validate` and `rhea finetune`."""
 import gzip
 import json
@@ -6,12 +5,11 @@ import pathlib
 import re
 import shlex
 import struct
-import sys
 import zipfile
 
 import pyarrow
 import pyarrow.parquet
-from program import ROOT, require, rhea, run_tests
+from program import ROOT, require, rhea
 
 QWEN3 = ROOT / ".venv/tokenizers/trl/chat_templates/qwen3.jinja"
 CAFE = "Yes \u2013 it\u2019s upstairs, in the café."
@@ -189,8 +187,3 @@ def targets_are_not_misread(folder):
     squad = write(folder, "squad.jsonl", json.dumps({"title": "t", "question": "q", "answers": {"text": ["a"]}}))
     says(run(folder, squad, fails=True).stderr, '"answers" is nested')
     says(run(folder, write(folder, "labels.csv", "text,label_id\nhi,3\n"), fails=True).stderr, "response=label_id")
-
-
-if __name__ == "__main__":
-    run_tests([csv_variants, workbooks, proposed_column_maps_work, plain_text, parquet_tool_calls, subsets, commands_agree,
-               targets_are_not_misread], sys.argv[1:])

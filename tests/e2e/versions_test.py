@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs written by earlier releases (tests/data/versions) generate, export, and resume to the losses that the release reached."""
 import contextlib
 import json
@@ -12,7 +11,7 @@ import tarfile
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from program import BIN, ROOT, losses, require, run_tests, tensors
+from program import BIN, ROOT, losses, require, tensors
 
 VERSIONS = ROOT / "tests/data/versions"
 # Runs record the absolute paths of their inputs. This folder exists on every Debian system and holds no checkout.
@@ -299,25 +298,3 @@ def test_python_run_of_ead3562_continues_its_tracked_run(ead3562):
 
 def test_unfinished_predictions_of_ead3562_resume(ead3562):
     assert finish_predictions(ead3562) == expected_of(ead3562, "predict")
-
-
-TESTS = [
-    lora_run_of_b81f442,
-    full_finetune_of_b81f442,
-    sharded_checkpoint_of_b81f442,
-    replica_checkpoint_of_b81f442,
-    pretraining_run_of_e799f44,
-    lora_run_of_35987b3,
-    dora_run_of_35987b3,
-    qlora_run_of_35987b3,
-    dpo_run_of_35987b3,
-    distillation_run_of_35987b3,
-    grpo_run_of_35987b3,
-    muon_run_of_35987b3,
-    tensor_parallel_checkpoint_of_35987b3,
-    moe_run_of_35987b3,
-    report_opens_evaluations_of_35987b3,
-]
-
-if __name__ == "__main__":
-    run_tests(TESTS, sys.argv[1:])

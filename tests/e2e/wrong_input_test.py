@@ -1,7 +1,4 @@
-#!/usr/bin/env python3
 """Wrong inputs, end to end: each is refused with exit status 1 or 2 and a message that names the place; none crashes.
-
-    wrong_input_test.py [WORDS]     only the cases whose name contains WORDS
 
 tools/check_sanitized.sh runs the same under the address and undefined-behaviour sanitizers.
 """
@@ -15,10 +12,10 @@ import re
 import shutil
 import struct
 import subprocess
-import sys
 import typing
 
-from program import BIN, rhea, scratch, small, write_texts
+import pytest
+from program import BIN, rhea, small, with_fork_server
 from ranks_test import free_port
 
 FAILED, USAGE = 1, 2
@@ -443,6 +440,8 @@ def environments(folder):
 def problem(case):
     """What is wrong with the answer to a case; None if nothing is."""
     environment = dict(os.environ, OMP_NUM_THREADS="2", **case.env)
+    if not case.under:
+        environment = with_fork_server(environment)
     try:
         result = subprocess.run([*case.under, BIN / "rhea", *map(str, case.arguments)], capture_output=True, timeout=120, env=environment)
     except subprocess.TimeoutExpired:
@@ -462,24 +461,29 @@ def problem(case):
     return None
 
 
-def main():
-    wanted = sys.argv[1] if len(sys.argv) > 1 else ""
-    with scratch() as folder:
-        write_texts(folder)
-        run = pathlib.Path(folder) / "good"
-        rhea("run", "pretrain", *small(folder, training__steps=2, checkpoint__enable="true", job__dump_folder=run))
-        tokenizer = run / "tokenizer" / "tokenizer.json"
-        groups = [overrides(folder), config_files(folder), commands(folder), texts(folder, tokenizer), tokenizers(folder, tokenizer),
-                  checkpoints(folder, run), models(folder, run), places(folder), environments(folder)]
-        cases = [case for group in groups for case in group if case and wanted in case.name]
-        bad = 0
-        for case in cases:
-            if found := problem(case):
-                bad += 1
-                print(f"FAILED {case.name}: {found}\n", flush=True)
-        print(f"{len(cases)} wrong inputs, {bad} not answered as they should be")
-        sys.exit(1 if bad or not cases else 0)
+def require_rejected(group):
+    cases = [case for case in group if case]
+    problems = [f"{case.name}: {found}" for case in cases if (found := problem(case))]
+    assert cases and not problems, "\n\n".join(problems)
 
 
-if __name__ == "__main__":
-    main()
+@pytest.fixture
+def good_run(folder):
+    run = pathlib.Path(folder) / "good"
+    rhea("run", "pretrain", *small(folder, training__steps=2, checkpoint__enable="true", job__dump_folder=run))
+    return run
+
+
+@pytest.mark.parametrize("group", [overrides, config_files, commands, places, environments])
+def test_wrong_settings(folder, good_run, group):
+    require_rejected(group(folder))
+
+
+@pytest.mark.parametrize("group", [texts, tokenizers])
+def test_wrong_data(folder, good_run, group):
+    require_rejected(group(folder, good_run / "tokenizer/tokenizer.json"))
+
+
+@pytest.mark.parametrize("group", [checkpoints, models])
+def test_wrong_runs(folder, good_run, group):
+    require_rejected(group(folder, good_run))

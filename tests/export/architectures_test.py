@@ -1,23 +1,20 @@
-#!/usr/bin/env python3
 """Takes random models with recurrent layers, experts and other additions through export, LoRA, FSDP, evaluation and serving.
-
-    architectures_test.py [FAMILY...]
 
 transformers, PEFT and llama.cpp are the oracles. The weights are random, so every tensor and setting changes the logits.
 CI runs two families; the long test runs all.
 """
 
-import pathlib
-import sys
-
+import pytest
 import torch
-from common import ONE_THREAD, chat, export, finetune, post, require, require_equal, rhea, scratch
+from common import ONE_THREAD, chat, export, finetune, post, require, rhea
 from family_models import AutoModelForCausalLM
 from llama_cpp import start
 from peft import PeftModel
 from program import LONG, losses
 from server import TEXT, serve
 from tiny_models import FAMILIES, write_model
+
+pytestmark = pytest.mark.scalable
 
 torch.set_num_threads(1)
 CHATS = [chat("Write code.", "def f():\n    return 1"), chat("And now?", "Done.", "Be brief.", "0123")] * 4
@@ -136,19 +133,6 @@ def check_family(family, folder):
         check_model_parallelism(family, folder)
 
 
-def main():
-    everything = [name for name, family in FAMILIES.items() if family.weights]
-    failed = []
-    with scratch() as root:
-        for name in sys.argv[1:] or (everything if LONG else ["qwen3_5", "mixtral"]):
-            try:
-                check_family(FAMILIES[name], pathlib.Path(root) / name)
-                print(f"{name}: passed", flush=True)
-            except SystemExit as failure:
-                print(f"{name}: {failure}", flush=True)
-                failed.append(name)
-    require_equal(failed, [], "failed")
-
-
-if __name__ == "__main__":
-    main()
+@pytest.mark.parametrize("name", [name for name, family in FAMILIES.items() if family.weights] if LONG else ["qwen3_5", "mixtral"])
+def test_architecture(tmp_path, name):
+    check_family(FAMILIES[name], tmp_path / name)

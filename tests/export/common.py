@@ -7,7 +7,7 @@ import urllib.error
 import urllib.request
 
 sys.path[1:1] = [str(pathlib.Path(__file__).resolve().parents[1] / name) for name in ("e2e", "parity")]
-from program import ROOT, require, rhea, run_tests, scratch  # noqa: E402, F401
+from program import ROOT, require, rhea, scratch  # noqa: E402, F401
 
 DATE = "2031-02-28"
 ONE_THREAD = {"OMP_NUM_THREADS": "1"}

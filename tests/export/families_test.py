@@ -1,21 +1,17 @@
-#!/usr/bin/env python3
 """Fine-tunes a tiny model of every family, exports it, and runs it in llama.cpp and Ollama.
-
-    families_test.py [FAMILY...]
 
 Over two turns, with and without a system message, both programs must render the training prompt, tokenize it as the model's
 tokenizer does, and respond as `rhea chat` does. The models overfit, so that rounding cannot change a greedy response.
 """
 
-import pathlib
-import sys
-
-from common import ONE_THREAD, chat, export, finetune, post, require, require_equal, rhea, scratch
+import pytest
+from common import ONE_THREAD, chat, export, finetune, post, require, require_equal, rhea
 from gguf import GGUFReader
 from llama_cpp import start
-from ollama_server import Ollama
 from program import LONG
 from tiny_models import FAMILIES, render, write_model
+
+pytestmark = pytest.mark.scalable
 
 SYSTEM = "Be brief."
 TURNS = ["Write code.", "def f():\n    return 1", "And now?", "Done."]
@@ -96,18 +92,6 @@ def check_family(family, folder, ollama):
         check_adapter(family, tokenizer, folder / "base.gguf", folder / "run/adapter.gguf")
 
 
-def main():
-    failed = []
-    with scratch() as root, Ollama(pathlib.Path(root)) as ollama:
-        for name in sys.argv[1:] or [name for name in FAMILIES if LONG or name not in ONLY_IN_LONG_TEST]:
-            try:
-                check_family(FAMILIES[name], pathlib.Path(root) / name, ollama)
-                print(f"{name}: passed", flush=True)
-            except SystemExit as failure:
-                print(f"{name}: {failure}", flush=True)
-                failed.append(name)
-    require(not failed, f"failed: {', '.join(failed)}")
-
-
-if __name__ == "__main__":
-    main()
+@pytest.mark.parametrize("name", [name for name in FAMILIES if LONG or name not in ONLY_IN_LONG_TEST])
+def test_family(tmp_path, ollama, name):
+    check_family(FAMILIES[name], tmp_path / name, ollama)

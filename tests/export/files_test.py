@@ -1,14 +1,12 @@
-#!/usr/bin/env python3
 """Which files `rhea export` reads, writes and leaves alone."""
 
 import dataclasses
 import json
 import pathlib
-import sys
 
 import gguf
 import numpy as np
-from common import chat, export, finetune, require, require_equal, run_tests
+from common import chat, export, finetune, require, require_equal
 from tiny_models import CHATML, FAMILIES, byte_level, isolated, render, write_model
 
 
@@ -122,17 +120,3 @@ def problems_are_reported_before_training(root):
         write_model(dataclasses.replace(FAMILIES["smollm2"], **changes), folder / "base")
         log = finetune(folder / "base", [chat("Hello", "Hi")], folder / "run")
         require(expected in log.stdout + log.stderr, log.stdout + log.stderr)
-
-
-if __name__ == "__main__":
-    run_tests(
-        [
-            reads_ollamas_gemma3,
-            reads_ollamas_olmo3,
-            missing_pre_tokenizer_is_inferred_or_reported,
-            never_overwrites,
-            ministral_keeps_its_layer_types,
-            problems_are_reported_before_training,
-        ],
-        sys.argv[1:],
-    )

@@ -1,11 +1,13 @@
 """K-quants have the types that llama-quantize chooses, and no larger error."""
 
-import pathlib
 import subprocess
 
 import common
 import numpy as np
+import pytest
 from quantized_files import Shape, export, relative_error, types_of, values_of, write_wide_model
+
+pytestmark = pytest.mark.long
 
 SHAPES = [Shape(), Shape(tied=False, hidden=288, layers=13), Shape(dim=192, layers=30), Shape(experts=8, layers=9, tied=False)]
 
@@ -27,8 +29,7 @@ def check(folder, shape):
         common.require(errors[0] <= 1.01 * errors[1], f"{shape} as {kind}: errors {errors}")
 
 
-if __name__ == "__main__":
+@pytest.mark.parametrize("shape", SHAPES)
+def test_shape(tmp_path, shape):
     subprocess.run([common.ROOT / "tools/install_from_conda.sh", "llama.cpp", "9222"], check=True)
-    for each in SHAPES:
-        with common.scratch() as scratch:
-            check(pathlib.Path(scratch), each)
+    check(tmp_path, shape)

@@ -1,19 +1,14 @@
-#!/usr/bin/env python3
 """The model cards in adapter/ and model/: model_card_test.py [TEST...]"""
 
 import contextlib
 import io
 import json
-import os
-import pathlib
 import re
-import sys
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / name) for name in ("e2e", "parity")]
-from hub_server import Hub, Repository  # noqa: E402
-from huggingface_hub import ModelCard  # noqa: E402
-from program import require, rhea, run_tests  # noqa: E402
-from tiny_base import finetune, prepare, write_chats  # noqa: E402
+from hub_server import Hub, Repository
+from huggingface_hub import ModelCard
+from program import require, rhea
+from tiny_base import finetune, prepare, write_chats
 
 PRIVATE = ["dataset.system_prompt=Secret rules", "job.description=Secret plan"]
 
@@ -58,8 +53,3 @@ def a_local_base_is_not_named(folder):
     finetune(folder, "adapter.kind=none", *PRIVATE)
     card = read_card(folder, "model")
     require(card.data.base_model is None and "full fine-tune of a local base model" in card.text, card.content)
-
-
-if __name__ == "__main__":
-    os.environ["TQDM_DISABLE"] = "1"
-    run_tests([cards_name_the_base_the_scores_and_the_settings, a_local_base_is_not_named], sys.argv[1:])

@@ -1,14 +1,11 @@
-#!/usr/bin/env python3
 """What real Ollama reads from an exported Modelfile: system prompt, date, text that looks like syntax, sampling parameters."""
 
 import dataclasses
 import json
 import pathlib
-import sys
 
-from common import DATE, chat, export, finetune, post, require, require_equal, rhea, run_tests, scratch
+from common import DATE, chat, export, finetune, post, require, require_equal, rhea
 from llama_cpp import start
-from ollama_server import Ollama
 from tiny_models import CHATML, DATED, FAMILIES, render, trl, write_model
 
 AWKWARD = 'Greet {{ .Name }}, it\'s {% so %} \\n.\n"""Docstring."""\nPARAMETER top_k 7\nno\u00a0break, \x1b[1m, caf\u00e9"'
@@ -40,7 +37,7 @@ def common_system_prompt_is_the_default(root, ollama):
             require_equal(post(server.listening_address + "/apply-template", messages=sent)["prompt"], expected, "llama.cpp")
 
 
-def rhea_chat_has_the_same_defaults(root, _):
+def rhea_chat_has_the_same_defaults(root):
     folder = pathlib.Path(root)
     reveal = "raise_exception(messages[0].content + ' on ' + strftime_now('%Y-%m-%d'))"
     model_with("{% if messages[-1].content == 'reveal' %}{{ " + reveal + " }}{% endif %}" + CHATML, folder)
@@ -88,9 +85,3 @@ def sampling_is_pinned(root, ollama):
         "parameters",
     )
     require_equal(ollama.prompt("model", chat("Once upon")), "Once upon", "the prompt of a model without a chat template")
-
-
-if __name__ == "__main__":
-    TESTS = [template_text_stays_text, sampling_is_pinned, common_system_prompt_is_the_default, rhea_chat_has_the_same_defaults]
-    with scratch() as HOME, Ollama(pathlib.Path(HOME)) as SERVER:
-        run_tests(TESTS, sys.argv[1:], SERVER)

@@ -1,15 +1,12 @@
-#!/usr/bin/env python3
-"""A fine-tune exported as F32 gives the same greedy responses in Ollama as in `rhea chat`. Only the temperature is overridden.
+"""A fine-tune exported as F32 gives the same greedy responses in Ollama as in `rhea chat`. Only the temperature is overridden."""
 
-ollama_answers_test.py [RUN]     without RUN, it first trains the README's fine-tune
-"""
-
-import pathlib
+import os
 import subprocess
-import sys
 
-from common import ROOT, chat, export, require, rhea, scratch
-from ollama_server import Ollama
+import pytest
+from common import ROOT, chat, export, rhea
+
+pytestmark = [pytest.mark.named("ollama_answers"), pytest.mark.long]
 
 WORDS = ["harbor", "whisper", "fragile", "lantern", "negotiate", "glacier", "stubborn", "orchard", "quickly", "compass"]
 MAX_TOKENS = 200
@@ -40,16 +37,9 @@ def same_response(run, question, ollama):
     return bool(expected) and found == expected
 
 
-def main(folder):
-    run = sys.argv[1] if sys.argv[1:] else train(folder)
-    export(run, folder / "tuned.gguf")
-    with Ollama(folder) as ollama:
-        ollama.create("tuned", folder / "tuned.Modelfile")
-        same = sum(same_response(run, f'What does "{word}" mean?', ollama) for word in WORDS)
-    print(f"{same} of {len(WORDS)} responses are the same")
-    require(same == len(WORDS), "Ollama responds differently from rhea chat")
-
-
-if __name__ == "__main__":
-    with scratch() as FOLDER:
-        main(pathlib.Path(FOLDER))
+def test_ollama_responds_as_rhea_chat(tmp_path, ollama):
+    """RHEA_DICTIONARY_RUN names a finished run to check, such as outputs/dictionary."""
+    run = os.environ.get("RHEA_DICTIONARY_RUN") or train(tmp_path)
+    export(run, tmp_path / "tuned.gguf")
+    ollama.create("tuned", tmp_path / "tuned.Modelfile")
+    assert not [word for word in WORDS if not same_response(run, f'What does "{word}" mean?', ollama)]

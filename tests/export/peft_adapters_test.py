@@ -1,10 +1,8 @@
-#!/usr/bin/env python3
 """Adapters between Rhea and PEFT: those of multimodal checkpoints, and alpha_pattern. PEFT's logits are the oracle."""
 
 import pathlib
-import sys
 
-from common import chat, export, finetune, require, run_tests
+from common import chat, export, finetune, require
 from family_models import AutoConfig, AutoModelForCausalLM, make_model, randomize, text_options, torch
 from peft import AutoPeftModel, AutoPeftModelForCausalLM, LoraConfig, PeftModel, get_peft_model
 from tiny_base import VOCAB, require_error, write_tokenizer
@@ -92,10 +90,3 @@ def alpha_pattern_matches_as_in_peft(root):
     model = get_peft_model(model, LoraConfig(target_modules="all-linear", **options))
     model.save_pretrained(f"{root}/adapter")
     require_close(merged_by_rhea(f"{root}/adapter"), logits(model), before, "alpha_pattern")
-
-
-if __name__ == "__main__":
-    run_tests(
-        [peft_adapters_of_multimodal_models_load, our_qwen3_5_adapter_names_its_class, alpha_pattern_matches_as_in_peft],
-        sys.argv[1:],
-    )

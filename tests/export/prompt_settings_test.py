@@ -1,13 +1,11 @@
-#!/usr/bin/env python3
 """A run's prompt settings: what overrides them, named templates, runs of earlier releases, and the messages of requests."""
 
 import json
 import pathlib
 import re
-import sys
 
 import stand_ins
-from common import ONE_THREAD, chat, export, finetune, require, require_equal, rhea, run_tests
+from common import ONE_THREAD, chat, export, finetune, require, require_equal, rhea
 from server import CHAT, serve
 from stand_ins import ANSWER, QUESTION, REASONING, SYSTEM, cached_prompt, conversation, jinja_text, published
 from stand_ins import require_served_prompt as require_served
@@ -204,18 +202,3 @@ def requests_have_roles_and_text(folder):
         ):
             error = server.error(400, CHAT, {"messages": [message]})
             require(said in error and not re.search("train|example", error), error)
-
-
-if __name__ == "__main__":
-    TESTS = [
-        server_answers_without_thinking,
-        variables_are_recorded,
-        wrong_variables_are_rejected,
-        tools_choose_the_named_template,
-        earlier_runs_are_prompted_as_trained,
-        earlier_runs_resume_on_their_tokens,
-        grpo_keeps_the_mode_of_its_base,
-        mismatches_are_warned_of,
-        requests_have_roles_and_text,
-    ]
-    run_tests(TESTS, sys.argv[1:])

@@ -1,22 +1,20 @@
-#!/usr/bin/env python3
 """One prompt for each published chat template: in training, `rhea eval`, `rhea chat`, `rhea serve`, transformers and llama.cpp.
-
-    prompt_templates_test.py [TEMPLATE...]
 
 Each template is trained on with and without reasoning. Only the training data has a system prompt and reasoning, so the others
 must take both from the run's record. The long test covers every published template in TRL. Those outside SUPPORTED may be
 rejected or warned of before training.
 """
 
-import pathlib
 import re
-import sys
 
+import pytest
 import stand_ins
-from common import ONE_THREAD, chat, export, finetune, require, require_equal, rhea, scratch
+from common import ONE_THREAD, chat, export, finetune, require, require_equal, rhea
 from program import LONG
 from server import serve
 from stand_ins import ANSWER, QUESTION, REASONING, SYSTEM, cached_prompt, conversation, jinja_text
+
+pytestmark = pytest.mark.scalable
 
 IN_CI = ("deepseek_r1_distill", "qwen3_5_think", "gemma4_v10")
 SUPPORTED = (
@@ -95,20 +93,11 @@ def check_template(name, folder):
     return "one prompt"
 
 
-def main():
-    everything = sorted(
-        path.stem for path in stand_ins.TEMPLATES.glob("*.jinja") if "_training" not in path.stem or path.stem in SUPPORTED
-    )
-    failed = []
-    for name in sys.argv[1:] or (everything if LONG else IN_CI):
-        try:
-            with scratch() as folder:
-                print(f"{name}: {check_template(name, pathlib.Path(folder))}", flush=True)
-        except SystemExit as failure:
-            print(f"{name}: FAILED: {failure}", flush=True)
-            failed.append(name)
-    require(not failed, f"failed: {', '.join(failed)}")
+def all_templates():
+    names = [path.stem for path in stand_ins.TEMPLATES.glob("*.jinja")]
+    return sorted(name for name in names if "_training" not in name or name in SUPPORTED)
 
 
-if __name__ == "__main__":
-    main()
+@pytest.mark.parametrize("name", all_templates() if LONG else sorted(IN_CI))
+def test_template(tmp_path, name):
+    print(check_template(name, tmp_path))

@@ -1,12 +1,10 @@
-#!/usr/bin/env python3
 """Keys of published models that Rhea does not use or know, and exports that fail half-way."""
 
 import os
 import pathlib
-import sys
 
 import gguf
-from common import export, require, require_equal, rhea, run_tests
+from common import export, require, require_equal, rhea
 from files_test import metadata, reexported
 from program import as_root, fill, small_disk
 from server import edit_json, serve
@@ -75,15 +73,3 @@ def an_export_writes_all_files_or_none(folder):
             (disk / "filler").unlink()
         export(base, disk / "m.gguf")
         require_equal(sorted(os.listdir(disk)), ["m.Modelfile", "m.gguf"], "the retry's files")
-
-
-if __name__ == "__main__":
-    run_tests(
-        [
-            unused_keys_change_nothing,
-            unknown_keys_can_be_allowed,
-            a_gguf_file_is_named_after_its_folder,
-            an_export_writes_all_files_or_none,
-        ],
-        sys.argv[1:],
-    )

@@ -3,11 +3,11 @@
 import json
 import os
 import pathlib
-import sys
 
 import common
 import gguf
 import numpy as np
+import pytest
 import tiny_base
 import tiny_models
 import torch
@@ -17,6 +17,8 @@ from program import losses, metrics
 from quantized_files import Shape, export, scores, types_of, values_of, write_task, write_wide_model
 from safetensors.numpy import load_file
 from tiny_base import require_error, warnings_of
+
+pytestmark = pytest.mark.scalable
 
 FAMILIES = ["phi3", "qwen3_5", "qwen3_moe"]
 MORE_FAMILIES = ["gpt2", "gemma3", "gemma4", "lfm2", "granite4", "mixtral", "olmo2", "qwen2"]
@@ -181,7 +183,3 @@ def with_other_features(folder):
         settings += [f"result.merged_model={merges}", f"job.dump_folder={folder / merges}", "result.answers=1"]
         answers.append(tiny_base.finetune(folder, *settings).stdout.rsplit("now", 1)[1].split("\n")[0])
     require_equal(answers[1], answers[0], "the answer after merging")
-
-
-if __name__ == "__main__":
-    common.run_tests([gradients, export_is_what_was_evaluated, families, resume_and_layouts, with_other_features], sys.argv[1:])

@@ -3,7 +3,6 @@
 import json
 import pathlib
 import re
-import sys
 
 import common
 import gguf
@@ -133,7 +132,3 @@ def measured_export(folder):
     tiny_base.finetune(folder, f"job.dump_folder={folder}/short")
     result = export(folder / "short", folder / "short.gguf", "Q8_0")
     require("held-out examples" in result.stdout + result.stderr and not warnings_of(result, ""), result.stderr)
-
-
-if __name__ == "__main__":
-    common.run_tests([k_quants, measured_export, calibration], sys.argv[1:])

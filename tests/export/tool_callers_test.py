@@ -3,13 +3,15 @@
 import json
 import os
 import pathlib
-import sys
 
 import common
+import pytest
 import stand_ins
 from common import require, require_equal, rhea
 from server import CHAT, serve
 from tiny_base import read_lines, require_error, warnings_of
+
+pytestmark = pytest.mark.scalable
 
 TEMPLATES = ["qwen3", "qwen3_5_nothink", "gemma4_v10", "lfm2_2_5", "llama3_1", "mistral_medium_3_5", "olmo3_instruct"]
 MORE_TEMPLATES = ["qwen2_5", "qwen3_coder", "lfm2_2_5_v3", "llama3_2", "gemma4"]
@@ -108,7 +110,3 @@ def default_tools(folder):
     require("forecast" not in (folder / "mixed/model/rhea.json").read_text(), "tools that only some examples have are a default")
     wrong = ["model.path=qwen3", "dataset.path=test.jsonl", "dataset.tools=forecast"]
     require_error(rhea("finetune", *wrong, cwd=folder, check=False), "JSON array")
-
-
-if __name__ == "__main__":
-    common.run_tests([same_calls, default_tools], sys.argv[1:])

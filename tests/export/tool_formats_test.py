@@ -5,9 +5,12 @@ import pathlib
 
 import common
 import jsonschema
+import pytest
 import stand_ins
 from common import require, require_equal, scratch
 from server import CHAT, serve
+
+pytestmark = pytest.mark.named("serve.tool_formats")
 
 TEMPLATES = ("qwen3", "qwen3_5_nothink", "qwen3_coder", "gemma4_v10", "lfm2_2_5", "lfm2_2_5_v3", "llama3_1", "mistral_medium_3_5")
 TEMPLATES += ("olmo3_instruct",)
@@ -81,14 +84,21 @@ def check_gemma(server):
     require_equal((message["reasoning_content"], message["content"]), ("It is easy.", "Sunny."), "Gemma's thought")
 
 
-if __name__ == "__main__":
+@pytest.fixture(scope="module")
+def server():
     with scratch() as folder:
         for name in TEMPLATES:
             stand_ins.write_stand_in(stand_ins.published(name), pathlib.Path(folder) / name)
-        with serve(*TEMPLATES, cwd=folder) as server:
-            for name in TEMPLATES:
-                check_family(server, name)
-            check_gemma(server)
-            many = TOOL | {"parameters": {"type": "object", "properties": {f"p{i}": {} for i in range(190)}}}
-            body = {"model": "lfm2_2_5", "messages": common.chat("Hi"), "tools": [{"type": "function", "function": many}]}
-            require("optional" in server.error(400, CHAT, body | {"tool_choice": "required"}), "a quadratic grammar")
+        with serve(*TEMPLATES, cwd=folder) as started:
+            yield started
+
+
+@pytest.mark.parametrize("name", TEMPLATES)
+def test_family(server, name):
+    check_family(server, name)
+
+
+def test_a_quadratic_grammar_is_rejected(server):
+    many = TOOL | {"parameters": {"type": "object", "properties": {f"p{i}": {} for i in range(190)}}}
+    body = {"model": "lfm2_2_5", "messages": common.chat("Hi"), "tools": [{"type": "function", "function": many}]}
+    assert "optional" in server.error(400, CHAT, body | {"tool_choice": "required"})

@@ -1,7 +1,4 @@
-#!/usr/bin/env python3
 """Wrong files for every reader of data, tokenizers and checkpoints: hand-made ones, and good ones that were mutated at random.
-
-    fuzz_test.py RUNNER CHECKPOINT_RUNNER STATE_RUNNER FOLDER
 
 Each is read or refused with a message that names the file and that a terminal can show; nothing else may happen, and not for long, or with much
 memory. Bytes are changed anywhere,
@@ -26,11 +23,15 @@ import subprocess
 import sys
 import tempfile
 
+import pytest
 import sentencepiece
 import tokenizers
 import torch
 from torch.distributed._serialization import _streaming_save
-from tokenizers import decoders, models, normalizers, pre_tokenizers, processors, trainers
+from tokenizers import decoders, models, normalizers, pre_tokenizers, trainers
+from program import BIN
+
+pytestmark = [pytest.mark.named("fuzz"), pytest.mark.scalable]
 
 LONG = os.environ.get("RHEA_LONG") == "1"
 CASES = int(os.environ.get("RHEA_FUZZ_CASES", 60 if LONG else 20))
@@ -389,8 +390,8 @@ def write(folder, kind, file_name, content, beside):
     return path if kind != "index" else path.with_suffix(".bin")
 
 
-def main():
-    runner, checkpoint_runner, state_runner, packages = *sys.argv[1:4], pathlib.Path(sys.argv[4])
+def test_mutated_files_do_no_harm(packages):
+    runner, checkpoint_runner, state_runner = (str(BIN / f"{name}_runner") for name in ("fuzz", "fuzz_checkpoint", "fuzz_state"))
     runners = dict.fromkeys(["safetensors", "checkpoint", "mended_checkpoint"], checkpoint_runner) | {"state": state_runner}
     readers = {"index": "tokens", "published": "chat"}
     findings = Findings()
@@ -433,7 +434,3 @@ def main():
     if findings.lines:
         sys.exit(f"{len(findings.lines)} of {total} files do harm")
     print(f"{total} files of {sum(taken.values())} kinds: {refused} refused by name, the others read; no other end")
-
-
-if __name__ == "__main__":
-    main()

@@ -1,7 +1,4 @@
-#!/usr/bin/env python3
 """What strangers may send to `rhea lighthouse` and to a replica group that serves its state: good requests that were mutated at random.
-
-  servers_test.py STATE_SERVER [SECONDS]     each of the three servers gets so many (5)
 
 Both go on, give honest callers their answers, and show no file but those of a checkpoint. tools/check_sanitized.sh runs it for ten minutes
 each under the sanitizers.
@@ -15,13 +12,15 @@ import socket
 import struct
 import subprocess
 import sys
-import tempfile
 import time
 import urllib.request
 from datetime import timedelta
 
-os.environ["RUST_LOG"] = "error"
-from torchft.coordination import LighthouseClient  # noqa: E402
+import pytest
+from torchft.coordination import LighthouseClient
+from program import LONG
+
+pytestmark = pytest.mark.scalable
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BIN = pathlib.Path(os.environ.get("RHEA_BIN", ROOT / "build" / "bin")).resolve()
@@ -166,13 +165,14 @@ def attack_state_server(folder, program, seconds):
         sys.exit(f"the server of the state ended with {process.returncode}")
 
 
-def main():
-    seconds = float(sys.argv[2]) if len(sys.argv) > 2 else 5
-    random.seed(int(os.environ.get("SEED", "1")))
-    with tempfile.TemporaryDirectory(prefix="rhea-test-") as folder:
-        attack_lighthouse(pathlib.Path(folder), seconds)
-        attack_state_server(pathlib.Path(folder), sys.argv[1], seconds)
+@pytest.fixture
+def seconds():
+    return float(os.environ.get("RHEA_FUZZ_SECONDS", 5 if LONG else 1))
 
 
-if __name__ == "__main__":
-    main()
+def test_lighthouse(tmp_path, seconds):
+    attack_lighthouse(tmp_path, seconds)
+
+
+def test_state_server(tmp_path, seconds):
+    attack_state_server(tmp_path, BIN / "state_server_runner", seconds)

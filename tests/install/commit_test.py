@@ -1,17 +1,14 @@
-#!/usr/bin/env python3
-"""`rhea --version` names the commit. A small project with Rhea's cmake/ folder goes through the states of a source tree.
-
-    commit_test.py [TEST ...]
-"""
+"""`rhea --version` names the commit. A small project with Rhea's cmake/ folder goes through the states of a source tree."""
 import pathlib
 import re
 import shutil
-import sys
 
+import pytest
 from commands import run
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
-from program import ROOT, require, rhea, run_tests
+from program import ROOT, require, rhea
+
+pytestmark = pytest.mark.named("build.commit")
 
 PROJECT = """cmake_minimum_required(VERSION 3.25)
 project(probe LANGUAGES CXX)
@@ -54,7 +51,7 @@ def build(tree, expected):
     return output
 
 
-def the_program_names_a_commit(_):
+def the_program_names_a_commit():
     found = rhea("--version").stdout
     named = re.fullmatch(r"rhea \d+\.\d+\.\d+ \((?:([0-9a-f]{7})(-dirty)?|unknown commit)\)\n", found)
     require(named, f"rhea --version printed {found!r}")
@@ -96,14 +93,3 @@ def copies_ignore_the_repository_around_them(folder):
     commit(tree)
     build(tree / "archive", first)
     build(tree / "copy", "unknown commit")
-
-
-TESTS = [
-    the_program_names_a_commit,
-    a_checkout_follows_commits_and_edits,
-    a_worktree_names_its_own_commit,
-    copies_ignore_the_repository_around_them,
-]
-
-if __name__ == "__main__":
-    run_tests(TESTS, sys.argv[1:])

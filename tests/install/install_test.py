@@ -1,8 +1,5 @@
-#!/usr/bin/env python3
 """Installs Rhea into a scratch folder and uses it from there: find_package(Rhea) in another project, the programs, and a
 recipe of one's own built against the installation.
-
-  install_test.py BUILD_FOLDER
 """
 import os
 import pathlib
@@ -13,8 +10,11 @@ import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-sys.path.insert(0, str(ROOT / "tests/docs"))
-from commands_test import edited_recipe  # noqa: E402
+import pytest
+from commands_test import edited_recipe
+from program import BIN
+
+pytestmark = pytest.mark.named("build.install")
 
 
 def run(*command, **options):
@@ -35,11 +35,10 @@ def write_text(folder, as_parquet):
     return "text.parquet"
 
 
-def main():
-    build = pathlib.Path(sys.argv[1]).resolve()
+def test_projects_and_recipes_build_on_an_installation():
     with tempfile.TemporaryDirectory(prefix="rhea-install-") as folder:
         prefix = pathlib.Path(folder) / "prefix"
-        run("cmake", "--install", build, "--prefix", prefix)
+        run("cmake", "--install", BIN.parent, "--prefix", prefix)
         shutil.copytree(HERE / "consumer", f"{folder}/consumer")
         run("cmake", "-S", f"{folder}/consumer", "-B", f"{folder}/consumer/build", "-G", "Ninja", f"-DCMAKE_PREFIX_PATH={prefix}")
         run("cmake", "--build", f"{folder}/consumer/build")
@@ -67,7 +66,3 @@ def main():
         if "rhea chat tuned" not in out:
             sys.exit(f"the copied recipe with another loss ended otherwise:\n{out}")
     print("installed, found by another project, and copied recipes built on it")
-
-
-if __name__ == "__main__":
-    main()

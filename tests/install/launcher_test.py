@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The wheel's `rhea` command, with a script in place of the native program, and the versions in pyproject.toml."""
 import pathlib
 import shutil
@@ -8,6 +7,10 @@ import sys
 import tempfile
 import tomllib
 import unittest
+
+import pytest
+
+pytestmark = pytest.mark.named("build.launcher")
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
@@ -61,7 +64,3 @@ class Metadata(unittest.TestCase):
         self.assertEqual(settings["project"]["dependencies"], pins)
         self.assertLess(set(pins), set(settings["build-system"]["requires"]))
         self.assertIn(f"project(rhea VERSION {settings['project']['version']} ", (ROOT / "CMakeLists.txt").read_text())
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,7 +1,4 @@
-#!/usr/bin/env python3
 """Runs the README's commands on the checked-out commit, as a user without sudo in a minimal Debian root. Needs root, or sudo.
-
-    no_root_test.py WORK_FOLDER [COMMAND...]
 
 The root has git and Python without pip, but no compiler, library headers or conda. Later runs reuse it and its clone.
 """
@@ -10,10 +7,13 @@ import os
 import pathlib
 import platform
 import subprocess
-import sys
 
+import pytest
 from commands import run
 from roots import SUDO, in_root
+from program import BIN
+
+pytestmark = [pytest.mark.named("no_root"), pytest.mark.long, pytest.mark.timeout(7200)]
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 NOBODY = "65534:65534"
@@ -31,8 +31,8 @@ def bootstrap(root):
     run(*SUDO, "debootstrap", "--variant=minbase", "--include=python3,git,ca-certificates", release, root)
 
 
-def main():
-    work = pathlib.Path(sys.argv[1]).resolve()
+def test_the_readme_needs_no_root():
+    work = BIN.parent / "no-root-test"
     root, home = work / "root", work / "home"
     home.mkdir(parents=True, exist_ok=True)
     bootstrap(root)
@@ -48,9 +48,5 @@ def main():
 
     as_user("! command -v sudo cc g++ cmake pip micromamba && ! test -e /usr/include/stdio.h")
     as_user("git init -q rhea && cd rhea && git fetch -q ../rhea.bundle HEAD && git reset -q --hard FETCH_HEAD && rm -rf outputs")
-    for command in sys.argv[2:] or README_COMMANDS:
+    for command in README_COMMANDS:
         as_user(f"cd rhea && {command}")
-
-
-if __name__ == "__main__":
-    main()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Installs the checked-out commit with `pip install git+file://...` in a fresh venv outside the checkout, and uses it there.
 """
 import os
@@ -6,7 +5,10 @@ import pathlib
 import sys
 import tempfile
 
+import pytest
 from commands import run
+
+pytestmark = [pytest.mark.named("pip_install"), pytest.mark.long, pytest.mark.timeout(7200)]
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
@@ -31,13 +33,9 @@ def build_a_cmake_project(venv):
     assert 3 < loss < 7, loss  # ln 64 = 4.2 for an untrained model
 
 
-def main():
+def test_pip_installs_the_commit():
     with tempfile.TemporaryDirectory(prefix="rhea-pip-") as folder:
         venv = pathlib.Path(folder, "my venv")
         install(venv)
         print(run(venv / "bin/python", HERE / "smoke.py", env=dict(os.environ, PATH=f"{venv}/bin:{os.environ['PATH']}")), end="")
         build_a_cmake_project(venv)
-
-
-if __name__ == "__main__":
-    main()

@@ -1,27 +1,26 @@
-#!/usr/bin/env python3
 """Builds the portable wheel, and uses it in a root with glibc 2.28 and no compiler, libstdc++ or libcurl. Needs root, or sudo.
 
-    wheel_test.py WORK_FOLDER [WHEEL]
-
-Leaves the wheel in WORK_FOLDER/dist. With WHEEL, tests that one.
+Leaves the wheel in build/wheel-test/dist. RHEA_WHEEL names a wheel to test instead.
 """
 import os
 import pathlib
 import platform
 import re
 import shutil
-import sys
 import tempfile
 import zipfile
 
+import pytest
 from commands import run
+from null_runtime import cuda_python
 from pip_install_test import build_a_cmake_project
 from roots import in_root
+from program import BIN
+
+pytestmark = [pytest.mark.named("wheel"), pytest.mark.long, pytest.mark.timeout(7200)]
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-sys.path[:0] = [str(ROOT / "tests/null_cuda")]
-from null_runtime import cuda_python  # noqa: E402
 
 
 def build(work):
@@ -62,9 +61,9 @@ def make_root(work):
     return root, tools
 
 
-def main():
-    work = pathlib.Path(sys.argv[1]).resolve()
-    wheel = pathlib.Path(sys.argv[2]) if len(sys.argv) > 2 else build(work)
+def test_the_wheel_is_portable():
+    work = BIN.parent / "wheel-test"
+    wheel = pathlib.Path(os.environ.get("RHEA_WHEEL") or build(work))
     check_contents(wheel)
     root, tools = make_root(work)
     with tempfile.TemporaryDirectory(dir=work) as home:
@@ -81,7 +80,3 @@ def main():
         path = f"{home}/venv/bin:{os.environ['PATH']}"
         print(run(f"{home}/venv/bin/python", HERE / "smoke.py", env=dict(os.environ, PATH=path)), end="")
         build_a_cmake_project(pathlib.Path(home, "venv"))
-
-
-if __name__ == "__main__":
-    main()

@@ -1,17 +1,13 @@
-#!/usr/bin/env python3
-"""Runs the programs on the CUDA build of libtorch with the null runtime, and checks what they launch, move and allocate.
-
-budgets_test.py [TEST...]
-"""
+"""Runs the programs on the CUDA build of libtorch with the null runtime, and checks what they launch, move and allocate."""
 
 import contextlib
 import os
 import re
-import sys
 import tempfile
 
+import pytest
 from null_runtime import GIB, Process, program, start_ranks
-from program import BIN, require, run_tests
+from program import BIN, require
 from replica_job import start_lighthouse
 from workloads import (
     compared_steps,
@@ -25,6 +21,8 @@ from workloads import (
     training,
     weight_bytes,
 )
+
+pytestmark = [pytest.mark.named("null_cuda"), pytest.mark.long, pytest.mark.timeout(7200)]
 
 ATTENTION = {75: "_efficient_attention_forward", 89: "_flash_attention_forward", 90: "_flash_attention_forward"}
 FSDP = "parallelism.data_parallel_shard_degree=-1"
@@ -265,27 +263,3 @@ def errors_say_what_to_change(folder):
     command = training(folder, "pretrain", *TINY, "training.steps=1", "job.device=auto")
     output = Process(folder, command, driver=12040).finish().output()
     require("supports CUDA 12.4, but this libtorch needs CUDA 13" in output and "Using the CPU" in output, output)
-
-
-TESTS = [
-    the_mock_has_the_contracts_of_the_real_ops,
-    the_self_check_rejects_kernels_that_do_nothing,
-    doctor_compiles_and_launches_everything,
-    steps_do_less_than_transformers,
-    lora_is_lean_on_each_architecture,
-    qlora_and_dropout_are_cheap,
-    shared_prefixes_save_matmuls,
-    microbatches_grow_with_the_memory,
-    runs_fit_their_plans,
-    uneven_data_fits_the_plan,
-    fsdp_coalesces_collectives,
-    the_hanging_rank_is_named,
-    recipes_finish_and_resume,
-    replicas_train_together,
-    a_token_reads_the_weights_once,
-    other_inference_uses_tensor_cores,
-    errors_say_what_to_change,
-]
-
-if __name__ == "__main__":
-    run_tests(TESTS, sys.argv[1:])

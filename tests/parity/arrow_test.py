@@ -1,7 +1,4 @@
-#!/usr/bin/env python3
 """Parquet and Arrow files against pyarrow: random tables of all types, row by row; and what is broken is refused, none of it at a high price.
-
-    arrow_test.py RUNNER
 
 RHEA_FUZZ_CASES says how many mutated files are read (200; in the long suite 600).
 """
@@ -21,11 +18,22 @@ import tempfile
 import pyarrow as pa
 import pyarrow.parquet
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-from program import LONG, require
+import pytest
+from program import BIN, LONG, require
+
+pytestmark = pytest.mark.scalable
 
 TEXTS = ["", "a", 'quote " and \\ back', "line\nline\r\n\t\x01", "é 你好 👋🏽", "x" * 5000]
+
+
+@pytest.fixture
+def runner():
+    return BIN / "record_runner"
+
+
+@pytest.fixture
+def folder(tmp_path):
+    return tmp_path
 
 
 def maybe(value):
@@ -319,25 +327,7 @@ def knows_chats_by_their_columns(runner, folder):
     require('there is no column "text"; there are "messages"' in answer and "The records look like chats: use dataset.format=chat" in answer, answer)
 
 
-def takes_little_memory():
+def takes_little_memory(whole_file):
     """Of all that ran before: the bombs stop at a GiB of JSON, of which a string has a copy while it grows."""
     peak = resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss / 2**20
     require(peak < 3.2, f"a runner took {peak:.1f} GiB")
-
-
-def main():
-    with tempfile.TemporaryDirectory() as name:
-        folder = pathlib.Path(name)
-        rows_are_equal(sys.argv[1], folder)
-        refuses(sys.argv[1], folder)
-        reads_what_is_wanted(sys.argv[1], folder)
-        knows_chats_by_their_columns(sys.argv[1], folder)
-        refuses_every_cut(sys.argv[1], folder)
-        loads_arrow_on_demand(sys.argv[1], folder)
-        says_what_is_missing(sys.argv[1], folder)
-        survives_mutations(sys.argv[1], folder)
-        takes_little_memory()
-
-
-if __name__ == "__main__":
-    main()

@@ -1,23 +1,21 @@
-#!/usr/bin/env python3
-"""What a quorum means for each of its groups, beside torchft's own manager.
-
-  assignment_test.py ASSIGNMENT_RUNNER [QUORUMS]     10,000 by default
-"""
-import os
+"""What a quorum means for each of its groups, beside torchft's own manager."""
 import random
 import subprocess
 import sys
 from datetime import timedelta
 
-os.environ["RUST_LOG"] = "error"
-from torchft.coordination import ManagerClient, ManagerServer  # noqa: E402
+import pytest
+from torchft.coordination import ManagerClient, ManagerServer
+from program import BIN, LONG
+
+pytestmark = pytest.mark.scalable
 
 SECONDS = timedelta(seconds=20)
 
 
-def main():
-    quorums = int(sys.argv[2]) if len(sys.argv) > 2 else 10_000
-    runner = subprocess.Popen([sys.argv[1]], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+def test_assignments_equal_those_of_torchft():
+    quorums = 10_000 if LONG else 1000
+    runner = subprocess.Popen([BIN / "assignment_runner"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
     port, choose, healed = int(runner.stdout.readline()), random.Random(1), 0
     manager = ManagerServer(replica_id="group_5:self", lighthouse_addr=f"http://127.0.0.1:{port}", hostname="localhost", bind="127.0.0.1:0", store_addr="store-of-self",
                             world_size=1, heartbeat_interval=timedelta(seconds=10), connect_timeout=SECONDS, quorum_retries=0)
@@ -34,9 +32,3 @@ def main():
     if not 0.1 < healed / quorums < 0.9:
         sys.exit(f"only {healed} of {quorums} quorums bring another state")
     print(f"{quorums} quorums, {healed} of them with another state: all the same")
-
-
-if __name__ == "__main__":
-    main()
-    sys.stdout.flush()
-    os._exit(0)

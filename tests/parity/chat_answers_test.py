@@ -1,24 +1,20 @@
-#!/usr/bin/env python3
 """Answers of `rhea chat` against llama.cpp's chat endpoint: 20 chats (4 outside the long suite), greedy, 64 tokens each, the same text.
 
-    chat_answers_test.py MODEL.gguf [--ask-llama-cpp]
-
 llama.cpp rounds activations to 8 bits where weights are quantised, so it got the same weights in F32. That takes a while: its
-answers are kept in chat_answers.json, and asked for again with --ask-llama-cpp.
+answers are kept in chat_answers.json, and asked for again with RHEA_ASK_LLAMA_CPP=1.
 """
 import concurrent.futures
 import json
 import os
 import pathlib
-import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/e2e"))
+import pytest
 from program import LONG, require, rhea, scratch
+
+pytestmark = pytest.mark.scalable
 
 ANSWERS = pathlib.Path(__file__).with_name("chat_answers.json")
 # One thread, or the two would wait for each other while other tests have the cores.
-os.environ["OMP_NUM_THREADS"] = "1"
 TOKENS = 64
 QUESTIONS = """What is the capital of France?
 Write a haiku about rain.
@@ -60,8 +56,9 @@ def answers_of_rhea(model):
     return rhea("chat", model, "chat.temperature=0", f"chat.max_new_tokens={TOKENS}", input=questions).stdout
 
 
-def main(model, *options):
-    if options == ("--ask-llama-cpp",):
+def test_responses_equal_those_of_llama_cpp(smollm2_gguf):
+    model = str(smollm2_gguf)
+    if os.environ.get("RHEA_ASK_LLAMA_CPP"):
         answers = dict(zip(QUESTIONS, answers_of_llama_cpp(model)))
         ANSWERS.write_text(json.dumps(answers, indent=1, ensure_ascii=False) + "\n", encoding="utf-8")
     answers = json.loads(ANSWERS.read_text(encoding="utf-8"))
@@ -69,7 +66,3 @@ def main(model, *options):
     said = answers_of_rhea(model)
     require(said == expected, f"rhea:\n{said}\n--- llama.cpp:\n{expected}")
     print(f"{len(ASKED)} chats, greedy, {TOKENS} tokens: the text of llama.cpp")
-
-
-if __name__ == "__main__":
-    main(*sys.argv[1:])

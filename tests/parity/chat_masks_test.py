@@ -1,22 +1,19 @@
-#!/usr/bin/env python3
 """Which tokens of a chat are trained on, against transformers: ids and return_assistant_tokens_mask.
-
-    chat_masks_test.py RUNNER FOLDER
 
 Templates that mark what the assistant says ({% generation %}) are rendered and tokenised by both, with tokenizers of several
 kinds; ids and masks are equal, token by token. A template with spaces before what is said is one more. Templates of the same models without marks, from which we find it by rendering
 beginnings of the chat, must give the same bytes wherever both forms leave out what the model is given to begin with.
 """
-import json
 import pathlib
-import sys
 import tempfile
 
+import pytest
 import tokenizers
 from tokenizers import decoders, models, normalizers, pre_tokenizers, trainers
 from transformers import PreTrainedTokenizerFast
 
 from chat_template_test import CONVERSATIONS, SPECIAL, Runner, assistant, require, user
+from program import BIN
 
 # What templates of the tested families write out as single tokens.
 MARKERS = ["<|im_start|>", "<|im_end|>", "<|start_header_id|>", "<|end_header_id|>", "<|eot_id|>", "<start_of_turn>", "<end_of_turn>", "<|end|>", "<|user|>", "<|assistant|>",
@@ -131,11 +128,14 @@ def check_turns(runner, templates):
     require(compared >= 100, f"only {compared} chats compared")
 
 
-def main():
-    runner, packages = Runner(sys.argv[1]), pathlib.Path(sys.argv[2])
+@pytest.fixture
+def runner():
+    return Runner(BIN / "chat_template_runner")
+
+
+def test_turns(runner, packages):
     check_turns(runner, packages / "trl/chat_templates")
+
+
+def test_masks(runner, packages):
     check_masks(runner, packages)
-
-
-if __name__ == "__main__":
-    main()

@@ -1,7 +1,4 @@
-#!/usr/bin/env python3
 """Chat templates of published models against transformers: the text, character by character, and what the assistant says.
-
-    chat_template_test.py RUNNER FOLDER
 
 FOLDER holds packages that ship the templates as files (tools/requirements-tokenizers.txt). Oracle: transformers'
 render_jinja_template, which is what apply_chat_template calls, with its preparation of messages.
@@ -9,14 +6,13 @@ render_jinja_template, which is what apply_chat_template calls, with its prepara
 import json
 import pathlib
 import subprocess
-import sys
 
+import pytest
 from jinja2.exceptions import TemplateError, UndefinedError
 from transformers.utils import chat_template_utils
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-from program import require
+from program import BIN, require
 
 SPECIAL = {"bos_token": "<s>", "eos_token": "</s>", "unk_token": "<unk>", "pad_token": "<pad>"}
 
@@ -198,11 +194,10 @@ def check_corners(runner):
     print(f"{len(CORNERS.splitlines())} lines of corners equal, {len(REFUSED)} templates refused on both sides")
 
 
-def main():
-    runner = Runner(sys.argv[1])
-    check_corners(runner)
-    check_published(runner, pathlib.Path(sys.argv[2]))
+@pytest.fixture
+def runner():
+    return Runner(BIN / "chat_template_runner")
 
 
-if __name__ == "__main__":
-    main()
+def test_published(runner, packages):
+    check_published(runner, packages)

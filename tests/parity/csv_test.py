@@ -1,19 +1,12 @@
-#!/usr/bin/env python3
-"""CSV and TSV files against Python's csv: random tables in every way of writing them, read row by row.
-
-    csv_test.py RUNNER
-"""
+"""CSV and TSV files against Python's csv: random tables in every way of writing them, read row by row."""
 import csv
 import json
 import pathlib
 import random
 import subprocess
-import sys
 import tempfile
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-from program import require
+from program import BIN, require
 
 PIECES = ["a", "bc", " ", ",", ";", "\t", "\n", "\r\n", '"', '""', "\\", "é", "你好", "👋🏽", "\x01", "'", "0.5", "x" * 300, ""]
 
@@ -34,7 +27,7 @@ def read(runner, path):
     return [json.loads(line) for line in result.stdout.split("\n")[:-1]]
 
 
-def main():
+def test_rows_equal_those_of_python():
     count = 0
     with tempfile.TemporaryDirectory() as name:
         for number, (header, rows) in enumerate(tables(150)):
@@ -45,11 +38,7 @@ def main():
                     csv.writer(file, **options).writerows([header, *rows])
                 with open(path, encoding="utf-8-sig", newline="") as file:
                     expected = [dict(row) for row in csv.DictReader(file, delimiter=separator) if any(row.values())]  # blank rows are skipped
-                found = read(sys.argv[1], path)
+                found = read(BIN / "record_runner", path)
                 require(found == expected, f"{path.read_bytes()!r}:\n{found}\nexpected\n{expected}")
                 count += len(found)
     print(f"{count} rows of 300 tables are Python's")
-
-
-if __name__ == "__main__":
-    main()

@@ -1,26 +1,16 @@
-#!/usr/bin/env python3
 """Folders of data sets against the datasets library: what save_to_disk() writes, and which files of a repository's layout are of
 which split.
-
-    dataset_folder_test.py RUNNER
 """
 import json
-import os
 import pathlib
 import random
 import subprocess
-import sys
-import tempfile
 
-os.environ["HF_HUB_OFFLINE"] = "1"
-os.environ["HF_DATASETS_OFFLINE"] = "1"
-os.environ["HF_HOME"] = tempfile.mkdtemp(prefix="rhea-test-hf-")
 import datasets
 import datasets.data_files
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-from program import require
+import pytest
+from program import BIN, require
 
 datasets.disable_progress_bars()
 
@@ -35,6 +25,24 @@ LAYOUTS = [
     ["squad/val.parquet", "squad/train.parquet"],
     ["data/test.tsv", "data/train.tsv", "LICENSE"],
 ]
+
+
+@pytest.fixture
+def runner():
+    return BIN / "record_runner"
+
+
+@pytest.fixture
+def folder(tmp_path):
+    return tmp_path
+
+
+@pytest.fixture(autouse=True)
+def own_cache(monkeypatch, tmp_path_factory):
+    home = tmp_path_factory.mktemp("hf")
+    monkeypatch.setattr(datasets.config, "HF_DATASETS_CACHE", home / "datasets")
+    monkeypatch.setenv("HF_HOME", str(home))
+    monkeypatch.setenv("HF_HUB_OFFLINE", "1")
 
 
 def rows_of(runner, path, split=""):
@@ -137,15 +145,3 @@ def layouts(runner, folder):
         else:
             require(f"there is no split \"train\"; there are {', '.join(sorted(oracle))}" in result.stderr, f"{names}: {result.stderr}")
     print(f"{compared} splits of {len(LAYOUTS)} layouts, and saved data sets, hold what datasets says")
-
-
-def main():
-    with tempfile.TemporaryDirectory() as name:
-        saved(sys.argv[1], pathlib.Path(name))
-        cached(sys.argv[1], pathlib.Path(name))
-        layouts(sys.argv[1], pathlib.Path(name))
-        random_layouts(sys.argv[1], pathlib.Path(name))
-
-
-if __name__ == "__main__":
-    main()

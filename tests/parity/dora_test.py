@@ -2,8 +2,6 @@
 
 import json
 import pathlib
-import sys
-import warnings
 
 import numpy as np
 import torch
@@ -13,8 +11,7 @@ from peft import LoraConfig, PeftModel, get_peft_model
 from safetensors.numpy import load_file, save_file
 from tokenizers import Tokenizer
 
-sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "e2e"))
-from program import losses, require, rhea, run_tests, tensors
+from program import losses, require, rhea, tensors
 from tiny_base import VOCAB, exported, finetune, prepare, require_error, same_weights, settings, write_chats, write_tokenizer
 
 TEXT = "<|im_start|>user\nIs 0 fine?<|im_end|>\n<|im_start|>assistant\nYes.<|im_end|>\n"
@@ -189,17 +186,3 @@ def useless_quantization_is_rejected(folder):
     require_error(finetune(root, "model.quantize=q4_0", "adapter.kind=none", check=False), "applies to frozen weights")
     rhea("export", root / "base", root / "base.gguf", "--type", "Q8_0")
     require_error(finetune(root, "model.quantize=q4_0", f"model.path={root}/base.gguf", check=False), "quantized already")
-
-
-if __name__ == "__main__":
-    warnings.filterwarnings("ignore", module="peft")
-    transformers.logging.disable_progress_bar()
-    TESTS = [
-        ten_steps_equal_those_of_peft,
-        fused_and_transposed_layers_load_both_ways,
-        dora_follows_the_head_order_of_a_gguf_base,
-        a_dora_run_resumes_and_splits,
-        quantizing_on_load_equals_a_quantized_base,
-        useless_quantization_is_rejected,
-    ]
-    run_tests(TESTS, sys.argv[1:])

@@ -1,21 +1,17 @@
-#!/usr/bin/env python3
 """The families of family_models.py against transformers: logits, gradients, greedy text and saved folders.
-
-  families_test.py FAMILIES_RUNNER [CASE...]
 
 transformers lets recurrent state leak between packed documents, so the oracle for a packed batch is each document alone.
 """
 
 import json
-import pathlib
 import subprocess
-import sys
-import tempfile
 
+import pytest
 import torch
 from family_models import MODELS, make_model
 from safetensors.torch import load_file, save_file
 from transformers import AutoModelForCausalLM
+from program import BIN
 
 torch.set_num_threads(1)
 SEQ, PROMPT, NEW_TOKENS = 100, 40, 64
@@ -157,17 +153,9 @@ def check(folder, expected):
         yield f"with Rhea's config.json, transformers is {error:.1e} apart"
 
 
-def main():
-    runner, cases = sys.argv[1], sys.argv[2:] or list(CASES)
-    with tempfile.TemporaryDirectory() as root:
-        folders = {case: pathlib.Path(root) / case for case in cases}
-        expected = {case: prepare(folder, case) for case, folder in folders.items()}
-        subprocess.run([runner, *folders.values()], check=True)
-        problems = {case: list(check(folder, expected[case])) for case, folder in folders.items()}
-    for case, found in problems.items():
-        print(f"{'FAILED' if found else 'ok':6} {case} {'; '.join(found)}")
-    sys.exit(any(problems.values()))
-
-
-if __name__ == "__main__":
-    main()
+@pytest.mark.parametrize("case", CASES)
+def test_family(tmp_path, case):
+    expected = prepare(tmp_path / case, case)
+    subprocess.run([BIN / "families_runner", tmp_path / case], check=True)
+    problems = list(check(tmp_path / case, expected))
+    assert not problems, "; ".join(problems)

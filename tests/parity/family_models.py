@@ -1,14 +1,9 @@
 """Tiny random transformers models of the families with recurrent layers, experts or other additions to Llama's decoder."""
 
 import copy
-import os
 
-os.environ["HF_HUB_OFFLINE"] = "1"
-os.environ["TRANSFORMERS_VERBOSITY"] = "error"
-os.environ["HF_HUB_DISABLE_PROGRESS_BARS"] = "1"
-
-import torch  # noqa: E402
-from transformers import AutoConfig, AutoModelForCausalLM  # noqa: E402
+import torch
+from transformers import AutoConfig, AutoModelForCausalLM
 
 SIZES = dict(
     vocab_size=256,

@@ -1,27 +1,20 @@
-#!/usr/bin/env python3
 """Models in GGUF files, both ways.
-
-    gguf_model_test.py RUNNER MODEL
 
 For each family transformers makes a random model; Rhea writes it as GGUF, reads that again with equal logits, and llama.cpp goes on
 from a prompt with the tokens that transformers finds the most likely. MODEL, SmolLM2's quantised file, is written in F32: llama.cpp's answer to a chat is then
 what Rhea finds the most likely, token by token.
 """
 import json
-import os
-import pathlib
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 import gguf
 import llama_cpp
 import numpy as np
 import pretrained_test
+import pytest
 import torch
 from gguf_test import LlamaCpp, spelled
-from program import require, scratch
+from program import BIN, require
 from safetensors.torch import load_file, save_file
 
 END, NEW_TOKENS = 255, 32
@@ -119,20 +112,19 @@ def smollm2(runner, model, folder):
     print(f"SmolLM2: {len(answer)} tokens of an answer are the same")
 
 
-def main():
-    runner, model = sys.argv[1], pathlib.Path(sys.argv[2])
-    with scratch() as root:
-        failed = []
-        for case in sys.argv[3:] or CASES:
-            folder = pathlib.Path(root) / case
-            os.mkdir(folder)
-            failed += [] if family(runner, case, folder) else [case]
-        if not sys.argv[3:]:
-            converted(runner, pathlib.Path(root) / "olmo3")
-        types(runner, pathlib.Path(root) / "llama")
-        smollm2(runner, model, pathlib.Path(root))
-        require(not failed, f"failed: {', '.join(failed)}")
+@pytest.fixture
+def runner():
+    return BIN / "gguf_runner"
 
 
-if __name__ == "__main__":
-    main()
+@pytest.mark.parametrize("case", CASES)
+def test_family(runner, tmp_path, case):
+    assert family(runner, case, tmp_path)
+    if case == "olmo3":
+        converted(runner, tmp_path)
+    if case == "llama":
+        types(runner, tmp_path)
+
+
+def test_smollm2(runner, smollm2_gguf, tmp_path):
+    smollm2(runner, smollm2_gguf, tmp_path)

@@ -1,7 +1,4 @@
-#!/usr/bin/env python3
 """Tokenizers in GGUF files, against llama.cpp and the libraries that they come from.
-
-    gguf_test.py RUNNER MODEL FOLDER
 
 MODEL is SmolLM2's file: English, code, other scripts, emoji and runs of white space must give the ids of llama.cpp. FOLDER
 holds the packages of tools/requirements-tokenizers.txt: their vocabularies, written as GGUF files, must give the ids of tiktoken and
@@ -9,19 +6,18 @@ sentencepiece.
 """
 import functools
 import json
-import pathlib
 import subprocess
-import sys
 import urllib.request
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 import gguf
 import numpy as np
+import pytest
 import sentencepiece
 import xllamacpp
-from program import LONG, require, scratch
+from program import BIN, LONG, require
 from public_tokenizers_test import Ranks, documents, of_rank_file, of_tekken
+
+pytestmark = pytest.mark.scalable
 
 Type = gguf.TokenType
 
@@ -144,16 +140,23 @@ def sentencepieces(runner, folder, scratch_folder, texts):
     check("SentencePiece", runner, path, LlamaCpp(path), texts)
 
 
-def main():
-    runner, model, folder = sys.argv[1], pathlib.Path(sys.argv[2]), pathlib.Path(sys.argv[3])
+@pytest.fixture
+def runner():
+    return BIN / "tokenizer_runner"
+
+
+@pytest.fixture(scope="module")
+def texts():
     parts = list(documents(1.0 if LONG else 0.15))
     texts = ["\n".join(parts[i : i + 20]) for i in range(0, len(parts), 20)]  # few requests: each costs a tenth of a second
     texts += ["<|im_start|>user\nHi<|im_end|>\n", "a <|endoftext|>b", " <|im_end|> ", "<|im_start|", "</s> x<s>", " ", "\n\n"]
-    check("SmolLM2", runner, model, LlamaCpp(model), texts)
-    with scratch() as scratch_folder:
-        splitters(runner, folder, pathlib.Path(scratch_folder), texts)
-        sentencepieces(runner, folder, pathlib.Path(scratch_folder), texts)
+    return texts
 
 
-if __name__ == "__main__":
-    main()
+def test_smollm2(runner, smollm2_gguf, texts):
+    check("SmolLM2", runner, smollm2_gguf, LlamaCpp(smollm2_gguf), texts)
+
+
+@pytest.mark.parametrize("kind", [splitters, sentencepieces])
+def test_published(runner, packages, tmp_path, texts, kind):
+    kind(runner, packages, tmp_path, texts)

@@ -1,8 +1,6 @@
 """Ten steps of rhea grpo against TRL's GRPOTrainer, which gets the same completions and computes its own rewards."""
 
-import pathlib
 import re
-import sys
 
 import numpy as np
 import torch
@@ -11,9 +9,8 @@ from datasets import Dataset
 from peft import LoraConfig, PeftModel, get_peft_model
 from trl import GRPOConfig, GRPOTrainer
 
-sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "e2e"))
 from grpo_setup import END_TOKENS, completions, curve, grpo, prepare, prompts
-from program import require, run_tests
+from program import require
 from tiny_base import exported
 
 STEPS, RATE = 10, 0.05
@@ -123,14 +120,3 @@ def the_average_by_a_constant(folder):
         scale_rewards="none",
         beta=0.1,
     )
-
-
-if __name__ == "__main__":
-    transformers.logging.disable_progress_bar()
-    TESTS = [
-        all_weights_with_the_defaults,
-        an_existing_adapter_is_the_reference,
-        the_average_per_completion,
-        the_average_by_a_constant,
-    ]
-    run_tests(TESTS, sys.argv[1:])

@@ -1,12 +1,8 @@
-#!/usr/bin/env python3
 """A hub dataset follows the configs of its card, and only the chosen subset is downloaded."""
-import pathlib
-import sys
 
 from hub_server import Hub, Repository
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
-from program import require, rhea, run_tests
+from program import require, rhea
 
 CARD = b"""---
 configs:
@@ -27,7 +23,3 @@ def downloads_one_subset(folder):
     require(not hub.downloads("train-b.jsonl"), "the other subset was downloaded")
     require("documents  1\n" in rhea(*count, "--subset", "part", env=env).stdout, "--subset had no effect")
     hub.close()
-
-
-if __name__ == "__main__":
-    run_tests([downloads_one_subset], sys.argv[1:])

@@ -1,8 +1,4 @@
-#!/usr/bin/env python3
-"""Models and data sets from the hub: a server on loopback from which Python's huggingface_hub downloads as well.
-
-    hub_test.py RUNNER [TEST ...]
-"""
+"""Models and data sets from the hub: a server on loopback from which Python's huggingface_hub downloads as well."""
 import hashlib
 import json
 import os
@@ -15,11 +11,10 @@ import subprocess
 import sys
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-import program  # noqa: E402
-from hub_server import TOKEN, Hub, Repository  # noqa: E402
-from program import require  # noqa: E402
+import program
+import pytest
+from hub_server import TOKEN, Hub, Repository
+from program import BIN, require
 
 random.seed(1)
 WEIGHTS = random.randbytes(3_000_000)
@@ -43,6 +38,33 @@ from huggingface_hub import snapshot_download
 arguments = json.loads(sys.argv[1])
 print(snapshot_download(arguments.pop("name"), **arguments))
 """
+
+
+@pytest.fixture
+def runner():
+    return str(BIN / "hub_runner")
+
+
+@pytest.fixture
+def home(tmp_path):
+    return tmp_path
+
+
+@pytest.fixture
+def folder(tmp_path):
+    return tmp_path
+
+
+@pytest.fixture
+def hub():
+    hub = Hub({
+        "models/org/model": Repository(MODEL),
+        "models/org/gated": Repository(MODEL, gated=True),
+        "models/org/gguf": Repository({"README.md": b"", "a-Q4_K_M.gguf": EMPTY_GGUF + b"4" * 2000, "a.Q8_0.gguf": EMPTY_GGUF + b"8" * 3000}),
+        "datasets/org/rows": Repository(ROWS | {"README.md": b"# rows\n"}),
+    })
+    yield hub
+    hub.close()
 
 
 def environment(hub, home, **more):
@@ -278,30 +300,3 @@ def full_disks(runner, hub, home):
     before = len(hub.requests)
     refused(rhea(runner, hub, home, "model", "org/model"), "free some space, or set HF_HOME")
     require(len(hub.requests) == before, "the download began")
-
-
-TESTS = [caches_are_the_same, old_caches_are_used, broken_connections, stopped_downloads_continue, two_programs_at_once, gguf_files,
-         data_sets, refusals, unknown_models_are_not_downloaded, tokens_stay_at_the_hub, encrypted_connections,
-         damaged_files, full_disks, withheld_and_expired_tokens, rate_limits_are_waited_out, huge_files_point_to_xet]
-
-
-def main():
-    runner, chosen = sys.argv[1], sys.argv[2:]
-    for test in TESTS:
-        if chosen and test.__name__ not in chosen:
-            continue
-        hub = Hub({
-            "models/org/model": Repository(MODEL),
-            "models/org/gated": Repository(MODEL, gated=True),
-            "models/org/gguf": Repository({"README.md": b"", "a-Q4_K_M.gguf": EMPTY_GGUF + b"4" * 2000, "a.Q8_0.gguf": EMPTY_GGUF + b"8" * 3000}),
-            "datasets/org/rows": Repository(ROWS | {"README.md": b"# rows\n"}),
-        })
-        began = time.monotonic()
-        with program.scratch() as folder:
-            test(runner, hub, pathlib.Path(folder))
-        hub.close()
-        print(f"{test.__name__}: passed ({time.monotonic() - began:.1f} s)", flush=True)
-
-
-if __name__ == "__main__":
-    main()

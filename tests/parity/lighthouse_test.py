@@ -1,9 +1,4 @@
-#!/usr/bin/env python3
-"""`rhea lighthouse` beside torchft's own lighthouse, and with torchft's programs as its replica groups.
-
-  lighthouse_test.py [HISTORIES]     100 by default
-  lighthouse_test.py long            one client that waits for 330 seconds
-"""
+"""`rhea lighthouse` beside torchft's own lighthouse, and with torchft's programs as its replica groups."""
 import concurrent.futures
 import contextlib
 import json
@@ -19,13 +14,20 @@ import urllib.request
 from datetime import timedelta
 
 # c10d looks up the host name of every connection. Sending no DNS queries keeps the tests independent of the name server.
-os.environ["RES_OPTIONS"] = "attempts:0"
-os.environ["RUST_LOG"] = "error"  # of torchft's clients in this process
-from torchft.coordination import LighthouseClient, LighthouseServer  # noqa: E402
+import pytest
+from torchft.coordination import LighthouseClient, LighthouseServer
+from program import repeats
+
+pytestmark = pytest.mark.scalable
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BIN = pathlib.Path(os.environ.get("RHEA_BIN", ROOT / "build" / "bin")).resolve()
 HOUR = 3_600_000
+
+
+@pytest.fixture
+def histories():
+    return repeats(short=12, long=100)
 
 
 def require(condition, message):
@@ -118,7 +120,7 @@ def random_histories_give_the_same_quorums(histories):
     print(f"  {histories} histories, {sum(answered)} answers")
 
 
-def who_hangs_up_is_left_out(_):
+def who_hangs_up_is_left_out():
     with Lighthouse(min_replicas=2, join_timeout_ms=1) as lighthouse, concurrent.futures.ThreadPoolExecutor(2) as pool:
         def ask(name, seconds):
             return LighthouseClient(lighthouse.address, timedelta(seconds=10)).quorum(name, timedelta(seconds=seconds))
@@ -132,7 +134,7 @@ def who_hangs_up_is_left_out(_):
         require([member.replica_id for member in members[0]] == ["a", "b"], f"the quorum is {[member.replica_id for member in members[0]]}")
 
 
-def ids_do_not_come_again(_):
+def ids_do_not_come_again():
     ids = []
     for _ in range(2):
         with Lighthouse() as lighthouse:
@@ -141,7 +143,7 @@ def ids_do_not_come_again(_):
     require(ids[1] > ids[0], f"quorum ids after a restart: {ids}")
 
 
-def groups_of_torchft_survive_each_other(_):
+def groups_of_torchft_survive_each_other():
     """One is killed; the other goes on without a heartbeat timeout, and the new one gets its weights."""
     def start(name, lighthouse, steps):
         return subprocess.Popen([sys.executable, ROOT / "tests/parity/torchft_trainer.py", name, str(steps)], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
@@ -177,6 +179,8 @@ def groups_of_torchft_survive_each_other(_):
             group.kill()
 
 
+@pytest.mark.long
+@pytest.mark.named("parity.lighthouse_wait")
 def long_wait():
     """gRPC hangs up on clients that ping it too often, as torchft's do after 300 s of waiting, unless it is told otherwise."""
     with Lighthouse(min_replicas=2) as lighthouse:
@@ -186,19 +190,3 @@ def long_wait():
         except TimeoutError:
             pass
         require(time.monotonic() - began > 329, "the client was cut off")
-
-
-def main():
-    if sys.argv[1:] == ["long"]:
-        return long_wait()
-    histories = int(sys.argv[1]) if len(sys.argv) > 1 else 100
-    for test in (who_hangs_up_is_left_out, ids_do_not_come_again, groups_of_torchft_survive_each_other, random_histories_give_the_same_quorums):
-        began = time.monotonic()
-        test(histories)
-        print(f"{test.__name__}: passed ({time.monotonic() - began:.1f} s)", flush=True)
-
-
-if __name__ == "__main__":
-    main()
-    sys.stdout.flush()
-    os._exit(0)  # torchft's clients may still be trying to reach a lighthouse

@@ -1,6 +1,6 @@
 """Compares rhea eval with lm-eval's hf backend in fp32: each shipped task config against lm-eval's own definition of the task.
 
-lm_eval_test.py                           a tiny random model on made-up records
+The test uses a tiny random model on made-up records. As a script:
 lm_eval_test.py MODEL ARC XCOPA [LIMIT]   a real model on ARC-Easy (query, choices, gold) and XCOPA (val.*.jsonl) files
 """
 
@@ -292,12 +292,13 @@ def check_real_model(model, arc, xcopa, limit=None):
     check_perplexity(harness, [" . ".join(q["query"] for q in questions[i : i + 30]) for i in (0, 30)], window=256)
 
 
-def main():
-    arguments = [os.path.abspath(a) if os.path.exists(a) else a for a in sys.argv[1:]]
-    with scratch() as folder:
-        os.chdir(folder)
-        check_real_model(*arguments) if arguments else check_tiny_model()
+def test_tiny_model(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    check_tiny_model()
 
 
 if __name__ == "__main__":
-    main()
+    ARGUMENTS = [os.path.abspath(a) if os.path.exists(a) else a for a in sys.argv[1:]]
+    with scratch() as FOLDER:
+        os.chdir(FOLDER)
+        check_real_model(*ARGUMENTS)

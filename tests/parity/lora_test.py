@@ -1,7 +1,4 @@
-#!/usr/bin/env python3
 """LoRA and full fine-tuning against PEFT and PyTorch: same weights, same tokens, fp32.
-
-  lora_test.py LORA_RUNNER SMOLLM2.gguf
 
 Compared, as numbers of fp32 sums in another order stay well below 1e-5: the losses of 20 AdamW steps, the logits of an adapter that
 the other program has trained and saved, and those of the merged model. What the GGUF adapter adds to each matrix, as llama.cpp
@@ -16,12 +13,16 @@ import tempfile
 import gguf
 import llama_cpp
 import pretrained_test
+import pytest
 import torch
 import torch.nn.functional as F
 from peft import LoraConfig, PeftModel, get_peft_model
 from peft.optimizers import create_loraplus_optimizer
 from safetensors.torch import load_file, save_file
 from transformers import LlamaConfig, LlamaForCausalLM, Phi3Config, Phi3ForCausalLM
+from program import BIN
+
+pytestmark = pytest.mark.scalable
 
 torch.manual_seed(0)
 torch.set_num_threads(1)  # the models are small: threads would only wait for each other
@@ -34,6 +35,11 @@ SHAPE = dict(hidden_size=64, num_hidden_layers=2, num_attention_heads=HEADS, num
              eos_token_id=2, tie_word_embeddings=False, attn_implementation="eager")
 GGUF_NAMES = {"attn_q": "self_attn.q_proj", "attn_k": "self_attn.k_proj", "attn_v": "self_attn.v_proj", "attn_output": "self_attn.o_proj",
               "ffn_gate": "mlp.gate_proj", "ffn_up": "mlp.up_proj", "ffn_down": "mlp.down_proj"}
+
+
+@pytest.fixture(autouse=True)
+def in_temporary_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
 
 
 def make_model(family, dtype=torch.float32):
@@ -51,7 +57,7 @@ def make_model(family, dtype=torch.float32):
 
 
 def write(model, dtype=torch.float32):
-    folder = tempfile.mkdtemp(dir=FOLDER)
+    folder = tempfile.mkdtemp(dir=os.getcwd())
     type(model)(model.config).to(dtype).save_pretrained(folder)
     save_file({n: t.to(dtype).clone() for n, t in model.state_dict().items()}, folder + "/model.safetensors", {"format": "pt"})
     return folder
@@ -59,11 +65,11 @@ def write(model, dtype=torch.float32):
 
 def run_ours(model_path, data, **settings):
     # A folder for each run: load_file() maps the file, which must not change afterwards.
-    folder = tempfile.mkdtemp(dir=FOLDER)
+    folder = tempfile.mkdtemp(dir=os.getcwd())
     given, made = os.path.join(folder, "in.safetensors"), os.path.join(folder, "out.safetensors")
     settings = dict(layout="", steps=0, lr=LR, loraplus=1, load="", save="", rank=0) | settings
     save_file(dict(tokens=data[0], labels=data[1]), given, {k: str(v) for k, v in settings.items()})
-    subprocess.run([RUNNER, model_path, given, made], check=True)
+    subprocess.run([BIN / "lora_runner", model_path, given, made], check=True)
     return load_file(made)
 
 
@@ -130,7 +136,7 @@ def check_training(layout):
     """From PEFT's first values; then each program loads what the other has trained."""
     data, base = make_data(), make_model("llama")
     ours = write(base)
-    first, trained, saved = (os.path.join(FOLDER, layout + name) for name in ("_first", "_trained", "_saved"))
+    first, trained, saved = (os.path.join(os.getcwd(), layout + name) for name in ("_first", "_trained", "_saved"))
     model = get_peft_model(base, LoraConfig(r=8, lora_alpha=16, target_modules="all-linear", task_type="CAUSAL_LM",
                                             rank_pattern={"down_proj": 4}, alpha_pattern={"v_proj": 7}))
     model.save_pretrained(first)
@@ -153,7 +159,7 @@ def check_training(layout):
 
 def check_loraplus():
     data, base = make_data(), make_model("llama")
-    ours, first = write(base), os.path.join(FOLDER, "loraplus_first")
+    ours, first = write(base), os.path.join(os.getcwd(), "loraplus_first")
     model = get_peft_model(base, LoraConfig(r=8, lora_alpha=16, target_modules="all-linear", task_type="CAUSAL_LM"))
     model.save_pretrained(first)
     optimizer = create_loraplus_optimizer(model, torch.optim.AdamW, lr=LR / 4, loraplus_lr_ratio=8, loraplus_weight_decay=0.01)
@@ -165,7 +171,7 @@ def check_loraplus():
 def check_fused():
     """Phi-3 joins q, k and v, and gate and up: three adapters become one."""
     data, base = make_data(), make_model("phi3")
-    ours, saved, theirs = write(base), os.path.join(FOLDER, "phi3_saved"), os.path.join(FOLDER, "phi3_theirs")
+    ours, saved, theirs = write(base), os.path.join(os.getcwd(), "phi3_saved"), os.path.join(os.getcwd(), "phi3_theirs")
     found = run_ours(ours, data, rank=4, steps=5, save=saved)
     compare("phi3: our adapter loaded again", run_ours(ours, data, load=saved)["logits"], found["logits"])
     model = PeftModel.from_pretrained(base, saved)
@@ -184,7 +190,7 @@ def check_beside_images():
     """Gemma 3 from 4B on: the layers are some of a model that also sees images."""
     tokens = torch.randint(0, 256, (3, ROWS, SEQ))
     data, base = (tokens, tokens.roll(-1, 2)), pretrained_test.make_model("gemma3")
-    ours, saved, theirs = write(base), os.path.join(FOLDER, "gemma3_saved"), os.path.join(FOLDER, "gemma3_theirs")
+    ours, saved, theirs = write(base), os.path.join(os.getcwd(), "gemma3_saved"), os.path.join(os.getcwd(), "gemma3_theirs")
     found = run_ours(ours, data, rank=4, steps=3, save=saved)
     before = logits(base, data)
     model = PeftModel.from_pretrained(base, saved)
@@ -209,7 +215,7 @@ def check_full():
 def check_llama_cpp(model):
     """An adapter beside quantised weights: with it, llama.cpp finds the same next tokens in the same weights in F32."""
     tokens = torch.randint(0, 40000, (3, 8, 24) if os.environ.get("RHEA_LONG") == "1" else (3, 4, 6))
-    data, saved, in_f32 = (tokens, tokens.roll(-1, 2)), os.path.join(FOLDER, "smollm2"), os.path.join(FOLDER, "f32.gguf")
+    data, saved, in_f32 = (tokens, tokens.roll(-1, 2)), os.path.join(os.getcwd(), "smollm2"), os.path.join(os.getcwd(), "f32.gguf")
     before = run_ours(model, data, rank=4)["logits"][:, -1].argmax(-1).tolist()
     ours = run_ours(model, data, rank=4, steps=3, save=saved)["logits"][:, -1].argmax(-1).tolist()
     llama_cpp.write_f32_copy(model, in_f32)
@@ -220,13 +226,10 @@ def check_llama_cpp(model):
     print("llama.cpp with our adapter: the same next tokens")
 
 
-if __name__ == "__main__":
-    RUNNER, os.environ["OMP_NUM_THREADS"] = sys.argv[1], "1"
-    with tempfile.TemporaryDirectory() as FOLDER:
-        check_full()
-        check_training("halves")
-        check_training("neighbours")
-        check_loraplus()
-        check_fused()
-        check_beside_images()
-        check_llama_cpp(sys.argv[2])
+@pytest.mark.parametrize("layout", ["halves", "neighbours"])
+def test_training(layout):
+    check_training(layout)
+
+
+def test_llama_cpp(smollm2_gguf):
+    check_llama_cpp(str(smollm2_gguf))

@@ -1,23 +1,17 @@
-#!/usr/bin/env python3
 """Megatron-LM's indexed data sets: random ones, written with numpy as megatron/core/datasets/indexed_dataset.py lays them out,
 have the ids and borders of documents that were written.
-
-    megatron_test.py RUNNER
 """
 import json
 import pathlib
 import random
 import struct
 import subprocess
-import sys
 import tempfile
 
 import numpy
 from tokenizers import Tokenizer, models
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-from program import require
+from program import BIN, require
 
 BOS, EOS = 0, 1
 VOCAB = 70_000  # ids beyond 16 bits
@@ -65,7 +59,7 @@ def framed_off(document):
     return ids
 
 
-def main():
+def test_indexed_datasets_are_read_as_written():
     count = 0
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
@@ -78,14 +72,10 @@ def main():
             stem.parent.mkdir()
             write(stem, documents, dtype, modes=rng.random() < 0.3)
             path = rng.choice([stem.parent, stem.with_suffix(".bin")])
-            result = subprocess.run([sys.argv[1], path, folder, folder / "cache"], capture_output=True, text=True)
+            result = subprocess.run([BIN / "token_runner", path, folder, folder / "cache"], capture_output=True, text=True)
             require(result.returncode == 0, f"{path}: {result.stderr}")
             found = [json.loads(line) for line in result.stdout.splitlines()]
             expected = [ids for ids in map(framed_off, documents) if ids]
             require(found == expected, f"seed {seed}: {found}\nexpected\n{expected}")
             count += len(found)
     print(f"{count} documents of 40 indexed data sets are as they were written")
-
-
-if __name__ == "__main__":
-    main()

@@ -1,7 +1,4 @@
-"""Muon and the learning-rate ratios against torch.optim, on the same weights and gradients.
-
-optimizer_test.py OPTIMIZER_RUNNER
-"""
+"""Muon and the learning-rate ratios against torch.optim, on the same weights and gradients."""
 
 import contextlib
 import pathlib
@@ -10,8 +7,12 @@ import sys
 import tempfile
 from unittest import mock
 
+import pytest
 import torch
 from safetensors.torch import load_file, save_file
+from program import BIN
+
+pytestmark = pytest.mark.named("parity.optimizers")
 
 STEPS, LR, DECAY = 4, 0.02, 0.1
 # Wide, tall, square and thin. From 128 rows on, matmuls take another code path.
@@ -37,7 +38,7 @@ def run_rhea(inputs, **settings):
         given, made = pathlib.Path(folder, "in.safetensors"), pathlib.Path(folder, "out.safetensors")
         save_file(inputs, given)
         settings = dict(name="Muon", lr=LR, weight_decay=DECAY) | settings
-        subprocess.run([sys.argv[1], given, made, *(f"optimizer.{key}={value}" for key, value in settings.items())], check=True)
+        subprocess.run([BIN / "optimizer_runner", given, made, *(f"optimizer.{key}={value}" for key, value in settings.items())], check=True)
         return {name: tensor.clone() for name, tensor in load_file(made).items()}
 
 
@@ -70,7 +71,7 @@ def check(what, found, tolerance):
     print(f"{what}: within {found:.2g}")
 
 
-def main():
+def test_muon_equals_that_of_pytorch():
     torch.manual_seed(0)
     torch.set_num_threads(1)
     inputs = make_inputs()
@@ -86,7 +87,3 @@ def main():
     for ns_steps, tolerance in ((1, 5e-4), (5, 1e-2)):
         ours = run_rhea(inputs, muon_dtype="bfloat16", muon_adjust_lr="original", muon_ns_steps=ns_steps)
         check(f"{ns_steps} iterations, bf16", error(inputs, ours, run_torch(inputs, fp32=False, ns_steps=ns_steps)), tolerance)
-
-
-if __name__ == "__main__":
-    main()

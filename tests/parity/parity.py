@@ -1,7 +1,4 @@
-#!/usr/bin/env python3
 """The models against PyTorch: same weights, same tokens, fp32.
-
-  parity.py PARITY_RUNNER [CASE]
 
 The references below are plain PyTorch, written from the papers' formulas; GPT-2's is transformers' own GPT2LMHeadModel.
 Compared: logits (<= 1e-5 absolute), every gradient (<= 1e-5 of its largest element), the losses and gradient norms of ten
@@ -226,16 +223,3 @@ def run_curve(runner, name):
     noise = (single - exact).abs().max().item()
     error = compare(f"{name}: the losses of {CURVE_STEPS} steps", ours.double(), exact, 3 * noise)
     print(f"{name}: {CURVE_STEPS} losses from {exact[0]:.3f} to {exact[-1]:.3f}, at most {error:.2g} from fp64, PyTorch's fp32 {noise:.2g}")
-
-
-def main():
-    runner = sys.argv[1]
-    for name in sys.argv[2:] or CASES:
-        run_case(runner, name)
-    if os.environ.get("RHEA_LONG") == "1" and not sys.argv[2:]:
-        for name in ("llama", "gpt2"):
-            run_curve(runner, name)
-
-
-if __name__ == "__main__":
-    main()

@@ -1,7 +1,4 @@
-#!/usr/bin/env python3
 """Published models against transformers: logits, greedy text and the folder that is written again.
-
-  pretrained_test.py PRETRAINED_RUNNER [CASE...]
 
 For each family transformers makes a random model with everything that goes wrong easily: heads whose size is not dim / heads, fewer
 key-value heads, windows shorter than the text, norm weights that are not one. Each config.json is tried as transformers 5 writes it,
@@ -11,15 +8,12 @@ import json
 import os
 import shutil
 import subprocess
-import sys
-import tempfile
 
-os.environ["HF_HUB_OFFLINE"] = "1"
-os.environ["TRANSFORMERS_VERBOSITY"] = "error"
-
+import pytest
 import torch
 from safetensors.torch import load_file, save_file
 from transformers import AutoConfig, AutoModelForCausalLM
+from program import BIN
 
 torch.set_num_threads(1)  # the models are too small for two
 SEQ, DOCUMENTS, NEW_TOKENS = 80, (0, 17, 49), 64
@@ -194,21 +188,10 @@ def check(folder, expected):
     return problems
 
 
-def main():
-    runner, cases = sys.argv[1], sys.argv[2:] or list(CASES)
-    with tempfile.TemporaryDirectory() as root:
-        expected = {case: prepare(f"{root}/{case}", case) for case in cases}
-        folders = [f"{root}/{case}{form}" for case in cases for form in ("", "_4")]
-        subprocess.run([runner, *folders], check=True)
-        failed = 0
-        for folder in folders:
-            name = os.path.basename(folder)
-            problems = check(folder, expected[name.removesuffix("_4")])
-            failed += bool(problems)
-            print(f"{'FAILED' if problems else 'ok':6} {name} {'; '.join(problems)}")
-    print(f"{len(folders) - failed} passed, {failed} failed")
-    sys.exit(bool(failed))
-
-
-if __name__ == "__main__":
-    main()
+@pytest.mark.parametrize("case", CASES)
+def test_family(tmp_path, case):
+    folders = [f"{tmp_path}/{case}", f"{tmp_path}/{case}_4"]
+    expected = prepare(folders[0], case)
+    subprocess.run([BIN / "pretrained_runner", *folders], check=True)
+    problems = [f"{os.path.basename(folder)}: {problem}" for folder in folders for problem in check(folder, expected)]
+    assert not problems, "; ".join(problems)

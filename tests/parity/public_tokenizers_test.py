@@ -1,13 +1,9 @@
-#!/usr/bin/env python3
 """Tokenizers of published models, as packages on PyPI ship them, against the libraries that they are made for.
-
-    public_tokenizers_test.py RUNNER FOLDER [--megabytes N]
 
 FOLDER holds the packages of tools/requirements-tokenizers.txt. Oracles: tokenizers for tokenizer.json, sentencepiece for
 .model, tiktoken for files of ranks and tekken.json. The text is English, code, words of many scripts, emoji, very long words
 and all of Unicode; N = 20 is the long form.
 """
-import argparse
 import base64
 import gzip
 import itertools
@@ -16,19 +12,19 @@ import pathlib
 import random
 import re
 import subprocess
-import sys
 import unicodedata
 
+import pytest
 import sentencepiece
 import tiktoken
 import tiktoken_ext.openai_public as openai
 from tokenizers import Tokenizer
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-sys.path.insert(0, str(ROOT / "tests/parity"))
-from program import require, scratch
+from program import BIN, LONG, require
 from tokenizer_json_test import TEXTS
+
+pytestmark = pytest.mark.scalable
 
 SCRIPTS = {"Chinese": (0x4E00, 0x9FA5), "Arabic": (0x0621, 0x064A), "Hindi": (0x0905, 0x0939), "Cyrillic": (0x0410, 0x044F), "Greek": (0x0391, 0x03C9),
            "Hangul": (0xAC00, 0xD7A3), "Thai": (0x0E01, 0x0E2E), "kana": (0x3041, 0x3096), "emoji": (0x1F300, 0x1F64F)}
@@ -168,28 +164,10 @@ def compare(runner, path, oracle, texts):
     return len(wrong), count
 
 
-def main():
-    parser = argparse.ArgumentParser()
-    parser.add_argument("runner")
-    parser.add_argument("folder", type=pathlib.Path)
-    parser.add_argument("--megabytes", type=float, default=1)
-    args = parser.parse_args()
-    texts = [text for text in TEXTS if "\x00" not in text] + list(documents(args.megabytes))  # sentencepiece ends at a zero
-    found = bad = total = 0
-    for path, oracle in tokenizers(args.folder):
-        wrong, count = compare(args.runner, path, oracle, texts)
-        print(f"{path.relative_to(args.folder)}: {count} ids, {'differs' if wrong else 'all the same'}", flush=True)
-        found, bad, total = found + 1, bad + (wrong > 0), total + count
-    with scratch() as folder:
-        for path, oracle in trained(pathlib.Path(folder)):
-            wrong, count = compare(args.runner, path, oracle, texts)
-            print(f"trained: {path.name}: {count} ids, {'differs' if wrong else 'all the same'}", flush=True)
-            found, bad, total = found + 1, bad + (wrong > 0), total + count
-    size = sum(len(text.encode()) for text in texts) / 1e6
-    print(f"{found} tokenizers, {size:.1f} MB of text, {total} ids; {bad} tokenizers differ")
-    require(found >= EXPECTED, f"{args.folder}: {found} tokenizers; expected at least {EXPECTED}")
-    sys.exit(1 if bad else 0)
-
-
-if __name__ == "__main__":
-    main()
+def test_ids_equal_those_of_the_oracles(packages, tmp_path):
+    texts = [text for text in TEXTS if "\x00" not in text]  # sentencepiece ends at a zero
+    texts += documents(1 if LONG else 0.15)
+    oracles = itertools.chain(tokenizers(packages), trained(tmp_path))
+    mismatches = [(path, compare(BIN / "tokenizer_runner", path, oracle, texts)[0]) for path, oracle in oracles]
+    assert len(mismatches) >= EXPECTED
+    assert not [path for path, count in mismatches if count]

@@ -1,14 +1,11 @@
-#!/usr/bin/env python3
-"""Unpacks blocks of random bytes of every ggml type that Rhea reads, and compares bit for bit with the `gguf` package.
-
-  quantized_test.py QUANTIZED_RUNNER
-"""
+"""Unpacks blocks of random bytes of every ggml type that Rhea reads, and compares bit for bit with the `gguf` package."""
 import subprocess
-import sys
 
 import numpy as np
+import pytest
 from gguf import GGML_QUANT_SIZES, GGMLQuantizationType
 from gguf.quants import dequantize
+from program import BIN
 
 ROWS, COLUMNS = 37, 1536
 # Where the fp16 scales of a block stand: random bytes there could be infinite.
@@ -27,20 +24,11 @@ def random_blocks(name, random):
     return blocks.reshape(ROWS, -1)
 
 
-def main():
-    random = np.random.default_rng(0)
-    for name in SCALES:
-        kind = GGMLQuantizationType[name]
-        blocks = random_blocks(name, random)
-        command = [sys.argv[1], str(kind.value), str(COLUMNS)]
-        output = subprocess.run(command, input=blocks.tobytes(), stdout=subprocess.PIPE, check=True).stdout
-        ours = np.frombuffer(output, np.uint32).reshape(ROWS, COLUMNS)
-        theirs = dequantize(blocks, kind).astype(np.float32).view(np.uint32).reshape(ROWS, COLUMNS)
-        different = np.count_nonzero(ours != theirs)
-        print(f"{name}: {different} of {ours.size} numbers differ")
-        if different:
-            sys.exit(1)
-
-
-if __name__ == "__main__":
-    main()
+@pytest.mark.parametrize("name", SCALES)
+def test_dequantizing_is_bitwise_identical(name):
+    kind = GGMLQuantizationType[name]
+    blocks = random_blocks(name, np.random.default_rng(0))
+    output = subprocess.check_output([BIN / "quantized_runner", str(kind.value), str(COLUMNS)], input=blocks.tobytes())
+    ours = np.frombuffer(output, np.uint32).reshape(ROWS, COLUMNS)
+    theirs = dequantize(blocks, kind).astype(np.float32).view(np.uint32).reshape(ROWS, COLUMNS)
+    assert np.count_nonzero(ours != theirs) == 0

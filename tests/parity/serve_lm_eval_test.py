@@ -1,19 +1,16 @@
-#!/usr/bin/env python3
-"""lm-eval's local-completions backend against `rhea serve` agrees with its hf backend in fp32.
-
-    serve_lm_eval_test.py [MODEL]   a Hugging Face folder or hub name; the default is a tiny random model
-"""
+"""lm-eval's local-completions backend against `rhea serve` agrees with its hf backend in fp32."""
 
 import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
-import tiny_base  # noqa: E402
-from lm_eval.api.instance import Instance  # noqa: E402
-from lm_eval.models.huggingface import HFLM  # noqa: E402
-from lm_eval.models.openai_completions import LocalCompletionsAPI  # noqa: E402
-from program import require, scratch  # noqa: E402
-from server import edit_json, serve  # noqa: E402
+import pytest
+import tiny_base
+from lm_eval.api.instance import Instance
+from lm_eval.models.huggingface import HFLM
+from lm_eval.models.openai_completions import LocalCompletionsAPI
+from program import LONG, require, scratch
+from server import edit_json, serve
+
+pytestmark = [pytest.mark.named("serve.lm_eval"), pytest.mark.scalable]
 
 # No digit follows two spaces: there transformers departs from the tokenizer.json of SmolLM2, which the server follows.
 CONTEXTS = ["Question: Which bird cannot fly?\nAnswer:", "Kérdés: 鸟会飞吗？", "1, 2, 3, 4,", "The capital of France is"]
@@ -48,10 +45,10 @@ def compare(model, reference, backend):
     require(is_greedy == [score[1] for score in expected] and any(is_greedy), f"is_greedy: {scores}\nexpected {expected}")
 
 
-def main():
+def test_lm_eval_scores_the_server_as_the_model():
     with scratch() as folder:
-        if len(sys.argv) > 1:
-            model = sys.argv[1]
+        if LONG:
+            model = "HuggingFaceTB/SmolLM2-135M-Instruct"
         else:
             model = str(tiny_base.make_base(f"{folder}/tiny", tied=False))
             edit_json(pathlib.Path(model) / "tokenizer_config.json", tokenizer_class="PreTrainedTokenizerFast")
@@ -62,7 +59,3 @@ def main():
                 backend = LocalCompletionsAPI(f"{server.url}/v1/completions", **options)
                 require(tokenizer != "auto" or backend.tokenizer_backend == "remote", "lm-eval rejects the tokenizer routes")
                 compare(model, reference, backend)
-
-
-if __name__ == "__main__":
-    main()

@@ -9,8 +9,8 @@ import os
 import pathlib
 import subprocess
 import sys
-import tempfile
 
+import pytest
 import torch
 import torch.nn.functional as F
 from safetensors.torch import load_file, save_file
@@ -19,6 +19,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent.parent / "benchmarks"))
 
 from pytorch_llama import Llama, shard  # noqa: E402
+
+pytestmark = pytest.mark.scalable
 
 LONG = os.environ.get("RHEA_LONG") == "1"
 VOCAB, SEQ, ROWS, STEPS = 320, 64, 2, 20 if LONG else 5
@@ -86,11 +88,12 @@ def compare(runner, ranks, folder):
             sys.exit(f"the {what} of {ranks} ranks differ by {error:.3g} of themselves")
 
 
-def main():
-    with tempfile.TemporaryDirectory() as folder:
-        for ranks in (2, 3) if LONG else (2,):
-            compare(sys.argv[1], ranks, folder)
+@pytest.mark.parametrize("ranks", (2, 3) if LONG else (2,))
+def test_fsdp_equals_that_of_pytorch(tmp_path, ranks):
+    from program import BIN  # which is not on the path of PyTorch's ranks
+
+    compare(BIN / "sharded_runner", ranks, str(tmp_path))
 
 
-if __name__ == "__main__":
-    train(*sys.argv[1:]) if "RANK" in os.environ else main()
+if __name__ == "__main__":  # a rank of PyTorch
+    train(*sys.argv[1:])

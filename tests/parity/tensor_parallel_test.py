@@ -65,11 +65,9 @@ def compare(folder):
     print(f"{STEPS} losses within {loss_error:.1e}, gradient norms within {norm_error:.1e}")
 
 
-if __name__ == "__main__":
-    if "RANK" in os.environ:
-        train_with_pytorch(pathlib.Path(sys.argv[1]))
-    else:
-        from program import scratch
+def test_tensor_parallelism_equals_that_of_pytorch(tmp_path):
+    compare(tmp_path)
 
-        with scratch() as name:
-            compare(pathlib.Path(name))
+
+if __name__ == "__main__":  # a rank of PyTorch
+    train_with_pytorch(pathlib.Path(sys.argv[1]))

@@ -1,7 +1,4 @@
-#!/usr/bin/env python3
 """Every kind of tokenizer.json against Hugging Face's tokenizers library: ids, ids with special tokens, decoded text.
-
-    tokenizer_json_test.py RUNNER [FOLDER...]     FOLDER: more tokenizer.json files, of public models
 
 The library builds (and where it can, trains) one tokenizer for each normalizer, pre-tokenizer, model, post-processor and
 decoder and for what the well-known families make of them; both sides then read the file that it writes.
@@ -10,12 +7,13 @@ import json
 import pathlib
 import random
 import subprocess
-import sys
 import unicodedata
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
-from program import LONG, require, scratch
+import pytest
+from program import BIN, LONG, require
 from tokenizers import AddedToken, Regex, Tokenizer, decoders, models, normalizers, pre_tokenizers, processors, trainers
+
+pytestmark = pytest.mark.scalable
 
 PIECES = ["the quick brown fox", " jumps", "don't I'll we've", "  two  spaces ", "\n\n\tindented", "123 4567 89", "x=[1,2];", "naïve café",
           "Größe ẞ İstanbul ΑΣ", "русский текст", "日本語の文章", "العربية", "हिन्दी", "ภาษาไทย", "emoji 👩‍👩‍👧 🇩🇪 ❤️", "e\u0301a\u0308", "\u00a0nbsp", "\u3000",
@@ -184,28 +182,11 @@ def compare(runner, name, path, oracle):
     return len(wrong), count
 
 
-def main():
-    runner, folders = sys.argv[1], sys.argv[2:]
-    bad = total = kinds = 0
-    with scratch() as folder:
-        for name, tokenizer in families():
-            path = pathlib.Path(folder) / "tokenizer.json"
-            tokenizer.save(str(path))
-            wrong, count = compare(runner, name, path, Tokenizer.from_file(str(path)))
-            bad, total, kinds = bad + (wrong > 0), total + count, kinds + 1
-    for path in [found for folder in folders for found in sorted(pathlib.Path(folder).rglob("*tokenizer*.json"))]:
-        try:
-            oracle = Tokenizer.from_file(str(path))
-        except Exception:  # another file of that name
-            continue
-        oracle.no_truncation()
-        oracle.no_padding()
-        wrong, count = compare(runner, path, path, oracle)
-        print(f"{path}: {'differs' if wrong else 'the same'}")
-        bad, total, kinds = bad + (wrong > 0), total + count, kinds + 1
-    print(f"{kinds} tokenizers, {len(TEXTS)} texts, {total} ids; {bad} tokenizers differ")
-    sys.exit(1 if bad else 0)
-
-
-if __name__ == "__main__":
-    main()
+def test_ids_equal_those_of_tokenizers(tmp_path):
+    path, different = tmp_path / "tokenizer.json", []
+    for name, tokenizer in families():
+        tokenizer.save(str(path))
+        mismatches, _ = compare(BIN / "tokenizer_runner", name, path, Tokenizer.from_file(str(path)))
+        if mismatches:
+            different.append(name)
+    assert not different

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Hugging Face's tokenizers library as the oracle: it loads the tokenizer.json that a run trained, and encodes the run's
 documents to the very ids in the run's token cache.
 """
@@ -6,9 +5,7 @@ import json
 import pathlib
 import random
 import struct
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 from program import require, rhea, scratch, small
 from tokenizers import Tokenizer
 from transformers import AutoTokenizer
@@ -50,7 +47,7 @@ def trained_with_special_tokens(folder, documents):
         require(ids == oracle.encode(text, add_special_tokens=False), f"{text!r}: ours {ids}, oracle {oracle.encode(text)}")
 
 
-def main():
+def test_a_trained_tokenizer_loads_in_tokenizers():
     with scratch() as folder:
         folder = pathlib.Path(folder)
         documents = write_documents(folder / "texts.jsonl")
@@ -65,7 +62,3 @@ def main():
             require(oracle.decode(ids) == text, f"{text!r} is decoded to {oracle.decode(ids)!r}")
         trained_with_special_tokens(folder, documents)
         print(f"{sum(map(len, ours))} ids of {len(documents)} documents are the same")
-
-
-if __name__ == "__main__":
-    main()

@@ -8,15 +8,11 @@ import json
 import os
 import pathlib
 import random
-import sys
-
-os.environ |= {"TRL_EXPERIMENTAL_SILENCE": "1", "HF_DATASETS_DISABLE_PROGRESS_BARS": "1", "HF_HUB_DISABLE_PROGRESS_BARS": "1"}
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 
 import torch
 from datasets import Dataset
 from peft import LoraConfig, PeftModel, get_peft_model
-from program import WORDS, metrics, require, rhea, run_tests
+from program import WORDS, metrics, require, rhea
 from tiny_base import make_base
 from transformers import AutoModelForCausalLM, AutoTokenizer
 from trl import DPOConfig, DPOTrainer
@@ -246,7 +242,3 @@ def eval_scores_match(folder):
     for name in "kl", "reverse_kl":
         kl = trl_kl(tuned, load(teacher), chosen, name == "reverse_kl").item()
         require(abs(after[name] / kl - 1) < TOLERANCE, f"{name}: {after}, expected {kl}")
-
-
-if __name__ == "__main__":
-    run_tests([preference_losses_match, plain_texts_match_with_all_weights, kl_losses_match, eval_scores_match], sys.argv[1:])

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The Python package, on tiny models: api_test.py [TEST...]"""
 
 import json
@@ -11,14 +10,13 @@ import sys
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests/e2e"), str(ROOT / "packaging")]
-import datasets  # noqa: E402
-import numpy as np  # noqa: E402
-import pandas as pd  # noqa: E402
-import rhea_llm  # noqa: E402
-from program import logged_step, require, run_tests, tensors, wait_until_step  # noqa: E402
-from rhea_llm.data import paths_of  # noqa: E402
-from tiny_base import finetune, make_base, prepare, read_lines  # noqa: E402
+import datasets
+import numpy as np
+import pandas as pd
+import rhea_llm
+from program import logged_step, require, tensors, wait_until_step
+from rhea_llm.data import paths_of
+from tiny_base import finetune, make_base, prepare, read_lines
 
 
 def sections(folder, steps=4, **more):
@@ -209,23 +207,6 @@ def a_run_that_others_stop_is_an_error_without_scores(folder):
     require(run.scores == {}, "the scores are those of other weights")
 
 
-def the_package_is_thin(_):
+def the_package_is_thin():
     lines = sum(len(path.read_text().splitlines()) for path in (ROOT / "packaging/rhea_llm").rglob("*.py"))
     require(lines < 1000, f"the package has {lines} lines")
-
-
-TESTS = [
-    every_form_of_data_gives_the_weights_of_the_command_line,
-    a_dataframe_keeps_its_values,
-    a_run_does_what_the_commands_do,
-    the_other_recipes_run,
-    rewards_get_the_columns_of_their_record,
-    a_failing_reward_saves_and_resumes,
-    errors_are_exceptions_with_the_programs_message,
-    interrupts_and_kills_save_and_leave_no_process,
-    a_run_that_others_stop_is_an_error_without_scores,
-    the_package_is_thin,
-]
-
-if __name__ == "__main__":
-    run_tests(TESTS, sys.argv[1:])

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Executes examples/finetune.ipynb in a Jupyter kernel: on a tiny model, or in the long suite as it is."""
 
 import os
@@ -6,13 +5,20 @@ import pathlib
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-import nbformat  # noqa: E402
-from browser import open_page, screenshot  # noqa: E402
-from nbclient import NotebookClient  # noqa: E402
-from nbconvert import HTMLExporter  # noqa: E402
-from program import LONG, require, scratch  # noqa: E402
-from tiny_base import make_base  # noqa: E402
+import nbformat
+import pytest
+from browser import open_page, screenshot
+from nbclient import NotebookClient
+from nbconvert import HTMLExporter
+from program import LONG, require
+from tiny_base import make_base
+
+pytestmark = pytest.mark.scalable
+
+
+@pytest.fixture
+def folder(tmp_path):
+    return tmp_path
 
 
 class Client(NotebookClient):
@@ -43,7 +49,7 @@ def outputs_of(notebook, code):
     return "".join(str(output.get("data", {}).get("text/plain", "")) for output in cell.outputs)
 
 
-def main(folder):
+def test_the_notebook_runs(folder):
     notebook = execute(folder)
     require(any("<progress" in page and "ETA" in page for page in Client.updates), "no progress bar while it trained")
     require((folder / "tickets.gguf").exists() and "accuracy" in outputs_of(notebook, "pd.DataFrame(run.scores)"), "no results")
@@ -55,8 +61,3 @@ def main(folder):
         require(page.evaluate("document.querySelector('img[alt=\"loss curves\"]').naturalWidth") > 0, "no curves")
         require("accuracy" in page.frames[1].inner_text("body"), "the run does not display as its report")
         screenshot(page, "notebook")
-
-
-if __name__ == "__main__":
-    with scratch() as name:
-        main(pathlib.Path(name))

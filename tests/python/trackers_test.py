@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Tracks runs with an MLflow server on loopback and in W&B's offline folders: trackers_test.py [TEST...]"""
 
 import collections
@@ -15,9 +14,9 @@ import urllib.error
 import urllib.request
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-from program import BIN, logged_step, metrics, require, rhea, run_tests, scratch, wait_until_step  # noqa: E402
-from tiny_base import finetune, prepare, require_error, settings  # noqa: E402
+import pytest
+from program import BIN, logged_step, metrics, require, rhea, scratch, wait_until_step
+from tiny_base import finetune, prepare, require_error, settings
 
 PYTHON = ROOT / ".venv/trackers/bin/python"
 BOTH = ["metrics.enable_wandb=true", "metrics.enable_mlflow=true", "validation.freq=10", "checkpoint.interval=50"]
@@ -143,7 +142,7 @@ def a_run_is_sent_later(folder, server):
     require_each_step_once(folder / "run", server, "later")
 
 
-def a_missing_client_or_address_is_rejected(folder, _):
+def a_missing_client_or_address_is_rejected(folder):
     folder = prepare(folder)
     cases = [
         ("wandb", {"RHEA_TRACKER_PYTHON": sys.executable}, "-m pip install wandb"),
@@ -155,16 +154,10 @@ def a_missing_client_or_address_is_rejected(folder, _):
         require_error(finetune(folder, f"metrics.enable_{name}=true", env=variables, check=False, cwd=folder), words)
 
 
-TESTS = [
-    a_missing_client_or_address_is_rejected,
-    each_step_arrives_once_after_kills,
-    training_does_not_wait_for_a_server_that_hangs,
-    a_run_is_sent_later,
-]
-
-if __name__ == "__main__":
+@pytest.fixture(scope="module", autouse=True)
+def server():
     os.environ.update(NO_TELEMETRY, WANDB_MODE="offline", RHEA_TRACKER_PYTHON=str(PYTHON), no_proxy="127.0.0.1")
     with scratch() as name, Server(name) as mlflow:
         eventually(lambda: mlflow.ask("experiments/get?experiment_id=0"), "MLflow")
         os.environ.update(MLFLOW_TRACKING_URI=mlflow.url, XDG_CACHE_HOME=name, WANDB_CONFIG_DIR=name)
-        run_tests(TESTS, sys.argv[1:], mlflow)
+        yield mlflow

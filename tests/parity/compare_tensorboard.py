@@ -1,6 +1,6 @@
 """Reads a run's event files with TensorBoard itself and compares them with the metrics.jsonl beside them.
 
-usage: python tensorboard_test.py RUN_FOLDER      (needs the tensorboard package; the folder holds metrics.jsonl and tb/)
+usage: python compare_tensorboard.py RUN_FOLDER      (needs the tensorboard package; the folder holds metrics.jsonl and tb/)
 """
 
 import json

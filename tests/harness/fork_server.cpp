@@ -1,0 +1,234 @@
+// Saves the tests the quarter of a second in which a program loads libtorch. Preload it into `rhea`, with RHEA_FORK_SERVERS
+// naming a private folder.
+//
+// Where `rhea` would replace itself with a program, it asks a server instead: a process of that program that has stopped before
+// main(). The server forks, and the fork runs main() with the client's arguments, working directory and standard streams. There
+// is one server for each program and environment. The first client starts it, and it exits when idle.
+//
+// Ranks and all other child processes start as usual. Signals and resource limits are not passed on.
+#include <dlfcn.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <array>
+#include <csignal>
+#include <cstdlib>
+#include <cstring>
+#include <functional>
+#include <string>
+#include <thread>
+#include <vector>
+
+namespace {
+
+using Main = int (*)(int, char**, char**);
+using Descriptors = std::array<int, 4>;  // the standard streams and the working directory
+
+constexpr const char* kServerVariable = "RHEA_IS_FORK_SERVER";
+constexpr int kListener = STDIN_FILENO;  // in the server
+constexpr int kIdleMilliseconds = 15'000;
+constexpr std::size_t kLongestRequest = 1 << 16;
+
+// Both are written once, before main(), by a hook that has no other way to pass them on.
+Main program_main = nullptr;
+pid_t first_process = 0;
+
+// One packet: the arguments, each with its terminator, and the descriptors.
+class Request {
+ public:
+  explicit Request(std::string& arguments) : data_{arguments.data(), arguments.size()} {
+    message_.msg_iov = &data_;
+    message_.msg_iovlen = 1;
+    message_.msg_control = control_.data();
+    message_.msg_controllen = control_.size();
+  }
+
+  bool send(int connection, const Descriptors& descriptors) {
+    cmsghdr* header = CMSG_FIRSTHDR(&message_);
+    header->cmsg_level = SOL_SOCKET;
+    header->cmsg_type = SCM_RIGHTS;
+    header->cmsg_len = CMSG_LEN(sizeof(descriptors));
+    std::memcpy(CMSG_DATA(header), descriptors.data(), sizeof(descriptors));
+    return sendmsg(connection, &message_, MSG_NOSIGNAL) > 0;
+  }
+
+  // Returns the size of the arguments.
+  std::size_t receive(int connection, Descriptors& descriptors) {
+    const ssize_t size = recvmsg(connection, &message_, 0);
+    if (size <= 0) {
+      _exit(1);
+    }
+    std::memcpy(descriptors.data(), CMSG_DATA(CMSG_FIRSTHDR(&message_)), sizeof(descriptors));
+    return size;
+  }
+
+ private:
+  iovec data_;
+  alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof(Descriptors))> control_{};
+  msghdr message_{};
+};
+
+[[noreturn]] void run_program(int connection) {
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  std::string arguments(kLongestRequest, '\0');
+  Descriptors descriptors{};
+  const std::size_t size = Request(arguments).receive(connection, descriptors);
+  for (int stream = 0; stream < 3; ++stream) {
+    dup2(descriptors[stream], stream);
+  }
+  if (fchdir(descriptors.back()) != 0) {
+    std::abort();
+  }
+  for (const int descriptor : descriptors) {
+    close(descriptor);
+  }
+  close(connection);
+  std::vector<char*> argv;
+  for (std::size_t at = 0; at < size; at = arguments.find('\0', at) + 1) {
+    argv.push_back(&arguments[at]);
+  }
+  argv.push_back(nullptr);
+  std::exit(program_main(static_cast<int>(argv.size()) - 1, argv.data(), environ));
+}
+
+// Greets the client, and later sends it the program's wait status. If the client goes away, the program is killed.
+[[noreturn]] void supervise(int connection) {
+  std::signal(SIGCHLD, SIG_DFL);
+  dup2(STDOUT_FILENO, kListener);  // which must close when the server exits
+  send(connection, "", 1, MSG_NOSIGNAL);
+  const pid_t program = fork();
+  if (program < 0) {
+    _exit(1);
+  }
+  if (program == 0) {
+    run_program(connection);
+  }
+  std::thread([connection] {
+    pollfd hangup{connection, POLLRDHUP, 0};
+    poll(&hangup, 1, -1);
+    _exit(1);
+  }).detach();
+  int status = 0;
+  if (waitpid(program, &status, 0) == program) {
+    send(connection, &status, sizeof(status), MSG_NOSIGNAL);
+  }
+  _exit(0);
+}
+
+int serve(int /*argc*/, char** /*argv*/, char** /*environment*/) {
+  std::signal(SIGCHLD, SIG_IGN);
+  pollfd listener{kListener, POLLIN, 0};
+  while (poll(&listener, 1, kIdleMilliseconds) > 0) {
+    const int connection = accept(kListener, nullptr, nullptr);
+    if (connection >= 0 && fork() == 0) {
+      supervise(connection);
+    }
+    close(connection);
+  }
+  _exit(0);
+}
+
+std::string joined(char* const* strings) {
+  std::string text;
+  for (; *strings != nullptr; ++strings) {
+    text.append(*strings, std::strlen(*strings) + 1);
+  }
+  return text;
+}
+
+void start_server(const char* program, const sockaddr_un& address) {
+  const int listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+  unlink(address.sun_path);
+  const bool listens =
+      bind(listener, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0 && listen(listener, 8) == 0;
+  if (listens && fork() == 0) {
+    setsid();
+    const int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    dup2(listener, kListener);
+    dup2(null, STDOUT_FILENO);
+    dup2(null, STDERR_FILENO);
+    Dl_info library{};
+    dladdr(&first_process, &library);
+    setenv("LD_PRELOAD", library.dli_fname, 1);
+    setenv(kServerVariable, "1", 1);
+    if (chdir("/") == 0) {
+      execl(program, program, nullptr);
+    }
+    _exit(1);
+  }
+  close(listener);
+}
+
+// Returns a connection that a server has accepted, or -1.
+int connect_to(const sockaddr_un& address) {
+  const int connection = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+  char greeting = 0;
+  if (connect(connection, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0 &&
+      read(connection, &greeting, 1) == 1) {
+    return connection;
+  }
+  close(connection);
+  return -1;
+}
+
+[[noreturn]] void exit_as_the_program_does(int connection) {
+  int status = 0;
+  if (read(connection, &status, sizeof(status)) != sizeof(status)) {
+    std::abort();
+  }
+  if (WIFSIGNALED(status)) {
+    std::signal(WTERMSIG(status), SIG_DFL);
+    std::raise(WTERMSIG(status));
+    _exit(128 + WTERMSIG(status));  // the signal is blocked
+  }
+  _exit(WEXITSTATUS(status));
+}
+
+// Returns only if no server can run the program.
+void run_in_server(const std::string& folder, const char* program, std::string arguments) {
+  const std::string path = folder + "/" + std::to_string(std::hash<std::string>()(program + joined(environ)));
+  sockaddr_un address{AF_UNIX, {}};
+  if (path.size() >= sizeof(address.sun_path) || arguments.size() > kLongestRequest) {
+    return;
+  }
+  path.copy(address.sun_path, path.size());
+  int connection = connect_to(address);
+  if (connection < 0) {
+    start_server(program, address);
+    connection = connect_to(address);
+  }
+  const Descriptors descriptors = {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, open(".", O_PATH | O_CLOEXEC)};
+  if (connection >= 0 && Request(arguments).send(connection, descriptors)) {
+    exit_as_the_program_does(connection);
+  }
+}
+
+}  // namespace
+
+extern "C" int execv(const char* program, char* const* argv) noexcept {
+  const char* folder = std::getenv("RHEA_FORK_SERVERS");
+  const bool is_built_in = std::strstr(program, "/bin/rhea-") != nullptr;
+  if (folder != nullptr && is_built_in && getpid() == first_process && std::getenv("WORLD_SIZE") == nullptr) {
+    run_in_server(folder, program, joined(argv));
+  }
+  return execve(program, argv, environ);
+}
+
+// NOLINTNEXTLINE(bugprone-reserved-identifier): it wraps glibc's
+extern "C" int __libc_start_main(Main entry, int argc, char** argv, void* init, void* fini, void* loader_fini, void* stack_end) {
+  program_main = entry;
+  if (std::getenv(kServerVariable) != nullptr) {
+    entry = serve;
+  } else {
+    first_process = getpid();
+  }
+  unsetenv(kServerVariable);
+  unsetenv("LD_PRELOAD");
+  const auto start = reinterpret_cast<decltype(&__libc_start_main)>(dlsym(RTLD_NEXT, "__libc_start_main"));
+  return start(entry, argc, argv, init, fini, loader_fini, stack_end);
+}

@@ -1,0 +1,35 @@
+"""Runs the GoogleTest programs. Each reports all of its failures."""
+
+import os
+import subprocess
+
+import pytest
+from program import BIN, ROOT
+
+MODULES = sorted({path.parent.name for path in ROOT.glob("tests/unit/*/*_test.cpp")})
+
+
+def run(program, **variables):
+    environment = {name: value for name, value in os.environ.items() if name != "OMP_NUM_THREADS"} | variables
+    status = subprocess.call([BIN / program, "--gtest_brief=1"], cwd=ROOT, env=environment)
+    assert status == 0
+
+
+@pytest.mark.parametrize("module", [pytest.param(name, marks=pytest.mark.named(f"unit.{name}")) for name in MODULES])
+def test_module(module):
+    run(f"test_{module}")
+
+
+@pytest.mark.named("compat.deprecated")
+def test_deprecated_api():
+    run("test_compat")
+
+
+@pytest.mark.named("gpu.contracts")
+def test_gpu_contracts(mock_cuda):
+    run("contracts_test", LD_PRELOAD=mock_cuda, OMP_NUM_THREADS="1")
+
+
+@pytest.mark.parametrize("capability", [pytest.param(sm, marks=pytest.mark.named(f"gpu.ops.sm{sm}")) for sm in ("75", "90")])
+def test_gpu_ops(mock_cuda, capability):
+    run("ops_test", LD_PRELOAD=mock_cuda, OMP_NUM_THREADS="1", MOCK_CUDA_CAPABILITY=capability)
