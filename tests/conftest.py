@@ -14,6 +14,7 @@ from program import BIN, LONG, ROOT, scratch, write_texts
 
 pytest_plugins = ["selection", "isolation"]
 
+os.environ["RHEA_BIN"] = str(BIN)
 # Tests run in parallel, so each gets one thread, and idle threads must not spin.
 os.environ.update(OMP_NUM_THREADS="1", RAYON_NUM_THREADS="1", OMP_WAIT_POLICY="passive")
 os.environ.update(RUST_LOG="error", TRANSFORMERS_VERBOSITY="error", TQDM_DISABLE="1", TRL_EXPERIMENTAL_SILENCE="1")

@@ -1,12 +1,10 @@
 """Cross-compiles the kernel tests for aarch64 and runs a selection under qemu-user."""
 import os
-import pathlib
 import re
 import subprocess
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 import pytest
-from program import losses, rhea, scratch, tiny, write_texts
+from program import ROOT, losses, rhea, scratch, tiny, write_texts
 
 pytestmark = [pytest.mark.named("aarch64"), pytest.mark.long, pytest.mark.timeout(7200)]
 

@@ -6,11 +6,18 @@ import pathlib
 
 import gguf
 import numpy
+import pytest
 from program import require, rhea, scratch, tiny, write_texts
 
 from hub_server import Hub, Repository
 
-HUB = Hub({})
+HUB = None
+
+
+@pytest.fixture(scope="module", autouse=True)
+def start_hub():
+    global HUB
+    HUB = Hub({})
 
 
 def run(folder, *arguments, **more):

@@ -128,6 +128,7 @@ def commands(folder):
     yield Case("an unknown option of plot", USAGE, r'there is no option --png; did you mean "--svg"', ["plot", f"{folder}/good", "--png=x"])
     yield Case("an unknown recipe", USAGE, r'there is no recipe "pretrian".*pretrain', ["run", "pretrian"])
     yield Case("a recipe file that is not there", USAGE, rf"mine\.cpp: there is no such file \(looked for {os.getcwd()}/mine\.cpp\)", ["run", "./mine.cpp"])
+    os.makedirs(f"{folder}/configs")
     yield Case("a folder as recipe", USAGE, r"configs: expected a \.cpp file or a program, not a folder", ["run", f"{folder}/configs"])
     notes, script = write(f"{folder}/notes.txt", "buy milk\n"), write(f"{folder}/train", "#!/bin/sh\n")
     notes.chmod(0o755)
@@ -265,6 +266,7 @@ def tokenizers(folder, tokenizer):
     ]
     for name, file, content, message in wrong:
         yield pretrain(name, (FAILED, USAGE), message, folder, tokenizer__path=write(f"{folder}/other_tokenizers/{file}", content))
+    os.makedirs(f"{folder}/empty_folder")
     yield pretrain("a folder without a tokenizer", (FAILED, USAGE), r"empty_folder: no tokenizer in this folder", folder, tokenizer__path=f"{folder}/empty_folder")
     yield pretrain("a tokenizer that is not there", (FAILED, USAGE), r"nowhere: no such file or folder; .*Rhea does not download tokenizers", folder, tokenizer__path=f"{folder}/nowhere")
     yield pretrain("rows as a tokenizer", (FAILED, USAGE), r"texts\.jsonl: not valid JSON.*expected a tokenizer\.json", folder, tokenizer__path=f"{folder}/texts.jsonl")
@@ -464,7 +466,8 @@ def problem(case):
 def require_rejected(group):
     cases = [case for case in group if case]
     problems = [f"{case.name}: {found}" for case in cases if (found := problem(case))]
-    assert cases and not problems, "\n\n".join(problems)
+    assert cases
+    assert not problems, "\n\n".join(problems)
 
 
 @pytest.fixture

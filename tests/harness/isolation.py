@@ -18,7 +18,9 @@ from processes import kill_with_descendants
 
 def serve_cases(session, connection):
     """Runs the cases that the worker names, and sends their reports back."""
-    signal.signal(signal.SIGINT, signal.default_int_handler)  # programs would inherit that a background job ignores it
+    # A background job or nohup ignores these signals, and the tested programs would inherit that.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    signal.signal(signal.SIGHUP, signal.SIG_DFL)
     config = session.config
     items = {item.nodeid: item for item in session.items}
     while True:

@@ -8,12 +8,11 @@ import subprocess
 import sys
 import tempfile
 
-HERE = pathlib.Path(__file__).resolve().parent
-ROOT = HERE.parents[1]
 import pytest
 from commands_test import edited_recipe
-from program import BIN
+from program import BIN, ROOT
 
+HERE = pathlib.Path(__file__).resolve().parent
 pytestmark = pytest.mark.named("build.install")
 
 

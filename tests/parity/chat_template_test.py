@@ -4,15 +4,13 @@ FOLDER holds packages that ship the templates as files (tools/requirements-token
 render_jinja_template, which is what apply_chat_template calls, with its preparation of messages.
 """
 import json
-import pathlib
 import subprocess
 
 import pytest
 from jinja2.exceptions import TemplateError, UndefinedError
 from transformers.utils import chat_template_utils
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-from program import BIN, require
+from program import BIN, ROOT, require
 
 SPECIAL = {"bos_token": "<s>", "eos_token": "</s>", "unk_token": "<unk>", "pad_token": "<pad>"}
 

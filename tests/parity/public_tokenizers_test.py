@@ -8,7 +8,6 @@ import base64
 import gzip
 import itertools
 import json
-import pathlib
 import random
 import re
 import subprocess
@@ -20,8 +19,7 @@ import tiktoken
 import tiktoken_ext.openai_public as openai
 from tokenizers import Tokenizer
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-from program import BIN, LONG, require
+from program import BIN, LONG, ROOT, require
 from tokenizer_json_test import TEXTS
 
 pytestmark = pytest.mark.scalable

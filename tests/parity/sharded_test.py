@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Sharded training beside PyTorch's fully_shard: the same weights, rows and ranks, fp32.
 
-  sharded_test.py SHARDED_RUNNER
-
 Losses and gradient norms of clipped AdamW steps differ by at most 1e-5 of themselves: sums in another order.
 """
 import os

@@ -9,12 +9,11 @@ import subprocess
 import sys
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 import datasets
 import numpy as np
 import pandas as pd
 import rhea_llm
-from program import logged_step, require, tensors, wait_until_step
+from program import ROOT, logged_step, require, tensors, wait_until_step
 from rhea_llm.data import paths_of
 from tiny_base import finetune, make_base, prepare, read_lines
 

@@ -4,13 +4,12 @@ import os
 import pathlib
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 import nbformat
 import pytest
 from browser import open_page, screenshot
 from nbclient import NotebookClient
 from nbconvert import HTMLExporter
-from program import LONG, require
+from program import LONG, ROOT, require
 from tiny_base import make_base
 
 pytestmark = pytest.mark.scalable

@@ -13,9 +13,8 @@ import time
 import urllib.error
 import urllib.request
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 import pytest
-from program import BIN, logged_step, metrics, require, rhea, scratch, wait_until_step
+from program import BIN, ROOT, logged_step, metrics, require, rhea, scratch, wait_until_step
 from tiny_base import finetune, prepare, require_error, settings
 
 PYTHON = ROOT / ".venv/trackers/bin/python"

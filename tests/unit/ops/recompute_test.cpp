@@ -27,7 +27,7 @@ std::vector<Case> cases(at::ScalarType dtype) {
 // The gradient of a product's weight.
 at::Tensor weight_gradient(const Recomputable& x) {
   const at::Tensor weight = random_tensor({33, 48}, 5).set_requires_grad(true);
-  ops::linear(x, weight).to(at::kFloat).square().sum().backward();
+  linear(x, weight).to(at::kFloat).square().sum().backward();
   return weight.grad();
 }
 
@@ -53,7 +53,7 @@ TEST(Recomputable, IsNotKeptByAProduct) {
     {
       const Recomputable x = c.op(random_tensor({5, 7, 48}, 1).set_requires_grad(true));
       memory = c10::weak_intrusive_ptr<c10::StorageImpl>(x.tensor.storage().getWeakStorageImpl());
-      y = ops::linear(x, weight);
+      y = linear(x, weight);
       EXPECT_FALSE(memory.expired());
     }
     EXPECT_TRUE(memory.expired());
