@@ -91,6 +91,8 @@ if recipe "$@" && [[ " $* " != *" --help "* ]]; then
   [ -n "${{RANK:-}}" ] || echo $steps >"{scratch}/steps"
   set -- "$@" model.flavor=debugmodel_tiny training.steps=$steps training.seq_len=64 validation.steps=1 metrics.final_sample_tokens=4
   set -- "$@" dataset.cache_folder="{cache}"
+elif [ "$1 $2" = "run --nproc" ]; then # from run_train.sh, with the config's own recipe and model
+  [ "${{RHEA_LONG:-}}" = 1 ] || set -- "$@" training.steps=3 validation.steps=1 dataset.cache_folder="{cache}"
 elif [ "$1" = finetune ] || {{ [ "$1" = run ] && {{ [ "$2" = finetune ] || grep -qs FinetuneConfig "$2"; }}; }}; then
   set -- "$@" training.steps=1 training.seq_len=128 result.answers=1 result.answer_tokens=4 dataset.cache_folder="{cache}"
 elif [ "$1" = dpo ] || [ "$1" = distill ]; then

@@ -133,6 +133,9 @@ def check_family(family, folder):
         check_model_parallelism(family, folder)
 
 
-@pytest.mark.parametrize("name", [name for name, family in FAMILIES.items() if family.weights] if LONG else ["qwen3_5", "mixtral"])
+ARCHITECTURES = [name for name, family in FAMILIES.items() if family.weights]
+
+
+@pytest.mark.parametrize("name", ARCHITECTURES if LONG else ["qwen3_5", "mixtral"])
 def test_architecture(tmp_path, name):
     check_family(FAMILIES[name], tmp_path / name)

@@ -38,7 +38,8 @@ def run_rhea(inputs, **settings):
         given, made = pathlib.Path(folder, "in.safetensors"), pathlib.Path(folder, "out.safetensors")
         save_file(inputs, given)
         settings = dict(name="Muon", lr=LR, weight_decay=DECAY) | settings
-        subprocess.run([BIN / "optimizer_runner", given, made, *(f"optimizer.{key}={value}" for key, value in settings.items())], check=True)
+        overrides = [f"optimizer.{key}={value}" for key, value in settings.items()]
+        subprocess.run([BIN / "optimizer_runner", given, made, *overrides], check=True)
         return {name: tensor.clone() for name, tensor in load_file(made).items()}
 
 
