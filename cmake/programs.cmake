@@ -1,5 +1,6 @@
 # Programs that are compiled together. A short program spends nearly all of its compile time in headers, so one unit includes the
-# sources of many, each in a namespace. The linker then selects a program's main() and drops the others.
+# sources of many, each in a namespace. The linker then selects a program's main() and drops the others. Static
+# initializers run in all programs of the group.
 # tests/build/standalone_test.py checks that each recipe also compiles alone.
 
 # The default linker takes twice as long to read libtorch's symbols, for each program.
@@ -40,15 +41,15 @@ function(rhea_add_to_group group id source)
 extern \"C\" int ${id}_main(int argc, char** argv) { return ${id}::main(argc, argv); }\n")
 endfunction()
 
-# rhea_grouped_program(GROUP NAME SOURCE): the executable NAME. A source that cannot stand in a namespace is compiled alone: one
-# with macros, conditions, named namespaces, specializations, includes from its own folder or a main() without arguments.
+# rhea_grouped_program(GROUP NAME SOURCE [ALONE]): the executable NAME. A source that cannot stand in a namespace is always compiled
+# alone: one with macros, conditions, named namespaces, specializations, includes from its own folder or a main() without arguments.
 function(rhea_grouped_program group name source)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
   file(STRINGS ${source} needs_own_unit REGEX "^(#define|#if|namespace [^ ]+ {|template ?<>|#include \"[^/]+\"|int main\\(\\))")
   add_executable(${name})
   set_target_properties(${name} PROPERTIES LINKER_LANGUAGE CXX)
   target_link_libraries(${name} PRIVATE ${group})
-  if(needs_own_unit OR NOT RHEA_UNITY)
+  if(needs_own_unit OR "ALONE" IN_LIST ARGN OR NOT RHEA_UNITY)
     target_sources(${name} PRIVATE ${source})
     get_target_property(level ${group} RHEA_LEVEL)
     set_target_properties(${name} PROPERTIES RHEA_LEVEL "${level}")
@@ -59,11 +60,11 @@ function(rhea_grouped_program group name source)
   endif()
 endfunction()
 
-# rhea_program(NAME SOURCE): rhea-NAME, which people get: `ninja programs` builds all of them, and cmake --install installs them.
+# rhea_program(NAME SOURCE [ALONE]): rhea-NAME, which `ninja programs` builds and cmake --install installs.
 add_custom_target(programs)
 rhea_program_group(rhea_programs LEVEL ${RHEA_COLD_LEVEL} PRECOMPILED torch LINK rhea)
 function(rhea_program name source)
-  rhea_grouped_program(rhea_programs rhea-${name} ${source})
+  rhea_grouped_program(rhea_programs rhea-${name} ${source} ${ARGN})
   add_dependencies(programs rhea-${name})
   set_property(GLOBAL APPEND PROPERTY RHEA_PROGRAMS rhea-${name})
 endfunction()

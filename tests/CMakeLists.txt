@@ -1,5 +1,6 @@
 # The C++ programs of the tests, which pytest finds in bin/ by name. Most are compiled without optimization.
 find_package(GTest REQUIRED)
+file(REMOVE ${CMAKE_BINARY_DIR}/CTestTestfile.cmake) # with that of an older build, ctest would pass scripts without running them
 rhea_precompiled_set(tests LEVEL 0 LINK GTest::gtest HEADERS ${light_headers} <gtest/gtest.h>)
 rhea_precompiled_set(torch_tests LEVEL 0 LINK GTest::gtest torch::torch HEADERS ${light_headers} ${torch_headers} <gtest/gtest.h>)
 

@@ -23,9 +23,6 @@ os.environ.update(OPENAI_AGENTS_DISABLE_TRACING="1", LANGSMITH_TRACING="false", 
 # The packages are installed without bytecode, so the first import must write it.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 sys.dont_write_bytecode = False
-if not LONG:
-    # c10d makes a reverse DNS lookup per connection, which stalls behind a slow resolver. The short suite stays on loopback.
-    os.environ["RES_OPTIONS"] = "attempts:0"
 
 
 class ModuleWithCases(pytest.Module):
@@ -69,6 +66,13 @@ def session_folder(tmp_path_factory):
 @pytest.fixture(scope="session", autouse=True)
 def export_session_folder(session_folder):
     os.environ["RHEA_TEST_SESSION"] = str(session_folder)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def no_dns(request):
+    """c10d makes a reverse DNS lookup per connection, which stalls behind a slow resolver."""
+    if not (LONG and request.node.get_closest_marker("network")):
+        os.environ["RES_OPTIONS"] = "attempts:0"
 
 
 @pytest.fixture(autouse=True)
@@ -126,8 +130,10 @@ def page():
 
 
 @pytest.fixture
-def whole_file(pytestconfig):
+def whole_file(pytestconfig, request):
     """For a last case that checks what the others of its file have covered."""
     option = pytestconfig.option
-    if option.keyword or option.lf or option.deselect or any("::" in argument for argument in pytestconfig.args):
+    if option.lf and request.node.nodeid in pytestconfig.cache.get("cache/lastfailed", {}):
+        pytest.fail(f"--last-failed cannot repeat this case alone: run all of {request.path.name}")
+    if option.keyword or option.deselect or any("::" in argument for argument in pytestconfig.args):
         pytest.skip("needs all cases of its file")

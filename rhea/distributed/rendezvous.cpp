@@ -3,6 +3,8 @@
 #include <fmt/ranges.h>
 #include <torch/csrc/distributed/c10d/Store.hpp>
 
+#include <vector>
+
 namespace rhea {
 
 void meet(c10d::Store& store, const std::string& name, int size, std::chrono::seconds timeout) {

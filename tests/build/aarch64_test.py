@@ -6,7 +6,8 @@ import subprocess
 import pytest
 from program import ROOT, losses, rhea, scratch, tiny, write_texts
 
-pytestmark = [pytest.mark.named("aarch64"), pytest.mark.long, pytest.mark.timeout(7200)]
+pytestmark = [pytest.mark.named("aarch64"), pytest.mark.long, pytest.mark.timeout(7200), pytest.mark.network]
+pytestmark.append(pytest.mark.skipif(os.uname().machine != "x86_64", reason="it cross-compiles on x86-64"))
 
 BUILD = ROOT / "build-aarch64"
 # Every family of kernels, at small shapes: emulating all of test_ops takes more than 20 minutes.

@@ -10,7 +10,7 @@ import pytest
 from null_runtime import cuda_python
 from program import ROOT, losses, require, rhea, run_pytest, scratch, tiny, write_texts
 
-pytestmark = [pytest.mark.named("cuda_build"), pytest.mark.long, pytest.mark.timeout(7200)]
+pytestmark = [pytest.mark.named("cuda_build"), pytest.mark.long, pytest.mark.timeout(7200), pytest.mark.network]
 
 BUILD = ROOT / "build-cuda"
 

@@ -19,9 +19,8 @@ def test_the_build_has_no_warnings():
 
 
 @pytest.mark.parametrize("launcher", [[], ["ccache"]], ids=["plain", "ccache"])
-def test_a_warning_is_kept_until_it_is_fixed(tmp_path, monkeypatch, launcher):
+def test_a_warning_is_kept_until_it_is_fixed(tmp_path, monkeypatch, compiler, launcher):
     monkeypatch.setenv("CCACHE_DIR", str(tmp_path / "cache"))
-    compiler = (BIN.parent / "recipe_command.txt").read_text().split()[0]
     command = ["sh", ROOT / "cmake/compile.sh", tmp_path, *launcher, compiler, "-Wall", "-MD", "-o", "a.o", "-c", "a.cpp"]
 
     def compile_body(body):

@@ -1,4 +1,4 @@
-"""dataset.weight_column and dataset.columns: columns_test.py [TEST...]"""
+"""dataset.weight_column and dataset.columns."""
 
 import json
 import time

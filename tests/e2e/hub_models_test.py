@@ -9,7 +9,7 @@ from program import require, rhea
 
 import llama_cpp
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.network]
 
 CHAT, TEXT = "HuggingFaceTB/SmolLM2-135M-Instruct", "openai-community/gpt2"
 TOKENS = 40

@@ -110,6 +110,8 @@ def with_fork_server(environment):
     library, session = BIN.parent / "lib/libfork_server.so", os.environ.get("RHEA_TEST_SESSION")
     if not session or not library.exists() or "LD_PRELOAD" in environment or environment.get("RHEA_FORK") == "0":
         return environment
+    if {" ", ":"} & set(str(library)):  # LD_PRELOAD cannot name it
+        return environment
     shared = {name: value for name, value in sorted(environment.items()) if not name.startswith("PYTEST_")}
     return shared | {"LD_PRELOAD": str(library), "RHEA_FORK_SERVERS": session}
 

@@ -11,7 +11,7 @@ import tiny_base
 from program import LONG, WORDS, require, rhea
 from server import CHAT, TEXT, edit_json, serve, user
 
-pytestmark = [pytest.mark.named("serve.api"), pytest.mark.scalable]
+pytestmark = [pytest.mark.named("serve.api"), pytest.mark.scalable, pytest.mark.network]
 
 TOOLS = [{"type": "function", "function": {"name": "weather", "parameters": {"type": "object"}}}]
 TOOL_TEMPLATE = (

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 from quantized_files import Shape, export, relative_error, types_of, values_of, write_wide_model
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.network]
 
 SHAPES = [Shape(), Shape(tied=False, hidden=288, layers=13), Shape(dim=192, layers=30), Shape(experts=8, layers=9, tied=False)]
 

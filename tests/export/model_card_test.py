@@ -1,4 +1,4 @@
-"""The model cards in adapter/ and model/: model_card_test.py [TEST...]"""
+"""The model cards in adapter/ and model/."""
 
 import contextlib
 import io

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 from common import ROOT, chat, export, rhea
 
-pytestmark = [pytest.mark.named("ollama_answers"), pytest.mark.long]
+pytestmark = [pytest.mark.named("ollama_answers"), pytest.mark.long, pytest.mark.network]
 
 WORDS = ["harbor", "whisper", "fragile", "lantern", "negotiate", "glacier", "stubborn", "orchard", "quickly", "compass"]
 MAX_TOKENS = 200

@@ -13,7 +13,7 @@ from commands import run
 from roots import SUDO, in_root
 from program import BIN
 
-pytestmark = [pytest.mark.named("no_root"), pytest.mark.long, pytest.mark.timeout(7200)]
+pytestmark = [pytest.mark.named("no_root"), pytest.mark.long, pytest.mark.timeout(7200), pytest.mark.network]
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 NOBODY = "65534:65534"

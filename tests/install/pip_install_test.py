@@ -8,7 +8,7 @@ import tempfile
 import pytest
 from commands import run
 
-pytestmark = [pytest.mark.named("pip_install"), pytest.mark.long, pytest.mark.timeout(7200)]
+pytestmark = [pytest.mark.named("pip_install"), pytest.mark.long, pytest.mark.timeout(7200), pytest.mark.network]
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]

@@ -17,7 +17,7 @@ from pip_install_test import build_a_cmake_project
 from roots import in_root
 from program import BIN
 
-pytestmark = [pytest.mark.named("wheel"), pytest.mark.long, pytest.mark.timeout(7200)]
+pytestmark = [pytest.mark.named("wheel"), pytest.mark.long, pytest.mark.timeout(7200), pytest.mark.network]
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]

@@ -22,7 +22,7 @@ from workloads import (
     weight_bytes,
 )
 
-pytestmark = [pytest.mark.named("null_cuda"), pytest.mark.long, pytest.mark.timeout(7200)]
+pytestmark = [pytest.mark.named("null_cuda"), pytest.mark.long, pytest.mark.timeout(7200), pytest.mark.network]
 
 ATTENTION = {75: "_efficient_attention_forward", 89: "_flash_attention_forward", 90: "_flash_attention_forward"}
 FSDP = "parallelism.data_parallel_shard_degree=-1"

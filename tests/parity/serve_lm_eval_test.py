@@ -10,7 +10,7 @@ from lm_eval.models.openai_completions import LocalCompletionsAPI
 from program import LONG, require, scratch
 from server import edit_json, serve
 
-pytestmark = [pytest.mark.named("serve.lm_eval"), pytest.mark.scalable]
+pytestmark = [pytest.mark.named("serve.lm_eval"), pytest.mark.scalable, pytest.mark.network]
 
 # No digit follows two spaces: there transformers departs from the tokenizer.json of SmolLM2, which the server follows.
 CONTEXTS = ["Question: Which bird cannot fly?\nAnswer:", "Kérdés: 鸟会飞吗？", "1, 2, 3, 4,", "The capital of France is"]

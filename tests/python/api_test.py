@@ -1,4 +1,4 @@
-"""The Python package, on tiny models: api_test.py [TEST...]"""
+"""The Python package, on tiny models."""
 
 import json
 import math

@@ -12,7 +12,7 @@ from nbconvert import HTMLExporter
 from program import LONG, ROOT, require
 from tiny_base import make_base
 
-pytestmark = pytest.mark.scalable
+pytestmark = [pytest.mark.scalable, pytest.mark.network]
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""Tracks runs with an MLflow server on loopback and in W&B's offline folders: trackers_test.py [TEST...]"""
+"""Tracks runs with an MLflow server on loopback and in W&B's offline folders."""
 
 import collections
 import contextlib

@@ -4,6 +4,8 @@
 #include "rhea/core/random.h"
 
 #include <algorithm>
+#include <chrono>
+#include <functional>
 #include <future>
 #include <limits>
 #include <thread>

@@ -2,6 +2,7 @@
 #include "rhea/core/random.h"
 #include "rhea/optim/optimizer.h"
 
+#include <ATen/TensorOperators.h>
 #include <ATen/ops/full.h>
 #include <ATen/ops/logspace.h>
 #include <ATen/ops/zeros.h>
