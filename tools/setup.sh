@@ -191,7 +191,7 @@ has_own_index() {
 try_cpu_torch() {
   echo "setup: no NVIDIA driver found, so using torch's CPU build. For the CUDA build (several GB), run: tools/setup.sh --cuda"
   if ! pip_install .venv --no-deps --index-url "$cpu_index" --retries 0 --timeout 10 -r "$1" 2>.venv/cpu-torch.log; then
-    tail -n 1 .venv/cpu-torch.log
+    sed -n '$s/^\(ERROR: \)\?/setup: pip says: /p' .venv/cpu-torch.log
     echo "setup: could not get torch from $cpu_index, so using PyPI's CUDA build, which also runs on a CPU"
   fi
 }

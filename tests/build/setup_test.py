@@ -98,6 +98,7 @@ def test_falls_back_on_pypi_after_one_attempt(checkout):
     attempt, fallback = checkout.pip_calls("requirements.txt")
     assert "--retries 0" in attempt and "--index-url" not in fallback
     assert "PyPI" in output and "ERROR" not in output
+    assert "no matching distribution" in output
 
 
 @without_driver
