@@ -52,7 +52,7 @@ def main():
             rows[names[1]].append(seconds(["run", "pretrain", "training.stepz=1"], status=2))
             rows[names[2]].append(seconds(["run", "pretrain", *training, f"job.dump_folder={folder}/{number}"], until="step:  1"))
             # Code that no compiler cache can know.
-            recipe.write_text(original.replace("install_stop_signals();", f"install_stop_signals();\n  log_info(\"edit {time.time_ns()}\");"))
+            recipe.write_text(original.replace("build_world(config);", f"build_world(config);\n  log_info(\"edit {time.time_ns()}\");"))
             rows[names[3]].append(seconds(["run", recipe, *training, f"job.dump_folder={folder}/mine{number}"], until="step:  1"))
     wanted = ["0.05", "0.05", "1.5", "12"]
     print("| from start to | median s | least s | wanted s |\n|---|---|---|---|")

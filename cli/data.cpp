@@ -36,13 +36,8 @@ int data(Arguments& arguments) {
     fail_usage("rhea data inspect needs a configuration, or model.path and dataset.path\n{}", usage_line(kDataUsage));
   }
   name_leading_config(arguments);
-  with_training_config(arguments, [&](auto&& config) {
-    KeyTable keys = key_table_of(config);
-    if (parse_arguments(keys, {"inspect", "show a dataset as the model will see it"}, arguments)) {
-      check_dataset(config.dataset);
-      check_plan(config);
-    }
-  });
+  with_training_config({"inspect", "show a dataset as the model will see it"}, arguments,
+                       [](const TrainConfig& config, const KeyTable&) { check_dataset(config.dataset); });
   arguments.insert(arguments.begin(), {rows, tokens});
   exec_program(sibling_program("inspect"), arguments);
 }

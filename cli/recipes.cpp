@@ -1,5 +1,7 @@
 #include "cli/recipes.h"
 
+#include "cli/training_config.h"
+
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/generate_config.h"
 #include "rhea/config/pretrain_config.h"
@@ -147,20 +149,7 @@ bool Recipe::check(std::span<const std::string> arguments) const {
 }
 
 std::string recipe_of_config(const std::filesystem::path& config) {
-  if (finetune_recipe_of(config) == find_finetune_recipe("finetune") && configures_replica_groups(config)) {
-    return "finetune_fault_tolerant";
-  }
-  if (std::string declared = declared_recipe(config); !declared.empty()) {
-    return declared;
-  }
-  if (config_sets(config, "task") || config_sets(config, "eval.models")) {
-    return "eval";
-  }
-  if (configures_replica_groups(config)) {
-    return configures_diloco(config) ? "pretrain_diloco" : "pretrain_fault_tolerant";
-  }
-  const FinetuneRecipe* finetune = finetune_recipe_of(config);
-  return finetune != nullptr ? std::string(finetune->name) : "pretrain";
+  return recipe_of_settings(std::vector{config.string()}, {});
 }
 
 const Recipe* find_recipe(std::string_view name) {
@@ -187,7 +176,8 @@ std::string config_documentation() {
   for (const DocumentedKeys& section : group_keys(keys, &DocumentedKey::section)) {
     text += section_documentation(section);
   }
-  return text;
+  text += "\n## What cannot be combined\n\n| setting or recipe | cannot be used with | note |\n|---|---|---|\n";
+  return text + rules_markdown(training_rules()) + rules_markdown(replica_rules());
 }
 
 }  // namespace rhea::cli

@@ -1,9 +1,11 @@
 // Which recipe's config a command line describes, for the commands that take any: `rhea validate` and `rhea data inspect`.
 #pragma once
 
+#include "rhea/config/file_readers.h"
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/pretrain_config.h"
+#include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/shipped_files.h"
 #include "rhea/ft/config/finetune_replica_config.h"
@@ -55,28 +57,63 @@ inline KeyTable builtin_keys(TrainConfig& config, std::vector<std::string> argum
   return keys;
 }
 
-// Calls use(config) with the default config of the recipe that the arguments are for. Configs that extend FinetuneConfig are
-// passed as a reference to it.
+// Returns the name of the recipe that config files and settings are for: that of job.recipe, or the one that their keys imply.
+inline std::string recipe_of_settings(std::span<const std::string> files, std::span<const std::string> settings) {
+  std::string declared;
+  std::set<std::string> names;  // of sections and keys
+  for (const std::string& name : files) {
+    const std::filesystem::path file = find_config(name);
+    names.merge(read_config_names(file));
+    if (const std::string recipe = declared_recipe(file); !recipe.empty()) {
+      declared = recipe;
+    }
+  }
+  for (std::string_view setting : settings) {
+    setting.remove_prefix(setting.starts_with("--") ? 2 : 0);
+    names.emplace(setting.substr(0, setting.find('.')));
+    names.emplace(setting.substr(0, setting.find('=')));
+    if (setting.starts_with("job.recipe=")) {
+      declared = setting.substr(setting.find('=') + 1);
+    }
+  }
+  const bool has_replicas = names.contains("fault_tolerance");
+  if (const FinetuneRecipe* recipe = find_finetuning(files, settings)) {
+    return has_replicas && recipe->name == "finetune" ? "finetune_fault_tolerant" : std::string(recipe->name);
+  }
+  if (!declared.empty() && !(declared == "pretrain" && has_replicas)) {
+    return declared;
+  }
+  if (has_replicas) {
+    return names.contains("fault_tolerance.sync_steps") ? "pretrain_diloco" : "pretrain_fault_tolerant";
+  }
+  return names.contains("task") || names.contains("eval.models") ? "eval" : "pretrain";
+}
+
+// Parses and checks the arguments as their recipe does, and calls use(config, keys).
 template <class Use>
-void with_training_config(std::vector<std::string> arguments, const Use& use) {
-  const std::vector<std::string> files = take_values(arguments, "--config");
-  const auto any_file = [&](bool (*configures)(const std::filesystem::path&)) {
-    return std::ranges::any_of(files, [&](const std::string& name) { return configures(find_config(name)); });
+void with_training_config(const Program& program, const std::vector<std::string>& arguments, const Use& use) {
+  std::vector<std::string> settings = arguments;
+  const std::vector<std::string> files = take_values(settings, "--config");
+  const std::string name = recipe_of_settings(files, settings);
+  const auto parse = [&](auto&& config) {
+    KeyTable keys = builtin_keys(config, arguments);
+    if (parse_arguments(keys, program, arguments)) {
+      settle_recipe(keys, name);
+      check_plan(config);
+      use(config, keys);
+    }
   };
-  const auto any_setting = [&](std::string_view start) {
-    return std::ranges::any_of(arguments, [start](const std::string& argument) { return argument.starts_with(start); });
-  };
-  if (const FinetuneRecipe* recipe = find_finetuning(files, arguments)) {
-    const bool has_replicas = any_file(configures_replica_groups) || any_setting("fault_tolerance.");
-    const std::unique_ptr<FinetuneConfig> config =
-        has_replicas && recipe->name == "finetune" ? std::make_unique<FinetuneReplicaConfig>() : recipe->make_config();
-    return use(*config);
+  if (const FinetuneRecipe* recipe = find_finetune_recipe(name)) {
+    parse(*recipe->make_config());
+  } else if (name == "finetune_fault_tolerant") {
+    parse(FinetuneReplicaConfig());
+  } else if (name == "pretrain_diloco") {
+    parse(DilocoConfig());
+  } else if (name.starts_with("pretrain_")) {
+    parse(FaultTolerantConfig());
+  } else {
+    parse(PretrainConfig());
   }
-  if (any_file(configures_diloco) || any_setting("job.recipe=pretrain_diloco")) {
-    return use(DilocoConfig());
-  }
-  return any_file(configures_replica_groups) || any_setting("job.recipe=pretrain_") ? use(FaultTolerantConfig())
-                                                                                    : use(PretrainConfig());
 }
 
 }  // namespace rhea::cli

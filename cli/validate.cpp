@@ -56,12 +56,7 @@ int validate(Arguments& arguments) {
                  name);
     }
   }
-  with_training_config(arguments, [&](auto&& config) {
-    KeyTable keys = builtin_keys(config, arguments);
-    if (parse_arguments(keys, {"validate", "check a configuration"}, arguments)) {
-      check_plan(config);
-    }
-  });
+  with_training_config({"validate", "check a configuration"}, arguments, [](const TrainConfig&, const KeyTable&) {});
   arguments.insert(arguments.begin(), {std::to_string(ranks), std::to_string(ranks_here), memory});
   exec_program(sibling_program("validate"), arguments);
 }

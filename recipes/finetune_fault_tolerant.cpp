@@ -15,61 +15,37 @@ using namespace rhea;
 namespace {
 
 void finetune(const FinetuneReplicaConfig& given) {
-  install_stop_signals();
-  const World world(world_options(given));
+  const World world = build_world(given);
   const FinetuneReplicaConfig config = for_this_replica(given, world.size());
-  const Mesh mesh = build_mesh(world, config.parallelism);
-  ReplicaMesh replica_mesh(world, mesh);  // the ranks of the current quorum
-  RunFolder folder(config, world);
-
-  Pretrained base = open_base_model(config, folder);
-  const auto tokenizer = build_tokenizer(config.tokenizer, base.tokenizer);
-  const Dataset dataset = build_dataset(config.dataset, *tokenizer);
-  const Provenance plan = plan_finetune(config, folder, base, dataset, *tokenizer);
-  const auto loader = build_dataloader(config, dataset, *tokenizer, BatchDimInfo{});  // every replica reads the global batch
-  const auto validation = build_validation_loader(config, dataset, *tokenizer, BatchDimInfo{});
-
-  const auto model = build_model(base, config.training.seq_len);
-  require_embeddings(dataset, *tokenizer, *model);
-  MixedPrecision precision = prepare_model(*model, config, world, mesh, base, plan).precision;
-  const Layout layout(replica_mesh.groups().ranks);
+  const FinetunePlan plan(config, world);
+  ReplicaMesh replica_mesh(world, plan.mesh());     // the ranks of the current quorum
+  const DataLoaders loaders = build_loaders(plan);  // every replica reads the global batch
+  TrainableModel model = build_model(plan);
+  model.layout() = Layout(replica_mesh.groups().ranks);
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
-  LrSchedule schedule = build_lr_schedule(config.lr_scheduler, config.training.steps);
-  const auto guard = build_outlier_guard(config.optimizer);
-
-  Progress progress;
-  const Budget budget = build_budget(config.training, *model, /*batch_dim_size=*/1);
-  const TrainingState state{*model, *optimizer, progress, *loader, precision, guard.get(), fingerprint(*model)};
-  RunContext run(folder, {config, world, layout, *tokenizer, state, budget, validation.get()});
-  run.checkpointer.add_file(kProvenanceName, provenance_json(plan));
-  const FinetuneParts parts{world, layout, *tokenizer, state, run.validation, run.checkpointer, run.log};
-  ReplicaEvaluator evaluator(config, base, parts, folder, replica_mesh);
+  TrainingRun run(plan, loaders, model, *optimizer);  // restores them when the run resumes
+  ReplicaEvaluator evaluator(config, plan.base(), finetune_parts(run), plan.folder(), replica_mesh);
 
   // A step has two halves. `compute` holds every collective between replicas and may fail; `update` runs once all have its
-  // result.
+  // result. A replica that rejoins replays `update`, so state of your own changes there.
   StepLosses losses;
-  const auto current_lr = [&] { return config.optimizer.lr * schedule.factor(progress.schedule_step); };
   const auto compute = [&](std::span<const Microbatch> microbatches) {
-    auto loss = with_dropout(cross_entropy, *model, config.adapter.dropout, config.debug.seed, progress.step);
-    losses = compute_gradients(*model, microbatches, layout, precision, std::move(loss));
-    const at::Tensor norm = gradient_norm(*model, layout, norm_type(config.training));
-    return compute_global_losses(losses, norm, run.clock.seconds(), layout);
+    losses = compute_gradients(run, microbatches, cross_entropy);
+    return compute_global_losses(run, losses);
   };
   const auto update = [&](const StepTotals& totals) {
     clip_gradients(*model, config.training.max_norm, totals.gradient_norm);
-    return run_optimizer_step(*optimizer, current_lr(), precision, guard.get(), totals, progress);
+    return run_optimizer_step(run, run.learning_rate(), totals);
   };
 
-  auto replicas = build_replicas(config, plan, run, replica_mesh, schedule, evaluator, compute, update);
-  while (const auto totals = compute_with_quorum(run, *replicas, schedule)) {
+  auto replicas = build_replicas(config, plan.provenance(), run, replica_mesh, run.schedule(), evaluator, compute, update);
+  while (const auto totals = compute_with_quorum(run, *replicas, run.schedule())) {
     const Update outcome = update(*totals);
-    end_step(run, *replicas, replica_mesh, losses, *totals, outcome, current_lr());
+    end_step(run, *replicas, replica_mesh, losses, *totals, outcome, run.learning_rate());
     evaluator.evaluate_if_due();
   }
   end_run(run, std::move(replicas));
-  evaluator.alone().evaluate_last_step();
-  evaluator.alone().restore_best();
-  write_results(config, base, parts, evaluator.alone());
+  write_results(plan, evaluator.alone());
 }
 
 }  // namespace

@@ -15,52 +15,25 @@ using namespace rhea;
 namespace {
 
 void grpo(const GrpoConfig& config) {
-  install_stop_signals();
+  const World world = build_world(config);
   // For your own: reward_from([](const Rollout& rollout) { return rollout.response == rollout.reference ? 1.0 : 0.0; })
   const Reward reward = build_reward(config.grpo);
 
-  const World world(world_options(config));
-  const Mesh mesh = build_mesh(world, config.parallelism);
-  const BatchDimInfo batch_dim = batch_dim_info(mesh);
-  RunFolder folder(config, world);
-  Pretrained base = open_base_model(config, folder);
-  const auto tokenizer = build_tokenizer(config.tokenizer, base.tokenizer);
-
-  // Each sequence of the loader is one prompt, followed by its reference answer if it has one.
-  const Dataset dataset = build_dataset(config.dataset, *tokenizer);
-  const Provenance plan = plan_finetune(config, folder, base, dataset, *tokenizer);
-  const auto loader = build_dataloader(config, dataset, *tokenizer, batch_dim);
-  const auto validation = build_validation_loader(config, dataset, *tokenizer, batch_dim);
-  check_references(*loader, reward, *tokenizer, base);
-  const bool has_references = validation && check_references(*validation, reward, *tokenizer, base);
-
-  const auto model = build_model(base, config.training.seq_len);
-  require_embeddings(dataset, *tokenizer, *model);
-  auto [precision, layout] = prepare_model(*model, config, world, mesh, base, plan);
-  const auto reference = load_reference_model(config.grpo, base, plan, *model);  // null without a KL penalty
+  const FinetunePlan plan(config, world);
+  const DataLoaders loaders = build_loaders(plan);  // a sequence is one prompt, followed by its reference answer if it has one
+  const bool has_references = check_references(plan, loaders, reward);
+  TrainableModel model = build_model(plan);
+  const auto reference = load_reference_model(config.grpo, plan.base(), plan.provenance(), *model);  // null without a KL penalty
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
-  LrSchedule schedule = build_lr_schedule(config.lr_scheduler, config.training.steps);
-  const auto guard = build_outlier_guard(config.optimizer);
+  TrainingRun run(plan, loaders, model, *optimizer);  // restores them when the run resumes
 
-  Progress progress;
-  const Budget budget = build_budget(config.training);
-  const TrainingState state{*model, *optimizer, progress, *loader, precision, guard.get(), fingerprint(*model)};
-  RunContext run(folder, {config, world, layout, *tokenizer, state, budget, validation.get()});
-  run.checkpointer.add_file(kProvenanceName, provenance_json(plan));
-  const RolloutOptions sampling = rollout_options(config.grpo, base, run);
+  const RolloutOptions sampling = rollout_options(config.grpo, plan.base(), run);
   RolloutLog rollout_log(config.grpo, run);
+  HeldOutEvaluator evaluator = build_evaluator(plan, run, reward_metric(config.eval, reward, has_references, run));
 
-  // The evaluator scores held-out data, and keeps the best weights in best/.
-  const FinetuneParts parts{world, layout, *tokenizer, state, run.validation, run.checkpointer, run.log};
-  const RecipeMetric metric = reward_metric(config.eval, reward, has_references, run);
-  HeldOutEvaluator evaluator = build_held_out_evaluator(config, base, parts, metric);
-  run.validation = nullptr;  // prompts have no loss, so only the evaluator keeps them, and validates by reward
-  evaluator.resume();
-  progress.stopped_early = evaluator.is_out_of_patience();
-
-  while (should_continue_training(progress, budget)) {
-    const DataPosition position = loader->position();
-    const auto prompts = begin_step(run, schedule);
+  while (should_continue_training(run)) {
+    const DataPosition position = loaders.training().position();
+    const auto prompts = begin_step(run, run.schedule());
     if (!prompts) {
       break;  // the epochs are over
     }
@@ -68,26 +41,20 @@ void grpo(const GrpoConfig& config) {
     score_rollouts(run, rollouts, reward, position);  // saves and throws if the reward function fails
     compute_advantages(rollouts, config.grpo.scale_rewards);
 
-    const StepLosses losses = compute_policy_gradients(*model, reference.get(), rollouts, config, layout, precision);
-    const at::Tensor norm = gradient_norm(*model, layout, norm_type(config.training));
-    StepTotals totals = compute_global_losses(losses, norm, run.clock.seconds(), layout);
+    const StepLosses losses =
+        compute_policy_gradients(*model, reference.get(), rollouts, config, model.layout(), model.precision());
+    StepTotals totals = compute_global_losses(run, losses);
     rollout_log.add(rollouts, totals);
-
     clip_gradients(*model, config.training.max_norm, totals.gradient_norm);
-    const double lr = config.optimizer.lr * schedule.factor(progress.schedule_step);
-    const Update update = run_optimizer_step(*optimizer, lr, precision, guard.get(), totals, progress);
+    const double lr = run.learning_rate();
+    const Update update = run_optimizer_step(run, lr, totals);
 
     end_step(run, losses, totals, update, lr);  // log, checkpoint
     evaluator.validate_if_due();
-    evaluator.evaluate_if_due();
-    progress.stopped_early = evaluator.is_out_of_patience();
+    evaluate_if_due(run, evaluator);
   }
-  run.checkpointer.finish(state, /*run_is_complete=*/!progress.stopped);  // before validation, which may take long
-  evaluator.validate_last_step();
-  end_run(run);
-  evaluator.evaluate_last_step();
-  evaluator.restore_best();  // with eval.keep_best or eval.patience
-  write_results(config, base, parts, evaluator);
+  end_run(run, evaluator);
+  write_results(plan, evaluator);
 }
 
 }  // namespace

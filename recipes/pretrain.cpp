@@ -15,46 +15,23 @@ using namespace rhea;
 namespace {
 
 void pretrain(const PretrainConfig& config) {
-  install_stop_signals();
-  const World world(world_options(config));
-  const Mesh mesh = build_mesh(world, config.parallelism);
-  const BatchDimInfo batch_dim = batch_dim_info(mesh);
-  check_memory(config, world);
-  RunFolder folder(config, world);  // locks job.dump_folder and selects the checkpoint to resume from
-
-  // Text is tokenized once, then memory-mapped from a cache and prefetched.
-  const auto tokenizer = build_tokenizer(config, folder.start().tokenizer);
-  const Dataset dataset = build_dataset(config.dataset, *tokenizer);
-  const auto loader = build_dataloader(config, dataset, *tokenizer, batch_dim);
-  const auto validation = build_validation_loader(config, dataset, *tokenizer, batch_dim);
-
-  // The model is built on the meta device, then sharded and initialized.
-  const auto model = build_model(config, tokenizer->vocab_size());
-  auto [precision, layout] = prepare_model(*model, config, world, mesh);
+  const World world = build_world(config);
+  const PretrainPlan plan(config, world);  // checks the settings against the run folder, the model and the data
+  const DataLoaders loaders = build_loaders(plan);
+  TrainableModel model = build_model(plan);
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
-  LrSchedule schedule = build_lr_schedule(config.lr_scheduler, config.training.steps);
-  const auto guard = build_outlier_guard(config.optimizer);
+  TrainingRun run(plan, loaders, model, *optimizer);  // restores them when the run resumes
 
-  // `state` is what a checkpoint holds. RunContext restores it when the run resumes.
-  Progress progress;
-  const Budget budget = build_budget(config.training, *model, batch_dim.size);
-  const TrainingState state{*model, *optimizer, progress, *loader, precision, guard.get()};
-  RunContext run(folder, {config, world, layout, *tokenizer, state, budget, validation.get()});
-
-  while (should_continue_training(progress, budget)) {
-    const auto batches = begin_step(run, schedule);
-    if (!batches) {
+  while (should_continue_training(run)) {
+    const auto microbatches = begin_step(run);
+    if (microbatches.empty()) {
       break;  // the epochs are over
     }
-    const auto microbatches = to_microbatches(*batches, run);
-
-    const StepLosses losses = compute_gradients(*model, microbatches, layout, precision);
-    const at::Tensor norm = gradient_norm(*model, layout, norm_type(config.training));
-    const StepTotals totals = compute_global_losses(losses, norm, run.clock.seconds(), layout);
-
+    const StepLosses losses = compute_gradients(run, microbatches, cross_entropy);
+    const StepTotals totals = compute_global_losses(run, losses);
     clip_gradients(*model, config.training.max_norm, totals.gradient_norm);
-    const double lr = config.optimizer.lr * schedule.factor(progress.schedule_step);
-    const Update update = run_optimizer_step(*optimizer, lr, precision, guard.get(), totals, progress);
+    const double lr = run.learning_rate();
+    const Update update = run_optimizer_step(run, lr, totals);
 
     end_step(run, losses, totals, update, lr);  // log, checkpoint, validate
   }

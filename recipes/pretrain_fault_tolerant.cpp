@@ -16,47 +16,31 @@ using namespace rhea;
 namespace {
 
 void pretrain(const FaultTolerantConfig& given) {
-  install_stop_signals();
-  const World world(world_options(given));
+  const World world = build_world(given);
   const FaultTolerantConfig config = for_this_group(given, world.size());
-  const Mesh mesh = build_mesh(world, config.parallelism);
-  ReplicaMesh replica_mesh(world, mesh);  // the ranks of the current quorum
-  check_memory(config, world);
-  RunFolder folder(config, world);
-
-  const auto tokenizer = build_tokenizer(config, folder.start().tokenizer);
-  const Dataset dataset = build_dataset(config.dataset, *tokenizer);
-  const auto loader = build_dataloader(config, dataset, *tokenizer, BatchDimInfo{});  // every rank reads the global batch
-  const auto validation = build_validation_loader(config, dataset, *tokenizer, batch_dim_info(mesh));
-
-  const auto model = build_model(config, tokenizer->vocab_size());
-  auto [precision, layout] = prepare_model(*model, config, world, replica_mesh.groups());
+  const PretrainPlan plan(config, world);
+  ReplicaMesh replica_mesh(world, plan.mesh());                       // the ranks of the current quorum
+  const DataLoaders loaders(plan, BatchDimInfo{}, plan.batch_dim());  // every rank reads the global batch
+  TrainableModel model = build_model(plan, replica_mesh.groups());
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
-  LrSchedule schedule = build_lr_schedule(config.lr_scheduler, config.training.steps);
-  const auto guard = build_outlier_guard(config.optimizer);
+  TrainingRun run(plan, loaders, model, *optimizer);  // restores them when the run resumes
 
-  Progress progress;
-  const Budget budget = build_budget(config.training, *model, /*batch_dim_size=*/1);
-  const TrainingState state{*model, *optimizer, progress, *loader, precision, guard.get()};
-  RunContext run(folder, {config, world, layout, *tokenizer, state, budget, validation.get()});
-
-  // A step has two halves. `compute` holds every collective between groups and may fail; `update` runs once all have its result.
+  // A step has two halves. `compute` holds every collective between replicas and may fail; `update` runs once all have its
+  // result. A replica that rejoins replays `update`, so state of your own changes there.
   StepLosses losses;
-  const auto current_lr = [&] { return config.optimizer.lr * schedule.factor(progress.schedule_step); };
   const auto compute = [&](std::span<const Microbatch> microbatches) {
-    losses = compute_gradients(*model, microbatches, layout, precision);
-    const at::Tensor norm = gradient_norm(*model, layout, norm_type(config.training));
-    return compute_global_losses(losses, norm, run.clock.seconds(), layout);
+    losses = compute_gradients(run, microbatches, cross_entropy);
+    return compute_global_losses(run, losses);
   };
   const auto update = [&](const StepTotals& totals) {
     clip_gradients(*model, config.training.max_norm, totals.gradient_norm);
-    return run_optimizer_step(*optimizer, current_lr(), precision, guard.get(), totals, progress);
+    return run_optimizer_step(run, run.learning_rate(), totals);
   };
 
-  auto replicas = build_replicas(config, run, replica_mesh, schedule, compute, update);
-  while (const auto totals = compute_with_quorum(run, *replicas, schedule)) {
+  auto replicas = build_replicas(config, run, replica_mesh, run.schedule(), compute, update);
+  while (const auto totals = compute_with_quorum(run, *replicas, run.schedule())) {
     const Update outcome = update(*totals);
-    end_step(run, *replicas, replica_mesh, losses, *totals, outcome, current_lr());
+    end_step(run, *replicas, replica_mesh, losses, *totals, outcome, run.learning_rate());
   }
   end_run(run, std::move(replicas));
 }

@@ -15,64 +15,43 @@ using namespace rhea;
 namespace {
 
 void pretrain(const FaultTolerantConfig& given) {
-  install_stop_signals();
-  const World world(world_options(given));
+  const World world = build_world(given);
   const FaultTolerantConfig config = for_this_torchft_group(given, world.size());
-  const BatchDimInfo share{.size = static_cast<int>(config.fault_tolerance.group_size),
+  const PretrainPlan plan(config, world);
+  const BatchDimInfo slice{.size = static_cast<int>(config.fault_tolerance.group_size),
                            .rank = static_cast<int>(config.fault_tolerance.replica_id)};
-  check_memory(config, world);
-  RunFolder folder(config, world);
-
-  const auto tokenizer = build_tokenizer(config, folder.start().tokenizer);
-  const Dataset dataset = build_dataset(config.dataset, *tokenizer);
-  const auto loader = build_dataloader(config, dataset, *tokenizer, share);
-
-  const auto model = build_model(config, tokenizer->vocab_size());
-  auto [precision, layout] = prepare_model(*model, config, world, build_mesh(world, config.parallelism));
+  const DataLoaders loaders(plan, slice, slice);
+  TrainableModel model = build_model(plan);
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
-  LrSchedule schedule = build_lr_schedule(config.lr_scheduler, config.training.steps);
+  TrainingRun run(plan, loaders, model, *optimizer);  // restores them when the run resumes
 
-  Progress progress;
-  const Budget budget = build_budget(config.training, *model, share.size);
-  const TrainingState state{*model, *optimizer, progress, *loader, precision};
-  RunContext run(folder, {config, world, layout, *tokenizer, state, budget});
-
-  const auto save = [&](const std::filesystem::path& file, const TorchftProgress& committed) {
-    write_torchft_state(file, *model, *optimizer, config.optimizer, committed);
-  };
-  const auto load = [&](const std::filesystem::path& file) {
-    const TorchftProgress committed = read_torchft_state(file, *model, *optimizer);
-    progress.step = progress.schedule_step = committed.step;
-    return committed;
-  };
-  auto manager = std::make_unique<TorchftManager>(torchft_options(config), StateFunctions{save, load}, progress.step);
+  auto manager = std::make_unique<TorchftManager>(torchft_options(config), torchft_state_functions(run), run.progress().step);
   const std::vector<NamedTensor> parameters = parameters_by_name(*model);
 
-  while (should_continue_training(progress, budget)) {
+  while (should_continue_training(run)) {
     if (!manager->begin_step()) {  // joins the quorum, and heals if this group is behind
-      progress.stopped = true;
+      run.progress().stopped = true;
       break;
     }
-    const DataPosition position = loader->position();
-    const auto batches = begin_step(run, schedule);
-    if (!batches) {
+    const DataPosition position = loaders.training().position();
+    const auto microbatches = begin_step(run);
+    if (microbatches.empty()) {
       break;
     }
-    const StepLosses losses = compute_gradients(*model, to_microbatches(*batches, world.device()), layout, precision);
+    const StepLosses losses = compute_gradients(run, microbatches, cross_entropy);
     for (const NamedTensor& parameter : parameters) {
       manager->average_gradient(parameter.tensor);
     }
     if (!manager->should_commit()) {  // a group failed: retry the batch
-      loader->seek(position);
+      loaders.training().seek(position);
       continue;
     }
 
-    const at::Tensor norm = gradient_norm(*model, layout, norm_type(config.training));
-    StepTotals totals = compute_global_losses(losses, norm, run.clock.seconds(), layout);  // of this group only
-    totals.valid_labels = std::max<std::int64_t>(totals.valid_labels, 1);                  // other groups may have targets
+    StepTotals totals = compute_global_losses(run, losses);                // of this group only
+    totals.valid_labels = std::max<std::int64_t>(totals.valid_labels, 1);  // other groups may have targets
     clip_gradients(*model, config.training.max_norm, totals.gradient_norm);
-    const double lr = config.optimizer.lr * schedule.factor(progress.schedule_step);
-    const Update update = run_optimizer_step(*optimizer, lr, precision, /*guard=*/nullptr, totals, progress);
+    const double lr = run.learning_rate();
+    const Update update = run_optimizer_step(run, lr, totals);
     end_step(run, losses, totals, update, lr);
   }
   manager.reset();  // leave the quorum first, so that the other groups do not wait

@@ -1,18 +1,13 @@
 // rhea-inspect ROWS TOKENS [arguments of a recipe]: a data set as the model will see it. `rhea data inspect` starts it.
-#include "cli/torch/check_examples.h"
-#include "cli/torch/model_tokenizer.h"
+#include "cli/torch/dry_run.h"
 #include "cli/training_config.h"
 
-#include <rhea/config/parse.h>
-#include <rhea/config/pretrain_config.h>
 #include <rhea/core/error.h>
 #include <rhea/core/log.h>
 #include <rhea/core/printable.h>
 #include <rhea/data/loader/bos_eos_framing.h>
 #include <rhea/data/loader/inspect.h>
 #include <rhea/data/streaming/file_stream.h>
-#include <rhea/models/model.h>
-#include <rhea/train/build.h>
 #include <rhea/train/builders/dataset.h>
 #include <rhea/train/program.h>
 
@@ -28,7 +23,7 @@ using namespace rhea;
 namespace {
 
 struct Data {
-  std::unique_ptr<Tokenizer> tokenizer;
+  const Tokenizer* tokenizer;
   Dataset dataset;
 };
 
@@ -98,13 +93,18 @@ void print_pairs(const Data& data, std::int64_t count, const ShowOptions& option
   }
 }
 
-void inspect(TrainConfig& config, std::unique_ptr<Tokenizer> tokenizer, std::int64_t count, const ShowOptions& options) {
+template <class Config>
+void inspect(Config& config, std::int64_t count, const ShowOptions& options) {
   // One row at a time through one epoch. Batches and ranks do not change the rows.
   config.training.local_batch_size = 1;
   config.training.global_batch_size = -1;
   config.dataset.epochs = 1;
-  Data data{.tokenizer = std::move(tokenizer), .dataset = {}};
-  data.dataset = build_dataset(config.dataset, *data.tokenizer);
+  config.training.find_length = false;
+  config.parallelism = {};
+  const World world = cli::world_of_one();
+  const DryRun dry_run{.access = RunFolder::Access::kIgnore};
+  const std::conditional_t<std::is_base_of_v<FinetuneConfig, Config>, FinetunePlan, PretrainPlan> plan(config, world, &dry_run);
+  Data data{.tokenizer = &plan.tokenizer(), .dataset = plan.dataset()};
   for (const auto& stream : std::exchange(data.dataset.streams, {})) {
     const StreamWindow first = stream->windows(/*shuffle_key=*/std::nullopt).front();
     fmt::print("stream      only its first {} file{} shown\n", first.size(), first.size() == 1 ? " is" : "s are");
@@ -115,17 +115,15 @@ void inspect(TrainConfig& config, std::unique_ptr<Tokenizer> tokenizer, std::int
   if (has_pairs && config.job.recipe != "dpo") {
     return print_pairs(data, count, options);
   }
-  if (const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config)) {
-    Pretrained source{.name = finetune->model.path};
-    source.args = read_model_args(finetune->model.path);
-    require_embeddings(data.dataset, *data.tokenizer, *build_model(source, config.training.seq_len));
+  if (config.dataset.streaming) {
+    return print_rows(*data.tokenizer, *build_dataloader(config, data.dataset, *data.tokenizer, {}), count, options);
   }
-  const auto loader = cli::check_examples(config, data.dataset, *data.tokenizer, /*ranks=*/1);
+  const DataLoaders loaders = cli::checked_loaders(plan);
   if (has_pairs) {
-    fmt::print("packing     {}\n", loader->packing_summary());
+    fmt::print("packing     {}\n", loaders.training().packing_summary());
     return print_pairs(data, count, options);
   }
-  print_rows(*data.tokenizer, *loader, count, options);
+  print_rows(*data.tokenizer, loaders.training(), count, options);
 }
 
 }  // namespace
@@ -136,15 +134,7 @@ int main(int argc, char** argv) {
       fail_usage("rhea-inspect cannot be run directly; use `rhea data inspect`");
     }
     const ShowOptions options{.colour = wants_colour(STDOUT_FILENO), .most_tokens = std::stoll(argv[2])};
-    cli::with_training_config({argv + 3, argv + argc}, [&](auto&& config) {
-      const std::vector<std::string> arguments(argv + 3, argv + argc);
-      KeyTable keys = cli::builtin_keys(config, arguments);
-      if (parse_arguments(keys, {"inspect", "show a dataset as the model will see it"}, arguments)) {
-        check_dataset(config.dataset);
-        check_plan(config);
-        inspect(config, cli::tokenizer_of_run(config), std::stoll(argv[1]), options);
-        std::fflush(stdout);
-      }
-    });
+    cli::with_training_config({"inspect", "show a dataset as the model will see it"}, {argv + 3, argv + argc},
+                              [&](auto& config, const KeyTable&) { inspect(config, std::stoll(argv[1]), options); });
   });
 }

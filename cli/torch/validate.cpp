@@ -1,34 +1,26 @@
 // rhea-validate RANKS RANKS_HERE GIB --config FILE ..., started by `rhea validate`: the size and cost of a configuration,
 // computed from shapes alone.
-#include "cli/torch/check_examples.h"
-#include "cli/torch/model_tokenizer.h"
+#include "cli/torch/dry_run.h"
 #include "cli/training_config.h"
 
-#include <rhea/config/finetune_config.h>
-#include <rhea/config/parse.h>
-#include <rhea/config/pretrain_config.h>
 #include <rhea/core/error.h>
 #include <rhea/core/log.h>
 #include <rhea/core/printable.h>
+#include <rhea/core/stop_signal.h>
 #include <rhea/data/readers/document_reader.h>
 #include <rhea/finetune/distill/teacher.h>
 #include <rhea/finetune/finetuned_model.h>
-#include <rhea/ft/config/fault_tolerant_config.h>
-#include <rhea/models/model.h>
-#include <rhea/pretrained/pretrained.h>
-#include <rhea/train/build.h>
+#include <rhea/pretrained/adapter.h>
 #include <rhea/train/builders/dataset.h>
 #include <rhea/train/memory/layout_plans.h>
 #include <rhea/train/memory/memory_check.h>
 #include <rhea/train/memory/memory_plan.h>
-#include <rhea/train/mixed_precision.h>
 #include <rhea/train/program.h>
 
 #include <ATen/Context.h>
 
 #include <rhea/finetune/prepare_model.h>
 #include <rhea/finetune/tuned_defaults.h>
-#include <rhea/train/run/protect_inputs.h>
 #include <cstdio>
 #include <string>
 
@@ -36,22 +28,23 @@ using namespace rhea;
 
 namespace {
 
-// Where the run is planned to be.
-struct Plan {
-  int ranks = 1, ranks_here = 1;
-  double memory_gib = 0;  // of each; 0: its share of what is free here
-
-  RunPlace place(at::Device device) const {
-    constexpr double kGiB = 1 << 30;
-    return memory_gib > 0 ? RunPlace{.ranks = ranks, .device = device, .free = {.bytes = memory_gib * kGiB, .limit = "--memory"}}
-                          : run_place_here(ranks, ranks_here, device);
+// An accelerator can be planned for where there is none. memory_gib is of each rank; 0: its share of what is free here.
+RunPlace planned_place(const TrainConfig& config, int ranks, int ranks_here, double memory_gib) {
+  constexpr double kGiB = 1 << 30;
+  const bool has_gpu = at::globalContext().hasCUDA() || (config.job.device == "cuda" && memory_gib > 0);
+  const at::Device device = config.job.device != "cpu" && has_gpu ? at::Device(at::kCUDA, 0) : at::kCPU;
+  if (memory_gib > 0) {
+    return {.ranks = ranks, .device = device, .free = {.bytes = memory_gib * kGiB, .limit = "--memory"}};
   }
-};
+  return run_place_here(ranks, ranks_here, device);
+}
 
-// An accelerator can be planned for where there is none.
-at::Device planned_device(const TrainConfig& config, const Plan& plan) {
-  const bool has_one = at::globalContext().hasCUDA() || (config.job.device == "cuda" && plan.memory_gib > 0);
-  return config.job.device != "cpu" && has_one ? at::Device(at::kCUDA, 0) : at::kCPU;
+void print_derived(const TrainingPlan& plan) {
+  for (const Setting& setting : settings_of(plan.config())) {
+    if (plan.origin(setting.name) == ValueOrigin::kDerived) {
+      fmt::print("derived     {} = {}\n", setting.name, setting.value);
+    }
+  }
 }
 
 // `model` knows which of its parameters are trained.
@@ -83,10 +76,12 @@ void print_data(const TrainConfig& config, const DataPlan& data) {
                  : "the run trains a tokenizer");
 }
 
-void check_examples(const TrainConfig& config, const Tokenizer& tokenizer, const Model& model, int ranks) {
-  const Dataset dataset = build_dataset(config.dataset, tokenizer);
-  require_embeddings(dataset, tokenizer, model);
-  cli::check_examples(config, dataset, tokenizer, ranks);
+void check_saved_run(const TrainingPlan& plan, const DataLoaders& loaders) {
+  try {
+    check_resume(plan, loaders);
+  } catch (const Stopped& finished) {
+    log_info("{}", finished.what());
+  }
 }
 
 // A corpus for pre-training may take hours to read.
@@ -111,17 +106,16 @@ void check_first_documents(const DatasetConfig& dataset) {
   }
 }
 
-void validate(PretrainConfig& config, const Plan& plan) {
-  const int ranks = plan.ranks;
-  const DataPlan data = config.dataset.path.empty() ? DataPlan() : plan_data(config);
-  const auto model = build_model(config, data.tokenizer_entries);
-  plan_precision(config.training.mixed_precision_param, *model, planned_device(config, plan));
-  const std::int64_t seq_len = config.training.seq_len;
-  const int batch_parts = data_parallel_degrees(config.parallelism, ranks).size();
-  microbatches_per_step(config.training, batch_parts);
-  build_lr_schedule(config.lr_scheduler, config.training.steps);
-  profiler_options(config);
+void validate(PretrainConfig& config, const World& world, const RunPlace& place, DryRun dry_run) {
+  const DataPlan data = dry_run.reads_data ? plan_data(config) : DataPlan();
+  const bool is_corpus = dry_run.reads_data && !config.dataset.streaming && resolve_format(config.dataset).format == "text";
+  dry_run.reads_data = dry_run.reads_data && !is_corpus;
+  const PretrainPlan plan(config, world, &dry_run);
 
+  const auto model = build_model(config, data.tokenizer_entries);
+  plan_precision(config.training.mixed_precision_param, *model, place.device);
+  const std::int64_t seq_len = config.training.seq_len;
+  build_lr_schedule(config.lr_scheduler, config.training.steps);
   const ModelShape& shape = model->shape();
   fmt::print("model       {} {}: dim {}, {} layers, {} heads, {} key-value heads, feed-forward {}, vocabulary {}\n",
              config.model.name, config.model.flavor, shape.dim, shape.layers, shape.heads, shape.kv_heads, shape.hidden_dim,
@@ -129,73 +123,86 @@ void validate(PretrainConfig& config, const Plan& plan) {
   fmt::print("parameters  {}\n", with_thousands(model->num_parameters()));
   fmt::print("FLOPs       {} per token at length {} (torchtitan's formula), {} with causal attention\n",
              with_thousands(model->flops_per_token(seq_len)), seq_len, with_thousands(model->causal_flops_per_token(seq_len)));
-  fmt::print("batch       {}\n", describe_batch(config.training, batch_parts));
-  const at::Device device = planned_device(config, plan);
-  fmt::print("memory      of a rank: {}\n", to_line(plan_memory(*model, memory_plan_options(config, *model, ranks, device))));
-  print_ranks(config, *model, plan.place(device), [&](const TrainConfig& candidate) {
-    return plan_memory(*model, memory_plan_options(candidate, *model, ranks, device)).peak;
-  });
+  fmt::print("batch       {}\n", describe_batch(config.training, plan.batch_dim().size));
+  const auto memory = [&](const TrainConfig& candidate) {
+    return plan_memory(*model, memory_plan_options(candidate, *model, place.ranks, place.device));
+  };
+  fmt::print("memory      of a rank: {}\n", to_line(memory(config)));
+  print_ranks(config, *model, place, [&](const TrainConfig& candidate) { return memory(candidate).peak; });
   print_data(config, data);
-  if (!config.dataset.path.empty() && resolve_format(config.dataset).format != "text") {
-    check_examples(config, *cli::tokenizer_of_run(config), *model, batch_parts);
-  } else if (!config.dataset.path.empty() && !config.dataset.streaming) {
+  if (is_corpus) {
     check_first_documents(config.dataset);
+  } else if (dry_run.reads_data && !config.dataset.streaming) {
+    check_saved_run(plan, cli::checked_loaders(plan));
   }
-  check_memory(config, plan.place(device));
-  fmt::print("valid\n");
+  check_memory(config, place);
 }
 
-void plan_teacher(FinetuneConfig& config) {
-  const std::string name = config.teacher();
-  require_same_vocabulary(name, *load_tokenizer(cli::find_model_tokenizer(name)), config.model.path,
-                          *cli::tokenizer_of_run(config));
-  Pretrained source{.name = name};
-  source.args = read_model_args(name);
-  auto teacher = build_model(source, config.training.seq_len);
-  if (std::filesystem::is_regular_file(name)) {  // a GGUF file, which may be quantized
-    load_weights(*teacher, open_pretrained(name), at::kCPU);
-  }
-  config.extra_weight_bytes = teacher_bytes(*teacher);
-  fmt::print("teacher     {}: {} parameters\n", name, with_thousands(teacher->num_parameters()));
-}
-
-void validate(FinetuneConfig& config, const Plan& plan) {
-  const int ranks = plan.ranks;
-  const int batch_parts = data_parallel_degrees(config.parallelism, ranks).size();
-  protect_inputs(config);
-  if (!config.teacher().empty()) {
-    plan_teacher(config);
-  }
-  Pretrained source{.name = config.model.path};
-  source.args = read_model_args(config.model.path);
-  const auto model = build_model(source, config.training.seq_len);
-  const at::Device device = planned_device(config, plan);
+// Only the weights of a GGUF file or an adapter tell their types and shapes. They are mapped, not read.
+std::unique_ptr<Model> build_shapes(const Pretrained& source, const TrainConfig& config, at::Device device) {
+  auto model = build_model(source, config.training.seq_len);
   plan_precision(config.training.mixed_precision_param, *model, device);
+  if (std::filesystem::is_regular_file(source.name) || !source.adapter.empty()) {
+    load_weights(*model, source, at::kCPU);
+    load_adapter(*model, source);
+  }
+  return model;
+}
+
+void validate(FinetuneConfig& config, const World& world, const RunPlace& place, const DryRun& dry_run) {
+  const FinetunePlan plan(config, world, &dry_run);
+  if (!config.teacher().empty()) {
+    const auto teacher = build_shapes(plan.teacher(), config, place.device);
+    config.extra_weight_bytes = teacher_bytes(*teacher);
+    fmt::print("teacher     {}: {} parameters\n", config.teacher(), with_thousands(teacher->num_parameters()));
+  }
+  const auto model = build_shapes(plan.base(), config, place.device);
   fmt::print("model       {}: {} parameters\n", config.model.path, with_thousands(model->num_parameters()));
-  fmt::print("batch       {}\n", describe_batch(config.training, batch_parts));
+  fmt::print("batch       {}\n", describe_batch(config.training, plan.batch_dim().size));
   fmt::print("optimizer   {}, learning rate {:g}\n", config.optimizer.name, config.optimizer.lr);
-  fmt::print("memory      of a rank: {}\n", to_line(plan_finetuning(config, *model, ranks, device)));
-  DataPlan data = config.dataset.path.empty() ? DataPlan() : plan_data(config);
+  print_derived(plan);
+  fmt::print("memory      of a rank: {}\n", to_line(plan_finetuning(config, *model, place.ranks, place.device)));
+  DataPlan data = dry_run.reads_data ? plan_data(config) : DataPlan();
   data.tokenizer_entries = model->shape().vocab_size;
   print_data(config, data);
-  if (!config.dataset.path.empty()) {
-    check_examples(config, *cli::tokenizer_of_run(config), *model, batch_parts);
+  if (dry_run.reads_data) {
+    check_saved_run(plan, cli::checked_loaders(plan));
   }
-  const auto trainable = build_model(source, config.training.seq_len);
+  if (plan.base().weights == nullptr) {
+    fmt::print("not checked the model's weights, which only a run downloads\n");
+  }
+
+  auto trainable = build_model(plan.base(), config.training.seq_len);
   trainable->set_compute_dtype(model->compute_dtype());
-  if (config.adapter.kind != "none") {
-    make_trainable(*trainable, config.adapter, /*seed=*/0);  // refuses targets that the model does not have
+  if (plan.has(RunFeature::kAdapter)) {
+    trainable = build_shapes(plan.base(), config, place.device);
+    make_trainable(*trainable, config.adapter, /*seed=*/0);  // rejects targets that the model does not have
   }
   check_adapter_layout(*trainable, config);
-  print_ranks(config, *trainable, plan.place(device), [&](const TrainConfig& candidate) {
+  print_ranks(config, *trainable, place, [&](const TrainConfig& candidate) {
     const auto& finetune = dynamic_cast<const FinetuneConfig&>(candidate);
     finetune.check_recipe();
-    check_dropout_layout(finetune);
+    check_rules(RunFeatures(finetune));
     check_adapter_layout(*trainable, finetune);
-    return plan_finetuning(finetune, *model, ranks, device).peak;
+    return plan_finetuning(finetune, *model, place.ranks, place.device).peak;
   });
-  check_memory(config, *model, plan.place(device));
-  fmt::print("valid\n");
+  check_memory(config, *model, place);
+}
+
+// Resolves what the recipe does between parsing and planning.
+template <class Config>
+void resolve_for_ranks(Config& config, KeyTable& keys, int ranks) {
+  if constexpr (std::is_base_of_v<FinetuneConfig, Config>) {
+    resolve_model_defaults(config, keys);
+  }
+  note_invocation(keys, "rhea validate");
+  if constexpr (std::is_same_v<FinetuneReplicaConfig, Config>) {
+    config = for_this_replica(config, ranks);
+  } else if constexpr (std::is_same_v<FaultTolerantConfig, Config>) {
+    config = config.job.recipe == "pretrain_torchft" ? for_this_torchft_group(config, ranks) : for_this_group(config, ranks);
+  } else if constexpr (std::is_same_v<DilocoConfig, Config>) {
+    config = for_this_group(config, ranks);
+  }
 }
 
 }  // namespace
@@ -205,26 +212,16 @@ int main(int argc, char** argv) {
     if (argc < 5) {
       fail_usage("rhea-validate cannot be run directly; use `rhea validate`");
     }
-    const Plan plan{.ranks = std::stoi(argv[1]), .ranks_here = std::stoi(argv[2]), .memory_gib = std::stod(argv[3])};
-    argc -= 3;
-    argv += 3;
-    cli::with_training_config({argv + 1, argv + argc}, [&](auto&& config) {
-      using Config = std::remove_reference_t<decltype(config)>;
-      KeyTable keys = cli::builtin_keys(config, {argv + 1, argv + argc});
-      if (!parse_arguments(keys, {"validate", "check a configuration"}, std::vector<std::string>(argv + 1, argv + argc))) {
-        return;
-      }
-      check_plan(config);
-      if constexpr (std::is_base_of_v<FinetuneConfig, Config>) {
-        resolve_model_defaults(config, keys);
-      }
-      if constexpr (std::is_base_of_v<FaultTolerantConfig, Config>) {
-        if (config.job.recipe == "pretrain_torchft") {
-          for_this_torchft_group(config, plan.ranks);  // rejects what that recipe rejects
-        }
-        adapt_to_group(config, plan.ranks);
-      }
-      validate(config, plan);
+    cli::with_training_config({"validate", "check a configuration"}, {argv + 4, argv + argc}, [&](auto& config, KeyTable& keys) {
+      const RunPlace place = planned_place(config, std::stoi(argv[1]), std::stoi(argv[2]), std::stod(argv[3]));
+      resolve_for_ranks(config, keys, place.ranks);
+      // The keys that a user's recipe has added are unknown here, so its run cannot be compared.
+      const bool reads_run = !config.dataset.path.empty() && !keys.ignores("unknown");
+      const DryRun dry_run{.ranks = place.ranks,
+                           .reads_data = !config.dataset.path.empty(),
+                           .access = reads_run ? RunFolder::Access::kRead : RunFolder::Access::kIgnore};
+      validate(config, cli::world_of_one(), place, dry_run);
+      fmt::print("valid\n");
     });
   });
 }

@@ -10,13 +10,10 @@
 #include "rhea/train/run/finetune_results.h"
 
 #include "rhea/data/loader/data_loader.h"
+#include "rhea/finetune/plan/finetune_plan.h"
 
 namespace rhea {
 namespace {
-
-FinetuneParts parts_of(RunContext& run) {
-  return {run.world, run.layout, run.tokenizer, run.state, run.validation, run.checkpointer, run.log};
-}
 
 RecipeMetric metric_of(ExtraScores extra, bool has_pairs) {
   if (!extra.add_rewards && extra.teacher == nullptr) {
@@ -41,7 +38,7 @@ RecipeMetric metric_of(ExtraScores extra, bool has_pairs) {
 std::shared_ptr<HeldOutEvaluator> evaluator_on(EvaluatorConfig config, Task task, RunContext& run, ExtraScores extra) {
   RecipeMetric metric = metric_of(std::move(extra), task.kind == TaskKind::kPreference);
   return std::make_shared<HeldOutEvaluator>(run.config, EvaluatorSetup{std::move(config), std::move(task), std::move(metric)},
-                                            parts_of(run));
+                                            finetune_parts(run));
 }
 
 // Takes run.config, because the caller's config need not outlive the evaluator.
@@ -50,7 +47,7 @@ std::shared_ptr<Evaluator> resumed(EvaluatorSetup setup, RunContext& run) {
     return nullptr;
   }
   auto forwarder =
-      std::make_shared<Evaluator>(std::make_shared<HeldOutEvaluator>(run.config, std::move(setup), parts_of(run)), run);
+      std::make_shared<Evaluator>(std::make_shared<HeldOutEvaluator>(run.config, std::move(setup), finetune_parts(run)), run);
   forwarder->evaluate_if_due();
   return forwarder;
 }
@@ -91,23 +88,24 @@ std::string Evaluator::compare_with(Model& base) {
 std::shared_ptr<Evaluator> build_evaluator(const FinetuneConfig& config, const Pretrained& base, RunContext& run,
                                            ExtraScores extra) {
   const bool has_pairs = run.validation != nullptr && run.validation->options().pairs;
-  return resumed(evaluator_setup(config, base, parts_of(run), metric_of(std::move(extra), has_pairs)), run);
+  return resumed(evaluator_setup(config, base, finetune_parts(run), metric_of(std::move(extra), has_pairs)), run);
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the released signature
 std::shared_ptr<Evaluator> build_reward_evaluator(GrpoConfig config, const Pretrained& base, RunContext& run,
                                                   const Reward& reward, bool has_references) {
-  return resumed(evaluator_setup(config, base, parts_of(run), reward_metric(config.eval, reward, has_references, run)), run);
+  return resumed(evaluator_setup(config, base, finetune_parts(run), reward_metric(config.eval, reward, has_references, run)),
+                 run);
 }
 
 void write_results(RunContext& run, const FinetuneConfig& config, const Pretrained& base) {
   if (!run.evaluator) {
-    HeldOutEvaluator none(config, {.config = config.eval}, parts_of(run));
-    write_results(config, base, parts_of(run), none);
+    HeldOutEvaluator none(config, {.config = config.eval}, finetune_parts(run));
+    write_results(config, base, finetune_parts(run), none);
     return;
   }
   run.evaluator->select_result();
-  write_results(config, base, parts_of(run), run.evaluator->held_out());
+  write_results(config, base, finetune_parts(run), run.evaluator->held_out());
 }
 
 }  // namespace rhea

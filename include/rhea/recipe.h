@@ -7,6 +7,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/finetune/base_model.h"
+#include "rhea/finetune/plan/finetune_plan.h"
 #include "rhea/finetune/prepare_model.h"
 #include "rhea/finetune/results.h"
 #include "rhea/finetune/selection/held_out_evaluator.h"

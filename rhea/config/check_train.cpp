@@ -1,3 +1,4 @@
+#include "rhea/config/rules/rules.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
@@ -59,48 +60,20 @@ void check_optimizer(const OptimizerConfig& optimizer) {
   }
 }
 
-void check_dtype(const TrainConfig& config) {
-  if (config.training.dtype != "bfloat16") {
-    return;
-  }
-  if (!config.optimizer.is_adamw()) {
-    fail_usage("training.dtype=bfloat16 needs stochastic rounding, which optimizer.name={} lacks: use AdamW or AdamW8bit",
-               config.optimizer.name);
-  }
-  if (config.training.mixed_precision_param == "float16") {
-    fail_usage("training.dtype=bfloat16 cannot be used with float16's loss scaling: set training.mixed_precision_param=auto");
-  }
-}
-
-void check_streaming(const TrainConfig& config) {
-  const DatasetConfig& dataset = config.dataset;
-  if (!dataset.streaming) {
-    if (dataset.streaming_window_mb != DatasetConfig().streaming_window_mb) {
-      log_warning("dataset.streaming_window_mb has no effect without dataset.streaming");
-    }
-    return;
-  }
-  if (!config.base_model().empty() || dataset.format != "text") {
+void check_streaming(const DatasetConfig& dataset) {
+  if (dataset.streaming && dataset.format != "text") {
     fail_usage("dataset.streaming is for pre-training on plain text: leave it out");
   }
-  if (!dataset.columns.empty() || !dataset.weight_column.empty()) {
-    fail_usage("dataset.streaming keeps no columns: leave out dataset.columns and dataset.weight_column");
-  }
-  if (dataset.epochs < 0) {
-    fail_usage("dataset.epochs = -1 depends on the size of the data, which a stream does not know: give a number, or 0");
-  }
-  if (holds_out_examples(config.validation)) {
-    fail_usage(
-        "dataset.streaming cannot hold out documents for validation. Set validation.path or validation.split, or add "
-        "validation.enable=false");
+  if (!dataset.streaming && dataset.streaming_window_mb != DatasetConfig().streaming_window_mb) {
+    log_warning("dataset.streaming_window_mb has no effect without dataset.streaming");
   }
 }
 
 // Refuses a setting that the other settings would make useless.
 void check_choices(const TrainConfig& config) {
   check_optimizer(config.optimizer);
-  check_dtype(config);
-  check_streaming(config);
+  check_rules(RunFeatures(config), config.base_model().empty() ? "" : "fine-tuning");
+  check_streaming(config.dataset);
   if (config.validation.steps == 0) {
     fail_usage("validation.steps = 0: expected at least 1, or -1 for the whole set (validation.enable=false turns it off)");
   }

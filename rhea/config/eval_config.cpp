@@ -187,7 +187,6 @@ void check(const EvaluatorConfig& config, const TrainConfig& training) {
   require_no_effect_lost(is_set && !(config.enable && training.validation.enable), "[eval]", "eval.enable and validation.enable");
   require_no_effect_lost(selects && config.freq == 0, "eval.keep_best or eval.patience", "eval.freq");
   require_no_effect_lost(config.metric != defaults.metric && !selects, "eval.metric", "eval.keep_best or eval.patience");
-  require_no_effect_lost(selects && !training.checkpoint.enable, "eval.keep_best or eval.patience", "checkpoint.enable");
   require_no_effect_lost(config.kind == "completion", "eval.kind=completion", "task.prompt, which only rhea eval has");
 }
 

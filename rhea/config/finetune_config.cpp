@@ -9,28 +9,6 @@
 #include "rhea/core/files.h"
 
 namespace rhea {
-namespace {
-
-void check_qat(const FinetuneConfig& config) {
-  if (config.model.qat == "none") {
-    return;
-  }
-  const ParallelismConfig& parallelism = config.parallelism;
-  const std::initializer_list<std::pair<std::string_view, bool>> obstacles = {
-      {"adapter.kind=dora", config.adapter.kind == "dora"},
-      {"training.dtype=bfloat16", config.training.dtype == "bfloat16"},
-      {"adapter.dropout", config.adapter.dropout > 0},
-      {"a 16-bit result.dtype", config.result.dtype != "auto" && config.result.dtype != "float32"},
-      {"parallelism.data_parallel_shard_degree", parallelism.data_parallel_shard_degree != 1},
-      {"tensor, pipeline or context parallelism", parallelism.model_parallel_size() > 1}};
-  for (const auto& [setting, is_set] : obstacles) {
-    if (is_set) {
-      fail_usage("model.qat cannot be used with {}: it quantizes whole, merged fp32 weights. Leave out one of them", setting);
-    }
-  }
-}
-
-}  // namespace
 
 void BaseModelConfig::declare(KeyTable& keys) {
   keys.section("model", "The model to start from");
@@ -98,6 +76,11 @@ FinetuneConfig::FinetuneConfig() {
   checkpoint.keep_latest_k = 2;
 }
 
+SftConfig::SftConfig() {
+  dependent_defaults.tunes_lora = true;
+  dependent_defaults.finds_length = true;
+}
+
 void FinetuneConfig::declare(KeyTable& keys) {
   job.declare(keys);
   model.declare(keys);
@@ -115,7 +98,7 @@ void FinetuneConfig::declare(KeyTable& keys) {
 }
 
 double FinetuneConfig::result_bytes(double parameters, double trained_parameters) const {
-  const bool is_full = adapter.kind == "none";
+  const bool is_full = adapter.is_none();
   const bool trains_fp32 = training.dtype == "float32";
   const double trained_bytes = (trains_fp32 ? 4 : 2) * trained_parameters;
   double bytes = 0;
@@ -152,20 +135,12 @@ void check(const FinetuneConfig& config) {
   check_plan(config);
 }
 
-void check_dropout_layout(const FinetuneConfig& config) {
-  if (config.adapter.dropout > 0 && config.parallelism.model_parallel_size() > 1) {
-    fail_usage("adapter.dropout cannot be used with tensor, pipeline or context parallelism: set it to 0");
-  }
-}
-
 void check_plan(const FinetuneConfig& config) {
   if (config.model.path.empty()) {
     fail_usage("model.path is not set: name the model to start from (model.path=HuggingFaceTB/SmolLM2-135M-Instruct)");
   }
   check_training(config, /*has_tokenizer=*/true);
   config.check_recipe();
-  check_dropout_layout(config);
-  check_qat(config);
   check(config.eval, config);
   check_find_length(config);
   if (config.metrics.final_sample_tokens > 0) {
@@ -178,28 +153,8 @@ void check_plan(const FinetuneConfig& config) {
   if (std::ranges::find(exclude, "tokenizer") != exclude.end()) {
     fail_usage("checkpoint.exclude_from_loading=tokenizer is for pretrain: a pretrained model keeps its tokenizer");
   }
-  const LoraConfig& adapter = config.adapter;
-  if (adapter.kind == "none" && (adapter.dropout > 0 || !adapter.targets.empty() || adapter.rank_stabilized)) {
-    fail_usage("adapter.kind=none trains all weights: leave out adapter.dropout, targets and rank_stabilized");
-  }
-  if (adapter.kind == "none" && config.model.quantize != "none") {
-    fail_usage("model.quantize applies to frozen weights, and adapter.kind=none has none: leave it out");
-  }
-  if (adapter.kind == "none" && config.optimizer.loraplus_lr_ratio != 1) {
-    fail_usage("optimizer.loraplus_lr_ratio = {} needs adapter.kind=lora: leave it out", config.optimizer.loraplus_lr_ratio);
-  }
-  if (adapter.kind == "none" && config.training.mixed_precision_param == "int16") {
-    fail_usage("training.mixed_precision_param=int16 applies to frozen weights, and adapter.kind=none has none: use auto");
-  }
-  if (adapter.kind != "none" && config.training.dtype != "float32") {
-    fail_usage(
-        "training.dtype applies to full fine-tuning, and an adapter is always float32: leave it out, or add adapter.kind=none");
-  }
   if (config.result.dtype != "auto" && config.result_name() != "model") {
     fail_usage("result.dtype applies to model/: add result.merged_model=true. An adapter is always saved in float32");
-  }
-  if (adapter.kind == "none" && config.result.merged_model) {
-    fail_usage("result.merged_model=true needs adapter.kind=lora: without an adapter the whole model is written anyway");
   }
 }
 

@@ -29,6 +29,9 @@ struct LoraConfig {
   std::vector<std::string> targets;
   bool rank_stabilized = false;
   std::vector<std::string> train_tokens = {"auto"};
+
+  [[nodiscard]] bool is_none() const { return kind == "none"; }  // all weights are trained
+  [[nodiscard]] bool is_dora() const { return kind == "dora"; }
   void declare(KeyTable& keys);
 };
 
@@ -57,6 +60,8 @@ struct FinetuneDefaults {
   // A new run holds out a tenth of the data, up to a cap, and one with the tuned settings takes eval.find_length. For recipes
   // that train on the loss and have a HeldOutEvaluator.
   bool finds_length = false;
+  // Tells whether the base model has an adapter already. Empty: it has none.
+  std::function<bool()> has_adapter = {};
 };
 
 struct FinetuneConfig : TrainConfig {
@@ -71,7 +76,7 @@ struct FinetuneConfig : TrainConfig {
   void declare(KeyTable& keys) override;
   std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<FinetuneConfig>(); }
   std::string model_name() const override { return model.path; }
-  std::string result_name() const override { return adapter.kind == "none" || result.merged_model ? "model" : "adapter"; }
+  std::string result_name() const override { return adapter.is_none() || result.merged_model ? "model" : "adapter"; }
   std::string base_model() const override { return model.path; }
   double result_bytes(double parameters, double trained_parameters) const override;
   // The part of check() that differs between the recipes of finetune_recipes.h. Throws UsageError.
@@ -81,6 +86,11 @@ struct FinetuneConfig : TrainConfig {
   virtual std::string teacher() const { return {}; }
   // Returns `eval` with the defaults that the recipe derives from its own keys.
   virtual EvaluatorConfig resolved_eval() const { return eval; }
+};
+
+// The config of `rhea finetune`: with the tuned LoRA defaults, and eval.find_length unless a length is given.
+struct SftConfig : FinetuneConfig {
+  SftConfig();
 };
 
 // Returns AdamW's learning rate for a LoRA adapter on a model of this hidden size.
@@ -109,7 +119,7 @@ void check(const FinetuneConfig& config);
 void check_plan(const FinetuneConfig& config);
 // The part of it that rejects eval.find_length beside settings that fix the length or select the weights.
 void check_find_length(const FinetuneConfig& config);
-// The part of it that rejects adapter.dropout under model parallelism.
+// Deprecated: check_plan() includes it.
 void check_dropout_layout(const FinetuneConfig& config);
 
 }  // namespace rhea

@@ -17,13 +17,6 @@ std::unique_ptr<FinetuneConfig> make_config() {
   return std::make_unique<Config>();
 }
 
-std::unique_ptr<FinetuneConfig> make_tuned_config() {
-  auto config = make_config<FinetuneConfig>();
-  config->dependent_defaults.tunes_lora = true;
-  config->dependent_defaults.finds_length = true;
-  return config;
-}
-
 FinetuneRecipe recipe_row(std::string_view name, std::string_view summary, std::unique_ptr<FinetuneConfig> (*make)()) {
   return {name, summary, make, make()->dependent_defaults.full_lr};
 }
@@ -32,7 +25,7 @@ FinetuneRecipe recipe_row(std::string_view name, std::string_view summary, std::
 
 std::span<const FinetuneRecipe> finetune_recipes() {
   static const std::array recipes = {
-      recipe_row("finetune", "fine-tune a pretrained model (LoRA or full)", make_tuned_config),
+      recipe_row("finetune", "fine-tune a pretrained model (LoRA or full)", make_config<SftConfig>),
       recipe_row("dpo", "train a model on preference pairs (DPO, IPO, SimPO or ORPO)", make_config<DpoConfig>),
       recipe_row("distill", "train a model to imitate a teacher model (knowledge distillation)", make_config<DistillConfig>),
       recipe_row("grpo", "train a model on rewards for its own completions (GRPO)", make_config<GrpoConfig>),

@@ -17,6 +17,7 @@
 #include <functional>
 #include <initializer_list>
 #include <limits>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -61,6 +62,10 @@ enum class Affects {
   kResults,   // the same checkpoints, but other scores or output files
   kNothing,   // speed, memory or logging
 };
+
+// Where the value of a key came from. kDerived: a default that depends on other settings, the model or the saved run.
+enum class ValueOrigin : std::uint8_t { kDefault, kDerived, kSavedRun, kFile, kCommandLine };
+using ValueOrigins = std::map<std::string, ValueOrigin>;  // by section.key
 
 using Field = std::variant<bool*, std::int64_t*, double*, std::string*, std::vector<std::string>*, std::vector<double>*>;
 using Value = std::variant<bool, std::int64_t, double, std::string, std::vector<std::string>, std::vector<double>>;
@@ -129,6 +134,8 @@ class KeyTable {
   // parse_config() fills it in after reading everything. It must live as long as the table.
   void record_invocation(Invocation* invocation) { invocation_ = invocation; }
   Invocation* invocation() const { return invocation_; }
+  void record_origins(ValueOrigins* origins) { origins_ = origins; }  // likewise
+  ValueOrigins* origins() const { return origins_; }
 
   const std::vector<SectionHelp>& sections() const { return sections_; }
   const std::vector<Key>& keys() const { return keys_; }
@@ -163,6 +170,7 @@ class KeyTable {
   std::vector<SectionHelp> sections_;
   std::vector<Key> keys_;
   Invocation* invocation_ = nullptr;
+  ValueOrigins* origins_ = nullptr;
   bool allows_other_sections_ = false;
   bool allows_other_keys_ = false;
   DependentDefaults dependent_defaults_;

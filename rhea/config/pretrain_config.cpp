@@ -1,5 +1,6 @@
 #include "rhea/config/pretrain_config.h"
 
+#include "rhea/config/rules/rules.h"
 #include "rhea/core/error.h"
 
 namespace rhea {
@@ -39,13 +40,8 @@ void check_data(const PretrainConfig& config) {
 }
 
 void check_plan(const PretrainConfig& config) {
-  if (config.training.mixed_precision_param == "int16") {
-    fail_usage("training.mixed_precision_param=int16 applies to frozen weights, and pre-training has none: use auto");
-  }
+  check_rules(RunFeatures(config), "pre-training");
   check_training(config, /*has_tokenizer=*/false);
-  if (config.optimizer.loraplus_lr_ratio != 1) {
-    fail_usage("optimizer.loraplus_lr_ratio is for finetune: pre-training has no LoRA adapter");
-  }
   const std::int64_t model_vocab = config.model.vocab_size, tokenizer_vocab = config.tokenizer.vocab_size;
   if (model_vocab > 0 && tokenizer_vocab > model_vocab) {
     fail_usage("tokenizer.vocab_size = {} is larger than model.vocab_size = {}: the model needs an embedding for each token",

@@ -175,7 +175,23 @@ std::string run_config_text(const TrainConfig& config) {
   return comment + text_of(settings_of(config));
 }
 
+ValueOrigin origin_of(const Key& key) {
+  if (!key.is_given) {
+    return to_toml(key.field) == key.default_value ? ValueOrigin::kDefault : ValueOrigin::kDerived;
+  }
+  if (key.origin == "command line") {
+    return ValueOrigin::kCommandLine;
+  }
+  const fs::path file = key.origin.substr(0, key.origin.rfind(':'));
+  return run_folder_of(file) ? ValueOrigin::kSavedRun : ValueOrigin::kFile;
+}
+
 void note_invocation(const KeyTable& keys, const std::string& program) {
+  if (keys.origins() != nullptr) {
+    for (const Key& key : keys.keys()) {
+      (*keys.origins())[key.full_name()] = origin_of(key);
+    }
+  }
   Invocation* invocation = keys.invocation();
   if (invocation == nullptr) {
     return;

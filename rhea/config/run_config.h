@@ -53,6 +53,9 @@ void adopt_run_folder(KeyTable& keys, const std::filesystem::path& config);
 // of earlier releases are, that stays the default, so that the run resumes on the tokens that it started with.
 void keep_verbatim_chats(KeyTable& keys);
 
+// A run's config.toml gives every key, whether the user has chosen it or not, so it is an origin of its own.
+ValueOrigin origin_of(const Key& key);
+
 // Tells whether validation takes a share of the training data.
 bool holds_out_examples(const ValidationConfig& validation);
 

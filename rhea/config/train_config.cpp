@@ -17,6 +17,7 @@ void JobConfig::declare(KeyTable& keys) {
   keys.add("print_config", &print_config, "print the resolved configuration at the start");
   keys.add("recipe", &recipe, "the recipe that this config is for; empty: inferred from its keys");
   keys.record_invocation(&invocation);
+  keys.record_origins(&origins);
   keys.set_affects(Affects::kNothing);
 }
 

@@ -19,6 +19,7 @@ struct JobConfig {
   bool print_config = false;
   Invocation invocation;  // not a key: how the program was started
   std::string recipe = {};
+  ValueOrigins origins = {};  // not a key
   void declare(KeyTable& keys);
 };
 

@@ -12,6 +12,10 @@
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/finetune/chat_tokens.h"
 #include "rhea/finetune/stop_tokens.h"
+#include "rhea/hub/hub.h"
+#include "rhea/hub/model_files.h"
+#include "rhea/hub/ollama_store.h"
+#include "rhea/hub/snapshot.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/gguf/export_check.h"
 #include "rhea/pretrained/long_rope.h"
@@ -79,7 +83,6 @@ Provenance recorded_provenance(const fs::path& checkpoint, const std::string& mo
 Provenance identify_base(const std::string& name, const Pretrained& base) {
   return {.base = fs::exists(name) ? fs::canonical(name).string() : name,
           .pinned_base = base.adapter.empty() ? base.pinned_base : fs::canonical(base.adapter).string(),
-          .base_fingerprint = weights_fingerprint(base, /*with_adapter=*/true),
           .system_prompt = base.system_prompt,
           .chat_date = base.chat_date,
           .stop_tokens = base.end_tokens,
@@ -171,8 +174,8 @@ void require_same_qat(const FinetuneConfig& config, const Provenance& recorded, 
 
 void log_learning_rate(const FinetuneConfig& config, const Pretrained& base) {
   constexpr double kHighForAllWeights = 1e-4;
-  const bool is_full = config.adapter.kind == "none";
-  const char* adapter = !base.adapter.empty() ? "adapter" : config.adapter.kind == "dora" ? "DoRA" : "LoRA";
+  const bool is_full = config.adapter.is_none();
+  const char* adapter = !base.adapter.empty() ? "adapter" : config.adapter.is_dora() ? "DoRA" : "LoRA";
   log_info("{} fine-tuning with optimizer.lr = {}", is_full ? "full" : adapter, config.optimizer.lr);
   if (is_full && config.optimizer.name != "SGD" && config.optimizer.lr >= kHighForAllWeights) {
     log_warning("this learning rate suits LoRA, but full fine-tuning may forget what the model knew: 5e-6 to 5e-5 is usual");
@@ -181,13 +184,42 @@ void log_learning_rate(const FinetuneConfig& config, const Pretrained& base) {
 
 }  // namespace
 
+Pretrained open_model_header(const std::string& name, bool needs_tokenizer) {
+  if (!looks_like_hub_name(name) || is_ollama_name(name) || !parse_model_name(name)) {
+    return open_new_base(name);
+  }
+  Pretrained header{.name = name, .args = read_model_args(name)};
+  if (!needs_tokenizer) {
+    return header;
+  }
+  const HubSnapshot snapshot(*parse_model_name(name));
+  std::vector<RepositoryFile> files = choose_model_files(snapshot.name(), snapshot.files());
+  const auto has = [&](std::string_view path) { return std::ranges::count(files, path, &RepositoryFile::path) > 0; };
+  if (!has("config.json") || has("adapter_config.json")) {
+    return open_pretrained(name);
+  }
+  std::erase_if(files, [](const RepositoryFile& file) { return file.path.ends_with(".safetensors"); });
+  snapshot.download(files);
+  header.tokenizer = snapshot.folder();
+  if (const auto eos = load_tokenizer(header.tokenizer)->eos_id()) {
+    header.end_tokens.push_back(*eos);
+  }
+  return header;
+}
+
 Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder) {
   const auto& checkpoints = folder.start().checkpoints;
-  Pretrained base =
-      checkpoints.empty() ? open_new_base(config.model.path) : open_starting_model(checkpoints.front(), config.model.path);
+  Pretrained base;
+  if (!checkpoints.empty()) {
+    base = open_starting_model(checkpoints.front(), config.model.path);
+  } else if (folder.access() == RunFolder::Access::kWrite) {
+    base = open_new_base(config.model.path);
+  } else {
+    base = open_model_header(config.model.path, /*needs_tokenizer=*/!config.dataset.path.empty() || !config.teacher().empty());
+  }
   restore_portable_name(base, config.model.path);
   require_input_survives(config, "the base of model.path", base.pinned_base);
-  if (config.model.quantize != "none") {
+  if (config.model.quantize != "none" && base.weights != nullptr) {
     request_quantization(base, config.model.quantize);
   }
   return base;
@@ -201,12 +233,15 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
     adopt_rope_factors(folder.start().checkpoints.front(), base);
   }
   choose_rope_factors(base, config.training.seq_len);
-  if (const auto reason = why_not_exportable(base, config.dataset.chat_template)) {
+  if (const auto reason = base.weights ? why_not_exportable(base, config.dataset.chat_template) : std::nullopt) {
     log_warning("{}", *reason);
   }
   Provenance provenance = identify_base(config.model.path, base);
+  if (folder.access() == RunFolder::Access::kWrite || !folder.start().checkpoints.empty()) {
+    provenance.base_fingerprint = weights_fingerprint(base, /*with_adapter=*/true);
+  }
   provenance.data_fingerprint = fmt::format("{:016x}", hash_of_tokens(dataset.corpora));
-  provenance.quantization = config.adapter.kind == "none" ? "" : base.quantization;
+  provenance.quantization = config.adapter.is_none() ? "" : base.quantization;
   choose_qat_type(config, base);
   provenance.qat_type = base.qat_type;
   if (folder.start().checkpoints.empty()) {
@@ -224,7 +259,9 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
     }
     provenance.trained_tokens = recorded.trained_tokens;
   }
-  keep_base_checkpoint(provenance.pinned_base, config.job.dump_folder);
+  if (folder.is_writer()) {
+    keep_base_checkpoint(provenance.pinned_base, config.job.dump_folder);
+  }
   log_learning_rate(config, base);
   warn_of_prompt_template(config.dataset);
   return provenance;

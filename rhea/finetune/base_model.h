@@ -9,7 +9,12 @@ class RunFolder;
 struct Dataset;
 struct FinetuneConfig;
 
-// Opens model.path. A resumed run gets the checkpoint or hub commit that it started from.
+// Opens a model without downloading its safetensors, and then has no `weights`. A GGUF file contains its tokenizer and an adapter
+// may use its base's, so these are opened in full.
+Pretrained open_model_header(const std::string& name, bool needs_tokenizer);
+
+// Opens model.path, or only its header for a folder that is not written. A resumed run gets the checkpoint or hub commit that it
+// started from.
 Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder);
 
 // Gives `base` the stop token, prompt settings and model.qat of the run, chooses the tokens whose embeddings are trained, and

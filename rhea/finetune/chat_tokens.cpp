@@ -85,7 +85,7 @@ std::vector<std::int32_t> choose_trained_tokens(const LoraConfig& config, const 
                                                 const Tokenizer& tokenizer) {
   const std::vector<std::string>& names = config.train_tokens;
   const auto is = [&names](std::string_view word) { return names.size() == 1 && names.front() == word; };
-  if (names.empty() || is("none") || (is("auto") && (dataset.format == nullptr || !base.adapter.empty()))) {
+  if (names.empty() || is("none") || (is("auto") && (dataset.format == nullptr || !base.adapter.empty() || !base.weights))) {
     return {};
   }
   if (!base.adapter.empty()) {

@@ -35,7 +35,7 @@ PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const Wo
                             const Pretrained& base, const Provenance& plan) {
   PreparedModel prepared = configure_model(model, config, world, mesh);
   // Ranks that keep only shards take them from the mapped file, so the full model is never on a device.
-  const bool is_full = config.adapter.kind == "none";
+  const bool is_full = config.adapter.is_none();
   const bool keeps_shards = prepared.layout.is_sharded() && (is_full || shards_frozen_weights(config, world.device()));
   const at::Device device = keeps_shards ? at::kCPU : world.device();
   if (is_full || config.result.dtype != "auto") {  // the result is made of the stored values

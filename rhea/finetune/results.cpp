@@ -16,7 +16,9 @@
 #include "rhea/parallel/layout.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/pretrained/result_step.h"
+#include "rhea/train/checkpointer.h"
 #include "rhea/train/progress.h"
+#include "rhea/train/run/identity.h"
 #include "rhea/train/training_state.h"
 
 #include <ATen/ops/from_file.h>
@@ -54,7 +56,7 @@ std::unique_ptr<Model> gather_master_weights(const FinetuneConfig& config, const
 // itself.
 std::unique_ptr<Model> gather_for_saving(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
                                          bool evaluates) {
-  if (parts.layout.is_sharded() && config.adapter.kind == "none") {
+  if (parts.layout.is_sharded() && config.adapter.is_none()) {
     return gather_master_weights(config, base, parts);
   }
   if (!evaluates && std::ranges::any_of(parts.state.model.parameters(), is_frozen_shard)) {
@@ -92,6 +94,7 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
   if (parts.state.progress.stopped) {
     return;
   }
+  evaluator.select_model();
   if (evaluator.was_interrupted() && config.checkpoint.enable) {
     log_info("stopped before the results were written. To finish: rhea resume {}", config.job.dump_folder);
     return;
@@ -103,8 +106,10 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
   Model& model = gathered ? *gathered : parts.state.model;
   if (parts.world.rank() == 0) {
     const Progress& progress = parts.state.progress;
-    ResultRecord record{
-        .step = progress.step, .best_step = evaluator.restored_step(), .has_stopped_early = progress.stopped_early};
+    ResultRecord record{.step = progress.step,
+                        .best_step = evaluator.restored_step(),
+                        .has_stopped_early = progress.stopped_early,
+                        .settings = parts.checkpointer.identity().stamp()};
     if (evaluates) {
       record.files = {kEvalResultsName, kEvalExamplesName};
     }

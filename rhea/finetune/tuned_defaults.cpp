@@ -10,12 +10,10 @@ void resolve_model_defaults(FinetuneConfig& config, KeyTable& keys) {
   config.dependent_defaults.hidden_size = [path = config.model.path] {
     return std::visit([](const auto& args) { return args.dim; }, read_model_args(path));
   };
+  config.dependent_defaults.has_adapter = [path = config.model.path] {
+    return std::filesystem::exists(path) && !open_pretrained(path).adapter.empty();
+  };
   resolve_defaults(config, keys, resumed_config(config.job.dump_folder));
-}
-
-void apply_tuned_defaults(FinetuneConfig& config, KeyTable& keys) {
-  config.dependent_defaults.tunes_lora = true;
-  resolve_model_defaults(config, keys);
 }
 
 bool parse_finetune_config(FinetuneConfig& config, const Program& program, int argc, char** argv) {

@@ -10,7 +10,7 @@ namespace rhea {
 // through.
 void resolve_model_defaults(FinetuneConfig& config, KeyTable& keys);
 
-// Turns the tuned LoRA defaults on, and resolves them.
+// Deprecated: use SftConfig. Turns the tuned LoRA defaults on, and resolves them.
 void apply_tuned_defaults(FinetuneConfig& config, KeyTable& keys);
 
 // Parses and checks the arguments, with the tuned defaults.

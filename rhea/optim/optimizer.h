@@ -89,6 +89,9 @@ class Optimizer {
 
   // Tells where a shard lies in its full tensor, so that stochastic rounding does not depend on the layout.
   void place_shard(std::string_view name, ops::ElementIndex index);
+  // A recipe's own tensors, which are saved and healed beside state(). TrainingRun::register_state() adds them.
+  void add_recipe_state(std::function<TensorMap()> read) { recipe_state_.push_back(std::move(read)); }
+  const std::vector<std::function<TensorMap()>>& recipe_state() const { return recipe_state_; }
 
  private:
   struct Group {
@@ -100,6 +103,7 @@ class Optimizer {
 
   std::vector<Group> groups_;
   at::Tensor step_;
+  std::vector<std::function<TensorMap()>> recipe_state_;
 };
 
 struct MuonOptions {

@@ -25,6 +25,7 @@
 #include <vector>
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/optim/optimizer.h"
+#include "rhea/train/build.h"
 
 namespace rhea {
 namespace {
@@ -70,6 +71,9 @@ Checkpointer::Checkpointer(const TrainConfig& config, const World& world, const 
   }
   text_.config_toml = run_config_text(config);
   text_.files = tokenizer_files(tokenizer.file(), config.dataset.chat_template);
+  if (!identity().stamp().empty()) {
+    text_.files[RunIdentity::kFileName] = identity().json();
+  }
   if (!config.job.invocation.source.empty()) {
     text_.files[kRecipeSourceName] = config.job.invocation.source;
   }
@@ -77,6 +81,10 @@ Checkpointer::Checkpointer(const TrainConfig& config, const World& world, const 
 
 const StartingPoint& Checkpointer::start() const {
   return folder_.start();
+}
+
+const RunIdentity& Checkpointer::identity() const {
+  return folder_.identity();
 }
 
 bool Checkpointer::is_async() const {
@@ -101,6 +109,11 @@ std::optional<std::int64_t> Checkpointer::load(const TrainingState& state) {
   if (start.resumes && config_.checkpoint.load_step != state.progress.step) {
     folder_.stop_if_complete(start.checkpoints.front(), /*epochs_are_over=*/state.loader.steps_left() == 0);
   }
+  const std::string limit = reason_to_stop(state.progress, build_budget(config_.training));
+  if (!limit.empty() && !start.checkpoints.empty() && identity().has_other_data_than(start.checkpoints.front())) {
+    fail_usage("{} has reached {}, so no step would train on the new data. Raise that limit", start.checkpoints.front().string(),
+               limit);
+  }
   check_disk_space(config_, state, layout_, world_, text_);
   world_.wait_for_all();
   folder_.begin(state.progress.step);
@@ -114,6 +127,7 @@ std::optional<std::int64_t> Checkpointer::load(const TrainingState& state) {
     return std::nullopt;
   }
   saved_step_ = state.progress.step;
+  saved_weights_ = weight_checksum(state.model);
   return saved_step_;
 }
 
@@ -181,6 +195,7 @@ void Checkpointer::save(const TrainingState& state, bool model_only) {
   const auto pulse = watch_writers(world_, config_);
   manager_->save(state.progress.step, snapshot_of(state, model_only));
   saved_step_ = state.progress.step;
+  saved_weights_ = weight_checksum(state.model);
 }
 
 void Checkpointer::save_weights(const TrainingState& state, const fs::path& folder, std::map<std::string, std::string> files) {

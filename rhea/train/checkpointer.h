@@ -17,6 +17,7 @@
 namespace rhea {
 
 class RunFolder;
+class RunIdentity;
 class Tokenizer;
 class World;
 struct PretrainConfig;
@@ -35,6 +36,9 @@ class Checkpointer {
 
   // Returns what load() loads.
   const StartingPoint& start() const;
+  const RunIdentity& identity() const;
+  // Returns the weight_checksum() of the run's newest checkpoint on this rank.
+  std::int64_t saved_weights() const { return saved_weights_; }
 
   // Every `interval` steps. The loop is held for the copy only. A save that fails (a full disk) does not end the run: it is
   // warned of and tried again a minute later. Throws Error when a weight is not finite: nothing that cannot be trained on
@@ -77,6 +81,7 @@ class Checkpointer {
   std::unique_ptr<CheckpointManager> manager_;                   // null before load(), and without [checkpoint] enable
   std::optional<std::shared_ptr<ProcessGroup>> weight_writers_;  // of save_weights(), once it was called
   std::int64_t saved_step_ = -1;
+  std::int64_t saved_weights_ = -1;
   std::chrono::milliseconds retry_pause_ = std::chrono::minutes(1);
   std::optional<std::chrono::steady_clock::time_point> failed_at_;
 };

@@ -54,24 +54,23 @@ std::string own_name() {
 RunFolder::RunFolder(const TrainConfig& config, const World& world, RequireSameModel require_same_model)
     : RunFolder(config, world, std::move(require_same_model), ResultRules()) {}
 
-RunFolder::RunFolder(const TrainConfig& config, const World& world, RequireSameModel require_same_model, ResultRules results)
+RunFolder::RunFolder(const TrainConfig& config, const World& world, RequireSameModel require_same_model, ResultRules results,
+                     Access access)
     : config_(config),
       world_(world),
       require_same_model_(std::move(require_same_model)),
       results_(std::move(results)),
+      access_(access),
       folder_(config.job.dump_folder),
       checkpoints_((folder_ / config.checkpoint.folder).lexically_normal()),
       request_(describe_request(config.checkpoint)) {
   try {
-    if (world.rank() == 0) {
-      protect_inputs(config);
-      lock();
+    open();
+  } catch (const Stopped&) {
+    leave_no_trace();
+    if (access == Access::kWrite) {
+      throw;  // a finished run is valid for whoever only reads it
     }
-    world.wait_for_all();  // nobody looks before the folder has come to rest
-    if (config.checkpoint.enable) {
-      require_shared_folder(folder_, world);
-    }
-    look_again();
   } catch (...) {
     leave_no_trace();
     throw;
@@ -84,6 +83,23 @@ RunFolder::RunFolder(const TrainConfig& config, const World& world, RequireSameM
                                                    ? "the trained model will not be saved"
                                                    : "only a run that reaches its end leaves a model behind");
   }
+}
+
+void RunFolder::open() {
+  if (access_ == Access::kIgnore) {
+    return;
+  }
+  if (world_.rank() == 0) {
+    protect_inputs(config_);
+  }
+  if (is_writer()) {
+    lock();
+  }
+  world_.wait_for_all();  // nobody looks before the folder has come to rest
+  if (config_.checkpoint.enable) {
+    require_shared_folder(folder_, world_);
+  }
+  look_again();
 }
 
 void RunFolder::look_again() {
@@ -121,7 +137,7 @@ RunFolder::~RunFolder() {
 }
 
 bool RunFolder::is_writer() const {
-  return world_.rank() == 0;
+  return world_.rank() == 0 && access_ == Access::kWrite;
 }
 
 void RunFolder::leave_no_trace() const {

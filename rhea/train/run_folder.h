@@ -16,6 +16,7 @@
 
 #include "rhea/config/changed_settings.h"
 #include "rhea/core/file_lock.h"
+#include "rhea/train/run/identity.h"
 
 #include <cstdint>
 #include <filesystem>
@@ -51,20 +52,28 @@ struct ResultRules {
 
 class RunFolder {
  public:
+  // kRead: takes no lock and changes nothing. kIgnore: also takes the folder for empty.
+  enum class Access : std::uint8_t { kWrite, kRead, kIgnore };
+
   // All ranks together. Rank 0 takes the lock, and waits some seconds for a run that is just ending.
   RunFolder(const PretrainConfig& config, const World& world);
-  RunFolder(const FinetuneConfig& config, const World& world);  // defined in rhea/finetune
+  RunFolder(const PretrainConfig& config, const World& world, Access access);
+  RunFolder(const FinetuneConfig& config, const World& world);  // deprecated: a FinetunePlan has one
   // For another recipe. RequireSameModel throws UsageError unless a run with the configuration `before` trains the same model as
   // this one; `folder` holds that run, and `advice` ends the message.
   using RequireSameModel = std::function<void(const TrainConfig& before, const std::string& folder, std::string_view advice)>;
   RunFolder(const TrainConfig& config, const World& world, RequireSameModel require_same_model);
-  RunFolder(const TrainConfig& config, const World& world, RequireSameModel require_same_model, ResultRules results);
+  RunFolder(const TrainConfig& config, const World& world, RequireSameModel require_same_model, ResultRules results,
+            Access access = Access::kWrite);
   RunFolder(const RunFolder&) = delete;
   RunFolder& operator=(const RunFolder&) = delete;
   ~RunFolder();  // leaves no trace of a run that never began
 
   const StartingPoint& start() const { return start_; }
-  bool is_writer() const;  // rank 0
+  bool is_writer() const;  // rank 0, with Access::kWrite
+  Access access() const { return access_; }
+  // Of the run that is starting. Its parts are set as they become known, before Checkpointer::load().
+  RunIdentity& identity() { return identity_; }
   // Looks for it again, on all ranks together. Other processes may write into checkpoint.folder too, and delete old checkpoints.
   void look_again();
 
@@ -80,6 +89,7 @@ class RunFolder {
   const std::string& request() const { return request_; }
 
  private:
+  void open();
   void lock();
   void leave_no_trace() const;
   void require_no_other_checkpoints() const;
@@ -91,6 +101,7 @@ class RunFolder {
   StartingPoint find_initial_start() const;
   std::string reason_to_end(const std::filesystem::path& checkpoint) const;
   bool has_results(const std::filesystem::path& checkpoint) const;
+  std::string changes_since_end(const std::filesystem::path& checkpoint, bool lacks_results) const;
   void keep_recipe_source(std::int64_t step) const;
   // Returns folder/NAME-1, or the next number that is free.
   static std::filesystem::path unused_name(const std::filesystem::path& folder, std::string_view name);
@@ -101,6 +112,8 @@ class RunFolder {
   const World& world_;
   RequireSameModel require_same_model_;
   ResultRules results_;
+  Access access_;
+  RunIdentity identity_;
   std::filesystem::path folder_, checkpoints_;
   std::string request_;
   bool made_folder_ = false, made_lock_ = false, began_ = false;

@@ -65,6 +65,8 @@ class RunLog {
   [[deprecated("set progress.stopped and drop the last argument")]]
   void finish(Progress progress, const Budget& budget, const std::string& last_checkpoint, bool interrupted);
 
+  bool is_finished() const { return logger_ == nullptr; }
+
  private:
   void log_head(const Model& model) const;
   void log_activations(std::int64_t measured_bytes);

@@ -1,6 +1,7 @@
 #include "rhea/train/training_state.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/hash.h"
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/models/model.h"
@@ -13,6 +14,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <ATen/ops/stack.h>
 #include <algorithm>
 #include <cmath>
 
@@ -99,6 +101,17 @@ SomeRows in_blocks(SomeRows rows) {
   return rows;
 }
 
+// "PARAMETER.recipe:NAME" is sharded like the parameter, if it has that shape.
+void add_recipe_state(const TensorMap& tensors, Snapshot& snapshot) {
+  for (const auto& [name, tensor] : tensors) {
+    snapshot.optimizer.emplace(name, tensor);
+    const std::string parameter = name.substr(0, name.find(kRecipeStateMark));
+    if (snapshot.sharded.contains(parameter) && snapshot.model.at(parameter).sizes() == tensor.sizes()) {
+      snapshot.sharded[name] = snapshot.sharded.at(parameter);
+    }
+  }
+}
+
 void require_same_base(const TrainingState& state, const std::string& values_json, const std::string& source) {
   const std::string base = with_values(values_json, [](const json& values) { return values.value("base", ""); });
   if (base != state.base) {
@@ -143,6 +156,9 @@ Snapshot gather(const TrainingState& state, const std::string& request, bool mod
         snapshot.sharded[name] = has_blocks ? in_blocks(rows->second) : rows->second;
       }
     }
+    for (const auto& read : state.optimizer.recipe_state()) {
+      add_recipe_state(read(), snapshot);
+    }
   }
   json values = {{"progress", to_json(state.progress)},
                  {"data", json::parse(to_json(state.loader.position()))},
@@ -167,6 +183,22 @@ std::string fingerprint(const Model& model) {
   return frozen_fingerprint(model);
 }
 
+std::int64_t weight_checksum(const Model& model) {
+  // A wrapping integer sum runs on the tensor's device at memory speed; a wider accumulator would copy the tensor first.
+  std::vector<at::Tensor> sums;
+  for (const Parameter& parameter : model.parameters()) {
+    if (parameter.is_trained()) {
+      const at::Tensor values = parameter.kept().detach();
+      const at::ScalarType bits = values.element_size() == 2 ? at::kShort : at::kInt;
+      sums.push_back(values.view(bits).sum(bits).to(at::kInt));
+    }
+  }
+  const at::Tensor all = at::stack(sums).cpu();
+  Xxh64 hash;
+  hash.update(all.const_data_ptr(), all.nbytes());
+  return static_cast<std::int64_t>(hash.digest() >> 1);
+}
+
 Progress progress_of(const std::string& values_json) {
   return with_values(values_json, [](const json& values) { return progress_from(values.at("progress")); });
 }
@@ -177,7 +209,10 @@ std::string request_of(const std::string& values_json) {
 
 void restore(const TrainingState& state, const std::filesystem::path& checkpoint, const std::vector<std::string>& exclude) {
   const bool keeps_optimizer = std::find(exclude.begin(), exclude.end(), "optimizer") != exclude.end();
-  const CheckpointIndex index = read_checkpoint_index(checkpoint);
+  CheckpointIndex index = read_checkpoint_index(checkpoint);
+  if (state.optimizer.recipe_state().empty()) {  // register_state() restores it later
+    std::erase_if(index.optimizer, [](const auto& entry) { return entry.first.find(kRecipeStateMark) != std::string::npos; });
+  }
   if (index.optimizer.empty() && !keeps_optimizer) {
     fail(
         "{} holds only a model, no optimizer state. Load it with checkpoint.initial_load_path, or add "

@@ -16,6 +16,9 @@ class Optimizer;
 class OutlierGuard;
 struct Progress;
 
+// Precedes the name that a recipe has given to state of its own, among the optimizer's tensors.
+inline constexpr const char* kRecipeStateMark = ".recipe:";
+
 // The parts that change during training, by reference. The schedule is a function of progress.step, and random numbers
 // are functions of seed and position, so neither has a state of its own.
 struct TrainingState {
@@ -31,6 +34,8 @@ struct TrainingState {
 
 // Of the frozen weights: other ones have another. Reads a part of each.
 std::string fingerprint(const Model& model);
+// Covers every trained parameter shard of this rank. Any single flipped bit changes the result, which is never negative.
+std::int64_t weight_checksum(const Model& model);
 
 // The snapshot shares the tensors: save it before the next step changes them. model_only leaves the optimizer out. `request` is
 // kept for request_of().

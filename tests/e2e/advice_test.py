@@ -163,7 +163,7 @@ def advice_on_a_reward_program(folder):
 def advice_on_sequences(folder):
     long = write(folder, "a.jsonl", [{"question": "Tea?", "answer": "Yes." * 9}, {"question": "?", "answer": "No."}])
     follow(folder, [long, "training.seq_len=40"], {"are longer than": "Yes." * 9})
-    follow(folder, [long, "training.steps=999"], {"To train for all steps": "valid"}, "validate")
+    follow(folder, [long, "training.steps=999", "dataset.epochs=-1"], {"To train for all steps": "valid"}, "validate")
     text = write(folder, "b.txt", "Notes. " * 9)
     follow(folder, [text, "training.seq_len=16", "dataset.overlong=drop"], {"cuts or drops them": "Notes."})
 

@@ -1,11 +1,13 @@
-"""The best weights and the length that a fine-tune found do not outlive its data."""
+"""What a fine-tune has found, selected and scored belongs to its data, and to all of it."""
 
 import json
 import random
+import re
 import shutil
 
 import pytest
-from program import losses, rhea, tensors
+from finetune_replicas_test import FinetuneJob
+from program import losses, metrics, rhea, tensors
 from tiny_base import make_base
 
 SETTINGS = """model.path=base dataset.path=data.jsonl dataset.cache_folder=cache training.seq_len=128 training.global_batch_size=2
@@ -40,7 +42,6 @@ def remove_results(run):
         (run / name).unlink()
 
 
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason="a run that restarts at step 0 keeps best/ from the old data")
 def test_a_restarted_run_inherits_no_weights(tmp_path, run):
     remove_results(run)
     shutil.rmtree(run / "checkpoint")  # as after a kill before the first checkpoint
@@ -49,13 +50,88 @@ def test_a_restarted_run_inherits_no_weights(tmp_path, run):
     assert [name for name in fresh if restarted[name] != fresh[name]] == []
 
 
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason="the length that was found is restored for other data")
-def test_a_resume_on_other_data_searches_again_or_is_refused(tmp_path, run):
+def result_of(run):
+    return json.loads((run / "result.json").read_text())
+
+
+def rerun(command, folder, *overrides):
+    arguments = [*SETTINGS, "validation.path=held_out.jsonl", "job.dump_folder=run", *overrides]
+    return rhea(command, *arguments, cwd=folder, check=False)
+
+
+@pytest.mark.parametrize("was_killed", [False, True])
+def test_a_resume_on_other_data_trains_on_it_and_ships_that(tmp_path, run, was_killed):
     old_length = max(losses(run))
-    remove_results(run)
-    shutil.rmtree(run / f"checkpoint/step-{old_length}")  # as after a kill late in the decay
-    result = rhea("resume", run, "checkpoint.exclude_from_loading=data", cwd=tmp_path, check=False)
-    is_refused = result.returncode == 2
-    if not is_refused:
-        result.check_returncode()
-    assert is_refused or max(losses(run)) > old_length
+    if was_killed:  # late in the decay
+        remove_results(run)
+        shutil.rmtree(run / f"checkpoint/step-{old_length}")
+    rhea("resume", run, "checkpoint.exclude_from_loading=data", "eval.keep_best=true", "eval.freq=5", cwd=tmp_path)
+    assert result_of(run)["step"] > old_length + 30
+    (best,) = (run / "best").glob("step-*[0-9]")
+    last = run / f"checkpoint/step-{result_of(run)['step']}"
+    assert (best / "rhea.json").read_text() == (last / "rhea.json").read_text()
+
+
+def test_a_new_run_does_not_inherit_the_found_length(tmp_path, run):
+    start = [f"checkpoint.initial_load_path={run}", "checkpoint.initial_load_model_only=false"]
+    new = train(tmp_path, "new", *start, "checkpoint.exclude_from_loading=data,lr_scheduler")
+    assert len(losses(new)) > 30
+
+
+@pytest.mark.parametrize("command", ["finetune", "validate"])
+@pytest.mark.parametrize("overrides", [[], ["training.steps=5", "checkpoint.exclude_from_loading=data"]])
+def test_a_run_at_its_limit_is_not_done_with_other_data(tmp_path, run, command, overrides):
+    result = rerun(command, tmp_path, *overrides)
+    assert result.returncode == 2 and "has changed" in result.stderr
+
+
+def test_an_edited_validation_file_is_scored_again(tmp_path, run):
+    write_answers(tmp_path / "data.jsonl", "abcd")
+    assert "nothing to do" in rerun("finetune", tmp_path).stderr
+    write_answers(tmp_path / "held_out.jsonl", "abcd", range(300, 315))
+    assert rerun("finetune", tmp_path).returncode == 0
+    assert "Q314" in (run / "eval/examples.jsonl").read_text()
+    assert "nothing to do" in rerun("finetune", tmp_path).stderr
+
+
+def test_a_finished_run_notices_an_edited_reward_script(tmp_path, run):
+    command = ["grpo", "model.path=base", "dataset.path=held_out.jsonl", "job.dump_folder=grpo", "training.steps=1"]
+    command += ["training.seq_len=64", "grpo.max_new_tokens=2", "grpo.rewards=program", "grpo.reward_command=sh reward.sh"]
+    (tmp_path / "reward.sh").write_text("while read -r line; do echo 1; done")
+    rhea(*command, cwd=tmp_path)
+    (tmp_path / "reward.sh").write_text("while read -r line; do echo 2; done")
+    result = rhea(*command, cwd=tmp_path, check=False)
+    assert result.returncode == 2 and "the reward program has changed" in result.stderr
+
+
+def test_the_texts_of_a_mixture_count_for_its_length_and_verdict(tmp_path, run):
+    write_answers(tmp_path / "replay.jsonl", "abcd", range(400, 530))
+    texts = ({"text": f"the quick brown fox {i} jumps over the lazy dog"} for i in range(300))
+    (tmp_path / "texts.jsonl").write_text("".join(json.dumps(text) + "\n" for text in texts))
+    mixture = ["model.path=run", "dataset.path=replay.jsonl,texts.jsonl", "optimizer.lr=3e-4", "job.dump_folder=mixed"]
+    said = " ".join(rhea("finetune", *SETTINGS, *mixture, cwd=tmp_path).stdout.split())
+    rhea("finetune", *SETTINGS, *mixture, "dataset.epochs=6", "job.dump_folder=longest", cwd=tmp_path)
+    found, longest = (metrics(tmp_path / name)[-1]["validation_loss"] for name in ("mixed", "longest"))
+    assert found < 1.2 * longest
+    assert float(re.search(r"Verdict: on all held-out data.*? to (\d+\.\d+)", said)[1]) == pytest.approx(found, abs=1e-3)
+
+
+def test_explicit_steps_win_over_the_default_epochs(tmp_path, run):
+    for steps in (150, 160):
+        assert max(losses(train(tmp_path, "steps", "dataset.path=held_out.jsonl", f"training.steps={steps}"))) == steps
+
+
+def test_qat_from_the_best_weights_has_the_rate_of_qat_from_the_run(tmp_path, run):
+    def rate(model):
+        plan = rhea("validate", f"model.path={model}", "model.qat=q4_0", "training.seq_len=128", cwd=tmp_path).stdout
+        return float(re.search(r"learning rate (\S+)", plan)[1])
+
+    assert rate("run/best") == rate("run") < rate("base")
+
+
+def test_a_finished_replica_writes_results_without_a_lighthouse(tmp_path, run, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    job = FinetuneJob(tmp_path, "job", [*SETTINGS, "dataset.epochs=1"], replicas=1)
+    job.wait_for_the_end()
+    rhea("resume", job.run(0), "result.merged_model=true", timeout=30)
+    assert (job.run(0) / "model/model.safetensors").exists()

@@ -30,24 +30,24 @@ def write_tokenizer(folder):
     (folder / "tokenizer_config.json").write_text(json.dumps(config))
 
 
-def make_base(folder, seed=0, tied=True, untrained=None):
+def make_base(folder, seed=0, tied=True, untrained=None, dim=DIM):
     """With untrained="zero" or "alike", the rows of the chat tokens look like those of a base model."""
     folder = pathlib.Path(folder)
     folder.mkdir(parents=True, exist_ok=True)
     random = np.random.default_rng(seed)
-    tensors = {"model.norm.weight": np.ones(DIM)}
+    tensors = {"model.norm.weight": np.ones(dim)}
     for name in ["model.embed_tokens"] + ([] if tied else ["lm_head"]):
-        rows = tensors[f"{name}.weight"] = random.normal(0, 0.4, (VOCAB, DIM))
+        rows = tensors[f"{name}.weight"] = random.normal(0, 0.4, (VOCAB, dim))
         if untrained:
             rows[1 : len(SPECIAL)] = 0 if untrained == "zero" else rows[1]
     for layer in range(2):
         for name in [f"self_attn.{x}_proj" for x in "qkvo"] + [f"mlp.{x}_proj" for x in ("gate", "up", "down")]:
-            tensors[f"model.layers.{layer}.{name}.weight"] = random.normal(0, 0.1, (DIM, DIM))
+            tensors[f"model.layers.{layer}.{name}.weight"] = random.normal(0, 0.1, (dim, dim))
         for name in ("input", "post_attention"):
-            tensors[f"model.layers.{layer}.{name}_layernorm.weight"] = np.ones(DIM)
+            tensors[f"model.layers.{layer}.{name}_layernorm.weight"] = np.ones(dim)
     save_file({name: x.astype(np.float32) for name, x in tensors.items()}, folder / "model.safetensors", {"format": "pt"})
-    config = {"model_type": "llama", "architectures": ["LlamaForCausalLM"], "vocab_size": VOCAB, "hidden_size": DIM,
-              "intermediate_size": DIM, "num_hidden_layers": 2, "num_attention_heads": 2, "max_position_embeddings": 256,
+    config = {"model_type": "llama", "architectures": ["LlamaForCausalLM"], "vocab_size": VOCAB, "hidden_size": dim,
+              "intermediate_size": dim, "num_hidden_layers": 2, "num_attention_heads": 2, "max_position_embeddings": 256,
               "tie_word_embeddings": tied, "bos_token_id": 0, "eos_token_id": 0, "dtype": "float32"}
     (folder / "config.json").write_text(json.dumps(config))
     write_tokenizer(folder)

@@ -1,5 +1,6 @@
 #include "rhea/config/recipes/distill_config.h"
 
+#include "rhea/config/rules/rules.h"
 #include "rhea/core/error.h"
 
 namespace rhea {
@@ -29,13 +30,8 @@ void DistillConfig::declare(KeyTable& keys) {
 }
 
 void DistillConfig::check_recipe() const {
-  if (!dataset.weight_column.empty()) {
-    fail_usage("rhea distill does not support dataset.weight_column: repeat or remove records instead");
-  }
+  check_rules(RunFeatures(*this), "rhea distill");
   refuse_pairs(dataset);
-  if (parallelism.pipeline_parallel_degree > 1) {
-    fail_usage("rhea distill does not support parallelism.pipeline_parallel_degree > 1: use FSDP or tensor parallelism");
-  }
   if (distill.teacher.empty()) {
     fail_usage("distill.teacher is not set: name the model to imitate (distill.teacher=HuggingFaceTB/SmolLM2-360M-Instruct)");
   }

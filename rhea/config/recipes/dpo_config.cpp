@@ -1,5 +1,6 @@
 #include "rhea/config/recipes/dpo_config.h"
 
+#include "rhea/config/rules/rules.h"
 #include "rhea/core/error.h"
 
 namespace rhea {
@@ -45,9 +46,7 @@ UnshardedModels DpoConfig::unsharded_models() const {
 }
 
 void DpoConfig::check_recipe() const {
-  if (!dataset.weight_column.empty()) {
-    fail_usage("rhea dpo does not support dataset.weight_column: repeat or remove records instead");
-  }
+  check_rules(RunFeatures(*this), "rhea dpo");
   if (!dataset.format.starts_with("preference")) {
     fail_usage("dataset.format={}: rhea dpo trains on pairs. Use preference, or preference_text for no chat template",
                dataset.format);

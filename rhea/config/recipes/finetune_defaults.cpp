@@ -8,6 +8,8 @@
 #include <cmath>
 #include <map>
 
+#include "rhea/config/rules/rules.h"
+#include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/json_view.h"
 
@@ -16,11 +18,17 @@ namespace {
 
 constexpr double kTunedDecayRatio = 0.5;
 
+template <class T>
+void set_default(const KeyTable& keys, std::string_view name, T& field, const T& value) {
+  if (!keys.is_given(name)) {
+    field = value;
+  }
+}
+
 // Such a run only has to adapt to the rounding. The full rate would undo what the decay of the first run has gained.
 bool quantizes_trained_adapter(const FinetuneConfig& config) {
-  const std::filesystem::path start = config.model.path;
-  const bool has_adapter = std::filesystem::exists(start / "adapter") || std::filesystem::exists(start / "adapter_config.json");
-  return config.model.qat != "none" && has_adapter;
+  const auto& has_adapter = config.dependent_defaults.has_adapter;
+  return config.model.qat != "none" && has_adapter && has_adapter();
 }
 
 double tuned_learning_rate(const FinetuneConfig& config) {
@@ -45,29 +53,20 @@ FinetuneConfig with_tuned_defaults(FinetuneConfig config, const KeyTable& keys) 
 }
 
 void adopt_tuned_keys(FinetuneConfig& config, const KeyTable& keys, const FinetuneConfig& source) {
-  if (!keys.is_given("optimizer.lr")) {
-    config.optimizer.lr = source.optimizer.lr;
-  }
-  if (!keys.is_given("optimizer.beta2")) {
-    config.optimizer.beta2 = source.optimizer.beta2;
-  }
-  if (!keys.is_given("lr_scheduler.decay_ratio")) {
-    config.lr_scheduler.decay_ratio = source.lr_scheduler.decay_ratio;
-  }
-  if (!keys.is_given("dataset.small_dataset_epochs")) {
-    config.dataset.small_dataset_epochs = source.dataset.small_dataset_epochs;
-  }
+  set_default(keys, "optimizer.lr", config.optimizer.lr, source.optimizer.lr);
+  set_default(keys, "optimizer.beta2", config.optimizer.beta2, source.optimizer.beta2);
+  set_default(keys, "lr_scheduler.decay_ratio", config.lr_scheduler.decay_ratio, source.lr_scheduler.decay_ratio);
+  set_default(keys, "dataset.small_dataset_epochs", config.dataset.small_dataset_epochs, source.dataset.small_dataset_epochs);
 }
 
 // Tells whether a full fine-tune began at LoRA's default rate, as those of earlier releases did.
 bool began_at_lora_rate(const std::optional<FinetuneConfig>& saved) {
-  return saved && saved->adapter.kind == "none" && saved->optimizer.lr == FinetuneDefaults().lora_lr;
+  return saved && saved->adapter.is_none() && saved->optimizer.lr == FinetuneDefaults().lora_lr;
 }
 
-// A run's config.toml gives every key, whether the user has chosen it or not.
 bool is_asked_for(const KeyTable& keys, std::string_view name) {
   return std::ranges::any_of(keys.keys(), [name](const Key& key) {
-    return key.is_given && key.full_name() == name && key.origin.find("config.toml:") == std::string::npos;
+    return key.is_given && key.full_name() == name && origin_of(key) != ValueOrigin::kSavedRun;
   });
 }
 
@@ -86,49 +85,45 @@ void adopt_prompt_settings(FinetuneConfig& config, const KeyTable& keys, const s
       source.tools = file.top().string("tools", "");
     }
   }
-  if (!keys.is_given("dataset.system_prompt")) {
-    config.dataset.system_prompt = source.system_prompt;
-  }
-  if (!keys.is_given("dataset.tools")) {
-    config.dataset.tools = source.tools;
-  }
-  if (!keys.is_given("dataset.chat_template_kwargs")) {
-    config.dataset.chat_template_kwargs = source.chat_template_kwargs;
-  }
+  set_default(keys, "dataset.system_prompt", config.dataset.system_prompt, source.system_prompt);
+  set_default(keys, "dataset.tools", config.dataset.tools, source.tools);
+  set_default(keys, "dataset.chat_template_kwargs", config.dataset.chat_template_kwargs, source.chat_template_kwargs);
 }
 
-// Returns a setting that fixes the schedule, selects the weights, or leaves nothing to decide by; empty if there is none.
-std::string_view obstacle_to_finding_length(const FinetuneConfig& config) {
-  const std::initializer_list<std::pair<std::string_view, bool>> settings = {
-      {"dataset.epochs", config.dataset.epochs >= 0}, {"lr_scheduler.total_steps", config.lr_scheduler.total_steps > 0},
-      {"eval.keep_best", config.eval.keep_best},      {"eval.patience", config.eval.patience > 0},
-      {"eval.enable=false", !config.eval.enable},     {"validation.enable=false", !config.validation.enable}};
-  const auto* found = std::ranges::find_if(settings, [](const auto& setting) { return setting.second; });
-  return found == settings.end() ? "" : found->first;
+// Explicit training.steps wins over the default epochs. A run that began with them keeps them.
+void resolve_epochs(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
+  const bool has_default_epochs =
+      config.dataset.epochs < 0 && !keys.is_given("dataset.epochs") && !keys.is_given("dataset.small_dataset_epochs");
+  const bool counts_steps = saved ? saved->dataset.epochs == 0 : !config.training.find_length;
+  if (has_default_epochs && counts_steps && keys.is_given("training.steps")) {
+    config.dataset.epochs = 0;
+  }
 }
 
 bool finds_length_by_default(const FinetuneConfig& config, const KeyTable& keys) {
   constexpr std::array kLengthKeys = {"dataset.small_dataset_epochs", "training.steps", "lr_scheduler.decay_ratio"};
-  const TrainingConfig& training = config.training;
-  const bool has_budget =
-      training.max_tokens > 0 || training.max_seconds > 0 || training.max_flops > 0 || training.target_loss > 0;
+  const RunFeatures features(config);
+  const bool has_budget = features.has(RunFeature::kBudget) || features.has(RunFeature::kTargetLoss);
   const bool has_length = std::ranges::any_of(kLengthKeys, [&keys](const char* name) { return keys.is_given(name); });
-  const bool is_tuned = config.adapter.kind != "none" && config.optimizer.is_adamw();
+  const bool is_tuned = !config.adapter.is_none() && config.optimizer.is_adamw();
   return config.dependent_defaults.finds_length && is_tuned && !has_budget && !has_length &&
-         obstacle_to_finding_length(config).empty();
+         obstacle_to(RunFeature::kFindLength, features).empty();
 }
 
-// Only explicit epochs end the search of a run that resumes: it may have passed the epochs that -1 means without it.
+// Only explicit epochs or a restart of the data end the search of a run that resumes: otherwise it may have passed the epochs
+// that -1 means without it.
 void resolve_find_length(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
   bool& finds_length = config.training.find_length;
   if (!keys.is_given("eval.find_length")) {
     finds_length = saved ? saved->training.find_length : finds_length_by_default(config, keys);
   }
-  if (config.dataset.epochs >= 0 && !is_asked_for(keys, "eval.find_length")) {
+  const RunFeatures features(config);
+  const bool has_new_length = config.dataset.epochs >= 0 || features.has(RunFeature::kRestartedData);
+  if (has_new_length && !is_asked_for(keys, "eval.find_length")) {
     finds_length = false;
   }
-  const std::string_view change = finds_length ? obstacle_to_finding_length(config) : "eval.find_length=false";
-  if (saved && saved->training.find_length && config.dataset.epochs < 0 && !change.empty()) {
+  const std::string_view change = finds_length ? obstacle_to(RunFeature::kFindLength, features) : "eval.find_length=false";
+  if (saved && saved->training.find_length && !has_new_length && !change.empty()) {
     fail_usage("the run in {} finds its own length, which {} would end. To continue it so, also give dataset.epochs",
                config.job.dump_folder, change);
   }
@@ -155,18 +150,10 @@ ValidationConfig with_new_validation_defaults(const FinetuneConfig& config, cons
 void resolve_validation(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
   ValidationConfig& validation = config.validation;
   const ValidationConfig source = saved ? saved->validation : with_new_validation_defaults(config, keys);
-  if (!keys.is_given("validation.split_by")) {
-    validation.split_by = source.split_by;
-  }
-  if (!keys.is_given("validation.share")) {
-    validation.share = source.share;
-  }
-  if (!keys.is_given("validation.max_examples")) {
-    validation.max_examples = source.max_examples;
-  }
-  if (!keys.is_given("validation.max_overhead")) {
-    validation.max_overhead = source.max_overhead;
-  }
+  set_default(keys, "validation.split_by", validation.split_by, source.split_by);
+  set_default(keys, "validation.share", validation.share, source.share);
+  set_default(keys, "validation.max_examples", validation.max_examples, source.max_examples);
+  set_default(keys, "validation.max_overhead", validation.max_overhead, source.max_overhead);
   if (is_asked_for(keys, "validation.freq") && !is_asked_for(keys, "validation.max_overhead")) {
     validation.max_overhead = 0;  // also when the run resumes
   }
@@ -225,12 +212,13 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
   }
   adopt_prompt_settings(config, keys, saved);
   resolve_validation(config, keys, saved);
+  resolve_epochs(config, keys, saved);
   resolve_find_length(config, keys, saved);
   const bool selects = config.eval.keep_best || config.eval.patience > 0;
   if (saved && !selects && config.eval.metric == saved->eval.metric) {
     config.eval.metric = EvaluatorConfig().metric;  // selection is turned off, and its saved metric with it
   }
-  if (config.adapter.kind == "none") {
+  if (config.adapter.is_none()) {
     const bool has_default_rate = !keys.is_given("optimizer.lr") && config.optimizer.lr == defaults.lora_lr;
     if (has_default_rate && !began_at_lora_rate(saved)) {
       config.optimizer.lr = defaults.full_lr;
@@ -240,7 +228,7 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
   if (!defaults.tunes_lora) {
     return;
   }
-  if (saved && saved->adapter.kind != "none") {
+  if (saved && !saved->adapter.is_none()) {
     adopt_tuned_keys(config, keys, *saved);
   } else if (!saved && config.optimizer.is_adamw()) {
     adopt_tuned_keys(config, keys, with_tuned_defaults(config, keys));
@@ -251,12 +239,7 @@ void check_find_length(const FinetuneConfig& config) {
   if (!config.training.find_length) {
     return;
   }
-  if (config.dataset.format == "prompt" || config.dataset.format.starts_with("preference") || !config.teacher().empty()) {
-    fail_usage("eval.find_length reads the held-out loss, which only finetune trains on. Leave it out, and use eval.patience");
-  }
-  if (const std::string_view obstacle = obstacle_to_finding_length(config); !obstacle.empty()) {
-    fail_usage("eval.find_length cannot be used with {}: leave out one of them", obstacle);
-  }
+  check_rules(RunFeatures(config));
   if (const double ratio = config.lr_scheduler.decay_ratio; ratio < 0 || ratio >= 1) {
     fail_usage("eval.find_length needs steps before the decay: add lr_scheduler.decay_ratio={}", kTunedDecayRatio);
   }

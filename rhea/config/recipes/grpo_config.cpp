@@ -1,5 +1,6 @@
 #include "rhea/config/recipes/grpo_config.h"
 
+#include "rhea/config/rules/rules.h"
 #include "rhea/core/error.h"
 
 #include <algorithm>
@@ -113,15 +114,7 @@ void GrpoConfig::check_recipe() const {
   reject(dataset.packing != "none", "dataset.packing=" + dataset.packing, "takes one prompt per sequence");
   reject(dataset.overlong != "drop", "dataset.overlong=" + dataset.overlong, "needs whole prompts");
   reject(dataset.train_on == "all", "dataset.train_on=all", "trains on its own completions");
-  reject(dataset.epochs < 0, "dataset.epochs=-1", "does not choose the number of epochs");
-  reject(!dataset.weight_column.empty(), "dataset.weight_column", "weights completions by their rewards");
-  reject(adapter.dropout > 0, "adapter.dropout", "must train the same policy that it samples from");
-  reject(training.target_loss != 0, "training.target_loss", "has a loss that shows no progress");
-  constexpr std::string_view kDataParallel = "supports data parallelism only";
-  reject(parallelism.tensor_parallel_degree > 1, "parallelism.tensor_parallel_degree", kDataParallel);
-  reject(parallelism.pipeline_parallel_degree > 1, "parallelism.pipeline_parallel_degree", kDataParallel);
-  reject(parallelism.context_parallel_degree > 1, "parallelism.context_parallel_degree", kDataParallel);
-  reject(parallelism.expert_parallel_degree > 1, "parallelism.expert_parallel_degree", kDataParallel);
+  check_rules(RunFeatures(*this), "rhea grpo");
   if (grpo.beta > 0 && !checkpoint.initial_load_path.empty() && checkpoint.initial_load_model_only) {
     fail_usage("checkpoint.initial_load_path would not change the KL penalty's reference model. Use model.path={} instead",
                checkpoint.initial_load_path);

@@ -6,6 +6,8 @@
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/batch.h"
 #include "rhea/eval/scores/teacher_kl.h"
+#include "rhea/finetune/base_model.h"
+#include "rhea/finetune/plan/finetune_plan.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/inference_defaults.h"
@@ -20,13 +22,13 @@
 
 namespace rhea {
 
-Pretrained open_teacher(const DistillConfig& config, const Tokenizer& tokenizer) {
-  const std::string& name = config.distill.teacher;
+Pretrained open_teacher(const FinetuneConfig& config, const Tokenizer& tokenizer, bool needs_weights) {
+  const std::string name = config.teacher();
   if (std::error_code ignored; std::filesystem::equivalent(name, config.job.dump_folder, ignored)) {
     fail_usage("distill.teacher and job.dump_folder are the same folder. Choose another job.dump_folder");
   }
   require_input_survives(config, "distill.teacher", name);
-  Pretrained source = open_pretrained(name);
+  Pretrained source = needs_weights ? open_pretrained(name) : open_model_header(name, /*needs_tokenizer=*/true);
   require_same_vocabulary(name, *load_tokenizer(source.tokenizer), config.model.path, tokenizer);
   return source;
 }
@@ -38,19 +40,25 @@ std::unique_ptr<Model> load_teacher(const DistillConfig& config, const Pretraine
   return teacher;
 }
 
-void pin_teacher(const Pretrained& teacher, const RunFolder& folder, Checkpointer& checkpointer) {
-  constexpr const char* kName = "teacher_fingerprint.txt";
+std::unique_ptr<Model> build_teacher(const FinetunePlan& plan, DistillConfig& config) {
+  auto teacher = load_teacher(config, plan.teacher(), plan.world().device());
+  require_embeddings(plan.dataset(), plan.tokenizer(), *teacher);
+  config.extra_weight_bytes = teacher_bytes(*teacher);
+  return teacher;
+}
+
+std::string checked_fingerprint(const Pretrained& teacher, const RunFolder& folder) {
   constexpr std::uint64_t kMostBytes = 1024;
-  const std::string fingerprint = weights_fingerprint(teacher, /*with_adapter=*/true);
+  std::string fingerprint = weights_fingerprint(teacher, /*with_adapter=*/true);
   if (folder.start().resumes) {
-    const std::filesystem::path saved = folder.start().checkpoints.front() / kName;
+    const std::filesystem::path saved = folder.start().checkpoints.front() / kTeacherFingerprintName;
     if (std::filesystem::exists(saved) && read_file(saved, kMostBytes) != fingerprint) {
       fail_usage(
           "distill.teacher = {} has other weights than when this run began. Restore them, or choose another job.dump_folder",
           teacher.name);
     }
   }
-  checkpointer.add_file(kName, fingerprint);
+  return fingerprint;
 }
 
 std::int64_t teacher_bytes(const Model& teacher) {
@@ -74,8 +82,7 @@ Objective distillation_objective(const DistillationConfig& config, Model& teache
 }
 
 RecipeMetric teacher_kl_metric(Model& teacher) {
-  RecipeMetric metric{
-      .name = "kl", .higher_is_better = false, .is_fixed_by_keys = true};  // pin_teacher() keeps the teacher the same
+  RecipeMetric metric{.name = "kl", .higher_is_better = false, .is_fixed_by_keys = true};  // the plan keeps the teacher the same
   metric.score = [&teacher](Model& student, Scoring scoring) {
     scoring.options.teacher = &teacher;
     return scoring.run(student);

@@ -13,15 +13,24 @@
 namespace rhea {
 
 class Checkpointer;
+class FinetunePlan;
 class RunFolder;
 
+inline constexpr const char* kTeacherFingerprintName = "teacher_fingerprint.txt";  // in a checkpoint
+
+// Loads the plan's teacher, and enters its memory into the plan's config. Call it before build_model().
+std::unique_ptr<Model> build_teacher(const FinetunePlan& plan, DistillConfig& config);
+
 // Opens distill.teacher. Throws UsageError if its vocabulary is not that of `tokenizer`, or if the run would overwrite it.
-Pretrained open_teacher(const DistillConfig& config, const Tokenizer& tokenizer);
+Pretrained open_teacher(const FinetuneConfig& config, const Tokenizer& tokenizer, bool needs_weights);
+Pretrained open_teacher(const DistillConfig& config, const Tokenizer& tokenizer);  // deprecated
 
 // Loads it in the run's precision.
 std::unique_ptr<Model> load_teacher(const DistillConfig& config, const Pretrained& source, at::Device device);
 
-// Records the teacher's fingerprint in the run's checkpoints. Throws UsageError if the run resumes with another teacher.
+// Returns the teacher's fingerprint. Throws UsageError if the run resumes with another teacher.
+std::string checked_fingerprint(const Pretrained& teacher, const RunFolder& folder);
+// Deprecated: a FinetunePlan records that fingerprint in the run's checkpoints.
 void pin_teacher(const Pretrained& teacher, const RunFolder& folder, Checkpointer& checkpointer);
 
 // Returns the memory of its weights and of a block of its logits, for FinetuneConfig::extra_weight_bytes. Weights that are not

@@ -56,11 +56,15 @@ void set_reward(Outcome& outcome, double reward, bool has_references) {
   outcome.scores["reward"] = reward;
 }
 
-RecipeMetric reward_metric(const EvaluatorConfig& config, const Reward& reward, bool has_references, RunContext& run) {
+void check_reward_evaluation(const EvaluatorConfig& config, bool has_references) {
   if (!has_references && (config.kind == "labels" || (config.metric != "auto" && config.metric != "reward"))) {
     fail_usage("eval.{} needs reference answers, and the held-out prompts have none",
                config.kind == "labels" ? "kind=labels" : "metric=" + config.metric);
   }
+}
+
+RecipeMetric reward_metric(const EvaluatorConfig& config, const Reward& reward, bool has_references, RunContext& run) {
+  check_reward_evaluation(config, has_references);
   RecipeMetric metric{.name = "reward",
                       .higher_is_better = true,
                       .keys = {"grpo.rewards", "grpo.reward_weights", "grpo.regex", "grpo.reward_command", "grpo.max_new_tokens"},

@@ -12,6 +12,7 @@ struct RunContext;
 // UsageError if [eval] asks for one without. If the reward function fails, `run` is saved as by score_rollouts(). `run` and
 // `reward` must outlive the metric.
 RecipeMetric reward_metric(const EvaluatorConfig& config, const Reward& reward, bool has_references, RunContext& run);
+void check_reward_evaluation(const EvaluatorConfig& config, bool has_references);  // only throws that error
 
 // Returns the rollout that a reward sees of example i of a task.
 Rollout rollout_of(const Task& task, std::int64_t i, const Outcome& outcome, const Tokenizer& tokenizer, std::int64_t context);

@@ -9,6 +9,7 @@
 #include "rhea/distributed/world.h"
 #include "rhea/eval/tasks/task.h"
 #include "rhea/finetune/grpo/reward_program.h"
+#include "rhea/finetune/plan/finetune_plan.h"
 #include "rhea/pretrained/pretrained.h"
 
 #include <algorithm>
@@ -163,6 +164,17 @@ void RolloutLog::save(std::span<const Rollout> rollouts) const {
   }
   const std::filesystem::path folder = std::filesystem::path(run_->config.job.dump_folder) / "completions";
   write_file_atomically(folder / fmt::format("step-{}-rank-{}.jsonl", step, run_->world.rank()), lines);
+}
+
+bool check_references(const FinetunePlan& plan, const DataLoaders& loaders, const Reward& reward) {
+  check_references(loaders.training(), reward, plan.tokenizer(), plan.base());
+  return loaders.validation() != nullptr && check_references(*loaders.validation(), reward, plan.tokenizer(), plan.base());
+}
+
+void end_run(RunContext& run, HeldOutEvaluator& evaluator) {
+  run.checkpointer.finish(run.state, /*run_is_complete=*/!run.state.progress.stopped);  // before validation, which may take long
+  evaluator.validate_last_step();
+  end_run(run);
 }
 
 }  // namespace rhea

@@ -11,6 +11,9 @@
 
 namespace rhea {
 
+class DataLoaders;
+class FinetunePlan;
+class HeldOutEvaluator;
 struct Pretrained;
 struct Task;
 
@@ -18,6 +21,8 @@ struct Task;
 // that suggests another reward.
 bool check_references(const DataLoader& loader, const Reward& reward, const Tokenizer& tokenizer, const Pretrained& base);
 
+// Checks both loaders, and answers for the validation set.
+bool check_references(const FinetunePlan& plan, const DataLoaders& loaders, const Reward& reward);
 // Does the same for the examples of a task.
 bool check_references(const Task& task, const Reward& reward, bool warns);
 
@@ -29,6 +34,9 @@ std::vector<Rollout> sample_rollouts(RunContext& run, std::span<const Batch> pro
 
 // Sets the rewards. If the reward function fails on any rank, saves a checkpoint that resumes at `position`, and throws Error.
 void score_rollouts(RunContext& run, std::span<Rollout> rollouts, const Reward& reward, const DataPosition& position);
+
+// Ends a run that validates by reward.
+void end_run(RunContext& run, HeldOutEvaluator& evaluator);
 
 // Summarizes rollouts, saves them if that is due, and warns when no group gives a signal.
 class RolloutLog {

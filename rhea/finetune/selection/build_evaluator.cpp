@@ -7,7 +7,7 @@
 #include "rhea/eval/answer_lists.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/finetune/frozen_model.h"
-#include "rhea/finetune/selection/held_out_evaluator.h"
+#include "rhea/finetune/selection/held_out_scorer.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/parallel/layout.h"
 #include "rhea/pretrained/pretrained.h"
@@ -22,7 +22,7 @@ namespace {
 // A sharded run was planned without the unsharded model and its base, which each rank holds for the comparison.
 bool fits_unsharded(const FinetuneConfig& config, const FinetuneParts& parts) {
   const Model& model = parts.state.model;
-  const bool is_full = config.adapter.kind == "none";
+  const bool is_full = config.adapter.is_none();
   const bool has_shards = is_full ? parts.layout.is_sharded() : std::ranges::any_of(model.parameters(), is_frozen_shard);
   if (!has_shards || !config.training.check_memory) {
     return true;
@@ -57,17 +57,6 @@ bool can_evaluate(const FinetuneConfig& config, const FinetuneParts& parts) {
   return false;
 }
 
-Task held_out_task(const EvaluatorConfig& config, const Pretrained& base, const FinetuneParts& parts, bool keeps_prompts) {
-  const DataLoaderOptions& options = parts.validation->options();
-  Task task = validation_task(parts.validation->corpora(), options, parts.tokenizer, config, base.end_tokens);
-  task.keeps_prompts = keeps_prompts;
-  check_generation_settings(task, config);
-  if (options.effective_split() == Split::kHeldOut) {
-    task.dataset += " (held out)";
-  }
-  return task;
-}
-
 // Validation by the recipe's metric takes the examples of the evaluation, unless validation.steps sets their number.
 EvaluatorConfig validation_scoring(const FinetuneConfig& config, const DataLoader& validation) {
   EvaluatorConfig scoring = config.resolved_eval();
@@ -86,13 +75,13 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
   const bool keeps_prompts = metric.keeps_prompts;
   EvaluatorSetup setup{.config = config.resolved_eval(), .metric = std::move(metric)};
   if (can_evaluate(config, parts)) {
-    setup.task = with_answer_lists(held_out_task(setup.config, base, parts, keeps_prompts),
+    setup.task = with_answer_lists(held_out_task(setup.config, base, *parts.validation, parts.tokenizer, keeps_prompts),
                                    validation_dataset(config.dataset, config.validation));
   }
   setup.load_base = [&base, &model = parts.state.model] { return load_frozen_model(base, model); };
   if (parts.validation != nullptr) {
     setup.validation_task = [scoring = validation_scoring(config, *parts.validation), &base, parts, keeps_prompts] {
-      return held_out_task(scoring, base, parts, keeps_prompts);
+      return held_out_task(scoring, base, *parts.validation, parts.tokenizer, keeps_prompts);
     };
   }
   return setup;

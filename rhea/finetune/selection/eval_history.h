@@ -13,6 +13,9 @@
 
 namespace rhea {
 
+// The training loss on all held-out data. An entry has it where "loss", that of the task, omits texts or earlier responses.
+inline constexpr const char* kValidationLossMetric = "validation_loss";
+
 struct EvalEntry {
   std::string line;  // of JSON
   std::int64_t step = 0;

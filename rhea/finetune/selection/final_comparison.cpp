@@ -1,8 +1,8 @@
-// What an evaluator reports at the end of a run: base against tuned, and whether to train further.
+#include "rhea/finetune/selection/final_comparison.h"
+
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/scores/results.h"
-#include "rhea/finetune/selection/held_out_evaluator.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/training_state.h"
 
@@ -29,77 +29,91 @@ std::string how_to_train_further(const TrainingState& state, const TrainConfig& 
   return ", raise the limit that ended the run.";
 }
 
-}  // namespace
-
-std::string HeldOutEvaluator::compare_with_base() {
-  if (latest_.outcomes.empty() || base_outcomes_.empty()) {
-    const std::string command = training_->checkpoint.enable
-                                    ? fmt::format("To finish: rhea resume {}", folder_.string())
-                                    : fmt::format("To score it: rhea eval {} dataset.path=FILE", folder_.string());
-    return fmt::format("\nThe model is saved, but its evaluation was interrupted. {}\n", command);
-  }
-  std::vector<Outcome> before = base_outcomes_;
-  if (metric_.compare) {
-    metric_.compare(before, base_outcomes_);
-  }
-  Results results;
-  results.add("base", *task_, std::move(before));
-  results.add("tuned", *task_, latest_.outcomes);
-  add_to_history(make_eval_entry(0, id_, results.models().front().metrics));
-  if (parts_.world.rank() == 0) {
-    results.write(folder_ / "eval", latest_.step);
-  }
-  constexpr std::int64_t kFewExamples = 30;
-  const bool has_few = task_->size < kFewExamples && task_->size != config_.max_examples && task_->kind != TaskKind::kText;
-  return results.table() +
-         (has_few ? "\nSo few examples show only large differences. For more, run rhea eval on a test file, or raise "
-                    "validation.share in a new run.\n"
-                  : "") +
-         advice() + fmt::format("\nVerdict: {}.\n", results.verdict()) + next_commands();
-}
-
-std::string HeldOutEvaluator::next_commands() const {
+std::string next_commands(const std::string& folder) {
   return fmt::format(
       "To try it:               rhea chat {0}\n"
       "For curves and examples: rhea report {0}\n"
       "To score a test file:    rhea eval {0} dataset.path=FILE\n"
       "To export it:            rhea export {0} NAME.gguf\n",
-      folder_.string());
+      folder);
 }
 
-std::string HeldOutEvaluator::advice() const {
+std::string length_advice(const HeldOutScorer& scorer, const std::vector<EvalEntry>& history, bool has_searched) {
   constexpr double kStillFalling = 0.95;
   constexpr double kFallingAfterPlateau = 0.85;  // the decay alone lowers the loss
   constexpr double kNothingToLearn = 0.005;
   constexpr double kRising = 1.05;
-  const std::int64_t last_step = parts_.state.progress.step;
+  const char* loss = scorer.omitted().any() ? kValidationLossMetric : "loss";
+  const std::int64_t last_step = scorer.parts().state.progress.step;
   const auto distance = [last_step](const EvalEntry& entry) { return std::abs(entry.step - probe_step(last_step)); };
-  const auto loss_before_end = [last_step](const EvalEntry& entry) {
-    return entry.step < last_step && entry.values.contains("loss") ? entry.values.at("loss") : HUGE_VAL;
+  const auto loss_before_end = [last_step, loss](const EvalEntry& entry) {
+    return entry.step < last_step && entry.values.contains(loss) ? entry.values.at(loss) : HUGE_VAL;
   };
   // The last check of a search is often a spike, since that is what ends it.
   const EvalEntry& earlier =
-      search_ ? *std::ranges::min_element(history_, {}, loss_before_end) : *std::ranges::min_element(history_, {}, distance);
-  const EvalEntry& last = history_.back();
-  if (!trains_on_loss() || latest_.step != last_step || earlier.step == 0 || earlier.examples != last.examples ||
-      !earlier.values.contains("loss") || !last.values.contains("loss")) {
+      has_searched ? *std::ranges::min_element(history, {}, loss_before_end) : *std::ranges::min_element(history, {}, distance);
+  const EvalEntry& last = history.back();
+  if (!scorer.trains_on_loss() || scorer.latest().step != last_step || earlier.step == 0 || earlier.examples != last.examples ||
+      !earlier.values.contains(loss) || !last.values.contains(loss)) {
     return {};
   }
-  const double before = earlier.values.at("loss");
-  const double after = last.values.at("loss");
+  const double before = earlier.values.at(loss);
+  const double after = last.values.at(loss);
   const std::string change = fmt::format("from {:.3f} at step {} to {:.3f} at step {}", before, earlier.step, after, last_step);
-  if (after > kRising * before && !search_) {
+  if (after > kRising * before && !has_searched) {
     return fmt::format(
         "\nThe held-out loss rose {}: the model may be overfitting. Try fewer epochs, or eval.freq with eval.keep_best.", change);
   }
-  const Progress& progress = parts_.state.progress;
+  const Progress& progress = scorer.parts().state.progress;
   const bool has_found_length = last_step == progress.found_last_step;
-  const double falling = has_found_length && search_ ? kFallingAfterPlateau : kStillFalling;
+  const double falling = has_found_length && has_searched ? kFallingAfterPlateau : kStillFalling;
   if (after > falling * before || after < kNothingToLearn || progress.stopped_early) {
     return {};
   }
   return fmt::format("\nThe held-out loss was still falling, {}. To train further{}", change,
-                     how_to_train_further(parts_.state, *training_));
+                     how_to_train_further(scorer.parts().state, scorer.training()));
+}
+
+// The scores of a mixture's chats alone would misjudge a run that was mostly about its texts.
+std::string overall_verdict(const HeldOutScorer& scorer, const Results& results) {
+  if (scorer.omitted().texts == 0) {
+    return results.verdict();
+  }
+  return fmt::format("on all held-out data, with its {} texts, the loss went from {:.3f} to {:.3f}. On its {} chats alone, {}",
+                     scorer.omitted().texts, scorer.base().validation_loss, scorer.latest().validation_loss, scorer.task()->size,
+                     results.verdict());
+}
+
+}  // namespace
+
+std::string final_comparison(const HeldOutScorer& scorer, BestWeights& best, bool has_searched) {
+  const std::filesystem::path folder = scorer.training().job.dump_folder;
+  if (scorer.latest().outcomes.empty() || scorer.base().outcomes.empty()) {
+    const std::string command = scorer.training().checkpoint.enable
+                                    ? fmt::format("To finish: rhea resume {}", folder.string())
+                                    : fmt::format("To score it: rhea eval {} dataset.path=FILE", folder.string());
+    return fmt::format("\nThe model is saved, but its evaluation was interrupted. {}\n", command);
+  }
+  std::vector<Outcome> before = scorer.base().outcomes;
+  if (scorer.metric().compare) {
+    scorer.metric().compare(before, scorer.base().outcomes);
+  }
+  Results results;
+  results.add("base", *scorer.task(), std::move(before));
+  results.add("tuned", *scorer.task(), scorer.latest().outcomes);
+  best.add_to_history(make_eval_entry(0, scorer.id(), results.models().front().metrics));
+  if (scorer.parts().world.rank() == 0) {
+    results.write(folder / "eval", scorer.latest().step);
+  }
+  constexpr std::int64_t kFewExamples = 30;
+  const bool has_few = scorer.task()->size < kFewExamples && scorer.task()->size != scorer.config().max_examples &&
+                       scorer.task()->kind != TaskKind::kText;
+  return results.table() +
+         (has_few ? "\nSo few examples show only large differences. For more, run rhea eval on a test file, or raise "
+                    "validation.share in a new run.\n"
+                  : "") +
+         length_advice(scorer, best.history(), has_searched) + fmt::format("\nVerdict: {}.\n", overall_verdict(scorer, results)) +
+         next_commands(folder);
 }
 
 }  // namespace rhea

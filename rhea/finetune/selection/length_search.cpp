@@ -25,7 +25,8 @@ struct CheckScores {
 
 CheckScores scores_of(const EvalEntry& entry) {
   const auto value = [&entry](const char* name) { return entry.values.contains(name) ? entry.values.at(name) : NAN; };
-  return {.step = entry.step, .loss = value("loss"), .probability = value(kReferenceProbability)};
+  const char* loss = entry.values.contains(kValidationLossMetric) ? kValidationLossMetric : "loss";
+  return {.step = entry.step, .loss = value(loss), .probability = value(kReferenceProbability)};
 }
 
 // `best` has the best scores up to each check. Comparing across a doubling of the steps lets one noisy check pass.

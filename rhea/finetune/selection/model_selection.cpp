@@ -39,7 +39,7 @@ void plan_best(SavedWeights weights, const FoundSelection& found, const ScorerId
                SelectionPlan& plan) {
   const bool has_scores = weights.scores && can_decide(&*weights.scores, found, id, rule);
   const bool is_abandoned = found.is_rolled_back && weights.step > found.step;
-  if (is_abandoned || (found.step == 0 && !has_scores)) {
+  if (is_abandoned || found.step == 0) {
     plan.discarded.push_back(std::move(weights));
     return;
   }

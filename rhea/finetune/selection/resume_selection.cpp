@@ -1,18 +1,16 @@
-// How an evaluator takes up the history and the best weights of a run that resumes. plan_selection() decides; this file reads,
-// scores and writes.
+// Takes up the history and the best weights of a run that resumes.
 #include "rhea/checkpoint/step_folders.h"
-#include "rhea/core/clock.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/distributed/world.h"
-#include "rhea/finetune/selection/held_out_evaluator.h"
+#include "rhea/finetune/selection/best_weights.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/models/model.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/checkpointer.h"
+#include "rhea/train/progress.h"
 #include "rhea/train/run_folder.h"
-#include "rhea/train/run_log.h"
 
 #include <algorithm>
 #include <array>
@@ -117,27 +115,28 @@ void append_entries(const fs::path& path, std::span<const EvalEntry> entries) {
 
 }  // namespace
 
-FoundSelection HeldOutEvaluator::find_selection() const {
+FoundSelection BestWeights::find_selection() const {
   const StartingPoint& start = parts_.checkpointer.start();
   FoundSelection found{.step = start.resumes ? parts_.state.progress.step : 0,
                        .history = read_eval_entries(folder_ / kHistoryName)};
+  found.scores_are_stale = starts_new_data();
   found.is_rolled_back = training_->checkpoint.load_step == found.step;
   found.settings_changed = !affecting(start.changes, {Affects::kTraining, Affects::kResults}).empty();
-  found.scoring_changed =
-      std::ranges::any_of(start.changes, [this](const ChangedSetting& change) { return changes_scoring(change, metric_); });
+  found.scoring_changed = std::ranges::any_of(
+      start.changes, [this](const ChangedSetting& change) { return changes_scoring(change, scorer_->metric()); });
   // Texts of an earlier release have another hash, as they were framed differently. Other examples that differ are other data.
   const auto has_other_examples = [this](const EvalEntry& entry) {
-    return entry.scorer.empty() && entry.examples != id_.examples;
+    return entry.scorer.empty() && entry.examples != scorer_->id().examples;
   };
-  if (task_->kind != TaskKind::kText && std::ranges::any_of(found.history, has_other_examples)) {
+  if (scorer_->task()->kind != TaskKind::kText && std::ranges::any_of(found.history, has_other_examples)) {
     found.scoring_changed = true;
   }
   for (EvalEntry& entry : found.history) {
-    if (entry.scorer.empty() && config_.max_new_tokens == 0) {
+    if (entry.scorer.empty() && scorer_->config().max_new_tokens == 0) {
       entry.values.erase("token_f1");  // an earlier release cut each response at its reference's length
     }
   }
-  if (!config_.keep_best) {
+  if (!keeps_best_) {
     return found;
   }
   found.weights = weights_in_best(folder_ / kBestName);
@@ -145,14 +144,15 @@ FoundSelection HeldOutEvaluator::find_selection() const {
   for (const std::int64_t step : list_complete_steps(checkpoints)) {
     found.weights.push_back({.step = step, .path = checkpoints / step_folder_name(step)});
   }
+  std::erase_if(found.weights,
+                [this](const SavedWeights& weights) { return parts_.checkpointer.identity().has_other_data_than(weights.path); });
   return found;
 }
 
 // Returns nothing if a signal came.
-std::optional<EvalEntry> HeldOutEvaluator::score_saved(const SavedWeights& weights) {
+std::optional<EvalEntry> BestWeights::score_saved(const SavedWeights& weights) {
   load_weights(weights.path);
-  const Evaluation evaluation{.step = weights.step,
-                              .outcomes = score(parts_.state.model, *task_, fmt::format("step {}", weights.step))};
+  const ScoredWeights evaluation = scorer_->score(weights.step);
   if (evaluation.outcomes.empty()) {
     return std::nullopt;
   }
@@ -161,20 +161,16 @@ std::optional<EvalEntry> HeldOutEvaluator::score_saved(const SavedWeights& weigh
 
 // A recipe's scorer can change without any key, in its source or in a program that it calls. Scoring weights again shows it.
 // Returns false if a signal came.
-bool HeldOutEvaluator::verify_scores(FoundSelection& found) {
-  if (!metric_.score || metric_.is_fixed_by_keys) {
+bool BestWeights::verify_scores(FoundSelection& found) {
+  if (!scorer_->metric().score || scorer_->metric().is_fixed_by_keys || found.step == 0) {
     return true;
   }
-  if (found.step == 0) {
-    found.scores_are_stale = true;  // no checkpoint could bring the model back, and training will reach those weights again
-    return true;
-  }
-  for (const SavedWeights& weights : favorites(found, id_, rule_)) {
+  for (const SavedWeights& weights : favorites(found, scorer_->id(), rule_)) {
     const auto scores = score_saved(weights);
     if (!scores) {
       return false;
     }
-    if (!is_same_score(weights.scores.value(), *scores, metric_.name)) {
+    if (!is_same_score(weights.scores.value(), *scores, scorer_->metric().name)) {
       found.scores_are_stale = true;
       break;
     }
@@ -183,7 +179,7 @@ bool HeldOutEvaluator::verify_scores(FoundSelection& found) {
 }
 
 // Returns false if a signal came.
-bool HeldOutEvaluator::score_candidates(SelectionPlan& plan, const FoundSelection& found) {
+bool BestWeights::score_candidates(SelectionPlan& plan, const FoundSelection& found) {
   for (SavedWeights& candidate : plan.candidates) {
     if (candidate.scores) {
       continue;
@@ -198,10 +194,10 @@ bool HeldOutEvaluator::score_candidates(SelectionPlan& plan, const FoundSelectio
 }
 
 // If best/ was deleted or damaged, the results may be the only copy of the best weights.
-void HeldOutEvaluator::require_copy_of_results(const SelectionPlan& plan) const {
+void BestWeights::require_copy_of_results(const SelectionPlan& plan) const {
   const auto record = read_result_record(folder_);
   const fs::path result = folder_ / training_->result_name();
-  if (!config_.keep_best || !record || record->is_of_earlier_release() || !fs::exists(result)) {
+  if (!keeps_best_ || !record || record->is_of_earlier_release() || !fs::exists(result)) {
     return;
   }
   const std::int64_t step = record->best_step > 0 ? record->best_step : record->step;
@@ -218,7 +214,7 @@ void HeldOutEvaluator::require_copy_of_results(const SelectionPlan& plan) const 
   }
 }
 
-void HeldOutEvaluator::adopt_history(const SelectionPlan& plan) {
+void BestWeights::adopt_history(const SelectionPlan& plan) {
   history_ = plan.history;
   if (parts_.world.rank() != 0 || (history_.empty() && !fs::exists(folder_ / kHistoryName))) {
     return;
@@ -231,7 +227,7 @@ void HeldOutEvaluator::adopt_history(const SelectionPlan& plan) {
 }
 
 // Leaves the winner alone in best/.
-void HeldOutEvaluator::adopt_best(const SelectionPlan& plan) {
+void BestWeights::adopt_best(const SelectionPlan& plan) {
   const SavedWeights* winner = best_of(plan.candidates, rule_);
   for (const SavedWeights& candidate : plan.candidates) {
     if (candidate.place == SavedWeights::Place::kBest && &candidate != winner) {
@@ -258,7 +254,7 @@ void HeldOutEvaluator::adopt_best(const SelectionPlan& plan) {
 }
 
 // Leaves weights in place that another run has started from.
-void HeldOutEvaluator::set_aside(const SavedWeights& weights, const std::string& suffix) const {
+void BestWeights::set_aside(const SavedWeights& weights, const std::string& suffix) const {
   if (parts_.world.rank() != 0 || fs::exists(keep_marker(weights.path))) {
     return;
   }
@@ -273,61 +269,39 @@ void HeldOutEvaluator::set_aside(const SavedWeights& weights, const std::string&
   log_info("step {} is no longer the best of this run; its weights are now in {}", weights.step, aside.string());
 }
 
-void HeldOutEvaluator::warn_of_lost_best() const {
-  SelectionRule without_tie_break = rule_;
-  without_tie_break.tie_break = rule_.metric;
-  const EvalEntry* best = &*best_;
-  for (const EvalEntry& entry : history_) {
-    const bool compares = entry.step > 0 && entry.step != best_->step && entry.examples == id_.examples;
-    if (compares && is_better(entry, *best, without_tie_break)) {
-      best = &entry;
-    }
-  }
-  if (best != &*best_) {
-    log_warning("step {} had a better {} than step {}, but its weights are no longer on disk", best->step, rule_.metric.name,
-                best_->step);
-  }
-}
-
 // Returns false if a signal came, and then changes no file.
-bool HeldOutEvaluator::resume_selection() {
-  if (metric_.compare && load_base_ && config_.freq > 0) {
-    score_base(*load_base_());
-    if (base_outcomes_.empty()) {
-      return false;
-    }
+bool BestWeights::resume_selection() {
+  if (scorer_->config().freq > 0 && !scorer_->score_base_if_needed()) {
+    return false;
   }
   FoundSelection found = find_selection();
   if (!verify_scores(found)) {
     return false;
   }
-  SelectionPlan plan = plan_selection(found, id_, rule_);
+  SelectionPlan plan = plan_selection(found, scorer_->id(), rule_);
   if (!score_candidates(plan, found)) {
     return false;
   }
   require_copy_of_results(plan);
+  for (const SavedWeights& weights : weights_in_best(folder_ / kBestName)) {
+    if (parts_.checkpointer.identity().has_other_data_than(weights.path)) {
+      plan.discarded.push_back(weights);
+    }
+  }
   parts_.world.wait_for_all();  // every rank has read the files before rank 0 changes them
   adopt_history(plan);
   adopt_best(plan);
   return true;
 }
 
-void HeldOutEvaluator::resume() {
-  Progress& progress = parts_.state.progress;
-  if (!task_ || progress.stopped || std::exchange(has_resumed_, true)) {
-    return;
-  }
-  parts_.log.expect_scoring(expected_scoring());
-  const double start = monotonic_seconds();
+bool BestWeights::resume() {
   const std::vector<at::Tensor> own_weights = copy_unless_saved(parts_.state, parts_.checkpointer.start());
-  progress.stopped = !resume_selection();
-  if (has_other_weights_) {
+  const bool is_complete = resume_selection();
+  if (std::exchange(loaded_checksum_, std::nullopt)) {
     put_back(parts_.state, parts_.checkpointer.start(), own_weights);
     gather_weights(parts_.layout);
-    has_other_weights_ = false;
   }
-  parts_.log.exclude(monotonic_seconds() - start);
-  evaluate_if_due();  // the run may have been killed between a checkpoint and its evaluation
+  return is_complete;
 }
 
 }  // namespace rhea

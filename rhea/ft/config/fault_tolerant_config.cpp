@@ -92,16 +92,6 @@ std::size_t microbatches_of_local_step(const DilocoConfig& config, int ranks) {
   return static_cast<std::size_t>(std::max<std::int64_t>(of_round / steps, 1));
 }
 
-bool configures_diloco(const std::filesystem::path& config) {
-  return declared_recipe(config) == "pretrain_diloco" || config_sets(config, "fault_tolerance.sync_steps");
-}
-
-bool configures_replica_groups(const std::filesystem::path& config) {
-  const std::string recipe = declared_recipe(config);
-  return recipe == "pretrain_fault_tolerant" || recipe == "pretrain_diloco" || recipe == "pretrain_torchft" ||
-         config_sets(config, "fault_tolerance");
-}
-
 std::string shared_settings(const FaultTolerantConfig& config) {
   return learning_settings(config);
 }
@@ -150,21 +140,44 @@ void check_replica(const FaultToleranceConfig& config, const OptimizerConfig& op
     fail_usage("fault_tolerance.replica_id = {} must be less than fault_tolerance.group_size = {}", config.replica_id,
                config.group_size);
   }
-  if (optimizer.name == "Muon") {
-    fail_usage(
-        "optimizer.name=Muon: replicas must compute bitwise identical updates, but Muon's matmuls depend on the CPU and the "
-        "number of threads. Use AdamW, or the pretrain_diloco recipe");
-  }
+  PretrainConfig updating;
+  updating.optimizer = optimizer;
+  check_rules(RunFeatures(updating), "synchronous replicas", replica_rules());
+}
+
+const FeatureRules& replica_rules() {
+  using enum RunFeature;
+  static const FeatureRules rules = {
+      {"synchronous replicas",
+       {kMuon},
+       "they must compute bitwise identical updates, but Muon's matmuls depend on the CPU and the number of threads. Use AdamW, "
+       "or the pretrain_diloco recipe"},
+      {"pretrain_diloco", {kBf16Weights}, "it would round DiLoCo's outer updates away"},
+      {"finetune_fault_tolerant", {kNoCheckpoints}, "a replica that rejoins needs a checkpoint of the state that it receives"},
+      {"finetune_fault_tolerant",
+       {kTensorParallel, kPipelineParallel, kContextParallel, kExpertParallel},
+       "a replica has one process"},
+      {"pretrain_torchft", {kTensorParallel, kPipelineParallel, kContextParallel, kExpertParallel}, "a group has one process"},
+      {"pretrain_torchft",
+       {kAdamW8bit, kMuon, kSgd, kBf16Weights, kMatrixDecay, kEmbeddingLr, kOutlierGuard, kFloat16, kBudget, kTargetLoss,
+        kStreaming, kEpochs, kHoldOut, kValidationFile},
+       "groups of torchft's would not do the same"},
+  };
+  return rules;
 }
 
 void check(const FaultTolerantConfig& config) {
-  check(static_cast<const PretrainConfig&>(config));
+  check_dataset(config.dataset);
+  check_plan(config);
+  refuse_pairs(config.dataset);
+}
+
+void check_plan(const FaultTolerantConfig& config) {
+  check_plan(static_cast<const PretrainConfig&>(config));
   // DiLoCo's replicas share only the outer update, which is elementwise.
   const bool is_diloco = dynamic_cast<const DilocoConfig*>(&config) != nullptr;
   check_replica(config.fault_tolerance, is_diloco ? OptimizerConfig() : config.optimizer, "pretrain");
-  if (is_diloco && config.training.dtype != "float32") {
-    fail_usage("training.dtype=bfloat16 would round DiLoCo's outer updates away: leave it out");
-  }
+  check_rules(RunFeatures(config), is_diloco ? "pretrain_diloco" : config.job.recipe, replica_rules());
 }
 
 void adapt_to_group(FaultTolerantConfig& config, int ranks) {
@@ -196,30 +209,7 @@ FaultTolerantConfig for_this_torchft_group(const FaultTolerantConfig& config, in
   if (ranks > 1) {
     fail_usage("a replica group beside torchft's has one process, not {}: start more groups instead", ranks);
   }
-  // What only one group would know, or Python's AdamW does not do.
-  const std::pair<bool, const char*> refused[] = {
-      {config.optimizer.name != "AdamW", "optimizer.name"},
-      {config.training.dtype != "float32", "training.dtype"},
-      {config.optimizer.decay_parameters != "all", "optimizer.decay_parameters"},
-      {config.optimizer.embedding_lr_ratio != 1, "optimizer.embedding_lr_ratio"},
-      {config.optimizer.skip_loss_zscore > 0, "optimizer.skip_loss_zscore"},
-      {config.optimizer.skip_grad_norm_zscore > 0, "optimizer.skip_grad_norm_zscore"},
-      {config.training.mixed_precision_param == "float16", "training.mixed_precision_param=float16"},
-      {config.training.max_tokens > 0, "training.max_tokens"},
-      {config.training.max_seconds > 0, "training.max_seconds"},
-      {config.training.max_flops > 0, "training.max_flops"},
-      {config.training.target_loss > 0, "training.target_loss"},
-      {config.parallelism.tensor_parallel_degree > 1, "parallelism.tensor_parallel_degree"},
-      {config.parallelism.pipeline_parallel_degree > 1, "parallelism.pipeline_parallel_degree"},
-      {config.parallelism.context_parallel_degree > 1, "parallelism.context_parallel_degree"},
-      {config.dataset.streaming, "dataset.streaming"},
-      {config.dataset.epochs > 0, "dataset.epochs"},
-      {config.validation.enable, "validation.enable"}};
-  for (const auto& [is_set, key] : refused) {
-    if (is_set) {
-      fail_usage("{} cannot be used beside groups of torchft's: they would not do the same", key);
-    }
-  }
+  check_rules(RunFeatures(config), "pretrain_torchft", replica_rules());
   const std::pair<bool, const char*> needs_fsdp[] = {
       {config.training.accumulate_unsharded, "training.accumulate_unsharded"},
       {config.parallelism.fsdp_reshard_after_forward != "default", "parallelism.fsdp_reshard_after_forward"}};

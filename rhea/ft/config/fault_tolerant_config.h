@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/config/pretrain_config.h"
+#include "rhea/config/rules/rules.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -40,7 +41,7 @@ struct DilocoConfig : FaultTolerantConfig {
 // Of each rank, in a step that its group makes alone.
 std::size_t microbatches_of_local_step(const DilocoConfig& config, int ranks);
 
-// Whether the file has settings of replica groups, or of those that train alone for some steps.
+// Deprecated. Whether the file has settings of replica groups, or of those that train alone for some steps.
 bool configures_replica_groups(const std::filesystem::path& config);
 bool configures_diloco(const std::filesystem::path& config);
 
@@ -53,6 +54,10 @@ std::string differences(const std::string& own, const std::string& others);
 
 // Throws UsageError naming the keys and numbers.
 void check(const FaultTolerantConfig& config);
+// The same, but dataset.path may be empty: for planning a run.
+void check_plan(const FaultTolerantConfig& config);
+// Returns what the fault-tolerant recipes cannot be combined with.
+const FeatureRules& replica_rules();
 // The part of it for any recipe whose replicas make the same updates. `plain_recipe` trains without replicas.
 void check_replica(const FaultToleranceConfig& config, const OptimizerConfig& optimizer, const char* plain_recipe);
 

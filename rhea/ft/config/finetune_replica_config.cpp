@@ -6,11 +6,6 @@
 
 namespace rhea {
 
-FinetuneReplicaConfig::FinetuneReplicaConfig() {
-  dependent_defaults.tunes_lora = true;
-  dependent_defaults.finds_length = true;
-}
-
 void FinetuneReplicaConfig::declare(KeyTable& keys) {
   FinetuneConfig::declare(keys);
   fault_tolerance.declare(keys);
@@ -22,9 +17,7 @@ void FinetuneReplicaConfig::check_recipe() const {
   if (!job.recipe.empty() && job.recipe != "finetune") {
     fail_usage("job.recipe = {}: of the fine-tuning recipes, only finetune has a fault-tolerant form", job.recipe);
   }
-  if (!checkpoint.enable) {
-    fail_usage("checkpoint.enable=false: a replica that rejoins needs a checkpoint of the state that it receives. Leave it out");
-  }
+  check_rules(RunFeatures(*this), "finetune_fault_tolerant", replica_rules());
 }
 
 FinetuneReplicaConfig for_this_replica(FinetuneReplicaConfig config, int ranks) {

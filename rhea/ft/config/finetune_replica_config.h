@@ -6,10 +6,9 @@
 
 namespace rhea {
 
-struct FinetuneReplicaConfig : FinetuneConfig {
+struct FinetuneReplicaConfig : SftConfig {
   FaultToleranceConfig fault_tolerance;
 
-  FinetuneReplicaConfig();  // with the defaults of finetune
   void declare(KeyTable& keys) override;
   [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<FinetuneReplicaConfig>(); }
   void check_recipe() const override;

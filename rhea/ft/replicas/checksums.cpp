@@ -1,10 +1,8 @@
 #include "rhea/ft/replicas/checksums.h"
 
 #include "rhea/core/hash.h"
-#include "rhea/models/model.h"
 
 #include <ATen/Version.h>
-#include <ATen/ops/stack.h>
 #include <fmt/format.h>
 #include <torch/headeronly/version.h>
 
@@ -12,29 +10,6 @@
 #include <map>
 
 namespace rhea {
-namespace {
-
-std::int64_t non_negative_digest(const Xxh64& hash) {
-  return static_cast<std::int64_t>(hash.digest() >> 1);
-}
-
-}  // namespace
-
-std::int64_t weight_checksum(const Model& model) {
-  // A wrapping integer sum runs on the tensor's device at memory speed; a wider accumulator would copy the tensor first.
-  std::vector<at::Tensor> sums;
-  for (const Parameter& parameter : model.parameters()) {
-    if (parameter.is_trained()) {
-      const at::Tensor values = parameter.kept().detach();
-      const at::ScalarType bits = values.element_size() == 2 ? at::kShort : at::kInt;
-      sums.push_back(values.view(bits).sum(bits).to(at::kInt));
-    }
-  }
-  const at::Tensor all = at::stack(sums).cpu();
-  Xxh64 hash;
-  hash.update(all.const_data_ptr(), all.nbytes());
-  return non_negative_digest(hash);
-}
 
 std::int64_t batch_checksum(std::span<const Batch> batches) {
   Xxh64 hash;
@@ -45,7 +20,7 @@ std::int64_t batch_checksum(std::span<const Batch> batches) {
       hash.update(&batch.examples[i].weight, sizeof(double));
     }
   }
-  return non_negative_digest(hash);
+  return static_cast<std::int64_t>(hash.digest() >> 1);
 }
 
 std::optional<ChecksumMismatch> vote_on_checksums(ChecksumMismatch::Subject subject, std::span<const std::int64_t> checksums,

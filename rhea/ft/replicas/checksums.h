@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/data/loader/batch.h"
+#include "rhea/train/training_state.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -12,13 +13,9 @@
 
 namespace rhea {
 
-class Model;
-
 // Checksums are never negative, so a max all-reduce gathers them over this placeholder.
 inline constexpr std::int64_t kNoChecksum = -1;
 
-// Covers every parameter shard of this rank. Any single flipped bit changes the result.
-std::int64_t weight_checksum(const Model& model);
 std::int64_t batch_checksum(std::span<const Batch> batches);
 
 struct ChecksumMismatch {

@@ -2,6 +2,7 @@
 
 #include "rhea/distributed/process_group.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
+#include "rhea/ft/replicas/replica_mesh.h"
 #include "rhea/optim/optimizer.h"
 
 #include <ATen/TensorOperators.h>
@@ -124,6 +125,18 @@ void LocalWeights::update() {
   next_round_ = trained_.value_or(0) + 1;
   trained_.reset();
   changes_.clear();
+}
+
+StepLosses LocalWeights::compute_pseudo_gradients(std::int64_t round, ReplicaMesh& mesh,
+                                                  const std::function<StepLosses()>& make_steps) {
+  StepLosses losses;
+  train(round, [&] {
+    mesh.alone([&] { losses = make_steps(); });
+    return losses;
+  });
+  losses = average_changes(mesh.groups().replicas);
+  losses.global_valid_labels = all_reduce(mesh.groups().ranks, losses.valid_labels, ReduceOp::kSum);
+  return losses;
 }
 
 }  // namespace rhea

@@ -24,6 +24,7 @@ namespace rhea {
 class Model;
 class Optimizer;
 class ProcessGroup;
+class ReplicaMesh;
 struct DilocoConfig;
 
 class LocalWeights {
@@ -40,6 +41,8 @@ class LocalWeights {
   // `replicas`: the ranks that have the same part of the other groups' models. Waits for all of them. A group counts as much as
   // the labels that it has learned from. Returns the losses of this one; none if it has not trained in the others' round.
   StepLosses average_changes(ProcessGroup& replicas);
+  // Does both: trains without the other groups, then averages with the mesh's current quorum.
+  StepLosses compute_pseudo_gradients(std::int64_t round, ReplicaMesh& mesh, const std::function<StepLosses()>& make_steps);
   void update();
 
   Optimizer& outer_optimizer() { return *outer_optimizer_; }  // of the agreed weights

@@ -28,7 +28,11 @@ StepFunctions step_functions(RunContext& run, LrSchedule& schedule,
                              std::function<StepTotals(std::span<const Microbatch>)> compute,
                              std::function<Update(const StepTotals&)> update) {
   StepFunctions functions;
-  functions.goes_on = [&run] { return should_continue_training(run.state.progress, run.budget); };
+  functions.goes_on = [&run] {
+    const DataLoader& loader = run.state.loader;
+    const bool has_data = loader.is_streaming() || loader.steps_left() != 0;
+    return has_data && should_continue_training(run.state.progress, run.budget);
+  };
   functions.read = [&run, &schedule] {
     plan_run_length(run.state.progress, run.budget, run.state.loader.steps_left(), schedule);
     return run.state.loader.next_step();

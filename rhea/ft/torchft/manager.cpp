@@ -10,7 +10,10 @@
 #include "rhea/ft/lighthouse/job_token.h"
 #include "rhea/ft/replicas/replicas.h"
 #include "rhea/ft/replicas/run_while_living.h"
+#include "rhea/ft/torchft/state.h"
 #include "rhea/hub/http.h"
+#include "rhea/train/progress.h"
+#include "rhea/train/run/bookkeeping.h"
 
 #include <ATen/ops/zeros_like.h>
 
@@ -204,6 +207,19 @@ bool TorchftManager::should_commit() {
   ++progress_.step;
   progress_.batches += workers_;
   return true;
+}
+
+StateFunctions torchft_state_functions(RunContext& run) {
+  const auto save = [&run](const std::filesystem::path& file, const TorchftProgress& committed) {
+    write_torchft_state(file, run.state.model, run.state.optimizer, run.config.optimizer, committed);
+  };
+  const auto load = [&state = run.state](const std::filesystem::path& file) {
+    const TorchftProgress committed = read_torchft_state(file, state.model, state.optimizer);
+    state.progress.step = committed.step;
+    state.progress.schedule_step = committed.step;
+    return committed;
+  };
+  return {save, load};
 }
 
 }  // namespace rhea

@@ -88,4 +88,9 @@ class TorchftManager {
   std::unique_ptr<ft::PortWatch> watch_;       // of the other groups
 };
 
+struct RunContext;
+
+// Returns the functions that send and heal the model, the optimizer and the step of this run.
+StateFunctions torchft_state_functions(RunContext& run);
+
 }  // namespace rhea

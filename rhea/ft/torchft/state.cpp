@@ -382,6 +382,9 @@ void write_torchft_state(const std::filesystem::path& file, const Model& model, 
 }
 
 TorchftProgress read_torchft_state(const std::filesystem::path& file, const Model& model, Optimizer& optimizer) {
+  if (!optimizer.recipe_state().empty()) {
+    fail_usage("torchft's protocol cannot heal what register_state() has added. Start from pretrain_fault_tolerant.cpp");
+  }
   try {
     StateReader reader(file);
     const PickleValue& own = reader.state()["user"]["default"];

@@ -66,9 +66,6 @@ ModelParallelDegrees model_parallel_degrees(const ParallelismConfig& config) {
 bool shards_frozen_weights(const TrainConfig& config, at::Device device) {
   const std::string& mode = config.parallelism.frozen_weights;
   const bool splits_experts = config.parallelism.expert_parallel_degree > 1;
-  if (splits_experts && mode == "replicate") {
-    fail_usage("parallelism.expert_parallel_degree splits the experts, so parallelism.frozen_weights cannot be replicate");
-  }
   return mode == "auto" ? !device.is_cpu() || splits_experts : mode == "shard";
 }
 

@@ -14,8 +14,8 @@ std::int64_t adapter_parameters(const LoraConfig& adapter, const Model& model) {
   std::int64_t count = 0;
   for (const Linear& linear : model.linears()) {
     if (gets_lora(linear, adapter.targets)) {
-      count += adapter.rank * (linear.weight->shape[0] + linear.weight->shape[1]) +
-               (adapter.kind == "dora" ? linear.weight->shape[0] : 0);
+      count +=
+          adapter.rank * (linear.weight->shape[0] + linear.weight->shape[1]) + (adapter.is_dora() ? linear.weight->shape[0] : 0);
     }
   }
   return count;
@@ -76,7 +76,7 @@ std::int64_t qat_bytes(const FinetuneConfig& config, const Model& model) {
   for (const Linear& linear : model.linears()) {
     dequantized -= linear.weight->numel();
   }
-  return model.num_parameters() + (config.adapter.kind == "none" ? dequantized * std::int64_t{sizeof(float)} : 0);
+  return model.num_parameters() + (config.adapter.is_none() ? dequantized * std::int64_t{sizeof(float)} : 0);
 }
 
 MemoryPlan plan_recipe(const FinetuneConfig& config, const UnshardedModels& unsharded, const Model& model,
@@ -87,7 +87,7 @@ MemoryPlan plan_recipe(const FinetuneConfig& config, const UnshardedModels& unsh
   if (config.model.qat != "none") {
     add_weights(plan, qat_bytes(config, model));
   }
-  if (config.adapter.kind == "dora") {
+  if (config.adapter.is_dora()) {
     add_dora_memory(plan, config.adapter, model, options);
   }
   add_unsharded_models(plan, unsharded, model, options, /*is_qat=*/config.model.qat != "none");
@@ -101,7 +101,7 @@ MemoryPlan plan_from_base(const FinetuneConfig& config, const UnshardedModels& u
   MemoryPlanOptions options = memory_plan_options(config, base, ranks, device);
   options.frozen_parameters = options.frozen_bytes = 0;
   options.ends_whole = device.is_cpu();  // the result is gathered into host memory
-  if (config.adapter.kind != "none") {
+  if (!config.adapter.is_none()) {
     options.shards = 1;  // adapters are small, and frozen weights the mapped file
     options.frozen_parameters = base.num_parameters() - adapter_parameters(config.adapter, base);
     for (const Parameter& parameter : base.parameters()) {

@@ -296,7 +296,7 @@ void check_memory(const FinetuneConfig& config, Model& model, const RunPlace& pl
     return;
   }
   auto found = with_same_model(config, place, planned);
-  if (!found && config.adapter.kind == "none") {
+  if (!found && config.adapter.is_none()) {
     const bool takes_bfloat16 = config.model.qat == "none";
     FinetuneConfig compact = config;
     if (takes_bfloat16 && config.checkpoint.enable) {
@@ -304,7 +304,7 @@ void check_memory(const FinetuneConfig& config, Model& model, const RunPlace& pl
     }
     found = with_fewer_bits(compact, place, planned, takes_bfloat16);
   }
-  if (!found && config.adapter.kind == "none") {
+  if (!found && config.adapter.is_none()) {
     FinetuneConfig with_adapter = config;
     with_adapter.adapter.kind = "lora";
     with_adapter.training.dtype = "float32";

@@ -5,6 +5,7 @@
 #include "rhea/train/build.h"
 #include "rhea/train/run/held_out.h"
 #include "rhea/train/run/released_evaluator.h"
+#include "rhea/train/run_folder.h"
 #include "rhea/train/run_length.h"
 #include "rhea/train/sample.h"
 #include "rhea/train/validate.h"
@@ -14,6 +15,13 @@
 
 namespace rhea {
 namespace {
+
+RunFolder& with_identity(RunFolder& folder, const RunParts& parts) {
+  if (!parts.config.result_name().empty()) {
+    folder.identity().set_data(parts.state.loader, parts.validation);
+  }
+  return folder;
+}
 
 bool is_validation_step(const RunContext& run) {
   return run.state.progress.step % run.validation_freq == 0;
@@ -81,7 +89,7 @@ std::optional<std::vector<Batch>> next_streamed_step(RunContext& run) {
 
 RunContext::RunContext(RunFolder& folder, const RunParts& parts)
     : RunParts(parts),
-      checkpointer(config, world, layout, folder, tokenizer),
+      checkpointer(config, world, layout, with_identity(folder, parts), tokenizer),
       log(config, world, state.model, tokenizer, checkpointer.load(state)),
       profiler(profiler_options(config), world.rank(), world.device()),
       clock(state.progress.seconds),

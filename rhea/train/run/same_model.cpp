@@ -34,9 +34,14 @@ void require_same_pretrained(const TrainConfig& config_before, const PretrainCon
 
 }  // namespace
 
-RunFolder::RunFolder(const PretrainConfig& config, const World& world)
-    : RunFolder(config, world, [&config](const TrainConfig& before, const std::string& folder, std::string_view advice) {
-        require_same_pretrained(before, config, folder, advice);
-      }) {}
+RunFolder::RunFolder(const PretrainConfig& config, const World& world) : RunFolder(config, world, Access::kWrite) {}
+
+RunFolder::RunFolder(const PretrainConfig& config, const World& world, Access access)
+    : RunFolder(
+          config, world,
+          [&config](const TrainConfig& before, const std::string& folder, std::string_view advice) {
+            require_same_pretrained(before, config, folder, advice);
+          },
+          ResultRules(), access) {}
 
 }  // namespace rhea

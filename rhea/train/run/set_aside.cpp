@@ -45,12 +45,13 @@ void RunFolder::set_aside_steps(std::int64_t step) const {
            aside.string());
 }
 
-// The same run may begin again after it died before its first checkpoint; its lines of a few steps are worth nothing.
+// The same run may begin again after it died before its first checkpoint; its lines of a few steps are worth nothing. Its best
+// weights are not those of the new start, whose data may differ.
 void RunFolder::set_aside_run() const {
   const fs::path config = folder_ / "config.toml";
-  const bool has_earlier_files = fs::exists(config)
-                                     ? read_file(config) != run_config_text(config_) || fs::exists(folder_ / kResultName)
-                                     : fs::exists(folder_ / "tokenizer");
+  const bool has_weights = fs::exists(folder_ / kResultName) || !list_steps(folder_ / "best").empty();
+  const bool has_earlier_files =
+      fs::exists(config) ? read_file(config) != run_config_text(config_) || has_weights : fs::exists(folder_ / "tokenizer");
   if (!has_earlier_files) {
     return;
   }

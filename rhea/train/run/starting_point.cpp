@@ -39,9 +39,8 @@ void require_same_recipe(const fs::path& checkpoint, const TrainConfig& now) {
 }
 
 // Returns whether a finished run is checked against the content of its base model and data before it counts as done.
-bool compares_inputs(const TrainConfig& config, const fs::path& checkpoint) {
-  return fs::exists(checkpoint / kProvenanceName) && config.checkpoint.exclude_from_loading.empty() &&
-         !read_checkpoint_index(checkpoint).optimizer.empty();
+bool compares_inputs(const fs::path& checkpoint) {
+  return fs::exists(checkpoint / kProvenanceName);
 }
 
 void warn_of_changed_source(const fs::path& checkpoint, const TrainConfig& config) {
@@ -213,7 +212,7 @@ StartingPoint RunFolder::find_initial_start() const {
 void RunFolder::select_newest(const std::vector<std::int64_t>& steps, StartingPoint& start) const {
   const fs::path newest = checkpoints_ / step_folder_name(steps.front());
   // Otherwise Checkpointer::load() calls it, once the inputs are verified.
-  if (!compares_inputs(config_, newest) || !training_changes(newest, config_, /*inputs_may_move=*/true).empty()) {
+  if (!compares_inputs(newest) || !training_changes(newest, config_, /*inputs_may_move=*/true).empty()) {
     stop_if_complete(newest);
   }
   const bool is_complete = has_only_weights(newest) && (!may_train_again(newest, config_) || !reason_to_end(newest).empty());
@@ -236,17 +235,35 @@ void RunFolder::select_newest(const std::vector<std::int64_t>& steps, StartingPo
 // Returns the limit that the run has reached with this checkpoint, if any.
 std::string RunFolder::reason_to_end(const fs::path& checkpoint) const {
   Progress progress = progress_of(read_checkpoint_index(checkpoint).values_json);
-  progress.stopped_early = results_.has_stopped_early && results_.has_stopped_early(checkpoint, progress.step);
+  progress.stopped_early = results_.has_stopped_early && !identity_.has_other_data_than(checkpoint) &&
+                           results_.has_stopped_early(checkpoint, progress.step);
   return reason_to_stop(progress, build_budget(config_.training));
 }
 
 bool RunFolder::has_results(const fs::path& checkpoint) const {
   const std::int64_t step = read_checkpoint_index(checkpoint).step;
+  if (identity_.check(RunIdentity::Part::kHeldOut, RunIdentity::of_results(folder_)) == RunIdentity::Check::kFailed) {
+    return false;
+  }
   if (results_.are_complete) {
     return results_.are_complete(checkpoint, step);
   }
   const std::string result = config_.result_name();
   return result.empty() || (fs::exists(folder_ / result) && read_result_step(folder_) == step);
+}
+
+// Describes what would make a finished run learn something else; empty: nothing. A reward program may be repaired while the
+// results are missing.
+std::string RunFolder::changes_since_end(const fs::path& checkpoint, bool lacks_results) const {
+  if (identity_.has_other_data_than(checkpoint)) {
+    return "the data has changed";
+  }
+  const ChangedSettings changes = training_changes(checkpoint, config_, lacks_results || compares_inputs(checkpoint));
+  const RunIdentity::Check reward = identity_.check(RunIdentity::Part::kReward, RunIdentity::of_results(folder_));
+  if (changes.empty() && !lacks_results && reward == RunIdentity::Check::kFailed) {
+    return "the reward program has changed";
+  }
+  return describe(changes);
 }
 
 void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_over) const {
@@ -255,17 +272,23 @@ void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_ove
     return;
   }
   const bool lacks_results = !has_results(checkpoint);  // it was stopped right before the end, or something else is wanted now
-  const ChangedSettings different = training_changes(checkpoint, config_, lacks_results || compares_inputs(config_, checkpoint));
+  const std::string different = changes_since_end(checkpoint, lacks_results);
   if (!different.empty()) {
     fail_usage(
         "{} holds a finished run of {} steps with other settings ({}). For a new run, choose another folder "
         "(job.dump_folder={}). To train the finished model further, raise {}",
-        folder_.string(), read_checkpoint_index(checkpoint).step, describe(different),
+        folder_.string(), read_checkpoint_index(checkpoint).step, different,
         unused_name(folder_.parent_path(), folder_.filename().string()).string(), limit_of(reason));
   }
   const bool has_moved_inputs = !training_changes(checkpoint, config_, /*inputs_may_move=*/false).empty();
   if (lacks_results || has_moved_inputs) {
     return;  // the results are written again
+  }
+  const RunIdentity::Check held_out = identity_.check(RunIdentity::Part::kHeldOut, RunIdentity::of_results(folder_));
+  const bool is_scored_on_file = compares_inputs(checkpoint) && config_.validation.enable && !config_.validation.path.empty();
+  if (is_scored_on_file && held_out == RunIdentity::Check::kNotChecked) {
+    log_info("not checked: whether validation.path has changed since this run was scored. To score it again: rhea eval {}",
+             folder_.string());
   }
   throw Stopped(fmt::format(
       "nothing to do: {} holds this run, which has reached {}. Change {} to train further, or choose "

@@ -1,10 +1,8 @@
-// How an evaluator finds the length of a run, by the rule of length_search.h, and what its evaluations will cost.
-#include "rhea/checkpoint/step_folders.h"
+#include "rhea/finetune/selection/length_finder.h"
+
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/data_loader.h"
-#include "rhea/finetune/selection/held_out_evaluator.h"
-#include "rhea/finetune/selection/selection_files.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run_log.h"
 #include "rhea/train/training_state.h"
@@ -22,17 +20,7 @@ std::int64_t last_step_of_data(const TrainingState& state) {
 
 }  // namespace
 
-std::int64_t HeldOutEvaluator::task_tokens() const {
-  std::int64_t tokens = 0;
-  for (std::int64_t i = 0; i < task_->size; ++i) {
-    for (const Continuation& scored : task_->example(i, training_->training.seq_len).scored) {
-      tokens += std::ssize(scored.tokens);
-    }
-  }
-  return tokens;
-}
-
-void HeldOutEvaluator::fall_back_on_fixed_length(const std::string& reason) {
+void LengthFinder::fall_back_on_fixed_length(const std::string& reason) {
   const DataLoader& loader = parts_.state.loader;
   const std::int64_t epochs = epochs_by_size(training_->dataset, loader.corpora(), loader.options());
   log_info("{}, so the run cannot find its length: training on the data {} times (dataset.epochs)", reason, epochs);
@@ -44,46 +32,35 @@ void HeldOutEvaluator::fall_back_on_fixed_length(const std::string& reason) {
   }
 }
 
-void HeldOutEvaluator::rank_as_search() {
-  ranks_as_search_ = true;
-  rule_ = length_search_rule();
-  config_.keep_best = training_->checkpoint.enable;
-}
-
-bool HeldOutEvaluator::has_best_of_search() const {
-  return std::ranges::any_of(list_complete_steps(folder_ / kBestName), [this](std::int64_t step) {
-    const auto scores = read_eval_entries(folder_ / kBestName / step_folder_name(step) / kBestScoresName);
-    return !scores.empty() && scores.front().values.contains(kReferenceProbability);
-  });
-}
-
-void HeldOutEvaluator::begin_length_search() {
-  if (!training_->training.find_length) {
+LengthFinder::LengthFinder(const HeldOutScorer& scorer)
+    : scorer_(&scorer), training_(&scorer.training()), parts_(scorer.parts()) {
+  if (training_->training.find_length) {
+    begin_length_search();
+  } else {
     parts_.state.progress.found_last_step = 0;
-    if (task_ && !config_.keep_best && has_best_of_search()) {
-      rank_as_search();  // training further must not lose the best weights so far
-    }
-    return;
   }
-  if (!task_) {
+}
+
+void LengthFinder::begin_length_search() {
+  if (!scorer_->task()) {
     return fall_back_on_fixed_length("no examples are evaluated");
   }
-  if (task_->size < kFewestDecidingExamples) {
+  const std::int64_t examples = scorer_->task()->size + scorer_->omitted().texts;
+  if (examples < kFewestDecidingExamples) {
     return fall_back_on_fixed_length(fmt::format("fewer than {} examples are held out", kFewestDecidingExamples));
   }
   const DataLoader& loader = parts_.state.loader;
   const std::int64_t epochs = std::max<std::int64_t>(1, loader.options().epochs);
   search_ = {.epoch_steps = (last_step_of_data(parts_.state) + epochs - 1) / epochs,
-             .check_tokens = task_tokens(),
+             .check_tokens = scorer_->tokens(),
              .step_tokens = loader.global_batch_size() * training_->training.seq_len,
              .warmup_steps = training_->lr_scheduler.warmup_steps,
              .decay_ratio = training_->lr_scheduler.decay_ratio};
-  rank_as_search();
-  log_info("training while the {} held-out examples improve, for at most {} epochs (eval.find_length)", task_->size, epochs);
+  log_info("training while the {} held-out examples improve, for at most {} epochs (eval.find_length)", examples, epochs);
 }
 
 // Nothing is left to decide once the schedule decays towards the cap.
-bool HeldOutEvaluator::is_check_due() const {
+bool LengthFinder::is_check_due() const {
   const Progress& progress = parts_.state.progress;
   if (!search_ || progress.found_last_step > 0 || !search_->is_check(progress.step)) {
     return false;
@@ -91,9 +68,9 @@ bool HeldOutEvaluator::is_check_due() const {
   return search_->last_step(progress.step) < std::min(last_step_of_data(parts_.state), training_->training.steps);
 }
 
-void HeldOutEvaluator::update_length() {
+void LengthFinder::update_length(std::span<const EvalEntry> history) {
   Progress& progress = parts_.state.progress;
-  if (is_check_due() && find_entry(history_, progress.step) != nullptr && search_->is_plateau(history_, progress.step)) {
+  if (is_check_due() && find_entry(history, progress.step) != nullptr && search_->is_plateau(history, progress.step)) {
     progress.found_last_step = search_->last_step(progress.step);
     log_info("the held-out examples improve too slowly to go on: the learning rate decays, and the run ends after step {}",
              with_thousands(progress.found_last_step));
@@ -105,13 +82,13 @@ void HeldOutEvaluator::update_length() {
   }
 }
 
-ScoringCost HeldOutEvaluator::expected_scoring() const {
+ScoringCost LengthFinder::expected_scoring() const {
   constexpr double kGenerationCost = 2;  // in forward passes over the references: an estimate
   const std::int64_t step_tokens = parts_.state.loader.global_batch_size() * training_->training.seq_len;
-  const double pass = kForwardCost * static_cast<double>(task_tokens()) / static_cast<double>(step_tokens);
-  const bool generates = task_->kind == TaskKind::kGeneration || task_->kind == TaskKind::kLabels;
+  const double pass = kForwardCost * static_cast<double>(scorer_->tokens()) / static_cast<double>(step_tokens);
+  const bool generates = scorer_->task()->kind == TaskKind::kGeneration || scorer_->task()->kind == TaskKind::kLabels;
   const double evaluation = generates ? kGenerationCost * pass : pass;
-  return {[pass, evaluation, freq = config_.freq, search = search_](std::int64_t step, std::int64_t last_step) {
+  return {[pass, evaluation, freq = scorer_->config().freq, search = search_](std::int64_t step, std::int64_t last_step) {
     std::int64_t evaluations = 2;  // of the tuned model and the base, at the end
     if (freq > 0) {
       evaluations += ((last_step - 1) / freq) - (step / freq);
@@ -123,6 +100,14 @@ ScoringCost HeldOutEvaluator::expected_scoring() const {
     }
     return (static_cast<double>(evaluations) * evaluation) + (checks * pass);
   }};
+}
+
+bool LengthFinder::is_probe_due(std::span<const EvalEntry> history) const {
+  const Progress& progress = parts_.state.progress;
+  const std::int64_t probe = probe_step(progress.planned_steps);  // moves a little, as the length of an epoch is an estimate
+  const bool has_probed = !history.empty() && history.back().step > probe * 9 / 10;
+  return scorer_->config().freq == 0 && !search_ && scorer_->trains_on_loss() && probe > 0 && progress.step >= probe &&
+         !has_probed;
 }
 
 }  // namespace rhea

@@ -1,5 +1,4 @@
-// What a RunFolder needs to know about a fine-tune: whether it trains the same parameters, and whether its results are complete.
-#include "rhea/train/run_folder.h"
+#include "rhea/finetune/plan/folder_rules.h"
 
 #include "rhea/checkpoint/index.h"
 #include "rhea/config/finetune_config.h"
@@ -38,7 +37,7 @@ ChangedSettings changed_result_settings(const ResultRecord& record, const fs::pa
 // Returns the results that an earlier release, which did not list them, must have written.
 std::vector<std::string> unlisted_files(const fs::path& checkpoint, const FinetuneConfig& config) {
   std::vector<std::string> files = {config.result_name()};
-  if (config.adapter.kind != "none") {
+  if (!config.adapter.is_none()) {
     files.emplace_back("adapter");
     if (read_provenance(checkpoint).value_or(Provenance()).trained_tokens.empty()) {
       files.emplace_back("adapter.gguf");
@@ -79,6 +78,8 @@ bool has_stopped_early(const FinetuneConfig& config, const fs::path& checkpoint,
   return record->has_stopped_early;
 }
 
+}  // namespace
+
 RunFolder::RequireSameModel same_adapter_rule(const FinetuneConfig& config) {
   return [&config](const TrainConfig& before, const std::string& folder, std::string_view advice) {
     require_same_adapter(before, config, folder, advice);
@@ -89,10 +90,5 @@ ResultRules result_rules(const FinetuneConfig& config) {
   return {.are_complete = std::bind_front(has_complete_results, std::cref(config)),
           .has_stopped_early = std::bind_front(has_stopped_early, std::cref(config))};
 }
-
-}  // namespace
-
-RunFolder::RunFolder(const FinetuneConfig& config, const World& world)
-    : RunFolder(config, world, same_adapter_rule(config), result_rules(config)) {}
 
 }  // namespace rhea

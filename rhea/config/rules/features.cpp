@@ -1,0 +1,88 @@
+#include "rhea/config/rules/features.h"
+
+#include "rhea/config/finetune_config.h"
+#include "rhea/config/run_config.h"
+
+#include <algorithm>
+
+namespace rhea {
+
+RunFeatures::RunFeatures(const TrainConfig& config) {
+  using enum RunFeature;
+  add_compute(config);
+  add_data_and_length(config);
+  if (const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config)) {
+    add_finetuning(*finetune);
+  }
+  add(kAuxiliaryLoss, "a mixture of experts that has a load-balancing loss");
+  add(kFrozenEmbeddings, "a run that trains no embedding matrix");
+  add(kCutMomentBlocks, "tensor parallelism that would cut blocks of 64 columns");
+  add(kCutQuantizedBlocks, "tensor parallelism that would cut blocks of 32 columns");
+}
+
+void RunFeatures::add_compute(const TrainConfig& config) {
+  using enum RunFeature;
+  const ParallelismConfig& parallelism = config.parallelism;
+  add(kTensorParallel, "parallelism.tensor_parallel_degree", parallelism.tensor_parallel_degree > 1);
+  add(kPipelineParallel, "parallelism.pipeline_parallel_degree", parallelism.pipeline_parallel_degree > 1);
+  add(kContextParallel, "parallelism.context_parallel_degree", parallelism.context_parallel_degree > 1);
+  add(kExpertParallel, "parallelism.expert_parallel_degree", parallelism.expert_parallel_degree > 1);
+  add(kFsdp, "parallelism.data_parallel_shard_degree", parallelism.data_parallel_shard_degree != 1 || has(kExpertParallel));
+  add(kReplicatedBase, "parallelism.frozen_weights=replicate", parallelism.frozen_weights == "replicate");
+
+  add(kBf16Weights, "training.dtype=bfloat16", config.training.dtype == "bfloat16");
+  add(kFloat16, "training.mixed_precision_param=float16", config.training.mixed_precision_param == "float16");
+  add(kInt16, "training.mixed_precision_param=int16", config.training.mixed_precision_param == "int16");
+
+  const OptimizerConfig& optimizer = config.optimizer;
+  add(kAdamW8bit, "optimizer.name=AdamW8bit", optimizer.name == "AdamW8bit");
+  add(kMuon, "optimizer.name=Muon", optimizer.name == "Muon");
+  add(kSgd, "optimizer.name=SGD", optimizer.name == "SGD");
+  add(kLoraPlus, "optimizer.loraplus_lr_ratio", optimizer.loraplus_lr_ratio != 1);
+  add(kEmbeddingLr, "optimizer.embedding_lr_ratio", optimizer.embedding_lr_ratio != 1);
+  add(kMatrixDecay, "optimizer.decay_parameters=matrices", optimizer.decay_parameters != "all");
+  add(kOutlierGuard, "optimizer.skip_loss_zscore or optimizer.skip_grad_norm_zscore",
+      optimizer.skip_loss_zscore > 0 || optimizer.skip_grad_norm_zscore > 0);
+}
+
+void RunFeatures::add_data_and_length(const TrainConfig& config) {
+  using enum RunFeature;
+  const DatasetConfig& dataset = config.dataset;
+  add(kStreaming, "dataset.streaming", dataset.streaming);
+  add(kColumns, "dataset.columns", !dataset.columns.empty());
+  add(kExampleWeights, "dataset.weight_column", !dataset.weight_column.empty());
+  add(kEpochs, "dataset.epochs", dataset.epochs > 0 || (dataset.epochs == 0 && !config.base_model().empty()));
+  add(kAutoEpochs, "dataset.epochs=-1", dataset.epochs < 0);
+  add(kRestartedData, "checkpoint.exclude_from_loading=data",
+      std::ranges::count(config.checkpoint.exclude_from_loading, "data") > 0);
+
+  const TrainingConfig& training = config.training;
+  add(kBudget, "training.max_tokens, training.max_seconds or training.max_flops",
+      training.max_tokens > 0 || training.max_seconds > 0 || training.max_flops > 0);
+  add(kTargetLoss, "training.target_loss", training.target_loss != 0);
+  add(kFixedSchedule, "lr_scheduler.total_steps", config.lr_scheduler.total_steps > 0);
+  add(kFindLength, "eval.find_length", training.find_length);
+
+  add(kHoldOut, "validation.enable on held-out examples", holds_out_examples(config.validation));
+  add(kValidationFile, "validation.enable with validation.path", config.validation.enable && !has(kHoldOut));
+  add(kNoValidation, "validation.enable=false", !config.validation.enable);
+  add(kNoCheckpoints, "checkpoint.enable=false", !config.checkpoint.enable);
+}
+
+void RunFeatures::add_finetuning(const FinetuneConfig& config) {
+  using enum RunFeature;
+  const LoraConfig& adapter = config.adapter;
+  add(kFullFinetune, "adapter.kind=none", adapter.is_none());
+  add(kAdapter, "an adapter", !adapter.is_none());
+  add(kDora, "adapter.kind=dora", adapter.is_dora());
+  add(kDropout, "adapter.dropout", adapter.dropout > 0);
+  add(kAdapterOptions, "adapter.targets or adapter.rank_stabilized", !adapter.targets.empty() || adapter.rank_stabilized);
+  add(kQuantizedBase, "model.quantize", config.model.quantize != "none");
+  add(kQat, "model.qat", config.model.qat != "none");
+  add(kMergedModel, "result.merged_model=true", config.result.merged_model);
+  add(kHalfResult, "a 16-bit result.dtype", config.result.dtype != "auto" && config.result.dtype != "float32");
+  add(kSelection, "eval.keep_best or eval.patience", config.eval.keep_best || config.eval.patience > 0);
+  add(kNoEvaluation, "eval.enable=false", !config.eval.enable);
+}
+
+}  // namespace rhea

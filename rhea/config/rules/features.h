@@ -1,0 +1,91 @@
+// The features of a run: what its resolved settings and its model amount to. The rules of rules.h read nothing else.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string_view>
+
+namespace rhea {
+
+struct FinetuneConfig;
+struct TrainConfig;
+
+enum class RunFeature : std::uint8_t {
+  // Parallelism
+  kFsdp,
+  kTensorParallel,
+  kPipelineParallel,
+  kContextParallel,
+  kExpertParallel,
+  kReplicatedBase,
+  // Precision and optimizer
+  kBf16Weights,
+  kFloat16,
+  kInt16,
+  kAdamW8bit,
+  kMuon,
+  kSgd,
+  kLoraPlus,
+  kEmbeddingLr,
+  kMatrixDecay,
+  kOutlierGuard,
+  // Data
+  kStreaming,
+  kColumns,
+  kExampleWeights,
+  kEpochs,
+  kAutoEpochs,
+  kRestartedData,
+  // Length, validation and checkpoints
+  kBudget,
+  kTargetLoss,
+  kFixedSchedule,
+  kFindLength,
+  kValidationFile,
+  kHoldOut,
+  kNoValidation,
+  kNoCheckpoints,
+  // Fine-tuning
+  kFullFinetune,
+  kAdapter,
+  kDora,
+  kDropout,
+  kAdapterOptions,
+  kQuantizedBase,
+  kQat,
+  kMergedModel,
+  kHalfResult,
+  kSelection,
+  kNoEvaluation,
+  // Of the model, which a plan adds
+  kAuxiliaryLoss,
+  kFrozenEmbeddings,
+  kCutMomentBlocks,
+  kCutQuantizedBlocks,
+};
+
+class RunFeatures {
+ public:
+  // Resolves those that the settings decide.
+  explicit RunFeatures(const TrainConfig& config);
+
+  void set(RunFeature feature, bool is_on) { states_.at(feature).is_on = is_on; }
+  [[nodiscard]] bool has(RunFeature feature) const { return states_.contains(feature) && states_.at(feature).is_on; }
+  // Returns the setting that a user knows the feature by.
+  [[nodiscard]] std::string_view name(RunFeature feature) const { return states_.at(feature).name; }
+
+ private:
+  struct State {
+    std::string_view name;
+    bool is_on = false;
+  };
+
+  void add(RunFeature feature, std::string_view name, bool is_on = false) { states_[feature] = {name, is_on}; }
+  void add_compute(const TrainConfig& config);
+  void add_data_and_length(const TrainConfig& config);
+  void add_finetuning(const FinetuneConfig& config);
+
+  std::map<RunFeature, State> states_;
+};
+
+}  // namespace rhea

@@ -1,0 +1,106 @@
+#include "rhea/finetune/plan/finetune_plan.h"
+
+#include "rhea/config/recipes/grpo_config.h"
+#include "rhea/config/rules/rules.h"
+#include "rhea/core/error.h"
+#include "rhea/core/files.h"
+#include "rhea/core/hash.h"
+#include "rhea/finetune/base_model.h"
+#include "rhea/finetune/distill/teacher.h"
+#include "rhea/finetune/plan/folder_rules.h"
+#include "rhea/finetune/prepare_model.h"
+#include "rhea/finetune/results.h"
+#include "rhea/train/plan/dry_run.h"
+
+#include <iomanip>
+#include <sstream>
+
+namespace rhea {
+namespace {
+
+// Hashes the scripts that a reward command names. Its other files may be outputs.
+std::uint64_t hash_of_scripts(const GrpoSection& config) {
+  std::string text;
+  std::istringstream words(config.reward_command);
+  for (std::string word; words >> std::quoted(word, '\'');) {
+    const std::filesystem::path path = std::filesystem::path(config.reward_directory) / word;
+    const bool is_script = word.ends_with(".py") || word.ends_with(".sh") || word.ends_with(".js");
+    if (std::error_code ignored; is_script && std::filesystem::is_regular_file(path, ignored)) {
+      text += read_file(path);
+    }
+  }
+  return xxh64(text);
+}
+
+}  // namespace
+
+FinetunePlan::FinetunePlan(const FinetuneConfig& config, const World& world, const DryRun* dry_run)
+    : TrainingPlan(config, world, dry_run) {
+  const RunFolder::Access access = dry_run != nullptr ? dry_run->access : RunFolder::Access::kWrite;
+  folder_ = std::make_unique<RunFolder>(config, world, same_adapter_rule(config), result_rules(config), access);
+  if (const auto* grpo = dynamic_cast<const GrpoConfig*>(&config)) {
+    folder_->identity().set(RunIdentity::Part::kReward, hash_of_scripts(grpo->grpo));
+  }
+  base_ = open_base_model(config, *folder_);
+  const auto shapes = build_model(base_, config.training.seq_len);
+  check_model(*shapes);
+  if (dry_run == nullptr || dry_run->reads_data || !config.teacher().empty()) {
+    tokenizer_ = build_tokenizer(config.tokenizer, base_.tokenizer);
+  }
+  if (!config.teacher().empty()) {
+    plan_teacher(/*needs_weights=*/dry_run == nullptr || folder_->start().resumes);
+  }
+  if (dry_run == nullptr || dry_run->reads_data) {
+    plan_examples(*shapes);
+  }
+}
+
+void FinetunePlan::plan_teacher(bool needs_weights) {
+  teacher_ = open_teacher(config(), *tokenizer_, needs_weights);
+  if (needs_weights) {
+    checkpoint_files_[kTeacherFingerprintName] = checked_fingerprint(teacher_, *folder_);
+  }
+}
+
+void FinetunePlan::plan_examples(const Model& shapes) {
+  dataset_ = build_dataset(config().dataset, *tokenizer_);
+  provenance_ = plan_finetune(config(), *folder_, base_, dataset_, *tokenizer_);
+  checkpoint_files_[kProvenanceName] = provenance_json(provenance_);
+  require_embeddings(dataset_, *tokenizer_, shapes);
+  const bool knows_tokens = base_.weights != nullptr && base_.adapter.empty();
+  features_.set(RunFeature::kFrozenEmbeddings, has(RunFeature::kAdapter) && knows_tokens && provenance_.trained_tokens.empty());
+  check_rules(features_);
+}
+
+TrainableModel build_model(const FinetunePlan& plan) {
+  auto model = build_model(plan.base(), plan.config().training.seq_len);
+  PreparedModel prepared = prepare_model(*model, plan.config(), plan.world(), plan.mesh(), plan.base(), plan.provenance());
+  return {std::move(model), std::move(prepared)};
+}
+
+FinetuneParts finetune_parts(RunContext& run) {
+  return {run.world, run.layout, run.tokenizer, run.state, run.validation, run.checkpointer, run.log};
+}
+
+HeldOutEvaluator build_evaluator(const FinetunePlan& plan, TrainingRun& run, RecipeMetric metric) {
+  HeldOutEvaluator evaluator = build_held_out_evaluator(plan.config(), plan.base(), finetune_parts(run), std::move(metric));
+  if (plan.config().unsharded_models().generates) {
+    run.context().validation = nullptr;  // prompts have no loss, so the evaluator validates by its metric
+  }
+  evaluator.resume();
+  run.progress().stopped_early = evaluator.is_out_of_patience();
+  return evaluator;
+}
+
+void evaluate_if_due(TrainingRun& run, HeldOutEvaluator& evaluator) {
+  evaluator.evaluate_if_due();
+  run.progress().stopped_early = evaluator.is_out_of_patience();
+}
+
+void write_results(const FinetunePlan& plan, HeldOutEvaluator& evaluator) {
+  evaluator.evaluate_last_step();
+  evaluator.restore_best();
+  write_results(plan.config(), plan.base(), evaluator.parts(), evaluator);
+}
+
+}  // namespace rhea

@@ -1,0 +1,44 @@
+// The plan of a run that starts from a pretrained model, and the builders and steps that such a recipe adds to pre-training.
+#pragma once
+
+#include "rhea/config/finetune_config.h"
+#include "rhea/finetune/selection/held_out_evaluator.h"
+#include "rhea/pretrained/provenance.h"
+#include "rhea/train/plan/training_run.h"
+
+namespace rhea {
+
+// Architecture, weights, tokenizer, chat template and stop tokens all come from the base model.
+class FinetunePlan : public TrainingPlan {
+ public:
+  FinetunePlan(const FinetuneConfig& config, const World& world, const DryRun* dry_run = nullptr);
+
+  [[nodiscard]] const FinetuneConfig& config() const {
+    return static_cast<const FinetuneConfig&>(*config_);
+  }  // NOLINT(bugprone-derived-method-shadowing-base-method)
+  [[nodiscard]] const Pretrained& base() const { return base_; }
+  [[nodiscard]] const Provenance& provenance() const { return provenance_; }
+  [[nodiscard]] const Pretrained& teacher() const { return teacher_; }  // if the config has one
+
+ private:
+  void plan_teacher(bool needs_weights);
+  void plan_examples(const Model& shapes);
+
+  Pretrained base_;
+  Pretrained teacher_;
+  Provenance provenance_;
+};
+
+// Loads the base, whose frozen weights stay memory-mapped, and adds an adapter or unfreezes all weights.
+TrainableModel build_model(const FinetunePlan& plan);
+
+FinetuneParts finetune_parts(RunContext& run);
+
+// The rest are collectives. Returns the evaluator, with the scores and the best weights of a run that resumes.
+HeldOutEvaluator build_evaluator(const FinetunePlan& plan, TrainingRun& run, RecipeMetric metric = {});
+// Scores the held-out examples and keeps the best weights. That may begin the decay, or end the run.
+void evaluate_if_due(TrainingRun& run, HeldOutEvaluator& evaluator);
+// Scores the model as it is now, takes the best weights if the run selects them, and writes adapter/ or model/.
+void write_results(const FinetunePlan& plan, HeldOutEvaluator& evaluator);
+
+}  // namespace rhea

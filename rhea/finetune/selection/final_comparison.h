@@ -1,0 +1,11 @@
+// What a run reports at its end: base against tuned, and whether to train further.
+#pragma once
+
+#include "rhea/finetune/selection/best_weights.h"
+
+namespace rhea {
+
+// Writes eval/ from the latest scores and those of the base, and returns the text to print.
+std::string final_comparison(const HeldOutScorer& scorer, BestWeights& best, bool has_searched);
+
+}  // namespace rhea

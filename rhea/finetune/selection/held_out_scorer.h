@@ -1,0 +1,77 @@
+// Scores weights on the held-out examples of a run. Scores belong to weights, not to a step: a recipe may change the model at any
+// time.
+#pragma once
+
+#include "rhea/finetune/selection/held_out_evaluator.h"
+
+namespace rhea {
+
+// Returns the task of a validation set. Throws UsageError for settings that do not fit it.
+Task held_out_task(const EvaluatorConfig& config, const Pretrained& base, const DataLoader& validation,
+                   const Tokenizer& tokenizer, bool keeps_prompts = false);
+
+// Returns the rule for eval.metric. Throws UsageError if neither the task nor the recipe has that metric.
+SelectionRule selection_rule(const std::string& asked, const Task& task, const RecipeMetric& own, std::int64_t context);
+
+struct ScoredWeights {
+  std::int64_t step = -1;
+  std::int64_t checksum = -1;          // of this rank's weights
+  std::vector<Outcome> outcomes = {};  // none: a signal came
+  double validation_loss = 0;          // where the task omits targets
+};
+
+// The targets of a validation set that its task, which has the last response of each chat, does not score.
+struct OmittedTargets {
+  std::int64_t texts = 0;
+  bool has_earlier_responses = false;
+  std::int64_t all_tokens = 0;  // of the validation set
+
+  [[nodiscard]] bool any() const { return texts > 0 || has_earlier_responses; }
+};
+
+// All non-const member functions are collectives.
+class HeldOutScorer {
+ public:
+  HeldOutScorer(const TrainConfig& training, EvaluatorSetup setup, const FinetuneParts& parts);
+
+  // Scores the trained model as the weights of `step`.
+  ScoredWeights score(std::int64_t step, bool generates = true);
+  // Does the same and keeps the result as latest(), unless that is of these weights already.
+  const ScoredWeights& score_once(std::int64_t step);
+  void score_base(Model& base);
+  // Scores the base if the recipe's metric is relative to it. Returns false if a signal came.
+  bool score_base_if_needed();
+  // Logs the recipe's metric as the validation result.
+  void validate_by_metric();
+  // Tells whether the trained model has these weights on every rank.
+  bool model_has(std::int64_t checksum);
+
+  [[nodiscard]] const TrainConfig& training() const { return *training_; }
+  [[nodiscard]] const FinetuneParts& parts() const { return parts_; }
+  [[nodiscard]] const EvaluatorConfig& config() const { return setup_.config; }
+  [[nodiscard]] const std::optional<Task>& task() const { return setup_.task; }
+  [[nodiscard]] const RecipeMetric& metric() const { return setup_.metric; }
+  [[nodiscard]] const ScorerId& id() const { return id_; }
+  [[nodiscard]] const OmittedTargets& omitted() const { return omitted_; }
+  [[nodiscard]] const ScoredWeights& latest() const { return latest_; }
+  [[nodiscard]] const ScoredWeights& base() const { return base_; }
+  [[nodiscard]] bool trains_on_loss() const { return metric().name.empty() && task()->kind != TaskKind::kPreference; }
+  // Returns the tokens of one pass without generation.
+  [[nodiscard]] std::int64_t tokens() const;
+
+ private:
+  std::vector<Outcome> run(Model& model, const Task& task, const std::string& title, bool generates = true);
+  bool add_validation_loss(ScoredWeights& scores, Model& model, const Layout& layout);
+  [[nodiscard]] bool resumes_on_task_loss() const;
+
+  const TrainConfig* training_;
+  EvaluatorSetup setup_;
+  FinetuneParts parts_;
+  ScorerId id_;
+  OmittedTargets omitted_;
+  std::optional<Task> validation_task_;
+  ScoredWeights latest_;
+  ScoredWeights base_;
+};
+
+}  // namespace rhea

@@ -1,0 +1,30 @@
+// Finds the length of a run by the rule of length_search.h, and tells when its held-out loss is due and what that costs.
+#pragma once
+
+#include "rhea/finetune/selection/held_out_scorer.h"
+
+namespace rhea {
+
+class LengthFinder {
+ public:
+  explicit LengthFinder(const HeldOutScorer& scorer);
+
+  // Tells whether the run has eval.find_length, and held-out examples that can decide.
+  [[nodiscard]] bool searches() const { return search_.has_value(); }
+  [[nodiscard]] bool is_check_due() const;
+  [[nodiscard]] bool is_probe_due(std::span<const EvalEntry> history) const;
+  // Sets Progress::found_last_step if this step's check calls for the decay.
+  void update_length(std::span<const EvalEntry> history);
+  [[nodiscard]] ScoringCost expected_scoring() const;
+
+ private:
+  void begin_length_search();
+  void fall_back_on_fixed_length(const std::string& reason);
+
+  const HeldOutScorer* scorer_;
+  const TrainConfig* training_;
+  FinetuneParts parts_;
+  std::optional<LengthSearch> search_;
+};
+
+}  // namespace rhea

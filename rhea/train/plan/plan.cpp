@@ -1,0 +1,106 @@
+#include "rhea/train/plan/plan.h"
+
+#include "rhea/checkpoint/store.h"
+#include "rhea/config/rules/rules.h"
+#include "rhea/core/stop_signal.h"
+#include "rhea/train/memory/memory_check.h"
+#include "rhea/train/plan/dry_run.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+namespace rhea {
+namespace {
+
+// Tells whether tensor parallelism would split the columns of a matrix within a block.
+bool cuts_blocks(const Model& shapes, std::int64_t degree, std::int64_t block) {
+  return degree > 1 && std::ranges::any_of(shapes.linears(), [&](const Linear& linear) {
+           return linear.split == TensorSplit::kRowwise && linear.weight->shape[1] % (degree * block) != 0;
+         });
+}
+
+}  // namespace
+
+World build_world(const TrainConfig& config) {
+  install_stop_signals();
+  return World(world_options(config));
+}
+
+TrainingPlan::TrainingPlan(const TrainConfig& config, const World& world, const DryRun* dry_run)
+    : config_(&config),
+      world_(&world),
+      features_(config),
+      mesh_(build_mesh(world, dry_run != nullptr ? ParallelismConfig() : config.parallelism)),
+      batch_dim_(batch_dim_info(mesh_)) {
+  if (dry_run != nullptr) {
+    batch_dim_.size = data_parallel_degrees(config.parallelism, dry_run->ranks).size();
+  } else {
+    install_stop_signals();
+  }
+}
+
+ValueOrigin TrainingPlan::origin(const std::string& key) const {
+  const ValueOrigins& origins = config_->job.origins;
+  return origins.contains(key) ? origins.at(key) : ValueOrigin::kDefault;
+}
+
+void TrainingPlan::check_model(const Model& shapes) {
+  constexpr std::int64_t kQuantizedBlock = 32;
+  const ModelParallelDegrees degrees = model_parallel_degrees(config_->parallelism);
+  check_parallelism(shapes, degrees, parallel_options(*config_).pipeline);
+  features_.set(RunFeature::kAuxiliaryLoss, shapes.shape().has_auxiliary_loss);
+  features_.set(RunFeature::kCutMomentBlocks,
+                !has(RunFeature::kAdapter) && cuts_blocks(shapes, degrees.tensor, ops::kMomentBlock));
+  features_.set(RunFeature::kCutQuantizedBlocks, cuts_blocks(shapes, degrees.tensor, kQuantizedBlock));
+  check_rules(features_);
+}
+
+PretrainPlan::PretrainPlan(const PretrainConfig& config, const World& world, const DryRun* dry_run)
+    : TrainingPlan(config, world, dry_run) {
+  check_model(*build_model(config, /*tokenizer_vocab_size=*/0));
+  if (dry_run == nullptr) {
+    check_memory(config, world);
+  }
+  folder_ = std::make_unique<RunFolder>(config, world, dry_run != nullptr ? dry_run->access : RunFolder::Access::kWrite);
+  if (dry_run == nullptr || dry_run->reads_data) {
+    tokenizer_ = build_tokenizer(config, folder_->start().tokenizer);
+    dataset_ = build_dataset(config.dataset, *tokenizer_);
+  }
+}
+
+DataLoaders::DataLoaders(const TrainingPlan& plan, const BatchDimInfo& training, const BatchDimInfo& validation)
+    : training_(build_dataloader(plan.config(), plan.dataset(), plan.tokenizer(), training)),
+      validation_(build_validation_loader(plan.config(), plan.dataset(), plan.tokenizer(), validation)) {}
+
+DataLoaders build_loaders(const TrainingPlan& plan) {
+  return {plan, plan.batch_dim(), plan.batch_dim()};
+}
+
+TrainableModel build_model(const PretrainPlan& plan) {
+  auto model = build_model(plan.config(), plan.tokenizer().vocab_size());
+  PreparedModel prepared = prepare_model(*model, plan.config(), plan.world(), plan.mesh());
+  return {std::move(model), std::move(prepared)};
+}
+
+TrainableModel build_model(const PretrainPlan& plan, const ParallelGroups& groups) {
+  auto model = build_model(plan.config(), plan.tokenizer().vocab_size());
+  PreparedModel prepared = prepare_model(*model, plan.config(), plan.world(), groups);
+  return {std::move(model), std::move(prepared)};
+}
+
+void check_resume(const TrainingPlan& plan, const DataLoaders& loaders) {
+  const StartingPoint& start = plan.folder().start();
+  if (start.checkpoints.empty() || start.model_only) {
+    return;
+  }
+  const CheckpointIndex index = read_checkpoint_index(start.checkpoints.front());
+  if (!plan.has(RunFeature::kRestartedData)) {
+    loaders.training().seek(data_position_from_json(nlohmann::json::parse(index.values_json).at("data").dump()));
+  }
+  if (start.resumes && plan.config().checkpoint.load_step != index.step) {
+    plan.folder().identity().set_data(loaders.training(), loaders.validation());
+    plan.folder().stop_if_complete(start.checkpoints.front(), /*epochs_are_over=*/loaders.training().steps_left() == 0);
+  }
+}
+
+}  // namespace rhea

@@ -1,0 +1,193 @@
+#include "rhea/train/plan/training_run.h"
+
+#include "rhea/config/finetune_config.h"
+#include "rhea/core/error.h"
+#include "rhea/core/hash.h"
+#include "rhea/core/log.h"
+#include "rhea/core/stop_signal.h"
+#include "rhea/pretrained/result_step.h"
+#include "rhea/train/losses.h"
+
+#include <ATen/ops/from_blob.h>
+#include <algorithm>
+#include <exception>
+
+namespace rhea {
+namespace {
+
+Budget budget_of(const TrainConfig& config, const Model& model, const DataLoader& loader) {
+  if (config.dataset.format == "prompt") {
+    return build_budget(config.training);  // the tokens of a step depend on what it generates
+  }
+  return build_budget(config.training, model, loader.options().world);
+}
+
+template <class Loss>
+StepLosses compute_with_dropout(RunContext& run, std::span<const Microbatch> microbatches, const Loss& loss) {
+  const TrainingState& state = run.state;
+  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&run.config);
+  const double dropout = finetune != nullptr ? finetune->adapter.dropout : 0;
+  return compute_gradients(state.model, microbatches, run.layout, state.precision,
+                           with_dropout(loss, state.model, dropout, run.config.debug.seed, state.progress.step));
+}
+
+// Returns false if the checkpoint has no state of that name.
+bool restore_recipe_state(const TrainingState& state, const std::filesystem::path& checkpoint, const std::string& suffix) {
+  const auto is_other = [&suffix](const auto& entry) { return !entry.first.ends_with(suffix); };
+  CheckpointIndex index = read_checkpoint_index(checkpoint);
+  index.model.clear();
+  std::erase_if(index.optimizer, is_other);
+  if (index.optimizer.empty()) {
+    return false;
+  }
+  Snapshot own = gather(state);
+  own.model.clear();
+  std::erase_if(own.optimizer, is_other);
+  copy_tensors(checkpoint, index, own);
+  return true;
+}
+
+}  // namespace
+
+TrainingRun::TrainingRun(const TrainingPlan& plan, const DataLoaders& loaders, TrainableModel& model, Optimizer& optimizer,
+                         Optimizer* outer_optimizer)
+    : schedule_(build_lr_schedule(plan.config().lr_scheduler, plan.config().training.steps)),
+      guard_(build_outlier_guard(plan.config().optimizer)),
+      budget_(budget_of(plan.config(), *model, loaders.training())),
+      state_{.model = *model,
+             .optimizer = optimizer,
+             .progress = progress_,
+             .loader = loaders.training(),
+             .precision = model.precision(),
+             .guard = guard_.get(),
+             .base = plan.config().base_model().empty() ? "" : fingerprint(*model),
+             .outer_optimizer = outer_optimizer},
+      context_(plan.folder(),
+               {plan.config(), plan.world(), model.layout(), plan.tokenizer(), state_, budget_, loaders.validation()}) {
+  for (const auto& [name, contents] : plan.checkpoint_files()) {
+    context_.checkpointer.add_file(name, contents);
+  }
+}
+
+TrainingRun::~TrainingRun() noexcept(false) {
+  if (std::uncaught_exceptions() > 0) {
+    return;
+  }
+  if (!context_.log.is_finished()) {
+    fail("the recipe has not called end_run(run) after its loop, so its last steps are not saved");
+  }
+  const TrainConfig& config = context_.config;
+  const bool owes_results = !config.result_name().empty() && !progress_.stopped && !stop_requested();
+  if (owes_results && context_.world.rank() == 0 && read_result_step(config.job.dump_folder) != progress_.step) {
+    log_warning("{}/ was not written: a recipe does that with write_results() after end_run()", config.result_name());
+  }
+}
+
+double TrainingRun::learning_rate() const {
+  return context_.config.optimizer.lr * schedule_.factor(progress_.schedule_step);
+}
+
+void TrainingRun::register_state(const std::string& name, std::vector<NamedTensor>& tensors) {
+  add_state(name, [name, &tensors] {
+    TensorMap named;
+    for (const NamedTensor& tensor : tensors) {
+      if (!named.emplace(tensor.name, tensor.tensor).second) {
+        fail("register_state: {:?} has two tensors named {:?}", name, tensor.name);
+      }
+    }
+    return named;
+  });
+}
+
+void TrainingRun::register_state(const std::string& name, at::Tensor& tensor) {
+  add_state(name, [&tensor] { return TensorMap{{"value", tensor}}; });
+}
+
+void TrainingRun::register_state(const std::string& name, double& number) {
+  add_state(name, [&number] { return TensorMap{{"value", at::from_blob(&number, {1}, at::kDouble)}}; });
+}
+
+void TrainingRun::register_state(const std::string& name, std::int64_t& number) {
+  add_state(name, [&number] { return TensorMap{{"value", at::from_blob(&number, {1}, at::kLong)}}; });
+}
+
+void TrainingRun::add_state(const std::string& name, const std::function<TensorMap()>& read) {
+  const std::string suffix = kRecipeStateMark + name;
+  if (context_.config.checkpoint.last_save_model_only) {
+    fail_usage("checkpoint.last_save_model_only would drop the recipe's state {:?}: leave it out", name);
+  }
+  const bool is_taken =
+      std::ranges::any_of(gather(state_).optimizer, [&](const auto& entry) { return entry.first.ends_with(suffix); });
+  const TensorMap first = read();
+  const bool has_values = !first.empty() && std::ranges::all_of(first, [](const auto& entry) { return entry.second.defined(); });
+  if (is_taken || !has_values || updated_step_ >= 0) {
+    fail("register_state: register {:?} once, before the loop, with its initial values", name);
+  }
+  state_.optimizer.add_recipe_state([suffix, read] {
+    TensorMap marked;
+    for (const auto& [key, tensor] : read()) {
+      marked.emplace(key + suffix, tensor.detach());
+    }
+    return marked;
+  });
+  require_replicated_state();
+  const StartingPoint& start = context_.checkpointer.start();
+  if (!start.checkpoints.empty() && !start.model_only && !restore_recipe_state(state_, start.checkpoints.front(), suffix)) {
+    log_warning("{} has no state {:?}, which starts from its initial values", start.checkpoints.front().string(), name);
+  }
+}
+
+// Only rank 0 saves what is not sharded.
+void TrainingRun::require_replicated_state() {
+  const World& world = context_.world;
+  if (world.size() == 1 || state_.optimizer.recipe_state().empty()) {
+    return;
+  }
+  const Snapshot snapshot = gather(state_);
+  for (const auto& [name, tensor] : snapshot.optimizer) {
+    if (name.find(kRecipeStateMark) == std::string::npos || snapshot.sharded.contains(name)) {
+      continue;
+    }
+    const at::Tensor values = tensor.cpu().contiguous();
+    const std::string hash = std::to_string(xxh64({static_cast<const char*>(values.const_data_ptr()), values.nbytes()}));
+    if (std::ranges::count(all_gather(world.group(), hash), hash) != world.size()) {
+      fail("register_state: {} differs between ranks. All-reduce it, or give a shard the name of its parameter", name);
+    }
+  }
+}
+
+bool should_continue_training(TrainingRun& run) {
+  return should_continue_training(run.progress(), run.context().budget);
+}
+
+std::vector<Microbatch> begin_step(TrainingRun& run) {
+  if (run.updated_step_ == run.progress_.step) {
+    fail("the recipe has not called end_step() after run_optimizer_step(), so no step would be counted or saved");
+  }
+  if (++run.steps_begun_ == 2) {
+    run.require_replicated_state();  // which may have started from zeros
+  }
+  const auto batches = begin_step(run.context_, run.schedule_);
+  return batches ? to_microbatches(*batches, run.context_) : std::vector<Microbatch>();
+}
+
+StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> microbatches, const LossFunction& loss) {
+  return compute_with_dropout(run, microbatches, loss);
+}
+
+StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> microbatches, const Objective& objective) {
+  return compute_with_dropout(run, microbatches, objective);
+}
+
+StepTotals compute_global_losses(TrainingRun& run, const StepLosses& losses) {
+  const RunContext& context = run;
+  const at::Tensor norm = gradient_norm(context.state.model, context.layout, norm_type(context.config.training));
+  return compute_global_losses(losses, norm, context.clock.seconds(), context.layout);
+}
+
+Update run_optimizer_step(TrainingRun& run, double lr, const StepTotals& totals) {
+  run.updated_step_ = run.progress_.step;
+  return run_optimizer_step(run.state_.optimizer, lr, run.state_.precision, run.guard_.get(), totals, run.progress_);
+}
+
+}  // namespace rhea

@@ -1,0 +1,40 @@
+// What produced a fine-tune's state, by content. Checkpoints, best weights and results are stamped with it, so that none is taken
+// for a run's own because of its folder and step alone. Settings are compared by changed_settings(), and the base by its
+// Provenance.
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <map>
+#include <string>
+
+namespace rhea {
+
+class DataLoader;
+
+class RunIdentity {
+ public:
+  enum class Part : std::uint8_t { kData, kHeldOut, kReward };
+  enum class Check : std::uint8_t { kPassed, kFailed, kNotChecked };
+  static constexpr const char* kFileName = "identity.json";  // in a checkpoint
+
+  // Both read as much as the release that wrote the folder has recorded.
+  static RunIdentity of_checkpoint(const std::filesystem::path& checkpoint);
+  static RunIdentity of_results(const std::filesystem::path& run);
+
+  void set(Part part, std::uint64_t hash);
+  void set_data(const DataLoader& training, const DataLoader* validation);
+
+  [[nodiscard]] Check check(Part part, const RunIdentity& saved) const;
+  // Tells whether the weights in this checkpoint were last trained on different data.
+  [[nodiscard]] bool has_other_data_than(const std::filesystem::path& checkpoint) const;
+
+  // Returns the parts as result.json has them among its settings.
+  [[nodiscard]] const std::map<std::string, std::string>& stamp() const { return parts_; }
+  [[nodiscard]] std::string json() const;
+
+ private:
+  std::map<std::string, std::string> parts_;
+};
+
+}  // namespace rhea

@@ -1,0 +1,127 @@
+"""`rhea validate` and the run agree on every pair of features, and every accepted pair trains."""
+
+import contextlib
+import json
+import math
+import pathlib
+import re
+
+import feature_pairs as table
+import pytest
+from program import metrics, rhea
+from replica_job import start_lighthouse
+from tiny_base import make_base
+
+COMMON = """dataset.path=DATA dataset.cache_folder=cache training.steps=3 training.seq_len=64 training.local_batch_size=1
+    training.global_batch_size=4 training.mixed_precision_param=float32 lr_scheduler.warmup_steps=1 metrics.final_plot=false"""
+OF_RECIPE = {
+    "distill": "distill.teacher=narrow",
+    "grpo": "grpo.rewards=regex grpo.regex=^[a-z0-9A-Z] grpo.max_new_tokens=2 grpo.temperature=9",
+    "pretrain_diloco": "fault_tolerance.sync_steps=1",
+}
+PARTS = 8
+
+
+@pytest.fixture(scope="module", autouse=True)
+def workshop(tmp_path_factory):
+    with contextlib.chdir(tmp_path_factory.mktemp("pairs")):
+        make_base("narrow")
+        make_base("wide", dim=128, tied=False)
+        fields = {"texts": ["text"], "chats": ["prompt", "completion"], "pairs": ["prompt", "chosen", "rejected"]}
+        for name, keys in fields.items():
+            text = "the quick brown fox " if name == "texts" else ""
+            records = ({key: f"{text}{key[0]}{i}" for key in keys} | {"w": 1 + i % 2} for i in range(48))
+            pathlib.Path(f"{name}.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records))
+        _, settings = command_of({"pretrain"}, "experts")
+        rhea("pretrain", *settings, "model.name=qwen3_moe")
+        yield
+
+
+def model_settings(names):
+    has_experts = table.EXPERT in names
+    if "fine-tuning" in table.implied(names):
+        tokens = "<|im_end|>" if "optimizer.embedding_lr_ratio" in names else "none"
+        return f"model.path={'experts' if has_experts else 'wide'} adapter.train_tokens={tokens} result.answers=0"
+    family = "qwen3_moe" if has_experts else "llama3"
+    flavor = "debugmodel" if {table.TENSOR, "optimizer.name=AdamW8bit"} <= names else "debugmodel_tiny"
+    return f"model.name={family} model.flavor={flavor} model.vocab_size=272 tokenizer.path=narrow"
+
+
+def has_replicas(recipe):
+    return "_" in recipe
+
+
+def command_of(names, folder):
+    (recipe,) = names & table.RECIPES.keys()
+    words = f"--nproc={table.ranks_of(names)} {COMMON} {model_settings(names)} {OF_RECIPE.get(recipe, '')}".split()
+    words += [f"{key}={value}" for name in sorted(names - {recipe}) for key, value in table.settings_of(name).items()]
+    words += ["fault_tolerance.group_size=1"] * has_replicas(recipe)
+    data = {"dpo": "pairs", "pretrain": "texts"}.get(recipe.partition("_")[0], "chats")
+    return recipe, [word.replace("DATA", f"{data}.jsonl") for word in words] + [f"job.dump_folder={folder}"]
+
+
+def verdict(result):
+    error = re.search("ERROR (.*)", result.stderr)
+    return result.returncode, error[1] if error else ""
+
+
+def validate(recipe, settings):
+    named = "finetune" if recipe == "finetune_fault_tolerant" else recipe
+    return verdict(rhea("validate", f"job.recipe={named}", *settings, check=False))
+
+
+def run(recipe, settings):
+    return verdict(rhea("run", recipe, *settings, check=False, timeout=120, env={"OMP_NUM_THREADS": "1"}))
+
+
+def test_both_reject_the_pairs_that_the_tables_exclude():
+    runs = list(table.rejected_runs())
+    for names in runs:
+        command = command_of(names, "rejected")
+        status, message = validate(*command)
+        assert status == 2 and " cannot be used with " in message, (sorted(names), message)
+        assert run(*command) == (status, message)
+    assert not pathlib.Path("rejected").exists()
+    covered = {rule for names in runs for rule in table.broken_rules(names)}
+    assert {other for _, other in set(table.rules()) - covered} == table.MODEL_FEATURES.keys()
+
+
+@pytest.mark.parametrize(
+    ("words", "settings"),
+    [
+        *table.MODEL_FEATURES.items(),
+        ("has no token", "adapter.train_tokens=nosuchtoken"),
+        ("eval.metric = reward", "eval.keep_best=true eval.freq=1 eval.metric=reward"),
+        ("nowhere", "checkpoint.initial_load_path=nowhere"),
+        ("another recipe", "job.dump_folder=experts"),
+        (f"model.qat cannot be used with {table.EXPERT}", f"--nproc=2 model.path=experts model.qat=q4_0 {table.EXPERT}=2"),
+    ],
+)
+def test_both_reject_what_the_model_or_the_folder_rules_out(words, settings):
+    arguments = command_of({"finetune"}, "rejected")[1] + settings.split()
+    status, message = validate("finetune", arguments)
+    assert status == 2 and words in message
+    assert run("finetune", arguments) == (status, message)
+
+
+def problem_of(names, folder):
+    recipe, settings = command_of(names, folder)
+    with contextlib.ExitStack() as stack:
+        if has_replicas(recipe):
+            lighthouse, port = start_lighthouse("lighthouse.log", "--min_replicas=1", "--bind=localhost:0")
+            stack.callback(lighthouse.wait)
+            stack.callback(lighthouse.kill)
+            settings.append(f"fault_tolerance.lighthouse=http://localhost:{port}")
+        verdicts = validate(recipe, settings), run(recipe, settings)
+    if verdicts == ((0, ""), (0, "")):
+        norms = [line.get("grad_norm") or 0 for line in metrics(next(folder.rglob("metrics.jsonl")).parent)]
+        if any(0 < norm < math.inf for norm in norms):
+            return None
+    return f"rhea run {recipe} {' '.join(settings)}\n{verdicts}"
+
+
+@pytest.mark.parametrize("part", range(PARTS))
+def test_every_accepted_pair_trains(part, tmp_path):
+    rows = table.covering_array()[part::PARTS]
+    problems = [problem_of(names, tmp_path / str(number)) for number, names in enumerate(rows)]
+    assert rows and not any(problems), "\n\n".join(filter(None, problems))
