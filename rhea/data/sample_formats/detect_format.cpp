@@ -60,23 +60,15 @@ bool renders_reasoning(const SampleFormat& format, const JsonView& record) {
   return std::ranges::any_of(samples, &Sample::has_reasoning);
 }
 
-std::string system_content(const jinja::Value& message) {
-  return string_field(message, "role") == "system" ? content_text(message) : "";
-}
-
-// `text_of` returns a record's system message, which may be empty, or nothing to skip the record.
-std::optional<std::string> common_text(std::span<const SourceFile> files,
-                                       const std::function<std::optional<std::string>(const JsonView&)>& text_of) {
-  std::optional<std::string> common;
-  visit_records(files, [&](const JsonView& record) {
-    const std::optional<std::string> own = text_of(record);
-    if (!own) {
-      return true;
-    }
-    common = !own->empty() && common.value_or(*own) == *own ? own : std::nullopt;
-    return common.has_value();
-  });
-  return common;
+// Of a pair, the reader returns the chosen chat.
+std::function<ChatRecord(const JsonView&)> chat_reader(const std::vector<std::string>& column_map, std::string_view format) {
+  if (!format.starts_with("preference")) {
+    return std::bind_front(&ChatRecordReader::read, ChatRecordReader(column_map, format == "prompt"));
+  }
+  return [columns = pair_columns(column_map), rules = pair_rules(format)](const JsonView& record) {
+    const PairRecord pair = read_pair(record, columns, rules);
+    return pair.defect.empty() ? ChatRecord{.messages = pair.chats[0], .tools = pair.tools} : ChatRecord();
+  };
 }
 
 }  // namespace
@@ -200,45 +192,23 @@ bool has_preference_fields(std::span<const SourceFile> files, const std::vector<
   return has_both;
 }
 
-std::optional<std::string> find_common_system_prompt(std::span<const SourceFile> files,
-                                                     const std::vector<std::string>& column_map, bool reads_prompts) {
-  const ChatRecordReader reader(column_map, reads_prompts);
-  return common_text(files, [&](const JsonView& record) {
-    const ChatRecord chat = reader.read(record);
-    return chat.messages.empty() ? std::nullopt : std::optional(system_content(chat.messages[0]));
-  });
+std::string system_prompt_of_chat(const ChatRecord& chat) {
+  return string_field(chat.messages[0], "role") == "system" ? content_text(chat.messages[0]) : "";
 }
 
-std::optional<std::string> find_common_system_prompt_of_pairs(std::span<const SourceFile> files,
-                                                              const std::vector<std::string>& column_map,
-                                                              std::string_view format) {
-  const ColumnMap columns = pair_columns(column_map);
-  return common_text(files, [&](const JsonView& record) {
-    const PairRecord pair = read_pair(record, columns, pair_rules(format));
-    return pair.defect.empty() ? std::optional(system_content(pair.chats[0][0])) : std::nullopt;
+std::optional<std::string> find_common_text(std::span<const SourceFile> files, const std::vector<std::string>& column_map, std::string_view format, const TextOfChat& text_of) {
+  const auto read = chat_reader(column_map, format);
+  std::optional<std::string> common;
+  visit_records(files, [&](const JsonView& record) {
+    const ChatRecord chat = read(record);
+    if (chat.messages.empty()) {
+      return true;
+    }
+    const std::string own = text_of(chat);
+    common = !own.empty() && common.value_or(own) == own ? std::optional(own) : std::nullopt;
+    return common.has_value();
   });
-}
-
-std::string find_common_tools(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
-                              std::string_view format, const jinja::Value& fallback) {
-  const auto json_of = [&fallback](const jinja::Value& own) {
-    const jinja::Value& tools = own.is_none() ? fallback : own;
-    return std::optional(tools.is_none() ? "" : jinja::to_json(tools, {}));
-  };
-  if (format.starts_with("preference")) {
-    const ColumnMap columns = pair_columns(column_map);
-    const auto tools_of_pair = [&](const JsonView& record) {
-      const PairRecord pair = read_pair(record, columns, pair_rules(format));
-      return pair.defect.empty() ? json_of(pair.tools) : std::nullopt;
-    };
-    return common_text(files, tools_of_pair).value_or("");
-  }
-  const ChatRecordReader reader(column_map, format == "prompt");
-  const auto tools_of_chat = [&](const JsonView& record) {
-    const ChatRecord chat = reader.read(record);
-    return chat.messages.empty() ? std::nullopt : json_of(chat.tools);
-  };
-  return common_text(files, tools_of_chat).value_or("");
+  return common;
 }
 
 }  // namespace rhea

@@ -45,17 +45,11 @@ void reject_unpaired_preferences(std::span<const SourceFile> files, const std::v
 // Tells whether the first record has a chosen and a rejected response.
 bool has_preference_fields(std::span<const SourceFile> files, const std::vector<std::string>& column_map);
 
-// Returns the system message with which every conversation begins. Stops reading at the first conversation that differs.
-std::optional<std::string> find_common_system_prompt(std::span<const SourceFile> files,
-                                                     const std::vector<std::string>& column_map, bool reads_prompts = false);
+struct ChatRecord;
+using TextOfChat = std::function<std::string(const ChatRecord&)>;
+std::string system_prompt_of_chat(const ChatRecord& chat);
 
-// Returns the same for preference pairs in this dataset.format.
-std::optional<std::string> find_common_system_prompt_of_pairs(std::span<const SourceFile> files,
-                                                              const std::vector<std::string>& column_map,
-                                                              std::string_view format = "preference");
-
-// Returns the tools of every record in this dataset.format as a JSON array, or "". Records without tools have `fallback`.
-std::string find_common_tools(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
-                              std::string_view format, const jinja::Value& fallback);
+// Returns the text that every chat or pair in this dataset.format has, unless it is empty. Stops at the first that differs.
+std::optional<std::string> find_common_text(std::span<const SourceFile> files, const std::vector<std::string>& column_map, std::string_view format, const TextOfChat& text_of);
 
 }  // namespace rhea

@@ -6,7 +6,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/prompts.h"
-#include "rhea/data/sample_formats/detect_format.h"
+#include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/mixed_layouts.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/streaming/file_stream.h"
@@ -47,96 +47,6 @@ std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, c
   return build_sample_format(format_options(dataset, tokenizer), tokenizer, tokenizer.file());
 }
 
-std::vector<SourceFile> files_of(const DatasetConfig& dataset, const std::vector<std::string>& paths) {
-  return find_sources(source_options(dataset, paths));
-}
-
-// The paths of a mixture of formats.
-struct MixedPaths {
-  std::vector<std::string> chats;
-  std::vector<std::string> texts;
-  std::vector<std::string> unmapped;  // chats with the usual field names, which lack those of dataset.column_map
-};
-
-// A map that fits no path is a mistake, so it then stays in force for all.
-void separate_unmapped(const DatasetConfig& dataset, MixedPaths& paths) {
-  const auto is_mapped = [&](const std::string& path) { return begins_with_chat(files_of(dataset, {path}), dataset.column_map); };
-  if (dataset.column_map.empty() || std::ranges::none_of(paths.chats, is_mapped)) {
-    return;
-  }
-  for (const std::string& path : std::exchange(paths.chats, {})) {
-    const bool is_unmapped = !is_mapped(path) && begins_with_chat(files_of(dataset, {path}), {});
-    std::vector<std::string>& list = is_unmapped ? paths.unmapped : paths.chats;
-    list.push_back(path);
-  }
-}
-
-// Returns nothing if all paths have one format. After a path of text, a text field makes records text, whatever else they have.
-std::optional<MixedPaths> find_mixed_paths(const DatasetConfig& dataset) {
-  const DatasetConfig defaults;
-  if (dataset.format != "auto" || dataset.path.size() < 2 || dataset.prompt_template != defaults.prompt_template) {
-    return std::nullopt;
-  }
-  MixedPaths paths;
-  bool prefers_text = dataset.text_key != defaults.text_key || !dataset.document_start.empty();
-  for (const std::string& path : dataset.path) {
-    const bool is_text = holds_text(files_of(dataset, {path}), dataset.column_map, dataset.text_key, prefers_text);
-    std::vector<std::string>& list = is_text ? paths.texts : paths.chats;
-    list.push_back(path);
-    prefers_text = prefers_text || paths.chats.empty();
-  }
-  separate_unmapped(dataset, paths);
-  return paths.chats.empty() || paths.chats.size() == dataset.path.size() ? std::nullopt : std::optional(paths);
-}
-
-std::vector<SourceFile> unmapped_files(const DatasetConfig& dataset) {
-  const auto mixed = find_mixed_paths(dataset);
-  return mixed && !mixed->unmapped.empty() ? files_of(dataset, mixed->unmapped) : std::vector<SourceFile>();
-}
-
-// Returns the config without the paths and the settings of a mixture's plain text, and without its unmapped chats.
-DatasetConfig without_texts(DatasetConfig dataset) {
-  if (const auto mixed = find_mixed_paths(dataset)) {
-    dataset.path = mixed->chats;
-    dataset.weights.clear();
-    dataset.text_key = DatasetConfig().text_key;
-    dataset.document_start.clear();
-  }
-  return dataset;
-}
-
-void require_chats_in_all_paths_or_none(const DatasetConfig& dataset) {
-  const auto has_chats = [&](const std::string& path) {
-    const std::vector<SourceFile> files = files_of(dataset, {path});
-    return is_records(files.front().kind) && begins_with_chat(files, dataset.column_map);
-  };
-  if (dataset.path.size() < 2 || std::ranges::none_of(dataset.path, has_chats)) {
-    return;
-  }
-  if (const auto other = std::ranges::find_if_not(dataset.path, has_chats); other != dataset.path.end()) {
-    reject_other_columns(files_of(dataset, {*other}), dataset.column_map);
-  }
-}
-
-// A setting that only one format reads decides without a look at the data.
-DetectedFormat detect_dataset_format(const DatasetConfig& dataset) {
-  const DatasetConfig defaults;
-  if (dataset.prompt_template != defaults.prompt_template) {
-    return {"instruct", "instruct, since dataset.prompt_template is set"};
-  }
-  if (dataset.text_key != defaults.text_key || !dataset.document_start.empty()) {
-    return {"text", "plain text"};
-  }
-  require_chats_in_all_paths_or_none(dataset);
-  return detect_format(files_of(dataset, dataset.path), dataset.column_map);
-}
-
-DatasetConfig with_format(DatasetConfig dataset, const DetectedFormat& format) {
-  dataset.format = format.name;
-  check_dataset(dataset);
-  return dataset;
-}
-
 // A chat template puts BOS and EOS where they belong.
 FramingOptions framing(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
   if (uses_chat_template(dataset)) {
@@ -173,20 +83,19 @@ Corpora open_or_explain(const DatasetConfig& dataset,
     throw;
   } catch (const Error&) {
     if (dataset.format == "chat" || dataset.format == "text") {
-      reject_chats_among_texts(files_of(dataset, dataset.path), dataset.column_map, dataset.text_key);
+      reject_chats_among_texts(dataset_files(dataset, dataset.path), dataset.column_map, dataset.text_key);
     } else if (dataset.format == "auto") {  // a mixture, whose paths may differ
       for (const std::string& path : dataset.path) {
-        reject_chats_among_texts(files_of(dataset, {path}), dataset.column_map, dataset.text_key);
+        reject_chats_among_texts(dataset_files(dataset, {path}), dataset.column_map, dataset.text_key);
       }
     }
     throw;
   }
 }
 
-Dataset build_mixed_dataset(const DatasetConfig& config, const MixedPaths& mixed, const Tokenizer& tokenizer) {
-  const DatasetConfig chats = resolve_format(config);
+Dataset build_mixed_dataset(const DatasetConfig& config, const DatasetConfig& chats, const DatasetLayout& mixed, const Tokenizer& tokenizer) {
   if (!mixed.texts.empty()) {
-    log_info("detected dataset formats: chats in {}; plain text in {}", fmt::join(mixed.chats, ", "),
+    log_info("detected dataset formats: chats in {}; plain text in {}", fmt::join(mixed.paths, ", "),
              fmt::join(mixed.texts, ", "));
   }
   if (!mixed.unmapped.empty()) {
@@ -235,22 +144,19 @@ Dataset build_streamed_dataset(const DatasetConfig& config, const Tokenizer& tok
   return dataset;
 }
 
-}  // namespace
-
-bool mixes_chats_and_text(const DatasetConfig& dataset) {
-  const auto mixed = find_mixed_paths(dataset);
-  return mixed && !mixed->texts.empty();
-}
-
-std::vector<AnswerList> answer_lists_of(const DatasetConfig& dataset) {
-  const DatasetConfig chats = resolve_format(dataset);
-  if (chats.format != "chat") {
-    return {};
+std::optional<std::string> common_to_chats(const DatasetConfig& config, const TextOfChat& text_of) {
+  const auto [chats, layout] = resolve_dataset(config);
+  if (!uses_chat_template(chats)) {
+    return std::nullopt;
   }
-  std::vector<AnswerList> lists = read_answer_lists(files_of(chats, chats.path), chats.column_map);
-  std::ranges::move(read_answer_lists(unmapped_files(dataset), {}), std::back_inserter(lists));
-  return lists;
+  auto common = find_common_text(dataset_files(config, chats.path), chats.column_map, chats.format, text_of);
+  if (!layout.unmapped.empty() && find_common_text(dataset_files(config, layout.unmapped), {}, chats.format, text_of) != common) {
+    return std::nullopt;
+  }
+  return common;
 }
+
+}  // namespace
 
 std::shared_ptr<const PromptTexts> prompt_texts_of(const DatasetConfig& config, const Dataset& dataset,
                                                    const Tokenizer& tokenizer) {
@@ -258,21 +164,6 @@ std::shared_ptr<const PromptTexts> prompt_texts_of(const DatasetConfig& config, 
     return nullptr;
   }
   return std::make_shared<const PromptTexts>(tokenizer, /*lacks_mask=*/config.train_on == "all");
-}
-
-SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std::string>& paths,
-                             std::shared_ptr<const SampleFormat> format) {
-  SourceOptions options;
-  options.format = std::move(format);
-  options.paths = paths;
-  options.split = dataset.split;
-  options.subset = dataset.subset;
-  options.subset_must_apply = paths == dataset.path;
-  options.text_field = dataset.text_key;
-  options.document_start = dataset.document_start;
-  options.columns = dataset.columns;
-  options.weight_column = dataset.weight_column;
-  return options;
 }
 
 // Whose documents will be framed.
@@ -290,23 +181,23 @@ Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer) {
     return build_streamed_dataset(config, tokenizer);
   }
   const bool keeps_columns = !config.columns.empty() || !config.weight_column.empty();
-  if (keeps_columns && std::ranges::none_of(files_of(config, config.path), is_records, &SourceFile::kind)) {
+  if (keeps_columns && std::ranges::none_of(dataset_files(config, config.path), is_records, &SourceFile::kind)) {
     fail_usage("dataset.columns and dataset.weight_column need records, such as JSONL, CSV or Parquet");
   }
-  if (const auto mixed = find_mixed_paths(config)) {
-    return build_mixed_dataset(config, *mixed, tokenizer);
-  }
   if (config.format == "auto") {
-    const DetectedFormat detected = detect_dataset_format(config);
-    log_info("detected dataset format: {}", detected.description);
-    return build_dataset(with_format(config, detected), tokenizer);
+    const auto [resolved, layout] = resolve_dataset(config);
+    if (layout.is_mixed()) {
+      return build_mixed_dataset(config, resolved, layout, tokenizer);
+    }
+    log_info("detected dataset format: {}", layout.format.description);
+    return build_dataset(resolved, tokenizer);
   }
   if (uses_chat_template(config) && (config.add_bos != DatasetConfig().add_bos || !config.add_eos)) {
     log_warning("dataset.add_bos and dataset.add_eos have no effect with chats: the chat template places these tokens");
   }
   const auto format = build_format(config, tokenizer);
   if (config.format.starts_with("preference")) {
-    reject_unpaired_preferences(files_of(config, config.path), config.column_map);
+    reject_unpaired_preferences(dataset_files(config, config.path), config.column_map);
   }
   const auto open = [&](const std::vector<std::string>& paths) {
     return open_corpus(framed_sources(config, paths, tokenizer, format), tokenizer, config.cache_folder);
@@ -315,11 +206,7 @@ Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer) {
 }
 
 DatasetConfig resolve_format(const DatasetConfig& config) {
-  if (config.format != "auto") {
-    return config;
-  }
-  const DatasetConfig records = without_texts(config);
-  return with_format(records, detect_dataset_format(records));
+  return resolve_dataset(config).config;
 }
 
 bool uses_chat_template(const DatasetConfig& config) {
@@ -328,32 +215,20 @@ bool uses_chat_template(const DatasetConfig& config) {
 }
 
 bool has_preference_pairs(const DatasetConfig& config) {
-  return has_preference_fields(files_of(config, config.path), config.column_map);
+  return has_preference_fields(dataset_files(config, config.path), config.column_map);
 }
 
 std::optional<std::string> common_system_prompt(const DatasetConfig& config) {
-  const DatasetConfig resolved = resolve_format(config);
-  if (!uses_chat_template(resolved)) {
-    return std::nullopt;
-  }
-  const std::vector<SourceFile> files = files_of(config, resolved.path);
-  if (config.format.starts_with("preference")) {
-    return find_common_system_prompt_of_pairs(files, config.column_map, config.format);
-  }
-  const auto common = find_common_system_prompt(files, config.column_map, config.format == "prompt");
-  const std::vector<SourceFile> unmapped = unmapped_files(config);
-  return unmapped.empty() || find_common_system_prompt(unmapped, {}) == common ? common : std::nullopt;
+  return common_to_chats(config, system_prompt_of_chat);
 }
 
 std::string common_tools(const DatasetConfig& config) {
-  const DatasetConfig resolved = resolve_format(config);
-  if (!uses_chat_template(resolved)) {
-    return {};
-  }
   const jinja::Value fallback = read_default_tools(config.tools, "dataset.tools");
-  const std::string common = find_common_tools(files_of(config, resolved.path), config.column_map, config.format, fallback);
-  const std::vector<SourceFile> unmapped = unmapped_files(config);
-  return unmapped.empty() || find_common_tools(unmapped, {}, config.format, fallback) == common ? common : "";
+  const auto tools_of = [&fallback](const ChatRecord& chat) {
+    const jinja::Value& tools = chat.tools.is_none() ? fallback : chat.tools;
+    return tools.is_none() ? "" : jinja::to_json(tools, {});
+  };
+  return common_to_chats(config, tools_of).value_or("");
 }
 
 void require_embeddings(const Dataset& dataset, const Tokenizer& tokenizer, const Model& model) {

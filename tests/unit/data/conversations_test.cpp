@@ -180,7 +180,7 @@ TEST_F(Conversations, LongPrefixesAreNeverRendered) {
 
 TEST_F(Conversations, CommonSystemPrompt) {
   const auto common = [&](const std::string& bytes) {
-    return find_common_system_prompt(find_sources({.paths = {folder_.write("a.jsonl", bytes)}}), {});
+    return find_common_text(find_sources({.paths = {folder_.write("a.jsonl", bytes)}}), {}, "chat", system_prompt_of_chat);
   };
   const std::string polly = chat({say("developer", "Polly"), kUser, kReply});
   EXPECT_EQ(common(polly + R"({"system":"Polly","question":"a","answer":"b"})"), "Polly");

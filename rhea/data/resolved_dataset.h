@@ -1,0 +1,37 @@
+// Resolves dataset.format=auto: the format of the records, and which paths of a mixture are read in another way.
+#pragma once
+
+#include "rhea/config/train_config.h"
+#include "rhea/data/sample_formats/detect_format.h"
+
+namespace rhea {
+
+struct DatasetLayout {
+  DetectedFormat format = {};
+  std::vector<std::string> paths = {};     // that have this format
+  std::vector<std::string> texts = {};     // plain text beside chats
+  std::vector<std::string> unmapped = {};  // chats with the usual field names, which lack those of dataset.column_map
+
+  [[nodiscard]] bool is_mixed() const { return !texts.empty() || !unmapped.empty(); }
+};
+
+struct ResolvedDataset {
+  DatasetConfig config;  // of layout.paths, with their format
+  DatasetLayout layout;
+};
+
+// Reads the first record of each path, once per process unless the files change. Throws UsageError for unknown columns, and for
+// settings that the detected format does not use.
+ResolvedDataset resolve_dataset(const DatasetConfig& dataset);
+
+bool mixes_chats_and_text(const DatasetConfig& dataset);
+
+// Returns the records of a chat dataset that list several right answers.
+std::vector<AnswerList> answer_lists_of(const DatasetConfig& dataset);
+
+SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std::string>& paths,
+                             std::shared_ptr<const SampleFormat> format = nullptr);
+
+std::vector<SourceFile> dataset_files(const DatasetConfig& dataset, const std::vector<std::string>& paths);
+
+}  // namespace rhea
