@@ -1,7 +1,7 @@
 #include "rhea/inference/generate.h"
 
 #include "rhea/core/error.h"
-#include "rhea/inference/constrained_sampling.h"
+#include "rhea/inference/decoding.h"
 #include "rhea/ops/device/host_copy.h"
 
 #include <ATen/core/LegacyTypeDispatch.h>
@@ -50,17 +50,6 @@ at::Tensor read(Model& model, std::span<const std::int32_t> tokens, TokenCache& 
   return hidden.narrow(1, hidden.size(1) - 1, 1);
 }
 
-std::int32_t choose_token(std::span<float> logits, const SamplingOptions& sampling, std::uint64_t draw, GrammarState* state) {
-  if (state == nullptr) {
-    return sample_token(logits, sampling, draw);
-  }
-  const std::optional<std::int32_t> token = sample_in_grammar(logits, sampling, draw, *state);
-  if (!token) {
-    fail("generate: no token of this model can continue the schema");
-  }
-  return *token;
-}
-
 }  // namespace
 
 std::vector<std::int32_t> generate(Model& model, std::span<const std::int32_t> prompt, const GenerateOptions& options,
@@ -75,6 +64,7 @@ std::vector<std::int32_t> generate(Model& model, std::span<const std::int32_t> p
   keep_common_prefix(seen, prompt, model.shape().is_recurrent);
 
   const std::unique_ptr<GrammarState> state = options.grammar ? options.grammar->start() : nullptr;
+  const Request request{.prompt = std::vector(prompt.begin(), prompt.end()), .sampling = options.sampling, .repetition_penalty = options.repetition_penalty};
   std::vector<std::int32_t> generated;
   std::span<const std::int32_t> next = prompt.subspan(seen.tokens.size());
   while (static_cast<std::int64_t>(generated.size()) < options.max_new_tokens && seen.values.length < positions &&
@@ -88,16 +78,16 @@ std::vector<std::int32_t> generate(Model& model, std::span<const std::int32_t> p
     const at::Tensor logits = model.logits(hidden).reshape({-1}).to(at::kCPU).contiguous();
     const std::int64_t vocab = options.vocab_size > 0 ? std::min(options.vocab_size, logits.numel()) : logits.numel();
     const std::span<float> choices(logits.mutable_data_ptr<float>(), static_cast<std::size_t>(vocab));
-    if (options.repetition_penalty != 1) {
-      apply_repetition_penalty(choices, seen.tokens, options.repetition_penalty);
+    const std::optional<std::int32_t> token = next_token(request, generated, choices, state.get());
+    if (!token) {
+      fail("generate: no token of this model can continue the schema");
     }
-    const std::int32_t token = choose_token(choices, options.sampling, /*draw=*/generated.size(), state.get());
-    if (token == options.stop_token || std::ranges::find(options.end_tokens, token) != options.end_tokens.end()) {
+    if (*token == options.stop_token || std::ranges::count(options.end_tokens, *token) > 0) {
       break;
     }
-    generated.push_back(token);
+    generated.push_back(*token);
     if (on_token) {
-      on_token(token);
+      on_token(*token);
     }
     next = std::span(&generated.back(), 1);
   }
