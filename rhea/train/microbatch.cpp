@@ -6,7 +6,6 @@
 #include "rhea/data/loader/batch.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/train/objectives/label_weights.h"
-#include "rhea/train/objectives/objective.h"
 
 #include <ATen/ops/empty.h>
 #include <ATen/ops/from_blob.h>
@@ -107,10 +106,6 @@ std::vector<Microbatch> to_microbatches(std::span<const Batch> batches, at::Devi
     microbatches.push_back(to_microbatch(batch, device));
   }
   return microbatches;
-}
-
-std::vector<std::int64_t> count_labels(std::span<const Microbatch> microbatches, ProcessGroup& ranks) {
-  return count_items(Objective(), microbatches, ranks);
 }
 
 }  // namespace rhea
