@@ -205,6 +205,7 @@ std::optional<std::vector<Batch>> DataLoader::next_step() {
   }
   position_.corpora = std::move(step->next);
   position_.rows += global_batch_size();
+  has_ended_ = step->is_last;
   return std::move(step->batches);
 }
 
@@ -226,6 +227,7 @@ std::optional<DataLoader::Step> DataLoader::read_step() {
     }
   }
   step.next = rows_->places();
+  step.is_last = rows_->ended();
   return step;
 }
 
@@ -285,6 +287,7 @@ void DataLoader::seek(DataPosition position) {
   }
   position_ = std::move(position);
   position_.seq_len = options_.seq_len;
+  has_ended_ = rows_->ended();
 }
 
 std::optional<std::int64_t> DataLoader::steps_left() const {
@@ -292,9 +295,7 @@ std::optional<std::int64_t> DataLoader::steps_left() const {
     return std::nullopt;
   }
   if (is_streaming()) {
-    const auto has_ended = [this](const RowPlace& place) { return place.epoch >= options_.epochs; };
-    return std::ranges::count_if(position_.corpora, has_ended) == std::ssize(streams_) ? std::optional<std::int64_t>(0)
-                                                                                       : std::nullopt;
+    return has_ended_ ? std::optional<std::int64_t>(0) : std::nullopt;
   }
   const std::int64_t rows = std::max<std::int64_t>(num_rows_ - position_.rows, 0);
   return (rows + global_batch_size() - 1) / global_batch_size();

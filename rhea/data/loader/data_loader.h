@@ -90,6 +90,7 @@ class DataLoader {
   struct Step {
     std::vector<Batch> batches;
     std::vector<RowPlace> next;
+    bool is_last = false;
   };
   class Prefetcher;
 
@@ -111,6 +112,7 @@ class DataLoader {
   std::int64_t num_rows_ = 0;                        // of all epochs
   std::int64_t num_documents_ = 0, num_tokens_ = 0;  // of this split, without BOS and EOS
   DataPosition position_;
+  bool has_ended_ = false;  // at position_
   double waited_ = 0;
   std::unique_ptr<Prefetcher> prefetcher_;  // reads rows_ while it is there; none before the first step
 };
