@@ -117,6 +117,15 @@ std::string FileStream::identity_of(const std::vector<StreamWindow>& windows) co
   return identity;
 }
 
+bool FileStream::reads(const SourceFile& file) const {
+  return std::ranges::any_of(files_, [&file](const ListedFile& listed) {
+    if (listed.file.size != file.size) {
+      return false;
+    }
+    return listed.hub != nullptr ? listed.file.path.filename() == file.path.filename() : fs::equivalent(listed.file.path, file.path);
+  });
+}
+
 std::vector<StreamWindow> FileStream::windows(std::optional<std::uint64_t> shuffle_key) const {
   const Permutation order = shuffle_key ? Permutation(*shuffle_key, std::ssize(files_)) : Permutation();
   std::uint64_t left = 0;

@@ -37,6 +37,9 @@ class FileStream {
   // Returns the settings, all file names, and the sizes and checksums of the files in these windows.
   [[nodiscard]] std::string identity_of(const std::vector<StreamWindow>& windows) const;
 
+  // Tells whether the stream reads this local file. A file on the hub is compared by name and size.
+  [[nodiscard]] bool reads(const SourceFile& file) const;
+
   // Without a key, the files stay sorted.
   [[nodiscard]] std::vector<StreamWindow> windows(std::optional<std::uint64_t> shuffle_key) const;
 

@@ -161,7 +161,11 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   sources.split = section.split;
   sources.weight_column.clear();  // validation is unweighted
   const auto own = open_corpus(sources, tokenizer, config.dataset.cache_folder);
+  if (dataset.streams.empty()) {
   warn_of_leakage(config.dataset, dataset, {own}, tokenizer, options);
+} else {
+ warn_of_streamed_files(dataset, find_sources(sources));
+}
   return build_validation_loader({own}, tokenizer, dataset.framing, options);
 }
 

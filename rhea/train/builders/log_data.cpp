@@ -6,6 +6,7 @@
 #include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/train/builders/dataset.h"
+#include "rhea/data/streaming/file_stream.h"
 
 #include <algorithm>
 #include <bit>
@@ -74,7 +75,11 @@ void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const 
                      const DataLoaderOptions& options) {
   const Corpora& training = dataset.corpora;
   constexpr std::int64_t kMostTokens = 250'000'000;  // a pre-training corpus would have to be read from disk at every start
-  if (log_rank() != 0 || std::ranges::any_of(training, [](const auto& corpus) { return corpus->num_tokens() > kMostTokens; })) {
+  if (log_rank() != 0) {
+    return;
+  }
+  if (std::ranges::any_of(training, [](const auto& corpus) { return corpus->num_tokens() > kMostTokens; })) {
+    log_info("not checked for duplicates of validation examples: a dataset of over {} tokens", with_thousands(kMostTokens));
     return;
   }
   DataLoaderOptions training_options = options;
@@ -101,6 +106,17 @@ void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const 
   if (prompts > duplicates) {
     log_warning("{} {} have a prompt that is also trained on, so their scores do not show how the model does on new prompts",
                 with_thousands(prompts), of_all);
+  }
+}
+
+void warn_of_streamed_files(const Dataset& dataset, const std::vector<SourceFile>& validation) {
+  const auto streamed = std::ranges::count_if(validation, [&dataset](const SourceFile& file) {
+    return std::ranges::any_of(dataset.streams, [&file](const auto& stream) { return stream->reads(file); });
+  });
+  if (streamed == 0) {
+    log_info("not checked for duplicates of validation examples: the stream. It reads none of the validation files");
+  } else if (log_rank() == 0) {
+    log_warning("{} of {} validation files are also streamed for training, so the validation loss is too optimistic", streamed, validation.size());
   }
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/train/build.h"
+#include "rhea/data/files/find_sources.h"
 
 namespace rhea {
 
@@ -15,5 +16,8 @@ void log_training_data(const DatasetConfig& config, const Dataset& dataset, cons
 // Warns of validation examples that are also training examples, or have the prompt of one.
 void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const Corpora& validation, const Tokenizer& tokenizer,
                      const DataLoaderOptions& options);
+
+// Warns of validation files that the dataset's streams read too. Their examples cannot be compared before they are fetched.
+void warn_of_streamed_files(const Dataset& dataset, const std::vector<SourceFile>& validation);
 
 }  // namespace rhea
