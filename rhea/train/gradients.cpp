@@ -44,7 +44,8 @@ struct Accumulation {
   const Objective& objective;
   StepLosses& losses;
   std::vector<ObjectiveSums>& metrics;  // of each microbatch; read after the last, so that a GPU's queue stays full
-  double normalization;                 // of label weights
+  double step_normalization;  // of label weights, for the reported loss
+  double gradient_normalization;
 
   // FSDP's collectives need a rank even if its own microbatch has nothing to learn from.
   bool computes(const Microbatch& microbatch) const { return layout.shards != nullptr || objective.normalizer(microbatch) > 0; }
@@ -53,8 +54,8 @@ struct Accumulation {
   at::Tensor record(const ObjectiveSums& sums) const {
     std::ranges::transform(sums.metrics, std::back_inserter(metrics.emplace_back().metrics),
                            [](const at::Tensor& metric) { return ops::with_host_copy(metric.detach()); });
-    const at::Tensor loss = normalization == 1 ? sums.loss : sums.loss * normalization;
-    losses.loss_sum += loss.detach();
+    losses.loss_sum += step_normalization == 1 ? sums.loss.detach() : sums.loss.detach() * step_normalization;
+    const at::Tensor loss = gradient_normalization == 1 ? sums.loss : sums.loss * gradient_normalization;
     return precision.scale(loss / static_cast<double>(losses.global_valid_labels * layout.loss_copies()));
   }
 
@@ -126,13 +127,15 @@ StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatc
   clear_gradients(model);
   const auto counter = std::make_shared<FlopCounter>();
   const FlopCounting counting(counter);
-  const std::vector<std::int64_t> items = count_items(objective, microbatches, *layout.ranks);
+  const auto [items, weight] = count_globally(objective, microbatches, *layout.ranks);
   StepLosses losses = count_step(objective, microbatches, model.device());
   losses.global_valid_labels = std::accumulate(items.begin(), items.end(), std::int64_t{0}) / layout.model_parallel_size();
   std::vector<ObjectiveSums> metrics;
-  const double normalization = weight_normalization(microbatches, layout, losses.global_valid_labels);
+  const double step_weight = weight / static_cast<double>(layout.model_parallel_size());
+  const double normalization = weight > 0 ? static_cast<double>(losses.global_valid_labels) / step_weight : 1;
+  const std::optional<double> mean = dataset_mean_weight(microbatches);
   losses.weighted_labels = sum_of_weights(microbatches) * normalization;
-  const Accumulation accumulation{model, layout, precision, objective, losses, metrics, normalization};
+  const Accumulation accumulation{model, layout, precision, objective, losses, metrics, normalization, mean ? 1 / *mean : normalization};
   const std::vector<const Microbatch*> needed = with_items(microbatches, items);
   layout.pipeline ? accumulation.run_pipelined(needed) : accumulation.run(needed);
   precision.unscale(gradients_of(trained_parameters(model)), *layout.ranks);

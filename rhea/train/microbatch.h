@@ -42,7 +42,7 @@ std::vector<Microbatch> to_microbatches(std::span<const Batch> batches, at::Devi
 at::Tensor per_label(const Microbatch& microbatch, const std::function<double(const ExampleRecord&)>& value);
 
 // Returns dataset.weight_column in that form; undefined if it is not set. A loss must multiply each label's term by it, as
-// cross_entropy() does: compute_gradients() divides by the sum of the weights, and rejects a loss that does not call this.
+// cross_entropy() does: compute_gradients() divides by the dataset's mean weight, and rejects a loss that does not call this.
 at::Tensor label_weights(const Microbatch& microbatch);
 
 // The valid labels of each microbatch, on all ranks together. All ranks have the same number of microbatches.

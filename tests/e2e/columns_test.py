@@ -115,7 +115,6 @@ def direction_of_epoch(folder, name, *overrides):
     return change / np.linalg.norm(change)
 
 
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason="the loss is divided by the sum of the weights in its step")
 def test_weights_apply_with_one_example_per_step(tmp_path):
     records = [{"prompt": f"Q{i}", "response": ["abcd", "wxyz"][i % 2], "w": [8, 1 / 8][i % 2]} for i in range(8)]
     weighted = [write(prepare(tmp_path) / "weighted.jsonl", records), "dataset.weight_column=w"]
@@ -134,7 +133,6 @@ def weighted_job(tmp_path):
     job.end()
 
 
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason="a healing replica skips the all-reduce of the example weights")
 def test_a_replica_heals_with_weights(weighted_job):
     job = weighted_job
     job.wait_for_steps([0])

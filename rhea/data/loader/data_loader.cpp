@@ -8,6 +8,7 @@
 #include "rhea/data/loader/row_mixture.h"
 #include "rhea/data/streaming/streamed_rows.h"
 #include "rhea/tokenizers/tokenizer.h"
+#include "rhea/data/loader/data_report.h"
 
 #include <fmt/ranges.h>
 #include <sys/resource.h>
@@ -40,6 +41,31 @@ std::string what_differs(std::string_view one, std::string_view other) {
   const std::size_t end = std::min(one.find(", ", one.size() - common), one.size());
   const bool is_list = std::ranges::none_of(one.substr(end), [](unsigned char c) { return std::isalpha(c) != 0; });
   return std::string(is_list ? one : one.substr(0, end));  // the last numbers of a list belong to it
+}
+
+// A key of DataPosition::revisions. A run that was saved without it keeps normalizing weights within each step.
+constexpr const char* kWeightNormalization = "weight normalization";
+
+// In a mixture, a corpus counts by its fraction of the rows.
+double mean_target_weight(const Corpora& corpora, std::span<const std::unique_ptr<RowSource>> sources, const DataLoaderOptions& options) {
+  double weight = 0;
+  double targets = 0;
+  for (std::size_t i = 0; i < corpora.size(); ++i) {
+    const TruncationCounts counts = count_truncation({corpora[i], options}, options);
+    const auto rows = static_cast<double>(std::max<std::int64_t>(sources[i]->rows_per_epoch(), 1));
+    const double epochs = options.weights.empty() ? 1 : options.weights[i] / rows;
+    weight += epochs * counts.kept_weight;
+    targets += epochs * static_cast<double>(counts.targets - counts.lost_targets);
+  }
+  return targets > 0 ? weight / targets : 1;
+}
+
+void add_mean_weight(std::vector<Batch>& batches, double mean) {
+  for (Batch& batch : batches) {
+    for (ExampleRecord& example : batch.examples) {
+      example.columns.insert(1, fmt::format("{:?}:{:.17e}{}", kMeanWeightColumn, mean, example.columns == "{}" ? "" : ","));
+    }
+  }
 }
 
 }  // namespace
@@ -121,9 +147,13 @@ void DataLoader::reset(const Corpora& corpora, const DataLoaderOptions& options)
                                       corpora.size() > 1 ? corpora[i]->name() + ": " : "", summary);
     }
   }
+  position_ = {.seq_len = options.seq_len, .stream = describe_stream(corpora, options)};
+  if (std::ranges::any_of(corpora, &TokenCorpus::is_weighted)) {
+    mean_weight_ = mean_target_weight(corpora, sources, options);
+    position_.revisions[kWeightNormalization] = "dataset mean";
+  }
   rows_ = std::make_unique<RowMixture>(std::move(sources), options.weights);
   num_rows_ = rows_->num_rows(options.epochs);
-  position_ = {.seq_len = options.seq_len, .stream = describe_stream(corpora, options)};
 }
 
 DataLoader::DataLoader(std::shared_ptr<const TokenCorpus> corpus, const DataLoaderOptions& options)
@@ -206,6 +236,9 @@ std::optional<std::vector<Batch>> DataLoader::next_step() {
   position_.corpora = std::move(step->next);
   position_.rows += global_batch_size();
   has_ended_ = step->is_last;
+  if (position_.revisions.contains(kWeightNormalization)) {
+    add_mean_weight(step->batches, mean_weight_);
+  }
   return std::move(step->batches);
 }
 

@@ -24,7 +24,7 @@ struct DataPosition {
   std::int64_t seq_len = 0;                           // of these rows; 0 in checkpoints from before rows were shuffled
   std::int64_t rows = 0;                              // so far, of all ranks together
   std::string stream = {};                            // what the rows depend on: data, seed, framing; empty at the very beginning
-  std::map<std::string, std::string> revisions = {};  // of a stream: the commit of each path on the hub
+  std::map<std::string, std::string> revisions = {};  // of each streamed path on the hub, and of the weight normalization
   std::string files_read = {};  // of a stream: as `stream`, but without the contents of files that training has not reached
 };
 

@@ -51,12 +51,16 @@ TruncationCounts count_truncation(const FramedDocuments& documents, const DataLo
       continue;
     }
     const std::int64_t positions = documents.length(number) - 1;
-    counts.targets += count_targets(documents, number, 1);
+    const std::int64_t targets = count_targets(documents, number, 1);
+    std::int64_t lost = 0;
     counts.seq_len_needed = std::max(counts.seq_len_needed, positions);
     if (positions > options.seq_len && options.overlong != Overlong::kSplit) {
       ++counts.overlong_examples;
-      counts.lost_targets += count_targets(documents, number, options.overlong == Overlong::kDrop ? 1 : options.seq_len + 1);
+      lost = options.overlong == Overlong::kDrop ? targets : count_targets(documents, number, options.seq_len + 1);
     }
+    counts.targets += targets;
+    counts.lost_targets += lost;
+    counts.kept_weight += static_cast<double>(targets - lost) * documents.split().corpus().weight(number);
   }
   return counts;
 }

@@ -7,6 +7,10 @@
 
 namespace rhea {
 
+// The first column of each example of a weighted dataset: the mean weight of the loader's targets. Without it, weights are
+// normalized within their step.
+inline constexpr std::string_view kMeanWeightColumn = "rhea_mean_weight";
+
 struct ExampleRecord {
   std::int64_t document = 0;   // its number in its corpus, where skipped records do not count
   std::string columns = "{}";  // a JSON object

@@ -7,6 +7,8 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
+#include <numeric>
 
 namespace rhea {
 namespace {
@@ -131,13 +133,22 @@ bool CorpusSplit::contains(std::int64_t document) const {
   return is_held_out == (split_ == Split::kHeldOut) && !excluded_items_.contains(item);
 }
 
+std::int64_t total_of(const Corpora& corpora, std::int64_t (TokenCorpus::*count)() const) {
+  return std::transform_reduce(corpora.begin(), corpora.end(), std::int64_t{0}, std::plus(), std::mem_fn(count));
+}
+
+std::int64_t count_split_examples(const Corpora& corpora, const DataLoaderOptions& options) {
+  std::int64_t documents = 0;
+  for (const auto& corpus : corpora) {
+    documents += CorpusSplit(corpus, options).num_documents();
+  }
+  return options.pairs ? documents / 2 : documents;
+}
+
 double capped_share(const Corpora& corpora, bool has_pairs, double share, std::int64_t most) {
   constexpr std::int64_t kManyExamples = 1'000'000;  // for which the draws are not worth their memory
-  const auto examples_of = [has_pairs](const auto& corpus) { return corpus->num_documents() / (has_pairs ? 2 : 1); };
-  std::int64_t examples = 0;
-  for (const auto& corpus : corpora) {
-    examples += examples_of(corpus);
-  }
+  const std::int64_t item_size = has_pairs ? 2 : 1;
+  const std::int64_t examples = total_of(corpora, &TokenCorpus::num_documents) / item_size;
   const std::int64_t wanted = std::min<std::int64_t>(most, std::llround(share * static_cast<double>(examples)));
   if (wanted == examples || examples > kManyExamples) {
     return std::min(share, static_cast<double>(most) / static_cast<double>(examples));
@@ -145,7 +156,7 @@ double capped_share(const Corpora& corpora, bool has_pairs, double share, std::i
   std::vector<double> draws;
   const std::uint64_t key = split_key();
   for (const auto& corpus : corpora) {
-    for (std::int64_t item = 0; item < examples_of(corpus); ++item) {
+    for (std::int64_t item = 0; item < corpus->num_documents() / item_size; ++item) {
       draws.push_back(uniform(key, static_cast<std::uint64_t>(item)));
     }
   }

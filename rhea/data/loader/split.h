@@ -44,6 +44,12 @@ class CorpusSplit {
   std::vector<std::int64_t> first_with_prompt_;  // of each item; empty: itself
 };
 
+// Sums a count, such as &TokenCorpus::num_tokens.
+std::int64_t total_of(const Corpora& corpora, std::int64_t (TokenCorpus::*count)() const);
+
+// Counts the documents of the split that a loader with these options reads, or its pairs.
+std::int64_t count_split_examples(const Corpora& corpora, const DataLoaderOptions& options);
+
 // Returns the held_out_share that holds out `share` of the examples, but at most `most`. Unlike `share` itself, it does not leave
 // their number to chance.
 double capped_share(const Corpora& corpora, bool has_pairs, double share, std::int64_t most);

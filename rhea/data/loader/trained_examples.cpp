@@ -20,13 +20,7 @@ constexpr const char* kHashesName = "trained_examples.xxh64";
 bool is_small_enough_to_hash(const Corpora& corpora) {
   constexpr std::int64_t kMaxTokens = 100'000'000;
   constexpr std::int64_t kMaxDocuments = 1'000'000;
-  std::int64_t tokens = 0;
-  std::int64_t documents = 0;
-  for (const auto& corpus : corpora) {
-    tokens += corpus->num_tokens();
-    documents += corpus->num_documents();
-  }
-  return tokens <= kMaxTokens && documents <= kMaxDocuments;
+  return total_of(corpora, &TokenCorpus::num_tokens) <= kMaxTokens && total_of(corpora, &TokenCorpus::num_documents) <= kMaxDocuments;
 }
 
 std::vector<std::uint64_t> split_hashes(const Corpora& corpora, const DataLoaderOptions& options) {
@@ -74,11 +68,7 @@ TrainedExamples trained_examples(const std::string& name, const Corpora& corpora
 }
 
 std::int64_t HeldOutSet::num_examples() const {
-  std::int64_t documents = 0;
-  for (const auto& corpus : corpora) {
-    documents += CorpusSplit(corpus, options).num_documents();
-  }
-  return options.pairs ? documents / 2 : documents;
+  return count_split_examples(corpora, options);
 }
 
 HeldOutSet without_trained(HeldOutSet set, const TrainedExamples& earlier, const TrainedExamples& now) {

@@ -13,7 +13,6 @@
 #include "rhea/ft/replicas/network.h"
 #include "rhea/models/model.h"
 #include "rhea/train/mixed_precision.h"
-#include "rhea/train/objectives/label_weights.h"
 #include "rhea/train/progress.h"
 
 #include <ATen/ops/empty.h>
@@ -357,9 +356,6 @@ std::vector<Microbatch> Replicas::share(std::span<const Batch> batches) const {
   }
   Microbatch empty;
   empty.inputs.tokens = empty.labels = at::empty({0, 1}, at::TensorOptions(at::kLong).device(state_.model.device()));
-  if (!batches.empty() && batches.front().is_weighted) {  // every rank all-reduces the weights
-    empty.weights = std::make_shared<LabelWeights>(LabelWeights{.values = empty.labels.to(at::kFloat)});
-  }
   own.resize(static_cast<std::size_t>((options_.microbatches + ranks - 1) / ranks), empty);
   return own;
 }

@@ -58,20 +58,13 @@ std::int64_t small_dataset_epochs(const DatasetConfig& dataset, const Corpora& c
     return dataset.small_dataset_epochs;
   }
   constexpr std::int64_t kShortAnswerTokens = 12, kShortAnswerEpochs = 6, kFreeTextEpochs = 2;
-  std::int64_t targets = 0, documents = 0;
-  for (const auto& corpus : corpora) {
-    targets += corpus->num_targets();
-    documents += corpus->num_documents();
-  }
+  const std::int64_t targets = total_of(corpora, &TokenCorpus::num_targets);
+  const std::int64_t documents = total_of(corpora, &TokenCorpus::num_documents);
   return targets <= kShortAnswerTokens * documents ? kShortAnswerEpochs : kFreeTextEpochs;
 }
 
 std::int64_t tokens_of(const Corpora& corpora) {
-  std::int64_t tokens = 0;
-  for (const auto& corpus : corpora) {
-    tokens += corpus->num_tokens();
-  }
-  return std::max<std::int64_t>(tokens, 1);
+  return std::max<std::int64_t>(total_of(corpora, &TokenCorpus::num_tokens), 1);
 }
 
 std::int64_t step_tokens(const DataLoaderOptions& options) {
@@ -101,6 +94,19 @@ std::int64_t epochs(const TrainConfig& config, const Corpora& corpora, const Dat
     log_warning("these epochs may end the run before training.steps = {}. To train for all steps, add dataset.epochs=0", steps);
   }
   return epochs;
+}
+
+// Clipped steps all have the same norm, so weights then count only within a step.
+void warn_of_clipped_weights(const TrainConfig& config, const DataLoader& loader) {
+  constexpr std::int64_t kManyExamples = 16;
+  const Corpora& corpora = loader.corpora();
+  std::int64_t examples = loader.global_batch_size();
+  if (loader.options().packing != Packing::kNone) {
+    examples = std::max(examples, step_tokens(loader.options()) * total_of(corpora, &TokenCorpus::num_documents) / tokens_of(corpora));
+  }
+  if (!config.dataset.weight_column.empty() && config.training.max_norm > 0 && examples < kManyExamples) {
+    log_warning("steps hold few examples (about {}), so gradient clipping weakens dataset.weight_column whenever grad_norm exceeds {}. Set training.max_norm=0, or raise training.global_batch_size", examples, config.training.max_norm);
+  }
 }
 
 }  // namespace
@@ -135,7 +141,8 @@ std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Da
     log_info("packing {}: {}", config.dataset.packing, summary);
   }
   if (log_rank() == 0) {
-    log_training_data(config.dataset, dataset, tokenizer, options);
+    log_training_data(config.dataset, dataset, tokenizer, loader->options());
+    warn_of_clipped_weights(config, *loader);
   }
   return loader;
 }

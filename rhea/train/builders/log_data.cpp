@@ -38,25 +38,18 @@ std::optional<std::uint64_t> hash_of_pair(const TokenCorpus& corpus, std::int64_
 
 // Of a small data set, where each document counts.
 void log_held_out(const Corpora& corpora, const DataLoaderOptions& options) {
-  const bool pairs = options.pairs;
   constexpr std::int64_t kMany = 10'000;
-  std::int64_t held_out = 0, all = 0;
-  for (const auto& corpus : corpora) {
-    all += corpus->num_documents();
-    if (all > kMany) {
-      return;
-    }
-    held_out += CorpusSplit(corpus, options).num_documents();
+  const std::int64_t all = total_of(corpora, &TokenCorpus::num_documents);
+  if (all > kMany) {
+    return;
   }
-  const std::int64_t size = pairs ? 2 : 1;
-  log_info("{} of {} {} {} kept for validation, not trained on (validation.share)", with_thousands(held_out / size),
-           with_thousands(all / size), pairs ? "pairs" : "documents", held_out == size ? "is" : "are");
+  const std::int64_t held_out = count_split_examples(corpora, options);
+  log_info("{} of {} {} {} kept for validation, not trained on (validation.share)", with_thousands(held_out),
+           with_thousands(options.pairs ? all / 2 : all), options.pairs ? "pairs" : "documents", held_out == 1 ? "is" : "are");
 }
 
 void log_training_data(const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
-                       DataLoaderOptions options) {
-  options.bos_id = dataset.framing.add_bos ? tokenizer.bos_id() : std::nullopt;
-  options.eos_id = dataset.framing.add_eos ? tokenizer.eos_id() : std::nullopt;
+                       const DataLoaderOptions& options) {
   if (config.format != "text") {
     log_info("a training example; text between \u2039 and \u203A is {}:\n{}",
              config.format == "prompt" ? "the prompt, and the rest its reference answer" : "masked from the loss",

@@ -11,7 +11,7 @@ void log_held_out(const Corpora& corpora, const DataLoaderOptions& options);
 
 // Logs an example with its loss mask, and the fraction of truncated targets.
 void log_training_data(const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
-                       DataLoaderOptions options);
+                       const DataLoaderOptions& options);
 
 // Warns of validation examples that are also training examples, or have the prompt of one.
 void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const Corpora& validation, const Tokenizer& tokenizer,

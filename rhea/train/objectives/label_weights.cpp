@@ -1,7 +1,6 @@
 #include "rhea/train/objectives/label_weights.h"
 
 #include "rhea/core/error.h"
-#include "rhea/distributed/process_group.h"
 
 namespace rhea {
 
@@ -21,13 +20,14 @@ double sum_of_weights(std::span<const Microbatch> microbatches) {
   return sum;
 }
 
-double weight_normalization(std::span<const Microbatch> microbatches, const Layout& layout, std::int64_t labels) {
-  if (microbatches.empty() || microbatches.front().weights == nullptr || labels == 0) {
-    return 1;
+std::optional<double> dataset_mean_weight(std::span<const Microbatch> microbatches) {
+  const std::string beginning = fmt::format("{{{:?}:", kMeanWeightColumn);
+  for (const Microbatch& microbatch : microbatches) {
+    if (microbatch.weights && !microbatch.examples.empty() && microbatch.examples.front().columns.starts_with(beginning)) {
+      return microbatch.examples.front().number(kMeanWeightColumn);
+    }
   }
-  const double own = sum_of_weights(microbatches);
-  const double sum = all_reduce(*layout.ranks, own, ReduceOp::kSum) / static_cast<double>(layout.model_parallel_size());
-  return static_cast<double>(labels) / sum;
+  return std::nullopt;
 }
 
 void require_weights_read(const Microbatch& microbatch) {

@@ -1,10 +1,11 @@
-// dataset.weight_column in a step: the loss is the weighted mean over the step's labels.
+// dataset.weight_column in a step: gradients are divided by the dataset's mean weight, so that weights also count between
+// steps. The reported loss is the weighted mean over the step's labels.
 #pragma once
 
-#include "rhea/parallel/layout.h"
 #include "rhea/train/microbatch.h"
 
 #include <span>
+#include <optional>
 
 namespace rhea {
 
@@ -17,9 +18,8 @@ struct LabelWeights {
 // Returns 0 without weights.
 double sum_of_weights(std::span<const Microbatch> microbatches);
 
-// Returns the factor that turns a weighted sum divided by `labels`, the step's valid labels, into the weighted mean. A collective
-// if the microbatches have weights, and else 1.
-double weight_normalization(std::span<const Microbatch> microbatches, const Layout& layout, std::int64_t labels);
+// Returns the examples' kMeanWeightColumn, if there is an example that has it.
+std::optional<double> dataset_mean_weight(std::span<const Microbatch> microbatches);
 
 // Throws UsageError if a loss has ignored the microbatch's weights.
 void require_weights_read(const Microbatch& microbatch);

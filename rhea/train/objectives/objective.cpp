@@ -5,6 +5,7 @@
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/parallel/pipeline.h"
 #include "rhea/train/objectives/step_counts.h"
+#include "rhea/train/objectives/label_weights.h"
 
 #include <ATen/ops/tensor.h>
 #include <ATen/ops/zeros.h>
@@ -38,12 +39,17 @@ NamedMetrics mean_metrics(NamedMetrics sums, std::int64_t items, ProcessGroup& r
 }
 
 std::vector<std::int64_t> count_items(const Objective& objective, std::span<const Microbatch> microbatches, ProcessGroup& ranks) {
-  std::vector<std::int64_t> counts(microbatches.size());
+  return count_globally(objective, microbatches, ranks).items;
+}
+
+GlobalCounts count_globally(const Objective& objective, std::span<const Microbatch> microbatches, ProcessGroup& ranks) {
+  std::vector<double> counts(microbatches.size());
   std::ranges::transform(microbatches, counts.begin(), objective.normalizer);
-  at::Tensor sums = at::tensor(counts, at::kLong);
+  counts.push_back(sum_of_weights(microbatches));
+  at::Tensor sums = at::tensor(counts, at::kDouble);
   ranks.all_reduce(sums, ReduceOp::kSum);
-  const std::int64_t* first = sums.const_data_ptr<std::int64_t>();
-  return {first, first + sums.numel()};
+  const std::span totals(sums.const_data_ptr<double>(), counts.size());
+  return {.items = std::vector<std::int64_t>(totals.begin(), totals.end() - 1), .weight = totals.back()};
 }
 
 StepLosses count_step(const Objective& objective, std::span<const Microbatch> microbatches, at::Device device) {
