@@ -27,7 +27,9 @@ std::string describe_rows(const TokenCorpus& corpus, const DataLoaderOptions& op
                : options.effective_split() == Split::kTraining ? fmt::format("all but {} held out", options.held_out_share)
                                                                : fmt::format("{} held out", options.held_out_share);
   const bool may_group = options.splits_by_prompt && options.effective_split() != Split::kAll;
-  if (may_group && !first_with_same_prompt(corpus, options).empty()) {
+  if (splits_by_hash(options)) {
+    split += fmt::format(" by prompt hash {:016x}", hash_of_split(corpus, options));
+  } else if (may_group && !first_with_same_prompt(corpus, options).empty()) {
     split += options.prompt_texts != nullptr ? " by prompt text" : " by prompt";
   }
   const bool masked = corpus.num_targets() < corpus.num_tokens();

@@ -17,7 +17,7 @@ class PromptTexts;
 
 using Corpora = std::vector<std::shared_ptr<const TokenCorpus>>;
 
-// Which documents: a document is held out when a hash of its number says so, independent of seed and ranks.
+// Which documents: a document is held out when a hash of its number or prompt says so, independent of seed and ranks.
 enum class Split { kAll, kTraining, kHeldOut };
 
 // How documents become rows: one after the other and cut where a row ends, or whole, by first fit, best fit or one per row.

@@ -1,10 +1,11 @@
 #include "rhea/data/loader/prompts.h"
 
 #include "rhea/core/hash.h"
-#include "rhea/core/lower_case.h"
+#include "rhea/data/sample_formats/prompt_hashes.h"
 
 #include <algorithm>
-#include <cctype>
+#include <bit>
+#include <unordered_map>
 #include <numeric>
 #include <utility>
 
@@ -60,13 +61,41 @@ ItemsByHash group_items(ItemsByHash by_hash, std::int64_t items, std::vector<std
   return instructed;
 }
 
+std::unordered_map<std::uint64_t, std::int64_t> count_hashes(const std::vector<std::uint64_t>& hashes) {
+  std::unordered_map<std::uint64_t, std::int64_t> counts;
+  for (const std::uint64_t hash : hashes) {
+    ++counts[hash];
+  }
+  return counts;
+}
+
+// A system prompt that nearly all items have is a setting, so editing it must not change the split.
+std::vector<std::uint64_t> distinctive_system_hashes(const TokenCorpus& corpus, std::int64_t item_size) {
+  std::vector<std::uint64_t> hashes;
+  for (std::int64_t document = 0; document + item_size <= corpus.num_documents(); document += item_size) {
+    hashes.push_back(corpus.prompt_hashes(document).system);
+  }
+  auto counts = count_hashes(hashes);
+  const std::int64_t chats = std::ssize(hashes) - counts[0];
+  const auto is_usual = [&](std::uint64_t hash) { return hash == xxh64("") || 10 * counts[hash] > 9 * chats; };
+  std::ranges::replace_if(hashes, is_usual, 0);
+  return hashes;
+}
+
+// The prompt of a plain text is its beginning.
+std::uint64_t hash_of_part(const TokenCorpus& corpus, std::int64_t document, std::uint64_t PromptHashes::*part, const PromptTexts& texts) {
+  constexpr std::size_t kBeginningBytes = 1024;
+  if (const PromptHashes hashes = corpus.prompt_hashes(document); hashes.example != 0) {
+    return hashes.*part;
+  }
+  return texts.hash_of_text(corpus, document, part == &PromptHashes::prompt ? kBeginningBytes : std::string::npos);
+}
+
 }  // namespace
 
-PromptTexts::PromptTexts(const Tokenizer& tokenizer, bool lacks_mask) : lacks_mask_(lacks_mask) {
+PromptTexts::PromptTexts(const Tokenizer& tokenizer, bool lacks_mask, bool splits_by_hash) : lacks_mask_(lacks_mask), splits_by_hash_(splits_by_hash) {
   for (std::int32_t id = 0; id < tokenizer.vocab_size(); ++id) {
-    std::string& text = visible_.emplace_back(tokenizer.decode(std::span(&id, 1), /*skip_special_tokens=*/true));
-    std::erase_if(text, [](unsigned char c) { return std::isspace(c) != 0; });
-    text = lower_case(text);
+    visible_.push_back(comparable_text(tokenizer.decode(std::span(&id, 1), /*skip_special_tokens=*/true)));
     is_special_.push_back(tokenizer.is_special(id));
   }
 }
@@ -107,6 +136,17 @@ std::optional<std::uint64_t> PromptTexts::hash_of_turns(const TokenCorpus& corpu
   return hash_of_ids(read);
 }
 
+std::uint64_t PromptTexts::hash_of_text(const TokenCorpus& corpus, std::int64_t document, std::size_t bytes) const {
+  std::string text;
+  const auto append = [&](auto ids) {
+    for (std::size_t i = 0; i < ids.size() && text.size() < bytes && ids[i] < visible_.size(); ++i) {
+      text += visible_[ids[i]];
+    }
+  };
+  std::visit(append, corpus.tokens(document).ids());
+  return xxh64(std::string_view(text).substr(0, bytes));
+}
+
 std::optional<std::uint64_t> PromptTexts::hash_of_ids(std::span<const std::int64_t> ids) const {
   std::string text;
   for (const std::int64_t id : ids) {
@@ -137,6 +177,37 @@ std::vector<std::int64_t> first_with_same_prompt(const TokenCorpus& corpus, cons
     group_items(std::move(instructed), items, first);
   }
   return first;
+}
+
+std::vector<std::uint64_t> split_hashes_of(const TokenCorpus& corpus, const DataLoaderOptions& options) {
+  if (!splits_by_hash(options)) {
+    return {};
+  }
+  const std::int64_t item_size = options.pairs ? 2 : 1;
+  const std::vector<std::uint64_t> systems = distinctive_system_hashes(corpus, item_size);
+  std::vector<std::uint64_t> hashes(systems.size());
+  std::vector<std::int64_t> instructed(systems.size());
+  std::iota(instructed.begin(), instructed.end(), 0);
+  for (const auto part : {&PromptHashes::prompt, &PromptHashes::turns, &PromptHashes::example}) {
+    for (const std::int64_t item : instructed) {
+      hashes[item] = hash_of_part(corpus, item * item_size, part, *options.prompt_texts) ^ std::rotl(systems[item], 1);
+    }
+    const auto counts = count_hashes(hashes);
+    std::erase_if(instructed, [&](std::int64_t item) { return !is_instruction(counts.at(hashes[item]), std::ssize(hashes)); });
+    if (instructed.empty()) {
+      return hashes;
+    }
+  }
+  std::unordered_map<std::uint64_t, std::uint64_t> copies;  // what is left are duplicates
+  for (const std::int64_t item : instructed) {
+    hashes[item] += copies[hashes[item]]++;
+  }
+  return hashes;
+}
+
+std::uint64_t hash_of_split(const TokenCorpus& corpus, const DataLoaderOptions& options) {
+  const std::vector<std::uint64_t> hashes = split_hashes_of(corpus, options);
+  return std::reduce(hashes.begin(), hashes.end());
 }
 
 }  // namespace rhea

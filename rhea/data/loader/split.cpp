@@ -25,17 +25,17 @@ DataLoaderOptions split_options(Split split, double held_out_share, bool pairs) 
   return options;
 }
 
-// With few prompts, chance decides how many examples draw less than `share`. If that misses the share by a quarter, returns the
-// bound between two prompts' draws that comes closest to it.
-double fitted_share(const std::vector<std::int64_t>& first_with_prompt, std::uint64_t key, double share) {
+// Returns the bound between two prompts' draws that comes closest to holding out `share` of the examples. Unless `is_exact`,
+// `share` itself is the bound if that misses by at most a quarter.
+double fitted_share(const std::vector<std::int64_t>& deciding, std::uint64_t key, double share, bool is_exact) {
   std::vector<double> draws;
-  draws.reserve(first_with_prompt.size());
-  for (const std::int64_t item : first_with_prompt) {
+  draws.reserve(deciding.size());
+  for (const std::int64_t item : deciding) {
     draws.push_back(uniform(key, static_cast<std::uint64_t>(item)));
   }
   const double wanted = share * static_cast<double>(draws.size());
   const auto miss = [wanted](std::int64_t count) { return std::abs(static_cast<double>(count) - wanted); };
-  if (miss(std::ranges::count_if(draws, [share](double draw) { return draw < share; })) <= wanted / 4) {
+  if (!is_exact && miss(std::ranges::count_if(draws, [share](double draw) { return draw < share; })) <= wanted / 4) {
     return share;
   }
   std::ranges::sort(draws);
@@ -83,11 +83,14 @@ CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, const DataLo
       share_(options.held_out_share),
       key_(split_key()),
       item_size_(options.pairs ? 2 : 1) {
-  if (options.splits_by_prompt && split_ != Split::kAll) {
-    first_with_prompt_ = first_with_same_prompt(*corpus_, options);
+  if (splits_by_hash(options)) {
+    const std::vector<std::uint64_t> hashes = split_hashes_of(*corpus_, options);
+    deciding_.assign(hashes.begin(), hashes.end());
+  } else if (options.splits_by_prompt && split_ != Split::kAll) {
+    deciding_ = first_with_same_prompt(*corpus_, options);
   }
-  if (groups_prompts() && share_ > 0 && share_ < 1) {
-    share_ = fitted_share(first_with_prompt_, key_, share_);
+  if (!deciding_.empty() && share_ > 0 && share_ < 1) {
+    share_ = fitted_share(deciding_, key_, share_, /*is_exact=*/splits_by_hash(options));
   }
   divide();
   if (split_ == Split::kHeldOut && !options.excluded.empty()) {
@@ -145,12 +148,13 @@ std::int64_t count_split_examples(const Corpora& corpora, const DataLoaderOption
   return options.pairs ? documents / 2 : documents;
 }
 
-double capped_share(const Corpora& corpora, bool has_pairs, double share, std::int64_t most) {
+double capped_share(const Corpora& corpora, const DataLoaderOptions& options, std::int64_t most) {
   constexpr std::int64_t kManyExamples = 1'000'000;  // for which the draws are not worth their memory
-  const std::int64_t item_size = has_pairs ? 2 : 1;
+  const double share = options.held_out_share;
+  const std::int64_t item_size = options.pairs ? 2 : 1;
   const std::int64_t examples = total_of(corpora, &TokenCorpus::num_documents) / item_size;
   const std::int64_t wanted = std::min<std::int64_t>(most, std::llround(share * static_cast<double>(examples)));
-  if (wanted == examples || examples > kManyExamples) {
+  if (splits_by_hash(options) || wanted == examples || examples > kManyExamples) {
     return std::min(share, static_cast<double>(most) / static_cast<double>(examples));
   }
   std::vector<double> draws;

@@ -16,12 +16,9 @@ class CorpusSplit {
   // Takes the split that a loader with these options reads.
   CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, const DataLoaderOptions& options);
 
-  // A hash of the document's number decides, or of that of the first document with its prompt: the same for every seed, number of
-  // ranks and machine.
+  // A hash of the document's prompt decides, or of its number, or of that of the first document with its prompt: the same for every
+  // seed, number of ranks and machine.
   bool contains(std::int64_t document) const;
-
-  // Tells whether any example follows an earlier one with the same prompt.
-  bool groups_prompts() const { return !first_with_prompt_.empty(); }
 
   const TokenCorpus& corpus() const { return *corpus_; }
   std::int64_t num_documents() const { return num_documents_; }  // of this split
@@ -30,7 +27,7 @@ class CorpusSplit {
  private:
   void divide();
   void hold_out_one();
-  std::int64_t deciding_item(std::int64_t item) const { return groups_prompts() ? first_with_prompt_[item] : item; }
+  std::int64_t deciding_item(std::int64_t item) const { return deciding_.empty() ? item : deciding_[item]; }
   void exclude(const std::set<std::uint64_t>& hashes);
 
   std::shared_ptr<const TokenCorpus> corpus_;
@@ -41,7 +38,7 @@ class CorpusSplit {
   std::int64_t only_held_out_ = -1;  // where the share is less than a document
   std::int64_t num_documents_ = 0, num_tokens_ = 0;
   std::set<std::int64_t> excluded_items_;
-  std::vector<std::int64_t> first_with_prompt_;  // of each item; empty: itself
+  std::vector<std::int64_t> deciding_;  // the number or hash that each item draws by; empty: its own number
 };
 
 // Sums a count, such as &TokenCorpus::num_tokens.
@@ -50,9 +47,9 @@ std::int64_t total_of(const Corpora& corpora, std::int64_t (TokenCorpus::*count)
 // Counts the documents of the split that a loader with these options reads, or its pairs.
 std::int64_t count_split_examples(const Corpora& corpora, const DataLoaderOptions& options);
 
-// Returns the held_out_share that holds out `share` of the examples, but at most `most`. Unlike `share` itself, it does not leave
+// Returns the held_out_share that holds out the options' fraction of the examples, but at most `most`. It does not leave
 // their number to chance.
-double capped_share(const Corpora& corpora, bool has_pairs, double share, std::int64_t most);
+double capped_share(const Corpora& corpora, const DataLoaderOptions& options, std::int64_t most);
 
 // Identifies a document by its tokens.
 std::uint64_t document_hash(const TokenCorpus& corpus, std::int64_t document);

@@ -4,6 +4,8 @@
 #include "rhea/core/hash.h"
 #include "rhea/core/json_view.h"
 #include "rhea/data/loader/split.h"
+#include "rhea/core/log.h"
+#include "rhea/data/loader/prompts.h"
 
 #include <fmt/ranges.h>
 
@@ -41,6 +43,17 @@ void sort_unique(std::vector<std::uint64_t>& hashes) {
   hashes.erase(std::unique(hashes.begin(), hashes.end()), hashes.end());
 }
 
+// Tells whether a key of `shares` names one of these datasets, however it was split.
+bool has_dataset(const TrainedExamples& examples, std::string_view key) {
+  return std::ranges::any_of(examples.shares, [key](const auto& own) { return own.first.starts_with(key.substr(0, key.find(' '))); });
+}
+
+// Two splits of one dataset train on at least about half of each other's examples.
+bool recognizes_tokens(const TrainedExamples& earlier, const TrainedExamples& now) {
+  const auto is_known = [&earlier](std::uint64_t hash) { return std::ranges::binary_search(earlier.hashes, hash); };
+  return 4 * std::ranges::count_if(now.hashes, is_known) > std::ssize(now.hashes);
+}
+
 }  // namespace
 
 void TrainedExamples::add(const TrainedExamples& other) {
@@ -54,12 +67,14 @@ void TrainedExamples::add(const TrainedExamples& other) {
 
 TrainedExamples trained_examples(const std::string& name, const Corpora& corpora, const DataLoaderOptions& options) {
   std::string identity = name;
+  std::string prompts;
   for (const auto& corpus : corpora) {
     identity += fmt::format(" {}", corpus->num_documents());
+    prompts += splits_by_hash(options) ? fmt::format(" {:016x}", hash_of_split(*corpus, options)) : "";
   }
   TrainedExamples examples;
   const bool holds_out = options.effective_split() == Split::kTraining;
-  examples.shares[fmt::format("{:016x}", xxh64(identity))] = holds_out ? options.held_out_share : 0;
+  examples.shares[fmt::format("{:016x}{}", xxh64(identity), prompts)] = holds_out ? options.held_out_share : 0;
   if (is_small_enough_to_hash(corpora)) {
     examples.hashes = split_hashes(corpora, options);
     sort_unique(examples.hashes);
@@ -74,8 +89,13 @@ std::int64_t HeldOutSet::num_examples() const {
 HeldOutSet without_trained(HeldOutSet set, const TrainedExamples& earlier, const TrainedExamples& now) {
   DataLoaderOptions& options = set.options;
   for (const auto& [dataset, share] : earlier.shares) {
-    if (now.shares.contains(dataset)) {
+    if (!has_dataset(now, dataset)) {
+      continue;
+    }
+    if (share == 0 || now.shares.contains(dataset)) {
       options.held_out_share = std::min(options.held_out_share, share);
+    } else if (!recognizes_tokens(earlier, now)) {
+      log_warning("the model has seen this dataset with other prompts or another validation.split_by, so Rhea cannot check that the held-out examples are new to it");
     }
   }
   if (options.held_out_share == 0) {

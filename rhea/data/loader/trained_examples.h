@@ -15,7 +15,7 @@ namespace rhea {
 
 struct TrainedExamples {
   // The smallest share that was held out of each dataset; 0: nothing was. A share holds out all that a smaller one does. This
-  // recognizes examples by their place, whatever their template.
+  // recognizes examples by their place or prompt, whatever their template.
   std::map<std::string, double> shares;
   // The document_hash() of each training document, sorted; none of a large corpus. This recognizes examples that have moved.
   std::vector<std::uint64_t> hashes;

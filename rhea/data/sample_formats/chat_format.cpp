@@ -3,6 +3,7 @@
 #include "rhea/chat/messages.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/sample_formats/prompt_hashes.h"
 
 #include <fmt/ranges.h>
 
@@ -39,6 +40,10 @@ class ChatFormat : public SampleFormat {
         speakers.insert(*role);
       }
     }
+  }
+
+  void hash_prompt(const JsonView& row, PromptHashes& hashes) const override {
+    hashes = hash_messages(reader_.read(row).messages);
   }
 
  private:

@@ -7,6 +7,7 @@
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/sample_formats/template_variables.h"
+#include "rhea/data/sample_formats/prompt_hashes.h"
 
 #include <fmt/ranges.h>
 #include <algorithm>
@@ -77,6 +78,16 @@ class InstructFormat : public SampleFormat {
       }
     }
     samples.push_back(std::move(sample));
+  }
+
+  void hash_prompt(const JsonView& row, PromptHashes& hashes) const override {
+    std::string prompt;
+    for (const std::string& name : variables_) {
+      if (const auto field = columns_.find(row, name); field && name != "output") {
+        prompt += field->is_string() ? std::string(field->string()) : field->to_json();
+      }
+    }
+    hashes = hash_exchange(prompt, columns_.require(row, "output").string());
   }
 
  private:

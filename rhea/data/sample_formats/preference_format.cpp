@@ -5,6 +5,7 @@
 #include "rhea/data/sample_formats/pair_record.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/tokenizers/text/unicode.h"
+#include "rhea/data/sample_formats/prompt_hashes.h"
 
 #include <fmt/ranges.h>
 
@@ -44,6 +45,10 @@ class PreferenceFormat : public SampleFormat {
     chosen.warnings.merge(pair.warnings);
     chosen.unused_fields = std::move(pair.unused_fields);
     samples.insert(samples.end(), {std::move(chosen), std::move(rejected)});
+  }
+
+  void hash_prompt(const JsonView& row, PromptHashes& hashes) const override {
+    hashes = hash_messages(read_pair(row, columns_, rules_).chats[0]);
   }
 
  private:
@@ -97,6 +102,12 @@ class PreferenceTextFormat : public SampleFormat {
       samples.push_back({.text = text, .targets = std::vector{TextSpan{trains_on_prompt_ ? 0 : begin, text.size()}}});
     }
     samples.back().unused_fields = std::move(pair.unused_fields);
+  }
+
+  void hash_prompt(const JsonView& row, PromptHashes& hashes) const override {
+    const TextPair pair = read_text_pair(row, columns_, rules_);
+    const auto& [chosen, rejected] = pair.responses;
+    hashes = hash_exchange(pair.prompt.value_or(chosen.substr(0, implicit_prompt_size(chosen, rejected))), chosen);
   }
 
  private:

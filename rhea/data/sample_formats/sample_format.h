@@ -23,6 +23,8 @@
 
 namespace rhea {
 
+struct PromptHashes;
+
 class SampleFormat {
  public:
   // `description`: everything that the samples depend on, except the rows.
@@ -33,6 +35,8 @@ class SampleFormat {
   virtual void add_samples(const JsonView& row, std::vector<Sample>& samples) const = 0;
   // Adds the roles that speak in a chat, for messages about rows without anything to train on.
   virtual void add_speakers(const JsonView& /*row*/, std::set<std::string>& /*speakers*/) const {}
+  // Identifies a row that has samples, for validation.split_by=prompt_hash. By default, its samples are split like plain text.
+  virtual void hash_prompt(const JsonView& /*row*/, PromptHashes& /*hashes*/) const {}
   const std::string& description() const { return description_; }
 
  private:

@@ -6,6 +6,16 @@
 #include <charconv>
 
 namespace rhea {
+namespace {
+
+// Removes the number and the space after it from the front of `text`.
+bool take_cell(std::string_view& text, auto& number) {
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  text.remove_prefix(std::min<std::size_t>(end - text.data() + 1, text.size()));
+  return error == std::errc();
+}
+
+}  // namespace
 
 DocumentColumns::DocumentColumns(const std::filesystem::path& path, bool is_weighted)
     : file_(std::make_unique<const MappedFile>(path)), is_weighted_(is_weighted) {
@@ -13,12 +23,14 @@ DocumentColumns::DocumentColumns(const std::filesystem::path& path, bool is_weig
   while (!rest.empty()) {
     const std::string_view line = rest.substr(0, rest.find('\n'));
     Entry entry;
-    const auto [end, error] = std::from_chars(line.data(), line.data() + line.size(), entry.weight);
-    entry.columns = line.substr(end - line.data());
-    if (error != std::errc() || line.size() == rest.size() || !entry.columns.starts_with(" {") || !line.ends_with('}')) {
+    entry.columns = line;
+    bool has_numbers = take_cell(entry.columns, entry.weight);
+    for (std::uint64_t* hash : {&entry.hashes.system, &entry.hashes.prompt, &entry.hashes.turns, &entry.hashes.example}) {
+      has_numbers = has_numbers && take_cell(entry.columns, *hash);
+    }
+    if (!has_numbers || line.size() == rest.size() || !entry.columns.starts_with('{') || !line.ends_with('}')) {
       fail("{}:{}: the line is corrupt", path.string(), entries_.size() + 1);
     }
-    entry.columns.remove_prefix(1);
     entries_.push_back(entry);
     rest.remove_prefix(line.size() + 1);
   }
@@ -33,8 +45,8 @@ std::uint64_t DocumentColumns::hash_of_weights() const {
   return hash_name({reinterpret_cast<const char*>(weights.data()), weights.size() * sizeof(double)});
 }
 
-void DocumentColumnsWriter::add(std::string_view columns, double weight) {
-  file_.write(fmt::format("{} {}\n", weight, columns));
+void DocumentColumnsWriter::add(std::string_view columns, double weight, const PromptHashes& hashes) {
+  file_.write(fmt::format("{} {} {} {} {} {}\n", weight, hashes.system, hashes.prompt, hashes.turns, hashes.example, columns));
 }
 
 void DocumentColumnsWriter::close() {

@@ -1,9 +1,10 @@
-// The weight and the kept columns of each document of a token file, in a file beside it.
+// The weight, the prompt hashes and the kept columns of each document of a token file, in a file beside it.
 //
-// The file has a line per document: the weight, a space and a JSON object.
+// The file has a line per document: the weight, the four hashes and a JSON object, with spaces between them.
 #pragma once
 
 #include "rhea/core/files.h"
+#include "rhea/data/sample_formats/prompt_hashes.h"
 
 #include <cstdint>
 #include <filesystem>
@@ -24,11 +25,13 @@ class DocumentColumns {
   [[nodiscard]] std::uint64_t hash_of_weights() const;
   [[nodiscard]] std::string_view columns(std::int64_t document) const { return file_ ? entries_[document].columns : "{}"; }
   [[nodiscard]] double weight(std::int64_t document) const { return file_ ? entries_[document].weight : 1; }
+  [[nodiscard]] PromptHashes hashes(std::int64_t document) const { return file_ ? entries_[document].hashes : PromptHashes(); }
 
  private:
   struct Entry {
     std::string_view columns;
     double weight = 1;
+    PromptHashes hashes;
   };
 
   std::unique_ptr<const MappedFile> file_;
@@ -39,7 +42,7 @@ class DocumentColumns {
 class DocumentColumnsWriter {
  public:
   explicit DocumentColumnsWriter(const std::filesystem::path& path) : file_(path) {}
-  void add(std::string_view columns, double weight);
+  void add(std::string_view columns, double weight, const PromptHashes& hashes);
   void close();
 
  private:

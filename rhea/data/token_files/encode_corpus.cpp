@@ -35,6 +35,7 @@ struct EncodedDocuments {
   std::vector<std::uint8_t> targets = {};         // as many as ids, or empty: all are targets
   std::vector<std::size_t> ends = {};             // of documents, in ids
   std::vector<const DocumentPart*> sources = {};  // of each of those documents
+  std::vector<PromptHashes> hashes = {};  // likewise
 };
 
 // Something to warn of.
@@ -66,6 +67,7 @@ class Encoding {
             encode_text(part, encoded);
           }
           encoded.sources.resize(encoded.ends.size(), &part);
+          encoded.hashes.resize(encoded.ends.size());
         }
         write(encoded);
       }
@@ -166,6 +168,9 @@ class Encoding {
       check_text(sample.text, row.place, std::span(encoded.ids).subspan(begin, end - begin), encoded.turn);
       begin = end;
     }
+    PromptHashes hashes;
+    options_.format->hash_prompt(view, hashes);
+    encoded.hashes.resize(encoded.ends.size(), hashes);
   }
 
   void note(Finding& finding, const std::string& example, std::int64_t count = 1) {
@@ -308,7 +313,7 @@ class Encoding {
     for (std::size_t i = 0; i < encoded.ends.size(); ++i) {
       const bool is_stored = append(encoded, done, encoded.ends[i], /*ends_document=*/true);
       if (is_stored && options_.columns != nullptr) {
-        options_.columns->add(encoded.sources[i]->columns, encoded.sources[i]->weight);
+        options_.columns->add(encoded.sources[i]->columns, encoded.sources[i]->weight, encoded.hashes[i]);
       }
       ++documents_written_;
       done = encoded.ends[i];

@@ -33,6 +33,10 @@ std::string name_of(const SourceOptions& options) {
 // Increase it whenever the same records can give different tokens or warnings.
 constexpr int kRecordReadingVersion = 5;
 
+bool has_columns_file(const SourceOptions& options) {
+  return options.format != nullptr || keeps_columns(options);
+}
+
 // Everything that the documents depend on.
 std::string describe(std::span<const SourceFile> files, const SourceOptions& options) {
   std::string text = fmt::format("text_field={} document_start={} format={} bos={} eos={}\n", options.text_field,
@@ -42,8 +46,8 @@ std::string describe(std::span<const SourceFile> files, const SourceOptions& opt
     text += fmt::format("{} {} {}\n", fs::absolute(file.path).lexically_normal().string(), file.size, file.modified);
     text += is_records(file.kind) ? fmt::format("version={} sheet={}\n", kRecordReadingVersion, file.sheet) : "";
   }
-  if (keeps_columns(options)) {
-    text += fmt::format("columns={} weight_column={}\n", options.columns, options.weight_column);
+  if (has_columns_file(options)) {
+    text += fmt::format("columns={} weight_column={} with prompt hashes\n", options.columns, options.weight_column);
   }
   return text;
 }
@@ -58,28 +62,10 @@ fs::path columns_of(const fs::path& tokens) {
 }
 
 std::unique_ptr<const TokenFile> open_cached(const fs::path& path, std::uint64_t key, const SourceOptions& options) {
-  if (!keeps_columns(options)) {
+  if (!has_columns_file(options)) {
     return std::make_unique<const TokenFile>(path, key);
   }
   return std::make_unique<const TokenFile>(path, key, DocumentColumns(columns_of(path), !options.weight_column.empty()));
-}
-
-// Null if there is no such file, or it is broken.
-std::unique_ptr<const TokenFile> try_open(const fs::path& path, std::uint64_t key, const SourceOptions& options) {
-  if (!fs::exists(path)) {
-    return nullptr;
-  }
-  try {
-    auto file = open_cached(path, key, options);
-    std::ifstream warnings(warnings_of(path));
-    for (std::string line; log_rank() == 0 && std::getline(warnings, line);) {
-      log_warning("{}", line);
-    }
-    return file;
-  } catch (const Error& error) {
-    log_warning("{}. Rhea tokenizes the data again", error.what());
-    return nullptr;
-  }
 }
 
 struct TokenCounts {
@@ -92,7 +78,7 @@ TokenCounts write_cache(const fs::path& path, std::uint64_t key, DocumentReader&
   const fs::path unfinished = fs::path(path) += kUnfinishedSuffix;
   const int machine_threads = static_cast<int>(std::max(1U, std::thread::hardware_concurrency()));
   TokenFileWriter writer(unfinished, tokenizer.vocab_size(), key);
-  const auto columns = keeps_columns(options) ? std::make_unique<DocumentColumnsWriter>(columns_of(path)) : nullptr;
+  const auto columns = has_columns_file(options) ? std::make_unique<DocumentColumnsWriter>(columns_of(path)) : nullptr;
   std::vector<std::string> kept_fields = options.columns;
   kept_fields.push_back(options.weight_column);
   const EncodingReport report = encode_corpus(documents, tokenizer, writer,
@@ -113,21 +99,15 @@ TokenCounts write_cache(const fs::path& path, std::uint64_t key, DocumentReader&
   return {.documents = writer.num_documents(), .tokens = writer.num_tokens()};
 }
 
-std::uint64_t key_of_tokens(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
-                            bool stores_framing) {
-  return hash_name(
-      fmt::format("{}tokenizer={:x}{}", describe(files, options), tokenizer.hash(), stores_framing ? " framed" : ""));
-}
-
 std::unique_ptr<const TokenFile> open_or_make(std::span<const SourceFile> files, const SourceOptions& options,
                                               const Tokenizer& tokenizer, const fs::path& folder, int threads,
                                               bool stores_framing = false) {
-  const std::uint64_t key = key_of_tokens(files, options, tokenizer, stores_framing);
+  const std::uint64_t key = tokens_key(files, options, tokenizer, stores_framing);
   const fs::path path = folder / fmt::format("{:016x}.tokens", key);
   prepare_cache(folder);
   // Of several processes (ranks) one makes the file, and the others find it when they get the lock.
   const FileLock lock(fs::path(path) += ".lock");
-  if (auto file = try_open(path, key, options)) {
+  if (auto file = find_tokens(path, key, options)) {
     return file;
   }
   const auto start = std::chrono::steady_clock::now();
@@ -167,12 +147,27 @@ void prepare_cache(const fs::path& folder) {
   }
 }
 
-std::uint64_t tokens_key(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer) {
-  return key_of_tokens(files, options, tokenizer, /*stores_framing=*/false);
+std::uint64_t tokens_key(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
+                            bool stores_framing) {
+  return hash_name(
+      fmt::format("{}tokenizer={:x}{}", describe(files, options), tokenizer.hash(), stores_framing ? " framed" : ""));
 }
 
 std::unique_ptr<const TokenFile> find_tokens(const fs::path& path, std::uint64_t key, const SourceOptions& options) {
-  return try_open(path, key, options);
+  if (!fs::exists(path)) {
+    return nullptr;
+  }
+  try {
+    auto file = open_cached(path, key, options);
+    std::ifstream warnings(warnings_of(path));
+    for (std::string line; log_rank() == 0 && std::getline(warnings, line);) {
+      log_warning("{}", line);
+    }
+    return file;
+  } catch (const Error& error) {
+    log_warning("{}. Rhea tokenizes the data again", error.what());
+    return nullptr;
+  }
 }
 
 std::unique_ptr<const TokenFile> write_tokens(const fs::path& path, std::uint64_t key, DocumentReader& documents,

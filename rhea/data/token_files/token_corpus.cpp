@@ -76,6 +76,11 @@ double TokenCorpus::weight(std::int64_t document) const {
   return files_[file]->columns().weight(document - first_document_[file]);
 }
 
+PromptHashes TokenCorpus::prompt_hashes(std::int64_t document) const {
+  const std::int64_t file = file_of(document);
+  return files_[file]->columns().hashes(document - first_document_[file]);
+}
+
 bool TokenCorpus::is_weighted() const {
   return std::ranges::any_of(files_, [](const auto& file) { return file->columns().is_weighted(); });
 }

@@ -5,7 +5,6 @@
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/stop_signal.h"
-#include "rhea/data/loader/prompts.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/mixed_layouts.h"
 #include "rhea/data/sample_formats/sample_format.h"
@@ -157,14 +156,6 @@ std::optional<std::string> common_to_chats(const DatasetConfig& config, const Te
 }
 
 }  // namespace
-
-std::shared_ptr<const PromptTexts> prompt_texts_of(const DatasetConfig& config, const Dataset& dataset,
-                                                   const Tokenizer& tokenizer) {
-  if (dataset.format == nullptr) {
-    return nullptr;
-  }
-  return std::make_shared<const PromptTexts>(tokenizer, /*lacks_mask=*/config.train_on == "all");
-}
 
 // Whose documents will be framed.
 SourceOptions framed_sources(const DatasetConfig& dataset, const std::vector<std::string>& paths, const Tokenizer& tokenizer,

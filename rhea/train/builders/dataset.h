@@ -9,15 +9,11 @@ namespace rhea {
 // Returns the tools that all chats have, of their own or from dataset.tools, as a JSON array. Empty if there are none such.
 std::string common_tools(const DatasetConfig& config);
 
-// Returns what compares the prompts of a dataset by their text. Null for plain text.
-std::shared_ptr<const PromptTexts> prompt_texts_of(const DatasetConfig& config, const Dataset& dataset,
-                                                   const Tokenizer& tokenizer);
-
 // Returns the epochs for dataset.epochs=-1 without eval.find_length.
 std::int64_t epochs_by_size(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& options);
 
-// Returns validation.share, lowered to validation.max_examples.
-double held_out_share(const ValidationConfig& validation, const Corpora& corpora, bool has_pairs);
+// Returns the options for one side of a run's split, or unchanged if the run holds nothing out. Set options.pairs first.
+DataLoaderOptions with_split(DataLoaderOptions options, Split split, const DatasetConfig& dataset, const ValidationConfig& validation, const Corpora& corpora, const Tokenizer& tokenizer);
 
 SourceOptions framed_sources(const DatasetConfig& dataset, const std::vector<std::string>& paths, const Tokenizer& tokenizer,
                              const std::shared_ptr<const SampleFormat>& format);

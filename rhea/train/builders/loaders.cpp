@@ -5,6 +5,7 @@
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/builders/log_data.h"
+#include "rhea/data/loader/prompts.h"
 
 #include <algorithm>
 
@@ -42,10 +43,6 @@ DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& datas
   options.packing = packing(config.dataset);
   options.overlong = overlong(config.dataset, dataset);
   options.weights = config.dataset.weights;
-  options.splits_by_prompt = config.validation.split_by != "position";
-  if (config.validation.split_by == "prompt_text" && holds_out_examples(config.validation)) {
-    options.prompt_texts = prompt_texts_of(config.dataset, dataset, tokenizer);
-  }
   options.share_prefixes = config.training.share_prefixes;
   options.pairs = config.dataset.format.starts_with("preference") && options.overlong != Overlong::kSplit;
   return options;
@@ -119,9 +116,22 @@ std::int64_t epochs_by_size(const DatasetConfig& dataset, const Corpora& corpora
   return std::clamp(kSteps * step / tokens, least, kSteps);
 }
 
-double held_out_share(const ValidationConfig& validation, const Corpora& corpora, bool has_pairs) {
-  return validation.max_examples > 0 ? capped_share(corpora, has_pairs, validation.share, validation.max_examples)
-                                     : validation.share;
+DataLoaderOptions with_split(DataLoaderOptions options, Split split, const DatasetConfig& dataset, const ValidationConfig& validation, const Corpora& corpora, const Tokenizer& tokenizer) {
+  if (!holds_out_examples(validation)) {
+    return options;
+  }
+  const bool by_hash = validation.split_by == "prompt_hash";
+  options.split = split;
+  options.splits_by_prompt = validation.split_by != "position";
+  if (by_hash || validation.split_by == "prompt_text") {
+    const bool lacks_mask = dataset.train_on == "all" && resolve_format(dataset).format != "text";
+    options.prompt_texts = std::make_shared<const PromptTexts>(tokenizer, lacks_mask, by_hash);
+  }
+  options.held_out_share = validation.share;
+  if (validation.max_examples > 0) {
+    options.held_out_share = capped_share(corpora, options, validation.max_examples);
+  }
+  return options;
 }
 
 std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
@@ -131,10 +141,7 @@ std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Da
     options.epochs = config.dataset.epochs;
     return std::make_unique<DataLoader>(dataset.streams, with_framing(options, tokenizer, dataset.framing));
   }
-  if (holds_out_examples(config.validation)) {
-    options.split = Split::kTraining;
-    options.held_out_share = held_out_share(config.validation, dataset.corpora, options.pairs);
-  }
+  options = with_split(options, Split::kTraining, config.dataset, config.validation, dataset.corpora, tokenizer);
   options.epochs = epochs(config, dataset.corpora, options);
   auto loader = build_dataloader(dataset.corpora, tokenizer, dataset.framing, options);
   if (const std::string summary = loader->packing_summary(); !summary.empty()) {
@@ -156,8 +163,7 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   DataLoaderOptions options = loader_options(config, dataset, tokenizer, batch_dim);
   options.local_batch_size = section.local_batch_size;
   if (holds_out_examples(section)) {
-    options.split = Split::kHeldOut;
-    options.held_out_share = held_out_share(section, dataset.corpora, options.pairs);
+    options = with_split(options, Split::kHeldOut, config.dataset, section, dataset.corpora, tokenizer);
     log_held_out(dataset.corpora, options);
     warn_of_leakage(config.dataset, dataset, dataset.corpora, tokenizer, options);
     return build_validation_loader(dataset.corpora, tokenizer, dataset.framing, options);

@@ -5,7 +5,6 @@
 #include "rhea/data/loader/data_report.h"
 #include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
-#include "rhea/train/builders/dataset.h"
 #include "rhea/data/streaming/file_stream.h"
 
 #include <algorithm>
@@ -93,9 +92,11 @@ void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const 
     log_warning("{} {} are exact duplicates of training examples, so the validation loss is too optimistic",
                 with_thousands(duplicates), of_all);
   }
-  const auto texts = options.prompt_texts != nullptr ? options.prompt_texts : prompt_texts_of(config, dataset, tokenizer);
-  const std::int64_t prompts =
-      texts == nullptr ? 0 : count_leaked(trained, validated, std::bind_front(&PromptTexts::hash_of_turns, texts)) / size;
+  if (dataset.format == nullptr) {
+    return;
+  }
+  const auto texts = options.prompt_texts ? options.prompt_texts : std::make_shared<const PromptTexts>(tokenizer, config.train_on == "all");
+  const std::int64_t prompts = count_leaked(trained, validated, std::bind_front(&PromptTexts::hash_of_turns, texts)) / size;
   if (prompts > duplicates) {
     log_warning("{} {} have a prompt that is also trained on, so their scores do not show how the model does on new prompts",
                 with_thousands(prompts), of_all);

@@ -8,7 +8,7 @@
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/trained_examples.h"
-#include "rhea/train/build.h"
+#include "rhea/train/builders/dataset.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/run_folder.h"
 
@@ -60,12 +60,10 @@ TrainedExamples trained_in(const fs::path& checkpoint, const RunData& run, bool 
   read_saved_config(validation, checkpoint / kConfigName);
   DataLoaderOptions options;
   options.pairs = dataset.format.starts_with("preference") && dataset.overlong != "split" && dataset.packing != "concat";
-  options.split = holds_out_examples(validation) ? Split::kTraining : Split::kAll;
-  options.held_out_share = validation.share;
-  options.splits_by_prompt = validation.split_by != "position";
   const std::string name = dataset_name(run.config.dataset);
   if (has_same_data || dataset_name(dataset) == name) {
     options.pairs = run.training.options().pairs;
+    options = with_split(options, Split::kTraining, run.config.dataset, validation, run.training.corpora(), run.tokenizer);
     return trained_examples(name, run.training.corpora(), options);
   }
   if (!holds_out_examples(run.config.validation)) {
@@ -79,6 +77,7 @@ TrainedExamples trained_in(const fs::path& checkpoint, const RunData& run, bool 
                 checkpoint.string());
     return {};
   }
+  options = with_split(options, Split::kTraining, dataset, validation, corpora, run.tokenizer);
   return trained_examples(dataset_name(dataset), corpora, options);
 }
 

@@ -1,0 +1,40 @@
+#include "rhea/data/sample_formats/prompt_hashes.h"
+
+#include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/message_fields.h"
+#include "rhea/core/hash.h"
+#include "rhea/core/lower_case.h"
+
+namespace rhea {
+
+std::string comparable_text(std::string text) {
+  std::erase_if(text, [](unsigned char c) { return std::isspace(c) != 0; });
+  return lower_case(std::move(text));
+}
+
+PromptHashes hash_messages(std::span<const jinja::Value> messages) {
+  std::string system;
+  std::string prompt;
+  std::string turns;
+  std::string responses;
+  for (const jinja::Value& message : messages) {
+    const std::string text = comparable_text(content_text(message));
+    if (string_field(message, "role") == "system") {
+      system += text;
+    } else if (is_assistant(message)) {
+      if (prompt.empty()) {
+        prompt = turns;
+      }
+      responses += text;
+    } else {
+      turns += text;
+    }
+  }
+  return {.system = xxh64(system), .prompt = xxh64(prompt.empty() ? turns : prompt), .turns = xxh64(turns), .example = xxh64(turns + responses)};
+}
+
+PromptHashes hash_exchange(std::string_view prompt, std::string_view response) {
+  return hash_messages(std::array{make_message("user", prompt), make_message("assistant", response)});
+}
+
+}  // namespace rhea

@@ -1,0 +1,26 @@
+// Identifies an example by the text of its record, whatever the template and the tokenizer. Saved runs are split by these hashes,
+// so other ones need another value of validation.split_by.
+#pragma once
+
+#include "rhea/chat/jinja/value.h"
+
+#include <cstdint>
+#include <span>
+#include <string>
+
+namespace rhea {
+
+struct PromptHashes {
+  std::uint64_t system = 0;
+  std::uint64_t prompt = 0;   // the other messages before the first response to them
+  std::uint64_t turns = 0;    // and the later ones that are not responses
+  std::uint64_t example = 0;  // and the responses; 0: plain text, which has no hashes
+};
+
+// Returns the text without white space and the case of ASCII letters.
+std::string comparable_text(std::string text);
+
+PromptHashes hash_messages(std::span<const jinja::Value> messages);
+PromptHashes hash_exchange(std::string_view prompt, std::string_view response);
+
+}  // namespace rhea
