@@ -89,17 +89,14 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
     fail_usage("task.few_shot, task.chat and task.description need task.prompt and task.answer");
   }
   const std::string format = resolve_format(config.dataset).format;
-  DataLoaderOptions options = config.held_out ? held_out_options(*config.held_out) : DataLoaderOptions();
+  DataLoaderOptions options;
   options.pairs = format.starts_with("preference");
   DatasetConfig data = config.dataset;
   data.streaming = false;
   data.train_on = options.pairs ? "last" : data.train_on;
   const Dataset dataset = build_dataset(data, tokenizer);
-  if (config.held_out && config.held_out->split_by == "prompt_text") {
-    options.prompt_texts = prompt_texts_of(data, dataset, tokenizer);
-  }
   if (config.held_out) {
-    options.held_out_share = held_out_share(*config.held_out, dataset.corpora, options.pairs);
+    options = with_split(options, Split::kHeldOut, data, *config.held_out, dataset.corpora, tokenizer);
   }
   std::vector<std::int32_t> end_tokens = source.end_tokens;
   TaskConfig matching = config.task;

@@ -201,14 +201,6 @@ DatasetConfig validation_dataset(DatasetConfig dataset, const ValidationConfig& 
   return dataset;
 }
 
-DataLoaderOptions held_out_options(const ValidationConfig& validation) {
-  DataLoaderOptions options;
-  options.split = Split::kHeldOut;
-  options.held_out_share = validation.share;
-  options.splits_by_prompt = validation.split_by != "position";
-  return options;
-}
-
 Task training_task(const fs::path& run, const BuildTask& build_task, const std::string& cache_folder) {
   constexpr std::int64_t kSample = 4096;
   const RunData data = read_run_data(run);

@@ -19,9 +19,6 @@ std::vector<EvalConfig> on_validation_sets(const EvalConfig& config);
 // Returns the dataset that a run takes its validation examples from.
 DatasetConfig validation_dataset(DatasetConfig dataset, const ValidationConfig& validation);
 
-// Returns the options of a loader for the held-out split of a run's dataset.
-DataLoaderOptions held_out_options(const ValidationConfig& validation);
-
 // Builds the task of the examples that `config` names.
 using BuildTask = std::function<Task(const EvalConfig& config)>;
 
