@@ -92,7 +92,7 @@ FinetuneConfig::FinetuneConfig() {
   lr_scheduler.warmup_steps = 5;
   validation.enable = true;
   validation.share = 0.02;
-  validation.split_by = "prompt_text";
+  validation.split_by = "prompt_hash";
   validation.local_batch_size = 2;
   checkpoint.interval = 100;
   checkpoint.keep_latest_k = 2;
