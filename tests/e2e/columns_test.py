@@ -8,7 +8,7 @@ import pytest
 from finetune_replicas_test import FinetuneJob
 from program import losses, metrics, require
 from safetensors.numpy import load_file
-from tiny_base import exported, finetune, prepare, require_error, settings
+from tiny_base import exported, finetune, prepare, require_error, settings, warnings_of
 
 # One step of plain SGD over all records: the change of the weights is the gradient.
 ONE_STEP = """adapter.kind=none adapter.train_tokens=none optimizer.name=SGD optimizer.lr=1 optimizer.weight_decay=0
@@ -121,6 +121,16 @@ def test_weights_apply_with_one_example_per_step(tmp_path):
     together = direction_of_epoch(tmp_path, "together", *weighted)
     one_by_one = direction_of_epoch(tmp_path, "one_by_one", *weighted, "training.global_batch_size=1")
     assert together @ one_by_one > 0.99
+
+
+@pytest.mark.parametrize(
+    ("setting", "warns"),
+    [("training.max_norm=1", True), ("training.max_norm=0", False), ("training.global_batch_size=16", False)],
+)
+def test_clipping_small_weighted_steps_is_warned_of(tmp_path, setting, warns):
+    data = write(prepare(tmp_path) / "weighted.jsonl", [record(i) | {"w": 1 + i} for i in range(18)])
+    result = finetune(tmp_path, data, "dataset.weight_column=w", "training.steps=1", "validation.enable=false", setting)
+    assert bool(warnings_of(result, "gradient clipping")) == warns
 
 
 @pytest.fixture

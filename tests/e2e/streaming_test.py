@@ -181,3 +181,30 @@ def commands_look_at_the_beginning_only(folder):
     require("only its first 8 files" in shown and len(stream.fetched()) == 8, shown)
     for words, setting in {"needs tokenizer.path": "tokenizer.path=", "cannot hold out": "validation.enable=true"}.items():
         require_error(stream.train("run", setting, check=False), words)
+
+
+@pytest.fixture
+def stream(tmp_path):
+    """Its files are also in the local folder data/."""
+    (tmp_path / "data").mkdir()
+    for name, content in web_files(2).items():
+        (tmp_path / name).write_bytes(content)
+    return Stream(tmp_path, web_files(2))
+
+
+@pytest.mark.parametrize(
+    ("path", "words"),
+    [("{}/data", "1 of 1 validation files"), (f"hf://{NAME}", "1 of 1 validation files"), ("{}/data/*00001-of*", "not checked")],
+)
+def test_validation_files_are_compared_with_the_stream(stream, path, words):
+    validation = ["validation.enable=true", f"validation.path={stream.folder}/data/train-00000-of-00002.jsonl"]
+    assert words in stream.train("run", f"dataset.path={path.format(stream.folder)}", "training.steps=1", *validation).stderr
+
+
+def test_a_finished_mixture_rejects_other_settings(stream):
+    paths = ",".join(map(str, sorted(stream.folder.glob("data/*"))))
+    mixture = [f"dataset.path={paths}", "dataset.weights=3,1", "dataset.epochs=1", "training.steps=100"]
+    stream.train("run", *mixture)
+    result = stream.train("run", *mixture, "optimizer.lr=0.5", check=False)
+    assert result.returncode == 2
+    assert "optimizer.lr" in result.stderr
