@@ -312,10 +312,11 @@ void ValidationConfig::declare(KeyTable& keys) {
            {.least = 0, .most = 0.5, .above_least = true});
   keys.add("max_examples", &max_examples,
            "lower validation.share so that about this many examples are held out at most; 0: no limit", at_least(0));
-  keys.add("split_by", &split_by,
-           "prompt_hash: a hash of the prompt decides, so the held-out set survives edits of the file. The others go by position in "
-           "the file: prompt_text keeps equal prompts together, prompt only those with equal tokens, and position none",
-           one_of({"prompt_hash", "prompt_text", "prompt", "position"}));
+  keys.add(
+      "split_by", &split_by,
+      "prompt_hash: a hash of the prompt decides, so the held-out set survives edits of the file. The others go by position in "
+      "the file: prompt_text keeps equal prompts together, prompt only those with equal tokens, and position none",
+      one_of({"prompt_hash", "prompt_text", "prompt", "position"}));
   keys.add("freq", &freq, "steps between validations", at_least(1));
   keys.add("max_overhead", &max_overhead,
            "validate less often than freq if it would add more than this fraction to the work of training; 0: no limit",

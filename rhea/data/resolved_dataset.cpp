@@ -17,7 +17,9 @@ bool has_text_settings(const DatasetConfig& dataset) {
 
 // A map that fits no path is a mistake, so it then stays in force for all.
 void separate_unmapped(const DatasetConfig& dataset, DatasetLayout& layout) {
-  const auto is_mapped = [&](const std::string& path) { return begins_with_chat(dataset_files(dataset, {path}), dataset.column_map); };
+  const auto is_mapped = [&](const std::string& path) {
+    return begins_with_chat(dataset_files(dataset, {path}), dataset.column_map);
+  };
   if (dataset.column_map.empty() || std::ranges::none_of(layout.paths, is_mapped)) {
     return;
   }
@@ -72,7 +74,8 @@ DatasetLayout detect_layout(DatasetConfig dataset) {
 
 // The released functions take only a config, so their callers cannot hand on what was detected.
 DatasetLayout detect_layout_once(const DatasetConfig& dataset) {
-  std::string key = fmt::format("{} {} {:?} {:?} {:?}", dataset.path, dataset.column_map, dataset.text_key, dataset.document_start, dataset.weight_column);
+  std::string key = fmt::format("{} {} {:?} {:?} {:?}", dataset.path, dataset.column_map, dataset.text_key,
+                                dataset.document_start, dataset.weight_column);
   for (const std::string& path : dataset.path) {
     for (const SourceFile& file : dataset_files(dataset, {path})) {
       key += fmt::format(" {:?} {:?} {} {}", file.path.string(), file.sheet, file.size, file.modified);
@@ -90,7 +93,8 @@ DatasetLayout detect_layout_once(const DatasetConfig& dataset) {
 // A setting that only one format reads decides without a look at the data.
 DatasetLayout find_layout(const DatasetConfig& dataset) {
   if (dataset.prompt_template != DatasetConfig().prompt_template) {
-    return {.format = {.name = "instruct", .description = "instruct, since dataset.prompt_template is set"}, .paths = dataset.path};
+    return {.format = {.name = "instruct", .description = "instruct, since dataset.prompt_template is set"},
+            .paths = dataset.path};
   }
   const bool needs_files = dataset.path.size() > 1 || !has_text_settings(dataset);
   return needs_files ? detect_layout_once(dataset) : detect_layout(dataset);

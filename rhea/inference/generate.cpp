@@ -64,7 +64,9 @@ std::vector<std::int32_t> generate(Model& model, std::span<const std::int32_t> p
   keep_common_prefix(seen, prompt, model.shape().is_recurrent);
 
   const std::unique_ptr<GrammarState> state = options.grammar ? options.grammar->start() : nullptr;
-  const Request request{.prompt = std::vector(prompt.begin(), prompt.end()), .sampling = options.sampling, .repetition_penalty = options.repetition_penalty};
+  const Request request{.prompt = std::vector(prompt.begin(), prompt.end()),
+                        .sampling = options.sampling,
+                        .repetition_penalty = options.repetition_penalty};
   std::vector<std::int32_t> generated;
   std::span<const std::int32_t> next = prompt.subspan(seen.tokens.size());
   while (static_cast<std::int64_t>(generated.size()) < options.max_new_tokens && seen.values.length < positions &&

@@ -44,7 +44,7 @@ struct Accumulation {
   const Objective& objective;
   StepLosses& losses;
   std::vector<ObjectiveSums>& metrics;  // of each microbatch; read after the last, so that a GPU's queue stays full
-  double step_normalization;  // of label weights, for the reported loss
+  double step_normalization;            // of label weights, for the reported loss
   double gradient_normalization;
 
   // FSDP's collectives need a rank even if its own microbatch has nothing to learn from.
@@ -135,7 +135,8 @@ StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatc
   const double normalization = weight > 0 ? static_cast<double>(losses.global_valid_labels) / step_weight : 1;
   const std::optional<double> mean = dataset_mean_weight(microbatches);
   losses.weighted_labels = sum_of_weights(microbatches) * normalization;
-  const Accumulation accumulation{model, layout, precision, objective, losses, metrics, normalization, mean ? 1 / *mean : normalization};
+  const Accumulation accumulation{model,  layout,  precision,     objective,
+                                  losses, metrics, normalization, mean ? 1 / *mean : normalization};
   const std::vector<const Microbatch*> needed = with_items(microbatches, items);
   layout.pipeline ? accumulation.run_pipelined(needed) : accumulation.run(needed);
   precision.unscale(gradients_of(trained_parameters(model)), *layout.ranks);

@@ -5,10 +5,10 @@
 #include "rhea/core/log.h"
 #include "rhea/core/random.h"
 #include "rhea/core/work_meter.h"
+#include "rhea/data/loader/data_report.h"
 #include "rhea/data/loader/row_mixture.h"
 #include "rhea/data/streaming/streamed_rows.h"
 #include "rhea/tokenizers/tokenizer.h"
-#include "rhea/data/loader/data_report.h"
 
 #include <fmt/ranges.h>
 #include <sys/resource.h>
@@ -47,7 +47,8 @@ std::string what_differs(std::string_view one, std::string_view other) {
 constexpr const char* kWeightNormalization = "weight normalization";
 
 // In a mixture, a corpus counts by its fraction of the rows.
-double mean_target_weight(const Corpora& corpora, std::span<const std::unique_ptr<RowSource>> sources, const DataLoaderOptions& options) {
+double mean_target_weight(const Corpora& corpora, std::span<const std::unique_ptr<RowSource>> sources,
+                          const DataLoaderOptions& options) {
   double weight = 0;
   double targets = 0;
   for (std::size_t i = 0; i < corpora.size(); ++i) {

@@ -12,7 +12,7 @@ struct TruncationCounts {
   std::int64_t targets = 0, lost_targets = 0;  // tokens in the loss mask
   std::int64_t overlong_examples = 0;
   std::int64_t seq_len_needed = 0;  // for the longest example
-  double kept_weight = 0;  // the sum over the targets that are not lost
+  double kept_weight = 0;           // the sum over the targets that are not lost
 };
 
 // Counts what options.overlong removes from one epoch.

@@ -5,8 +5,8 @@
 
 #include <algorithm>
 #include <bit>
-#include <unordered_map>
 #include <numeric>
+#include <unordered_map>
 #include <utility>
 
 namespace rhea {
@@ -83,7 +83,8 @@ std::vector<std::uint64_t> distinctive_system_hashes(const TokenCorpus& corpus, 
 }
 
 // The prompt of a plain text is its beginning.
-std::uint64_t hash_of_part(const TokenCorpus& corpus, std::int64_t document, std::uint64_t PromptHashes::*part, const PromptTexts& texts) {
+std::uint64_t hash_of_part(const TokenCorpus& corpus, std::int64_t document, std::uint64_t PromptHashes::* part,
+                           const PromptTexts& texts) {
   constexpr std::size_t kBeginningBytes = 1024;
   if (const PromptHashes hashes = corpus.prompt_hashes(document); hashes.example != 0) {
     return hashes.*part;
@@ -93,7 +94,8 @@ std::uint64_t hash_of_part(const TokenCorpus& corpus, std::int64_t document, std
 
 }  // namespace
 
-PromptTexts::PromptTexts(const Tokenizer& tokenizer, bool lacks_mask, bool splits_by_hash) : lacks_mask_(lacks_mask), splits_by_hash_(splits_by_hash) {
+PromptTexts::PromptTexts(const Tokenizer& tokenizer, bool lacks_mask, bool splits_by_hash)
+    : lacks_mask_(lacks_mask), splits_by_hash_(splits_by_hash) {
   for (std::int32_t id = 0; id < tokenizer.vocab_size(); ++id) {
     visible_.push_back(comparable_text(tokenizer.decode(std::span(&id, 1), /*skip_special_tokens=*/true)));
     is_special_.push_back(tokenizer.is_special(id));

@@ -46,8 +46,8 @@ inline bool splits_by_hash(const DataLoaderOptions& options) {
   return options.effective_split() != Split::kAll && options.prompt_texts != nullptr && options.prompt_texts->splits_by_hash();
 }
 
-// Returns, for each item, a hash of its prompt that does not depend on its place; empty unless the options split by it. The items of
-// an instruction are told apart by their later turns, then by their responses.
+// Returns, for each item, a hash of its prompt that does not depend on its place; empty unless the options split by it. The items
+// of an instruction are told apart by their later turns, then by their responses.
 std::vector<std::uint64_t> split_hashes_of(const TokenCorpus& corpus, const DataLoaderOptions& options);
 
 // Identifies those hashes in any order.

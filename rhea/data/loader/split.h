@@ -16,8 +16,8 @@ class CorpusSplit {
   // Takes the split that a loader with these options reads.
   CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, const DataLoaderOptions& options);
 
-  // A hash of the document's prompt decides, or of its number, or of that of the first document with its prompt: the same for every
-  // seed, number of ranks and machine.
+  // A hash of the document's prompt decides, or of its number, or of that of the first document with its prompt: the same for
+  // every seed, number of ranks and machine.
   bool contains(std::int64_t document) const;
 
   const TokenCorpus& corpus() const { return *corpus_; }

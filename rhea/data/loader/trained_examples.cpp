@@ -3,9 +3,9 @@
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/json_view.h"
-#include "rhea/data/loader/split.h"
 #include "rhea/core/log.h"
 #include "rhea/data/loader/prompts.h"
+#include "rhea/data/loader/split.h"
 
 #include <fmt/ranges.h>
 
@@ -22,7 +22,8 @@ constexpr const char* kHashesName = "trained_examples.xxh64";
 bool is_small_enough_to_hash(const Corpora& corpora) {
   constexpr std::int64_t kMaxTokens = 100'000'000;
   constexpr std::int64_t kMaxDocuments = 1'000'000;
-  return total_of(corpora, &TokenCorpus::num_tokens) <= kMaxTokens && total_of(corpora, &TokenCorpus::num_documents) <= kMaxDocuments;
+  return total_of(corpora, &TokenCorpus::num_tokens) <= kMaxTokens &&
+         total_of(corpora, &TokenCorpus::num_documents) <= kMaxDocuments;
 }
 
 std::vector<std::uint64_t> split_hashes(const Corpora& corpora, const DataLoaderOptions& options) {
@@ -45,7 +46,8 @@ void sort_unique(std::vector<std::uint64_t>& hashes) {
 
 // Tells whether a key of `shares` names one of these datasets, however it was split.
 bool has_dataset(const TrainedExamples& examples, std::string_view key) {
-  return std::ranges::any_of(examples.shares, [key](const auto& own) { return own.first.starts_with(key.substr(0, key.find(' '))); });
+  return std::ranges::any_of(examples.shares,
+                             [key](const auto& own) { return own.first.starts_with(key.substr(0, key.find(' '))); });
 }
 
 // Two splits of one dataset train on at least about half of each other's examples.
@@ -95,7 +97,9 @@ HeldOutSet without_trained(HeldOutSet set, const TrainedExamples& earlier, const
     if (share == 0 || now.shares.contains(dataset)) {
       options.held_out_share = std::min(options.held_out_share, share);
     } else if (!recognizes_tokens(earlier, now)) {
-      log_warning("the model has seen this dataset with other prompts or another validation.split_by, so Rhea cannot check that the held-out examples are new to it");
+      log_warning(
+          "the model has seen this dataset with other prompts or another validation.split_by, so Rhea cannot check that the "
+          "held-out examples are new to it");
     }
   }
   if (options.held_out_share == 0) {

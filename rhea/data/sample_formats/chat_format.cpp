@@ -2,8 +2,8 @@
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/chat/messages.h"
 #include "rhea/data/sample_formats/chat_record.h"
-#include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
+#include "rhea/data/sample_formats/sample_format.h"
 
 #include <fmt/ranges.h>
 

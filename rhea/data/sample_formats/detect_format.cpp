@@ -196,7 +196,8 @@ std::string system_prompt_of_chat(const ChatRecord& chat) {
   return string_field(chat.messages[0], "role") == "system" ? content_text(chat.messages[0]) : "";
 }
 
-std::optional<std::string> find_common_text(std::span<const SourceFile> files, const std::vector<std::string>& column_map, std::string_view format, const TextOfChat& text_of) {
+std::optional<std::string> find_common_text(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
+                                            std::string_view format, const TextOfChat& text_of) {
   const auto read = chat_reader(column_map, format);
   std::optional<std::string> common;
   visit_records(files, [&](const JsonView& record) {

@@ -50,6 +50,7 @@ using TextOfChat = std::function<std::string(const ChatRecord&)>;
 std::string system_prompt_of_chat(const ChatRecord& chat);
 
 // Returns the text that every chat or pair in this dataset.format has, unless it is empty. Stops at the first that differs.
-std::optional<std::string> find_common_text(std::span<const SourceFile> files, const std::vector<std::string>& column_map, std::string_view format, const TextOfChat& text_of);
+std::optional<std::string> find_common_text(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
+                                            std::string_view format, const TextOfChat& text_of);
 
 }  // namespace rhea

@@ -5,9 +5,9 @@
 #include "rhea/core/files.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/column_map.h"
+#include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/sample_formats/template_variables.h"
-#include "rhea/data/sample_formats/prompt_hashes.h"
 
 #include <fmt/ranges.h>
 #include <algorithm>

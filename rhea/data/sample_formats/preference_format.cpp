@@ -3,9 +3,9 @@
 // As plain text, the fields are concatenated as they are. Without a prompt, it is what the two texts begin with.
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/data/sample_formats/pair_record.h"
+#include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/tokenizers/text/unicode.h"
-#include "rhea/data/sample_formats/prompt_hashes.h"
 
 #include <fmt/ranges.h>
 

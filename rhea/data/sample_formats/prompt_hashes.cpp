@@ -30,7 +30,10 @@ PromptHashes hash_messages(std::span<const jinja::Value> messages) {
       turns += text;
     }
   }
-  return {.system = xxh64(system), .prompt = xxh64(prompt.empty() ? turns : prompt), .turns = xxh64(turns), .example = xxh64(turns + responses)};
+  return {.system = xxh64(system),
+          .prompt = xxh64(prompt.empty() ? turns : prompt),
+          .turns = xxh64(turns),
+          .example = xxh64(turns + responses)};
 }
 
 PromptHashes hash_exchange(std::string_view prompt, std::string_view response) {

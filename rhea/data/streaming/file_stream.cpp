@@ -122,7 +122,8 @@ bool FileStream::reads(const SourceFile& file) const {
     if (listed.file.size != file.size) {
       return false;
     }
-    return listed.hub != nullptr ? listed.file.path.filename() == file.path.filename() : fs::equivalent(listed.file.path, file.path);
+    return listed.hub != nullptr ? listed.file.path.filename() == file.path.filename()
+                                 : fs::equivalent(listed.file.path, file.path);
   });
 }
 

@@ -10,7 +10,8 @@ namespace rhea {
 void prepare_cache(const std::filesystem::path& folder);
 
 // Returns a hash of everything that the tokens of these files depend on.
-std::uint64_t tokens_key(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer, bool stores_framing = false);
+std::uint64_t tokens_key(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
+                         bool stores_framing = false);
 
 // Returns null if the file is missing or corrupt.
 std::unique_ptr<const TokenFile> find_tokens(const std::filesystem::path& path, std::uint64_t key, const SourceOptions& options);

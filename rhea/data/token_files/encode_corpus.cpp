@@ -35,7 +35,7 @@ struct EncodedDocuments {
   std::vector<std::uint8_t> targets = {};         // as many as ids, or empty: all are targets
   std::vector<std::size_t> ends = {};             // of documents, in ids
   std::vector<const DocumentPart*> sources = {};  // of each of those documents
-  std::vector<PromptHashes> hashes = {};  // likewise
+  std::vector<PromptHashes> hashes = {};          // likewise
 };
 
 // Something to warn of.

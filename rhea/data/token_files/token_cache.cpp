@@ -148,7 +148,7 @@ void prepare_cache(const fs::path& folder) {
 }
 
 std::uint64_t tokens_key(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
-                            bool stores_framing) {
+                         bool stores_framing) {
   return hash_name(
       fmt::format("{}tokenizer={:x}{}", describe(files, options), tokenizer.hash(), stores_framing ? " framed" : ""));
 }

@@ -92,7 +92,8 @@ Corpora open_or_explain(const DatasetConfig& dataset,
   }
 }
 
-Dataset build_mixed_dataset(const DatasetConfig& config, const DatasetConfig& chats, const DatasetLayout& mixed, const Tokenizer& tokenizer) {
+Dataset build_mixed_dataset(const DatasetConfig& config, const DatasetConfig& chats, const DatasetLayout& mixed,
+                            const Tokenizer& tokenizer) {
   if (!mixed.texts.empty()) {
     log_info("detected dataset formats: chats in {}; plain text in {}", fmt::join(mixed.paths, ", "),
              fmt::join(mixed.texts, ", "));

@@ -1,8 +1,8 @@
 // The options for reading the files of a [dataset] section, which the builders share.
 #pragma once
 
-#include "rhea/train/build.h"
 #include "rhea/data/resolved_dataset.h"
+#include "rhea/train/build.h"
 
 namespace rhea {
 
@@ -13,7 +13,8 @@ std::string common_tools(const DatasetConfig& config);
 std::int64_t epochs_by_size(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& options);
 
 // Returns the options for one side of a run's split, or unchanged if the run holds nothing out. Set options.pairs first.
-DataLoaderOptions with_split(DataLoaderOptions options, Split split, const DatasetConfig& dataset, const ValidationConfig& validation, const Corpora& corpora, const Tokenizer& tokenizer);
+DataLoaderOptions with_split(DataLoaderOptions options, Split split, const DatasetConfig& dataset,
+                             const ValidationConfig& validation, const Corpora& corpora, const Tokenizer& tokenizer);
 
 SourceOptions framed_sources(const DatasetConfig& dataset, const std::vector<std::string>& paths, const Tokenizer& tokenizer,
                              const std::shared_ptr<const SampleFormat>& format);

@@ -1,11 +1,11 @@
 // Builds the training and validation loaders.
 #include "rhea/config/run_config.h"
 #include "rhea/core/log.h"
+#include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/builders/log_data.h"
-#include "rhea/data/loader/prompts.h"
 
 #include <algorithm>
 
@@ -99,10 +99,14 @@ void warn_of_clipped_weights(const TrainConfig& config, const DataLoader& loader
   const Corpora& corpora = loader.corpora();
   std::int64_t examples = loader.global_batch_size();
   if (loader.options().packing != Packing::kNone) {
-    examples = std::max(examples, step_tokens(loader.options()) * total_of(corpora, &TokenCorpus::num_documents) / tokens_of(corpora));
+    examples =
+        std::max(examples, step_tokens(loader.options()) * total_of(corpora, &TokenCorpus::num_documents) / tokens_of(corpora));
   }
   if (!config.dataset.weight_column.empty() && config.training.max_norm > 0 && examples < kManyExamples) {
-    log_warning("steps hold few examples (about {}), so gradient clipping weakens dataset.weight_column whenever grad_norm exceeds {}. Set training.max_norm=0, or raise training.global_batch_size", examples, config.training.max_norm);
+    log_warning(
+        "steps hold few examples (about {}), so gradient clipping weakens dataset.weight_column whenever grad_norm exceeds {}. "
+        "Set training.max_norm=0, or raise training.global_batch_size",
+        examples, config.training.max_norm);
   }
 }
 
@@ -116,7 +120,8 @@ std::int64_t epochs_by_size(const DatasetConfig& dataset, const Corpora& corpora
   return std::clamp(kSteps * step / tokens, least, kSteps);
 }
 
-DataLoaderOptions with_split(DataLoaderOptions options, Split split, const DatasetConfig& dataset, const ValidationConfig& validation, const Corpora& corpora, const Tokenizer& tokenizer) {
+DataLoaderOptions with_split(DataLoaderOptions options, Split split, const DatasetConfig& dataset,
+                             const ValidationConfig& validation, const Corpora& corpora, const Tokenizer& tokenizer) {
   if (!holds_out_examples(validation)) {
     return options;
   }
@@ -175,10 +180,10 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   sources.weight_column.clear();  // validation is unweighted
   const auto own = open_corpus(sources, tokenizer, config.dataset.cache_folder);
   if (dataset.streams.empty()) {
-  warn_of_leakage(config.dataset, dataset, {own}, tokenizer, options);
-} else {
- warn_of_streamed_files(dataset, find_sources(sources));
-}
+    warn_of_leakage(config.dataset, dataset, {own}, tokenizer, options);
+  } else {
+    warn_of_streamed_files(dataset, find_sources(sources));
+  }
   return build_validation_loader({own}, tokenizer, dataset.framing, options);
 }
 

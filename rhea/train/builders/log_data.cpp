@@ -95,7 +95,8 @@ void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const 
   if (dataset.format == nullptr) {
     return;
   }
-  const auto texts = options.prompt_texts ? options.prompt_texts : std::make_shared<const PromptTexts>(tokenizer, config.train_on == "all");
+  const auto texts =
+      options.prompt_texts ? options.prompt_texts : std::make_shared<const PromptTexts>(tokenizer, config.train_on == "all");
   const std::int64_t prompts = count_leaked(trained, validated, std::bind_front(&PromptTexts::hash_of_turns, texts)) / size;
   if (prompts > duplicates) {
     log_warning("{} {} have a prompt that is also trained on, so their scores do not show how the model does on new prompts",
@@ -110,7 +111,8 @@ void warn_of_streamed_files(const Dataset& dataset, const std::vector<SourceFile
   if (streamed == 0) {
     log_info("not checked for duplicates of validation examples: the stream. It reads none of the validation files");
   } else if (log_rank() == 0) {
-    log_warning("{} of {} validation files are also streamed for training, so the validation loss is too optimistic", streamed, validation.size());
+    log_warning("{} of {} validation files are also streamed for training, so the validation loss is too optimistic", streamed,
+                validation.size());
   }
 }
 

@@ -1,8 +1,8 @@
 // What a run logs about its data at startup.
 #pragma once
 
-#include "rhea/train/build.h"
 #include "rhea/data/files/find_sources.h"
+#include "rhea/train/build.h"
 
 namespace rhea {
 

@@ -4,8 +4,8 @@
 
 #include "rhea/train/microbatch.h"
 
-#include <span>
 #include <optional>
+#include <span>
 
 namespace rhea {
 

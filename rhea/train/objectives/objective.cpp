@@ -4,8 +4,8 @@
 #include "rhea/distributed/process_group.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/parallel/pipeline.h"
-#include "rhea/train/objectives/step_counts.h"
 #include "rhea/train/objectives/label_weights.h"
+#include "rhea/train/objectives/step_counts.h"
 
 #include <ATen/ops/tensor.h>
 #include <ATen/ops/zeros.h>

@@ -10,7 +10,7 @@ namespace rhea {
 
 struct GlobalCounts {
   std::vector<std::int64_t> items;  // of each microbatch
-  double weight = 0;  // of all labels; 0 without weights
+  double weight = 0;                // of all labels; 0 without weights
 };
 
 // Sums over the ranks in one all-reduce, which is the same whatever the microbatches hold.
