@@ -34,15 +34,16 @@ std::string xml_value(std::string_view text, const TextParameters& text_paramete
 }
 
 // Consumes calls from the front of a text. Members throw Error for what is malformed.
-class CallReader {
+class CallReader : TextCursor {
  public:
-  CallReader(std::string_view text, const TextParameters& text_parameters) : text_(text), text_parameters_(&text_parameters) {}
+  CallReader(std::string_view text, const TextParameters& text_parameters)
+      : TextCursor(text), text_parameters_(&text_parameters) {}
 
   ToolCallResponse read_all() {
-    if (trimmed(text_).starts_with('{')) {
+    if (trimmed(rest()).starts_with('{')) {
       read_llama();
     }
-    while (!trimmed(text_).empty()) {
+    while (!trimmed(rest()).empty()) {
       if (consume(kHermesOpen)) {
         read_hermes();
       } else if (consume(kGemmaOpen)) {
@@ -65,37 +66,17 @@ class CallReader {
   }
 
  private:
-  bool consume(std::string_view marker) {
-    const std::size_t start = std::min(text_.find_first_not_of(kSpaces), text_.size());
-    const bool is_there = text_.substr(start).starts_with(marker);
-    text_.remove_prefix(is_there ? start + marker.size() : 0);
-    return is_there;
-  }
-
-  std::string_view take(std::size_t length) {
-    const std::string_view taken = text_.substr(0, length);
-    text_.remove_prefix(taken.size());
-    return taken;
-  }
-  std::string_view take_until(std::string_view marker) { return take(text_.find(marker)); }
-
   std::string_view take_until_call() {
-    const auto position = [this](std::string_view marker) { return text_.find(marker); };
+    const auto position = [this](std::string_view marker) { return rest().find(marker); };
     return take_until(std::ranges::min(kCallOpenings, {}, position));
-  }
-
-  void expect(std::string_view marker) {
-    if (!consume(marker)) {
-      fail("a tool call lacks {}", marker);
-    }
   }
 
   // Takes an object or array by matching brackets, since its strings may contain markers. The view lasts until the next call.
   JsonView take_json() {
     std::size_t length = 0;
     int depth = 0;
-    for (bool in_string = false, is_closed = false; length < text_.size() && !is_closed; ++length) {
-      const char byte = text_[length];
+    for (bool in_string = false, is_closed = false; length < rest().size() && !is_closed; ++length) {
+      const char byte = rest()[length];
       if (in_string && byte == '\\') {
         ++length;
       } else if (byte == '"') {
@@ -136,7 +117,7 @@ class CallReader {
   }
 
   void read_mistral() {
-    if (trimmed(text_).starts_with('[')) {
+    if (trimmed(rest()).starts_with('[')) {
       for (const JsonView& call : take_json().items()) {
         add_call(call);
       }
@@ -179,19 +160,18 @@ class CallReader {
   void read_gemma() {
     expect("call:");
     const std::string_view name = trimmed(take_until("{"));
-    add_written_call(name, take_literal(text_));
+    add_written_call(name, take_literal(rest()));
     consume(kGemmaClose);
   }
 
   void read_pythonic(std::string_view end) {
     while (!consume(end)) {
       const std::string_view name = trimmed(take_until("("));
-      add_written_call(name, take_keyword_arguments(text_));
+      add_written_call(name, take_keyword_arguments(rest()));
       consume(",");
     }
   }
 
-  std::string_view text_;
   const TextParameters* text_parameters_;
   std::string source_name_ = "tool call", json_;
   JsonParser parser_;

@@ -10,11 +10,9 @@
 namespace rhea {
 namespace {
 
-class LiteralReader {
+class LiteralReader : public TextCursor {
  public:
-  explicit LiteralReader(std::string_view text) : text_(text) {}
-
-  [[nodiscard]] std::string_view rest() const { return text_; }
+  using TextCursor::TextCursor;
 
   std::string value(int depth) {
     constexpr int kMaxDepth = 64;
@@ -37,25 +35,6 @@ class LiteralReader {
   }
 
  private:
-  bool consume(std::string_view marker) {
-    text_.remove_prefix(std::min(text_.find_first_not_of(kSpaces), text_.size()));
-    const bool is_there = text_.starts_with(marker);
-    text_.remove_prefix(is_there ? marker.size() : 0);
-    return is_there;
-  }
-
-  void expect(std::string_view marker) {
-    if (!consume(marker)) {
-      fail("a tool call lacks {}", marker);
-    }
-  }
-
-  std::string_view take(std::size_t length) {
-    const std::string_view taken = text_.substr(0, length);
-    text_.remove_prefix(taken.size());
-    return taken;
-  }
-
   // Returns whether another element follows in a list that ends with `close`.
   bool has_next(bool is_first, std::string_view close) {
     if (consume(close)) {
@@ -72,7 +51,7 @@ class LiteralReader {
     while (has_next(json.empty(), close)) {
       const std::optional<std::string> key = quoted();
       json += json.empty() ? "" : ",";
-      json += key ? *key : json_string(trimmed(take(text_.find(assignment))));
+      json += key ? *key : json_string(trimmed(take_until(assignment)));
       expect(assignment);
       json += ":" + value(depth + 1);
     }
@@ -90,7 +69,7 @@ class LiteralReader {
 
   std::optional<std::string> quoted() {
     if (consume(kGemmaQuote)) {
-      const std::string_view text = take(text_.find(kGemmaQuote));
+      const std::string_view text = take_until(kGemmaQuote);
       expect(kGemmaQuote);
       return json_string(text);
     }
@@ -101,17 +80,17 @@ class LiteralReader {
   }
 
   // Some templates do not escape a single quote inside a string, so one ends it only before a delimiter.
-  [[nodiscard]] bool ends_string(char quote) const {
-    const std::string_view behind = trimmed(text_.substr(1)).substr(0, 1);
-    return text_.front() == quote && (quote == '"' || std::string_view(",:)]}").find(behind) != std::string_view::npos);
+  [[nodiscard]] bool ends_string(char quote) {
+    const std::string_view behind = trimmed(rest().substr(1)).substr(0, 1);
+    return rest().front() == quote && (quote == '"' || std::string_view(",:)]}").find(behind) != std::string_view::npos);
   }
 
   std::string escaped_string(char quote) {
     std::string json = "\"";
-    while (!text_.empty() && !ends_string(quote)) {
-      if (text_.starts_with("\\'")) {
+    while (!rest().empty() && !ends_string(quote)) {
+      if (rest().starts_with("\\'")) {
         json += take(2).back();
-      } else if (text_.front() == '\\' && text_.substr(1, 1).find_first_of(R"("\/bfnrtu)") == 0) {
+      } else if (rest().front() == '\\' && rest().substr(1, 1).find_first_of(R"("\/bfnrtu)") == 0) {
         json += take(2);
       } else {
         const std::string character = json_string(take(1));
@@ -125,7 +104,8 @@ class LiteralReader {
   std::string word() {
     constexpr auto kPythonWords =
         std::to_array<std::pair<std::string_view, std::string_view>>({{"True", "true"}, {"False", "false"}, {"None", "null"}});
-    const std::string_view text = take(text_.find_first_of(",)]} \t\r\n"));
+    take(rest().find_first_not_of(kSpaces));
+    const std::string_view text = take(rest().find_first_of(",)]} \t\r\n"));
     for (const auto& [python, json] : kPythonWords) {
       if (text == python || text == json) {
         return std::string(json);
@@ -136,8 +116,6 @@ class LiteralReader {
     }
     return std::string(text);
   }
-
-  std::string_view text_;
 };
 
 }  // namespace
