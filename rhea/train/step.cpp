@@ -82,10 +82,6 @@ GlobalLosses compute_global_losses(const StepLosses& losses, const Layout& layou
   return {.mean = totals.loss, .max = totals.diverged_rank < 0 ? totals.max_loss : totals.loss};
 }
 
-StepTotals agree_on_step(const StepLosses& losses, const at::Tensor& gradient_norm, double seconds, const Layout& layout) {
-  return compute_global_losses(losses, gradient_norm, seconds, layout);
-}
-
 bool stop_requested_anywhere(ProcessGroup& group) {
   return all_reduce(group, static_cast<std::int64_t>(stop_requested() ? 1 : 0), ReduceOp::kMax) != 0;
 }

@@ -11,6 +11,7 @@
 #include "rhea/optim/optimizer.h"
 #include "rhea/parallel/layout.h"
 #include "rhea/train/gradients.h"
+#include "rhea/train/losses.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/program.h"
 #include "rhea/train/progress.h"
@@ -48,7 +49,7 @@ void run(const char* input_path, const char* output_path) {
   for (std::int64_t i = world.rank(); i < tokens.size(0); i += world.size()) {
     Microbatch microbatch{.inputs = {tokens[i], {}}, .labels = labels[i], .valid_labels = labels[i].numel()};
     const StepLosses step = compute_gradients(*model, {&microbatch, 1}, layout, precision);
-    const StepTotals totals = agree_on_step(step, gradient_norm(*model, layout), 0.0, layout);
+    const StepTotals totals = compute_global_losses(step, gradient_norm(*model, layout), 0.0, layout);
     clip_gradients(*model, std::stod(metadata.at("max_norm")), totals.gradient_norm);
     run_optimizer_step(*optimizer, std::stod(metadata.at("lr")), precision, nullptr, totals, progress);
     losses.push_back(totals.loss);

@@ -8,6 +8,7 @@
 #include "rhea/models/build_model.h"
 #include "rhea/optim/optimizer.h"
 #include "rhea/train/gradients.h"
+#include "rhea/train/losses.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/step.h"
@@ -117,7 +118,7 @@ Result train(const Case& test, const World* world) {
       microbatches.push_back(rows_of_step(test, step, (m * test.ranks() + batch.rank) * rows, rows));
     }
     const StepLosses losses = compute_gradients(*model, microbatches, layout, precision);
-    const StepTotals totals = agree_on_step(losses, gradient_norm(*model, layout), 0.0, layout);
+    const StepTotals totals = compute_global_losses(losses, gradient_norm(*model, layout), 0.0, layout);
     if (step == 0) {
       result.first_gradients = all_of([](const Parameter& parameter) { return parameter.kept().grad(); });
     }

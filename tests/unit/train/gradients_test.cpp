@@ -6,6 +6,7 @@
 #include "rhea/distributed/process_group.h"
 #include "rhea/models/build_model.h"
 #include "rhea/optim/optimizer.h"
+#include "rhea/train/losses.h"
 #include "rhea/train/memory/memory_plan.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/step.h"
@@ -68,7 +69,7 @@ Result step(const Microbatch& batch, std::int64_t first, std::int64_t rows, std:
   }
   const StepLosses losses = compute_gradients(*model, microbatches, group, precision);
   Result result;
-  const StepTotals totals = agree_on_step(losses, gradient_norm(*model, group), 0.0, group);
+  const StepTotals totals = compute_global_losses(losses, gradient_norm(*model, group), 0.0, group);
   result.loss = totals.loss;
   result.norm = totals.gradient_norm;
   for (const NamedTensor& parameter : named_parameters(*model)) {
@@ -182,7 +183,7 @@ TEST(ComputeGradients, LossScalingInFp16ChangesNothingButRoundings) {
   const StepLosses losses = compute_gradients(*model, microbatches, *alone, precision);
   EXPECT_FALSE(precision.found_overflow());
   // fp16 has 11 bits; some tens of roundings on the way.
-  EXPECT_NEAR(agree_on_step(losses, gradient_norm(*model, *alone), 0.0, *alone).loss / exact.loss, 1.0, 5e-3);
+  EXPECT_NEAR(compute_global_losses(losses, gradient_norm(*model, *alone), 0.0, *alone).loss / exact.loss, 1.0, 5e-3);
   EXPECT_NEAR(gradient_norm(*model, *alone).item<double>() / exact.norm, 1.0, 2e-2);
 }
 

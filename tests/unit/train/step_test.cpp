@@ -8,6 +8,7 @@
 #include "rhea/optim/optimizer.h"
 #include "rhea/optim/outlier_guard.h"
 #include "rhea/train/gradients.h"
+#include "rhea/train/losses.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/progress.h"
 
@@ -41,7 +42,9 @@ class OptimizerStep : public ::testing::Test {
     return update;
   }
 
-  StepTotals totals_of(const StepLosses& losses) { return agree_on_step(losses, gradient_norm(*model_, *alone_), 0.0, *alone_); }
+  StepTotals totals_of(const StepLosses& losses) {
+    return compute_global_losses(losses, gradient_norm(*model_, *alone_), 0.0, *alone_);
+  }
 
   at::Tensor first() const { return model_->parameters().front().tensor.detach(); }
 
