@@ -28,8 +28,7 @@ Overlong overlong(const DatasetConfig& dataset, const Dataset& data) {
   return dataset.overlong == "truncate" ? Overlong::kTruncate : dataset.overlong == "drop" ? Overlong::kDrop : Overlong::kSplit;
 }
 
-DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
-                                 const BatchDimInfo& batch_dim) {
+DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& dataset, const BatchDimInfo& batch_dim) {
   DataLoaderOptions options;
   options.local_batch_size = config.training.local_batch_size;
   options.microbatches = microbatches_per_step(config.training, batch_dim.size);
@@ -141,7 +140,7 @@ DataLoaderOptions with_split(DataLoaderOptions options, Split split, const Datas
 
 std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
                                              const BatchDimInfo& batch_dim) {
-  DataLoaderOptions options = loader_options(config, dataset, tokenizer, batch_dim);
+  DataLoaderOptions options = loader_options(config, dataset, batch_dim);
   if (!dataset.streams.empty()) {
     options.epochs = config.dataset.epochs;
     return std::make_unique<DataLoader>(dataset.streams, with_framing(options, tokenizer, dataset.framing));
@@ -165,7 +164,7 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   if (!section.enable) {
     return nullptr;
   }
-  DataLoaderOptions options = loader_options(config, dataset, tokenizer, batch_dim);
+  DataLoaderOptions options = loader_options(config, dataset, batch_dim);
   options.local_batch_size = section.local_batch_size;
   if (holds_out_examples(section)) {
     options = with_split(options, Split::kHeldOut, config.dataset, section, dataset.corpora, tokenizer);
