@@ -14,7 +14,7 @@ def chats(numbers=range(60), answer="Yes.", **more):
 
 def train(root, run, records, *overrides, recipe="finetune"):
     write_records(root / "chats.jsonl", records)
-    common = ["validation.share=0.2", "training.steps=1", "eval.max_new_tokens=1", f"job.dump_folder={root}/{run}"]
+    common = ["validation.share=0.2", "training.steps=1", f"job.dump_folder={root}/{run}"]
     return rhea(recipe, *settings(root, *common, *overrides))
 
 
