@@ -166,6 +166,8 @@ def advice_on_sequences(folder):
     follow(folder, [long, "training.steps=999"], {"To train for all steps": "valid"}, "validate")
     text = write(folder, "b.txt", "Notes. " * 9)
     follow(folder, [text, "training.seq_len=16", "dataset.overlong=drop"], {"cuts or drops them": "Notes."})
+    weighted = [write(folder, "c.jsonl", [EXCHANGE | {"w": 2}]), "dataset.weight_column=w", "training.seq_len=64"]
+    follow(folder, weighted, {"gradient clipping": TRAINED})
 
 
 def advice_on_templates(folder):
