@@ -8,7 +8,7 @@ import pytest
 from finetune_replicas_test import FinetuneJob
 from program import losses, metrics, require
 from safetensors.numpy import load_file
-from tiny_base import exported, finetune, prepare, require_error, settings
+from tiny_base import exported, finetune, prepare, require_error, settings, warnings_of
 
 # One step of plain SGD over all records: the change of the weights is the gradient.
 ONE_STEP = """adapter.kind=none adapter.train_tokens=none optimizer.name=SGD optimizer.lr=1 optimizer.weight_decay=0
@@ -115,13 +115,22 @@ def direction_of_epoch(folder, name, *overrides):
     return change / np.linalg.norm(change)
 
 
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason="the loss is divided by the sum of the weights in its step")
 def test_weights_apply_with_one_example_per_step(tmp_path):
     records = [{"prompt": f"Q{i}", "response": ["abcd", "wxyz"][i % 2], "w": [8, 1 / 8][i % 2]} for i in range(8)]
     weighted = [write(prepare(tmp_path) / "weighted.jsonl", records), "dataset.weight_column=w"]
     together = direction_of_epoch(tmp_path, "together", *weighted)
     one_by_one = direction_of_epoch(tmp_path, "one_by_one", *weighted, "training.global_batch_size=1")
     assert together @ one_by_one > 0.99
+
+
+@pytest.mark.parametrize(
+    ("setting", "warns"),
+    [("training.max_norm=1", True), ("training.max_norm=0", False), ("training.global_batch_size=16", False)],
+)
+def test_clipping_small_weighted_steps_is_warned_of(tmp_path, setting, warns):
+    data = write(prepare(tmp_path) / "weighted.jsonl", [record(i) | {"w": 1 + i} for i in range(18)])
+    result = finetune(tmp_path, data, "dataset.weight_column=w", "training.steps=1", "validation.enable=false", setting)
+    assert bool(warnings_of(result, "gradient clipping")) == warns
 
 
 @pytest.fixture
@@ -134,7 +143,6 @@ def weighted_job(tmp_path):
     job.end()
 
 
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason="a healing replica skips the all-reduce of the example weights")
 def test_a_replica_heals_with_weights(weighted_job):
     job = weighted_job
     job.wait_for_steps([0])

@@ -3,6 +3,8 @@
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/json_view.h"
+#include "rhea/core/log.h"
+#include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
 
 #include <fmt/ranges.h>
@@ -20,13 +22,8 @@ constexpr const char* kHashesName = "trained_examples.xxh64";
 bool is_small_enough_to_hash(const Corpora& corpora) {
   constexpr std::int64_t kMaxTokens = 100'000'000;
   constexpr std::int64_t kMaxDocuments = 1'000'000;
-  std::int64_t tokens = 0;
-  std::int64_t documents = 0;
-  for (const auto& corpus : corpora) {
-    tokens += corpus->num_tokens();
-    documents += corpus->num_documents();
-  }
-  return tokens <= kMaxTokens && documents <= kMaxDocuments;
+  return total_of(corpora, &TokenCorpus::num_tokens) <= kMaxTokens &&
+         total_of(corpora, &TokenCorpus::num_documents) <= kMaxDocuments;
 }
 
 std::vector<std::uint64_t> split_hashes(const Corpora& corpora, const DataLoaderOptions& options) {
@@ -47,6 +44,18 @@ void sort_unique(std::vector<std::uint64_t>& hashes) {
   hashes.erase(std::unique(hashes.begin(), hashes.end()), hashes.end());
 }
 
+// Tells whether a key of `shares` names one of these datasets, however it was split.
+bool has_dataset(const TrainedExamples& examples, std::string_view key) {
+  return std::ranges::any_of(examples.shares,
+                             [key](const auto& own) { return own.first.starts_with(key.substr(0, key.find(' '))); });
+}
+
+// Two splits of one dataset train on at least about half of each other's examples.
+bool recognizes_tokens(const TrainedExamples& earlier, const TrainedExamples& now) {
+  const auto is_known = [&earlier](std::uint64_t hash) { return std::ranges::binary_search(earlier.hashes, hash); };
+  return 4 * std::ranges::count_if(now.hashes, is_known) > std::ssize(now.hashes);
+}
+
 }  // namespace
 
 void TrainedExamples::add(const TrainedExamples& other) {
@@ -60,12 +69,14 @@ void TrainedExamples::add(const TrainedExamples& other) {
 
 TrainedExamples trained_examples(const std::string& name, const Corpora& corpora, const DataLoaderOptions& options) {
   std::string identity = name;
+  std::string prompts;
   for (const auto& corpus : corpora) {
     identity += fmt::format(" {}", corpus->num_documents());
+    prompts += splits_by_hash(options) ? fmt::format(" {:016x}", hash_of_split(*corpus, options)) : "";
   }
   TrainedExamples examples;
   const bool holds_out = options.effective_split() == Split::kTraining;
-  examples.shares[fmt::format("{:016x}", xxh64(identity))] = holds_out ? options.held_out_share : 0;
+  examples.shares[fmt::format("{:016x}{}", xxh64(identity), prompts)] = holds_out ? options.held_out_share : 0;
   if (is_small_enough_to_hash(corpora)) {
     examples.hashes = split_hashes(corpora, options);
     sort_unique(examples.hashes);
@@ -74,18 +85,21 @@ TrainedExamples trained_examples(const std::string& name, const Corpora& corpora
 }
 
 std::int64_t HeldOutSet::num_examples() const {
-  std::int64_t documents = 0;
-  for (const auto& corpus : corpora) {
-    documents += CorpusSplit(corpus, options).num_documents();
-  }
-  return options.pairs ? documents / 2 : documents;
+  return count_split_examples(corpora, options);
 }
 
 HeldOutSet without_trained(HeldOutSet set, const TrainedExamples& earlier, const TrainedExamples& now) {
   DataLoaderOptions& options = set.options;
   for (const auto& [dataset, share] : earlier.shares) {
-    if (now.shares.contains(dataset)) {
+    if (!has_dataset(now, dataset)) {
+      continue;
+    }
+    if (share == 0 || now.shares.contains(dataset)) {
       options.held_out_share = std::min(options.held_out_share, share);
+    } else if (!recognizes_tokens(earlier, now)) {
+      log_warning(
+          "the model has seen this dataset with other prompts or another validation.split_by, so Rhea cannot check that the "
+          "held-out examples are new to it");
     }
   }
   if (options.held_out_share == 0) {

@@ -1,6 +1,7 @@
 // Builds the training and validation loaders.
 #include "rhea/config/run_config.h"
 #include "rhea/core/log.h"
+#include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/train/builders/dataset.h"
@@ -27,8 +28,7 @@ Overlong overlong(const DatasetConfig& dataset, const Dataset& data) {
   return dataset.overlong == "truncate" ? Overlong::kTruncate : dataset.overlong == "drop" ? Overlong::kDrop : Overlong::kSplit;
 }
 
-DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
-                                 const BatchDimInfo& batch_dim) {
+DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& dataset, const BatchDimInfo& batch_dim) {
   DataLoaderOptions options;
   options.local_batch_size = config.training.local_batch_size;
   options.microbatches = microbatches_per_step(config.training, batch_dim.size);
@@ -42,10 +42,6 @@ DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& datas
   options.packing = packing(config.dataset);
   options.overlong = overlong(config.dataset, dataset);
   options.weights = config.dataset.weights;
-  options.splits_by_prompt = config.validation.split_by != "position";
-  if (config.validation.split_by == "prompt_text" && holds_out_examples(config.validation)) {
-    options.prompt_texts = prompt_texts_of(config.dataset, dataset, tokenizer);
-  }
   options.share_prefixes = config.training.share_prefixes;
   options.pairs = config.dataset.format.starts_with("preference") && options.overlong != Overlong::kSplit;
   return options;
@@ -58,20 +54,13 @@ std::int64_t small_dataset_epochs(const DatasetConfig& dataset, const Corpora& c
     return dataset.small_dataset_epochs;
   }
   constexpr std::int64_t kShortAnswerTokens = 12, kShortAnswerEpochs = 6, kFreeTextEpochs = 2;
-  std::int64_t targets = 0, documents = 0;
-  for (const auto& corpus : corpora) {
-    targets += corpus->num_targets();
-    documents += corpus->num_documents();
-  }
+  const std::int64_t targets = total_of(corpora, &TokenCorpus::num_targets);
+  const std::int64_t documents = total_of(corpora, &TokenCorpus::num_documents);
   return targets <= kShortAnswerTokens * documents ? kShortAnswerEpochs : kFreeTextEpochs;
 }
 
 std::int64_t tokens_of(const Corpora& corpora) {
-  std::int64_t tokens = 0;
-  for (const auto& corpus : corpora) {
-    tokens += corpus->num_tokens();
-  }
-  return std::max<std::int64_t>(tokens, 1);
+  return std::max<std::int64_t>(total_of(corpora, &TokenCorpus::num_tokens), 1);
 }
 
 std::int64_t step_tokens(const DataLoaderOptions& options) {
@@ -103,6 +92,23 @@ std::int64_t epochs(const TrainConfig& config, const Corpora& corpora, const Dat
   return epochs;
 }
 
+// Clipped steps all have the same norm, so weights then count only within a step.
+void warn_of_clipped_weights(const TrainConfig& config, const DataLoader& loader) {
+  constexpr std::int64_t kManyExamples = 16;
+  const Corpora& corpora = loader.corpora();
+  std::int64_t examples = loader.global_batch_size();
+  if (loader.options().packing != Packing::kNone) {
+    examples =
+        std::max(examples, step_tokens(loader.options()) * total_of(corpora, &TokenCorpus::num_documents) / tokens_of(corpora));
+  }
+  if (!config.dataset.weight_column.empty() && config.training.max_norm > 0 && examples < kManyExamples) {
+    log_warning(
+        "steps hold few examples (about {}), so gradient clipping weakens dataset.weight_column whenever grad_norm exceeds {}. "
+        "Set training.max_norm=0, or raise training.global_batch_size",
+        examples, config.training.max_norm);
+  }
+}
+
 }  // namespace
 
 // A model that has seen a small data set only a few times has not learned its style yet.
@@ -113,29 +119,41 @@ std::int64_t epochs_by_size(const DatasetConfig& dataset, const Corpora& corpora
   return std::clamp(kSteps * step / tokens, least, kSteps);
 }
 
-double held_out_share(const ValidationConfig& validation, const Corpora& corpora, bool has_pairs) {
-  return validation.max_examples > 0 ? capped_share(corpora, has_pairs, validation.share, validation.max_examples)
-                                     : validation.share;
+DataLoaderOptions with_split(DataLoaderOptions options, Split split, const DatasetConfig& dataset,
+                             const ValidationConfig& validation, const Corpora& corpora, const Tokenizer& tokenizer) {
+  if (!holds_out_examples(validation)) {
+    return options;
+  }
+  const bool by_hash = validation.split_by == "prompt_hash";
+  options.split = split;
+  options.splits_by_prompt = validation.split_by != "position";
+  if (by_hash || validation.split_by == "prompt_text") {
+    const bool lacks_mask = dataset.train_on == "all" && resolve_format(dataset).format != "text";
+    options.prompt_texts = std::make_shared<const PromptTexts>(tokenizer, lacks_mask, by_hash);
+  }
+  options.held_out_share = validation.share;
+  if (validation.max_examples > 0) {
+    options.held_out_share = capped_share(corpora, options, validation.max_examples);
+  }
+  return options;
 }
 
 std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
                                              const BatchDimInfo& batch_dim) {
-  DataLoaderOptions options = loader_options(config, dataset, tokenizer, batch_dim);
+  DataLoaderOptions options = loader_options(config, dataset, batch_dim);
   if (!dataset.streams.empty()) {
     options.epochs = config.dataset.epochs;
     return std::make_unique<DataLoader>(dataset.streams, with_framing(options, tokenizer, dataset.framing));
   }
-  if (holds_out_examples(config.validation)) {
-    options.split = Split::kTraining;
-    options.held_out_share = held_out_share(config.validation, dataset.corpora, options.pairs);
-  }
+  options = with_split(options, Split::kTraining, config.dataset, config.validation, dataset.corpora, tokenizer);
   options.epochs = epochs(config, dataset.corpora, options);
   auto loader = build_dataloader(dataset.corpora, tokenizer, dataset.framing, options);
   if (const std::string summary = loader->packing_summary(); !summary.empty()) {
     log_info("packing {}: {}", config.dataset.packing, summary);
   }
   if (log_rank() == 0) {
-    log_training_data(config.dataset, dataset, tokenizer, options);
+    log_training_data(config.dataset, dataset, tokenizer, loader->options());
+    warn_of_clipped_weights(config, *loader);
   }
   return loader;
 }
@@ -146,11 +164,10 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   if (!section.enable) {
     return nullptr;
   }
-  DataLoaderOptions options = loader_options(config, dataset, tokenizer, batch_dim);
+  DataLoaderOptions options = loader_options(config, dataset, batch_dim);
   options.local_batch_size = section.local_batch_size;
   if (holds_out_examples(section)) {
-    options.split = Split::kHeldOut;
-    options.held_out_share = held_out_share(section, dataset.corpora, options.pairs);
+    options = with_split(options, Split::kHeldOut, config.dataset, section, dataset.corpora, tokenizer);
     log_held_out(dataset.corpora, options);
     warn_of_leakage(config.dataset, dataset, dataset.corpora, tokenizer, options);
     return build_validation_loader(dataset.corpora, tokenizer, dataset.framing, options);
@@ -161,7 +178,11 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   sources.split = section.split;
   sources.weight_column.clear();  // validation is unweighted
   const auto own = open_corpus(sources, tokenizer, config.dataset.cache_folder);
-  warn_of_leakage(config.dataset, dataset, {own}, tokenizer, options);
+  if (dataset.streams.empty()) {
+    warn_of_leakage(config.dataset, dataset, {own}, tokenizer, options);
+  } else {
+    warn_of_streamed_files(dataset, find_sources(sources));
+  }
   return build_validation_loader({own}, tokenizer, dataset.framing, options);
 }
 

@@ -5,7 +5,7 @@
 #include "rhea/data/loader/data_report.h"
 #include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
-#include "rhea/train/builders/dataset.h"
+#include "rhea/data/streaming/file_stream.h"
 
 #include <algorithm>
 #include <bit>
@@ -37,25 +37,18 @@ std::optional<std::uint64_t> hash_of_pair(const TokenCorpus& corpus, std::int64_
 
 // Of a small data set, where each document counts.
 void log_held_out(const Corpora& corpora, const DataLoaderOptions& options) {
-  const bool pairs = options.pairs;
   constexpr std::int64_t kMany = 10'000;
-  std::int64_t held_out = 0, all = 0;
-  for (const auto& corpus : corpora) {
-    all += corpus->num_documents();
-    if (all > kMany) {
-      return;
-    }
-    held_out += CorpusSplit(corpus, options).num_documents();
+  const std::int64_t all = total_of(corpora, &TokenCorpus::num_documents);
+  if (all > kMany) {
+    return;
   }
-  const std::int64_t size = pairs ? 2 : 1;
-  log_info("{} of {} {} {} kept for validation, not trained on (validation.share)", with_thousands(held_out / size),
-           with_thousands(all / size), pairs ? "pairs" : "documents", held_out == size ? "is" : "are");
+  const std::int64_t held_out = count_split_examples(corpora, options);
+  log_info("{} of {} {} {} kept for validation, not trained on (validation.share)", with_thousands(held_out),
+           with_thousands(options.pairs ? all / 2 : all), options.pairs ? "pairs" : "documents", held_out == 1 ? "is" : "are");
 }
 
 void log_training_data(const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
-                       DataLoaderOptions options) {
-  options.bos_id = dataset.framing.add_bos ? tokenizer.bos_id() : std::nullopt;
-  options.eos_id = dataset.framing.add_eos ? tokenizer.eos_id() : std::nullopt;
+                       const DataLoaderOptions& options) {
   if (config.format != "text") {
     log_info("a training example; text between \u2039 and \u203A is {}:\n{}",
              config.format == "prompt" ? "the prompt, and the rest its reference answer" : "masked from the loss",
@@ -74,7 +67,11 @@ void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const 
                      const DataLoaderOptions& options) {
   const Corpora& training = dataset.corpora;
   constexpr std::int64_t kMostTokens = 250'000'000;  // a pre-training corpus would have to be read from disk at every start
-  if (log_rank() != 0 || std::ranges::any_of(training, [](const auto& corpus) { return corpus->num_tokens() > kMostTokens; })) {
+  if (log_rank() != 0) {
+    return;
+  }
+  if (std::ranges::any_of(training, [](const auto& corpus) { return corpus->num_tokens() > kMostTokens; })) {
+    log_info("not checked for duplicates of validation examples: a dataset of over {} tokens", with_thousands(kMostTokens));
     return;
   }
   DataLoaderOptions training_options = options;
@@ -95,12 +92,27 @@ void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const 
     log_warning("{} {} are exact duplicates of training examples, so the validation loss is too optimistic",
                 with_thousands(duplicates), of_all);
   }
-  const auto texts = options.prompt_texts != nullptr ? options.prompt_texts : prompt_texts_of(config, dataset, tokenizer);
-  const std::int64_t prompts =
-      texts == nullptr ? 0 : count_leaked(trained, validated, std::bind_front(&PromptTexts::hash_of_turns, texts)) / size;
+  if (dataset.format == nullptr) {
+    return;
+  }
+  const auto texts =
+      options.prompt_texts ? options.prompt_texts : std::make_shared<const PromptTexts>(tokenizer, config.train_on == "all");
+  const std::int64_t prompts = count_leaked(trained, validated, std::bind_front(&PromptTexts::hash_of_turns, texts)) / size;
   if (prompts > duplicates) {
     log_warning("{} {} have a prompt that is also trained on, so their scores do not show how the model does on new prompts",
                 with_thousands(prompts), of_all);
+  }
+}
+
+void warn_of_streamed_files(const Dataset& dataset, const std::vector<SourceFile>& validation) {
+  const auto streamed = std::ranges::count_if(validation, [&dataset](const SourceFile& file) {
+    return std::ranges::any_of(dataset.streams, [&file](const auto& stream) { return stream->reads(file); });
+  });
+  if (streamed == 0) {
+    log_info("not checked for duplicates of validation examples: the stream. It reads none of the validation files");
+  } else if (log_rank() == 0) {
+    log_warning("{} of {} validation files are also streamed for training, so the validation loss is too optimistic", streamed,
+                validation.size());
   }
 }
 

@@ -1,6 +1,7 @@
 // What a run logs about its data at startup.
 #pragma once
 
+#include "rhea/data/files/find_sources.h"
 #include "rhea/train/build.h"
 
 namespace rhea {
@@ -10,10 +11,13 @@ void log_held_out(const Corpora& corpora, const DataLoaderOptions& options);
 
 // Logs an example with its loss mask, and the fraction of truncated targets.
 void log_training_data(const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
-                       DataLoaderOptions options);
+                       const DataLoaderOptions& options);
 
 // Warns of validation examples that are also training examples, or have the prompt of one.
 void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const Corpora& validation, const Tokenizer& tokenizer,
                      const DataLoaderOptions& options);
+
+// Warns of validation files that the dataset's streams read too. Their examples cannot be compared before they are fetched.
+void warn_of_streamed_files(const Dataset& dataset, const std::vector<SourceFile>& validation);
 
 }  // namespace rhea
