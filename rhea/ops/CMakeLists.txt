@@ -1,5 +1,5 @@
 include(simd)
-file(GLOB candidates */*.cpp)
+file(GLOB_RECURSE candidates *.cpp)
 set(kernels ${CMAKE_CURRENT_SOURCE_DIR}/cpu/instruction_sets.cpp)
 foreach(source ${candidates})
   # Highway includes the file of a kernel once for each instruction set, so it must be compiled alone.

@@ -2,9 +2,9 @@
 
 #include "rhea/core/work_meter.h"
 #include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/cpu/lora/skinny_gemm.h"
 #include "rhea/ops/cpu/pack_panel.h"
 #include "rhea/ops/cpu/panel_gemm.h"
-#include "rhea/ops/cpu/skinny_gemm.h"
 #include "rhea/ops/device/capabilities.h"
 
 #include <ATen/ops/addmm.h>

@@ -6,6 +6,7 @@
 #include "rhea/ops/cpu/thin_gemm.h"
 #include "rhea/ops/device/fusions/dropout_mask.h"
 #include "rhea/ops/dora/magnitude.h"
+#include "rhea/ops/fp32_linear.h"
 #include "rhea/ops/gradient.h"
 #include "rhea/ops/quantization/straight_through.h"
 #include "rhea/ops/weight_gemm.h"
@@ -197,6 +198,16 @@ at::Tensor straight_through_linear(const Recomputable& x, const Weight& quantize
     return linear(x, quantized, bias);
   }
   return plain_linear(x, weight, bias, addition, &quantized);
+}
+
+at::Tensor fp32_linear(const at::Tensor& x, const Weight& weight) {
+  const bool has_kernel = x.is_cuda() || cpu::has_bfloat16_kernel(x, weight);
+  if (needs_gradient({x, weight.tensor}) || !has_kernel || x.size(-1) != weight.columns()) {
+    return linear(x.to(at::kFloat), weight);
+  }
+  std::vector<std::int64_t> shape = x.sizes().vec();
+  shape.back() = weight.rows();
+  return multiply_by_transposed(x.reshape({-1, weight.columns()}).contiguous(), weight, at::kFloat).view(shape);
 }
 
 }  // namespace rhea::ops

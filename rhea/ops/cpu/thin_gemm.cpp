@@ -1,7 +1,7 @@
 #include "rhea/ops/cpu/thin_gemm.h"
 
 #include "rhea/ops/cpu/instruction_sets.h"
-#include "rhea/ops/cpu/low_rank_kernel.h"
+#include "rhea/ops/cpu/lora/low_rank_kernel.h"
 #include "rhea/ops/cpu/panel_gemm.h"
 #include "rhea/ops/cpu/quantized_kernels.h"
 #include "rhea/ops/cpu/weight_kernels.h"

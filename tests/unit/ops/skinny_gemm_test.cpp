@@ -1,4 +1,4 @@
-#include "rhea/ops/cpu/skinny_gemm.h"
+#include "rhea/ops/cpu/lora/skinny_gemm.h"
 
 #include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>

@@ -1,11 +1,11 @@
 #undef HWY_TARGET_INCLUDE
-#define HWY_TARGET_INCLUDE "rhea/ops/cpu/skinny_kernels.cpp"
+#define HWY_TARGET_INCLUDE "rhea/ops/cpu/lora/skinny_kernels.cpp"
 #include "rhea/ops/cpu/instruction_sets.h"
 
 #include <hwy/foreach_target.h>
 
 #include "rhea/ops/cpu/convert-inl.h"
-#include "rhea/ops/cpu/skinny_kernels.h"
+#include "rhea/ops/cpu/lora/skinny_kernels.h"
 
 #include <hwy/cache_control.h>
 

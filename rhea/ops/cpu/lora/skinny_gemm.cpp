@@ -1,8 +1,8 @@
-#include "rhea/ops/cpu/skinny_gemm.h"
+#include "rhea/ops/cpu/lora/skinny_gemm.h"
 
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/instruction_sets.h"
-#include "rhea/ops/cpu/skinny_kernels.h"
+#include "rhea/ops/cpu/lora/skinny_kernels.h"
 
 #include <ATen/Parallel.h>
 

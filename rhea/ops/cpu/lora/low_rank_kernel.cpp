@@ -1,11 +1,11 @@
 #undef HWY_TARGET_INCLUDE
-#define HWY_TARGET_INCLUDE "rhea/ops/cpu/low_rank_kernel.cpp"
+#define HWY_TARGET_INCLUDE "rhea/ops/cpu/lora/low_rank_kernel.cpp"
 #include "rhea/ops/cpu/instruction_sets.h"
 
 #include <hwy/foreach_target.h>
 
 #include "rhea/ops/cpu/convert-inl.h"
-#include "rhea/ops/cpu/low_rank_kernel.h"
+#include "rhea/ops/cpu/lora/low_rank_kernel.h"
 
 #include <algorithm>
 
