@@ -2,6 +2,7 @@
 #include "cli/commands.h"
 #include "cli/installation.h"
 #include "rhea/core/error.h"
+#include "rhea/metrics/run_files.h"
 #include "rhea/metrics/tracker_process.h"
 
 #include <filesystem>
@@ -29,7 +30,7 @@ int track(Arguments& arguments) {
     fail_usage("add --wandb or --mlflow; {}", usage_line(kTrackUsage));
   }
   const std::filesystem::path run = arguments.front();
-  if (!std::filesystem::exists(run / "metrics.jsonl") || !std::filesystem::exists(run / "config.toml")) {
+  if (!std::filesystem::exists(run / kMetricsFile) || !std::filesystem::exists(run / "config.toml")) {
     fail_usage("{} is not a run's folder, which has metrics.jsonl and config.toml", run.string());
   }
   trackers.insert(trackers.begin(), std::filesystem::absolute(run));

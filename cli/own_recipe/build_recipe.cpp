@@ -23,11 +23,6 @@ namespace fs = std::filesystem;
 
 constexpr int kCommandNotFound = 127;  // the shell's exit status
 
-std::string variable(const char* name) {
-  const char* text = std::getenv(name);
-  return text != nullptr ? text : "";
-}
-
 // Two builds at once are slower but harmless, so a file system without locks will do.
 std::unique_ptr<FileLock> lock_if_possible(const fs::path& path) {
   try {
@@ -106,8 +101,8 @@ fs::path build_recipe(const fs::path& source) {
     fail("{} is missing: build Rhea first", command.library);
   }
   const fs::path cache = recipe_cache_folder(), path = fs::absolute(source);
-  const std::string identity = fmt::format("{}\n{}\n{}\n{}\n{}", path.string(), command.before, command.after, variable("CPATH"),
-                                           variable("CPLUS_INCLUDE_PATH"));
+  const std::string identity = fmt::format("{}\n{}\n{}\n{}\n{}", path.string(), command.before, command.after,
+                                           variable_or("CPATH", ""), variable_or("CPLUS_INCLUDE_PATH", ""));
   const fs::path folder = cache / fmt::format("{:016x}", hash_name(identity));
   const BuiltRecipe built{folder, folder / source.stem(), folder / "built.inputs"};
   make_folder(folder);

@@ -3,40 +3,29 @@
 #include "cli/installation.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/tokenizers/text/pattern.h"
 
 #include <cstdlib>
 #include <sstream>
-#include <string_view>
-#include <utility>
 
 namespace rhea::cli {
 namespace {
 
 namespace fs = std::filesystem;
 
-std::string replace_all(std::string text, std::string_view from, std::string_view to) {
-  for (auto at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size())) {
-    text.replace(at, from.size(), to);
-  }
-  return text;
-}
-
 // Escapes text for use between single quotes.
-std::string escape_quotes(const std::string& text) {
-  return replace_all(text, "'", "'\\''");
-}
-
-std::string variable_or(const char* name, const std::string& fallback) {
-  const char* value = std::getenv(name);
-  return value != nullptr && *value != '\0' ? value : fallback;
+std::string escape_quotes(std::string text) {
+  replace_all(text, "'", "'\\''");
+  return text;
 }
 
 // Expands the placeholders. Only the wheel uses {torch} and {compiler}; its prefix is site-packages/rhea_llm/native.
 std::string expand(std::string line, const fs::path& prefix) {
   const std::string torch = variable_or("RHEA_TORCH_DIR", prefix.parent_path().parent_path() / "torch");
-  line = replace_all(std::move(line), "{compiler}", variable_or("CXX", "g++"));
-  line = replace_all(std::move(line), "{torch}", escape_quotes(torch));
-  return replace_all(std::move(line), "{prefix}", escape_quotes(prefix));
+  replace_all(line, "{compiler}", variable_or("CXX", "g++"));
+  replace_all(line, "{torch}", escape_quotes(torch));
+  replace_all(line, "{prefix}", escape_quotes(prefix));
+  return line;
 }
 
 CompileCommand parse(const fs::path& path) {
@@ -59,15 +48,21 @@ CompileCommand read_compile_command() {
   if (!fs::exists(installed)) {
     fail("recipe_command.txt is missing next to {}: build or install Rhea again", program_folder().string());
   }
-  const CompileCommand command = parse(installed);
-  return {.before = expand(command.before, prefix),
-          .after = expand(command.after, prefix),
-          .library = replace_all(command.library, "{prefix}", prefix.string()),
-          .is_installed = true};
+  CompileCommand command = parse(installed);
+  command.before = expand(command.before, prefix);
+  command.after = expand(command.after, prefix);
+  replace_all(command.library, "{prefix}", prefix.string());
+  command.is_installed = true;
+  return command;
 }
 
 std::string shell_word(const std::string& word) {
   return "'" + escape_quotes(word) + "'";
+}
+
+std::string variable_or(const char* name, const std::string& fallback) {
+  const char* value = std::getenv(name);
+  return value != nullptr && *value != '\0' ? value : fallback;
 }
 
 }  // namespace rhea::cli

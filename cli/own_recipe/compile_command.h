@@ -18,4 +18,7 @@ CompileCommand read_compile_command();
 // Quotes one word for the shell.
 std::string shell_word(const std::string& word);
 
+// Returns the environment variable, unless it is unset or empty.
+std::string variable_or(const char* name, const std::string& fallback);
+
 }  // namespace rhea::cli

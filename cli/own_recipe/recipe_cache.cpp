@@ -1,3 +1,4 @@
+#include "cli/own_recipe/compile_command.h"
 #include "cli/own_recipe/own_recipe.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -8,7 +9,6 @@
 
 #include <cerrno>
 #include <chrono>
-#include <cstdlib>
 #include <cstring>
 #include <string>
 
@@ -39,9 +39,6 @@ void require_private_folder(const fs::path& folder) {
 }
 
 std::string home_folder() {
-  if (const char* home = std::getenv("HOME"); home != nullptr && *home != '\0') {
-    return home;
-  }
   const passwd* user = getpwuid(geteuid());
   return user != nullptr && user->pw_dir != nullptr ? user->pw_dir : "";
 }
@@ -49,10 +46,10 @@ std::string home_folder() {
 }  // namespace
 
 fs::path recipe_cache_folder() {
-  const char* cache = std::getenv("XDG_CACHE_HOME");
-  const std::string home = home_folder();
+  const std::string cache = variable_or("XDG_CACHE_HOME", "");
+  const std::string home = variable_or("HOME", home_folder());
   fs::path folder;
-  if (cache != nullptr && *cache != '\0') {
+  if (!cache.empty()) {
     folder = fs::absolute(cache) / "rhea/recipes";
   } else if (!home.empty() && access(home.c_str(), W_OK) == 0) {  // services and containers may have none
     folder = fs::absolute(home) / ".cache/rhea/recipes";

@@ -1,5 +1,4 @@
-#include "cli/report/compare_runs.h"
-
+#include "cli/report/runs.h"
 #include "rhea/metrics/significance.h"
 
 #include <algorithm>
@@ -32,20 +31,9 @@ bool has_same_examples(const Evaluation& a, const Evaluation& b) {
   return a.primary == b.primary && std::ranges::equal(a.examples, b.examples, is_same);
 }
 
-Score paired_difference(const Evaluation& baseline, const Evaluation& model) {
-  Score difference = *primary_score(model);
-  const double mean = *difference.value - *primary_score(baseline)->value;
-  double squares = 0;
-  for (std::size_t i = 0; i < model.examples.size(); ++i) {
-    squares += std::pow(*model.examples[i].outputs.back().score - *baseline.examples[i].outputs.back().score - mean, 2);
-  }
-  const auto count = static_cast<double>(model.examples.size());
-  difference.value = mean;
-  difference.standard_error = std::sqrt(squares / (count - 1) / count);
-  return difference;
-}
-
-bool differ_by_noise(const Evaluation& baseline, const Evaluation& model) {
+Comparison compare_pair(std::span<const Run> runs, std::size_t first, std::size_t second) {
+  const Evaluation& baseline = *runs[first].evaluation;
+  const Evaluation& model = *runs[second].evaluation;
   std::vector<double> differences;
   bool is_binary = true;
   for (std::size_t i = 0; i < model.examples.size(); ++i) {
@@ -53,7 +41,12 @@ bool differ_by_noise(const Evaluation& baseline, const Evaluation& model) {
     differences.push_back(after - before);
     is_binary = is_binary && is_binary_score(before) && is_binary_score(after);
   }
-  return is_within_noise(differences, is_binary, *primary_score(baseline)->value);
+  Comparison comparison{.baseline = first, .model = second, .difference = *primary_score(model)};
+  *comparison.difference.value -= *primary_score(baseline)->value;
+  comparison.difference.standard_error = standard_error_of_mean(differences);
+  comparison.within_noise = is_within_noise(differences, is_binary, *primary_score(baseline)->value);
+  add_difference_interval(comparison, *primary_score(baseline), *primary_score(model));
+  return comparison;
 }
 
 }  // namespace
@@ -72,10 +65,7 @@ std::vector<Comparison> compare_runs(std::span<const Run> runs) {
       baselines.push_back(i);
       continue;
     }
-    const Score difference = paired_difference(*runs[*baseline].evaluation, evaluation);
-    const bool within_noise = differ_by_noise(*runs[*baseline].evaluation, evaluation);
-    comparisons.push_back({.baseline = *baseline, .model = i, .difference = difference, .within_noise = within_noise});
-    add_difference_interval(comparisons.back(), *primary_score(*runs[*baseline].evaluation), *primary_score(evaluation));
+    comparisons.push_back(compare_pair(runs, *baseline, i));
   }
   return comparisons;
 }

@@ -1,8 +1,7 @@
 #include "cli/report/evaluation.h"
 
-#include "rhea/core/files.h"
-#include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/metrics/run_files.h"
 
 #include <algorithm>
 #include <cmath>
@@ -35,24 +34,12 @@ std::vector<JsonView> optional_items(const JsonView& object, std::string_view na
 
 // Skips invalid lines with a warning, and silently a last line that a running or killed job has not finished.
 void for_each_json_line(const fs::path& path, const std::function<void(const JsonView&)>& visit) {
-  const std::string bytes = fs::exists(path) ? read_file(path) : "";
-  JsonParser parser;
-  std::string first_error;
-  std::size_t number = 0, skipped = 0;
-  for (std::size_t begin = 0, end = 0; begin < bytes.size(); begin = end + 1) {
-    end = std::min(bytes.find('\n', begin), bytes.size());
-    const std::string place = fmt::format("{}:{}", path.string(), ++number);
-    std::string line = bytes.substr(begin, end - begin);
-    try {
-      visit(parser.parse(place, line));
-    } catch (const Error& error) {
-      if (end < bytes.size() && ++skipped == 1) {
-        first_error = error.what();
-      }
-    }
-  }
-  if (skipped > 0) {
-    log_warning("skipped {} of {} lines; the first is {}", skipped, number, first_error);
+  std::vector<std::string> errors;
+  const auto read = [&](const JsonView& json, std::string_view /*line*/) { visit(json); };
+  const auto skip = [&](std::size_t /*number*/, const Error& error) { errors.emplace_back(error.what()); };
+  const std::size_t lines = fs::exists(path) ? read_json_lines(path, read, skip) : 0;
+  if (!errors.empty()) {
+    log_warning("skipped {} of {} lines; the first is {}", errors.size(), lines, errors.front());
   }
 }
 

@@ -4,6 +4,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/metrics/run_files.h"
 
 #include <algorithm>
 
@@ -13,7 +14,7 @@ namespace {
 namespace fs = std::filesystem;
 
 bool holds_run(const fs::path& folder) {
-  constexpr std::string_view kFiles[] = {"config.toml", "metrics.jsonl", "results.json", "eval/results.json"};
+  constexpr std::string_view kFiles[] = {"config.toml", kMetricsFile, "results.json", "eval/results.json"};
   return std::ranges::any_of(kFiles, [&](std::string_view name) { return fs::exists(folder / name); });
 }
 
@@ -55,7 +56,7 @@ std::string distinct_name(const fs::path& folder, const std::vector<fs::path>& a
 }
 
 RunHistory read_curves(const fs::path& folder) {
-  if (!fs::exists(folder / "metrics.jsonl")) {
+  if (!fs::exists(folder / kMetricsFile)) {
     return {};
   }
   try {

@@ -20,4 +20,8 @@ struct Run {
 // A fault-tolerant job's folder yields one run per replica group. Throws UsageError for a folder that holds no run.
 std::vector<Run> read_runs(std::span<const std::filesystem::path> folders);
 
+// Compares each run with the first one that was evaluated on the same examples; the indices are those of runs. Leaves out a run
+// whose primary metric is not the mean of its per-example scores, such as perplexity.
+std::vector<Comparison> compare_runs(std::span<const Run> runs);
+
 }  // namespace rhea::cli::report

@@ -1,5 +1,4 @@
 // Scores with their uncertainty, paired differences and confusions.
-#include "cli/report/compare_runs.h"
 #include "cli/report/html.h"
 #include "cli/report/sections.h"
 #include "rhea/core/printable.h"

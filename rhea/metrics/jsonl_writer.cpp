@@ -1,10 +1,9 @@
 #include "rhea/metrics/jsonl_writer.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/files.h"
 #include "rhea/core/json_string.h"
-#include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/metrics/run_files.h"
 
 #include <fmt/format.h>
 
@@ -28,22 +27,16 @@ std::string named_fields(const std::vector<std::pair<std::string, double>>& metr
 
 // The file's lines of steps up to `step`.
 std::string lines_up_to(const std::filesystem::path& path, std::int64_t step) {
-  const std::string name = path.string(), text = read_file(path);
   std::string kept;
-  JsonParser parser;
-  std::size_t lines = 0;
-  // What follows the last end of line is torn: its writer was killed.
-  for (std::size_t begin = 0, end = text.find('\n'); end != std::string::npos; begin = end + 1, end = text.find('\n', begin)) {
-    std::string line = text.substr(begin, end + 1 - begin);
-    ++lines;
-    try {
-      if (parser.parse(name, line)["step"].integer(0, std::numeric_limits<std::int64_t>::max()) <= step) {
-        kept += line;
-      }
-    } catch (const Error&) {
-      log_warning("{}:{}: dropped this line on resuming, because it is not a JSON object with an integer \"step\"", name, lines);
+  const auto keep = [&](const JsonView& metrics, std::string_view line) {
+    if (line.ends_with('\n') && metrics["step"].integer(0, std::numeric_limits<std::int64_t>::max()) <= step) {
+      kept += line;
     }
-  }
+  };
+  read_json_lines(path, keep, [&](std::size_t line, const Error& /*error*/) {
+    log_warning("{}:{}: dropped this line on resuming, because it is not a JSON object with an integer \"step\"", path.string(),
+                line);
+  });
   return kept;
 }
 

@@ -1,9 +1,8 @@
 #include "rhea/metrics/plot.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/files.h"
-#include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/metrics/run_files.h"
 
 #include <algorithm>
 #include <array>
@@ -27,8 +26,7 @@ constexpr std::array<Curve, 4> kCurves = {{{"loss (nats per token)", "loss", &Ru
                                            {"tokens per second and device", "tps", &RunHistory::tokens_per_second}}};
 
 // Throws Error if the line has no metrics.
-void add_line(RunHistory& run, JsonParser& parser, std::string line) {
-  const JsonView metrics = parser.parse(run.name, line);
+void add_line(RunHistory& run, const JsonView& metrics) {
   const double step = metrics["step"].number();
   const bool is_validation = metrics.find("validation_loss").has_value();
   if (!is_validation) {
@@ -53,7 +51,7 @@ void add_line(RunHistory& run, JsonParser& parser, std::string line) {
 
 std::string name_of(const std::filesystem::path& file) {
   const auto absolute = std::filesystem::absolute(file).lexically_normal();
-  const auto name = file.filename() == "metrics.jsonl" ? absolute.parent_path().filename() : absolute.filename();
+  const auto name = file.filename() == kMetricsFile ? absolute.parent_path().filename() : absolute.filename();
   return name.empty() ? file.string() : name.string();
 }
 
@@ -73,28 +71,20 @@ std::vector<Chart> charts_of(std::span<const std::filesystem::path> runs) {
 RunHistory read_run_history(const std::filesystem::path& run) {
   constexpr std::size_t kNamedBrokenLines = 3;
   std::error_code error;
-  const std::filesystem::path file = std::filesystem::is_directory(run, error) ? run / "metrics.jsonl" : run;
+  const std::filesystem::path file = std::filesystem::is_directory(run, error) ? run / kMetricsFile : run;
   if (!std::filesystem::exists(file, error)) {
     fail_usage("{}: no such file{}; expected a run's folder (with metrics.jsonl in it) or a metrics.jsonl file", file.string(),
                looked_for(file));
   }
   RunHistory history;
   history.name = name_of(file);
-  const std::string bytes = read_file(file);
-  JsonParser parser;
-  std::size_t lines = 0;
-  for (std::size_t begin = 0, end = 0; begin < bytes.size(); begin = end + 1) {
-    end = std::min(bytes.find('\n', begin), bytes.size());
-    ++lines;
-    try {
-      add_line(history, parser, bytes.substr(begin, end - begin));
-    } catch (const Error&) {
-      if (end < bytes.size() && ++history.broken_lines <= kNamedBrokenLines) {
-        log_warning("{}:{}: skipped this line, because it is not a JSON object with \"step\" and \"loss\" or \"validation_loss\"",
-                    file.string(), lines);
-      }
+  const auto add = [&](const JsonView& metrics, std::string_view /*line*/) { add_line(history, metrics); };
+  const std::size_t lines = read_json_lines(file, add, [&](std::size_t line, const Error& /*error*/) {
+    if (++history.broken_lines <= kNamedBrokenLines) {
+      log_warning(R"({}:{}: skipped this line, because it is not a JSON object with "step" and "loss" or "validation_loss")",
+                  file.string(), line);
     }
-  }
+  });
   if (history.broken_lines > kNamedBrokenLines) {
     log_warning("{}: {} lines were skipped in all", file.string(), history.broken_lines);
   }

@@ -33,6 +33,16 @@ inline double t_quantile(std::size_t degrees) {
   return degrees <= kFirst.size() ? kFirst.at(degrees - 1) : 1.96 + 2.37 / n + 3.4 / (n * n);
 }
 
+inline double standard_error_of_mean(std::span<const double> values) {
+  const auto count = static_cast<double>(values.size());
+  const double mean = std::reduce(values.begin(), values.end()) / count;
+  double squares = 0;
+  for (const double each : values) {
+    squares += (each - mean) * (each - mean);
+  }
+  return std::sqrt(squares / (count - 1) / count);
+}
+
 // Wrong, right, or 0.5 for a tie.
 inline bool is_binary_score(double score) {
   return score == 0 || score == 0.5 || score == 1;
@@ -49,14 +59,9 @@ inline bool is_within_noise(std::span<const double> differences, bool is_binary,
   if (differences.size() < 2) {
     return true;
   }
-  const auto count = static_cast<double>(differences.size());
-  const double mean = std::reduce(differences.begin(), differences.end()) / count;
-  double squares = 0;
-  for (const double each : differences) {
-    squares += (each - mean) * (each - mean);
-  }
+  const double mean = std::reduce(differences.begin(), differences.end()) / static_cast<double>(differences.size());
   const double rounding = 1e-5 * std::abs(baseline);  // equal models may differ by their summation order
-  return !(std::abs(mean) > rounding + (t_quantile(differences.size() - 1) * std::sqrt(squares / (count - 1) / count)));
+  return !(std::abs(mean) > rounding + (t_quantile(differences.size() - 1) * standard_error_of_mean(differences)));
 }
 
 }  // namespace rhea
