@@ -27,11 +27,6 @@ std::uint64_t checksum(std::string_view bytes) {
   return hash == kUnknown ? 1 : hash;
 }
 
-bool exists(const std::string& path) {
-  struct stat status{};
-  return stat(path.c_str(), &status) == 0;
-}
-
 std::int64_t nanoseconds(const timespec& time) {
   return std::int64_t{time.tv_sec} * 1'000'000'000 + time.tv_nsec;
 }
@@ -88,7 +83,7 @@ std::optional<std::string> absent_part(const fs::path& folder, const fs::path& n
   fs::path path = folder;
   for (const fs::path& part : name) {
     path /= part;
-    if (!exists(path)) {
+    if (time_of_change(path) < 0) {
       return path.string();
     }
   }
@@ -118,7 +113,7 @@ bool inputs_are_unchanged(const fs::path& list) {
     }
     lines.get();  // the space
     std::getline(lines, path);
-    if (kind == kRead ? !is_unchanged(path, file) : exists(path)) {
+    if (kind == kRead ? !is_unchanged(path, file) : time_of_change(path) >= 0) {
       return false;
     }
   }

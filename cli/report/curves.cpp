@@ -1,6 +1,5 @@
 // Losses, evaluation scores, gradient norm, learning rate and throughput over steps.
 #include "cli/report/html.h"
-#include "cli/report/loss_chart.h"
 #include "cli/report/sections.h"
 #include "rhea/core/printable.h"
 
@@ -9,21 +8,6 @@
 
 namespace rhea::cli::report {
 namespace {
-
-Line score_line(const Run& run, const std::string& metric) {
-  Line line;
-  for (const ScoresAtStep& entry : run.score_history) {
-    if (const Score* score = find_score(entry.scores, metric); score != nullptr && score->value) {
-      const double scale = score->is_fraction ? 100 : 1;
-      line.points.push_back({.x = static_cast<double>(entry.step), .y = scale * *score->value});
-      const double half = 1.96 * score->standard_error.value_or(0);
-      const Interval band = score->interval.value_or(Interval{.low = *score->value - half, .high = *score->value + half});
-      line.errors.push_back(scale * (*score->value - band.low));
-      line.errors_above.push_back(scale * (band.high - *score->value));
-    }
-  }
-  return line;
-}
 
 // A single point is no curve, so a metric needs two evaluations in some run.
 std::vector<Chart> score_charts(std::span<const Run> runs) {
@@ -104,6 +88,21 @@ std::string curves_section(std::span<const Run> runs) {
     panels += element("div", "card chart", svg_panel(chart, steps) + loss_key(chart, runs.size()));
   }
   return section("curves", "Curves", (runs.size() > 1 ? legend(runs) : "") + element("div", "columns", panels));
+}
+
+Line score_line(const Run& run, const std::string& metric) {
+  Line line;
+  for (const ScoresAtStep& entry : run.score_history) {
+    if (const Score* score = find_score(entry.scores, metric); score != nullptr && score->value) {
+      const double scale = score->is_fraction ? 100 : 1;
+      line.points.push_back({.x = static_cast<double>(entry.step), .y = scale * *score->value});
+      const double half = 1.96 * score->standard_error.value_or(0);
+      const Interval band = score->interval.value_or(Interval{.low = *score->value - half, .high = *score->value + half});
+      line.errors.push_back(scale * (*score->value - band.low));
+      line.errors_above.push_back(scale * (band.high - *score->value));
+    }
+  }
+  return line;
 }
 
 }  // namespace rhea::cli::report

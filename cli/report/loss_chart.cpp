@@ -1,6 +1,6 @@
-#include "cli/report/loss_chart.h"
-
+// Training and held-out loss in one chart.
 #include "cli/report/html.h"
+#include "cli/report/sections.h"
 
 #include <algorithm>
 #include <array>
@@ -18,22 +18,12 @@ std::size_t loss_style(std::size_t kind, std::size_t run, std::size_t num_runs) 
   return kind == 0 ? run : run + ((kind + 1) * kLineColours);  // the first dashes are those of the eighth run
 }
 
-std::vector<Point> evaluation_losses(const Run& run) {
-  std::vector<Point> points;
-  for (const ScoresAtStep& entry : run.score_history) {
-    if (const Score* loss = find_score(entry.scores, "loss"); loss != nullptr && loss->value) {
-      points.push_back({.x = static_cast<double>(entry.step), .y = *loss->value});
-    }
-  }
-  return points;
-}
-
 // Tells whether validation and evaluation measure the same. They do not if evaluation takes a sample, or only the last response.
 bool losses_agree(const Run& run) {
   constexpr double kTolerance = 0.01;  // the engine and the training model round differently
   const std::vector<Point>& validation = run.curves.validation_loss;
   bool has_common_step = false;
-  for (const Point& point : evaluation_losses(run)) {
+  for (const Point& point : score_line(run, "loss").points) {
     if (const auto same = std::ranges::find(validation, point.x, &Point::x); same != validation.end()) {
       if (std::abs(same->y - point.y) > kTolerance * std::max(1.0, point.y)) {
         return false;
@@ -47,7 +37,7 @@ bool losses_agree(const Run& run) {
 // In the order of kLossNames.
 std::array<std::vector<Point>, 3> losses_of(const Run& run) {
   std::vector<Point> held_out = run.curves.validation_loss;
-  const std::vector<Point> evaluated = has_evaluation_in_loss_chart(run) ? evaluation_losses(run) : std::vector<Point>();
+  const std::vector<Point> evaluated = has_evaluation_in_loss_chart(run) ? score_line(run, "loss").points : std::vector<Point>();
   if (!held_out.empty() && !losses_agree(run)) {
     return {run.curves.loss, held_out, evaluated};
   }

@@ -23,17 +23,6 @@ std::int64_t hidden_dim(std::int64_t dim, double multiplier, std::int64_t multip
   return (hidden + multiple_of - 1) / multiple_of * multiple_of;
 }
 
-DecoderArgs llama2(std::int64_t dim, std::int64_t layers, std::int64_t heads) {
-  return {.dim = dim,
-          .layers = layers,
-          .heads = heads,
-          .kv_heads = heads,
-          .head_dim = dim / heads,
-          .hidden_dim = hidden_dim(dim, 1.0, 256),
-          .vocab_size = 32000,
-          .kinds = {{.rope = ops::RopeOptions{.theta = 10000.0}}}};
-}
-
 DecoderArgs llama3(std::int64_t dim, std::int64_t layers, std::int64_t heads, std::int64_t kv_heads, double ffn_dim_multiplier,
                    std::int64_t multiple_of) {
   return {.dim = dim,
@@ -43,6 +32,13 @@ DecoderArgs llama3(std::int64_t dim, std::int64_t layers, std::int64_t heads, st
           .head_dim = dim / heads,
           .hidden_dim = hidden_dim(dim, ffn_dim_multiplier, multiple_of),
           .kinds = {{.rope = ops::RopeOptions{.scaling = kLlama31Scaling}}}};
+}
+
+DecoderArgs llama2(std::int64_t dim, std::int64_t layers, std::int64_t heads) {
+  DecoderArgs args = llama3(dim, layers, heads, heads, 1.0, 256);
+  args.vocab_size = 32000;
+  args.kinds[0].rope = ops::RopeOptions{.theta = 10000.0};
+  return args;
 }
 
 DecoderArgs debug(std::int64_t layers, std::int64_t kv_heads = 16) {
