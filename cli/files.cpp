@@ -2,6 +2,7 @@
 #include "rhea/core/files.h"
 #include "cli/commands.h"
 #include "cli/installation.h"
+#include "cli/own_recipe/compile_command.h"
 #include "cli/recipes.h"
 #include "rhea/core/error.h"
 
@@ -38,7 +39,7 @@ int list(Arguments& arguments) {
 constexpr std::string_view kCopyUsage =
     "usage: rhea cp RECIPE_OR_CONFIG DESTINATION [--force]\n\n"
     "Copies the source of a recipe, or a configuration, so that you can change it. DESTINATION is a file or a folder. --force\n"
-    "replaces an existing file.\n";
+    "replaces an existing file. Beside a recipe, it writes compile_commands.json for your editor.\n";
 
 int copy(Arguments& arguments) {
   const bool force = take_flag(arguments, "--force");
@@ -54,6 +55,9 @@ int copy(Arguments& arguments) {
     fail_usage("{} already exists; --force replaces it", destination.string());
   }
   write_file_atomically(destination, read_file(source));
+  if (source.extension() == ".cpp") {
+    add_to_compilation_database(destination);
+  }
   return print(fmt::format("{} -> {}\n", arguments[0], destination.string()));
 }
 

@@ -3,9 +3,13 @@
 #include "cli/installation.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/json_string.h"
+#include "rhea/core/json_view.h"
+#include "rhea/core/log.h"
 #include "rhea/tokenizers/text/pattern.h"
 
 #include <cstdlib>
+#include <set>
 #include <sstream>
 
 namespace rhea::cli {
@@ -37,6 +41,22 @@ CompileCommand parse(const fs::path& path) {
   return command;
 }
 
+// The "output" of each entry that Rhea writes into compile_commands.json. The format allows no other mark.
+constexpr std::string_view kRecipeOutput = "rhea-recipe";
+
+// Throws Error if the database has other entries too.
+std::set<std::string> recipes_in(const fs::path& database) {
+  const JsonFile file(database);
+  std::set<std::string> names;
+  for (const JsonView& entry : file.top().items()) {
+    if (entry.string("output", "") != kRecipeOutput) {
+      fail("{} was not written by Rhea", database.string());
+    }
+    names.emplace(entry["file"].string());
+  }
+  return names;
+}
+
 }  // namespace
 
 CompileCommand read_compile_command() {
@@ -54,6 +74,25 @@ CompileCommand read_compile_command() {
   replace_all(command.library, "{prefix}", prefix.string());
   command.is_installed = true;
   return command;
+}
+
+void add_to_compilation_database(const fs::path& source) {
+  const fs::path folder = fs::absolute(source).parent_path();
+  const fs::path database = folder / "compile_commands.json";
+  const std::string compile = read_compile_command().before;
+  try {
+    std::set<std::string> names = fs::exists(fs::symlink_status(database)) ? recipes_in(database) : std::set<std::string>();
+    names.insert(source.filename());
+    std::string entries;
+    for (const std::string& name : names) {
+      entries += entries.empty() ? "" : ",\n";
+      entries += fmt::format(R"(  {{"directory": {}, "file": {}, "output": "{}", "command": {}}})", json_string(folder.string()),
+                             json_string(name), kRecipeOutput, json_string(compile + " -c " + shell_word(name)));
+    }
+    write_file_atomically(database, "[\n" + entries + "\n]\n");
+  } catch (const Error& error) {
+    log_warning("{}. It stays as it is; give your editor this command: {}", error.what(), compile);
+  }
 }
 
 std::string shell_word(const std::string& word) {

@@ -1,6 +1,7 @@
 // The shell command that compiles a user's recipe against this build tree or installation (cmake/recipe_command.cmake).
 #pragma once
 
+#include <filesystem>
 #include <string>
 
 namespace rhea::cli {
@@ -14,6 +15,9 @@ struct CompileCommand {
 
 // Throws Error if the command's file is missing or malformed.
 CompileCommand read_compile_command();
+
+// Lists the source in compile_commands.json beside it, for editors. If that file is the user's own, logs the command instead.
+void add_to_compilation_database(const std::filesystem::path& source);
 
 // Quotes one word for the shell.
 std::string shell_word(const std::string& word);

@@ -24,8 +24,9 @@
 #include "rhea/train/step.h"
 #include "rhea/train/validate.h"
 
-// at::NoGradGuard. Operators such as `tensor * 0.5` need <ATen/TensorOperators.h>, which more than doubles the compile time.
+// at::NoGradGuard, and operators such as `0.5 * tensor`.
 #include <ATen/core/grad_mode.h>
+#include "rhea/tensor_operators.h"
 
 // What recipes of earlier releases use.
 #include "rhea/train/evaluation/build_evaluator.h"
