@@ -7,6 +7,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/distributed/torch_error.h"
+#include "rhea/ops/stochastic_rounding.h"
 
 #include <ATen/ops/empty.h>
 #include <c10/core/GradMode.h>
@@ -222,7 +223,7 @@ class TensorFiles {
     for (const Slice& slice : record.slices) {
       const at::Tensor saved = open(slice.file).view(name);
       if (const auto common = overlap(part, offset, saved, slice)) {
-        common->first.copy_(common->second);
+        ops::copy_weights(common->first, common->second);
         unmap_pages(saved);
       }
     }

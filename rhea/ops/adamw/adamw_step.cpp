@@ -1,7 +1,7 @@
 #include "rhea/ops/adamw/adamw_step.h"
 
 #include "rhea/ops/adamw/adamw_kernels.h"
-#include "rhea/ops/device/random_bits.h"
+#include "rhea/ops/stochastic_rounding.h"
 
 #include <ATen/Parallel.h>
 #include <ATen/ops/arange.h>
@@ -86,7 +86,7 @@ void update_chunk(const AdamWTensors& tensors, const AdamWStep& step, const Bloc
     const at::Tensor weight = rows.load(tensors.weight).mul_(step.shrink);
     weight.addcdiv_(first, root.mul(step.root_correction).add_(step.eps), -step.step_size);
     if (tensors.weight.scalar_type() == at::kBFloat16) {
-      weight.view(at::kInt).add_(noise.bitwise_and(0xFFFF)).bitwise_and_(~0xFFFF);
+      round_to_bfloat16(weight, noise);
     }
     rows.store(weight, tensors.weight);
   }
