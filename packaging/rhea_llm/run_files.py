@@ -1,5 +1,6 @@
 """Reads the files of a run folder."""
 import json
+import tomllib
 from pathlib import Path
 from typing import Any
 
@@ -18,3 +19,35 @@ def read_scores(run: Path) -> dict[str, dict[str, float]]:
         path = run / "eval/results.json" if is_current else path
     models = json.loads(path.read_bytes())["models"] if path.exists() else []
     return {model["name"]: {name: metric["value"] for name, metric in model["metrics"].items()} for model in models}
+
+
+def read_config(run: Path) -> dict[str, dict[str, Any]]:
+    """Returns nothing for a folder without a run."""
+    path = run / "config.toml"
+    return tomllib.loads(path.read_text(encoding="utf-8")) if path.exists() else {}
+
+
+def checkpoints(run: Path) -> dict[int, Path]:
+    """Returns the index.json of each complete checkpoint, by step."""
+    folder = run / read_config(run).get("checkpoint", {}).get("folder", "checkpoint")
+    found = {path.parent.name.removeprefix("step-"): path for path in folder.glob("step-*/index.json")}
+    return {int(step): path for step, path in found.items() if step.isdigit()}
+
+
+def is_finished(run: Path) -> bool:
+    """Tells whether a fine-tune has the results of its last step, or pre-training has reached a limit."""
+    config = read_config(run)
+    saved = checkpoints(run)
+    last = next((line for line in reversed(read_lines(run / "metrics.jsonl")) if "loss" in line), {"step": 0})
+    if "result" in config:
+        step: int = json.loads((run / "result.json").read_bytes())["step"] if (run / "result.json").exists() else -1
+        return step >= last["step"] and step == max(saved, default=step)
+    progress = last | {"seconds": last.get("time", 0)}
+    if saved and max(saved) >= last["step"]:
+        values = json.loads(saved[max(saved)].read_bytes())["values"]
+        progress = values["progress"] | {"epoch": values.get("data", {}).get("epoch", 0)}
+    training = config["training"]
+    limits = {name: training.get(f"max_{name}", 0) for name in ("tokens", "seconds", "flops")}
+    limits |= {"step": training["steps"], "epoch": config["dataset"].get("epochs", 0)}
+    has_reached_loss = 0 < (progress.get("loss") or 0) <= training.get("target_loss", 0)
+    return has_reached_loss or any(0 < limit <= progress.get(name, 0) for name, limit in limits.items())

@@ -5,6 +5,7 @@ import contextlib
 import json
 import os
 import pathlib
+import shutil
 import signal
 import socket
 import subprocess
@@ -14,8 +15,9 @@ import urllib.error
 import urllib.request
 
 import pytest
-from program import BIN, ROOT, logged_step, metrics, require, rhea, scratch, wait_until_step
-from tiny_base import finetune, prepare, require_error, settings
+from program import BIN, ROOT, logged_step, metrics, require, rhea, scratch, tiny, wait_until_step
+from rhea_llm import Run, run_files
+from tiny_base import finetune, prepare, require_error, settings, write_chats
 
 PYTHON = ROOT / ".venv/trackers/bin/python"
 BOTH = ["metrics.enable_wandb=true", "metrics.enable_mlflow=true", "validation.freq=10", "checkpoint.interval=50"]
@@ -139,6 +141,68 @@ def a_run_is_sent_later(folder, server):
     for _ in range(2):
         rhea("track", folder / "run", "--mlflow", "--wandb")
     require_each_step_once(folder / "run", server, "later")
+
+
+def by_key(tracked, kind):
+    return {entry["key"]: entry["value"] for entry in tracked["data"][kind]}
+
+
+def final_losses(server, experiment):
+    """Returns the score of each tracked run, the newest first."""
+    return [by_key(tracked, "metrics")["eval/tuned/loss"] for tracked in server.runs(experiment)]
+
+
+@pytest.mark.parametrize("kind", ["copy", "rollback", "rollback_without_state"])
+def test_a_fork_gets_its_own_run(tmp_path, server, kind):
+    os.environ["MLFLOW_EXPERIMENT_NAME"] = kind
+    run = prepare(tmp_path) / "run"
+    finetune(tmp_path, "metrics.enable_mlflow=true", f"metrics.enable_wandb={json.dumps(kind == 'rollback')}")
+    before = Run(run).scores["tuned"]["loss"]
+    if kind == "rollback_without_state":
+        (run / "mlflow.json").unlink(missing_ok=True)
+    if kind == "copy":
+        run = shutil.copytree(run, tmp_path / "copy")
+        rhea("resume", run, "training.steps=6")
+    else:
+        rhea("resume", run, "checkpoint.load_step=2", "optimizer.lr=1e-5")
+    assert final_losses(server, kind) == [Run(run).scores["tuned"]["loss"], before]
+    fork, parent = server.runs(kind)
+    assert by_key(fork, "tags")["mlflow.parentRunId"] == parent["info"]["run_id"]
+    assert parent["info"]["status"] == "FINISHED"
+    if kind == "rollback":
+        records = offline_records(run)
+        assert records["config"]["rhea_parent"] == records["ids"][0] != records["ids"][-1]
+
+
+def test_a_moved_run_keeps_its_id_and_gets_new_scores(tmp_path, server):
+    os.environ["MLFLOW_EXPERIMENT_NAME"] = "moved"
+    for answer in "Yes", "No":
+        write_chats(tmp_path / f"{answer}.jsonl", 4, "And {}?", answer)
+    finetune(prepare(tmp_path), "metrics.enable_mlflow=true", f"validation.path={tmp_path}/Yes.jsonl")
+    run = (tmp_path / "run").rename(tmp_path / "moved")
+    rhea("resume", run, f"validation.path={tmp_path}/No.jsonl")
+    assert final_losses(server, "moved") == [Run(run).scores["tuned"]["loss"]]
+
+
+def test_an_interrupted_run_is_not_finished(tmp_path, server):
+    os.environ["MLFLOW_EXPERIMENT_NAME"] = "interrupted"
+    finetune(prepare(tmp_path))
+    with subprocess.Popen([BIN / "rhea", "resume", tmp_path / "run", "training.steps=100000"]) as process:
+        wait_until_step(process, tmp_path / "run", 6)
+        process.terminate()
+    rhea("track", tmp_path / "run", "--mlflow")
+    assert server.runs("interrupted")[0]["info"]["status"] == "KILLED"
+
+
+@pytest.mark.parametrize("limit", ["training.steps=7", "training.max_tokens=900", "training.max_flops=1e8", "dataset.epochs=1"])
+def test_pretraining_is_finished_at_its_limit(folder, limit):
+    keys = tiny(folder, training__steps=1000, training__local_batch_size=8, metrics__log_freq=5, checkpoint__enable="true")
+    rhea("pretrain", *keys, limit)
+    run = pathlib.Path(folder, "run")
+    assert run_files.is_finished(run)
+    shutil.rmtree(run / "checkpoint")
+    (run / "metrics.jsonl").write_text(json.dumps(metrics(run)[0]) + "\n")
+    assert not run_files.is_finished(run)
 
 
 def a_missing_client_or_address_is_rejected(folder):

@@ -1,11 +1,11 @@
 """Sends a run's files to experiment trackers, in a process of its own (rhea/metrics/tracker_process.h).
 
-Each module to_NAME has a class Tracker, which continues the tracked run with the source's id, or creates it. Its send() adds
+Each module to_NAME has a class Tracker, which continues the tracked run with the lineage's id, or creates it. Its send() adds
 what the tracker lacks; unless `is_complete`, the last step may still get its validation. After an exception, a new one is made.
+The module's tracked_steps(id) returns the metrics that the lineage compares, if the tracker can be asked for them.
 """
 import hashlib
 import json
-import tomllib
 from pathlib import Path
 from typing import TypeAlias
 
@@ -17,9 +17,9 @@ Steps: TypeAlias = dict[int, dict[str, float]]
 class Source:
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        self.config = tomllib.loads((folder / "config.toml").read_text(encoding="utf-8"))
+        self.config = run_files.read_config(folder)
         self.steps: Steps = {}
-        self.id = ""
+        self.origin = ""
         self.file = open(folder / "metrics.jsonl", "rb")  # a resumed run replaces the file; this stays the old one
         self.unfinished = b""
 
@@ -27,7 +27,7 @@ class Source:
         *lines, self.unfinished = (self.unfinished + self.file.read()).split(b"\n")
         for line in lines:
             # The first line has timings, so it differs between runs. It survives a resume, and a move of the folder.
-            self.id = self.id or hashlib.sha256(line).hexdigest()[:16]
+            self.origin = self.origin or hashlib.sha256(line).hexdigest()[:16]
             record = json.loads(line)
             prefix = "validation_" if "validation_loss" in record else ""
             values = self.steps.setdefault(record.pop("step"), {})

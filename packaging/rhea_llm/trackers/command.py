@@ -9,7 +9,9 @@ import time
 from pathlib import Path
 from typing import Any
 
+from rhea_llm import run_files
 from rhea_llm.trackers import Source
+from rhea_llm.trackers.lineage import Lineage
 
 PACKAGES = {"wandb": "wandb", "mlflow": "mlflow-skinny"}
 POLL_SECONDS, RETRY_SECONDS, FINAL_SECONDS = 2, 20, 60
@@ -37,20 +39,37 @@ class Sender(threading.Thread):
         super().__init__(name=name, daemon=True)
         self.source = Source(folder)
         self.tracker: Any = None
+        self.lineage: Lineage | None = None
         self.outcome = ""
         self.has_ended = threading.Event()
         self.problem = f"no answer within {FINAL_SECONDS} s"
 
+    def send(self, outcome: str) -> None:
+        """`outcome` is empty during the run, then finished, stopped, failed or killed; unknown for `rhea track`."""
+        module = importlib.import_module(f"rhea_llm.trackers.to_{self.name}")
+        if self.lineage is None:
+            lineage = Lineage(self.source, self.name)
+            lineage.sent |= module.tracked_steps(lineage.id)
+            self.lineage = lineage
+        if self.tracker is None and self.lineage.has_diverged():
+            self.lineage.fork()
+        if not outcome and self.lineage.is_repeating_steps():
+            return  # it may still fork, and must then leave its parent as it is
+        if outcome == "unknown":
+            is_finished = self.lineage.finished_step == max(self.source.steps) or run_files.is_finished(self.source.folder)
+            outcome = "finished" if is_finished else "stopped"
+        self.lineage.save(outcome)
+        self.tracker = self.tracker or module.Tracker(self.source, self.lineage)
+        self.tracker.send(self.source.steps, is_complete=outcome == "finished")
+        if outcome:
+            self.tracker.finish(self.source.scores() if outcome == "finished" else {}, outcome)
+
     def try_sending(self, outcome: str) -> str:
-        """Returns the problem, if there is one. `outcome` is empty during the run, then finished, stopped, failed or killed."""
+        """Returns the problem, if there is one."""
         try:
-            module = importlib.import_module(f"rhea_llm.trackers.to_{self.name}")
             self.source.read()
             if self.source.steps:
-                self.tracker = self.tracker or module.Tracker(self.source)
-                self.tracker.send(self.source.steps, is_complete=outcome == "finished")
-            if self.tracker and outcome:
-                self.tracker.finish(self.source.scores() if outcome == "finished" else {}, outcome)
+                self.send(outcome)
         except Exception as error:
             self.tracker = None
             return f"{type(error).__name__}: {error}".splitlines()[0][:300]
@@ -83,7 +102,7 @@ def main() -> None:
     os.environ.update(CLIENT_DEFAULTS | dict(os.environ))
     for sender in senders:
         sender.start()
-    outcome = (sys.stdin.readline().strip() or "killed") if follows else "finished"
+    outcome = (sys.stdin.readline().strip() or "killed") if follows else "unknown"
     for sender in senders:
         sender.outcome = outcome
         sender.has_ended.set()
@@ -93,6 +112,7 @@ def main() -> None:
         if sender.problem:
             advice = f". To send the rest later: rhea track {folder} --{sender.name}" if follows else ""
             log("WARN" if follows else "ERROR", f"{sender.name}: {sender.problem}{advice}")
-        elif sender.source.steps:
-            log("INFO", f"{sender.name}: the run {sender.source.id} is up to date")
+        elif sender.lineage:
+            fork = f", a fork of {sender.lineage.parent}," if sender.lineage.parent else ""
+            log("INFO", f"{sender.name}: the run {sender.lineage.id}{fork} is up to date")
     os._exit(1 if any(sender.problem for sender in senders) else 0)  # a client's exit handler could wait forever

@@ -7,7 +7,9 @@ from typing import Any
 import wandb
 
 from rhea_llm.trackers import Source, Steps
+from rhea_llm.trackers.lineage import Lineage
 
+EXIT_CODES = {"finished": 0, "stopped": 255}  # the client itself reports 255 after Ctrl-C
 MARKER = "rhea_next_step"  # written into an offline folder once that is complete
 
 
@@ -22,14 +24,18 @@ def next_offline_step(root: Path, run_id: str) -> int:
     return max(steps)
 
 
+def tracked_steps(run_id: str) -> Steps:
+    return {}  # the client may be offline
+
+
 class Tracker:
-    def __init__(self, source: Source) -> None:
+    def __init__(self, source: Source, lineage: Lineage) -> None:
         root = Path(os.environ.get("WANDB_DIR", source.folder))
-        next_offline = next_offline_step(root, source.id)
+        next_offline = next_offline_step(root, lineage.id)
         # The console and the command line would be those of this process.
         settings = wandb.Settings(console="off", silent=True, init_timeout=30, disable_git=True, x_disable_meta=True)
         self.run: Any = wandb.init(
-            id=source.id,
+            id=lineage.id,
             resume=None if os.environ.get("WANDB_MODE") == "offline" else "allow",
             dir=root,
             entity=os.environ.get("WANDB_TEAM"),  # this and WANDB_RUN_NAME are torchtitan's names
@@ -37,7 +43,8 @@ class Tracker:
             name=os.environ.get("WANDB_RUN_NAME") or os.environ.get("WANDB_NAME") or source.folder.name,
             settings=settings,
         )
-        self.run.config.update(source.config, allow_val_change=True)
+        parent = {"rhea_parent": lineage.parent} if lineage.parent else {}
+        self.run.config.update(source.config | parent, allow_val_change=True)
         self.next_step = next_offline if self.run.offline else self.run.step
 
     def send(self, steps: Steps, is_complete: bool) -> None:
@@ -49,7 +56,7 @@ class Tracker:
     def finish(self, scores: dict[str, float], outcome: str) -> None:
         folder, is_offline = Path(self.run.dir).parent, self.run.offline
         self.run.summary.update(scores)
-        self.run.finish(exit_code=0 if outcome in ("finished", "stopped") else 1)
+        self.run.finish(exit_code=EXIT_CODES.get(outcome, 1))
         wandb.teardown()
         if is_offline and folder.exists():
             (folder / MARKER).write_text(str(self.next_step))
