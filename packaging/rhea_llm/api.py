@@ -9,9 +9,10 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeAlias
 
+from rhea_llm import changes
 from rhea_llm.data import Data, StrPath, paths_of
 from rhea_llm.process import rhea
-from rhea_llm.reward import COMMAND, Rewards
+from rhea_llm.reward import Rewards
 from rhea_llm.run import Run
 from rhea_llm.settings import flatten, overrides
 
@@ -33,8 +34,12 @@ def train(recipe: str, data: Data | None, output: StrPath, sections: dict[str, A
         keys = {"validation.enable": True} | flatten(keys, validation__path=path)
     if reward is not None:
         defaults: dict[str, object] = {"grpo.rewards": "program", "grpo.reward_timeout_seconds": 3600, "dataset.columns": "*"}
-        keys = defaults | flatten(keys, grpo__reward_command=COMMAND)
-    rhea("run", recipe, *overrides(keys), run=folder, reward=reward)
+        keys = defaults | keys
+    with changes.reward_command(folder, reward) as command:
+        keys = flatten(keys, grpo__reward_command=command)
+        restored = changes.defaults_of_removed_keys(recipe, folder, keys)
+        changes.record_given_keys(folder, [*keys, *restored])
+        rhea("run", recipe, *overrides(restored | keys), run=folder, reward=reward)
     return Run(folder)
 
 

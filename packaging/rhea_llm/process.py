@@ -15,7 +15,7 @@ from typing import Any
 
 from rhea_llm import ConfigError, RheaError, launcher
 from rhea_llm.display import View, choose_view
-from rhea_llm.reward import Rewards, RewardServer
+from rhea_llm.reward import COMMAND, Rewards, RewardServer
 
 EXIT_USAGE = 2
 PR_SET_PDEATHSIG = 1
@@ -27,6 +27,7 @@ def error_of(status: int, output: str, cause: Exception | None) -> RheaError:
     ending = f"was killed by {signal.Signals(-status).name}" if status < 0 else f"stopped early, with status {status}"
     message = "\n".join(message.strip() for message in messages) or f"rhea {ending}:\n{output[-2000:]}"
     message = re.sub(r"grpo.reward_command `.*` [^.]*", lambda _: repr(cause), message) if cause else message
+    message = message.replace(COMMAND.replace('"', r'\"') + " # ", "")
     error = ConfigError(message) if status == EXIT_USAGE else RheaError(message)
     error.output = output
     return error
@@ -114,3 +115,16 @@ def rhea(*arguments: str, run: Path | None = None, quiet: bool = False, reward: 
     was_stopped = re.search(r" INFO .*(stopped by a signal|stopped before the results)", view.text())
     if process.returncode != 0 or was_stopped:
         raise error_of(process.returncode, view.text(), server.error) from server.error
+
+
+def run_until_written(arguments: Sequence[str], path: Path) -> None:
+    """Runs a command silently, and kills it once the file exists."""
+    with start(arguments, {}) as process:
+        try:
+            while not path.exists():
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    output = process.communicate(timeout=0.05)[0].decode(errors="replace")
+                    if not path.exists():
+                        raise error_of(process.returncode, output, None)
+        finally:
+            process.kill()

@@ -16,7 +16,7 @@ from typing import IO, Any, TypeAlias
 Reward: TypeAlias = Callable[..., Iterable[Any]]
 Rewards: TypeAlias = Reward | Sequence[Reward]
 
-# A run saves this command, so it names nothing that changes. Without the variables, the shell prints the advice.
+# A run saves this command, so it names no path. Without the variables, the shell prints the advice.
 COMMAND = 'exec "${RHEA_REWARD_PYTHON:?the reward is a function that only Python can pass}" -I "$RHEA_REWARD_SCRIPT"'
 
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Self
 
-from rhea_llm import ConfigError, run_files
+from rhea_llm import ConfigError, changes, run_files
 from rhea_llm.data import Data, StrPath, paths_of
 from rhea_llm.display import report_frame
 from rhea_llm.process import rhea
@@ -78,8 +78,10 @@ class Run(os.PathLike[str]):
 
     def resume(self, *, reward: Rewards | None = None, **sections: Any) -> Self:
         """Continues from the last checkpoint, with other settings if given. A Python reward must be passed again."""
-        is_in_python = (self.folder / "config.toml").exists() and self.config.get("grpo", {}).get("reward_command") == COMMAND
-        if is_in_python != (reward is not None):
+        if changes.saved_reward_command(self.folder).startswith(COMMAND) != (reward is not None):
             raise ConfigError("resume() takes reward=f if and only if the run was trained with a Python function")
-        rhea("resume", str(self.folder), *overrides(flatten(sections)), run=self.folder, reward=reward)
+        with changes.reward_command(self.folder, reward) as command:
+            keys = flatten(sections, grpo__reward_command=command)
+            changes.record_given_keys(self.folder, changes.given_keys(self.folder) | keys.keys())
+            rhea("resume", str(self.folder), *overrides(keys), run=self.folder, reward=reward)
         return self

@@ -1,0 +1,61 @@
+"""Turns what has changed since the last call on a run into settings, which the native programs compare with the saved ones."""
+import contextlib
+import tempfile
+import warnings
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+
+from rhea_llm import run_files
+from rhea_llm.fingerprint import fingerprint
+from rhea_llm.process import run_until_written
+from rhea_llm.reward import COMMAND, Rewards
+from rhea_llm.settings import flatten, overrides
+
+GIVEN_KEYS = ".given_keys"
+# A function that counts or logs its calls has another fingerprint afterwards, but is still the same reward.
+FINGERPRINT_BEFORE_CALLS: dict[str, str] = {}
+
+
+def saved_reward_command(run: Path) -> str:
+    return str(run_files.read_config(run).get("grpo", {}).get("reward_command", ""))
+
+
+@contextlib.contextmanager
+def reward_command(run: Path, reward: Rewards | None) -> Iterator[str | None]:
+    """Yields grpo.reward_command, which ends with the fingerprint of the functions. Train inside the context."""
+    if reward is None:
+        yield None
+    elif saved_reward_command(run) == COMMAND and run_files.checkpoints(run):
+        warnings.warn(f"an earlier release began {run}, so Rhea cannot check that the reward is the same", stacklevel=1)
+        yield COMMAND
+    else:
+        functions = [reward] if callable(reward) else list(reward)
+        current = fingerprint(functions)
+        original = FINGERPRINT_BEFORE_CALLS.get(current, current)
+        try:
+            yield f"{COMMAND} # Python function {original}"
+        finally:
+            FINGERPRINT_BEFORE_CALLS[fingerprint(functions)] = original
+
+
+def given_keys(run: Path) -> set[str]:
+    return set((run / GIVEN_KEYS).read_text().splitlines()) if (run / GIVEN_KEYS).exists() else set()
+
+
+def record_given_keys(run: Path, names: Iterable[str]) -> None:
+    run.mkdir(parents=True, exist_ok=True)
+    (run / GIVEN_KEYS).write_text("\n".join(sorted(names)))
+
+
+def defaults_of_removed_keys(recipe: str, run: Path, keys: dict[str, object]) -> dict[str, object]:
+    """A resumed run would keep some of their values. Defaults depend on the model, so a new run is started to resolve them."""
+    bookkeeping = ("checkpoint.", "metrics.")
+    removed = {name for name in given_keys(run) - keys.keys() if "." in name and not name.startswith(bookkeeping)}
+    if not removed or not run_files.checkpoints(run):
+        return {}
+    with tempfile.TemporaryDirectory(prefix="rhea-", ignore_cleanup_errors=True) as scratch:
+        new = {name: value for name, value in keys.items() if not name.startswith(bookkeeping)} | {"job.dump_folder": scratch}
+        run_until_written(["run", recipe, *overrides(new)], Path(scratch, "config.toml"))
+        defaults = flatten(run_files.read_config(Path(scratch)))
+    saved = flatten(run_files.read_config(run))
+    return {name: value for name, value in defaults.items() if name in removed and value != saved.get(name)}
