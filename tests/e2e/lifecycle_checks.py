@@ -1,0 +1,91 @@
+"""What must hold of a run's results, whatever its history."""
+
+import json
+import re
+
+import numpy as np
+import pytest
+from lifecycle_project import NEW_TOKENS, TOO_LONG
+from safetensors.numpy import load_file
+from tiny_base import read_lines
+
+LOSS_TOLERANCE = 1e-4  # all is fp32, but merging an adapter and batching change the order of sums
+
+
+def has_results(run):
+    """A kill while they are written leaves none."""
+    if not (run / "result.json").exists():
+        return False
+    record = json.loads((run / "result.json").read_text())
+    return not record.get("being_replaced") and all((run / name).exists() for name in record["files"])
+
+
+def written_models(run):
+    return [run / name for name in ("adapter", "model") if (run / name).exists()]
+
+
+def scores_in(folder):
+    metrics = json.loads((folder / "results.json").read_text())["models"][-1]["metrics"]
+    return {name: metric["value"] for name, metric in metrics.items()}
+
+
+def scored_examples(run):
+    """Returns (user message, reference, the fine-tune's response) for each example behind the published scores."""
+    lines = read_lines(run / "eval/examples.jsonl")
+    return [(re.search(r"Is \d+ fine\?", x["prompt"])[0], x["reference"], x["outputs"][-1]["text"]) for x in lines]
+
+
+def evaluate(project, model, *settings):
+    output = project.new_name("scores")
+    common = ["eval.with_base=false", f"eval.max_new_tokens={NEW_TOKENS}", f"eval.output={output}"]
+    project.rhea("eval", model, *settings, *common)
+    return scores_in(project.folder / output)
+
+
+def comparable(response):
+    """Drops special tokens, which only evaluation shows, and the bytes beyond ASCII, which these may separate."""
+    return response and re.sub(r"<\|\w+\|>|[^!-~]", "", response)
+
+
+def predict(project, model, records, *settings):
+    output = project.new_name("responses", ".jsonl")
+    common = [f"dataset.path={project.write_file(records)}", "predict.column=said", f"predict.max_new_tokens={NEW_TOKENS}"]
+    project.rhea("predict", model, "--output", output, *common, *settings)
+    return [comparable(line["said"]) for line in read_lines(project.folder / output)]
+
+
+def check_score(project, run, model):
+    """The published scores are those of `model`. The loss also shows any difference in the prompt's tokens."""
+    examples = scored_examples(run)
+    records = [{"prompt": prompt, "response": reference} for prompt, reference, _ in examples]
+    columns = "dataset.column_map=prompt=prompt,response=response"
+    if project.recipe == "grpo":
+        responses = predict(project, model, records, columns)
+        assert responses == [comparable(response) for *_, response in examples], f"{model} lacks the rewarded responses"
+        return
+    loss = evaluate(project, model, f"dataset.path={project.write_file(records)}", columns)["loss"]
+    published = scores_in(run / "eval")["loss"]
+    assert loss == pytest.approx(published, rel=LOSS_TOLERANCE), f"{model} has the loss {loss}, but {published} is published"
+
+
+def check_prompts(project, run, model):
+    """On records with the training data's columns, `model` responds as it did in the run's own evaluation."""
+    examples = scored_examples(run)
+    responses = predict(project, model, [project.record(prompt, TOO_LONG) for prompt, *_ in examples])
+    assert responses == [comparable(response) for *_, response in examples], f"{model} is prompted differently from training"
+
+
+def check_scores_are_current(project, run):
+    """A run that has just ended with status 0 is scored on the present data, by the present reward."""
+    examples = scored_examples(run)
+    present = project.examples[project.settings.get("validation.path", "train.jsonl")]
+    assert all(present.get(prompt) == reference for prompt, reference, _ in examples), "the scores are of replaced examples"
+    if project.recipe == "grpo":
+        rewards = [bool(re.search(project.settings["grpo.regex"], response)) for *_, response in examples]
+        assert scores_in(run / "eval")["reward"] == pytest.approx(np.mean(rewards)), "the scores are of another reward"
+
+
+def check_same_weights(run, other, tolerance=0):
+    weights, expected = (load_file(next(written_models(each)[0].glob("*.safetensors"))) for each in (run, other))
+    worst = max(np.abs(weights[name] - expected[name]).max() for name in expected)
+    assert worst <= tolerance, f"{run.name} has weights {worst:.1e} from {other.name}, which began in an empty folder"

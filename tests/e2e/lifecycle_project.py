@@ -1,0 +1,148 @@
+"""The user's side of a lifecycle history: random data and settings, and commands that are logged as they run."""
+
+import contextlib
+import fcntl
+import itertools
+import json
+import os
+import random
+import re
+import shlex
+import subprocess
+import threading
+
+from grpo_setup import write_records
+from program import BIN, with_fork_server
+from tiny_base import make_base
+
+FAULT_TOLERANT = "finetune_fault_tolerant"
+HANG_SECONDS = 60
+NEW_TOKENS = 6
+STEP_LINE = re.compile(r"step: +\d+ +loss.*grad_norm")
+# A column that must not reach the prompt holds this, which exceeds the model's context.
+TOO_LONG = "no " * 100
+# The prompt and the response. Detection would choose other columns for the last two.
+COLUMNS = [("prompt", "response"), ("output", "input"), ("body", "team")]
+COMMON = {
+    "model.path": "base",
+    "dataset.path": "train.jsonl",
+    "dataset.cache_folder": "cache",
+    "training.seq_len": 64,
+    "training.global_batch_size": 2,
+    "training.mixed_precision_param": "float32",
+    "optimizer.lr": 2e-3,
+    "lr_scheduler.warmup_steps": 2,
+    "eval.max_new_tokens": NEW_TOKENS,
+    "result.answers": 0,
+    "result.dtype": "float32",
+    "metrics.log_freq": 1,
+    "metrics.final_plot": "false",
+}
+GRPO = {"grpo.rewards": "regex", "grpo.regex": "[a-m]", "grpo.group_size": 2, "grpo.max_new_tokens": NEW_TOKENS}
+
+
+class Project:
+    def __init__(self, folder, seed):
+        self.folder = folder
+        self.random = random.Random(seed)
+        self.log = [f"cd {folder}"]
+        self.numbers = itertools.count(1)
+        self.recipe = self.random.choice(["finetune", "finetune", "finetune", "grpo", FAULT_TOLERANT])
+        self.columns = self.random.choice(COLUMNS)
+        self.settings = COMMON | self.choose_data_settings() | self.choose_training_settings()
+        self.examples = {}
+        make_base(folder / "base", tied=False)
+        self.write_examples("train.jsonl", self.new_examples(range(40), "abcd"))
+        self.write_examples("valid.jsonl", self.new_examples(range(900, 910), "abcd"))
+
+    def choose_data_settings(self):
+        settings = self.random.choice([{"validation.path": "valid.jsonl"}, {"validation.share": 0.3}])
+        if self.columns != COLUMNS[0]:
+            settings["dataset.column_map"] = "prompt={},response={}".format(*self.columns)
+        if self.random.random() < 0.3:
+            settings["dataset.system_prompt"] = "Spell."
+        if self.random.random() < 0.4 and self.recipe != "grpo":
+            settings["dataset.weight_column"] = "w"
+        return settings
+
+    def choose_training_settings(self):
+        settings = self.random.choices([{"result.merged_model": "true"}, {"adapter.kind": "none"}], [3, 1])[0]
+        settings["checkpoint.interval"] = self.random.choice([6, 1000])
+        lengths = [{"dataset.epochs": 1}, {"dataset.epochs": 1, "eval.freq": 4, "eval.keep_best": "true"}]
+        if self.recipe == "grpo":
+            return settings | GRPO | self.random.choice(lengths)
+        return settings | self.random.choice([*lengths, {"eval.find_length": "true"}])
+
+    def new_examples(self, numbers, alphabet):
+        """Returns {prompt: response}. Responses are random, so that the held-out loss has a minimum."""
+        return {f"Is {number} fine?": "".join(self.random.choices(alphabet, k=5)) for number in numbers}
+
+    def record(self, prompt, response):
+        decoy = {"question": TOO_LONG} if "body" in self.columns else {}
+        return decoy | dict(zip(self.columns, (prompt, response), strict=True))
+
+    def write_examples(self, name, examples):
+        self.examples[name] = examples
+        records = [self.record(*example) for example in examples.items()]
+        if name == "train.jsonl":
+            records = [record | {"w": 1 + index % 3} for index, record in enumerate(records)]
+        version = self.write_file(records)
+        (self.folder / name).write_bytes((self.folder / version).read_bytes())
+        self.log.append(f"cp {version} {name}")
+
+    def write_file(self, records):
+        name = self.new_name("rows", ".jsonl")
+        write_records(self.folder / name, records)
+        return name
+
+    def new_name(self, stem, suffix=""):
+        return f"{stem}-{next(self.numbers)}{suffix}"
+
+    def inputs(self):
+        return json.dumps([self.settings, self.examples])
+
+    def training_inputs(self):
+        """Returns the inputs whose change must train other weights."""
+        return json.dumps([self.settings["optimizer.lr"], self.settings.get("grpo.regex"), self.examples["train.jsonl"]])
+
+    @contextlib.contextmanager
+    def start(self, *arguments, takes_signals=False):
+        self.log.append(shlex.join(["rhea", *map(str, arguments)]))
+        environment = dict(os.environ) if takes_signals else with_fork_server(dict(os.environ))
+        streams = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "errors": "replace"}
+        with subprocess.Popen([BIN / "rhea", *arguments], cwd=self.folder, env=environment, **streams) as process:
+            watchdog = threading.Timer(HANG_SECONDS, process.kill)
+            watchdog.start()
+            try:
+                yield process
+            finally:
+                watchdog.cancel()
+                process.kill()
+
+    def rhea(self, *arguments, statuses=(0,), kill_after=None):
+        """Returns the status and the output. `kill_after` counts training steps."""
+        with self.start(*arguments) as process:
+            output = ""
+            if kill_after:
+                fcntl.fcntl(process.stdout, fcntl.F_SETPIPE_SZ, 4096)  # limits how far the run gets ahead
+                output = read_until(process, STEP_LINE, kill_after)
+                if len(STEP_LINE.findall(output)) == kill_after:
+                    process.kill()
+                    statuses = (*statuses, -9)
+            return self.wait(process, output, statuses)
+
+    def wait(self, process, output="", statuses=(0,)):
+        output += process.stdout.read()
+        status = process.wait()
+        self.log[-1] += f"  # status {status}, {len(STEP_LINE.findall(output))} steps"
+        assert status in statuses, f"{'a hang' if status == -9 else f'status {status}'}:\n{output[-1500:]}"
+        return status, output
+
+
+def read_until(process, pattern, count=1):
+    """Returns the output up to the count-th matching line, or all of it."""
+    output = ""
+    while count > 0 and (line := process.stdout.readline()):
+        output += line
+        count -= bool(re.search(pattern, line))
+    return output
