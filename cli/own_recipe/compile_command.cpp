@@ -3,40 +3,33 @@
 #include "cli/installation.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/json_string.h"
+#include "rhea/core/json_view.h"
+#include "rhea/core/log.h"
+#include "rhea/tokenizers/text/pattern.h"
 
 #include <cstdlib>
+#include <set>
 #include <sstream>
-#include <string_view>
-#include <utility>
 
 namespace rhea::cli {
 namespace {
 
 namespace fs = std::filesystem;
 
-std::string replace_all(std::string text, std::string_view from, std::string_view to) {
-  for (auto at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size())) {
-    text.replace(at, from.size(), to);
-  }
-  return text;
-}
-
 // Escapes text for use between single quotes.
-std::string escape_quotes(const std::string& text) {
-  return replace_all(text, "'", "'\\''");
-}
-
-std::string variable_or(const char* name, const std::string& fallback) {
-  const char* value = std::getenv(name);
-  return value != nullptr && *value != '\0' ? value : fallback;
+std::string escape_quotes(std::string text) {
+  replace_all(text, "'", "'\\''");
+  return text;
 }
 
 // Expands the placeholders. Only the wheel uses {torch} and {compiler}; its prefix is site-packages/rhea_llm/native.
 std::string expand(std::string line, const fs::path& prefix) {
   const std::string torch = variable_or("RHEA_TORCH_DIR", prefix.parent_path().parent_path() / "torch");
-  line = replace_all(std::move(line), "{compiler}", variable_or("CXX", "g++"));
-  line = replace_all(std::move(line), "{torch}", escape_quotes(torch));
-  return replace_all(std::move(line), "{prefix}", escape_quotes(prefix));
+  replace_all(line, "{compiler}", variable_or("CXX", "g++"));
+  replace_all(line, "{torch}", escape_quotes(torch));
+  replace_all(line, "{prefix}", escape_quotes(prefix));
+  return line;
 }
 
 CompileCommand parse(const fs::path& path) {
@@ -46,6 +39,22 @@ CompileCommand parse(const fs::path& path) {
     fail("{}: expected three lines; build or install Rhea again", path.string());
   }
   return command;
+}
+
+// The "output" of each entry that Rhea writes into compile_commands.json. The format allows no other mark.
+constexpr std::string_view kRecipeOutput = "rhea-recipe";
+
+// Throws Error if the database has other entries too.
+std::set<std::string> recipes_in(const fs::path& database) {
+  const JsonFile file(database);
+  std::set<std::string> names;
+  for (const JsonView& entry : file.top().items()) {
+    if (entry.string("output", "") != kRecipeOutput) {
+      fail("{} was not written by Rhea", database.string());
+    }
+    names.emplace(entry["file"].string());
+  }
+  return names;
 }
 
 }  // namespace
@@ -59,15 +68,40 @@ CompileCommand read_compile_command() {
   if (!fs::exists(installed)) {
     fail("recipe_command.txt is missing next to {}: build or install Rhea again", program_folder().string());
   }
-  const CompileCommand command = parse(installed);
-  return {.before = expand(command.before, prefix),
-          .after = expand(command.after, prefix),
-          .library = replace_all(command.library, "{prefix}", prefix.string()),
-          .is_installed = true};
+  CompileCommand command = parse(installed);
+  command.before = expand(command.before, prefix);
+  command.after = expand(command.after, prefix);
+  replace_all(command.library, "{prefix}", prefix.string());
+  command.is_installed = true;
+  return command;
+}
+
+void add_to_compilation_database(const fs::path& source) {
+  const fs::path folder = fs::absolute(source).parent_path();
+  const fs::path database = folder / "compile_commands.json";
+  const std::string compile = read_compile_command().before;
+  try {
+    std::set<std::string> names = fs::exists(fs::symlink_status(database)) ? recipes_in(database) : std::set<std::string>();
+    names.insert(source.filename());
+    std::string entries;
+    for (const std::string& name : names) {
+      entries += entries.empty() ? "" : ",\n";
+      entries += fmt::format(R"(  {{"directory": {}, "file": {}, "output": "{}", "command": {}}})", json_string(folder.string()),
+                             json_string(name), kRecipeOutput, json_string(compile + " -c " + shell_word(name)));
+    }
+    write_file_atomically(database, "[\n" + entries + "\n]\n");
+  } catch (const Error& error) {
+    log_warning("{}. It stays as it is; give your editor this command: {}", error.what(), compile);
+  }
 }
 
 std::string shell_word(const std::string& word) {
   return "'" + escape_quotes(word) + "'";
+}
+
+std::string variable_or(const char* name, const std::string& fallback) {
+  const char* value = std::getenv(name);
+  return value != nullptr && *value != '\0' ? value : fallback;
 }
 
 }  // namespace rhea::cli
