@@ -1,13 +1,253 @@
 #include "rhea/chat/ollama_modelfile.h"
 
-#include "rhea/chat/ollama_quoting.h"
-#include "rhea/chat/ollama_template.h"
+#include "rhea/chat/chat_template.h"
+#include "rhea/chat/messages.h"
+#include "rhea/chat/prompt.h"
 #include "rhea/core/error.h"
+#include "rhea/core/text.h"
+#include "rhea/core/utf8.h"
+#include "rhea/tokenizers/text/regex.h"
 
+#include <fmt/format.h>
+
+#include <array>
+#include <optional>
+#include <span>
+#include <string>
 #include <string_view>
+#include <utility>
 
 namespace rhea {
 namespace {
+
+// Ollama's parser has no escapes, ends a value at """, and silently drops characters that Go does not
+// call printable, such as no-break spaces and zero-width joiners.
+bool survives_ollama_parser(std::string_view text) {
+  static const Regex dropped(R"([^\p{L}\p{M}\p{N}\p{P}\p{S} \t\n])");
+  return text.empty() || (valid_utf8_prefix(text) == text.size() && !dropped.find(text, 0));
+}
+
+// Returns whether Ollama reads `text` back unchanged from between triple quotes.
+bool fits_modelfile_quotes(std::string_view text) {
+  return text.find(R"(""")") == std::string_view::npos && survives_ollama_parser(text);
+}
+
+// Returns a Go string literal for any bytes. The literal fits between a Modelfile's triple quotes.
+std::string go_string_literal(std::string_view text) {
+  const bool keeps_unicode = survives_ollama_parser(text);
+  std::string literal = "\"";
+  for (const char character : text) {
+    const auto byte = static_cast<unsigned char>(character);
+    if (character == '\n') {
+      literal += "\\n";
+    } else if (byte < ' ' || (byte > '~' && !keeps_unicode)) {
+      literal += fmt::format("\\x{:02x}", byte);
+    } else {
+      literal += character == '"' || character == '\\' ? "\\" : "";
+      literal += character;
+    }
+  }
+  return literal + '"';
+}
+
+struct OllamaTemplate {
+  std::string source;
+  // False if the Jinja template edits the default system prompt (SmolLM3 removes /no_think). `source` holds the edited prompt,
+  // and a SYSTEM line would override it.
+  bool keeps_system_verbatim = true;
+};
+
+// The contents of alternating user and assistant messages. The last is the user's.
+using TurnTexts = std::span<const std::string_view>;
+
+constexpr std::string_view kSystemProbe = "SYSTEMTEXT";
+constexpr std::array<std::string_view, 3> kTurnProbes = {"FIRSTTEXT", "ANSWERTEXT", "SECONDTEXT"};
+
+// Go templates have neither trim nor subtraction: len (slice . 1) is the index of the last byte.
+constexpr std::string_view kGoTrim = R"(
+{{- define "trim" }}{{ if . }}{{ $last := len (slice . 1) }}
+{{- if eq (slice . 0 1) " " "\t" "\r" "\n" }}{{ template "trim" (slice . 1) }}
+{{- else if eq (slice . $last) " " "\t" "\r" "\n" }}{{ template "trim" (slice . 0 $last) }}
+{{- else }}{{ . }}{{ end }}{{ end }}{{ end }})";
+
+// The text around the messages of a prompt. The system block directly precedes the content of one user message.
+struct PromptLayout {
+  std::string opening;
+  std::string before_system, after_system;
+  std::string default_block;  // replaces the system block if the chat has no system message
+  std::string before_response, after_response, generation_prompt;
+  bool trims_system = false, trims_user = false, trims_response = false;
+  bool has_system_role = false;
+  bool system_in_last_turn = false;  // as in Mistral 7B v0.3; else in the first turn
+
+  std::string system_block(std::string_view system) const {
+    return system.empty()
+               ? default_block
+               : fmt::format("{}{}{}", before_system, trims_system ? trimmed(system, " \t\r\n") : system, after_system);
+  }
+
+  // Computes what Ollama renders from go_source().
+  std::string prompt(std::string_view system, TurnTexts turns) const {
+    std::string text = opening;
+    const std::size_t last = turns.size() - 1;
+    for (std::size_t i = 0; i <= last; ++i) {
+      text += i == (system_in_last_turn ? last : 0) ? system_block(system) : "";
+      text += turns[i];
+      text += i == last ? generation_prompt : i % 2 == 0 ? before_response : after_response;
+    }
+    return text;
+  }
+};
+
+struct JinjaPrompts {
+  const ChatTemplate& chat;
+  const ChatInput& fixed;
+
+  std::string prompt(std::string_view system, TurnTexts turns) const {
+    std::vector<jinja::Value> messages;
+    if (!system.empty()) {
+      messages.push_back(make_message("system", system));
+    }
+    for (std::size_t i = 0; i < turns.size(); ++i) {
+      messages.push_back(make_message(i % 2 == 0 ? "user" : "assistant", turns[i]));
+    }
+    ChatInput input = fixed;
+    input.messages = jinja::Value::list(std::move(messages));
+    return build_prompt(chat, std::move(input));
+  }
+
+  // Returns the text before and after `probe`.
+  std::pair<std::string, std::string> split(const std::string& text, std::string_view probe) const {
+    const std::size_t at = text.rfind(probe);
+    if (at == std::string::npos) {
+      fail("{}: this chat template edits, moves or drops messages, so Rhea cannot convert it for Ollama", chat.name());
+    }
+    return {text.substr(0, at), text.substr(at + probe.size())};
+  }
+
+  std::string before_first_message(std::string_view system) const {
+    return split(prompt(system, TurnTexts(kTurnProbes).first(1)), kTurnProbes[0]).first;
+  }
+
+  bool has_system_role() const {
+    try {
+      return prompt(kSystemProbe, kTurnProbes).find(kSystemProbe) != std::string::npos;
+    } catch (const Error&) {  // raise_exception("System role not supported")
+      return false;
+    }
+  }
+};
+
+std::string padded_probe(std::string_view probe) {
+  return fmt::format("\n {} \n", probe);
+}
+
+void erase_prefix(std::string& text, std::string_view prefix) {
+  text.erase(0, text.starts_with(prefix) ? prefix.size() : 0);
+}
+
+void derive_system_block(const JinjaPrompts& jinja, const std::string& system, PromptLayout& layout) {
+  layout.default_block = jinja.before_first_message(system);
+  layout.has_system_role = jinja.has_system_role();
+  if (!layout.has_system_role) {  // Ollama cannot reject a system message, so it joins the first user message
+    layout.before_system = layout.default_block;
+    layout.after_system = "\n\n";
+    return;
+  }
+  std::tie(layout.before_system, layout.after_system) = jinja.split(jinja.before_first_message(kSystemProbe), kSystemProbe);
+  const std::string two_turns = jinja.prompt(kSystemProbe, kTurnProbes);
+  layout.trims_system = jinja.prompt(padded_probe(kSystemProbe), kTurnProbes) == two_turns;
+  layout.system_in_last_turn = two_turns.find(kSystemProbe) > two_turns.find(kTurnProbes[1]);
+  if (layout.system_in_last_turn) {
+    layout.opening = jinja.before_first_message("");
+    erase_prefix(layout.before_system, layout.opening);
+    erase_prefix(layout.default_block, layout.opening);
+  }
+}
+
+bool trims_turn(const JinjaPrompts& jinja, std::size_t turn) {
+  const std::string padded = padded_probe(kTurnProbes[turn]);
+  auto turns = kTurnProbes;
+  turns[turn] = padded;
+  return jinja.prompt("", turns) == jinja.prompt("", kTurnProbes);
+}
+
+PromptLayout derive_layout(const JinjaPrompts& jinja, const std::string& system) {
+  PromptLayout layout;
+  std::string rest = jinja.split(jinja.prompt("", kTurnProbes), kTurnProbes[0]).second;
+  std::tie(layout.before_response, rest) = jinja.split(rest, kTurnProbes[1]);
+  std::tie(layout.after_response, layout.generation_prompt) = jinja.split(rest, kTurnProbes[2]);
+  layout.trims_user = trims_turn(jinja, 0);
+  layout.trims_response = trims_turn(jinja, 1);
+  derive_system_block(jinja, system, layout);
+  return layout;
+}
+
+// Checks chats in which Ollama receives the system message `sent` and the model must see `meant`.
+void check_layout(const JinjaPrompts& jinja, const PromptLayout& layout, std::string_view sent, std::string_view meant) {
+  constexpr std::array<std::string_view, 5> kChat = {"Is \"1 < 2\"?", "Yes.\nIt's true.", "Why?\nTell me.", "By counting.", "OK"};
+  for (std::size_t count = 1; count <= kChat.size(); count += 2) {
+    const TurnTexts turns = TurnTexts(kChat).first(count);
+    const std::string expected = jinja.prompt(meant, turns), found = layout.prompt(sent, turns);
+    if (found != expected) {
+      fail("{}: Rhea cannot convert this chat template for Ollama: the prompt would be {:?} instead of {:?}", jinja.chat.name(),
+           found, expected);
+    }
+  }
+}
+
+void remove_added_bos(const ChatInput& input, std::optional<bool> adds_bos, PromptLayout& layout) {
+  for (const auto& [name, value] : input.variables) {
+    if (name == "bos_token" && value.is_string() &&
+        adds_bos.value_or(layout.after_response.find(*value.string()) == std::string::npos)) {
+      for (std::string* start : {&layout.opening, &layout.before_system, &layout.default_block}) {
+        erase_prefix(*start, *value.string());
+      }
+    }
+  }
+}
+
+// Writes all text as string literals, so that Ollama takes none of it for syntax.
+std::string go_source(const PromptLayout& layout) {
+  const auto print = [](const std::string& text) { return text.empty() ? "" : "{{ " + go_string_literal(text) + " }}"; };
+  const auto field = [](const std::string& name, bool trims) {
+    return (trims ? "{{- template \"trim\" " : "{{- ") + name + " }}";
+  };
+  const std::string block = "{{- if $.System }}" + print(layout.before_system) + field("$.System", layout.trims_system) +
+                            print(layout.after_system) + "\n{{- else }}" + print(layout.default_block) + "{{ end }}\n";
+  std::string text = layout.system_in_last_turn ? print(layout.opening) + "\n" : block;
+  text += "{{- $previous := \"none\" }}\n{{- range $i, $message := .Messages }}\n";
+  text += "{{- if eq .Role \"assistant\" }}" + print(layout.before_response) + field(".Content", layout.trims_response) +
+          "{{ $previous = .Role }}\n";
+  text += "{{- else if ne .Role \"system\" }}\n";
+  text += "{{- if eq $previous \"assistant\" }}" + print(layout.after_response);
+  text += "{{ else if ne $previous \"none\" }}" + print("\n\n") + "{{ end }}\n";
+  if (layout.system_in_last_turn) {
+    text += "{{- if le (len (slice $.Messages $i)) 2 }}\n" + block + "{{- end }}\n";
+  }
+  text += field(".Content", layout.trims_user) + "{{ $previous = .Role }}\n{{- end }}\n{{- end }}\n";
+  text += "{{- if ne $previous \"assistant\" }}" + print(layout.generation_prompt) + "{{ end }}";
+  text += layout.trims_system || layout.trims_user || layout.trims_response ? kGoTrim : "";
+  return text;
+}
+
+// Converts a Jinja chat template to Ollama's Go template language.
+// Derives the text around the messages from rendered probe chats, then checks it against the Jinja template on other chats of up
+// to three turns, with and without a system message. Throws Error if a prompt differs.
+// `input` has the template's variables and date. `system` applies to chats without a system message. `adds_bos` says whether
+// Ollama prepends BOS itself; if unset, it does unless every turn starts with BOS.
+OllamaTemplate to_ollama_template(const ChatTemplate& chat, const ChatInput& input, const std::string& system,
+                                  std::optional<bool> adds_bos) {
+  constexpr std::string_view kOtherSystem = "Be brief.\nSay \"yes\".";
+  const JinjaPrompts jinja{chat, input};
+  PromptLayout layout = derive_layout(jinja, system);
+  check_layout(jinja, layout, "", system);
+  if (layout.has_system_role) {
+    check_layout(jinja, layout, kOtherSystem, kOtherSystem);
+  }
+  remove_added_bos(input, adds_bos, layout);
+  return {.source = go_source(layout), .keeps_system_verbatim = layout.system_block(system) == layout.default_block};
+}
 
 // Uses `quote` if the value needs no more, else triple quotes.
 std::string modelfile_line(std::string_view command, std::string_view value, std::string_view quote) {

@@ -26,7 +26,7 @@ struct ModelfileOptions {
 };
 
 // Returns the Modelfile of a chat model. `input` has the template's variables and date. Throws Error if Ollama would render a
-// different prompt from the one that `chat` renders (ollama_template.h).
+// different prompt from the one that `chat` renders.
 std::string ollama_modelfile(const ChatTemplate& chat, const ChatInput& input, const ModelfileOptions& options);
 
 // Returns the Modelfile of a model without a chat template, which continues the raw prompt.

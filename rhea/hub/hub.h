@@ -35,7 +35,7 @@ bool looks_like_hub_name(const std::string& name);
 
 // The folder or the GGUF file, complete. Of a folder only those files are downloaded that Rhea reads. check_config gets the path
 // of a folder's config.json before the weights are downloaded, and throws if they would be of no use. check_gguf does the same
-// with a copy of a GGUF model that has no weights (gguf_preview.h). Of a split model, the first part is returned.
+// with a copy of a GGUF model that has no weights. Of a split model, the first part is returned.
 std::filesystem::path find_or_download_model(const std::string& name,
                                              const std::function<void(const std::filesystem::path&)>& check_config = {},
                                              const std::function<void(const std::filesystem::path&)>& check_gguf = {});

@@ -102,10 +102,6 @@ std::unique_ptr<TokenizerPipeline> read_sentencepiece(const std::string& file, s
 std::unique_ptr<TokenizerPipeline> read_tiktoken(const std::string& file, std::string_view contents);
 bool is_tiktoken(std::string_view contents);
 
-// Sets bos_id, eos_id and adds_bos to what the text of a tokenizer_config.json says, if there is one. Ids that nothing sets
-// become those of the tokens with a usual name (<|begin_of_text|>, <s>, <|endoftext|>, ...).
-void find_bos_and_eos(TokenizerPipeline& pipeline, const std::string& config_file, std::optional<std::string> config);
-
 // Sets the span (with `offset` added) and `exact` of all tokens of a text.
 void locate_tokens(const TokenizerPipeline& pipeline, std::string_view text, std::size_t offset, std::span<LocatedToken> tokens);
 

@@ -1,8 +1,6 @@
 // Learns merges from counted words: the heart of BPE training.
 #pragma once
 
-#include "rhea/tokenizers/training/train_bpe.h"
-
 #include <cstdint>
 #include <queue>
 #include <span>
@@ -16,9 +14,6 @@ struct WordCount {
   std::string word;
   std::int64_t count;
 };
-
-// The pieces that the regular expression cuts the documents into, sorted, so that the result does not depend on the threads.
-std::vector<WordCount> count_words(const NextText& next_text, std::string_view regex, int threads);
 
 class BpeLearner {
  public:
