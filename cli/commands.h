@@ -25,9 +25,6 @@ extern const Command kCat, kChat, kCopy, kData, kDocs, kDoctor, kEval, kExport, 
 
 int run(Arguments& arguments);  // for the commands that start a recipe
 
-// Replaces the arguments that are not settings by KEY=LIST of them. Throws UsageError for one that is not a model.
-void name_models(Arguments& arguments, std::string_view key, std::string_view usage);
-
 // For main(): runs it and returns its exit status, or that of its error, which is logged.
 int report_errors(const std::function<int()>& body);
 

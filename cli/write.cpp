@@ -1,4 +1,4 @@
-// generate, chat and predict: their first argument is a model.
+// generate, chat, predict, eval and serve: their leading arguments are models.
 #include "cli/commands.h"
 #include "rhea/config/generate_config.h"
 #include "rhea/config/parse.h"
@@ -92,8 +92,7 @@ int predict(Arguments& arguments) {
   return run(arguments);
 }
 
-}  // namespace
-
+// Replaces the arguments that are not settings by KEY=LIST of them. Throws UsageError for one that is not a model.
 void name_models(Arguments& arguments, std::string_view key, std::string_view usage) {
   Arguments settings;
   std::string list;
@@ -114,8 +113,44 @@ void name_models(Arguments& arguments, std::string_view key, std::string_view us
   arguments = std::move(settings);
 }
 
+constexpr std::string_view kEvalUsage =
+    "usage: rhea eval MODEL [MODEL ...] [--config TASK] [--nproc N] [dataset.path=FILE] [section.key=value ...]\n\n"
+    "Scores models on a dataset, with their uncertainty, and compares them with the first. A single fine-tuned model is "
+    "compared\n"
+    "with its base. MODEL is the folder of a run or an adapter, a GGUF file, a Hugging Face folder, or a name on the hub.\n"
+    "FILE is anything that finetune reads, or multiple-choice questions. rhea ls lists the standard tasks.\n"
+    "Without FILE, runs are scored on the examples that they held out.\n\n"
+    "  rhea eval outputs/mine dataset.path=test.jsonl\n"
+    "  rhea eval HuggingFaceTB/SmolLM2-135M-Instruct outputs/mine --config eval/arc_easy eval.max_examples=500\n\n"
+    "rhea run eval --help lists all settings.\n";
+
+int eval(Arguments& arguments) {
+  name_models(arguments, "eval.models", kEvalUsage);
+  arguments.insert(arguments.begin(), "eval");
+  return run(arguments);
+}
+
+constexpr std::string_view kServeUsage =
+    "usage: rhea serve MODEL [MODEL ...] [serve.key=value ...]\n\n"
+    "Serves the models over OpenAI's API at http://127.0.0.1:8000/v1, with a chat page at http://127.0.0.1:8000/. MODEL is a\n"
+    "run's folder, an adapter, a GGUF file, a Hugging Face folder, or a name on the hub. A fine-tune is served beside its "
+    "base.\n\n"
+    "  rhea serve outputs/finetuned\n"
+    "  rhea serve HuggingFaceTB/SmolLM2-135M-Instruct serve.port=8080\n\n"
+    "rhea run serve --help lists all settings.\n";
+
+int serve(Arguments& arguments) {
+  name_models(arguments, "serve.models", kServeUsage);
+  arguments.insert(arguments.begin(), "serve");
+  return run(arguments);
+}
+
+}  // namespace
+
 constexpr Command kGenerate = {"generate", "continue a text with a model", kGenerateUsage, generate};
 constexpr Command kChat = {"chat", "chat with a model", kChatUsage, chat};
 constexpr Command kPredict = {"predict", "apply a model to a file", kPredictUsage, predict};
+constexpr Command kEval = {"eval", "score models on a dataset and compare them", kEvalUsage, eval};
+constexpr Command kServe = {"serve", "serve models over OpenAI's API, with a chat page", kServeUsage, serve};
 
 }  // namespace rhea::cli
