@@ -36,18 +36,6 @@ Checksum::Checksum(std::string expected, std::uint64_t size)
   }
 }
 
-Checksum::Checksum(const Checksum& other) : context_(EVP_MD_CTX_new(), EVP_MD_CTX_free) {
-  *this = other;
-}
-
-Checksum& Checksum::operator=(const Checksum& other) {
-  if (this != &other) {
-    expected_ = other.expected_;
-    require_digest(context_ && EVP_MD_CTX_copy_ex(context_.get(), other.context_.get()) == 1);
-  }
-  return *this;
-}
-
 void Checksum::update(std::string_view bytes) {
   require_digest(EVP_DigestUpdate(context_.get(), bytes.data(), bytes.size()) == 1);
 }

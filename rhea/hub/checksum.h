@@ -17,8 +17,6 @@ class Checksum {
  public:
   // 64 digits are the SHA-256 of a file, 40 the SHA-1 that git gives to a file of this size.
   Checksum(std::string expected, std::uint64_t size);
-  Checksum(const Checksum& other);
-  Checksum& operator=(const Checksum& other);
   void update(std::string_view bytes);
   // The digits for all bytes so far. Only once.
   std::string finish();

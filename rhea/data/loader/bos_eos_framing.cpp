@@ -5,6 +5,7 @@
 #include "rhea/data/loader/batch.h"
 
 #include <algorithm>
+#include <string>
 
 namespace rhea {
 
@@ -40,7 +41,7 @@ bool FramedDocuments::has_any_target() const {
 }
 
 Permutation FramedDocuments::order_of(std::int64_t epoch) const {
-  return options_.shuffle ? order_of_epoch(key_, epoch, num_places()) : Permutation();
+  return options_.shuffle ? Permutation(stream_key(key_, std::to_string(epoch)), num_places()) : Permutation();
 }
 
 std::int64_t FramedDocuments::length(std::int64_t number) const {

@@ -3,7 +3,6 @@
 #include "rhea/core/random.h"
 
 #include <bit>
-#include <string>
 
 namespace rhea {
 
@@ -30,10 +29,6 @@ std::int64_t Permutation::operator()(std::int64_t index) const {
     i = (left << half_bits_) | right;
   } while (i >= n_);
   return static_cast<std::int64_t>(i);
-}
-
-Permutation order_of_epoch(std::uint64_t key, std::int64_t epoch, std::int64_t n) {
-  return {stream_key(key, std::to_string(epoch)), n};
 }
 
 }  // namespace rhea

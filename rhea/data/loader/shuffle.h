@@ -19,7 +19,4 @@ class Permutation {
   int half_bits_ = 0;
 };
 
-// The order of `n` documents in an epoch. The key belongs to the data set and the run's seed.
-Permutation order_of_epoch(std::uint64_t key, std::int64_t epoch, std::int64_t n);
-
 }  // namespace rhea
