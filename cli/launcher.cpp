@@ -4,13 +4,12 @@
 #include "rhea/core/descriptor.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/socket.h"
 #include "rhea/core/stop_signal.h"
 
-#include <arpa/inet.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -40,16 +39,11 @@ struct Rank {
 };
 
 int free_port() {
-  const Descriptor listener(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t length = sizeof address;
-  if (bind(listener.get(), reinterpret_cast<sockaddr*>(&address), length) != 0 ||
-      getsockname(listener.get(), reinterpret_cast<sockaddr*>(&address), &length) != 0) {
+  try {
+    return port_of(listen_at("127.0.0.1"));
+  } catch (const Error&) {
     fail("cannot open a port on 127.0.0.1 for the ranks to connect to");
   }
-  return ntohs(address.sin_port);
 }
 
 void set_environment(const LaunchOptions& options, int rank, int port) {

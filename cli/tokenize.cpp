@@ -1,6 +1,7 @@
 // rhea tokenize: see tokens, count them, encode corpora to shards, train tokenizers.
 #include "cli/commands.h"
 #include "rhea/config/parse.h"
+#include "rhea/core/clock.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
@@ -14,7 +15,6 @@
 #include <fmt/ranges.h>
 #include <unistd.h>
 
-#include <chrono>
 #include <cstdlib>
 #include <thread>
 
@@ -160,18 +160,14 @@ class CountingWriter : public TokenWriter {
   std::int64_t tokens = 0, documents = 0;
 };
 
-double seconds_since(std::chrono::steady_clock::time_point start) {
-  return std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
-}
-
 int count(const Tokenizer& tokenizer, const Options& options) {
   const auto files = text_sources(options.sources);
   const auto documents = open_documents(files, options.sources);
   CountingReader reader(*documents);
   CountingWriter writer;
-  const auto start = std::chrono::steady_clock::now();
+  const double start = monotonic_seconds();
   const EncodingReport report = encode_corpus(reader, tokenizer, writer, {.threads = options.threads});
-  const double seconds = seconds_since(start);
+  const double seconds = monotonic_seconds() - start;
   const auto bytes = static_cast<double>(reader.bytes);
   print(fmt::format("documents  {}\nbytes      {}\ntokens     {}, {:.3f} bytes each\n", with_thousands(writer.documents),
                     with_thousands(static_cast<std::int64_t>(reader.bytes)), with_thousands(writer.tokens),
@@ -230,12 +226,12 @@ int encode(const Tokenizer& tokenizer, const Options& options) {
     log_info("continuing after document {}", with_thousands(writer.num_documents()));
     skip_documents(*documents, writer.num_documents());
   }
-  const auto start = std::chrono::steady_clock::now();
+  const double start = monotonic_seconds();
   encode_corpus(*documents, tokenizer, writer,
                 {.threads = options.threads, .bos_id = tokenizer.bos_id(), .eos_id = tokenizer.eos_id()});
   writer.close();
   return print(fmt::format("{}, {:.1f} s; train on them with dataset.path={} tokenizer.path={}\n", summary(writer),
-                           seconds_since(start), options.output, options.tokenizer.string()));
+                           monotonic_seconds() - start, options.output, options.tokenizer.string()));
 }
 
 // tokenizer_config.json, with which transformers loads the folder.
@@ -253,7 +249,7 @@ int train(const Options& options) {
     fail_usage("{} already exists; choose another folder or remove it", path.string());
   }
   const auto files = text_sources(options.sources);
-  const auto start = std::chrono::steady_clock::now();
+  const double start = monotonic_seconds();
   const auto documents = open_documents(files, options.sources);
   BpeTrainOptions training{.vocab_size = options.train, .threads = options.threads};
   const std::string bos = training.special_tokens.at(0), eos = training.special_tokens.at(1);
@@ -262,7 +258,7 @@ int train(const Options& options) {
   write_file_atomically(path.parent_path() / "tokenizer_config.json", tokenizer_config(bos, eos));
   write_file_atomically(path, tokenizer);
   return print(fmt::format("{}: {} tokens, {:.1f} s; train with tokenizer.path={}\n", path.string(),
-                           with_thousands(load_tokenizer(path)->vocab_size()), seconds_since(start), options.output));
+                           with_thousands(load_tokenizer(path)->vocab_size()), monotonic_seconds() - start, options.output));
 }
 
 int tokenize(Arguments& arguments) {

@@ -79,8 +79,7 @@ const std::string* role_of(const Value& message) {
 }
 
 bool is_assistant(const Value& message) {
-  const std::string* role = role_of(message);
-  return role != nullptr && *role == "assistant";
+  return string_field(message, "role") == "assistant";
 }
 
 Value make_message(std::string_view role, std::string_view content) {

@@ -8,6 +8,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/core/utf8.h"
+#include "rhea/tokenizers/text/pattern.h"
 #include "rhea/tokenizers/text/regex.h"
 
 #include <algorithm>
@@ -206,10 +207,8 @@ std::string settings_comment(const PromptSettings& settings) {
     fields.emplace_back("tools", settings.tools);
   }
   const jinja::Value record = jinja::Value::dictionary(std::move(fields));
-  std::string json;
-  for (const char character : jinja::to_json(record, {})) {
-    json += character == '#' ? std::string("\\u0023") : std::string(1, character);  // "#}" would end the comment
-  }
+  std::string json = jinja::to_json(record, {});
+  replace_all(json, "#", "\\u0023");  // "#}" would end the comment
   return fmt::format("{}{}{}", kSettingsBegin, json, kSettingsEnd);
 }
 

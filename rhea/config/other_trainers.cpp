@@ -1,8 +1,9 @@
 #include "rhea/config/other_trainers.h"
 
+#include "rhea/core/lower_case.h"
+
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <string>
 
 namespace rhea {
@@ -52,11 +53,8 @@ std::span<const ForeignNames> foreign_names() {
 }
 
 const ForeignNames* find_foreign_name(std::string_view name) {
-  std::string word = " ";
-  for (const char c : name) {
-    word += c == '-' ? '_' : static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  }
-  word += ' ';
+  std::string word = " " + lower_case(std::string(name)) + " ";
+  std::ranges::replace(word, '-', '_');
   const auto found = std::find_if(kNames.begin(), kNames.end(), [&](const ForeignNames& each) {
     return (" " + std::string(each.names) + " ").find(word) != std::string::npos;
   });

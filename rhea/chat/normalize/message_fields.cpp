@@ -12,6 +12,15 @@ jinja::Value get_field(const jinja::Value& object, std::string_view key) {
   return found != nullptr ? *found : jinja::Value();
 }
 
+jinja::Value first_field(const jinja::Value& object, std::initializer_list<std::string_view> keys) {
+  for (const std::string_view key : keys) {
+    if (jinja::Value value = get_field(object, key); !value.is_none()) {
+      return value;
+    }
+  }
+  return {};
+}
+
 std::string_view string_field(const jinja::Value& object, std::string_view key) {
   const jinja::Value* found = object.dictionary() != nullptr ? object.dictionary()->find(key) : nullptr;
   return found != nullptr && found->is_string() ? std::string_view(*found->string()) : std::string_view();

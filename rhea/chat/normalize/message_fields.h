@@ -4,6 +4,7 @@
 #include "rhea/chat/jinja/value.h"
 
 #include <array>
+#include <initializer_list>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,6 +17,8 @@ inline constexpr std::string_view kThinkClose = "</think>";
 
 // Returns None if the key is missing or `object` is not a dictionary.
 jinja::Value get_field(const jinja::Value& object, std::string_view key);
+// Returns the first of these fields that is not None.
+jinja::Value first_field(const jinja::Value& object, std::initializer_list<std::string_view> keys);
 // Returns an empty view unless the field is a string. `object` must outlive the view.
 std::string_view string_field(const jinja::Value& object, std::string_view key);
 // Returns no items unless the field is a list.

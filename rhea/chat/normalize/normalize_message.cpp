@@ -35,15 +35,6 @@ constexpr std::pair<std::string_view, std::string_view> kRoleAliases[] = {{"user
                                                                           {"function_call", "function_call"},
                                                                           {"tool_call", "function_call"}};
 
-Value first_field(const Value& object, std::initializer_list<std::string_view> keys) {
-  for (const std::string_view key : keys) {
-    if (Value value = get_field(object, key); !value.is_none()) {
-      return value;
-    }
-  }
-  return {};
-}
-
 Value normalize_call(const Value& call) {
   const bool is_nested = get_field(call, "function").dictionary() != nullptr;
   const Value function = is_nested ? get_field(call, "function") : call;

@@ -30,10 +30,7 @@ std::string window_json(const RowPlace& place) {
 std::string revisions_json(const DataPosition& position) {
   std::vector<std::string> entries;
   for (const auto& [path, commit] : position.revisions) {
-    std::string& entry = entries.emplace_back();
-    append_json_string(path, entry);
-    entry += ':';
-    append_json_string(commit, entry);
+    entries.push_back(json_string(path) + ':' + json_string(commit));
   }
   return entries.empty() ? "" : fmt::format(R"(,"revisions":{{{}}})", fmt::join(entries, ","));
 }

@@ -2,6 +2,7 @@
 
 #include "rhea/core/lower_case.h"
 #include "rhea/core/text.h"
+#include "rhea/tokenizers/text/pattern.h"
 
 #include <algorithm>
 
@@ -38,9 +39,7 @@ std::optional<JsonView> find_child(const JsonView& parent, std::string_view name
 std::string canonical_field_name(std::string_view name) {
   constexpr std::string_view kNoBreakSpace = "\u00A0";
   std::string text = lower_case(std::string(name));
-  for (std::size_t at = text.find(kNoBreakSpace); at != std::string::npos; at = text.find(kNoBreakSpace, at)) {
-    text.replace(at, kNoBreakSpace.size(), " ");
-  }
+  replace_all(text, kNoBreakSpace, " ");
   text = std::string(trimmed(text));
   if (text.ends_with(':')) {
     text.pop_back();

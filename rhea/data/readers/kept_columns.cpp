@@ -3,10 +3,10 @@
 #include "rhea/core/json_string.h"
 #include "rhea/core/lower_case.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 
 namespace rhea {
@@ -48,19 +48,17 @@ double record_weight(const JsonView& record, const std::string& weight_column) {
 }
 
 double cell_number(const JsonView& cell) {
-  std::string text = lower_case(cell.is_string() ? std::string(cell.string()) : cell.to_json());
-  text.erase(0, text.find_first_not_of(" \t"));
-  text.erase(text.find_last_not_of(" \t") + 1);
+  const std::string written = lower_case(cell.is_string() ? std::string(cell.string()) : cell.to_json());
+  const std::string_view text = trimmed(written, " \t");
   if (text == "true" || text == "false") {
     return text == "true" ? 1 : 0;
   }
-  double value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) {
+  const auto value = parse_number<double>(text);
+  if (!value) {
     constexpr std::size_t kShown = 40;
     cell.refuse("expected a number such as 2 or 0.5, not {}", shortened(cell.to_json(), kShown));
   }
-  return value;
+  return *value;
 }
 
 }  // namespace rhea

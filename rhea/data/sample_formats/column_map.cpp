@@ -4,6 +4,7 @@
 #include "rhea/core/error.h"
 #include "rhea/data/readers/field_advice.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/tokenizers/text/pattern.h"
 
 #include <fmt/ranges.h>
 
@@ -26,10 +27,8 @@ std::string shell_setting(std::string_view key, std::string_view value) {
   const auto is_safe = [](unsigned char c) {
     return std::isalnum(c) != 0 || c == '_' || c == '=' || c == ',' || c == '-' || c == '.';
   };
-  std::string escaped;
-  for (const char c : value) {
-    escaped += c == '\'' ? "'\\''" : std::string(1, c);
-  }
+  std::string escaped(value);
+  replace_all(escaped, "'", "'\\''");
   return fmt::format("{0}{1}={2}{0}", std::ranges::all_of(value, is_safe) ? "" : "'", key, escaped);
 }
 

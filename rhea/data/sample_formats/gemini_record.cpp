@@ -7,19 +7,13 @@
 namespace rhea {
 namespace {
 
-// The REST API writes names in camel case, and the Python SDK in snake case.
-jinja::Value either_spelling(const jinja::Value& object, std::string_view camel, std::string_view snake) {
-  jinja::Value value = get_field(object, camel);
-  return value.is_none() ? get_field(object, snake) : value;
-}
-
 // Returns the part as normalize_message() knows it.
 jinja::Value gemini_content_part(const JsonView& written) {
   jinja::Value part = to_jinja(written);
   if (part.is_string()) {
     return part;
   }
-  if (const jinja::Value call = either_spelling(part, "functionCall", "function_call"); call.dictionary() != nullptr) {
+  if (const jinja::Value call = first_field(part, {"functionCall", "function_call"}); call.dictionary() != nullptr) {
     return with_field(call, "type", "tool_call");
   }
   if (!get_field(part, "text").is_string()) {
@@ -44,7 +38,7 @@ std::vector<jinja::Value> read_gemini_message(const JsonView& message) {
   std::vector<jinja::Value> messages;
   std::vector<jinja::Value> parts;
   for (const JsonView& part : written.is_array() ? written.items() : std::vector{written}) {
-    const jinja::Value result = either_spelling(to_jinja(part), "functionResponse", "function_response");
+    const jinja::Value result = first_field(to_jinja(part), {"functionResponse", "function_response"});
     if (result.is_none()) {
       parts.push_back(gemini_content_part(part));
       continue;
@@ -71,7 +65,7 @@ jinja::Value with_gemini_functions(const jinja::Value& tools) {
   }
   std::vector<jinja::Value> flat;
   for (const jinja::Value& tool : tools.sequence()->items) {
-    const jinja::Value functions = either_spelling(tool, "functionDeclarations", "function_declarations");
+    const jinja::Value functions = first_field(tool, {"functionDeclarations", "function_declarations"});
     if (!functions.is_list_or_tuple()) {
       flat.push_back(tool);
       continue;

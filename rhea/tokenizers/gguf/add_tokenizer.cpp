@@ -6,6 +6,8 @@
 #include "rhea/tokenizers/gguf/missing_metadata.h"
 #include "rhea/tokenizers/gguf/splitters.h"
 #include "rhea/tokenizers/gguf/vocabulary.h"
+#include "rhea/tokenizers/subword/subword_model.h"
+#include "rhea/tokenizers/text/pattern.h"
 #include "rhea/tokenizers/text/regex.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -98,8 +100,6 @@ struct WrittenVocabulary {
   std::vector<std::int32_t> types;
 };
 
-constexpr std::string_view kMetaspace = "▁";
-
 // llama.cpp prepends a space after every special token or never. The scheme "first" prepends one only at the start of the text,
 // which means never for prompts that start with a special token.
 bool adds_space_prefix(const JsonView& top, bool starts_with_special_token) {
@@ -113,7 +113,7 @@ bool adds_space_prefix(const JsonView& top, bool starts_with_special_token) {
 // Gemma's runs of spaces, newlines and tabs are added tokens that merges produce too. They are written as normal tokens: Ollama
 // 0.24 matches user-defined tokens in vocabulary order, which would split every run into its shortest pieces.
 bool is_whitespace_run(std::string_view token, const Tokenizer& tokenizer) {
-  for (const std::string_view unit : {kMetaspace, std::string_view("\n"), std::string_view("\t")}) {
+  for (const std::string_view unit : {kSpaceMark, std::string_view("\n"), std::string_view("\t")}) {
     std::string_view rest = token;
     while (rest.starts_with(unit) && tokenizer.id_of(rest)) {
       rest.remove_prefix(unit.size());
@@ -123,13 +123,6 @@ bool is_whitespace_run(std::string_view token, const Tokenizer& tokenizer) {
     }
   }
   return false;
-}
-
-// llama.cpp matches and prints user-defined tokens literally.
-void restore_spaces(std::string& token) {
-  for (std::size_t at = token.find(kMetaspace); at != std::string::npos; at = token.find(kMetaspace, at)) {
-    token.replace(at, kMetaspace.size(), " ");
-  }
 }
 
 // llama.cpp drops control tokens from a response, and its parser of Gemma 4's tool calls and thoughts needs these.
@@ -152,7 +145,7 @@ void mark_added_tokens(const JsonView& top, const Tokenizer& tokenizer, bool is_
     } else if (!merges_whitespace || !is_whitespace_run(vocabulary.tokens[id], tokenizer)) {
       vocabulary.types[id] = static_cast<std::int32_t>(GgufTokenType::kUserDefined);
       if (is_sentencepiece) {
-        restore_spaces(vocabulary.tokens[id]);
+        replace_all(vocabulary.tokens[id], kSpaceMark, " ");  // llama.cpp matches and prints user-defined tokens literally
       }
     }
   }
