@@ -7,7 +7,7 @@
 namespace rhea {
 namespace {
 
-// Returns the part as normalize_message() knows it.
+// Returns the part as normalize_message() knows it. The REST API writes names in camel case, and the Python SDK in snake case.
 jinja::Value gemini_content_part(const JsonView& written) {
   jinja::Value part = to_jinja(written);
   if (part.is_string()) {

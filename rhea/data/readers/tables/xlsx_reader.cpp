@@ -1,4 +1,4 @@
-// Excel workbooks: libzip unpacks the parts, and pugixml parses them. A worksheet is loaded into memory as a whole.
+// Excel workbooks (ECMA-376): libzip unpacks the parts, and pugixml parses them. A worksheet is loaded into memory as a whole.
 #include "rhea/core/lower_case.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_formats.h"
