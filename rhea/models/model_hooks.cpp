@@ -38,17 +38,6 @@ at::Tensor recording_gradient(const at::Tensor& loss, const std::shared_ptr<Auxi
 
 }  // namespace
 
-void Model::set_around(Around around) {
-  std::erase_if(hooks_, [](const Hooks& hook) { return hook.is_innermost; });
-  if (!around) {
-    return;
-  }
-  const auto part = [around = std::move(around)](std::int64_t index, const at::Tensor& x, const Context&, const Body& next) {
-    return around(index, next, x);
-  };
-  hooks_.push_back({.part = part, .is_innermost = true});
-}
-
 at::Tensor Model::run_part(std::int64_t part, const Body& body, const at::Tensor& x, const Context& context) const {
   Body next = [&](const at::Tensor& input) { return body(input); };
   for (const bool innermost : {true, false}) {

@@ -15,7 +15,6 @@
 #include <numeric>
 
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
 #include "rhea/core/work_meter.h"
 
 namespace rhea {
@@ -128,14 +127,6 @@ bool is_norm_type(at::TensorList gradients, double norm) {
   }
   const auto matches = [&](double p) { return std::abs(total_norm(gradients, p).item<double>() - norm) < 1e-4; };
   return norm == 2.0 && !matches(2.0) && !matches(INFINITY);
-}
-
-void clip_(at::TensorList gradients, double max_norm, double norm) {
-  if (max_norm > 0 && is_norm_type(gradients, norm)) {
-    log_warning("clip_: the third argument, {0}, must be the gradient norm: pass total_norm(gradients, {0}).item<double>()",
-                norm);
-  }
-  clip_shard_(gradients, max_norm, norm);
 }
 
 void clip_shard_(at::TensorList gradients, double max_norm, double norm) {

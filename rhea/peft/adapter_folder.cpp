@@ -344,13 +344,6 @@ bool is_adapter_folder(const fs::path& folder) {
   return fs::exists(folder / kConfigName, ignored);
 }
 
-void load_adapter(Model& model, const fs::path& folder, const ModuleNames& names) {
-  load_adapter(model, folder, names, [](std::string_view module) {
-    return module.find("vision_tower.") != std::string_view::npos ||
-           module.find("multi_modal_projector") != std::string_view::npos;
-  });
-}
-
 void load_adapter(Model& model, const fs::path& folder, const ModuleNames& names, const ModuleTest& is_unused) {
   const JsonFile file(folder / kConfigName);
   const JsonView& config = file.top();

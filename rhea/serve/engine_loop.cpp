@@ -109,10 +109,6 @@ std::shared_ptr<Job> EngineLoop::submit(const ServedModel& model, std::vector<Re
           }};
 }
 
-std::shared_ptr<Job> EngineLoop::submit(const ServedModel& model, std::vector<Request> requests) {
-  return submit(model, std::move(requests), admit());
-}
-
 void EngineLoop::require_open() const {
   if (is_closed_) {
     throw shutdown_error();

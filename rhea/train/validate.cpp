@@ -47,12 +47,7 @@ StepLosses evaluate_step(Model& model, std::span<const Microbatch> microbatches,
 
 std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::int64_t max_steps, const Layout& layout,
                                          at::Device device) {
-  return validate(model, loader, max_steps, layout, device, Objective());
-}
-
-std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::int64_t max_steps, const Layout& layout,
-                                         at::Device device, const Objective& objective) {
-  return validate(model, loader, max_steps, layout, device, objective, {});
+  return validate(model, loader, max_steps, layout, device, Objective(), /*on_progress=*/{});
 }
 
 std::int64_t validation_steps(DataLoader& loader, std::int64_t max_steps) {
