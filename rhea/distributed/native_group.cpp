@@ -1,9 +1,9 @@
 #include "rhea/distributed/native_group.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
 #include "rhea/core/row_range.h"
 #include "rhea/core/work_meter.h"
-#include "rhea/distributed/communicator.h"
 #include "rhea/distributed/stream_watch.h"
 #include "rhea/distributed/torch_error.h"
 
@@ -14,9 +14,11 @@
 #include <ATen/ops/zeros.h>
 #include <torch/csrc/distributed/c10d/Backend.hpp>
 
+#include <exception>
 #include <map>
 #include <numeric>
 #include <string_view>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -24,6 +26,50 @@ namespace rhea {
 namespace {
 
 using BackendWork = c10::intrusive_ptr<c10d::Work>;
+
+// Aborting one NCCL communicator may wait for the kernels of another, and Gloo's destructor for a lost rank's message.
+void abort_in_background(c10::intrusive_ptr<c10d::Backend> backend) {
+  std::thread([aborted = std::move(backend)] {
+    try {
+      aborted->abort();
+    } catch (const std::exception& error) {
+      log_warning("cannot abort a communicator: {}", reason_of(error));
+    }
+  }).detach();
+}
+
+// Aborts the backend when a rank is lost: NCCL's kernels would wait for it until the timeout, and the host for them. The tensors
+// of aborted work are garbage, but the step's next control message throws before the update.
+class Communicator {
+ public:
+  Communicator(c10::intrusive_ptr<c10d::Backend> backend, std::shared_ptr<PeerWatch> watch)
+      : backend_(std::move(backend)),
+        watch_(std::move(watch)),
+        on_loss_(std::make_unique<PeerWatch::Interrupt>(*watch_, [this] { abort_in_background(backend_); })) {}
+
+  ~Communicator() {
+    on_loss_.reset();
+    if (std::uncaught_exceptions() > 0 || watch_->lost(std::chrono::seconds(0))) {
+      abort_in_background(std::move(backend_));  // the other ranks may never finish their work
+      return;
+    }
+    try {
+      backend_->shutdown();
+    } catch (const std::exception& error) {
+      log_warning("cannot shut down a communicator: {}", reason_of(error));
+    }
+  }
+
+  Communicator(const Communicator&) = delete;
+  Communicator& operator=(const Communicator&) = delete;
+
+  c10d::Backend* operator->() const { return backend_.get(); }
+
+ private:
+  c10::intrusive_ptr<c10d::Backend> backend_;
+  std::shared_ptr<PeerWatch> watch_;
+  std::unique_ptr<PeerWatch::Interrupt> on_loss_;
+};
 
 // The memory of a contiguous tensor, as a vector that autograd knows nothing of.
 at::Tensor flat_data(const at::Tensor& tensor) {

@@ -2,14 +2,138 @@
 
 #include "rhea/core/gguf.h"
 #include "rhea/pretrained/gguf/gguf_family.h"
-#include "rhea/pretrained/gguf/gguf_weights.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
 
+#include <ATen/TensorOperators.h>
+#include <ATen/ops/empty.h>
+#include <ATen/ops/from_blob.h>
+
+#include <algorithm>
+#include <bit>
+#include <cstring>
 #include <limits>
+#include <map>
+#include <utility>
+#include <variant>
 
 namespace rhea {
 namespace {
+
+at::ScalarType dtype_of(GgmlType type) {
+  switch (type) {
+    case GgmlType::kF32: return at::kFloat;
+    case GgmlType::kF16: return at::kHalf;
+    case GgmlType::kBF16: return at::kBFloat16;
+    default: return at::kByte;  // blocks
+  }
+}
+
+// Of a tensor that several of our parameters share, the rows of each of them, under the name that the file would have for it.
+// llama.cpp's converter may fuse them in any family.
+std::vector<std::pair<std::string, std::int64_t>> shares(const std::string& name, std::int64_t rows, const DecoderArgs& args,
+                                                         const TensorNames& names) {
+  const std::int64_t q = args.heads * args.head_dim, kv = args.kv_heads * args.head_dim, hidden = args.hidden_dim;
+  const auto renamed = [&](std::string_view part, std::string_view other) {
+    return std::string(name).replace(name.find(part), part.size(), other);
+  };
+  if (name.find(".attn_qkv.") != std::string::npos && names.ours(name).empty() && rows == q + 2 * kv) {
+    return {{renamed("attn_qkv", "attn_q"), q}, {renamed("attn_qkv", "attn_k"), kv}, {renamed("attn_qkv", "attn_v"), kv}};
+  }
+  const bool has_one_width = std::ranges::all_of(args.kinds, [](const LayerKind& kind) { return kind.hidden_dim == 0; });
+  if (name.find(".ffn_up.") != std::string::npos && has_one_width && rows == 2 * hidden) {
+    return {{renamed("ffn_up", "ffn_gate"), hidden}, {name, hidden}};
+  }
+  return {{name, rows}};
+}
+
+// DecoderArgs know the RoPE factors. Ollama keeps the image and audio encoders and multi-token prediction in the same file.
+bool is_other_part(std::string_view name) {
+  return name.starts_with("rope_") || name.starts_with("v.") || name.starts_with("mm.") || name.starts_with("a.") ||
+         name.starts_with("mtp.");
+}
+
+// The tensors of a GGUF file as a model's parameters. Fused matrices (q, k and v; w1 and w3) become several.
+class GgufWeights : public WeightSource {
+ public:
+  GgufWeights(std::shared_ptr<const GgufFile> file, const GgufFormat& format, const ModelArgs& args)
+      : file_(std::move(file)), names_(format.names) {
+    const auto* decoder = std::get_if<DecoderArgs>(&args);
+    norm_offset_ = decoder != nullptr ? decoder->norm_offset : 0;
+    for (const auto& [name, tensor] : file_->tensors()) {
+      if (is_other_part(name) || (format.is_unused != nullptr && format.is_unused(name, args))) {
+        continue;
+      }
+      std::vector<std::pair<std::string, std::int64_t>> parts = {{std::string(name), tensor.shape[0]}};
+      if (decoder != nullptr) {
+        parts = shares(name, tensor.shape[0], *decoder, names_);
+      }
+      std::int64_t row = 0;
+      for (const auto& [part, rows] : parts) {
+        const std::string ours = names_.ours(part);
+        parts_.emplace(ours.empty() ? part : ours, Part{name, &tensor, row, rows});
+        row += rows;
+      }
+    }
+  }
+
+  std::vector<std::string> names() const override {
+    std::vector<std::string> all;
+    for (const auto& [name, part] : parts_) {
+      all.push_back(name);
+    }
+    return all;
+  }
+
+  ops::Weight load(const std::string& name) const override {
+    const auto& [theirs, tensor, first_row, rows] = parts_.at(name);
+    const at::ScalarType dtype = dtype_of(tensor->type);
+    const bool has_blocks = dtype == at::kByte;
+    const std::int64_t row_bytes = static_cast<std::int64_t>(tensor->bytes.size()) / tensor->shape[0];
+    const std::byte* data = tensor->bytes.data() + first_row * row_bytes;
+    std::vector<std::int64_t> shape = tensor->shape;
+    shape[0] = rows;
+    if (has_blocks) {
+      shape = shape.size() == 3 ? std::vector{rows, shape[1], row_bytes / shape[1]} : std::vector{rows, row_bytes};
+    } else if (name.ends_with(".conv.weight") && shape.size() == 2) {
+      shape = {rows, 1, shape[1]};
+    }
+    if (name.ends_with(".log_rate.weight")) {  // the file has -exp() of it
+      return view(data, shape, dtype).neg().log();
+    }
+    if (norm_offset_ != 0 && name.find("norm") != std::string::npos) {
+      return view(data, shape, dtype) - norm_offset_;
+    }
+    return {view(data, shape, dtype), has_blocks ? std::optional(tensor->type) : std::nullopt};
+  }
+
+  std::string name_in_file(const std::string& name) const override {
+    const auto found = parts_.find(name);
+    return found == parts_.end() ? names_.theirs(name) : found->second.name;
+  }
+
+ private:
+  struct Part {
+    std::string name;  // in the file
+    const GgufTensor* tensor;
+    std::int64_t first_row, rows;
+  };
+
+  // The mapped file itself, or a copy where it is not aligned.
+  at::Tensor view(const std::byte* data, const std::vector<std::int64_t>& shape, at::ScalarType dtype) const {
+    if (std::bit_cast<std::uintptr_t>(data) % c10::elementSize(dtype) == 0) {
+      return at::from_blob(const_cast<std::byte*>(data), shape, [file = file_](void*) {}, dtype);
+    }
+    at::Tensor copy = at::empty(shape, at::TensorOptions(dtype));
+    std::memcpy(copy.mutable_data_ptr(), data, copy.nbytes());
+    return copy;
+  }
+
+  std::shared_ptr<const GgufFile> file_;
+  double norm_offset_ = 0;  // llama.cpp's files have it in the weights
+  TensorNames names_;
+  std::map<std::string, Part> parts_;  // by the names of Rhea's parameters
+};
 
 void check_is_whole_model(const GgufFile& file) {
   if (const GgufValue* type = file.find("general.type"); type != nullptr && type->string() != "model") {
@@ -51,7 +175,7 @@ Pretrained open_gguf(const std::filesystem::path& path) {
   source.tokenizer = path;
   source.end_tokens = end_tokens_of(*file);
   source.generation = read_generation_defaults(*file);
-  source.weights = gguf_weights(file, family.gguf, args);
+  source.weights = std::make_shared<GgufWeights>(file, family.gguf, args);
   adopt_embedded_prompt_settings(source);
   return source;
 }
