@@ -79,12 +79,10 @@ void read_gguf_gemma3(GgufKeys& keys, DecoderArgs& args) {
   if (is_ollama_gemma3(keys.file())) {
     complete_ollama_gemma3(keys, args);
   }
-  const double theta = keys.positive("rope.freq_base_swa", keys.positive("rope.local.freq_base", 10000.0));
-  read_gguf_windows(keys, args, 6, [&](ops::RopeOptions rope) {
-    rope.theta = theta;
-    rope.scaling = {};
-    return rope;
-  });
+  ops::RopeOptions rope = first_rope(args);
+  rope.theta = keys.positive("rope.freq_base_swa", keys.positive("rope.local.freq_base", 10000.0));
+  rope.scaling = {};
+  read_gguf_windows(keys, args, 6, rope);
 }
 
 bool is_like_gemma3(const DecoderArgs& args) {

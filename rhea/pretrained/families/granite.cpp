@@ -63,7 +63,7 @@ void read_gguf_granite(GgufKeys& keys, DecoderArgs& args) {
   args.embedding_scale = keys.positive("embedding_scale", 1);
   args.residual_scale = keys.positive("residual_scale", 1);
   args.logits_divisor = keys.positive("logit_scale", 1);
-  if (static_cast<float>(args.attention_scale) == static_cast<float>(1 / std::sqrt(static_cast<double>(args.head_dim)))) {
+  if (static_cast<float>(args.attention_scale) == static_cast<float>(default_attention_scale(args))) {
     args.attention_scale = 0;
   }
   // llama.cpp uses this key to switch off RoPE.
@@ -75,8 +75,7 @@ void read_gguf_granite(GgufKeys& keys, DecoderArgs& args) {
 }
 
 void add_granite(const ArchitectureWriter& out, const DecoderArgs& args) {
-  out.add("attention.scale",
-          args.attention_scale == 0 ? 1 / std::sqrt(static_cast<double>(args.head_dim)) : args.attention_scale);
+  out.add("attention.scale", args.attention_scale == 0 ? default_attention_scale(args) : args.attention_scale);
   out.add("embedding_scale", args.embedding_scale);
   out.add("residual_scale", args.residual_scale);
   out.add("logit_scale", args.logits_divisor);

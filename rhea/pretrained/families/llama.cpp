@@ -23,11 +23,6 @@ void write_llama(const DecoderArgs& args, nlohmann::ordered_json& config) {
   write_rope(args, config);
 }
 
-void read_gguf_llama(GgufKeys& keys, DecoderArgs& args) {
-  args.attention_scale = keys.positive("attention.scale", 0);
-  read_gguf_window(keys, args);
-}
-
 }  // namespace
 
 Family llama_family() {

@@ -34,11 +34,6 @@ bool is_mistral_file(GgufKeys& keys) {
   return keys.architecture() == "llama" && has_gguf_window(keys);
 }
 
-void read_gguf_mistral(GgufKeys& keys, DecoderArgs& args) {
-  args.attention_scale = keys.positive("attention.scale", 0);
-  read_gguf_window(keys, args);
-}
-
 bool has_window_in_some_layers(const DecoderArgs& args) {
   return largest_window(args) > 0 && std::ranges::any_of(args.kinds, [](const LayerKind& kind) { return kind.window == 0; });
 }
@@ -51,7 +46,7 @@ Family mistral_family() {
                  .read = decoder_from_config(read_mistral, kMistralDefaults),
                  .write = decoder_to_config(write_mistral)},
           .gguf = {.architecture = "llama",
-                   .read = decoder_from_gguf(read_gguf_mistral),
+                   .read = decoder_from_gguf(read_gguf_llama),
                    .write = decoder_to_gguf(),
                    .rope_layout = ops::RopeLayout::kNeighbours,
                    .claims = is_mistral_file},

@@ -44,8 +44,7 @@ bool is_mixtral_file(GgufKeys& keys) {
 }
 
 void read_gguf_mixtral(GgufKeys& keys, DecoderArgs& args) {
-  args.attention_scale = keys.positive("attention.scale", 0);
-  read_gguf_window(keys, args);
+  read_gguf_llama(keys, args);
   read_gguf_experts(keys, args, /*normalize=*/true);
 }
 

@@ -18,20 +18,21 @@ constexpr DecoderDefaults kOlmo3Defaults = {.vocab_size = 50304,
                                             .norm_eps = 1e-5,
                                             .theta = 500000};
 
-void read_olmo_norms(DecoderConfig& config) {
-  config.read_attention_bias();
-  config.args.norm_before = false;
-  config.args.norm_after = true;
-  config.args.qk_norm = QkNorm::kWhole;
+void set_olmo_norms(DecoderArgs& args) {
+  args.norm_before = false;
+  args.norm_after = true;
+  args.qk_norm = QkNorm::kWhole;
 }
 
 void read_olmo2(DecoderConfig& config) {
-  read_olmo_norms(config);
+  config.read_attention_bias();
+  set_olmo_norms(config.args);
   config.args.kinds = {{.rope = config.rope()}};
 }
 
 void read_olmo3(DecoderConfig& config) {
-  read_olmo_norms(config);
+  config.read_attention_bias();
+  set_olmo_norms(config.args);
   const std::int64_t window = config.window(4096);
   const std::vector<bool> windowed = config.windowed_layers([](std::int64_t i) { return (i + 1) % 4 != 0; });
   const ops::RopeOptions near = config.rope(true, config.theta()), far = config.rope(false, config.theta());
@@ -52,16 +53,12 @@ void write_olmo3(const DecoderArgs& args, nlohmann::ordered_json& config) {
 
 // OLMo 2, and OLMo 3: that one has windows, and scales only the positions of layers that see everything.
 void read_gguf_olmo2(GgufKeys& keys, DecoderArgs& args) {
-  args.norm_before = false;
-  args.norm_after = true;
-  args.qk_norm = QkNorm::kWhole;
-  const double theta = keys.positive("rope.freq_base_swa", args.kinds[0].rope->theta);
-  read_gguf_windows(keys, args, 4, [&](ops::RopeOptions rope) {
-    rope.theta = theta;
-    rope.scaling = {};
-    rope.magnitude = 1;
-    return rope;
-  });
+  set_olmo_norms(args);
+  ops::RopeOptions rope = first_rope(args);
+  rope.theta = keys.positive("rope.freq_base_swa", rope.theta);
+  rope.scaling = {};
+  rope.magnitude = 1;
+  read_gguf_windows(keys, args, 4, rope);
 }
 
 // "olmo3" is Ollama's name for it.

@@ -7,10 +7,6 @@
 namespace rhea {
 namespace {
 
-bool has_tensor(const GgufFile& file, std::string_view name) {
-  return file.tensors().contains(name);
-}
-
 // Returns the size in the first layer that has one.
 std::int64_t first_size(GgufKeys& keys, std::string_view name, std::int64_t layers) {
   const std::vector<std::int64_t> sizes = keys.per_layer(name, layers);
@@ -19,7 +15,7 @@ std::int64_t first_size(GgufKeys& keys, std::string_view name, std::int64_t laye
 
 // What all decoders have.
 DecoderArgs read_decoder(GgufKeys& keys, const GgufDecoderOptions& options) {
-  const GgufFile& file = keys.file();
+  const auto& tensors = keys.file().tensors();
   const GgufSizes sizes = read_sizes(keys);
   DecoderArgs args;
   args.vocab_size = sizes.vocab_size;
@@ -37,10 +33,10 @@ DecoderArgs read_decoder(GgufKeys& keys, const GgufDecoderOptions& options) {
   args.head_dim = keys.count("attention.key_length", std::max<std::int64_t>(args.dim / args.heads, 1));
   args.norm_eps = keys.positive("attention.layer_norm_rms_epsilon", options.norm_eps);
   keys.expect("attention.value_length", static_cast<double>(args.head_dim));
-  args.tied = !has_tensor(file, "output.weight");
-  args.qkv_bias = has_tensor(file, "blk.0.attn_q.bias") || has_tensor(file, "blk.0.attn_qkv.bias");
-  args.attention_out_bias = has_tensor(file, "blk.0.attn_output.bias");
-  args.feed_forward_bias = has_tensor(file, "blk.0.ffn_down.bias");
+  args.tied = !tensors.contains("output.weight");
+  args.qkv_bias = tensors.contains("blk.0.attn_q.bias") || tensors.contains("blk.0.attn_qkv.bias");
+  args.attention_out_bias = tensors.contains("blk.0.attn_output.bias");
+  args.feed_forward_bias = tensors.contains("blk.0.ffn_down.bias");
   return args;
 }
 
@@ -89,14 +85,18 @@ void read_gguf_window(GgufKeys& keys, DecoderArgs& args) {
   args.kinds[0].window = keys.count("attention.sliding_window", 0, 0);
 }
 
-void read_gguf_windows(GgufKeys& keys, DecoderArgs& args, std::int64_t period,
-                       const std::function<ops::RopeOptions(ops::RopeOptions)>& windowed_rope) {
+void read_gguf_llama(GgufKeys& keys, DecoderArgs& args) {
+  args.attention_scale = keys.positive("attention.scale", 0);
+  read_gguf_window(keys, args);
+}
+
+void read_gguf_windows(GgufKeys& keys, DecoderArgs& args, std::int64_t period, const ops::RopeOptions& windowed_rope) {
   const std::int64_t window = keys.count("attention.sliding_window", 0, 0);
   const std::vector<bool> has_window = windowed_layers(keys, args.layers, period);
   if (window == 0) {
     return;
   }
-  const LayerKind whole = args.kinds[0], windowed{.window = window, .rope = windowed_rope(*whole.rope)};
+  const LayerKind whole = args.kinds[0], windowed{.window = window, .rope = windowed_rope};
   set_layer_kinds(args, [&](std::size_t layer) { return has_window[layer] ? windowed : whole; });
 }
 

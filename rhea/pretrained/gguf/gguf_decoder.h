@@ -7,7 +7,6 @@
 #include "rhea/pretrained/layer_kinds.h"
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <vector>
 
@@ -31,10 +30,11 @@ bool has_gguf_window(GgufKeys& keys);
 // Reads one sliding window for all layers.
 void read_gguf_window(GgufKeys& keys, DecoderArgs& args);
 
-// Reads a sliding window for the layers that the file lists, else for all but every `period`-th. `windowed_rope` returns their
-// RoPE, given that of the others.
-void read_gguf_windows(GgufKeys& keys, DecoderArgs& args, std::int64_t period,
-                       const std::function<ops::RopeOptions(ops::RopeOptions)>& windowed_rope);
+// Reads the settings of the architecture "llama", which Mistral and Mixtral share.
+void read_gguf_llama(GgufKeys& keys, DecoderArgs& args);
+
+// Reads a sliding window for the layers that the file lists, else for all but every `period`-th. They get `windowed_rope`.
+void read_gguf_windows(GgufKeys& keys, DecoderArgs& args, std::int64_t period, const ops::RopeOptions& windowed_rope);
 
 // Read and write a mixture of experts. `normalize` is MoeArgs::normalize, which files do not store.
 void read_gguf_experts(GgufKeys& keys, DecoderArgs& args, bool normalize);

@@ -45,17 +45,15 @@ const ops::FactorScaling* long_rope_factors(const ops::RopeOptions& rope) {
 }
 
 void add_rope_scaling(const ArchitectureWriter& out, const ops::RopeOptions& rope) {
-  const auto add = [&](std::string_view type, double factor, std::int64_t original) {
-    out.add("rope.scaling.type", type);
-    out.add("rope.scaling.factor", factor);
-    if (original > 0) {
-      out.add("rope.scaling.original_context_length", static_cast<std::uint32_t>(original));
-    }
-  };
   if (const auto* linear = std::get_if<ops::LinearScaling>(&rope.scaling)) {
-    add("linear", linear->factor, 0);
+    out.add("rope.scaling.type", "linear");
+    out.add("rope.scaling.factor", linear->factor);
   } else if (const auto* yarn = std::get_if<ops::YarnScaling>(&rope.scaling)) {
-    add("yarn", yarn->factor, yarn->original_max_position);
+    out.add("rope.scaling.type", "yarn");
+    out.add("rope.scaling.factor", yarn->factor);
+    if (yarn->original_max_position > 0) {
+      out.count("rope.scaling.original_context_length", yarn->original_max_position);
+    }
     out.add("rope.scaling.yarn_beta_fast", yarn->beta_fast);
     out.add("rope.scaling.yarn_beta_slow", yarn->beta_slow);
   } else if (const auto* factors = long_rope_factors(rope)) {
@@ -111,8 +109,7 @@ DecoderArgs as_stored(DecoderArgs args) {
     }
   }
   const DecoderArgs rounded = args;
-  set_layer_kinds(args,
-                  [&](std::size_t i) { return rounded.kinds[rounded.kind_of_layer.empty() ? 0 : rounded.kind_of_layer[i]]; });
+  set_layer_kinds(args, [&](std::size_t i) { return rounded.kind(static_cast<std::int64_t>(i)); });
   args.rope_layout = ops::RopeLayout::kHalves;
   args.depth_init = true;
   args.delta_net.tiled = false;

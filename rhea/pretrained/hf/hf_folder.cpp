@@ -100,9 +100,8 @@ std::vector<std::string> names_for(const TensorRule& rule, const TensorFiles& fi
 class HfWeights : public WeightSource {
  public:
   HfWeights(TensorFiles files, const Model& model, const HfFormat& format) : files_(std::move(files)) {
-    for (TensorRule& rule : tensor_rules(model, format)) {
-      std::string name = rule.ours;
-      rules_.emplace(std::move(name), std::move(rule));
+    for (const TensorRule& rule : tensor_rules(model, format)) {
+      rules_.emplace(rule.ours, rule);
     }
   }
 

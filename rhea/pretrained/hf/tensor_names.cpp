@@ -75,13 +75,10 @@ std::string common_name(std::string_view in_file, const HfFormat& format) {
   return std::string(in_file);
 }
 
-bool is_needless(std::string_view name) {
-  return name.ends_with(".rotary_emb.inv_freq") || name.starts_with("vision_tower.") || name.starts_with("mtp.") ||
-         name.find("multi_modal_projector.") != std::string_view::npos;
-}
-
 bool is_skipped(std::string_view name, const HfFormat& format, const ModelArgs& args) {
-  return is_needless(name) || (format.is_unused != nullptr && format.is_unused(name, args));
+  const bool is_needless = name.ends_with(".rotary_emb.inv_freq") || name.starts_with("vision_tower.") ||
+                           name.starts_with("mtp.") || name.find("multi_modal_projector.") != std::string_view::npos;
+  return is_needless || (format.is_unused != nullptr && format.is_unused(name, args));
 }
 
 at::Tensor change_rope_layout(const at::Tensor& rows, std::int64_t head_dim, std::int64_t rotated, ops::RopeLayout to) {

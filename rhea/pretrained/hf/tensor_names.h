@@ -40,10 +40,7 @@ at::Tensor part_of(const at::Tensor& theirs, const TensorRule& rule);
 // are "model.layers.0...".
 std::string common_name(std::string_view in_file, const HfFormat& format);
 
-// Tensors that can be computed, and the parts of a model that see images.
-bool is_needless(std::string_view common_name);
-
-// Tells whether loading skips a tensor: is_needless(), or unused by this family's text model.
+// Tells whether loading skips a tensor: it can be computed, belongs to the image encoder, or is unused by the text model.
 bool is_skipped(std::string_view common_name, const HfFormat& format, const ModelArgs& args);
 
 // Rows [heads * head_dim, ...] of heads whose first `rotated` numbers are paired one way, reordered for the other.
