@@ -23,16 +23,7 @@ Lighthouse::Lighthouse(const QuorumPolicy& policy, std::chrono::milliseconds tic
         lose(replica_id);
         decide();
       }) {
-  thread_ = std::thread([this, tick] { run(tick); });
-}
-
-Lighthouse::~Lighthouse() {
-  {
-    const std::lock_guard lock(mutex_);
-    ends_ = true;
-  }
-  ends_soon_.notify_all();
-  thread_.join();
+  thread_ = std::jthread([this, tick](const std::stop_token& stop) { run(stop, tick); });
 }
 
 std::uint64_t Lighthouse::ask(Member member, Answer answer) {
@@ -95,9 +86,9 @@ bool Lighthouse::end(const std::string& replica_id) {
 }
 
 // Time alone can complete a quorum: a silent group counts no longer, or the others have waited long enough.
-void Lighthouse::run(std::chrono::milliseconds tick) {
+void Lighthouse::run(const std::stop_token& stop, std::chrono::milliseconds tick) {
   std::unique_lock lock(mutex_);
-  while (!ends_soon_.wait_for(lock, tick, [this] { return ends_; })) {
+  while (!ends_soon_.wait_for(lock, stop, tick, [&stop] { return stop.stop_requested(); })) {
     lock.unlock();
     decide();
     lock.lock();

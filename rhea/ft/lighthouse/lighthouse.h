@@ -54,7 +54,6 @@ class Lighthouse {
   using Answer = std::function<void(const Quorum&)>;
 
   explicit Lighthouse(const QuorumPolicy& policy, std::chrono::milliseconds tick = std::chrono::milliseconds(100));
-  ~Lighthouse();
   Lighthouse(const Lighthouse&) = delete;
   Lighthouse& operator=(const Lighthouse&) = delete;
 
@@ -76,7 +75,7 @@ class Lighthouse {
     Member member;
     Answer answer;
   };
-  void run(std::chrono::milliseconds tick);
+  void run(const std::stop_token& stop, std::chrono::milliseconds tick);
   void lose(const std::string& replica_id);
   void decide();
   std::vector<Request> take_answered();
@@ -85,7 +84,7 @@ class Lighthouse {
 
   const QuorumPolicy policy_;
   mutable std::mutex mutex_;
-  std::condition_variable ends_soon_;
+  std::condition_variable_any ends_soon_;
   Attendance attendance_;
   std::map<std::string, Member> known_;             // what those that live said last
   std::map<std::string, Clock::time_point> ended_;  // whose last heartbeats may still be on their way
@@ -95,9 +94,8 @@ class Lighthouse {
   std::deque<LighthouseStatus::Event> events_;
   std::uint64_t last_request_ = 0;
   std::int64_t last_id_, quorums_ = 0, losses_ = 0;
-  bool ends_ = false;
   PortWatch watch_;
-  std::thread thread_;
+  std::jthread thread_;  // last, so that it is joined first
 };
 
 }  // namespace rhea::ft

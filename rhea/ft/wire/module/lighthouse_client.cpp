@@ -30,20 +30,9 @@ class Client final : public LighthouseClient {
  public:
   explicit Client(const std::string& address) : stub_(torchft::LighthouseService::NewStub(connect(address))) {}
 
-  ~Client() override {
-    {
-      const std::lock_guard lock(mutex_);
-      ends_ = true;
-    }
-    changed_.notify_all();
-    if (heart_.joinable()) {
-      heart_.join();
-    }
-  }
-
   std::optional<Quorum> ask(const Member& member, const std::function<bool()>& gives_up) override {
     if (!heart_.joinable()) {
-      heart_ = std::thread([this, replica_id = member.replica_id] { beat(replica_id); });
+      heart_ = std::jthread([this, replica_id = member.replica_id](const std::stop_token& stop) { beat(stop, replica_id); });
     }
     torchft::LighthouseQuorumRequest request;
     write(member, *request.mutable_requester());
@@ -92,11 +81,11 @@ class Client final : public LighthouseClient {
     return ok && status.ok();
   }
 
-  void beat(const std::string& replica_id) {
+  void beat(const std::stop_token& stop, const std::string& replica_id) {
     torchft::LighthouseHeartbeatRequest request;
     request.set_replica_id(replica_id);
     std::unique_lock lock(mutex_);
-    while (!changed_.wait_for(lock, kHeartbeat, [this] { return ends_; })) {
+    while (!changed_.wait_for(lock, stop, kHeartbeat, [&stop] { return stop.stop_requested(); })) {
       request.set_step(step_);
       lock.unlock();
       grpc::ClientContext context;
@@ -118,12 +107,11 @@ class Client final : public LighthouseClient {
 
   std::unique_ptr<torchft::LighthouseService::Stub> stub_;
   std::mutex mutex_;
-  std::condition_variable changed_;
-  bool ends_ = false;
+  std::condition_variable_any changed_;
   bool is_connected_ = false;
   std::int64_t step_ = 0;
   std::optional<torchft::LighthouseHeartbeatResponse> told_;  // by a lighthouse that does; stays when it is away
-  std::thread heart_;
+  std::jthread heart_;                                        // last, so that it is joined first
 };
 
 }  // namespace
