@@ -79,7 +79,7 @@ std::vector<Interface> named_interfaces(std::string_view names, const std::vecto
   for (std::size_t begin = 0; begin <= names.size();) {
     const std::size_t end = std::min(names.find(',', begin), names.size());
     const std::string_view name = names.substr(begin, end - begin);
-    const auto found = std::find_if(available.begin(), available.end(), [&](const Interface& it) { return it.name == name; });
+    const auto found = std::ranges::find(available, name, &Interface::name);
     if (found == available.end()) {
       fail_usage("environment: GLOO_SOCKET_IFNAME={}: no interface \"{}\" is up here; available: {}", names, name,
                  list_of(available));
@@ -116,7 +116,7 @@ Interface choose_interface(const Route& to_master, const std::optional<std::stri
                            const std::vector<Interface>& available) {
   const bool others_elsewhere = is_loopback(to_master.from) && master_from_outside;
   const std::string& address = others_elsewhere ? *master_from_outside : to_master.from;
-  const auto found = std::find_if(available.begin(), available.end(), [&](const Interface& it) { return it.address == address; });
+  const auto found = std::ranges::find(available, address, &Interface::address);
   if (found != available.end()) {
     return *found;
   }
@@ -140,13 +140,12 @@ std::vector<Interface> find_own_interfaces(c10d::Store& store, int size, const s
   }
   const Route route = find_route(master);
   if (!is_loopback(route.from)) {
-    store.set(kMasterFromOutside, std::vector<std::uint8_t>(route.to.begin(), route.to.end()));
+    store.set(kMasterFromOutside, route.to);
   }
   meet(store, "routes", size, timeout);
   std::optional<std::string> from_outside;
   if (store.check({kMasterFromOutside})) {
-    const std::vector<std::uint8_t> address = store.get(kMasterFromOutside);
-    from_outside.emplace(address.begin(), address.end());
+    from_outside = store.get_to_str(kMasterFromOutside);
   }
   return {choose_interface(route, from_outside, available)};
 }

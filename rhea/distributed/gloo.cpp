@@ -98,13 +98,7 @@ class GlooGroup : public ProcessGroup {
     Messages messages("all-gather");
     name_losses(messages.what, [&] {
       for (const at::Tensor& tensor : tensors) {
-        const int tag = next_tag();
-        for (int distance = 1; distance < size(); ++distance) {
-          receive(messages, rows_of(tensor, after(distance)), after(distance), tag);
-        }
-        for (int distance = 1; distance < size(); ++distance) {
-          send(messages, rows_of(tensor, rank()), after(size() - distance), tag);
-        }
+        exchange(messages, [&](int from) { return rows_of(tensor, from); }, [&](int /*to*/) { return rows_of(tensor, rank()); });
       }
     });
     return Pending([this, messages = std::move(messages)] { finish(messages); });
@@ -118,16 +112,13 @@ class GlooGroup : public ProcessGroup {
     std::vector<std::vector<at::Tensor>> parts;  // [tensor][rank]: what each adds to this rank's rows
     name_losses(messages.what, [&] {
       for (const at::Tensor& tensor : tensors) {
-        const int tag = next_tag();
         const at::Tensor own = rows_of(tensor, rank());
         std::vector<at::Tensor>& from = parts.emplace_back(size(), own);
-        for (int distance = 1; distance < size(); ++distance) {
-          from[after(distance)] = at::empty_like(own);
-          receive(messages, from[after(distance)], after(distance), tag);
-        }
-        for (int distance = 1; distance < size(); ++distance) {
-          send(messages, rows_of(tensor, after(size() - distance)), after(size() - distance), tag);
-        }
+        const auto new_buffer = [&](int peer) {
+          from[peer] = at::empty_like(own);
+          return from[peer];
+        };
+        exchange(messages, new_buffer, [&](int to) { return rows_of(tensor, to); });
       }
     });
     return Pending([this, messages = std::move(messages), parts = std::move(parts)] {
@@ -148,15 +139,9 @@ class GlooGroup : public ProcessGroup {
       return through_host(outputs, [&](const std::vector<at::Tensor>& copies) { return all_to_all(copies, on_host); });
     }
     Messages messages("all-to-all");
-    name_losses(messages.what, [&] {
-      const int tag = next_tag();
-      for (int distance = 1; distance < size(); ++distance) {
-        receive(messages, outputs[after(distance)], after(distance), tag);
-      }
-      for (int distance = 1; distance < size(); ++distance) {
-        send(messages, on_host[after(size() - distance)], after(size() - distance), tag);
-      }
-    });
+    const auto incoming = [&](int from) { return outputs[from]; };
+    const auto outgoing = [&](int to) { return on_host[to]; };
+    name_losses(messages.what, [&] { exchange(messages, incoming, outgoing); });
     outputs[rank()].detach().copy_(on_host[rank()]);
     return Pending([this, messages = std::move(messages), on_host] { finish(messages); });
   }
@@ -222,13 +207,20 @@ class GlooGroup : public ProcessGroup {
     tensor.detach().copy_(copy);
   }
 
-  // The same on all ranks, which call the collectives in one order.
-  int next_tag() {
+  // Starts receiving incoming(peer) from every other rank, and sending it outgoing(peer). The tag is the same on all ranks, which
+  // call the collectives in one order.
+  template <class Incoming, class Outgoing>
+  void exchange(Messages& messages, const Incoming& incoming, const Outgoing& outgoing) {
     last_tag_ = (last_tag_ + 1) % kCollectiveTags;
-    return last_tag_;
+    for (int distance = 1; distance < size(); ++distance) {
+      const int from = (rank() + distance) % size();
+      receive(messages, incoming(from), from, last_tag_);
+    }
+    for (int distance = 1; distance < size(); ++distance) {
+      const int to = (rank() + size() - distance) % size();
+      send(messages, outgoing(to), to, last_tag_);
+    }
   }
-
-  int after(int distance) const { return (rank() + distance) % size(); }
 
   at::Tensor rows_of(const at::Tensor& tensor, int owner) const {
     const RowRange rows = rows_of_part(tensor.size(0), owner, size());

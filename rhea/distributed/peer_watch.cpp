@@ -110,8 +110,7 @@ PeerWatch::PeerWatch(c10d::Store& store, int rank, int size, const std::string& 
     const Socket listener = listen_at(address);
     std::random_device random;
     const std::uint64_t key = std::uint64_t{random()} << 32 | random();
-    const std::string place = fmt::format("{} {} {}", address, port_of(listener), key);
-    store.set(kMeetingPlace, std::vector<std::uint8_t>(place.begin(), place.end()));
+    store.set(kMeetingPlace, fmt::format("{} {} {}", address, port_of(listener), key));
     std::vector<bool> connected(static_cast<std::size_t>(size));
     while (static_cast<int>(peers_.size()) < size - 1) {
       Socket caller = accept_from(listener, time_left(deadline));
@@ -128,8 +127,7 @@ PeerWatch::PeerWatch(c10d::Store& store, int rank, int size, const std::string& 
     }
   } else {
     store.wait({kMeetingPlace}, timeout);
-    const std::vector<std::uint8_t> place = store.get(kMeetingPlace);
-    std::istringstream words(std::string(place.begin(), place.end()));
+    std::istringstream words(store.get_to_str(kMeetingPlace));
     std::string first;
     int port = 0;
     Greeting greeting{.key = 0, .rank = rank};
@@ -266,8 +264,7 @@ void PeerWatch::watch() {
         return;
       }
     }
-    const bool is_complete =
-        std::all_of(peers_.begin(), peers_.end(), [](const Peer& peer) { return peer.has_left || peer.has_answered; });
+    const bool is_complete = std::ranges::all_of(peers_, [](const Peer& peer) { return peer.has_left || peer.has_answered; });
     if (answers_end_ && (is_complete || Clock::now() >= *answers_end_) && !end_asking()) {
       return;
     }
@@ -316,8 +313,7 @@ void PeerWatch::ask_all(Question question) {
 // As take().
 bool PeerWatch::end_asking() {
   answers_end_.reset();
-  const auto silent =
-      std::find_if(peers_.begin(), peers_.end(), [](const Peer& peer) { return !peer.has_left && !peer.has_answered; });
+  const auto silent = std::ranges::find_if(peers_, [](const Peer& peer) { return !peer.has_left && !peer.has_answered; });
   if (silent != peers_.end() || (asked_ == Question::kWhoHangs && !is_waiting())) {
     report({.rank = silent != peers_.end() ? silent->rank : rank_, .hangs = true});
     return false;

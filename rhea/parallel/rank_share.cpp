@@ -15,11 +15,11 @@ std::vector<PipelineStage> stages_of(const Model& model, int ranks, const Pipeli
                     : split_into_stages(layers, ranks, options);
 }
 
-}  // namespace
-
 std::int64_t layers_of(const PipelineStage& stage, std::int64_t model_layers) {
   return std::min(stage.end_part, model_layers + 1) - std::max<std::int64_t>(stage.first_part, 1);
 }
+
+}  // namespace
 
 std::vector<RankShare> rank_shares(const Model& model, const ModelParallelDegrees& degrees, const PipelineOptions& options,
                                    bool (*counts)(const Parameter&)) {

@@ -24,8 +24,6 @@ struct RankShare {
 std::vector<RankShare> rank_shares(const Model& model, const ModelParallelDegrees& degrees, const PipelineOptions& options,
                                    bool (*counts)(const Parameter&) = nullptr);
 
-std::int64_t layers_of(const PipelineStage& stage, std::int64_t model_layers);
-
 // Returns the share of a step that the average rank idles, with each stage costing its matmuls' FLOPs.
 double pipeline_bubble(const Model& model, int ranks, const PipelineOptions& options, std::int64_t microbatches,
                        std::int64_t seq_len);
