@@ -12,7 +12,6 @@
 #include <c10/util/Exception.h>
 
 #include <chrono>
-#include <optional>
 #include <system_error>
 #include <utility>
 
@@ -64,19 +63,15 @@ void make_room(const CheckpointOptions& options, std::int64_t step, std::uint64_
 void write(const CheckpointOptions& options, std::int64_t step, Snapshot snapshot) {
   snapshot.shard_bytes = options.shard_bytes;
   const bool is_first = options.writers->rank() == 0;
-  std::optional<std::string> failure;
   try {
     const double bytes = all_reduce(*options.writers, static_cast<double>(bytes_of(snapshot)), ReduceOp::kSum);
     if (is_first) {
       make_room(options, step, static_cast<std::uint64_t>(bytes));
     }
     write_checkpoint(options.folder, step, snapshot, *options.writers);
-  } catch (const std::exception& error) {
-    failure = reason_of(error);
-  }
-  if (failure) {  // the message may be read a step later and in another place
+  } catch (const std::exception& error) {  // the message may be read a step later and in another place
     fail("cannot save the checkpoint of step {} in {}: {}. Older checkpoints are untouched.", step, options.folder.string(),
-         *failure);
+         reason_of(error));
   }
   if (is_first) {
     remove_old_checkpoints(options.folder, step, options.keep_latest_k);

@@ -4,11 +4,11 @@
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/text.h"
 
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
 #include <system_error>
 
 namespace rhea {
@@ -18,13 +18,6 @@ namespace fs = std::filesystem;
 
 constexpr std::string_view kPrefix = "step-";
 constexpr std::size_t kMaxListed = 10;
-
-// A whole number >= 0 in its only decimal form.
-std::optional<std::int64_t> parse_step(std::string_view text) {
-  std::int64_t value = 0;
-  std::from_chars(text.data(), text.data() + text.size(), value);
-  return value >= 0 && fmt::to_string(value) == text ? std::optional(value) : std::nullopt;
-}
 
 // Why read_checkpoint_index refuses it; empty if it does not.
 std::string refusal(const fs::path& step_folder) {
@@ -43,7 +36,11 @@ std::string step_folder_name(std::int64_t step) {
 }
 
 std::optional<std::int64_t> step_of(std::string_view name) {
-  return name.starts_with(kPrefix) ? parse_step(name.substr(kPrefix.size())) : std::nullopt;
+  if (!name.starts_with(kPrefix)) {
+    return std::nullopt;
+  }
+  const auto step = parse_number<std::int64_t>(name.substr(kPrefix.size()));
+  return step && *step >= 0 && step_folder_name(*step) == name ? step : std::nullopt;  // not "step-007"
 }
 
 std::vector<std::int64_t> list_steps(const fs::path& folder) {

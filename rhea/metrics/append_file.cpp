@@ -28,9 +28,8 @@ void AppendFile::append(std::string_view bytes) {
     if (count < 0) {
       const int error = errno;
       [[maybe_unused]] const int cut = ftruncate(file_.get(), size);
-      errno = error;
-      fail("{}: cannot write: {}{}", path_.string(), std::strerror(errno),
-           errno == ENOSPC || errno == EDQUOT ? " (the disk is full: free space, then resume the run)" : "");
+      fail("{}: cannot write: {}{}", path_.string(), std::strerror(error),
+           error == ENOSPC || error == EDQUOT ? " (the disk is full: free space, then resume the run)" : "");
     }
     bytes.remove_prefix(static_cast<std::size_t>(count));
   }

@@ -50,25 +50,6 @@ Field speed_field(double tokens_per_second) {
   return {kBlue, fmt::format("tps: {}", decimal_with_thousands(tokens_per_second))};
 }
 
-// ">" keeps "nan" and "inf" on the right as well, as Python does.
-std::string step_line(const StepMetrics& m, bool colour, bool is_short) {
-  std::vector<Field> fields = {
-      {kRed, fmt::format("step: {:2}", m.step)},
-      {kGreen, fmt::format("loss: {:>8.5f}", m.loss)},
-      {kOrange, fmt::format("grad_norm: {:>7.4f}", m.grad_norm)},
-      is_short ? Field{kTurquoise, fmt::format("memory: {:.2f}GiB", m.memory_gib)} : memory_field(m.memory_gib, m.memory_share),
-      speed_field(m.tokens_per_second),
-  };
-  if (!is_short) {
-    fields.push_back({kCyan, fmt::format("tflops: {}", decimal_with_thousands(m.tflops, 2))});
-  }
-  fields.push_back({kMagenta, m.mfu < 0.0 ? "mfu: n/a" : fmt::format("mfu: {:.2f}%", 100.0 * m.mfu)});
-  if (m.skipped_steps > 0) {
-    fields.push_back({kYellow, fmt::format("skipped: {}", m.skipped_steps)});
-  }
-  return join(fields, colour) + named_text(m.named);
-}
-
 }  // namespace
 
 std::string decimal_with_thousands(double value, int digits) {
@@ -95,12 +76,23 @@ std::string progress_text(const ProgressStatus& status) {
   return text;
 }
 
-std::string console_line(const StepMetrics& metrics, bool colour) {
-  return step_line(metrics, colour, /*is_short=*/false);
-}
-
-std::string short_console_line(const StepMetrics& metrics, bool colour) {
-  return step_line(metrics, colour, /*is_short=*/true);
+// ">" keeps "nan" and "inf" on the right as well, as Python does.
+std::string console_line(const StepMetrics& m, bool colour, bool is_short) {
+  std::vector<Field> fields = {
+      {kRed, fmt::format("step: {:2}", m.step)},
+      {kGreen, fmt::format("loss: {:>8.5f}", m.loss)},
+      {kOrange, fmt::format("grad_norm: {:>7.4f}", m.grad_norm)},
+      is_short ? Field{kTurquoise, fmt::format("memory: {:.2f}GiB", m.memory_gib)} : memory_field(m.memory_gib, m.memory_share),
+      speed_field(m.tokens_per_second),
+  };
+  if (!is_short) {
+    fields.push_back({kCyan, fmt::format("tflops: {}", decimal_with_thousands(m.tflops, 2))});
+  }
+  fields.push_back({kMagenta, m.mfu < 0.0 ? "mfu: n/a" : fmt::format("mfu: {:.2f}%", 100.0 * m.mfu)});
+  if (m.skipped_steps > 0) {
+    fields.push_back({kYellow, fmt::format("skipped: {}", m.skipped_steps)});
+  }
+  return join(fields, colour) + named_text(m.named);
 }
 
 std::string console_line(const ValidationMetrics& m, bool colour) {

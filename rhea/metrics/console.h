@@ -11,10 +11,8 @@ namespace rhea {
 // "step: 10  loss:  2.74753  grad_norm:  0.5321  memory:  0.81GiB(5.20%)  tps: 2,330  tflops: 0.12  mfu: 61.50%"
 //
 // An unknown MFU is "n/a". Ends with "  skipped: 2" once steps were skipped. With colour each field has its own.
-std::string console_line(const StepMetrics& metrics, bool colour);
-
-// Leaves out tflops and the fraction of the memory, to fit a terminal.
-std::string short_console_line(const StepMetrics& metrics, bool colour);
+// `is_short` leaves out tflops and the fraction of the memory, to fit a terminal.
+std::string console_line(const StepMetrics& metrics, bool colour, bool is_short = false);
 
 // "validate step: 10  loss:  2.7465  memory:  0.81GiB(5.20%)  tps: 7,120"
 std::string console_line(const ValidationMetrics& metrics, bool colour);

@@ -78,7 +78,7 @@ Logger::~Logger() = default;
 void Logger::log(const StepMetrics& metrics) {
   if (writers_ && writers_->console) {
     const bool is_terminal = isatty(STDERR_FILENO) != 0;
-    log_info("{}", is_terminal ? short_console_line(metrics, writers_->colour) : console_line(metrics, writers_->colour));
+    log_info("{}", console_line(metrics, writers_->colour, /*is_short=*/is_terminal));
   }
   record(metrics);
 }

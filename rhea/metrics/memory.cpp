@@ -92,8 +92,7 @@ FreeMemory free_memory(int processes, int threads) {
       FreeMemory{free_of_resource(RLIMIT_AS, status_bytes("VmSize:") + reserved), "ulimit -v"},
       FreeMemory{free_of_resource(RLIMIT_DATA, status_bytes("VmData:") + reserved), "ulimit -d"},
   };
-  return *std::min_element(candidates.begin(), candidates.end(),
-                           [](const FreeMemory& a, const FreeMemory& b) { return a.bytes < b.bytes; });
+  return std::ranges::min(candidates, {}, &FreeMemory::bytes);
 }
 
 GroupMemory control_group_memory(const std::filesystem::path& root, const std::string& membership) {

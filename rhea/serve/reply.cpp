@@ -85,7 +85,7 @@ void Reply::stream(const IsConnected& is_connected, const std::function<void(con
     }
     job_.reset();
     log_usage();
-    send((options_.stream_usage ? server_sent_event(writer_.usage_chunk(usage())) : "") + server_sent_event("[DONE]"));
+    send((options_.stream_usage ? server_sent_event(writer_.completion({}, usage())) : "") + server_sent_event("[DONE]"));
   } catch (const std::exception&) {
     send(server_sent_event(to_api_error(std::current_exception()).json()));
   }

@@ -145,10 +145,6 @@ std::string ResponseWriter::chunk(std::size_t index, const Delta& delta, bool is
   return serialize(envelope(Json::array({choice(index, delta, is_first)})));
 }
 
-std::string ResponseWriter::usage_chunk(const Usage& usage) const {
-  return completion({}, usage);
-}
-
 Json ResponseWriter::choice(std::size_t index, const Delta& delta, bool is_first) const {
   Json json = {{"index", index}};
   if (is_chat_) {

@@ -28,7 +28,6 @@ class ResponseWriter {
   [[nodiscard]] std::string completion(std::span<const Delta> choices, const Usage& usage) const;
   // A chat's role belongs in the first chunk of a choice only: clients concatenate repeated strings.
   [[nodiscard]] std::string chunk(std::size_t index, const Delta& delta, bool is_first) const;
-  [[nodiscard]] std::string usage_chunk(const Usage& usage) const;
 
  private:
   [[nodiscard]] nlohmann::ordered_json choice(std::size_t index, const Delta& delta, bool is_first) const;

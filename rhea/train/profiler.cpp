@@ -18,16 +18,6 @@ namespace {
 
 namespace profiler = torch::autograd::profiler;
 
-const std::set<profiler::ActivityType>& activities() {
-  static const std::set<profiler::ActivityType> kinds = {profiler::ActivityType::CPU, profiler::ActivityType::CUDA};
-  return kinds;
-}
-
-profiler::ProfilerConfig config() {
-  return profiler::ProfilerConfig(profiler::ProfilerState::KINETO, /*report_input_shapes=*/true, /*profile_memory=*/false,
-                                  /*with_stack=*/false, /*with_flops=*/true, /*with_modules=*/false);
-}
-
 std::function<void()> waiting_for(c10::Device device) {
   if (device.is_cpu()) {
     return {};
@@ -56,8 +46,11 @@ Profiler::~Profiler() {
 }
 
 void Profiler::start_trace() {
-  profiler::prepareProfiler(config(), activities());
-  profiler::enableProfiler(config(), activities());
+  const profiler::ProfilerConfig config(profiler::ProfilerState::KINETO, /*report_input_shapes=*/true, /*profile_memory=*/false,
+                                        /*with_stack=*/false, /*with_flops=*/true, /*with_modules=*/false);
+  const std::set activities = {profiler::ActivityType::CPU, profiler::ActivityType::CUDA};
+  profiler::prepareProfiler(config, activities);
+  profiler::enableProfiler(config, activities);
   running_ = true;
 }
 

@@ -209,8 +209,6 @@ Task template_task(const EvalConfig& config, const Prompter& prompter) {
       std::ranges::all_of(examples->records(), [](const TaskRecord& record) { return record.answer_list.empty(); });
   if (task.kind == TaskKind::kGeneration) {
     add_template_labels(task, *examples, config, prompter);
-  }
-  if (task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels) {
     if (task.matching.stop.empty() && !prompter.chat) {
       task.matching.stop = {"\n\n"};  // lm-eval's default
     }

@@ -38,11 +38,6 @@ Pipe open_pipe() {
   return {.reader = Descriptor(ends[0]), .writer = Descriptor(ends[1])};
 }
 
-// group 0: the shell leads a new process group.
-int spawn_shell(std::string command, const Descriptor& input, const Descriptor& output, int group) {
-  return spawn_process({"/bin/sh", "-c", std::move(command)}, input, output, group);
-}
-
 // A run may have moved to a machine without that directory.
 std::string in_directory(const std::string& directory, const std::string& command) {
   if (!std::filesystem::is_directory(directory)) {
@@ -70,9 +65,10 @@ RewardProgram::RewardProgram(std::string command, double timeout_seconds, const 
     : command_(std::move(command)), timeout_seconds_(timeout_seconds) {
   survive_broken_connections();
   Pipe requests = open_pipe(), answers = open_pipe();
-  process_ = spawn_shell(in_directory(directory, command_), requests.reader, answers.writer, /*group=*/0);
+  process_ = spawn_process({"/bin/sh", "-c", in_directory(directory, command_)}, requests.reader, answers.writer, /*group=*/0);
   Pipe lifeline = open_pipe();
-  watchdog_ = spawn_shell("trap '' HUP INT TERM; read -r line; kill -s KILL 0", lifeline.reader, lifeline.reader, process_);
+  watchdog_ = spawn_process({"/bin/sh", "-c", "trap '' HUP INT TERM; read -r line; kill -s KILL 0"}, lifeline.reader,
+                            lifeline.reader, process_);
   lifeline_ = std::move(lifeline.writer);
   input_ = std::move(requests.writer);
   output_ = std::move(answers.reader);

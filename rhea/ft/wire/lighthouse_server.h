@@ -6,6 +6,7 @@
 
 namespace rhea::ft {
 
+class HttpServer;
 class Lighthouse;
 
 class LighthouseServer {
@@ -31,8 +32,7 @@ class StatusServer {
   int port() const;
 
  private:
-  struct Running;
-  std::unique_ptr<Running> running_;
+  std::unique_ptr<HttpServer> server_;
 };
 
 }  // namespace rhea::ft

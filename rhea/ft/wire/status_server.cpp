@@ -63,27 +63,22 @@ void end_group(Lighthouse& lighthouse, const httplib::Request& request, httplib:
 
 }  // namespace
 
-struct StatusServer::Running {
-  HttpServer server = HttpServer(2);
-};
-
-StatusServer::StatusServer(Lighthouse& lighthouse, const std::string& host, int port) : running_(std::make_unique<Running>()) {
+StatusServer::StatusServer(Lighthouse& lighthouse, const std::string& host, int port) : server_(std::make_unique<HttpServer>(2)) {
   const auto serve = [&](const char* path, std::string (*text)(const LighthouseStatus&), const char* type) {
-    running_->server.routes().Get(path,
-                                  [&lighthouse, text, type](const httplib::Request& /*request*/, httplib::Response& response) {
-                                    response.set_content(text(lighthouse.status()), type);
-                                  });
+    server_->routes().Get(path, [&lighthouse, text, type](const httplib::Request& /*request*/, httplib::Response& response) {
+      response.set_content(text(lighthouse.status()), type);
+    });
   };
   serve("/", to_html, "text/html");
   serve("/status.json", to_json, "application/json");
   serve("/metrics", to_metrics, "text/plain; version=0.0.4");
-  running_->server.routes().Get("/end", [](const httplib::Request& request, httplib::Response& response) {
+  server_->routes().Get("/end", [](const httplib::Request& request, httplib::Response& response) {
     response.set_content(confirmation_page(request.get_param_value("group"), !job_token().empty()), "text/html");
   });
-  running_->server.routes().Post("/end", [&lighthouse](const httplib::Request& request, httplib::Response& response) {
+  server_->routes().Post("/end", [&lighthouse](const httplib::Request& request, httplib::Response& response) {
     end_group(lighthouse, request, response);
   });
-  if (!running_->server.start(host, port)) {
+  if (!server_->start(host, port)) {
     fail_usage("cannot serve the status page at {}:{}: the port is taken; choose another --status_port", host, port);
   }
 }
@@ -91,7 +86,7 @@ StatusServer::StatusServer(Lighthouse& lighthouse, const std::string& host, int 
 StatusServer::~StatusServer() = default;
 
 int StatusServer::port() const {
-  return running_->server.port();
+  return server_->port();
 }
 
 }  // namespace rhea::ft

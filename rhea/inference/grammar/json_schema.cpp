@@ -1,7 +1,7 @@
 #include "rhea/inference/grammar/json_schema.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/utf8.h"
+#include "rhea/tokenizers/text/unicode.h"
 
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
@@ -45,8 +45,7 @@ bool constrains_nothing(const std::string& keyword, const SchemaJson& value) {
 
 bool allows_type(const SchemaJson& schema, std::string_view type) {
   const SchemaJson types = schema.value("type", SchemaJson());
-  return std::any_of(types.begin(), types.end(),
-                     [type](const SchemaJson& each) { return each == type; });  // a text is its own list
+  return std::find(types.begin(), types.end(), type) != types.end();  // a text is its own list
 }
 
 bool has_allowed_type(const SchemaJson& value, const SchemaJson& schema) {
@@ -76,19 +75,14 @@ void check_exclusive_keyword(const SchemaJson& schema, const std::string& keywor
 // XGrammar matches a pattern against a JSON string only if it is written in printable ASCII.
 std::string ascii_pattern(std::string_view pattern) {
   std::string ascii;
-  while (!pattern.empty()) {
-    const std::size_t length = std::max<std::size_t>(1, valid_utf8_character(pattern));
-    std::uint32_t code = static_cast<unsigned char>(pattern.front()) & (length == 1 ? 0xFFU : 0x7FU >> length);
-    for (const char byte : pattern.substr(1, length - 1)) {
-      code = (code << 6U) | (static_cast<unsigned char>(byte) & 0x3FU);
-    }
+  for_each_character(pattern, [&ascii](const Character& character) {
+    const std::int32_t code = character.code;
     if (code >= ' ' && code <= '~') {
-      ascii += pattern.front();
+      ascii += character.bytes;
     } else {
       ascii += code > 0xFFFF ? fmt::format("\\u{{{:x}}}", code) : fmt::format("\\u{:04x}", code);
     }
-    pattern.remove_prefix(length);
-  }
+  });
   return ascii;
 }
 

@@ -6,25 +6,18 @@
 namespace rhea {
 namespace {
 
-// With another one the same ids would be other words.
-void require_same_tokenizer(const std::string& path, const Tokenizer& of_model, std::string_view advice) {
-  if (load_tokenizer(path)->hash() != of_model.hash()) {
-    fail_usage(
-        "tokenizer.path = {} is not the tokenizer that the model was trained with. Leave out tokenizer.path to use the model's "
-        "own tokenizer{}",
-        path, advice);
-  }
-}
-
-// That of the model, if there is one.
+// That of the model, if there is one: with another tokenizer the same ids would be other words.
 std::unique_ptr<Tokenizer> open_tokenizer(const TokenizerConfig& config, const std::filesystem::path& of_model,
                                           std::string_view advice) {
   if (of_model.empty()) {
     return load_tokenizer(config.path);
   }
   auto tokenizer = load_tokenizer(of_model);
-  if (!config.path.empty()) {
-    require_same_tokenizer(config.path, *tokenizer, advice);
+  if (!config.path.empty() && load_tokenizer(config.path)->hash() != tokenizer->hash()) {
+    fail_usage(
+        "tokenizer.path = {} is not the tokenizer that the model was trained with. Leave out tokenizer.path to use the model's "
+        "own tokenizer{}",
+        config.path, advice);
   }
   return tokenizer;
 }
