@@ -10,10 +10,10 @@
 #include <rhea/core/log.h>
 #include <rhea/core/stop_signal.h>
 #include <rhea/distributed/world.h>
+#include <rhea/inference/program.h>
 #include <rhea/serve/engine_loop.h>
 #include <rhea/serve/http_server.h>
 #include <rhea/serve/load_models.h>
-#include <rhea/train/program.h>
 
 #include <csignal>
 

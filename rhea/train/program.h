@@ -1,16 +1,17 @@
-// The outermost frame of a recipe's program: errors become one message and an exit status, and the program leaves
-// without libtorch's slow destructors.
+// The outermost frame of a training recipe.
 #pragma once
 
-#include <functional>
+#include "rhea/inference/program.h"
+
+#include <string>
 
 namespace rhea {
 
-// Runs body and ends the process: status 0, or the Error's own (1 failed while running, 2 wrong usage or configuration)
-// after its message. Files must be flushed when body returns: no destructor of a global runs.
-[[noreturn]] void run_program(const std::function<void()>& body);
-
-// The same for a program that does not train. When memory runs out, it names the keys of this config section.
-[[noreturn]] void run_inference_program(const char* section, const std::function<void()>& body);
+// Runs body and ends the process, as run_and_exit() does. When memory runs out, it names the keys of training.
+[[noreturn]] inline void run_program(const std::function<void()>& body) {
+  const std::string advice =
+      "out of memory: lower training.local_batch_size or training.seq_len, or set activation_checkpoint.mode=full";
+  run_and_exit(advice, advice + " or training.merge_microbatches=false", body);
+}
 
 }  // namespace rhea

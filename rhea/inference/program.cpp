@@ -1,4 +1,4 @@
-#include "rhea/train/program.h"
+#include "rhea/inference/program.h"
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
@@ -13,10 +13,7 @@
 namespace rhea {
 namespace {
 
-constexpr const char* kOutOfMemory =
-    "out of memory: lower training.local_batch_size or training.seq_len, or set activation_checkpoint.mode=full";
-
-int run(const std::function<void()>& body, std::string_view on_cpu, std::string_view on_gpu) {
+int exit_status_of(const std::function<void()>& body, std::string_view on_cpu, std::string_view on_gpu) {
   try {
     body();
     return kExitDone;
@@ -39,21 +36,18 @@ int run(const std::function<void()>& body, std::string_view on_cpu, std::string_
   return kExitFailed;
 }
 
-[[noreturn]] void leave_with(int status) {
+}  // namespace
+
+void run_and_exit(std::string_view on_cpu, std::string_view on_gpu, const std::function<void()>& body) {
+  const int status = exit_status_of(body, on_cpu, on_gpu);
   std::fflush(stdout);
   std::fflush(stderr);
   std::_Exit(status);
 }
 
-}  // namespace
-
-void run_program(const std::function<void()>& body) {
-  leave_with(run(body, kOutOfMemory, fmt::format("{} or training.merge_microbatches=false", kOutOfMemory)));
-}
-
 void run_inference_program(const char* section, const std::function<void()>& body) {
   constexpr const char* kAdvice = "out of memory: use a quantized model, such as a Q4_K_M GGUF file";
-  leave_with(run(body, kAdvice, fmt::format("{}, or set {}.device=cpu", kAdvice, section)));
+  run_and_exit(kAdvice, fmt::format("{}, or set {}.device=cpu", kAdvice, section), body);
 }
 
 }  // namespace rhea
