@@ -29,6 +29,11 @@ class ArrowReader : public RecordReader {
       append_json_string(name, key);
       key += ':';
     }
+    for (const std::string& name : batches_.all_columns) {
+      if (column.empty() && batches_.schema->GetFieldIndex(name) < 0) {
+        warnings_.push_back(fmt::format("{}: the binary column {:?} is left out. To keep it, store it as text", path, name));
+      }
+    }
   }
 
   bool next(std::string& json) override {
@@ -51,6 +56,7 @@ class ArrowReader : public RecordReader {
   }
 
   std::string place() const override { return fmt::format("{}: row {}", path_, rows_); }
+  std::vector<std::string> warnings() const override { return warnings_; }
 
  private:
   bool next_batch() {
@@ -80,6 +86,7 @@ class ArrowReader : public RecordReader {
 
   std::string path_;
   Batches batches_;
+  std::vector<std::string> warnings_;
   std::vector<std::string> keys_;  // of each column, what stands before its value: {"a": or ,"b":
   std::shared_ptr<arrow::RecordBatch> batch_;
   std::int64_t row_in_batch_ = 0;  // of the next row

@@ -17,6 +17,7 @@ namespace rhea {
 struct Batches {
   std::shared_ptr<arrow::Schema> schema;
   std::function<arrow::Result<std::shared_ptr<arrow::RecordBatch>>()> next;  // null at the end
+  std::vector<std::string> all_columns = {};                                 // of the file, read or not
 };
 
 // With one column, or if none is named all that have a form in JSON. They throw Error for a missing column, other std::exceptions

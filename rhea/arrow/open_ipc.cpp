@@ -49,11 +49,14 @@ Batches open_ipc(const std::string& path, const std::string& column) {
   auto options = arrow::ipc::IpcReadOptions::Defaults();
   options.memory_pool = bounded_pool();
   options.use_threads = false;
-  options.included_fields = choose_columns(path, *open(file, options).schema, column);
+  const auto all = open(file, options).schema;
+  options.included_fields = choose_columns(path, *all, column);
   if (const auto status = file->Seek(0); !status.ok()) {
     throw std::runtime_error(status.message());
   }
-  return open(file, options);
+  Batches batches = open(file, options);
+  batches.all_columns = all->field_names();
+  return batches;
 }
 
 }  // namespace rhea

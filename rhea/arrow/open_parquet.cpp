@@ -72,7 +72,8 @@ Batches open_parquet(const std::string& path, const std::string& column) {
               return arrow::Status::IOError("the file's end says that there are ", rows_left, " rows more");
             }
             return batch;
-          }};
+          },
+          all->field_names()};
 }
 
 }  // namespace rhea
