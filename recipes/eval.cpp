@@ -8,16 +8,10 @@
 // preference pairs. With --nproc N, each rank runs a share of the examples.
 
 #include <rhea/config/parse.h>
-#include <rhea/core/error.h>
 #include <rhea/core/log.h>
 #include <rhea/distributed/world.h>
-#include <rhea/eval/candidates.h>
-#include <rhea/eval/scores/results.h>
-#include <rhea/finetune/grpo/run_reward.h>
-#include <rhea/inference/grammar/response_shape.h>
-#include <rhea/pretrained/inference_defaults.h>
-#include <rhea/train/mixed_precision.h>
-#include <rhea/train/program.h>
+#include <rhea/finetune/score_models.h>
+#include <rhea/inference/program.h>
 
 using namespace rhea;
 
@@ -25,30 +19,9 @@ namespace {
 
 void evaluate(const EvalConfig& config) {
   const World world({.device = config.eval.device});
-  const std::string schema = read_schema_setting(config.eval.schema, "eval.schema");
   const std::vector<Candidate> candidates = build_candidates(config);  // the first is the baseline
   const auto folder = world.rank() == 0 ? make_results_folder(config) : "";
-  const std::string_view dtype_name =
-      world.device().is_cuda() ? config.eval.dtype : resolve_precision(config.eval.dtype, at::kCPU);
-  const at::ScalarType dtype = inference_dtype(dtype_name, candidates.front().source, world.device());
-  const auto teacher = load_eval_teacher(config, candidates, dtype, world.device());  // null without eval.teacher
-  const auto reward = world.rank() == 0 ? build_run_reward(config, candidates.front().task) : std::nullopt;  // of a GRPO run
-
-  Results results;
-  for (const auto& [name, source, tokenizer, task] : candidates) {
-    const auto model = load_for_inference(source, dtype_name, world.device(), config.eval.context);  // one at a time
-    const MixedPrecision precision(config.eval.dtype, *model, world.device());
-    auto outcomes =
-        run_task(*model, *tokenizer, task, world.group(),
-                 {.batch_size = config.eval.batch_size, .title = name, .teacher = teacher.get(), .json_schema = schema});
-    if (!outcomes) {
-      fail("the evaluation of {} was interrupted", name);
-    }
-    if (reward) {
-      add_reward_scores(*reward, task, *tokenizer, *outcomes);
-    }
-    results.add(name, task, std::move(*outcomes));
-  }
+  const Results results = score_models(config, candidates, world);
   if (world.rank() == 0) {
     print_wrapped(results.table() + "\n");
     results.write(folder);

@@ -8,8 +8,8 @@
 #include <rhea/core/stop_signal.h>
 #include <rhea/distributed/world.h>
 #include <rhea/eval/scores/task_progress.h>
+#include <rhea/inference/program.h>
 #include <rhea/serve/predict/prediction_file.h>
-#include <rhea/train/program.h>
 
 using namespace rhea;
 

@@ -5,12 +5,14 @@
 #include <rhea/core/files.h>
 #include <rhea/core/log.h>
 #include <rhea/finetune/export/quantized_export.h>
+#include <rhea/inference/program.h>
 #include <rhea/peft/lora.h>
 #include <rhea/pretrained/adapter.h>
+#include <rhea/pretrained/description.h>
+#include <rhea/pretrained/finetune_run.h>
 #include <rhea/pretrained/gguf/export_prompt.h>
 #include <rhea/pretrained/gguf/gguf_model.h>
 #include <rhea/pretrained/gguf/tensor_types.h>
-#include <rhea/train/program.h>
 
 #include <algorithm>
 #include <cctype>
@@ -142,7 +144,7 @@ void export_folder(Pretrained source, const fs::path& destination, const ExportO
   const auto model = load_model(source, at::kFloat, at::kCPU);
   merge_lora(*model, dtype);
   source.qat_type.clear();  // the folder gets the dequantized weights
-  save_pretrained(destination, *model, source, dtype);
+  save_pretrained(destination, *model, source, dtype, description_json(describe_model(source), source));
   log_info("written: {}, a Hugging Face folder", destination.string());
 }
 
@@ -175,6 +177,7 @@ void export_gguf(const Pretrained& source, const fs::path& destination, const Ex
 void export_model(const std::string& name, const fs::path& destination, const ExportOptions& options) {
   require_new_path(destination);
   const Pretrained source = open_pretrained(name);
+  warn_of_prompt_template(describe_model(source).dataset);
   if (source.sees_images) {
     log_warning("{} has an image encoder, which is not exported: the result is a text-only model", name);
   }
@@ -188,7 +191,7 @@ void export_model(const std::string& name, const fs::path& destination, const Ex
 }  // namespace
 
 int main(int argc, char** argv) {
-  run_program([&] {
+  run_and_exit("out of memory", /*on_gpu=*/"", [&] {
     if (argc != 6) {
       fail_usage("rhea-export is started by `rhea export`");
     }

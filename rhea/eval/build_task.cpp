@@ -6,6 +6,7 @@
 #include "rhea/eval/answer_lists.h"
 #include "rhea/eval/candidates.h"
 #include "rhea/eval/run_data.h"
+#include "rhea/eval/run_settings.h"
 #include "rhea/eval/tasks/template_task.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/recorded_prompt.h"
@@ -47,12 +48,11 @@ Task build_template_task(const EvalConfig& config, const Pretrained& source, con
   const DatasetConfig prompted = with_recorded_prompt(config.dataset, source);
   const ChatTemplate chat = find_chat_template(prompted.chat_template, source.tokenizer, "dataset.chat_template");
   read_template_kwargs(prompted.chat_template_kwargs, "dataset.chat_template_kwargs", chat);  // rejects what has no effect
-  const bool is_verbatim = prompted.thinking == kThinkingVerbatim && source.thinking.starts_with(kThinkingVerbatim);
-  const PromptSettings settings{.system_prompt = prompted.system_prompt,
-                                .chat_date = prompted.chat_date,
-                                .thinking = is_verbatim ? source.thinking : prompted.thinking,
-                                .chat_template_kwargs = prompted.chat_template_kwargs,
-                                .tools = prompted.tools};
+  PromptSettings settings;
+  copy_prompt_settings(prompted, settings);
+  if (prompted.thinking == kThinkingVerbatim && source.thinking.starts_with(kThinkingVerbatim)) {
+    settings.thinking = source.thinking;
+  }
   prompter.chat = std::make_shared<const ChatTemplate>(with_prompt_settings(chat, settings, source.tokenizer));
   prompter.chat_input = {.messages = {},
                          .variables = special_token_variables(tokenizer, source.tokenizer),
@@ -122,8 +122,8 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
 }  // namespace
 
 Task build_task(const EvalConfig& config, const Pretrained& source, const Tokenizer& tokenizer) {
-  const bool has_templates = !(config.task.prompt + config.task.text).empty();
-  Task task = has_templates ? build_template_task(config, source, tokenizer) : build_corpus_task(config, source, tokenizer);
+  Task task =
+      has_task_templates(config) ? build_template_task(config, source, tokenizer) : build_corpus_task(config, source, tokenizer);
   check_generation_settings(task, config.eval);
   return task;
 }

@@ -1,6 +1,5 @@
 #include "rhea/eval/candidates.h"
 
-#include "rhea/config/finetune_recipes.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
@@ -8,7 +7,6 @@
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/scores/teacher_kl.h"
 #include "rhea/pretrained/adapter.h"
-#include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/shared_weights.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run/protect_inputs.h"
@@ -34,10 +32,7 @@ void warn_of_trained_examples(const Candidate& candidate, const EvalConfig& conf
                 candidate.task.size);
     return;
   }
-  if (!is_finetune_run(candidate.name)) {
-    return;
-  }
-  const DatasetConfig trained = read_finetune_config(candidate.name).dataset;
+  const DatasetConfig trained = describe_run(candidate.name).dataset;
   const auto is_evaluated = [&config](const std::string& path) { return lies_within(config.dataset.path.front(), path); };
   if (std::ranges::any_of(trained.path, is_evaluated) && config.dataset.split == trained.split) {
     log_warning("{} was trained on {}, so its scores there are too optimistic", candidate.name, config.dataset.path.front());
@@ -74,10 +69,24 @@ void require_same_references(const Candidate& a, const Candidate& b) {
   }
 }
 
+// A split by prompt may depend on the templates.
+void require_same_split(const Candidate& a, const Candidate& b) {
+  constexpr std::int64_t kContext = 1024;
+  for (std::int64_t i = 0; i < a.task.size; ++i) {
+    if (a.task.example(i, kContext).index != b.task.example(i, kContext).index) {
+      fail_usage("{} and {} hold out different examples. Name some for both with dataset.path", a.name, b.name);
+    }
+  }
+}
+
+// A tokenizer may list more tokens, as Gemma's does, which a GGUF file leaves out.
+std::int64_t embedded_tokens(const Pretrained& source) {
+  return std::visit([](const auto& args) { return args.vocab_size; }, source.args);
+}
+
 void warn_of_unscored_texts(const EvalConfig& config, const Task& task) {
-  const bool has_templates = !(config.task.prompt + config.task.text).empty();
   const bool scores_responses = task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels;
-  if (scores_responses && !has_templates && mixes_chats_and_text(config.dataset)) {
+  if (scores_responses && !has_task_templates(config) && mixes_chats_and_text(config.dataset)) {
     log_warning("only the chats of this mixture are scored. To score its plain text, name that alone in dataset.path");
   }
 }
@@ -85,10 +94,14 @@ void warn_of_unscored_texts(const EvalConfig& config, const Task& task) {
 }  // namespace
 
 std::vector<Candidate> build_candidates(const EvalConfig& config) {
-  std::vector<EvalConfig> configs = config.dataset.path.empty() ? on_validation_sets(config) : config_of_each_model(config);
-  adopt_scoring_of_prompts(configs);
   std::vector<Pretrained> sources;
-  std::ranges::transform(config.eval.models, std::back_inserter(sources), open_pretrained);
+  std::vector<Description> descriptions;
+  for (const std::string& name : config.eval.models) {
+    descriptions.push_back(describe_model(sources.emplace_back(open_pretrained(name))));
+  }
+  std::vector<EvalConfig> configs =
+      config.dataset.path.empty() ? on_validation_sets(config, descriptions) : config_of_each_model(config, descriptions);
+  adopt_scoring_of_prompts(configs, descriptions);
   std::vector<Candidate> candidates;
   for (const std::string& name : config.eval.models) {
     const Pretrained& source = sources[candidates.size()];
@@ -101,6 +114,9 @@ std::vector<Candidate> build_candidates(const EvalConfig& config) {
       fail_usage(
           "with their chat templates, {} has {} usable examples of kind {}, and {} has {} of kind {}. Evaluate them separately",
           candidates.front().name, first.size, name_of(first.kind), name, candidate.task.size, name_of(candidate.task.kind));
+    }
+    if (detected.held_out && candidates.size() > 1) {
+      require_same_split(candidates.front(), candidate);
     }
     if (detected.dataset.column_map != configs.front().dataset.column_map) {
       require_same_references(candidates.front(), candidate);
@@ -138,7 +154,8 @@ std::unique_ptr<Model> load_eval_teacher(const EvalConfig& config, std::span<con
   const Pretrained source = open_pretrained(config.eval.teacher);
   const auto tokenizer = load_tokenizer(source.tokenizer);
   for (const Candidate& candidate : candidates) {
-    require_same_vocabulary(config.eval.teacher, *tokenizer, candidate.name, *candidate.tokenizer);
+    require_same_vocabulary(config.eval.teacher, *tokenizer, candidate.name, *candidate.tokenizer,
+                            std::max(embedded_tokens(source), embedded_tokens(candidate.source)));
   }
   return load_model(source, dtype, device, config.eval.context);
 }

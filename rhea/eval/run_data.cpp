@@ -1,13 +1,15 @@
 #include "rhea/eval/run_data.h"
 
 #include "rhea/checkpoint/index.h"
-#include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
+#include "rhea/core/files.h"
+#include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/eval/matching/reference.h"
+#include "rhea/train/builders/dataset.h"
 #include "rhea/train/run/held_out.h"
 
 #include <algorithm>
@@ -22,27 +24,20 @@ namespace fs = std::filesystem;
 
 constexpr std::int64_t kAnyContext = 1 << 20;
 
-struct RunData {
-  DatasetConfig dataset;
-  ValidationConfig validation;
-};
-
-RunData read_run_data(const fs::path& folder) {
-  RunData data;
-  read_saved_config(data.dataset, folder / kConfigName);
-  read_saved_config(data.validation, folder / kConfigName);
-  const bool is_of_earlier_release = !config_sets(folder / kConfigName, "validation.split_by");
-  if (is_of_earlier_release && (data.dataset.format == "preference" || data.dataset.format == "preference_text")) {
-    data.dataset.format += "_v1";  // which reads pairs as that release did
+bool has_same_files(const DatasetConfig& a, const DatasetConfig& b) {
+  if (a.path == b.path && a.split == b.split && a.subset == b.subset) {
+    return true;
   }
-  return data;
+  const auto is_same = [](const SourceFile& x, const SourceFile& y) {
+    return x.sheet == y.sheet && std::ranges::equal(MappedFile(x.path).bytes(), MappedFile(y.path).bytes());
+  };
+  return std::ranges::equal(find_sources(source_options(a, a.path)), find_sources(source_options(b, b.path)), is_same);
 }
 
-EvalConfig on_validation_set(EvalConfig config, const std::string& run) {
-  const RunData data = read_run_data(run);
+EvalConfig on_validation_set(EvalConfig config, const Description& data) {
   if (!data.validation.enable) {
     fail_usage("{} has no held-out examples, because it was trained with validation.enable=false. Name some with dataset.path",
-               run);
+               data.run.string());
   }
   const std::string cache_folder = config.dataset.cache_folder;
   config.dataset = validation_dataset(data.dataset, data.validation);
@@ -133,7 +128,7 @@ Indices held_out_indices(EvalConfig config, const ValidationConfig& validation, 
 // count.
 std::optional<TrainedTexts> trained_texts(const fs::path& checkpoint, const std::optional<TrainedExamples>& record,
                                           std::int64_t vocab_size, const BuildTask& build_task, const std::string& cache_folder) {
-  const RunData data = read_run_data(checkpoint);
+  const Description data = describe_run(checkpoint);
   if (!is_small_and_local(data.dataset)) {
     return std::nullopt;
   }
@@ -172,17 +167,24 @@ bool has_framed_text(const TrainedExamples& record, const Example& text, const T
 
 }  // namespace
 
-std::vector<EvalConfig> on_validation_sets(const EvalConfig& config) {
+std::vector<EvalConfig> on_validation_sets(const EvalConfig& config, const std::vector<Description>& descriptions) {
   const std::vector<std::string>& models = config.eval.models;
   const auto is_run = [](const std::string& model) { return run_folder_of(fs::path(model) / kConfigName).has_value(); };
-  const std::string& first_run = *std::ranges::find_if(models, is_run);
-  const EvalConfig first = on_validation_set(config, first_run);
+  const auto first_run = std::ranges::find_if(models, is_run);
+  if (first_run == models.end()) {
+    fail_usage("{} is not in the folder of its run, which knows the held-out examples", models.front());
+  }
+  const EvalConfig first = on_validation_set(config, descriptions[first_run - models.begin()]);
   std::vector<EvalConfig> configs;
   for (const std::string& model : models) {
-    EvalConfig& own = configs.emplace_back(is_run(model) ? on_validation_set(config, model) : first);
-    if (own.dataset.path != first.dataset.path || own.dataset.split != first.dataset.split ||
-        own.held_out.has_value() != first.held_out.has_value()) {
-      fail_usage("{} and {} were validated on different data. Name the examples for both with dataset.path", first_run, model);
+    const Description& trained = descriptions[configs.size()];
+    EvalConfig& own = configs.emplace_back(is_run(model) ? on_validation_set(config, trained) : first);
+    if (own.held_out.has_value() != first.held_out.has_value() || !has_same_files(own.dataset, first.dataset)) {
+      fail_usage("{} and {} were validated on different data. Name the examples for both with dataset.path", *first_run, model);
+    }
+    if (trained.is_finetune() && (trained.dataset.column_map != own.dataset.column_map ||
+                                  trained.dataset.prompt_template != own.dataset.prompt_template)) {
+      log_warning("{} gets the prompts of {}, but was trained on others. For its own, set dataset.path", model, *first_run);
     }
     own.held_out = first.held_out;  // examples that another run was trained on are left out later
   }
@@ -197,6 +199,7 @@ DatasetConfig validation_dataset(DatasetConfig dataset, const ValidationConfig& 
     dataset.path = {validation.path};
   }
   dataset.weights.clear();
+  dataset.weight_column.clear();  // validation is unweighted
   dataset.split = validation.split;
   return dataset;
 }
@@ -209,9 +212,8 @@ DataLoaderOptions held_out_options(const ValidationConfig& validation) {
   return options;
 }
 
-Task training_task(const fs::path& run, const BuildTask& build_task, const std::string& cache_folder) {
+Task training_task(const Description& data, const BuildTask& build_task, const std::string& cache_folder) {
   constexpr std::int64_t kSample = 4096;
-  const RunData data = read_run_data(run);
   EvalConfig config;
   config.dataset = data.dataset;
   config.dataset.cache_folder = cache_folder;

@@ -3,6 +3,7 @@
 
 #include "rhea/config/eval_config.h"
 #include "rhea/eval/tasks/task.h"
+#include "rhea/pretrained/description.h"
 
 #include <filesystem>
 #include <functional>
@@ -13,8 +14,8 @@
 namespace rhea {
 
 // Returns `config` for each of its models with the validation set of a run in place of a dataset: the model's own, or else that
-// of the first run. Throws UsageError if a run has none, or if the runs' data differ.
-std::vector<EvalConfig> on_validation_sets(const EvalConfig& config);
+// of the first run. Throws UsageError if a run has none, or if the runs' data differ in content.
+std::vector<EvalConfig> on_validation_sets(const EvalConfig& config, const std::vector<Description>& descriptions);
 
 // Returns the dataset that a run takes its validation examples from.
 DatasetConfig validation_dataset(DatasetConfig dataset, const ValidationConfig& validation);
@@ -26,7 +27,7 @@ DataLoaderOptions held_out_options(const ValidationConfig& validation);
 using BuildTask = std::function<Task(const EvalConfig& config)>;
 
 // Returns the examples that a fine-tuning run, or a checkpoint of one, did not hold out; of a large dataset, a sample of them.
-Task training_task(const std::filesystem::path& run, const BuildTask& build_task, const std::string& cache_folder);
+Task training_task(const Description& data, const BuildTask& build_task, const std::string& cache_folder);
 
 // Tells for each example whether `model` was trained on it. It goes by the tokens that the model's run has recorded, and by the
 // text of the run's dataset while that is there. Returns nothing if the model has no run that could tell.

@@ -1,12 +1,8 @@
 #include "rhea/eval/run_settings.h"
 
-#include "rhea/checkpoint/index.h"
-#include "rhea/config/finetune_recipes.h"
-#include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/eval/tasks/detect_choices.h"
-#include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/train/build.h"
 #include "rhea/train/builders/dataset.h"
@@ -16,11 +12,9 @@
 namespace rhea {
 namespace {
 
-namespace fs = std::filesystem;
-
 // Records that also hold a chat, as some preference datasets do, are evaluated as chats.
 void detect_preference_pairs(EvalConfig& config) {
-  if (config.dataset.format != "auto" || !(config.task.prompt + config.task.text).empty()) {
+  if (config.dataset.format != "auto" || has_task_templates(config)) {
     return;
   }
   try {
@@ -42,26 +36,26 @@ bool holds_plain_text(const DatasetConfig& dataset) {
 }
 
 // A run on prompts takes its references from other columns than chats do, and its responses may be much longer than those.
-void adopt_prompt_format(const fs::path& run, DatasetConfig adopted, EvalConfig& config) {
+void adopt_prompt_format(const std::string& run, DatasetConfig adopted, EvalConfig& config) {
   if (holds_plain_text(config.dataset) || has_preference_pairs(config.dataset)) {
     return;
   }
   adopted.format = "prompt";
   common_system_prompt(adopted);  // throws for other columns
   config.dataset = std::move(adopted);
-  log_info("reading the data as prompts with reference answers, as {} did", run.string());
+  log_info("reading the data as prompts with reference answers, as {} did", run);
 }
 
 // Reads the data as a fine-tuning run did, unless the user says how or the columns differ.
-void adopt_run_settings(const fs::path& run, EvalConfig& config) {
-  const DatasetConfig trained = read_finetune_config(run).dataset, defaults = EvalConfig().dataset;
+void adopt_run_settings(const std::string& run, const DatasetConfig& trained, EvalConfig& config) {
+  const DatasetConfig defaults = EvalConfig().dataset;
   DatasetConfig adopted = config.dataset;
   if (adopted.format != defaults.format || !adopted.column_map.empty() || adopted.prompt_template != defaults.prompt_template ||
-      adopted.text_key != defaults.text_key || !adopted.document_start.empty() ||
-      !(config.task.prompt + config.task.text).empty()) {
+      adopted.text_key != defaults.text_key || !adopted.document_start.empty() || has_task_templates(config)) {
     return;
   }
   adopted.column_map = trained.column_map;
+  adopted.add_bos = trained.add_bos;
   try {
     if (trained.format.starts_with("preference")) {
       adopted.format = trained.format;
@@ -72,7 +66,7 @@ void adopt_run_settings(const fs::path& run, EvalConfig& config) {
       adopt_prompt_format(run, adopted, config);
       return;
     }
-    if (adopted.column_map.empty() && trained.format != "instruct" && trained.prompt_template == defaults.prompt_template) {
+    if (adopted.column_map.empty() && !has_prompt_template(trained)) {
       return;
     }
     if (trained.prompt_template == defaults.prompt_template && resolve_format(adopted).format != "chat") {
@@ -81,50 +75,51 @@ void adopt_run_settings(const fs::path& run, EvalConfig& config) {
     adopted.format = trained.format;
     adopted.prompt_template = trained.prompt_template;
     config.dataset = resolve_format(adopted);
-    log_info("reading the data with the format, column_map and prompt_template of {}", run.string());
+    log_info("reading the data with the format, column_map and prompt_template of {}", run);
   } catch (const Error&) {
     return;  // these are other columns, which are detected as usual
   }
 }
 
 // Returns how a run would read the data; nothing for another model, or if it cannot.
-std::optional<EvalConfig> config_of_run(const fs::path& run, EvalConfig config) {
-  if (!is_finetune_run(run)) {
+std::optional<EvalConfig> config_of_run(const std::string& run, const Description& trained, EvalConfig config) {
+  if (!trained.is_finetune()) {
     return std::nullopt;
   }
-  adopt_run_settings(run, config);
+  adopt_run_settings(run, trained.dataset, config);
   bool is_chat = config.task.chat;
   try {
     detect_preference_pairs(config);
-    if ((config.task.prompt + config.task.text).empty()) {
+    if (!has_task_templates(config)) {
       is_chat = uses_chat_template(resolve_format(config.dataset));
     }
   } catch (const Error&) {
     return std::nullopt;
   }
   if (is_chat && config.dataset.chat_date == DatasetConfig().chat_date) {
-    config.dataset.chat_date = read_finetune_config(run).dataset.chat_date;
+    config.dataset.chat_date = trained.dataset.chat_date;
   }
   return config;
 }
 
 }  // namespace
 
-bool is_finetune_run(const fs::path& folder) {
-  return fs::exists(folder / kConfigName) && configures_finetuning(folder / kConfigName);
+bool has_task_templates(const EvalConfig& config) {
+  return !config.task.prompt.empty() || !config.task.text.empty();
 }
 
 // Each run gets the prompts of its own training, and other models those of the first run. Rewards subtract two models'
 // log-probs, so all read preference pairs alike.
-std::vector<EvalConfig> config_of_each_model(EvalConfig config) {
+std::vector<EvalConfig> config_of_each_model(EvalConfig config, const std::vector<Description>& descriptions) {
   config.task = with_detected_choices(config.dataset, config.task);
   std::vector<std::optional<EvalConfig>> own;
   std::optional<EvalConfig> first, of_pairs;
   for (const std::string& name : config.eval.models) {
-    const auto& read = own.emplace_back(config_of_run(name, config));
+    const Description& trained = descriptions[own.size()];
+    const auto& read = own.emplace_back(config_of_run(name, trained, config));
     first = first ? first : read;
     const bool has_pairs = read && read->dataset.format.starts_with("preference");
-    of_pairs = has_pairs && (!of_pairs || read_finetune_config(name).dataset.format.starts_with("preference")) ? read : of_pairs;
+    of_pairs = has_pairs && (!of_pairs || trained.dataset.format.starts_with("preference")) ? read : of_pairs;
   }
   config = of_pairs.value_or(first.value_or(config));
   detect_preference_pairs(config);
@@ -135,16 +130,12 @@ std::vector<EvalConfig> config_of_each_model(EvalConfig config) {
 }
 
 // Responses to a run's prompts may be much longer than their references. All models get that run's limit, to be comparable.
-void adopt_scoring_of_prompts(std::vector<EvalConfig>& configs) {
-  const std::vector<std::string>& models = configs.front().eval.models;
-  for (std::size_t i = 0; i < models.size(); ++i) {
-    if (configs[i].dataset.format != "prompt" || !is_finetune_run(models[i])) {
+void adopt_scoring_of_prompts(std::vector<EvalConfig>& configs, const std::vector<Description>& descriptions) {
+  for (std::size_t i = 0; i < configs.size(); ++i) {
+    if (configs[i].dataset.format != "prompt" || !descriptions[i].is_finetune()) {
       continue;
     }
-    const fs::path saved = fs::path(models[i]) / kConfigName;
-    const auto trained = finetune_recipe_of(saved)->make_config();
-    read_saved_config(*trained, saved);
-    const EvaluatorConfig scoring = trained->resolved_eval();
+    const EvaluatorConfig& scoring = descriptions[i].eval;
     for (EvalConfig& config : configs) {
       if (config.eval.kind == "auto" && !config.eval.constrain) {
         config.eval.kind = scoring.kind;
@@ -159,8 +150,7 @@ void adopt_scoring_of_prompts(std::vector<EvalConfig>& configs) {
 
 // A fine-tune gets its own prompt settings, and any other model those of the first fine-tune, as do all models on pairs.
 EvalConfig with_prompt_of_finetune(EvalConfig config, const Pretrained& own, const std::vector<Pretrained>& all) {
-  const bool has_templates = !(config.task.prompt + config.task.text).empty();
-  if (has_templates ? !config.task.chat : !uses_chat_template(resolve_format(config.dataset))) {
+  if (has_task_templates(config) ? !config.task.chat : !uses_chat_template(resolve_format(config.dataset))) {
     return config;
   }
   const auto is_finetune = [](const Pretrained& source) { return !source.thinking.empty(); };

@@ -2,6 +2,7 @@
 
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/finetune_config.h"
+#include "rhea/config/finetune_recipes.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -11,6 +12,7 @@
 #include "rhea/models/model.h"
 #include "rhea/peft/lora.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/description.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/gguf/write_error.h"
 #include "rhea/pretrained/pretrained.h"
@@ -59,15 +61,10 @@ void mark_as_being_replaced(const std::filesystem::path& run) {
   }
 }
 
-bool has_same_weights(const ResultRecord& a, const ResultRecord& b) {
-  const auto weights_step = [](const ResultRecord& record) { return record.best_step > 0 ? record.best_step : record.step; };
-  return weights_step(a) == weights_step(b);
-}
-
 // Keeps the scores of other weights from standing beside results that are not evaluated. The history has them too.
 void set_aside_scores(const std::filesystem::path& run, const ResultRecord& now) {
   const auto before = read_result_record(run);
-  if (!before || has_same_weights(*before, now) || !std::filesystem::exists(run / kHistoryName)) {
+  if (!before || before->weights_step() == now.weights_step() || !std::filesystem::exists(run / kHistoryName)) {
     return;
   }
   for (const std::string name : {kEvalResultsName, kEvalExamplesName}) {
@@ -79,7 +76,7 @@ void set_aside_scores(const std::filesystem::path& run, const ResultRecord& now)
 
 void warn_of_dependent_adapters(const FinetuneConfig& config, const ResultRecord& now) {
   const auto before = read_result_record(config.job.dump_folder);
-  if (!before || config.adapter.kind != "none" || has_same_weights(*before, now)) {
+  if (!before || config.adapter.kind != "none" || before->weights_step() == now.weights_step()) {
     return;
   }
   const std::filesystem::path checkpoint = weights_of_result(config.job.dump_folder, config);
@@ -135,13 +132,7 @@ void make_trainable(Model& model, const LoraConfig& config, std::uint64_t seed) 
       log_warning("the existing adapter keeps its rank, alpha and targets. To apply yours, merge it first with rhea export");
     }
   } else {
-    add_lora(model,
-             {.rank = config.rank,
-              .alpha = config.alpha,
-              .rank_stabilized = config.rank_stabilized,
-              .targets = config.targets,
-              .use_dora = config.kind == "dora"},
-             seed);
+    add_configured_lora(model, config, seed);
   }
 }
 
@@ -156,32 +147,40 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
   Pretrained tuned = base;
   tuned.tokenizer = folder / "tokenizer";  // with the chat template of the training
   tuned.qat_type = trained_qat_type(config, model);
+  const Description trained{.recipe = find_finetune_recipe(config.job.recipe) != nullptr ? config.job.recipe : "finetune",
+                            .dataset = config.dataset,
+                            .validation = config.validation,
+                            .eval = config.resolved_eval(),
+                            .step = record.weights_step(),
+                            .run = folder};
+  const std::string description = description_json(trained, tuned);
   const bool has_adapter = config.adapter.kind != "none";
   if (has_adapter) {
-    remove_model_card(folder / "adapter");
-    save_adapter(folder / "adapter", model, tuned, config.adapter.dropout);
-    log_info("the adapter is in {}, for PEFT", (folder / "adapter").string());
+    remove_model_card(folder / kAdapterName);
+    save_adapter(folder / kAdapterName, model, tuned, config.adapter.dropout, description);
+    log_info("the adapter is in {}, for PEFT", (folder / kAdapterName).string());
     if (!base.quantization.empty()) {
       log_info("it was trained on the base quantized to {}, which Rhea restores. PEFT applies it to the unquantized base",
                base.quantization);
     }
-    add_files_of(folder, "adapter", record.files);
+    add_files_of(folder, kAdapterName, record.files);
     if (write_gguf_adapter(folder / "adapter.gguf", model, base)) {
       record.files.emplace_back("adapter.gguf");
     }
   }
-  const bool has_model = std::filesystem::exists(folder / "model");
-  const bool writes_model = !has_adapter || config.result.merged_model || (has_model && wrote_merged_model(folder));
+  const bool has_model = std::filesystem::exists(folder / kModelName);
+  const bool wrote_model = read_result_record(folder).value_or(ResultRecord()).has_merged_model;
+  const bool writes_model = !has_adapter || config.result.merged_model || (has_model && wrote_model);
   if (writes_model) {
     warn_of_dependent_adapters(config, record);
     const at::ScalarType dtype = result_dtype(config, model);
     merge_lora(model, dtype);
-    remove_model_card(folder / "model");
-    save_pretrained(folder / "model", model, tuned, dtype);
-    add_files_of(folder, "model", record.files);
-    log_info("saved the model to {} (Hugging Face format)", (folder / "model").string());
+    remove_model_card(folder / kModelName);
+    save_pretrained(folder / kModelName, model, tuned, dtype, description);
+    add_files_of(folder, kModelName, record.files);
+    log_info("saved the model to {} (Hugging Face format)", (folder / kModelName).string());
   } else if (has_model) {
-    log_warning("{} was left as it is and does not include this adapter", (folder / "model").string());
+    log_warning("{} was left as it is and does not include this adapter", (folder / kModelName).string());
   }
   record.has_merged_model = has_adapter && writes_model;
   for (const Setting& setting : settings_of(config)) {
@@ -193,7 +192,11 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
   if (!tuned.qat_type.empty()) {
     log_info("other programs need the quantized weights that were evaluated: rhea export {} model.gguf", folder.string());
   }
-  log_info("to chat with it: rhea chat {}", folder.string());
+  if (trained.has_text_prompts()) {
+    log_info("to apply it to a file: rhea predict {} dataset.path=FILE --output responses.jsonl", folder.string());
+  } else {
+    log_info("to chat with it: rhea chat {}", folder.string());
+  }
 }
 
 }  // namespace rhea

@@ -4,6 +4,7 @@
 #include "rhea/core/log.h"
 #include "rhea/hub/hub_name.h"
 #include "rhea/peft/adapter_folder.h"
+#include "rhea/pretrained/description.h"
 #include "rhea/pretrained/gguf/value_head_order.h"
 #include "rhea/pretrained/hf/hf_folder.h"
 #include "rhea/pretrained/hf/tensor_names.h"
@@ -36,6 +37,15 @@ void name_base(const std::string& base, AdapterConfig& config) {
     config.base_model = name->repository;
     config.base_revision = name->revision == "main" ? "" : name->revision;
   }
+}
+
+// Only adapter_config.json holds the path of a local base, which PEFT needs.
+Provenance pin_base(const std::string& base, const std::string& pinned) {
+  if (!pinned.starts_with('/')) {
+    return {.base = base, .pinned_base = pinned};
+  }
+  const std::string checkpoint = fs::relative(pinned, base).string();
+  return {.pinned_base = checkpoint == "." ? "" : checkpoint};
 }
 
 ModuleNames module_names(const Model& model, const Pretrained& source, const Family& family) {
@@ -118,6 +128,11 @@ void load_adapter(Model& model, const Pretrained& source) {
 }
 
 void save_adapter(const fs::path& folder, const Model& model, const Pretrained& source, double dropout) {
+  save_adapter(folder, model, source, dropout, /*description=*/"");
+}
+
+void save_adapter(const fs::path& folder, const Model& model, const Pretrained& source, double dropout,
+                  const std::string& description) {
   ModuleNames names = transformers_names(model, source);
   if (source.sees_images) {  // there, the part that reads text is one of several
     names = [names = std::move(names)](const std::string& layer) {
@@ -136,20 +151,12 @@ void save_adapter(const fs::path& folder, const Model& model, const Pretrained& 
   }
   const bool is_pinned_on_hub = !source.pinned_base.empty() && !fs::exists(source.pinned_base);
   name_base(is_pinned_on_hub ? source.pinned_base : source.base, config);
-  const Provenance provenance{.base = config.base_model,
-                              .pinned_base = source.pinned_base,
-                              .base_fingerprint = source.weights ? weights_fingerprint(source, /*with_adapter=*/false) : "",
-                              .system_prompt = source.system_prompt,
-                              .chat_date = source.chat_date,
-                              .quantization = source.quantization,
-                              .rope_factors = source.rope_factors,
-                              .thinking = source.thinking,
-                              .chat_template_kwargs = source.chat_template_kwargs,
-                              .tools = source.tools,
-                              .qat_type = source.qat_type};
+  Provenance provenance = pin_base(config.base_model, source.pinned_base);
+  provenance.base_fingerprint = source.weights ? weights_fingerprint(source, /*with_adapter=*/false) : "";
+  provenance.quantization = source.quantization;
   save_adapter(folder, model, names, config, [&](const fs::path& unfinished) {
     write_tokenizer(unfinished, source);
-    write_file(unfinished / kProvenanceName, provenance_json(provenance));
+    write_file(unfinished / kProvenanceName, result_provenance_json(provenance, source, description));
   });
 }
 

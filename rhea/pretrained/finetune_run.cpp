@@ -9,6 +9,7 @@
 #include "rhea/peft/lora.h"
 #include "rhea/peft/trainable_tokens.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/description.h"
 #include "rhea/pretrained/long_rope.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/recorded_prompt.h"
@@ -26,12 +27,6 @@ std::string current_model_path(const fs::path& checkpoint) {
   const fs::path run = fs::canonical(checkpoint).parent_path().parent_path();
   const bool has_moved = saved.starts_with('/') && !fs::exists(saved) && fs::exists(run / kConfigName);
   return has_moved ? read_finetune_config(run).model.path : saved;
-}
-
-void require_starting_model(const fs::path& checkpoint, const Pretrained& start) {
-  if (const auto provenance = read_provenance(checkpoint)) {
-    require_recorded_base(*provenance, checkpoint, start.name, weights_fingerprint(start, /*with_adapter=*/true));
-  }
 }
 
 Pretrained open_finetune_checkpoint(const fs::path& checkpoint) {
@@ -57,6 +52,11 @@ Pretrained open_finetune_checkpoint(const fs::path& checkpoint) {
   return source;
 }
 
+std::string saved_dtype(const fs::path& model) {
+  const JsonFile config(model / "config.json");
+  return std::string(config.top().string("dtype", config.top().string("torch_dtype", "")));
+}
+
 // Prefers the fp32 master weights of the checkpoint to their rounded copy.
 Pretrained open_master_weights(const fs::path& checkpoint, Pretrained rounded) {
   try {
@@ -70,12 +70,20 @@ Pretrained open_master_weights(const fs::path& checkpoint, Pretrained rounded) {
   }
 }
 
+// Prefers the weights that the run has selected so far to its last ones.
+Pretrained open_unfinished_run(const fs::path& run, const fs::path& newest) {
+  const std::vector<std::int64_t> best = list_complete_steps(run / "best");
+  const fs::path weights = best.empty() || best.back() == 0 ? newest : run / "best" / step_folder_name(best.back());
+  log_warning("{0} has not finished: using {1}. To finish it: rhea resume {0}", run.string(), weights.string());
+  return open_finetune_checkpoint(weights);
+}
+
 }  // namespace
 
 void warn_of_prompt_template(const DatasetConfig& config) {
-  if (config.format == "instruct" || config.prompt_template != DatasetConfig().prompt_template) {
+  if (has_prompt_template(config)) {
     log_warning(
-        "this fine-tune uses dataset.prompt_template, so give it prompts of that form with rhea generate. rhea chat and Ollama "
+        "this fine-tune uses dataset.prompt_template, which rhea predict and rhea eval apply. rhea chat, rhea serve and Ollama "
         "use the chat template instead: to train for them, leave out dataset.format and dataset.prompt_template");
   }
 }
@@ -106,13 +114,14 @@ Pretrained open_starting_model(const fs::path& checkpoint, const std::string& na
     return open_pretrained(base_to_open(*provenance, fs::exists(path) ? fs::canonical(path).string() : name));
   }
   // Releases without rhea.json took a full fine-tune's model/, not its master weights.
-  const bool is_full_run = fs::exists(path / kResultName) && !fs::exists(path / "adapter");
-  return open_pretrained(is_full_run ? (path / "model").string() : name);
+  const bool is_full_run = fs::exists(path / kResultName) && !fs::exists(path / kAdapterName);
+  return open_pretrained(is_full_run ? (path / kModelName).string() : name);
 }
 
-std::string saved_dtype(const fs::path& model) {
-  const JsonFile config(model / "config.json");
-  return std::string(config.top().string("dtype", config.top().string("torch_dtype", "")));
+void require_starting_model(const fs::path& checkpoint, const Pretrained& start) {
+  if (const auto provenance = read_provenance(checkpoint)) {
+    require_recorded_base(*provenance, checkpoint, start.name, weights_fingerprint(start, /*with_adapter=*/true));
+  }
 }
 
 fs::path weights_of_result(const fs::path& run, const FinetuneConfig& config) {
@@ -129,43 +138,54 @@ fs::path weights_of_result(const fs::path& run, const FinetuneConfig& config) {
 
 Pretrained open_finetune_run(const fs::path& path, bool as_base) {
   const FinetuneConfig config = read_finetune_config(path);
-  warn_of_prompt_template(config.dataset);
+  if (as_base) {
+    warn_of_prompt_template(config.dataset);
+  }
   if (fs::exists(path / kIndexName)) {
     return open_finetune_checkpoint(path);
   }
-  const bool has_adapter = fs::exists(path / "adapter");
-  const fs::path result = path / (has_adapter ? "adapter" : "model");
-  const std::int64_t result_step = fs::exists(result) ? read_result_step(path).value_or(0) : -1;
+  const bool has_adapter = fs::exists(path / kAdapterName);
+  const fs::path result = path / (has_adapter ? kAdapterName : kModelName);
+  const ResultRecord record = read_result_record(path).value_or(ResultRecord());
+  const std::int64_t result_step = fs::exists(result) ? record.step : -1;
   const std::vector<std::int64_t> steps = list_complete_steps(path / config.checkpoint.folder);
   const std::int64_t newest = steps.empty() ? -1 : steps.back();
   const fs::path checkpoint = path / config.checkpoint.folder / step_folder_name(newest);
   if (newest > result_step) {
-    log_info("{0} has not finished: using its checkpoint of step {1}. To finish it: rhea resume {0}", path.string(), newest);
-    return open_finetune_checkpoint(checkpoint);
+    if (result_step <= 0 || record.is_being_replaced) {
+      return open_unfinished_run(path, checkpoint);
+    }
+    log_warning(
+        "{0} has not finished training further: using its earlier result, of step {1}. Name {2} for the newest weights, or "
+        "finish it: rhea resume {0}",
+        path.string(), record.weights_step(), checkpoint.string());
   }
   if (result_step < 0) {
     fail_usage("{}: this run has no checkpoint and no fine-tuned model yet", path.string());
   }
   Pretrained source = open_pretrained(result.string());
   source.chat_date = config.dataset.chat_date;
-  if (has_adapter || newest != result_step || (!as_base && saved_dtype(result) == "float32")) {
+  if (has_adapter || newest < result_step || (!as_base && saved_dtype(result) == "float32")) {
     return source;
   }
   return open_master_weights(weights_of_result(path, config), std::move(source));
 }
 
+void add_configured_lora(Model& model, const LoraConfig& lora, std::uint64_t seed) {
+  add_lora(model,
+           {.rank = lora.rank,
+            .alpha = lora.alpha,
+            .rank_stabilized = lora.rank_stabilized,
+            .targets = lora.targets,
+            .use_dora = lora.kind == "dora"},
+           seed);
+}
+
 void load_checkpoint_adapter(Model& model, const fs::path& checkpoint) {
   const Pretrained start = open_starting_model(checkpoint, current_model_path(checkpoint));
   require_starting_model(checkpoint, start);
-  const LoraConfig lora = read_finetune_config(checkpoint).adapter;
   if (start.adapter.empty()) {
-    add_lora(model,
-             {.rank = lora.rank,
-              .alpha = lora.alpha,
-              .rank_stabilized = lora.rank_stabilized,
-              .targets = lora.targets,
-              .use_dora = lora.kind == "dora"},
-             /*seed=*/0);
+    add_configured_lora(model, read_finetune_config(checkpoint).adapter, /*seed=*/0);
   } else {
     load_adapter(model, start);
   }

@@ -9,6 +9,7 @@ namespace rhea {
 
 struct DatasetConfig;
 struct FinetuneConfig;
+struct LoraConfig;
 
 // Warns if the data is rendered with dataset.prompt_template, which chats and Modelfiles do not use.
 void warn_of_prompt_template(const DatasetConfig& config);
@@ -18,16 +19,17 @@ FinetuneConfig read_finetune_config(const std::filesystem::path& folder);
 
 // Opens the model that the run of this checkpoint started from. `name` is its model.path.
 Pretrained open_starting_model(const std::filesystem::path& checkpoint, const std::string& name);
+// Throws Error if its weights have changed since.
+void require_starting_model(const std::filesystem::path& checkpoint, const Pretrained& start);
 
 // Returns the checkpoint that the results of a run were written from. It may be gone.
 std::filesystem::path weights_of_result(const std::filesystem::path& run, const FinetuneConfig& config);
 
-// Opens a checkpoint, or a run's newest weights in the highest precision that it holds. `as_base` prefers the checkpoint
+// Opens a checkpoint, or a run's selected weights in the highest precision that it holds. `as_base` prefers the checkpoint
 // even to an fp32 model/, which further training would overwrite.
 Pretrained open_finetune_run(const std::filesystem::path& path, bool as_base = false);
 
-// Returns the dtype that the config.json of a Hugging Face folder names.
-std::string saved_dtype(const std::filesystem::path& model);
+void add_configured_lora(Model& model, const LoraConfig& lora, std::uint64_t seed);
 
 // Attaches the adapter of a LoRA checkpoint to its loaded base model. Throws Error if the base has changed.
 void load_checkpoint_adapter(Model& model, const std::filesystem::path& checkpoint);

@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/models/gpu_dtype.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/recorded_prompt.h"
 
 namespace rhea {
 
@@ -60,11 +61,9 @@ PromptSettings prompt_settings_of(const Pretrained& source) {
   if (!source.chat_date.empty()) {
     prompt_date(source);  // names the model if the date is malformed
   }
-  return {.system_prompt = source.system_prompt,
-          .chat_date = source.chat_date,
-          .thinking = source.thinking,
-          .chat_template_kwargs = source.chat_template_kwargs,
-          .tools = source.tools};
+  PromptSettings settings;
+  copy_prompt_settings(source, settings);
+  return settings;
 }
 
 ChatTemplate with_training_defaults(const ChatTemplate& chat, const Pretrained& source) {

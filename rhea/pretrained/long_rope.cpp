@@ -1,8 +1,8 @@
 #include "rhea/pretrained/long_rope.h"
 
-#include "rhea/checkpoint/index.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/log.h"
+#include "rhea/pretrained/description.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/provenance.h"
 
@@ -15,18 +15,6 @@ namespace fs = std::filesystem;
 
 RopeFactors factors_for_length(std::int64_t length, std::int64_t limit) {
   return length > limit ? RopeFactors::kLong : RopeFactors::kShort;
-}
-
-// Returns training.seq_len of the fine-tune that wrote a checkpoint, adapter/ or model/.
-std::optional<std::int64_t> trained_seq_len(const fs::path& folder) {
-  fs::path run = fs::canonical(folder);
-  if (run.filename() == "adapter" || run.filename() == "model") {
-    run = run.parent_path();
-  }
-  if (!fs::exists(run / kConfigName) || !configures_finetuning(run / kConfigName)) {
-    return std::nullopt;
-  }
-  return read_finetune_config(run).training.seq_len;
 }
 
 }  // namespace
@@ -69,8 +57,8 @@ void adopt_rope_factors(const fs::path& folder, Pretrained& source) {
   const RopeFactors recorded = read_provenance(folder).value_or(Provenance()).rope_factors;
   if (recorded != RopeFactors::kByContext) {
     source.rope_factors = recorded;
-  } else if (const auto seq_len = trained_seq_len(folder)) {
-    source.rope_factors = factors_for_length(*seq_len, *limit);
+  } else if (const Description trained = describe_run(folder); trained.is_finetune()) {
+    source.rope_factors = factors_for_length(read_finetune_config(trained.run).training.seq_len, *limit);
   }
 }
 

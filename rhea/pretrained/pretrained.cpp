@@ -10,6 +10,7 @@
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/hub/hub.h"
+#include "rhea/pretrained/description.h"
 #include "rhea/pretrained/end_tokens.h"
 #include "rhea/pretrained/gguf/gguf_model.h"
 #include "rhea/pretrained/hf/config_json.h"
@@ -81,12 +82,15 @@ std::vector<std::string> gguf_files_in(const fs::path& folder) {
 }
 
 Pretrained with_provenance(Pretrained source, const fs::path& folder) {
-  if (const auto provenance = read_provenance(folder)) {
+  const auto provenance = read_provenance(folder);
+  if (provenance) {
     apply_provenance(*provenance, source);
   } else {
     adopt_embedded_prompt_settings(source);
   }
-  infer_prompt_settings_of_result(folder, source);
+  if ((!provenance || provenance->thinking.empty()) && !run_of_model(folder).empty()) {
+    infer_prompt_settings(describe_run(folder).dataset, source);
+  }
   adopt_rope_factors(folder, source);
   return source;
 }

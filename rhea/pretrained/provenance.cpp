@@ -7,6 +7,7 @@
 #include "rhea/core/json_view.h"
 #include "rhea/hub/hub.h"
 #include "rhea/pretrained/quantize_on_load.h"
+#include "rhea/pretrained/recorded_prompt.h"
 
 #include <nlohmann/json.hpp>
 
@@ -99,12 +100,10 @@ std::optional<Provenance> read_provenance(const fs::path& folder) {
 }
 
 void apply_provenance(const Provenance& provenance, Pretrained& source) {
-  source.system_prompt = provenance.system_prompt;
-  source.chat_date = provenance.chat_date;
-  const bool is_earlier_finetune = provenance.thinking.empty() && !provenance.chat_date.empty();
-  source.thinking = is_earlier_finetune ? kThinkingVerbatim : provenance.thinking;
-  source.chat_template_kwargs = provenance.chat_template_kwargs;
-  source.tools = provenance.tools;
+  copy_prompt_settings(provenance, source);
+  if (provenance.thinking.empty() && !provenance.chat_date.empty()) {  // an earlier release's fine-tune
+    source.thinking = kThinkingVerbatim;
+  }
   source.quantization = provenance.quantization;
   source.qat_type = provenance.qat_type;
   if (!provenance.stop_tokens.empty()) {
@@ -166,14 +165,20 @@ void require_recorded_base(const Provenance& provenance, const fs::path& folder,
           ? "To resume, set model.path to those weights; for a new run, choose another job.dump_folder"
           : fmt::format("Restore those weights, or delete base_fingerprint from {} to apply the adapter anyway",
                         (folder / kProvenanceName).string());
+  const bool is_named = !provenance.base.empty() || provenance.pinned_base.starts_with('/');
   fail(
       "{} belongs to another model: it was fine-tuned from {} with fingerprint {}, but the weights of {} now have fingerprint "
       "{}. {}",
-      folder.string(), provenance.pinned_base, provenance.base_fingerprint, name, fingerprint, advice);
+      folder.string(), is_named ? provenance.pinned_base : "a local model", provenance.base_fingerprint, name, fingerprint,
+      advice);
 }
 
 std::string base_to_open(const Provenance& provenance, const std::string& name) {
   const std::string& pinned = provenance.pinned_base;
+  if (provenance.base.empty() && !pinned.empty()) {  // relative to a local base
+    const fs::path checkpoint = fs::weakly_canonical(fs::path(name) / pinned);
+    return fs::exists(checkpoint) ? checkpoint.string() : name;
+  }
   const bool is_there = fs::exists(pinned) || (!pinned.starts_with('/') && looks_like_hub_name(pinned));
   return name == provenance.base && is_there ? pinned : name;
 }

@@ -3,17 +3,14 @@
 #include "rhea/chat/find_template.h"
 #include "rhea/chat/prompt_settings.h"
 #include "rhea/chat/thinking.h"
-#include "rhea/checkpoint/index.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/sample_format.h"
-#include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/provenance.h"
-#include "rhea/pretrained/result_step.h"
 
 #include <nlohmann/json.hpp>
 
@@ -177,23 +174,9 @@ void infer_prompt_settings(const DatasetConfig& trained, Pretrained& source) {
   source.thinking = trained_thinking(dataset, *load_tokenizer(source.tokenizer));
 }
 
-void infer_prompt_settings_of_result(const fs::path& folder, Pretrained& source) {
-  const fs::path result = fs::canonical(folder);
-  const fs::path run = result.parent_path();
-  const bool is_result = result.filename() == "adapter" || result.filename() == "model";
-  const bool has_record = !read_provenance(folder).value_or(Provenance()).thinking.empty();
-  if (is_result && !has_record && fs::exists(run / kConfigName) && configures_finetuning(run / kConfigName)) {
-    infer_prompt_settings(read_finetune_config(run).dataset, source);
-  }
-}
-
 void adopt_embedded_prompt_settings(Pretrained& source) {
   if (const auto settings = embedded_prompt_settings(readable_templates(source.tokenizer)["default"])) {
-    source.system_prompt = settings->system_prompt;
-    source.chat_date = settings->chat_date;
-    source.thinking = settings->thinking;
-    source.chat_template_kwargs = settings->chat_template_kwargs;
-    source.tools = settings->tools;
+    copy_prompt_settings(*settings, source);
   }
 }
 

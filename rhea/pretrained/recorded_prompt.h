@@ -12,6 +12,16 @@ namespace rhea {
 
 struct DatasetConfig;
 
+// Copies the members of PromptSettings, which Pretrained, Provenance and DatasetConfig have too.
+template <class From, class To>
+void copy_prompt_settings(const From& from, To& to) {
+  to.system_prompt = from.system_prompt;
+  to.chat_date = from.chat_date;
+  to.thinking = from.thinking;
+  to.chat_template_kwargs = from.chat_template_kwargs;
+  to.tools = from.tools;
+}
+
 // Resolves dataset.thinking=auto for data in a chat format. Thinking is on if the template renders reasoning for one of the first
 // records. Prompts have no responses, so they keep the mode of the fine-tune that `tokenizer` belongs to, else the template's.
 std::string choose_thinking(const DatasetConfig& dataset, const Tokenizer& tokenizer);
@@ -22,8 +32,6 @@ std::string trained_thinking(const DatasetConfig& dataset, const Tokenizer& toke
 // For a run without a record of its thinking mode, finds that from the run's config and data. Data that is gone counts as having
 // no reasoning. Does nothing if `source` has a record.
 void infer_prompt_settings(const DatasetConfig& trained, Pretrained& source);
-// The same for a fine-tune's adapter/ or model/, if `folder` is one.
-void infer_prompt_settings_of_result(const std::filesystem::path& folder, Pretrained& source);
 
 // Takes the settings that an export wrote into the chat template, if there are any.
 void adopt_embedded_prompt_settings(Pretrained& source);

@@ -54,11 +54,6 @@ std::optional<ResultRecord> read_result_record(const std::filesystem::path& run)
   return record;
 }
 
-bool wrote_merged_model(const std::filesystem::path& run) {
-  const auto record = read_result_record(run);
-  return record && record->has_merged_model;
-}
-
 std::optional<std::int64_t> read_result_step(const std::filesystem::path& run) {
   const auto record = read_result_record(run);
   if (!record) {

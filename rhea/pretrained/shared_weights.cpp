@@ -6,7 +6,6 @@
 #include "rhea/core/error.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/finetune_run.h"
-#include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/quantization/quantize_model.h"
 
 #include <algorithm>
@@ -49,9 +48,7 @@ std::optional<Pretrained> open_base_model(const Pretrained& source) {
   const std::vector<std::int64_t> steps = list_complete_steps(run / config.checkpoint.folder);
   const fs::path checkpoint = steps.empty() ? run : run / config.checkpoint.folder / step_folder_name(steps.back());
   const Pretrained start = open_starting_model(checkpoint, config.model.path);
-  if (const auto provenance = read_provenance(checkpoint)) {
-    require_recorded_base(*provenance, checkpoint, start.name, weights_fingerprint(start, /*with_adapter=*/true));
-  }
+  require_starting_model(checkpoint, start);
   return renamed(start, config.model.path);
 }
 

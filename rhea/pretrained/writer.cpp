@@ -2,6 +2,8 @@
 
 #include "rhea/chat/find_template.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/description.h"
+#include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/inference_defaults.h"
 
 namespace rhea {
@@ -28,6 +30,7 @@ GenerateOptions generate_options(const WriterConfig& config, const Pretrained& s
 }
 
 ChatTemplate build_chat_template(const ChatConfig& config, const Pretrained& source) {
+  warn_of_prompt_template(describe_model(source).dataset);
   const ChatTemplate chat = find_chat_template(config.chat_template, source.tokenizer, "chat.template");
   read_template_kwargs(config.template_kwargs, "chat.template_kwargs", chat);  // rejects what has no effect
   const PromptSettings asked{.thinking = config.forces_thinking ? kThinkingOn : "",

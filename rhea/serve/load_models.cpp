@@ -4,6 +4,8 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/description.h"
+#include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/shared_weights.h"
 #include "rhea/serve/json.h"
@@ -70,7 +72,6 @@ void load_chat_format(const ServeConfig& config, const Pretrained& source, Serve
       throw;
     }
     served.no_chat_reason = error.what();
-    log_warning("{} serves text completions only: {}", served.name, error.what());
   }
 }
 
@@ -124,10 +125,7 @@ void start_engine(const ServeConfig& config, std::int64_t cache_bytes, ServedMod
   served.context = config.context > 0 ? std::min(config.context, served.engine->context()) : served.engine->context();
 }
 
-}  // namespace
-
-std::vector<ServedModel> load_models(const ServeConfig& config, at::Device device) {
-  const std::vector<NamedSource> sources = open_sources(config);
+std::vector<ServedModel> load_sources(const ServeConfig& config, const std::vector<NamedSource>& sources, at::Device device) {
   std::vector<ServedModel> models;
   for (const NamedSource& named : sources) {
     const Pretrained& source = named.source;
@@ -155,6 +153,24 @@ std::vector<ServedModel> load_models(const ServeConfig& config, at::Device devic
              &owner == &served ? "" : ", sharing the weights of " + owner.name);
   }
   return models;
+}
+
+}  // namespace
+
+std::vector<ServedModel> load_models(const ServeConfig& config, at::Device device) {
+  const std::vector<NamedSource> sources = open_sources(config);
+  std::vector<ServedModel> models = load_sources(config, sources, device);
+  for (std::size_t i = 0; i < models.size(); ++i) {
+    warn_of_prompt_template(describe_model(sources[i].source).dataset);
+    if (!models[i].chat) {
+      log_warning("{} serves text completions only: {}", models[i].name, models[i].no_chat_reason);
+    }
+  }
+  return models;
+}
+
+ServedModel load_one_model(const ServeConfig& config, const Pretrained& source, at::Device device) {
+  return std::move(load_sources(config, {{.name = source.name, .source = source}}, device).front());
 }
 
 }  // namespace rhea::serve

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "rhea/config/serve_config.h"
+#include "rhea/pretrained/pretrained.h"
 #include "rhea/serve/served_model.h"
 
 #include <c10/core/Device.h>
@@ -12,5 +13,8 @@ namespace rhea::serve {
 // Loads serve.models and then their base models, each with an engine and an equal part of serve.cache_mib. A base and its
 // adapters share one copy of the weights.
 std::vector<ServedModel> load_models(const ServeConfig& config, at::Device device);
+
+// Loads `source` instead, without its base.
+ServedModel load_one_model(const ServeConfig& config, const Pretrained& source, at::Device device);
 
 }  // namespace rhea::serve

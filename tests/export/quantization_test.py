@@ -91,7 +91,7 @@ def calibration(folder):
 
     (folder / "chats.jsonl").rename(folder / "moved.jsonl")
     result = export(run, folder / "moved.gguf", "Q4_0")
-    require(warnings_of(result, "--calibration FILE") and warnings_of(result, "was not scored"), result.stderr)
+    require(warnings_of(result, "--calibration FILE") and warnings_of(result, "was not checked"), result.stderr)
     require(tiny_base.same_weights(values_of(folder / "moved.gguf"), values_of(files[0])), "without data, it rounds to nearest")
     export(run, folder / "found.gguf", "Q4_0", "--calibration", folder / "moved.jsonl", "--no-eval")
     require(tiny_base.same_weights(values_of(folder / "found.gguf"), values_of(files[1])), "moved data has held-out examples")

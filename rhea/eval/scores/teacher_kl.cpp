@@ -85,8 +85,14 @@ std::string_view token_or_nothing(const Tokenizer& tokenizer, std::int32_t id) {
 
 void require_same_vocabulary(const std::string& teacher, const Tokenizer& teacher_tokenizer, const std::string& student,
                              const Tokenizer& tokenizer) {
+  require_same_vocabulary(teacher, teacher_tokenizer, student, tokenizer,
+                          std::max(tokenizer.vocab_size(), teacher_tokenizer.vocab_size()));
+}
+
+void require_same_vocabulary(const std::string& teacher, const Tokenizer& teacher_tokenizer, const std::string& student,
+                             const Tokenizer& tokenizer, std::int64_t size) {
   const auto shown = [](std::string_view token) { return token.empty() ? "unused" : '"' + printable(token) + '"'; };
-  for (std::int32_t id = 0; id < std::max(tokenizer.vocab_size(), teacher_tokenizer.vocab_size()); ++id) {
+  for (std::int32_t id = 0; id < size; ++id) {
     const std::string_view ours = token_or_nothing(tokenizer, id), theirs = token_or_nothing(teacher_tokenizer, id);
     if (ours != theirs) {
       fail_usage(

@@ -13,6 +13,9 @@ namespace rhea {
 // Throws UsageError unless each token id means the same to the teacher as to `tokenizer`, that of the model `student`.
 void require_same_vocabulary(const std::string& teacher, const Tokenizer& teacher_tokenizer, const std::string& student,
                              const Tokenizer& tokenizer);
+// Compares only the ids below `size`.
+void require_same_vocabulary(const std::string& teacher, const Tokenizer& teacher_tokenizer, const std::string& student,
+                             const Tokenizer& tokenizer, std::int64_t size);
 
 // Runs both models and compares them where mask [batch, seq] is true. Only the student gets gradients.
 ops::KlDivergence kl_divergence(Model& student, Model& teacher, const ModelInputs& inputs, const at::Tensor& mask,

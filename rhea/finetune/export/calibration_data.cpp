@@ -1,6 +1,11 @@
 #include "rhea/finetune/export/calibration_data.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/eval/candidates.h"
+#include "rhea/eval/run_data.h"
+#include "rhea/eval/run_settings.h"
+#include "rhea/train/builders/dataset.h"
 
 #include <ATen/ops/tensor.h>
 
@@ -78,7 +83,54 @@ ModelInputs pack_rows(const std::vector<Document>& documents, std::int64_t max_l
           .share_prefixes = true};
 }
 
+// A file that has changed or moved since the run may hold its held-out examples elsewhere.
+Task only_trained_examples(Task task, std::vector<bool> is_trained, bool expects_all) {
+  constexpr double kUsual = 0.95;  // overlong examples may have been dropped
+  const std::int64_t count = std::ranges::count(is_trained, true);
+  if (expects_all && static_cast<double>(count) < kUsual * static_cast<double>(task.size)) {
+    log_warning("the run was trained on only {} of {} training examples in {}. If that has changed, the scores may mislead",
+                count, task.size, task.dataset);
+  }
+  if (2 * count < task.size) {
+    return task;  // this is other data
+  }
+  is_trained.flip();
+  return without_examples(std::move(task), is_trained);
+}
+
+Task task_of_file(const std::string& path, const Description& trained, const BuildTask& build) {
+  EvalConfig config;
+  config.eval.models = {"the model"};
+  config.dataset.path = {path};
+  config.dataset.cache_folder = cache_folder_of(trained);
+  try {
+    return build(config_of_each_model(config, {trained}).front());
+  } catch (const Error& error) {
+    fail_usage("{}\n--calibration takes no dataset settings, only chats, the columns prompt and response, or text", error.what());
+  }
+}
+
 }  // namespace
+
+std::string cache_folder_of(const Description& trained) {
+  return std::filesystem::is_directory(trained.dataset.cache_folder) ? trained.dataset.cache_folder
+                                                                     : DatasetConfig().cache_folder;
+}
+
+Task calibration_task(const Pretrained& source, const Tokenizer& tokenizer, const std::string& data_path) {
+  const BuildTask build = [&](EvalConfig config) {
+    if (!mixes_chats_and_text(config.dataset) && config.dataset.column_map.empty()) {
+      config.dataset = resolve_format(config.dataset);  // which would be logged each time
+    }
+    return build_task(with_prompt_of_finetune(config, source, {source}), source, tokenizer);
+  };
+  const Description trained = describe_model(source);
+  const std::string cache = cache_folder_of(trained);
+  Task task = data_path.empty() ? training_task(trained, build, cache) : task_of_file(data_path, trained, build);
+  const auto is_trained =
+      trained.is_finetune() ? find_trained_examples(trained.run, task, tokenizer, build, cache) : std::nullopt;
+  return is_trained ? only_trained_examples(std::move(task), *is_trained, /*expects_all=*/data_path.empty()) : task;
+}
 
 ModelInputs calibration_batch(const Task& task, const Model& model) {
   constexpr std::int64_t kProbe = 64;

@@ -107,7 +107,7 @@ std::string scores_section(const std::filesystem::path& run, const ResultRecord&
   }
   const JsonFile file(run / kEvalResultsName);
   const JsonView& results = file.top();
-  if (results["step"].number() != static_cast<double>(record.best_step > 0 ? record.best_step : record.step)) {
+  if (results["step"].number() != static_cast<double>(record.weights_step())) {
     return {};
   }
   const std::vector<JsonView> models = results["models"].items();

@@ -4,7 +4,6 @@
 #include "rhea/core/log.h"
 #include "rhea/eval/scores/task_progress.h"
 #include "rhea/finetune/export/calibration_data.h"
-#include "rhea/finetune/export/export_run.h"
 #include "rhea/peft/lora.h"
 #include "rhea/pretrained/quantization/quantize_model.h"
 #include "rhea/tokenizers/tokenizer.h"
@@ -32,14 +31,13 @@ bool is_requantized(const Model& model, const TensorTypes& types) {
 }
 
 std::optional<ModelInputs> find_calibration_batch(const Model& model, const Pretrained& source, const std::string& data_path) {
-  const std::optional<fs::path> run = finetune_run_of(source.name);
-  if (!run && data_path.empty()) {
+  if (data_path.empty() && !describe_run(source.name).is_finetune()) {
     log_info("weights are rounded to nearest. To lose less, add --calibration FILE with typical chats or text");
     return std::nullopt;
   }
   const auto tokenizer = load_tokenizer(source.tokenizer);
   try {
-    const Task task = calibration_task(source, *tokenizer, run, data_path);
+    const Task task = calibration_task(source, *tokenizer, data_path);
     ModelInputs batch = calibration_batch(task, model);
     log_info("calibrating on {} tokens of {}, shared prefixes included", batch.tokens.numel(), task.dataset);
     if (!data_path.empty() && batch.tokens.numel() < model.shape().dim) {
@@ -121,19 +119,18 @@ Rounding quantize_for_export(Model& model, const Pretrained& source, const Quant
 }
 
 void check_quantized_export(const Pretrained& source, const fs::path& gguf, GgmlType type, Rounding rounding) {
-  const std::optional<fs::path> run = finetune_run_of(source.name);
-  if (!run) {
+  const std::string advice = fmt::format("To score it: rhea eval {} {} dataset.path=FILE", source.name, gguf.string());
+  if (!describe_run(source.name).is_finetune()) {
+    log_info("{} was not checked, because it does not come from a fine-tuning run. {}", gguf.string(), advice);
     return;
   }
-  try {
-    if (const auto loss = score_export(source, *run, gguf)) {
-      log_warning("{} is worse than {} beyond noise: {}. {}", gguf.string(), source.name, *loss, remedy_for(type, rounding));
-    } else {
-      log_info("on these examples, the export is no worse beyond noise");
-    }
-  } catch (const Error& error) {
-    log_warning("{0} was not scored: {1}. To score it: rhea eval {2} {0} dataset.path=FILE", gguf.string(), error.what(),
-                source.name);
+  const auto [status, reason] = check_export(source, gguf);
+  if (status == ExportCheck::Status::kFailed) {
+    log_warning("{} failed its check: {}, which is worse beyond noise. {}", gguf.string(), reason, remedy_for(type, rounding));
+  } else if (status == ExportCheck::Status::kNotChecked) {
+    log_warning("{} was not checked: {}. {}", gguf.string(), reason, advice);
+  } else {
+    log_info("{} passed its check: on these examples, it is no worse beyond noise", gguf.string());
   }
 }
 

@@ -21,7 +21,16 @@ enum class Rounding : std::uint8_t { kNearest, kCalibrated, kTrained };
 // Throws Error for a calibration file that cannot be used.
 Rounding quantize_for_export(Model& model, const Pretrained& source, const QuantizedExport& options);
 
-// Scores the written file of a fine-tune, and warns with the remedy if it is worse. Never fails for lack of data.
+struct ExportCheck {
+  enum class Status : std::uint8_t { kPassed, kNotChecked, kFailed };  // from best to worst
+  Status status = Status::kPassed;
+  std::string reason = {};
+};
+
+// Scores the written file of a fine-tuning run, and prints its scores beside those of `source`. Never throws for lack of data.
+ExportCheck check_export(const Pretrained& source, const std::filesystem::path& gguf);
+
+// Logs the answer of that check, with the remedy.
 void check_quantized_export(const Pretrained& source, const std::filesystem::path& gguf, GgmlType type, Rounding rounding);
 
 }  // namespace rhea

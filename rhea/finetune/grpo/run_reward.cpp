@@ -1,12 +1,12 @@
 #include "rhea/finetune/grpo/run_reward.h"
 
 #include "rhea/checkpoint/index.h"
-#include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/finetune/grpo/reward_metric.h"
 #include "rhea/finetune/grpo/rollout_steps.h"
+#include "rhea/pretrained/description.h"
 
 #include <algorithm>
 
@@ -16,8 +16,7 @@ namespace {
 constexpr std::int64_t kWholePrompt = 1 << 20;
 
 bool is_grpo_run(const std::string& model) {
-  const std::filesystem::path config = std::filesystem::path(model) / kConfigName;
-  return std::filesystem::exists(config) && declared_recipe(config) == "grpo";
+  return describe_run(model).recipe == "grpo";
 }
 
 // Returns why the run's reward is not applied unless it is asked for, if there is a reason.
@@ -32,37 +31,30 @@ std::string reason_to_ask(const std::filesystem::path& run, const GrpoSection& g
 }
 
 // A response would be compared with an empty text.
-void require_references(const std::string& run, const Task& task) {
+void require_references(const Task& task) {
   for (std::int64_t i = 0; i < task.size; ++i) {
     if (!task.example(i, kWholePrompt).reference.empty()) {
       return;
     }
   }
   fail_usage(
-      "these prompts have no reference answers, so only the reward of {} can score them: add eval.reward=true "
-      "(in Python, pass the function as `reward`)",
-      run);
+      "these prompts have no reference answers, so only the reward of a GRPO run can score them. Name the run in rhea eval and "
+      "add eval.reward=true (in Python, pass the function as `reward`)");
 }
 
-}  // namespace
-
-std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& task) {
+std::optional<Reward> find_run_reward(const EvalConfig& config, const Task& task) {
   const auto run = std::ranges::find_if(config.eval.models, is_grpo_run);
   const bool applies = run != config.eval.models.end() && (task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels);
   if (!applies && config.eval.reward == "true") {
     fail_usage("eval.reward=true needs a GRPO run among the models, and a task that generates responses");
   }
-  if (!applies) {
+  if (!applies || config.eval.reward == "false") {
     return std::nullopt;
   }
-  if (config.eval.reward == "false") {
-    require_references(*run, task);
-    return std::nullopt;
-  }
+  const std::filesystem::path folder = run_of_model(*run);
   GrpoSection grpo;
-  read_saved_config(grpo, std::filesystem::path(*run) / kConfigName);
-  if (const std::string reason = reason_to_ask(*run, grpo); config.eval.reward == "auto" && !reason.empty()) {
-    require_references(*run, task);
+  read_saved_config(grpo, folder / kConfigName);
+  if (const std::string reason = reason_to_ask(folder, grpo); config.eval.reward == "auto" && !reason.empty()) {
     log_info("{} is not scored by its reward, because {}. To apply it, add eval.reward=true", *run, reason);
     return std::nullopt;
   }
@@ -78,6 +70,16 @@ std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& tas
   }
   if (std::ranges::count_if(config.eval.models, is_grpo_run) > 1) {
     log_warning("all models are scored by the reward of {}, the first GRPO run", *run);
+  }
+  return reward;
+}
+
+}  // namespace
+
+std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& task) {
+  std::optional<Reward> reward = find_run_reward(config, task);
+  if (!reward && task.keeps_prompts) {
+    require_references(task);
   }
   return reward;
 }

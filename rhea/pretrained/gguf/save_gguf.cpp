@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/ops/quantize.h"
+#include "rhea/pretrained/description.h"
 #include "rhea/pretrained/gguf/export_prompt.h"
 #include "rhea/pretrained/gguf/gguf_family.h"
 #include "rhea/pretrained/gguf/gguf_metadata.h"
@@ -283,6 +284,9 @@ void save_gguf(const fs::path& path, const Model& model, const Pretrained& sourc
   GgufWriter writer;
   const std::vector<GgufTarget> targets = add_model(writer, model, args, format, types);
   add_metadata(writer, source, export_prompt(source), args, format, type);
+  if (const std::string description = description_json(describe_model(source), source); !description.empty()) {
+    writer.add(kGgufDescriptionKey, description);
+  }
   write_whole_file(path,
                    [&](const fs::path& unfinished) { write_and_read_back(unfinished, writer, targets, args, source.name); });
   if (const auto* decoder = std::get_if<DecoderArgs>(&args)) {

@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
+#include "rhea/pretrained/description.h"
 #include "rhea/pretrained/end_tokens.h"
 #include "rhea/pretrained/gguf/value_head_order.h"
 #include "rhea/pretrained/hf/config_json.h"
@@ -19,7 +20,6 @@
 #include <algorithm>
 #include <array>
 #include <utility>
-#include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/recorded_prompt.h"
 
 namespace rhea {
@@ -76,7 +76,8 @@ std::string config_text(const Pretrained& source, std::string_view dtype) {
   if (source.rope_factors == RopeFactors::kLong) {
     replace_short_factors(config);
   }
-  config.erase("auto_map");  // names Python files, which are not written
+  config.erase("_name_or_path");  // may be a local path
+  config.erase("auto_map");       // names Python files, which are not written
   if (const auto* decoder = std::get_if<DecoderArgs>(&source.args)) {
     config["tie_word_embeddings"] = decoder->tied;
   }
@@ -240,6 +241,11 @@ void write_tokenizer(const fs::path& folder, const Pretrained& source) {
 }
 
 void save_pretrained(const fs::path& folder, const Model& model, const Pretrained& source, at::ScalarType dtype) {
+  save_pretrained(folder, model, source, dtype, /*description=*/"");
+}
+
+void save_pretrained(const fs::path& folder, const Model& model, const Pretrained& source, at::ScalarType dtype,
+                     const std::string& description) {
   refuse_other_files(folder);
   const std::string config = config_text(source, dtype_name(dtype));
   const HfFormat& format = hf_family(source).hf;
@@ -247,14 +253,8 @@ void save_pretrained(const fs::path& folder, const Model& model, const Pretraine
   write_folder(folder, [&](const fs::path& unfinished) {
     write_file(unfinished / "config.json", config);
     write_tokenizer(unfinished, source);
-    if (!source.system_prompt.empty() || !source.chat_date.empty() || source.rope_factors != RopeFactors::kByContext) {
-      write_file(unfinished / kProvenanceName, provenance_json({.system_prompt = source.system_prompt,
-                                                                .chat_date = source.chat_date,
-                                                                .rope_factors = source.rope_factors,
-                                                                .thinking = source.thinking,
-                                                                .chat_template_kwargs = source.chat_template_kwargs,
-                                                                .tools = source.tools,
-                                                                .qat_type = source.qat_type}));
+    if (!(description + source.system_prompt + source.chat_date).empty() || source.rope_factors != RopeFactors::kByContext) {
+      write_file(unfinished / kProvenanceName, result_provenance_json({}, source, description));
     }
     write_weights(unfinished, targets, source, format, dtype);
   });

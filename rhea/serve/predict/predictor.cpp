@@ -1,29 +1,28 @@
 #include "rhea/serve/predict/predictor.h"
 
+#include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/thought_marks.h"
 #include "rhea/chat/tool_formats/text_parameters.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/pretrained/description.h"
 #include "rhea/serve/choice_decoder.h"
 #include "rhea/serve/load_models.h"
 
+#include <algorithm>
 #include <deque>
 
 namespace rhea {
 namespace {
 
-serve::ServedModel load_chat_model(const PredictConfig& config, c10::Device device) {
-  ServeConfig served;
-  served.models = {config.model};
-  served.with_base = false;
-  served.dtype = config.dtype;
-  served.max_batch = config.batch_size;
-  serve::ServedModel model = std::move(serve::load_models(served, device).front());
-  if (!model.chat) {
-    fail_usage("rhea predict needs a chat template: {}", model.no_chat_reason);
+// Training tokenized a prompt together with its response, whose first token may include the prompt's last space.
+std::vector<std::int32_t> encode_text_prompt(const serve::ServedModel& model, const std::string& text) {
+  std::vector<std::int32_t> ids = serve::encode_text(model, text, model.adds_bos);
+  if (text.ends_with(' ')) {
+    const std::vector<std::int32_t> continued = serve::encode_text(model, text + "a", model.adds_bos);
+    ids.erase(std::ranges::mismatch(ids, continued).in1, ids.end());
   }
-  model.engine.reset();  // each batch gets a new one
-  return model;
+  return ids;
 }
 
 void set_tool_options(const PromptRow& row, const std::string& default_tools, serve::OutputOptions& output) {
@@ -58,7 +57,20 @@ struct Predictor::OpenRow {
 };
 
 Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::Device device)
-    : config_(config), json_schema_(std::move(json_schema)), model_(load_chat_model(config, device)) {
+    : config_(config), json_schema_(std::move(json_schema)) {
+  const Pretrained source = open_pretrained(config.model);
+  ServeConfig served;
+  served.dtype = config.dtype;
+  served.max_batch = config.batch_size;
+  model_ = serve::load_one_model(served, source, device);
+  model_.engine.reset();  // each batch gets a new one
+  if (const Description trained = describe_model(source); trained.has_text_prompts()) {
+    model_.chat.reset();
+    model_.adds_bos = trained.dataset.add_bos == "auto" ? model_.tokenizer->adds_bos() : trained.dataset.add_bos == "true";
+    model_.grammars = std::make_shared<GrammarCompiler>(*model_.tokenizer, model_.defaults.end_tokens);
+  } else if (!model_.chat) {
+    fail_usage("rhea predict needs a chat template: {}", model_.no_chat_reason);
+  }
   if (!json_schema_.empty()) {
     model_.grammars->compile({.json_schema = json_schema_});  // its errors are not those of a row
   }
@@ -66,13 +78,13 @@ Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::
 
 // Throws Error if the row cannot be asked.
 Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
-  if (!row.defect.empty() || !model_.chat) {
+  if (!row.defect.empty()) {
     fail("{}", row.defect);
   }
-  const std::string text = model_.chat->render(row.messages, row.tools, {});
+  const std::string text = model_.chat ? model_.chat->render(row.messages, row.tools, {}) : content_text(row.messages.back());
   Request request = model_.defaults;
   if (!serve::exceeds_context(model_, text)) {
-    request.prompt = serve::encode_text(model_, text, /*with_bos=*/false);
+    request.prompt = model_.chat ? serve::encode_text(model_, text, /*with_bos=*/false) : encode_text_prompt(model_, text);
   }
   if (request.prompt.empty() || std::ssize(request.prompt) > model_.context) {
     fail("the prompt is longer than the model's context of {} tokens", model_.context);
@@ -85,8 +97,8 @@ Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
     request.repetition_penalty = 1;  // as in rhea eval
   }
   if (!json_schema_.empty()) {
-    request.grammar =
-        model_.grammars->compile({.json_schema = json_schema_, .thought = thought_shape(text, model_.chat->source())});
+    request.grammar = model_.grammars->compile(
+        {.json_schema = json_schema_, .thought = thought_shape(text, model_.chat ? model_.chat->source() : "")});
   }
   open.output.in_reasoning = response_begins_in_thought(text);
   set_tool_options(row, model_.tools, open.output);

@@ -1,4 +1,4 @@
-// Generates the responses to batches of rows, with the prompts of the server.
+// Generates the responses to batches of rows, with the prompts of the model's training.
 #pragma once
 
 #include "rhea/serve/predict/prompt_rows.h"
@@ -31,7 +31,7 @@ class Predictor {
 
   PredictConfig config_;
   std::string json_schema_;
-  serve::ServedModel model_;
+  serve::ServedModel model_;  // without `chat` if it was trained on text prompts
 };
 
 }  // namespace rhea

@@ -1,7 +1,5 @@
 #include "rhea/serve/predict/prompt_rows.h"
 
-#include "rhea/chat/messages.h"
-#include "rhea/config/finetune_config.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
@@ -9,9 +7,7 @@
 #include "rhea/data/files/text_encoding.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_reader.h"
-#include "rhea/data/sample_formats/chat_record.h"
-#include "rhea/eval/run_settings.h"
-#include "rhea/pretrained/finetune_run.h"
+#include "rhea/serve/predict/prompt_reader.h"
 
 #include <algorithm>
 
@@ -86,75 +82,16 @@ std::vector<std::string> visit_rows(const std::vector<SourceFile>& files, const 
   return warnings;
 }
 
-// Returns the entries of a fine-tuning run's column map that make the prompt.
-std::vector<std::string> trained_prompt_columns(const std::string& model) {
-  if (!is_finetune_run(model)) {
-    return {};
-  }
-  const DatasetConfig trained = read_finetune_config(model).dataset;
-  if (trained.format == "instruct") {
-    fail_usage("{} was trained with dataset.prompt_template, but rhea predict builds prompts only with a chat template", model);
-  }
-  std::vector<std::string> entries = trained.column_map;
-  std::erase_if(entries, [](const std::string& entry) {
-    const std::string field = entry.substr(0, entry.find('='));
-    return is_one_of_fields(field, kResponseNames) || field == "chosen" || field == "rejected";
-  });
-  return entries;
-}
-
-std::vector<std::string> column_map_for(const JsonView& record, const std::vector<std::string>& trained) {
-  const auto is_there = [&record](const std::string& entry) { return find_field(record, entry.substr(entry.find('=') + 1)); };
-  if (!trained.empty() && std::ranges::all_of(trained, [&](const std::string& entry) { return is_there(entry).has_value(); })) {
-    return trained;
-  }
-  const bool is_known = ChatRecordReader({}, /*reads_prompts=*/true).find_schema(record).has_value();
-  if (is_known) {
-    return {};
-  }
-  if (record.names().size() != 1) {
-    fail_usage("{}: which of the columns {} is the prompt? Add dataset.column_map=prompt=COLUMN", record.file(),
-               list_fields(record));
-  }
-  return {fmt::format("prompt={}", record.names().front())};
-}
-
-bool has_prompt_columns(const ChatRecordReader& reader, const JsonView& record) {
-  try {
-    return reader.find_schema(record).has_value();
-  } catch (const Error&) {  // a mapped column is missing
-    return false;
-  }
-}
-
-PromptRow read_prompt_row(const ChatRecordReader& reader, const JsonView& record, const std::string& system) {
-  ChatRecord chat = has_prompt_columns(reader, record) ? reader.read(record) : ChatRecord();
-  chat.messages.resize(chat.messages.size() - chat.reference_messages);
-  const std::string* first_role = chat.messages.empty() ? nullptr : role_of(chat.messages.front());
-  if (!system.empty() && first_role != nullptr && *first_role != "system") {
-    chat.messages.insert(chat.messages.begin(), make_message("system", system));
-  }
-  if (chat.messages.empty() && chat.defect.empty()) {
-    chat.defect = "it has no prompt";
-  }
-  return {.place = record.file(), .json = {}, .messages = std::move(chat.messages), .tools = chat.tools, .defect = chat.defect};
-}
-
 }  // namespace
 
 PromptRows::PromptRows(const PredictConfig& config)
-    : files_(find_sources({.paths = config.paths, .split = config.split, .subset = config.subset})),
-      column_map_(config.column_map),
-      system_(config.system) {
-  const std::vector<std::string> trained = trained_prompt_columns(config.model);
-  std::optional<ChatRecordReader> reader;
+    : files_(find_sources({.paths = config.paths, .split = config.split, .subset = config.subset})) {
   const std::vector<std::string> warnings = visit_rows(files_, [&](const std::string& /*json*/, const JsonView& record) {
-    if (!reader) {
-      column_map_ = column_map_.empty() ? column_map_for(record, trained) : column_map_;
-      reader.emplace(column_map_, /*reads_prompts=*/true).require_schema(record);
-    }
-    read_prompt_row(*reader, record, system_);
     add_columns(record.names());
+    if (!reader_) {
+      reader_ = std::make_shared<const PromptReader>(config, record);
+    }
+    (void)reader_->read(record);  // throws for a malformed row
     ++size_;
     return true;
   });
@@ -184,7 +121,6 @@ void PromptRows::add_columns(const std::vector<std::string_view>& names) {
 
 void PromptRows::for_each_batch(std::int64_t first, std::int64_t size,
                                 const std::function<bool(const std::vector<PromptRow>&)>& use) const {
-  const ChatRecordReader reader(column_map_, /*reads_prompts=*/true);
   std::vector<PromptRow> batch;
   std::int64_t index = -1;
   bool is_stopped = false;
@@ -192,7 +128,7 @@ void PromptRows::for_each_batch(std::int64_t first, std::int64_t size,
     if (++index < first) {
       return true;
     }
-    PromptRow& row = batch.emplace_back(read_prompt_row(reader, record, system_));
+    PromptRow& row = batch.emplace_back(reader_->read(record));
     row.index = index;
     row.json = json;
     if (std::ssize(batch) == size || index + 1 == size_) {

@@ -6,10 +6,13 @@
 #include "rhea/data/files/find_sources.h"
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
 namespace rhea {
+
+class PromptReader;
 
 struct PromptRow {
   std::int64_t index = 0;
@@ -36,8 +39,7 @@ class PromptRows {
   void add_columns(const std::vector<std::string_view>& names);
 
   std::vector<SourceFile> files_;
-  std::vector<std::string> column_map_;
-  std::string system_;
+  std::shared_ptr<const PromptReader> reader_;
   std::int64_t size_ = 0;
   std::vector<std::string> columns_;
 };

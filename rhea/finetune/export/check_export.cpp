@@ -1,0 +1,96 @@
+// Scores a quantized export beside the model that it was made from, on the run's held-out examples.
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/distributed/world.h"
+#include "rhea/finetune/export/calibration_data.h"
+#include "rhea/finetune/export/quantized_export.h"
+#include "rhea/finetune/score_models.h"
+#include "rhea/pretrained/gguf/gguf_model.h"
+
+#include <algorithm>
+#include <cmath>
+
+namespace rhea {
+namespace {
+
+Results score_export(const Pretrained& source, const std::filesystem::path& gguf) {
+  const Description trained = describe_model(source);
+  EvalConfig config;
+  static_cast<ScoringConfig&>(config.eval) = static_cast<const ScoringConfig&>(trained.eval);
+  config.eval.models = {trained.run.string()};
+  config.eval.with_base = false;
+  config.dataset.cache_folder = cache_folder_of(trained);
+  std::vector<Candidate> candidates = build_candidates(config);
+  candidates.front().name = source.name;
+  candidates.front().source = source;
+  candidates.push_back({.name = gguf.string(),
+                        .source = open_gguf(gguf),
+                        .tokenizer = load_tokenizer(source.tokenizer),
+                        .task = candidates.front().task});
+  return score_models(config, candidates, World({.device = "cpu"}));
+}
+
+std::string short_metric_text(const Metric& metric) {
+  return metric.is_fraction ? fmt::format("{:.1f} %", 100 * metric.value) : fmt::format("{:.4g}", metric.value);
+}
+
+// Returns the indices of the headline metric and of the loss, which needs fewer examples to tell. DPO's rewards are relative to
+// the first model, so they say nothing here.
+std::vector<std::size_t> telling_metrics(const std::vector<Metric>& metrics) {
+  std::vector<std::size_t> indices;
+  for (std::size_t i = 0; i < metrics.size(); ++i) {
+    const std::string& name = metrics[i].name;
+    if (!name.starts_with("reward_") && (indices.empty() || name == "loss" || name == "chosen_loss")) {
+      indices.push_back(i);
+    }
+  }
+  return indices;
+}
+
+ExportCheck compare_metric(const Metric& before, const Metric& after) {
+  constexpr std::size_t kFewestExamples = 6;  // with which a sign test can be significant
+  const Difference difference = paired_difference(before, after);
+  const double worsening = before.higher_is_better() ? -difference.value : difference.value;
+  // A paired test detects even a loss that is a thousandth higher, which nobody would notice.
+  const double negligible = before.is_fraction ? 0 : std::max(0.02 * std::abs(before.value), 0.005);
+  const double large = std::max(0.25 * std::abs(before.value), 0.1);
+  const std::string change =
+      fmt::format("{} goes from {} to {}", before.name, short_metric_text(before), short_metric_text(after));
+  if (!difference.is_within_noise && worsening > negligible) {
+    return {.status = ExportCheck::Status::kFailed, .reason = change};
+  }
+  if (before.deviations.size() < kFewestExamples || worsening > large) {
+    return {.status = ExportCheck::Status::kNotChecked, .reason = change + ", but there are too few examples to tell"};
+  }
+  return {};
+}
+
+ExportCheck compare_with_export(const ModelResults& original, const ModelResults& exported) {
+  std::string text = fmt::format("On {} held-out examples:\n", original.outcomes.size());
+  ExportCheck worst;
+  if (original.metrics.size() == 1 && original.metrics.front().value == 0) {
+    worst = {.status = ExportCheck::Status::kNotChecked, .reason = "the unquantized model earns no reward to compare with"};
+  }
+  for (const std::size_t i : telling_metrics(original.metrics)) {
+    for (const ModelResults* model : {&original, &exported}) {
+      text += fmt::format("  {} of {}: {}\n", model->metrics.at(i).name, model->name, metric_text(model->metrics.at(i)));
+    }
+    const ExportCheck check = compare_metric(original.metrics[i], exported.metrics.at(i));
+    worst = std::ranges::max(worst, check, {}, &ExportCheck::status);
+  }
+  print_wrapped(text);
+  return worst;
+}
+
+}  // namespace
+
+ExportCheck check_export(const Pretrained& source, const std::filesystem::path& gguf) {
+  try {
+    const Results results = score_export(source, gguf);
+    return compare_with_export(results.models().front(), results.models().back());
+  } catch (const Error& error) {
+    return {.status = ExportCheck::Status::kNotChecked, .reason = error.what()};
+  }
+}
+
+}  // namespace rhea

@@ -1,0 +1,15 @@
+// Scores models, for `rhea eval` and for the check of an export.
+#pragma once
+
+#include "rhea/eval/candidates.h"
+#include "rhea/eval/scores/results.h"
+
+namespace rhea {
+
+class World;
+
+// Loads one candidate at a time and runs its task. Adds the KL divergence from eval.teacher and, on rank 0, the reward of a GRPO
+// run. A collective. Throws Error if nothing can score the responses, or if a signal came.
+Results score_models(const EvalConfig& config, std::span<const Candidate> candidates, const World& world);
+
+}  // namespace rhea

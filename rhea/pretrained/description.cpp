@@ -1,0 +1,201 @@
+#include "rhea/pretrained/description.h"
+
+#include "rhea/checkpoint/index.h"
+#include "rhea/checkpoint/step_folders.h"
+#include "rhea/config/finetune_recipes.h"
+#include "rhea/config/recipe_name.h"
+#include "rhea/config/run_config.h"
+#include "rhea/core/files.h"
+#include "rhea/core/gguf.h"
+#include "rhea/core/json_view.h"
+#include "rhea/core/log.h"
+#include "rhea/pretrained/recorded_prompt.h"
+#include "rhea/pretrained/result_step.h"
+#include "rhea/tokenizers/tokenizer.h"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <array>
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+// The keys that travel with a model. None may hold a path or an example.
+constexpr auto kSharedKeys = std::to_array<std::string_view>(
+    {"result.recipe", "result.step", "dataset.format", "dataset.column_map", "dataset.prompt_template", "dataset.add_bos",
+     "validation.share", "validation.split_by", "validation.max_examples", "eval.kind", "eval.max_examples",
+     "eval.max_new_tokens", "eval.constrain"});
+
+std::vector<Key> shared_keys(Description& description) {
+  KeyTable table;
+  table.section("result", "");
+  table.add("recipe", &description.recipe, "");
+  table.add("step", &description.step, "", at_least(0));
+  description.dataset.declare(table);
+  description.validation.declare(table);
+  description.eval.declare(table);
+  std::vector<Key> keys = table.keys();
+  std::erase_if(keys, [](const Key& key) { return std::ranges::count(kSharedKeys, key.full_name()) == 0; });
+  return keys;
+}
+
+void set_from_json(Key& key, const JsonView& value) {
+  if (value.is_array()) {
+    std::vector<std::string> texts;
+    for (const JsonView& item : value.items()) {
+      texts.emplace_back(item.string());
+    }
+    key.set(texts, value.file());
+  } else if (value.is_string()) {
+    key.set(std::string(value.string()), value.file());
+  } else {
+    key.set_from_text(value.to_json(), value.file());
+  }
+}
+
+void read_shared_keys(const JsonView& json, Description& description) {
+  for (Key& key : shared_keys(description)) {
+    if (const auto value = json.find(key.full_name())) {
+      set_from_json(key, *value);
+    }
+  }
+  description.validation.enable = description.validation.enable || json.has("validation.share");
+}
+
+// Other programs leave a config.toml beside a model too.
+bool holds_run(const fs::path& folder) {
+  const fs::path config = folder / kConfigName;
+  return fs::exists(config) && (fs::exists(folder / kIndexName) || fs::exists(folder / kResultName) || run_folder_of(config));
+}
+
+// Returns the GGUF file or the folder that describes the weights. For a run's master weights, that is its model/.
+fs::path place_of_description(const Pretrained& source) {
+  if (!source.adapter.empty()) {
+    return source.adapter;
+  }
+  return fs::exists(fs::path(source.base) / kProvenanceName) ? fs::path(source.base) : source.tokenizer;
+}
+
+// Checkpoints and earlier results only name their template file.
+void warn_of_edited_template(const fs::path& file, const fs::path& weights) {
+  if (file.extension() == ".jinja" && fs::exists(file) && fs::last_write_time(file) > fs::last_write_time(weights)) {
+    log_warning("{} is newer than {}, which may have been trained on other prompts", file.string(), weights.string());
+  }
+}
+
+// Resolves what depends on this machine, or on a tokenizer that an export rewrites for chats.
+void resolve_text_prompt(DatasetConfig& dataset, const Pretrained& source) {
+  if (const fs::path file = dataset.prompt_template; file.extension() == ".jinja") {
+    dataset.prompt_template = fs::exists(file) ? read_file(file) : file.filename().string();
+  }
+  if (dataset.add_bos == "auto") {
+    dataset.add_bos = load_tokenizer(source.tokenizer)->adds_bos() ? "true" : "false";
+  }
+}
+
+}  // namespace
+
+bool has_prompt_template(const DatasetConfig& dataset) {
+  return dataset.format == "instruct" || dataset.prompt_template != DatasetConfig().prompt_template;
+}
+
+bool Description::is_finetune() const {
+  return find_finetune_recipe(recipe) != nullptr;
+}
+
+bool Description::has_text_prompts() const {
+  return has_prompt_template(dataset) || dataset.format.starts_with("preference_text");
+}
+
+fs::path run_of_model(const fs::path& model) {
+  if (!fs::is_directory(model)) {
+    return {};
+  }
+  if (holds_run(model)) {
+    return model;
+  }
+  if (const std::vector<std::int64_t> steps = list_complete_steps(model); !steps.empty()) {
+    return run_of_model(model / step_folder_name(steps.back()));
+  }
+  const fs::path result = fs::canonical(model);
+  const fs::path run = result.parent_path();
+  const bool is_result = result.filename() == kAdapterName || result.filename() == kModelName;
+  return is_result && holds_run(run) ? run : fs::path();
+}
+
+Description describe_run(const fs::path& model) {
+  Description description;
+  description.run = run_of_model(model);
+  if (description.run.empty()) {
+    return description;
+  }
+  const fs::path saved = description.run / kConfigName;
+  read_saved_config(description.dataset, saved);
+  read_saved_config(description.validation, saved);
+  std::string& format = description.dataset.format;
+  if ((format == "preference" || format == "preference_text") && !config_sets(saved, "validation.split_by")) {
+    format += "_v1";  // which reads pairs as the releases without that key did
+  }
+  description.recipe = "pretrain";
+  if (const FinetuneRecipe* recipe = finetune_recipe_of(saved)) {
+    const auto config = recipe->make_config();
+    read_saved_config(*config, saved);
+    description.recipe = recipe->name;
+    description.eval = config->resolved_eval();
+  }
+  return description;
+}
+
+Description describe_model(const Pretrained& source) {
+  const fs::path place = place_of_description(source);
+  Description description = describe_run(holds_run(source.name) ? fs::path(source.name) : place);
+  if (!description.run.empty()) {
+    const ResultRecord record = read_result_record(description.run).value_or(ResultRecord());
+    description.step = step_of(fs::canonical(place).filename().string()).value_or(record.weights_step());
+  }
+  if (is_gguf(place)) {
+    const GgufFile file(place);
+    const GgufValue* value = file.find(kGgufDescriptionKey);
+    std::string text(value != nullptr ? value->string() : "{}");
+    read_shared_keys(JsonParser().parse(source.name, text), description);
+  } else if (fs::exists(place / kProvenanceName)) {
+    const JsonFile file(place / kProvenanceName);
+    if (const auto json = file.top().find("description")) {
+      read_shared_keys(*json, description);
+    }
+  }
+  warn_of_edited_template(description.dataset.prompt_template, place);
+  return description;
+}
+
+std::string description_json(Description description, const Pretrained& source) {
+  if (!description.is_finetune() && description.dataset.format == "text") {
+    return {};
+  }
+  if (description.has_text_prompts()) {
+    resolve_text_prompt(description.dataset, source);
+  }
+  nlohmann::ordered_json json;
+  for (const Key& key : shared_keys(description)) {
+    if (key.section != "validation" || holds_out_examples(description.validation)) {
+      std::visit([&](const auto* value) { json[key.full_name()] = *value; }, key.field);
+    }
+  }
+  return json.dump(-1, ' ', /*ensure_ascii=*/false, nlohmann::ordered_json::error_handler_t::replace);
+}
+
+std::string result_provenance_json(Provenance base, const Pretrained& source, const std::string& description) {
+  copy_prompt_settings(source, base);
+  base.rope_factors = source.rope_factors;
+  base.qat_type = source.qat_type;
+  auto json = nlohmann::ordered_json::parse(provenance_json(base));
+  if (!description.empty()) {
+    json["description"] = nlohmann::ordered_json::parse(description);
+  }
+  return json.dump(2) + "\n";
+}
+
+}  // namespace rhea
