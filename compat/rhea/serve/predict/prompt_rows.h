@@ -1,0 +1,4 @@
+// Deprecated header. docs/upgrading.md names its replacement.
+#pragma once
+
+#include "rhea/predict/prompt_rows.h"

@@ -1,0 +1,1 @@
+rhea_module(predict TORCH LINK rhea_serve)
