@@ -80,7 +80,7 @@ def require_evaluated_export(folder, run, what):
     """The file has the loss that training measured. Returns its path."""
     path = run.with_suffix(".gguf")
     result = rhea("export", run, path, env=common.ONE_THREAD)
-    require(not warnings_of(result, "noise") and not warnings_of(result, "scored"), result.stderr)
+    require(not warnings_of(result, "noise") and "held-out examples:" in result.stdout, result.stderr)
     evaluated = json.loads((run / "eval/results.json").read_text())["models"][-1]["metrics"]["loss"]["value"]
     for found in scores(folder, run, path):
         require(abs(found["loss"] - evaluated) < 2e-4 * evaluated, f"{what}: loss {found['loss']}, but evaluated {evaluated}")
