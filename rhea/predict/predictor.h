@@ -1,7 +1,7 @@
-// Generates the responses to batches of rows, with the prompts of the server.
+// Generates the responses to batches of rows, with the prompts of the model's training.
 #pragma once
 
-#include "rhea/serve/predict/prompt_rows.h"
+#include "rhea/predict/prompt_rows.h"
 #include "rhea/serve/served_model.h"
 
 #include <c10/core/Device.h>
@@ -31,7 +31,7 @@ class Predictor {
 
   PredictConfig config_;
   std::string json_schema_;
-  serve::ServedModel model_;
+  serve::ServedModel model_;  // without `chat` if it was trained on text prompts
 };
 
 }  // namespace rhea
