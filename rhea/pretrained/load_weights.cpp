@@ -1,4 +1,5 @@
 #include "rhea/core/error.h"
+#include "rhea/ops/stochastic_rounding.h"
 #include "rhea/pretrained/long_rope.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/pretrained/provenance.h"
@@ -119,7 +120,8 @@ void train_weights(Model& model) {
     }
     at::Tensor& kept = is_sharded ? parameter.shard : parameter.tensor;
     // A copy in any case: the mapped file cannot be written to.
-    kept = values.to(parameter.trained_dtype, /*non_blocking=*/false, /*copy=*/true, at::MemoryFormat::Contiguous);
+    kept = values.new_empty(values.sizes(), values.options().dtype(parameter.trained_dtype));
+    ops::copy_weights(kept, values);
     kept.set_requires_grad(true);
     parameter.blocks.reset();
     if (stored.is_cpu()) {
