@@ -19,7 +19,7 @@
 #include <rhea/pretrained/pretrained.h>
 #include <rhea/pretrained/writer.h>
 #include <rhea/tokenizers/token_decoder.h>
-#include <rhea/train/program.h>
+#include <rhea/inference/program.h>
 
 #include <algorithm>
 

@@ -15,7 +15,7 @@
 #include <rhea/tokenizers/text_stream.h>
 #include <rhea/tokenizers/token_decoder.h>
 #include <rhea/tokenizers/tokenizer.h>
-#include <rhea/train/program.h>
+#include <rhea/inference/program.h>
 
 #include <rhea/chat/terminal_text.h>
 #include <unistd.h>

@@ -82,7 +82,7 @@ def test_a_replica_that_rejoins_gets_the_average(root, monkeypatch):
     own = "training.steps=1000000 training.global_batch_size=2 checkpoint.interval=50 checkpoint.keep_latest_k=0".split()
     job = FinetuneJob(root, "job", settings(root, *own), replicas=2)
     job.kill(1)
-    job.wait_for(lambda: logged_step(job.run(0)) > 5, "steps of one replica")
+    job.wait_for(lambda: logged_step(job.run(0)) > 5, "steps of one replica", alive=[0])
     job.processes[1] = job.start(1)
     job.wait_for(lambda: logged_step(job.run(1)) > 0, "the heal")
     step = (logged_step(job.run(1)) // 50 + 1) * 50

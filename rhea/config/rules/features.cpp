@@ -23,11 +23,11 @@ RunFeatures::RunFeatures(const TrainConfig& config) {
 void RunFeatures::add_compute(const TrainConfig& config) {
   using enum RunFeature;
   const ParallelismConfig& parallelism = config.parallelism;
-  add(kTensorParallel, "parallelism.tensor_parallel_degree", parallelism.tensor_parallel_degree > 1);
-  add(kPipelineParallel, "parallelism.pipeline_parallel_degree", parallelism.pipeline_parallel_degree > 1);
-  add(kContextParallel, "parallelism.context_parallel_degree", parallelism.context_parallel_degree > 1);
-  add(kExpertParallel, "parallelism.expert_parallel_degree", parallelism.expert_parallel_degree > 1);
-  add(kFsdp, "parallelism.data_parallel_shard_degree", parallelism.data_parallel_shard_degree != 1 || has(kExpertParallel));
+  add(kTensorParallelism, "parallelism.tensor_parallel_degree", parallelism.tensor_parallel_degree > 1);
+  add(kPipelineParallelism, "parallelism.pipeline_parallel_degree", parallelism.pipeline_parallel_degree > 1);
+  add(kContextParallelism, "parallelism.context_parallel_degree", parallelism.context_parallel_degree > 1);
+  add(kExpertParallelism, "parallelism.expert_parallel_degree", parallelism.expert_parallel_degree > 1);
+  add(kFsdp, "parallelism.data_parallel_shard_degree", parallelism.data_parallel_shard_degree != 1 || has(kExpertParallelism));
   add(kReplicatedBase, "parallelism.frozen_weights=replicate", parallelism.frozen_weights == "replicate");
 
   add(kBf16Weights, "training.dtype=bfloat16", config.training.dtype == "bfloat16");

@@ -13,10 +13,10 @@ struct TrainConfig;
 enum class RunFeature : std::uint8_t {
   // Parallelism
   kFsdp,
-  kTensorParallel,
-  kPipelineParallel,
-  kContextParallel,
-  kExpertParallel,
+  kTensorParallelism,
+  kPipelineParallelism,
+  kContextParallelism,
+  kExpertParallelism,
   kReplicatedBase,
   // Precision and optimizer
   kBf16Weights,

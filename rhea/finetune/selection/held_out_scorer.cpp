@@ -65,7 +65,7 @@ OmittedTargets find_omitted_targets(const DataLoader& validation) {
         continue;
       }
       const TargetSpan targets = corpus->targets(document);
-      const std::int64_t length = corpus->tokens(document).size();
+      const std::int64_t length = corpus->length(document);
       int responses = 0;
       for (std::int64_t i = 1; i < length; ++i) {
         responses += targets[i] && !targets[i - 1] ? 1 : 0;
