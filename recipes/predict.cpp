@@ -9,7 +9,7 @@
 #include <rhea/distributed/world.h>
 #include <rhea/eval/scores/task_progress.h>
 #include <rhea/inference/program.h>
-#include <rhea/predict/prediction_file.h>
+#include <rhea/serve/predict/prediction_file.h>
 
 using namespace rhea;
 

@@ -24,7 +24,6 @@ add_subdirectory(eval)
 add_subdirectory(finetune)
 add_subdirectory(ft)
 add_subdirectory(serve)
-add_subdirectory(predict)
 
 # librhea.so: all modules in one shared library. Recipes link it, in this tree and outside.
 get_property(light_modules GLOBAL PROPERTY RHEA_LIGHT_MODULES)

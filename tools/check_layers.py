@@ -19,7 +19,6 @@ LAYERS = [
     ["train", "eval"],
     ["finetune"],
     ["ft", "serve"],
-    ["predict"],
 ]
 LEVEL = {module: level for level, modules in enumerate(LAYERS) for module in modules}
 INCLUDE = re.compile(r'#include\s+[<"]rhea/([a-z_]+)/')

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "rhea/data/sample_formats/sample_format.h"
-#include "rhea/predict/prompt_rows.h"
+#include "rhea/serve/predict/prompt_rows.h"
 
 namespace rhea {
 

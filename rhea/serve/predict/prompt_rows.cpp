@@ -1,4 +1,4 @@
-#include "rhea/predict/prompt_rows.h"
+#include "rhea/serve/predict/prompt_rows.h"
 
 #include "rhea/core/json_string.h"
 #include "rhea/core/log.h"
@@ -7,7 +7,7 @@
 #include "rhea/data/files/text_encoding.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_reader.h"
-#include "rhea/predict/prompt_reader.h"
+#include "rhea/serve/predict/prompt_reader.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "rhea/predict/prompt_reader.h"
+#include "rhea/serve/predict/prompt_reader.h"
 
 #include "rhea/chat/messages.h"
 #include "rhea/core/json_string.h"

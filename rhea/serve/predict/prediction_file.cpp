@@ -1,4 +1,4 @@
-#include "rhea/predict/prediction_file.h"
+#include "rhea/serve/predict/prediction_file.h"
 
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
@@ -6,7 +6,7 @@
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
-#include "rhea/predict/prompt_reader.h"
+#include "rhea/serve/predict/prompt_reader.h"
 
 #include <fcntl.h>
 #include <fmt/ranges.h>

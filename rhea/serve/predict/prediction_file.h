@@ -3,7 +3,7 @@
 #pragma once
 
 #include "rhea/core/file_lock.h"
-#include "rhea/predict/predictor.h"
+#include "rhea/serve/predict/predictor.h"
 
 #include <filesystem>
 #include <memory>

@@ -1,4 +1,4 @@
-#include "rhea/predict/predictor.h"
+#include "rhea/serve/predict/predictor.h"
 
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/thought_marks.h"

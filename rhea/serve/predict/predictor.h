@@ -1,7 +1,7 @@
 // Generates the responses to batches of rows, with the prompts of the model's training.
 #pragma once
 
-#include "rhea/predict/prompt_rows.h"
+#include "rhea/serve/predict/prompt_rows.h"
 #include "rhea/serve/served_model.h"
 
 #include <c10/core/Device.h>

@@ -1,1 +1,0 @@
-rhea_module(predict TORCH LINK rhea_serve)
