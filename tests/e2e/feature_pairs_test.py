@@ -34,6 +34,7 @@ def workshop(tmp_path_factory):
             pathlib.Path(f"{name}.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records))
         _, settings = command_of({"pretrain"}, "experts")
         rhea("pretrain", *settings, "model.name=qwen3_moe")
+        rhea("export", "experts", "exported_experts")  # which have no load-balancing loss
         yield
 
 
@@ -41,7 +42,7 @@ def model_settings(names):
     has_experts = table.EXPERT in names
     if "fine-tuning" in table.implied(names):
         tokens = "<|im_end|>" if "optimizer.embedding_lr_ratio" in names else "none"
-        return f"model.path={'experts' if has_experts else 'wide'} adapter.train_tokens={tokens} result.answers=0"
+        return f"model.path={'exported_experts' if has_experts else 'wide'} adapter.train_tokens={tokens} result.answers=0"
     family = "qwen3_moe" if has_experts else "llama3"
     flavor = "debugmodel" if {table.TENSOR, "optimizer.name=AdamW8bit"} <= names else "debugmodel_tiny"
     return f"model.name={family} model.flavor={flavor} model.vocab_size=272 tokenizer.path=narrow"

@@ -132,8 +132,23 @@ void resolve_find_length(FinetuneConfig& config, const KeyTable& keys, const std
   }
 }
 
+// A run that goes on from another with the same file keeps its split. Any other would hold out examples that were trained on.
+std::string inherited_split(const FinetuneConfig& config) {
+  const std::string& initial = config.checkpoint.initial_load_path;
+  const std::filesystem::path start = initial.empty() ? config.model.path : initial;
+  for (const char* run : {".", "..", "../.."}) {
+    const std::optional<FinetuneConfig> parent = resumed_config(start / run);
+    if (parent &&
+        std::filesystem::path(parent->dataset.path).filename() == std::filesystem::path(config.dataset.path).filename()) {
+      return parent->validation.split_by;
+    }
+  }
+  return config.validation.split_by;
+}
+
 ValidationConfig with_new_validation_defaults(const FinetuneConfig& config, const KeyTable& keys) {
   ValidationConfig validation = config.validation;
+  validation.split_by = inherited_split(config);
   if (!config.dependent_defaults.finds_length) {
     return validation;
   }

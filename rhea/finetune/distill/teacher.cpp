@@ -29,7 +29,10 @@ Pretrained open_teacher(const FinetuneConfig& config, const Tokenizer& tokenizer
   }
   require_input_survives(config, "distill.teacher", name);
   Pretrained source = needs_weights ? open_pretrained(name) : open_model_header(name, /*needs_tokenizer=*/true);
-  require_same_vocabulary(name, *load_tokenizer(source.tokenizer), config.model.path, tokenizer);
+  const auto vocab_size = [](const auto& args) { return args.vocab_size; };
+  const std::int64_t size =
+      std::max(std::visit(vocab_size, source.args), std::visit(vocab_size, read_model_args(config.model.path)));
+  require_same_vocabulary(name, *load_tokenizer(source.tokenizer), config.model.path, tokenizer, size);
   return source;
 }
 
