@@ -136,10 +136,10 @@ void resolve_find_length(FinetuneConfig& config, const KeyTable& keys, const std
 std::string inherited_split(const FinetuneConfig& config) {
   const std::string& initial = config.checkpoint.initial_load_path;
   const std::filesystem::path start = initial.empty() ? config.model.path : initial;
+  const auto file_name = [](const std::string& path) { return std::filesystem::path(path).filename(); };
   for (const char* run : {".", "..", "../.."}) {
     const std::optional<FinetuneConfig> parent = resumed_config(start / run);
-    if (parent &&
-        std::filesystem::path(parent->dataset.path).filename() == std::filesystem::path(config.dataset.path).filename()) {
+    if (parent && std::ranges::equal(parent->dataset.path, config.dataset.path, {}, file_name, file_name)) {
       return parent->validation.split_by;
     }
   }
