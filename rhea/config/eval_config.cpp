@@ -62,7 +62,8 @@ void check_task(const EvalConfig& config) {
 // Without dataset.path, runs are scored on the examples that they held out, read as they read them.
 void check_held_out_evaluation(const EvalConfig& config) {
   const auto is_run = [](const std::string& model) {
-    return run_folder_of(std::filesystem::path(model) / "config.toml").has_value();
+    const std::filesystem::path folder = model;  // or its adapter/ or model/
+    return run_folder_of(folder / "config.toml") || std::filesystem::exists(folder / "../result.json");
   };
   if (std::ranges::none_of(config.eval.models, is_run)) {
     fail_usage("dataset.path is not set: name the examples (dataset.path=test.csv), or a standard task (--config eval/arc_easy)");

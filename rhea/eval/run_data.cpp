@@ -170,7 +170,10 @@ bool has_framed_text(const TrainedExamples& record, const Example& text, const T
 std::vector<EvalConfig> on_validation_sets(const EvalConfig& config, const std::vector<Description>& descriptions) {
   const std::vector<std::string>& models = config.eval.models;
   const auto is_run = [](const std::string& model) { return run_folder_of(fs::path(model) / kConfigName).has_value(); };
-  const auto first_run = std::ranges::find_if(models, is_run);
+  auto first_run = std::ranges::find_if(models, is_run);
+  if (first_run == models.end()) {
+    first_run = std::ranges::find_if(models, [](const std::string& model) { return !run_of_model(model).empty(); });
+  }
   if (first_run == models.end()) {
     fail_usage("{} is not in the folder of its run, which knows the held-out examples", models.front());
   }

@@ -81,8 +81,9 @@ fs::path place_of_description(const Pretrained& source) {
 
 // Checkpoints and earlier results only name their template file.
 void warn_of_edited_template(const fs::path& file, const fs::path& weights) {
-  if (file.extension() == ".jinja" && fs::exists(file) && fs::last_write_time(file) > fs::last_write_time(weights)) {
-    log_warning("{} is newer than {}, which may have been trained on other prompts", file.string(), weights.string());
+  if (file.extension() == ".jinja" && fs::exists(file) && fs::exists(weights) &&
+      fs::last_write_time(file) > fs::last_write_time(weights)) {
+    log_warning("{} is newer than {}: the model may have been trained on other prompts", file.string(), weights.string());
   }
 }
 
@@ -176,6 +177,7 @@ std::string description_json(Description description, const Pretrained& source) 
     return {};
   }
   if (description.has_text_prompts()) {
+    warn_of_edited_template(description.dataset.prompt_template, description.run / kConfigName);
     resolve_text_prompt(description.dataset, source);
   }
   nlohmann::ordered_json json;

@@ -73,7 +73,11 @@ Pretrained open_master_weights(const fs::path& checkpoint, Pretrained rounded) {
 // Prefers the weights that the run has selected so far to its last ones.
 Pretrained open_unfinished_run(const fs::path& run, const fs::path& newest) {
   const std::vector<std::int64_t> best = list_complete_steps(run / "best");
-  const fs::path weights = best.empty() || best.back() == 0 ? newest : run / "best" / step_folder_name(best.back());
+  fs::path weights = best.empty() || best.back() == 0 ? newest : run / "best" / step_folder_name(best.back());
+  const auto data_of = [](const fs::path& folder) { return read_provenance(folder).value_or(Provenance()).data_fingerprint; };
+  if (data_of(weights) != data_of(newest)) {
+    weights = newest;
+  }
   log_warning("{0} has not finished: using {1}. To finish it: rhea resume {0}", run.string(), weights.string());
   return open_finetune_checkpoint(weights);
 }

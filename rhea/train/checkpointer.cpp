@@ -106,14 +106,7 @@ std::optional<std::int64_t> Checkpointer::load(const TrainingState& state) {
   while (!restore_newest(state)) {
     folder_.look_again();
   }
-  if (start.resumes && config_.checkpoint.load_step != state.progress.step) {
-    folder_.stop_if_complete(start.checkpoints.front(), /*epochs_are_over=*/state.loader.steps_left() == 0);
-  }
-  const std::string limit = reason_to_stop(state.progress, build_budget(config_.training));
-  if (!limit.empty() && !start.checkpoints.empty() && identity().has_other_data_than(start.checkpoints.front())) {
-    fail_usage("{} has reached {}, so no step would train on the new data. Raise that limit", start.checkpoints.front().string(),
-               limit);
-  }
+  folder_.require_work(state.progress, state.loader);
   check_disk_space(config_, state, layout_, world_, text_);
   world_.wait_for_all();
   folder_.begin(state.progress.step);
@@ -168,15 +161,8 @@ void Checkpointer::restore_from(const TrainingState& state, const fs::path& chec
     log_info("started from {} (weights only)", checkpoint.string());
     return;
   }
-  try {
-    restore(state, checkpoint, start.exclude);
-  } catch (const Error&) {
-    // A repeated command does not reset the data position again, unless the data has changed again.
-    if (!start.exclude.empty() || std::ranges::count(config_.checkpoint.exclude_from_loading, "data") == 0) {
-      throw;
-    }
-    restore(state, checkpoint, {"data"});
-  }
+  const bool may_restart_data = std::ranges::count(config_.checkpoint.exclude_from_loading, "data") > 0;
+  restore(state, checkpoint, may_restart_data ? folder_.seek(state.loader) : start.exclude);
   log_info("{} from {} after step {}", start.resumes ? "resumed" : "started", checkpoint.string(), state.progress.step);
 }
 

@@ -28,9 +28,11 @@
 
 namespace rhea {
 
+class DataLoader;
 class World;
 struct FinetuneConfig;
 struct PretrainConfig;
+struct Progress;
 struct TrainConfig;
 struct VerifiedSteps;
 
@@ -80,6 +82,11 @@ class RunFolder {
   // Throws Stopped if the run ended with this checkpoint, or UsageError if it did so with different settings. Only the data
   // loader knows whether the epochs are over.
   void stop_if_complete(const std::filesystem::path& checkpoint, bool epochs_are_over = false) const;
+
+  // Moves the loader to its saved position, unless the data restarts. Returns what is not to be restored.
+  std::vector<std::string> seek(DataLoader& loader) const;
+  // Throws like stop_if_complete() if a run that starts in this state has nothing to do.
+  void require_work(const Progress& progress, const DataLoader& loader) const;
 
   // The run begins after `step`. Moves aside what does not belong to it: later checkpoints, or an earlier run's files.
   void begin(std::int64_t step);

@@ -97,11 +97,13 @@ def test_an_edited_validation_file_is_scored_again(tmp_path, run):
 def test_a_finished_run_notices_an_edited_reward_script(tmp_path, run):
     command = ["grpo", "model.path=base", "dataset.path=held_out.jsonl", "job.dump_folder=grpo", "training.steps=1"]
     command += ["training.seq_len=64", "grpo.max_new_tokens=2", "grpo.rewards=program", "grpo.reward_command=sh reward.sh"]
+    command += ["validation.path=held_out.jsonl"]
     (tmp_path / "reward.sh").write_text("while read -r line; do echo 1; done")
     rhea(*command, cwd=tmp_path)
     (tmp_path / "reward.sh").write_text("while read -r line; do echo 2; done")
-    result = rhea(*command, cwd=tmp_path, check=False)
-    assert result.returncode == 2 and "the reward program has changed" in result.stderr
+    for overrides in ([], ["result.merged_model=true"]):
+        result = rhea(*command, *overrides, cwd=tmp_path, check=False)
+        assert result.returncode == 2 and "the reward program has changed" in result.stderr
 
 
 def test_the_texts_of_a_mixture_count_for_its_length_and_verdict(tmp_path, run):
@@ -135,3 +137,47 @@ def test_a_finished_replica_writes_results_without_a_lighthouse(tmp_path, run, m
     job.wait_for_the_end()
     rhea("resume", job.run(0), "result.merged_model=true", timeout=30)
     assert (job.run(0) / "model/model.safetensors").exists()
+
+
+def test_edited_example_weights_are_other_data(tmp_path, run):
+    def write_weights(good, bad):
+        answers = [("abcdabcd", good), ("wxyzwxyz", bad)] * 20
+        records = ({"prompt": f"Q{i}", "completion": text, "w": weight} for i, (text, weight) in enumerate(answers))
+        (tmp_path / "data.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records))
+
+    own = ["dataset.weight_column=w", "dataset.epochs=2", "eval.keep_best=true", "eval.freq=10", "eval.metric=loss"]
+    write_weights(9, 0.01)
+    before = tensors(train(tmp_path, "weighted", *own) / "adapter")
+    write_weights(0.01, 9)
+    assert tensors(train(tmp_path, "weighted", *own, "checkpoint.exclude_from_loading=data") / "adapter") != before
+
+
+def test_the_best_weights_return_with_their_data(tmp_path, run):
+    own = ["dataset.epochs=1", "eval.keep_best=true", "eval.freq=5", "eval.metric=loss", "checkpoint.keep_latest_k=0"]
+    worse = train(tmp_path, "worse", *own)
+    best, last = tensors(worse / "adapter"), result_of(worse)["step"]
+    assert result_of(worse)["best_step"] < last
+    other = ["dataset.path=held_out.jsonl", "checkpoint.exclude_from_loading=data"]
+    shutil.rmtree(worse / f"checkpoint/step-{result_of(train(tmp_path, 'worse', *own, *other))['step']}")
+    assert tensors(train(tmp_path, "worse", *own) / "adapter") == best
+
+
+@pytest.mark.parametrize("command", ["finetune", "validate"])
+def test_a_repeated_restart_of_the_data_is_a_finished_run(tmp_path, run, command):
+    restart = ["checkpoint.exclude_from_loading=data", "dataset.epochs=2"]
+    train(tmp_path, "run", *restart)
+    for change, words in (("optimizer.lr=1e-4", "other settings"), ("dataset.epochs=1", "beyond dataset.epochs")):
+        result = rerun(command, tmp_path, *restart, change)
+        assert result.returncode == 2 and words in result.stderr
+
+
+def test_an_adapter_is_scored_on_what_its_run_held_out(tmp_path, run):
+    rhea("eval", run / "adapter", "eval.output=scores", cwd=tmp_path)
+    assert "Q211" in (tmp_path / "scores/examples.jsonl").read_text()
+
+
+def test_a_run_keeps_the_split_of_the_run_that_it_starts_from(tmp_path, run):
+    own = ["validation.path=", "training.steps=2"]
+    train(tmp_path, "parent", *own, "validation.split_by=prompt_text")
+    child = train(tmp_path, "child", *own, "model.path=parent/adapter")
+    assert 'split_by = "prompt_text"' in (child / "config.toml").read_text()

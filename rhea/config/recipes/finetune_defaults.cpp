@@ -117,6 +117,11 @@ void resolve_find_length(FinetuneConfig& config, const KeyTable& keys, const std
   if (!keys.is_given("eval.find_length")) {
     finds_length = saved ? saved->training.find_length : finds_length_by_default(config, keys);
   }
+  std::vector<std::string>& excluded = config.checkpoint.exclude_from_loading;
+  const bool searches_on = saved && saved->training.find_length && config.dataset.epochs < 0 && config.checkpoint.load_step < 0;
+  if (searches_on && RunFeatures(*saved).has(RunFeature::kRestartedData) && excluded == saved->checkpoint.exclude_from_loading) {
+    excluded.clear();  // release ead3562 has applied it, and went on with the search
+  }
   const RunFeatures features(config);
   const bool has_new_length = config.dataset.epochs >= 0 || features.has(RunFeature::kRestartedData);
   if (has_new_length && !is_asked_for(keys, "eval.find_length")) {

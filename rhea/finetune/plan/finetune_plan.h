@@ -12,10 +12,10 @@ namespace rhea {
 class FinetunePlan : public TrainingPlan {
  public:
   FinetunePlan(const FinetuneConfig& config, const World& world, const DryRun* dry_run = nullptr);
+  FinetunePlan(const FinetuneConfig&, World&&) = delete;
 
-  [[nodiscard]] const FinetuneConfig& config() const {
-    return static_cast<const FinetuneConfig&>(*config_);
-  }  // NOLINT(bugprone-derived-method-shadowing-base-method)
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method)
+  [[nodiscard]] const FinetuneConfig& config() const { return static_cast<const FinetuneConfig&>(*config_); }
   [[nodiscard]] const Pretrained& base() const { return base_; }
   [[nodiscard]] const Provenance& provenance() const { return provenance_; }
   [[nodiscard]] const Pretrained& teacher() const { return teacher_; }  // if the config has one

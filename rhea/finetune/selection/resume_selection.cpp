@@ -283,12 +283,14 @@ bool BestWeights::resume_selection() {
     return false;
   }
   require_copy_of_results(plan);
-  for (const SavedWeights& weights : weights_in_best(folder_ / kBestName)) {
-    if (parts_.checkpointer.identity().has_other_data_than(weights.path)) {
-      plan.discarded.push_back(weights);
-    }
-  }
+  std::vector<SavedWeights> of_other_data = weights_in_best(folder_ / kBestName);
+  std::erase_if(of_other_data, [this](const SavedWeights& weights) {
+    return weights.place != SavedWeights::Place::kBest || !parts_.checkpointer.identity().has_other_data_than(weights.path);
+  });
   parts_.world.wait_for_all();  // every rank has read the files before rank 0 changes them
+  for (const SavedWeights& weights : of_other_data) {
+    set_aside(weights, kFormerSuffix);  // they compete again if their data returns
+  }
   adopt_history(plan);
   adopt_best(plan);
   return true;

@@ -5,9 +5,10 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/train/memory/memory_check.h"
 #include "rhea/train/plan/dry_run.h"
+#include "rhea/train/progress.h"
+#include "rhea/train/training_state.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 namespace rhea {
 namespace {
@@ -93,14 +94,11 @@ void check_resume(const TrainingPlan& plan, const DataLoaders& loaders) {
   if (start.checkpoints.empty() || start.model_only) {
     return;
   }
-  const CheckpointIndex index = read_checkpoint_index(start.checkpoints.front());
-  if (!plan.has(RunFeature::kRestartedData)) {
-    loaders.training().seek(data_position_from_json(nlohmann::json::parse(index.values_json).at("data").dump()));
-  }
-  if (start.resumes && plan.config().checkpoint.load_step != index.step) {
+  plan.folder().seek(loaders.training());
+  if (!plan.config().base_model().empty()) {
     plan.folder().identity().set_data(loaders.training(), loaders.validation());
-    plan.folder().stop_if_complete(start.checkpoints.front(), /*epochs_are_over=*/loaders.training().steps_left() == 0);
   }
+  plan.folder().require_work(progress_of(read_checkpoint_index(start.checkpoints.front()).values_json), loaders.training());
 }
 
 }  // namespace rhea

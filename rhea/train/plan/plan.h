@@ -47,9 +47,9 @@ class TrainingPlan {
 class PretrainPlan : public TrainingPlan {
  public:
   PretrainPlan(const PretrainConfig& config, const World& world, const DryRun* dry_run = nullptr);
-  [[nodiscard]] const PretrainConfig& config() const {
-    return static_cast<const PretrainConfig&>(*config_);
-  }  // NOLINT(bugprone-derived-method-shadowing-base-method)
+  PretrainPlan(const PretrainConfig&, World&&) = delete;
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method)
+  [[nodiscard]] const PretrainConfig& config() const { return static_cast<const PretrainConfig&>(*config_); }
 };
 
 class DataLoaders {

@@ -11,6 +11,7 @@
 #include <ATen/ops/from_blob.h>
 #include <algorithm>
 #include <exception>
+#include <utility>
 
 namespace rhea {
 namespace {
@@ -157,18 +158,22 @@ void TrainingRun::require_replicated_state() {
 }
 
 bool should_continue_training(TrainingRun& run) {
+  if (run.updated_step_ >= 0 && !std::exchange(run.has_compared_state_, true)) {
+    run.require_replicated_state();  // which may have started from zeros
+  }
   return should_continue_training(run.progress(), run.context().budget);
 }
 
-std::vector<Microbatch> begin_step(TrainingRun& run) {
+std::optional<std::vector<Batch>> begin_step(TrainingRun& run, LrSchedule& schedule) {
   if (run.updated_step_ == run.progress_.step) {
     fail("the recipe has not called end_step() after run_optimizer_step(), so no step would be counted or saved");
   }
-  if (++run.steps_begun_ == 2) {
-    run.require_replicated_state();  // which may have started from zeros
-  }
-  const auto batches = begin_step(run.context_, run.schedule_);
-  return batches ? to_microbatches(*batches, run.context_) : std::vector<Microbatch>();
+  return begin_step(run.context_, schedule);
+}
+
+std::vector<Microbatch> begin_step(TrainingRun& run) {
+  const auto batches = begin_step(run, run.schedule());
+  return batches ? to_microbatches(*batches, run.context()) : std::vector<Microbatch>();
 }
 
 StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> microbatches, const LossFunction& loss) {

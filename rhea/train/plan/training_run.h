@@ -13,6 +13,7 @@ class TrainingRun {
   // Restores the parts from the plan's checkpoint, if it has one, and opens the logs. All must outlive the run. A collective.
   TrainingRun(const TrainingPlan& plan, const DataLoaders& loaders, TrainableModel& model, Optimizer& optimizer,
               Optimizer* outer_optimizer = nullptr);
+  TrainingRun(const TrainingPlan&, DataLoaders&&, TrainableModel&, Optimizer&, Optimizer* = nullptr) = delete;
   TrainingRun(const TrainingRun&) = delete;
   TrainingRun& operator=(const TrainingRun&) = delete;
   ~TrainingRun() noexcept(false);  // throws Error if the recipe has not called end_run()
@@ -34,7 +35,8 @@ class TrainingRun {
   operator RunContext&() { return context_; }
 
  private:
-  friend std::vector<Microbatch> begin_step(TrainingRun& run);
+  friend bool should_continue_training(TrainingRun& run);
+  friend std::optional<std::vector<Batch>> begin_step(TrainingRun& run, LrSchedule& schedule);
   friend Update run_optimizer_step(TrainingRun& run, double lr, const StepTotals& totals);
 
   void add_state(const std::string& name, const std::function<TensorMap()>& read);
@@ -47,13 +49,15 @@ class TrainingRun {
   TrainingState state_;
   RunContext context_;
   std::int64_t updated_step_ = -1;
-  std::int64_t steps_begun_ = 0;
+  bool has_compared_state_ = false;
 };
 
 // Returns false at a limit of the run, or after a stop signal.
 bool should_continue_training(TrainingRun& run);
 // Returns this rank's microbatches of the next step; none when the epochs are over.
 std::vector<Microbatch> begin_step(TrainingRun& run);
+// Returns them as the loader made them.
+std::optional<std::vector<Batch>> begin_step(TrainingRun& run, LrSchedule& schedule);
 // Both also apply adapter.dropout.
 StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> microbatches, const LossFunction& loss);
 StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> microbatches, const Objective& objective);

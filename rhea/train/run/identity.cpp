@@ -1,5 +1,6 @@
 #include "rhea/train/run/identity.h"
 
+#include "rhea/core/hash.h"
 #include "rhea/core/json_view.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/token_hash.h"
@@ -14,8 +15,16 @@ namespace rhea {
 namespace {
 
 const char* name_of_part(RunIdentity::Part part) {
-  constexpr std::array kNames = {"identity.data", "identity.held_out", "identity.reward"};
+  constexpr std::array kNames = {"identity.data", "identity.targets", "identity.held_out", "identity.reward"};
   return kNames.at(static_cast<std::size_t>(part));
+}
+
+std::uint64_t hash_of_targets(const DataLoader& loader) {
+  std::string fingerprints;
+  for (const auto& corpus : loader.corpora()) {
+    fingerprints += fmt::format("{:016x}", corpus->fingerprint());
+  }
+  return xxh64(fingerprints);
 }
 
 }  // namespace
@@ -45,8 +54,9 @@ void RunIdentity::set(Part part, std::uint64_t hash) {
 
 void RunIdentity::set_data(const DataLoader& training, const DataLoader* validation) {
   set(Part::kData, hash_of_tokens(training.corpora()));
+  set(Part::kTargets, hash_of_targets(training));
   if (validation != nullptr) {
-    set(Part::kHeldOut, hash_of_tokens(validation->corpora()));
+    set(Part::kHeldOut, hash_of_tokens(validation->corpora()) ^ hash_of_targets(*validation));
   }
 }
 
@@ -59,7 +69,11 @@ RunIdentity::Check RunIdentity::check(Part part, const RunIdentity& saved) const
 }
 
 bool RunIdentity::has_other_data_than(const std::filesystem::path& checkpoint) const {
-  return !parts_.empty() && check(Part::kData, of_checkpoint(checkpoint)) == Check::kFailed;
+  if (parts_.empty()) {
+    return false;
+  }
+  const RunIdentity saved = of_checkpoint(checkpoint);
+  return check(Part::kData, saved) == Check::kFailed || check(Part::kTargets, saved) == Check::kFailed;
 }
 
 std::string RunIdentity::json() const {

@@ -14,7 +14,8 @@ class DataLoader;
 
 class RunIdentity {
  public:
-  enum class Part : std::uint8_t { kData, kHeldOut, kReward };
+  // kData covers the training tokens, and kTargets which of them are learned, with what weight.
+  enum class Part : std::uint8_t { kData, kTargets, kHeldOut, kReward };
   enum class Check : std::uint8_t { kPassed, kFailed, kNotChecked };
   static constexpr const char* kFileName = "identity.json";  // in a checkpoint
 

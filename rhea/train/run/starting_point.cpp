@@ -8,6 +8,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/data/loader/data_loader.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/build.h"
@@ -18,6 +19,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
 namespace rhea {
 namespace {
@@ -260,7 +262,9 @@ std::string RunFolder::changes_since_end(const fs::path& checkpoint, bool lacks_
   }
   const ChangedSettings changes = training_changes(checkpoint, config_, lacks_results || compares_inputs(checkpoint));
   const RunIdentity::Check reward = identity_.check(RunIdentity::Part::kReward, RunIdentity::of_results(folder_));
-  if (changes.empty() && !lacks_results && reward == RunIdentity::Check::kFailed) {
+  const bool is_scored = !lacks_results || (read_result_step(folder_) == step_of(checkpoint.filename().string()) &&
+                                            fs::exists(folder_ / "eval/results.json"));
+  if (changes.empty() && is_scored && reward == RunIdentity::Check::kFailed) {
     return "the reward program has changed";
   }
   return describe(changes);
@@ -294,6 +298,36 @@ void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_ove
       "nothing to do: {} holds this run, which has reached {}. Change {} to train further, or choose "
       "another job.dump_folder for a new run",
       folder_.string(), reason, reason.find(limit_of(reason)) == std::string::npos ? limit_of(reason) : "that setting"));
+}
+
+std::vector<std::string> RunFolder::seek(DataLoader& loader) const {
+  if (contains(start_.exclude, "data")) {
+    return start_.exclude;
+  }
+  try {
+    const auto values = nlohmann::json::parse(read_checkpoint_index(start_.checkpoints.front()).values_json);
+    loader.seek(data_position_from_json(values.at("data").dump()));
+  } catch (const UsageError&) {
+    throw;
+  } catch (const Error&) {
+    // A repeated command does not reset the data position again, unless the data has changed again.
+    if (!start_.exclude.empty() || !contains(config_.checkpoint.exclude_from_loading, "data")) {
+      throw;
+    }
+    return {"data"};
+  }
+  return start_.exclude;
+}
+
+void RunFolder::require_work(const Progress& progress, const DataLoader& loader) const {
+  if (start_.resumes && config_.checkpoint.load_step != progress.step) {
+    stop_if_complete(start_.checkpoints.front(), /*epochs_are_over=*/loader.steps_left() == 0);
+  }
+  const std::string limit = reason_to_stop(progress, build_budget(config_.training));
+  if (!limit.empty() && !start_.checkpoints.empty() && identity_.has_other_data_than(start_.checkpoints.front())) {
+    fail_usage("{} has reached {}, so no step would train on the new data. Raise that limit", start_.checkpoints.front().string(),
+               limit);
+  }
 }
 
 }  // namespace rhea
