@@ -1,9 +1,11 @@
 #include "rhea/distributed/slurm.h"
 
 #include "rhea/core/descriptor.h"
+#include "rhea/core/text.h"
 
 #include <fcntl.h>
 
+#include <cstdint>
 #include <cstdlib>
 #include <string_view>
 
@@ -19,7 +21,40 @@ bool variable_mentions(const char* name, std::string_view word) {
   return launcher_variable(name).find(word) != std::string_view::npos;
 }
 
+// Returns "rack1-gpu08" for "rack[1-2]-gpu[08-11,20],login".
+std::string first_host_of(std::string_view hosts) {
+  std::string host;
+  for (;;) {
+    const std::size_t begin = hosts.find_first_of(",[");
+    const std::size_t end = hosts.find(']', begin);
+    host += hosts.substr(0, begin);
+    if (end == std::string_view::npos || hosts[begin] == ',') {
+      return host;
+    }
+    const std::string_view ranges = hosts.substr(begin + 1);
+    host += ranges.substr(0, ranges.find_first_of(",-]"));
+    hosts.remove_prefix(end + 1);
+  }
+}
+
 }  // namespace
+
+std::string slurm_master_address() {
+  return first_host_of(launcher_variable("SLURM_STEP_NODELIST"));
+}
+
+std::optional<int> slurm_master_port() {
+  // The range ends below the ports of torchrun and the lighthouse, and below the ephemeral ones.
+  constexpr std::uint64_t kFirstPort = 20000;
+  constexpr std::uint64_t kPorts = 9000;
+  constexpr std::uint64_t kJobStride = 101;  // coprime with kPorts
+  const auto job = parse_number<std::uint64_t>(launcher_variable("SLURM_JOB_ID"));
+  const auto step = parse_number<std::uint64_t>(launcher_variable("SLURM_STEP_ID"));
+  if (!job || !step) {
+    return std::nullopt;
+  }
+  return static_cast<int>(kFirstPort + (((*job * kJobStride) + *step) % kPorts));
+}
 
 bool is_interactive_slurm_shell() {
   // The tasks of a nested srun inherit SLURM_PTY_PORT, but not the controlling terminal.

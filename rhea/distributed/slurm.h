@@ -1,7 +1,16 @@
-// Cases in which Slurm's environment does not mean one rank per task with all of a node's GPUs visible.
+// Reads what srun's environment says about a job step: its rendezvous, and how its tasks map to ranks and GPUs.
 #pragma once
 
+#include <optional>
+#include <string>
+
 namespace rhea {
+
+// Returns the step's first node, which runs rank 0; empty outside a step.
+std::string slurm_master_address();
+
+// Returns a port that all tasks of the step agree on, and that differs between neighboring jobs and steps.
+std::optional<int> slurm_master_port();
 
 // Returns true in the shell of `srun -n N --pty bash`, where only one of the step's tasks runs the user's commands. Returns false
 // if MASTER_ADDR asks for a rendezvous.

@@ -68,6 +68,35 @@ int required_integer(const char* name, int size) {
   return *value;
 }
 
+// Another launcher inside a job step numbers the ranks in its own way.
+bool is_launched_by_srun() {
+  const char* variable = world_size_variable();
+  return variable != nullptr && std::string_view(variable).starts_with("SLURM");
+}
+
+std::string master_address(int size) {
+  if (const char* given = std::getenv("MASTER_ADDR")) {
+    return given;
+  }
+  std::string address = is_launched_by_srun() ? slurm_master_address() : "";
+  if (address.empty()) {
+    fail_missing_variable("MASTER_ADDR", size, "the host name of rank 0");
+  }
+  return address;
+}
+
+int master_port(int size) {
+  const std::optional<int> of_step = slurm_master_port();
+  if (of_step && is_launched_by_srun() && !integer_from_environment("MASTER_PORT")) {
+    return *of_step;
+  }
+  const int port = required_integer("MASTER_PORT", size);
+  if (port < 1 || port > 65535) {
+    fail_usage("environment: MASTER_PORT={}: expected a port from 1 to 65535", port);
+  }
+  return port;
+}
+
 std::string host_name() {
   char name[256] = "";
   gethostname(name, sizeof name - 1);
@@ -147,14 +176,8 @@ World::World(const WorldOptions& options) : device_(at::kCPU) {
 }
 
 void World::meet_others(const WorldOptions& options, const std::string& device_problem) {
-  const char* address = std::getenv("MASTER_ADDR");
-  if (address == nullptr) {
-    fail_missing_variable("MASTER_ADDR", size_, "the host name of rank 0");
-  }
-  const int port = required_integer("MASTER_PORT", size_);
-  if (port < 1 || port > 65535) {
-    fail_usage("environment: MASTER_PORT={}: expected a port from 1 to 65535", port);
-  }
+  const std::string address = master_address(size_);
+  const int port = master_port(size_);
   const auto store = open_store(address, port, rank_, size_, options.init_timeout);
   device_ = agree_on_device(*store, *this, device_problem, options);
   const std::optional<at::Device> native = choose_collectives(*store, *this, options);
