@@ -6,6 +6,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/socket.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/core/unfinished_status.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -129,6 +130,10 @@ int exit_status(int status) {
   return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 }
 
+bool is_unfinished(const Rank& rank) {
+  return exit_status(rank.status) == kExitUnfinished;
+}
+
 // Everything the process has written to files and pipes; 0 if the system does not say.
 std::uint64_t written_bytes(pid_t process) {
   std::ifstream io(fmt::format("/proc/{}/io", process));
@@ -207,7 +212,7 @@ int wait_for_all(std::vector<Rank>& ranks) {
     rank->running = false;
     rank->status = status;
     --running;
-    if (status == 0) {
+    if (status == 0 || is_unfinished(*rank)) {
       continue;
     }
     const bool is_cause = exit_status(status) != kExitPeerLost;
@@ -255,7 +260,8 @@ int launch(const LaunchOptions& options) {
     ranks.push_back(std::move(rank));
   }
   release_stop_signals();
-  return wait_for_all(ranks);
+  const int status = wait_for_all(ranks);
+  return status == kExitDone && std::ranges::any_of(ranks, is_unfinished) ? kExitUnfinished : status;
 }
 
 }  // namespace rhea::cli

@@ -1,7 +1,7 @@
 // Runs several ranks of one program on this machine, for `rhea run --nproc N`.
 //
 // The first rank that fails ends the job and is named, not one that ended because it lost another. The others get SIGTERM, and
-// SIGKILL after ten seconds or once they have stopped writing (a checkpoint). SIGINT, SIGTERM and SIGHUP are passed on. When the
+// SIGKILL after ten seconds or once they have stopped writing (a checkpoint). Signals that request a stop are passed on. When the
 // launcher itself is killed, the kernel ends its ranks.
 #pragma once
 

@@ -8,6 +8,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/core/unfinished_status.h"
 
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -102,7 +103,7 @@ void export_command(std::string recipe, int ranks) {
 
 // Not if somebody stopped it, or typed something wrong.
 bool can_go_on(int status) {
-  return status != kExitDone && status != kExitUsage && stop_requests().count == 0;
+  return status != kExitDone && status != kExitUnfinished && status != kExitUsage && stop_requests().count == 0;
 }
 
 // Processes that a job has left behind, such as those that still have a killed rank's memory (rhea/ft/replicas/memory_holder.h).

@@ -18,6 +18,7 @@ from rhea_llm.display import View, choose_view
 from rhea_llm.reward import COMMAND, Rewards, RewardServer
 
 EXIT_USAGE = 2
+EXIT_UNFINISHED = 75
 PR_SET_PDEATHSIG = 1
 LOG_HEAD = r"\[rhea\] \S+ \S+"
 
@@ -53,6 +54,16 @@ def interrupts_passed_to(process: subprocess.Popen[bytes]) -> Iterator[list[int]
     finally:
         if before is not None:
             signal.signal(signal.SIGINT, before)
+
+
+@contextlib.contextmanager
+def sigusr1_passed_to(process: subprocess.Popen[bytes]) -> Iterator[None]:
+    """A scheduler's warning would kill the interpreter, and so end the job before the save. A handler of the caller's stays."""
+    with contextlib.ExitStack() as stack:
+        if threading.current_thread() is threading.main_thread() and signal.getsignal(signal.SIGUSR1) == signal.SIG_DFL:
+            signal.signal(signal.SIGUSR1, lambda number, _: process.send_signal(number))
+            stack.callback(signal.signal, signal.SIGUSR1, signal.SIG_DFL)
+        yield
 
 
 def start(arguments: Sequence[str], variables: dict[str, str]) -> subprocess.Popen[bytes]:
@@ -109,10 +120,13 @@ def rhea(*arguments: str, run: Path | None = None, quiet: bool = False, reward: 
         stack.callback(stop, process)
         stack.callback(server.hang_up)
         interrupts = stack.enter_context(interrupts_passed_to(process))
+        stack.enter_context(sigusr1_passed_to(process))
         watch(process, selector, view)
     if interrupts:
         raise KeyboardInterrupt
-    was_stopped = re.search(r" INFO .*(stopped by a signal|stopped before the results)", view.text())
+    if process.returncode == EXIT_UNFINISHED:
+        raise SystemExit(EXIT_UNFINISHED)
+    was_stopped = re.search(r" INFO .*stopped (by a signal|before the (results|first step)|while downloading)", view.text())
     if process.returncode != 0 or was_stopped:
         raise error_of(process.returncode, view.text(), server.error) from server.error
 

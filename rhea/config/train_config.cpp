@@ -16,6 +16,8 @@ void JobConfig::declare(KeyTable& keys) {
   keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));
   keys.add("print_config", &print_config, "print the resolved configuration at the start");
   keys.add("recipe", &recipe, "the recipe that this config is for; empty: inferred from its keys");
+  keys.add("fail_if_unfinished", &fail_if_unfinished,
+           "exit with status 75 instead of 0 when a signal stops the run, so that a job script can requeue it");
   keys.record_invocation(&invocation);
   keys.record_origins(&origins);
   keys.set_affects(Affects::kNothing);

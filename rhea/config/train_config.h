@@ -20,6 +20,7 @@ struct JobConfig {
   Invocation invocation;  // not a key: how the program was started
   std::string recipe = {};
   ValueOrigins origins = {};  // not a key
+  bool fail_if_unfinished = false;
   void declare(KeyTable& keys);
 };
 

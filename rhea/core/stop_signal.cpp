@@ -1,6 +1,7 @@
 #include "rhea/core/stop_signal.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/unfinished_status.h"
 
 #include <poll.h>
 #include <signal.h>
@@ -15,7 +16,7 @@
 namespace rhea {
 namespace {
 
-constexpr int kSignals[] = {SIGINT, SIGTERM, SIGHUP};
+constexpr int kSignals[] = {SIGINT, SIGTERM, SIGHUP, SIGUSR1};
 constexpr std::int64_t kOneRequest = 1000;  // milliseconds
 
 // The handlers' state.
@@ -24,6 +25,8 @@ std::atomic<int> last_signal = 0;
 std::atomic<std::int64_t> first_at = 0;  // of the latest request, milliseconds
 std::atomic<bool> output_is_lost = false;
 static_assert(std::atomic<int>::is_always_lock_free && std::atomic<std::int64_t>::is_always_lock_free);
+
+std::atomic<bool> exits_as_unfinished = false;
 
 std::int64_t now() {
   timespec time{};
@@ -35,6 +38,10 @@ std::int64_t now() {
 bool is_new_request(const siginfo_t& info) {
   if (info.si_code == SI_QUEUE) {  // from our launcher, with the number of its requests
     return info.si_value.sival_int > requests;
+  }
+  // A scheduler warns with SIGUSR1 and follows up with SIGTERM. The save may use the time until its SIGKILL.
+  if (info.si_signo == SIGUSR1 || (info.si_signo == SIGTERM && last_signal == SIGUSR1)) {
+    return requests == 0;
   }
   return requests == 0 || now() - first_at > kOneRequest;
 }
@@ -129,6 +136,14 @@ void throw_if_stop_requested() {
   if (stop_requested()) {
     throw Stopped("stopped before the first step, as requested; run the same command to start again");
   }
+}
+
+void set_exits_as_unfinished(bool is_unfinished) {
+  exits_as_unfinished = is_unfinished;
+}
+
+int status_without_error() {
+  return exits_as_unfinished ? kExitUnfinished : kExitDone;
 }
 
 void hold_stop_signals() {

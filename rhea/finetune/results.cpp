@@ -3,6 +3,7 @@
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/core/unfinished_status.h"
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/answers.h"
 #include "rhea/finetune/export/model_card.h"
@@ -91,6 +92,7 @@ void compare_with_base(const FinetuneConfig& config, const Pretrained& base, con
 
 void write_results(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
                    HeldOutEvaluator& evaluator) {
+  set_exits_as_unfinished(config.job.fail_if_unfinished);
   if (parts.state.progress.stopped) {
     return;
   }
@@ -122,6 +124,8 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
   } else if (parts.world.rank() == 0) {
     print_answers(config.result, model, base, parts.tokenizer, parts.validation);
   }
+  const bool lacks_scores = evaluates && evaluator.base_outcomes().empty();
+  set_exits_as_unfinished(config.job.fail_if_unfinished && lacks_scores);
 }
 
 }  // namespace rhea

@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/core/unfinished_status.h"
 
 #include <c10/util/Exception.h>
 
@@ -16,10 +17,10 @@ namespace {
 int exit_status_of(const std::function<void()>& body, std::string_view on_cpu, std::string_view on_gpu) {
   try {
     body();
-    return kExitDone;
+    return status_without_error();
   } catch (const Stopped& stopped) {
     log_info("{}", stopped.what());
-    return kExitDone;
+    return status_without_error();
   } catch (const Error& error) {
     log_error("{}", error.what());
     return error.status();

@@ -8,6 +8,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/core/unfinished_status.h"
 #include "rhea/distributed/world.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/run/protect_inputs.h"
@@ -64,6 +65,9 @@ RunFolder::RunFolder(const TrainConfig& config, const World& world, RequireSameM
       folder_(config.job.dump_folder),
       checkpoints_((folder_ / config.checkpoint.folder).lexically_normal()),
       request_(describe_request(config.checkpoint)) {
+  if (access == Access::kWrite) {  // for recipes that do not call build_world()
+    set_exits_as_unfinished(config.job.fail_if_unfinished);
+  }
   try {
     open();
   } catch (const Stopped&) {

@@ -9,6 +9,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/unfinished_status.h"
 #include "rhea/distributed/world.h"
 #include "rhea/metrics/plot.h"
 #include "rhea/metrics/tracker_process.h"
@@ -289,6 +290,7 @@ void RunLog::log(const Progress& progress, const ValidationResult& validation) {
 }
 
 void RunLog::finish(const Progress& progress, const Budget& budget, const std::string& last_checkpoint) {
+  set_exits_as_unfinished(config_.job.fail_if_unfinished && progress.stopped);
   config_rollback_.reset();
   logger_.reset();
   if (world_.rank() != 0) {

@@ -3,6 +3,7 @@
 #include "rhea/checkpoint/store.h"
 #include "rhea/config/rules/rules.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/core/unfinished_status.h"
 #include "rhea/train/memory/memory_check.h"
 #include "rhea/train/plan/dry_run.h"
 
@@ -23,6 +24,7 @@ bool cuts_blocks(const Model& shapes, std::int64_t degree, std::int64_t block) {
 
 World build_world(const TrainConfig& config) {
   install_stop_signals();
+  set_exits_as_unfinished(config.job.fail_if_unfinished);
   return World(world_options(config));
 }
 

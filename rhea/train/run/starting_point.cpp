@@ -8,6 +8,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/core/unfinished_status.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/build.h"
@@ -290,6 +291,7 @@ void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_ove
     log_info("not checked: whether validation.path has changed since this run was scored. To score it again: rhea eval {}",
              folder_.string());
   }
+  set_exits_as_unfinished(false);
   throw Stopped(fmt::format(
       "nothing to do: {} holds this run, which has reached {}. Change {} to train further, or choose "
       "another job.dump_folder for a new run",

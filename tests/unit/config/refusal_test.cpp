@@ -123,7 +123,8 @@ TEST(Refusal, InToml) {
       {"[job]\ndump_folder = \"a\\u0000b\"\n",
        "run.toml:2: job.dump_folder: expected text, got \"a\\u0000b\" (not UTF-8, or with a zero byte in it)"},
       {"[job]\n\"\\u001b[31m\" = 1\n",
-       "run.toml:2: [job] has no key \"\\u001B[31m\"; there are: dump_folder, description, device, print_config, recipe"},
+       "run.toml:2: [job] has no key \"\\u001B[31m\"; there are: dump_folder, description, device, print_config, recipe, "
+       "fail_if_unfinished"},
       {"[job]\ndescription = \"\xff\"\n", "run.toml:2: this line is not UTF-8 text"},
       {"[training]\n" + repeated("a.", 100000) + "a = 1\n", "run.toml:2: this key has more than 64 dots"},
       {"[" + repeated("\"=\".", 100000) + "a]\n", "run.toml:1: this key has more than 64 dots"},
