@@ -277,6 +277,8 @@ void CheckpointConfig::declare(KeyTable& keys) {
   keys.add("enable", &enable, "save checkpoints and resume from them; false: the trained model is not saved");
   keys.add("folder", &folder, "folder for checkpoints, inside job.dump_folder");
   keys.add("interval", &interval, "steps between checkpoints; with a smaller number a crash loses less work", at_least(1));
+  keys.add("interval_minutes", &interval_minutes,
+           "also save once this many minutes of training have passed since the last checkpoint; 0: only by steps", at_least(0));
   keys.add("keep_latest_k", &keep_latest_k,
            "how many checkpoints to keep; 0: all. Each is as large as the model and optimizer together", at_least(0));
   keys.add("load_step", &load_step, "go back to the checkpoint of this step and set later ones aside; -1: resume from the latest",

@@ -152,6 +152,7 @@ struct CheckpointConfig {
   bool initial_load_model_only = true;
   bool last_save_model_only = false;
   std::vector<std::string> exclude_from_loading;
+  double interval_minutes = 0.0;
   void declare(KeyTable& keys);
 };
 

@@ -117,6 +117,7 @@ std::optional<std::int64_t> Checkpointer::load(const TrainingState& state) {
   check_disk_space(config_, state, layout_, world_, text_);
   world_.wait_for_all();
   folder_.begin(state.progress.step);
+  last_due_seconds_ = state.progress.seconds;
   if (config_.checkpoint.enable) {
     manager_ = std::make_unique<CheckpointManager>(CheckpointOptions{.folder = path_of(0).parent_path(),
                                                                      .keep_latest_k = config_.checkpoint.keep_latest_k,
@@ -231,11 +232,17 @@ void Checkpointer::attempt(const std::function<void()>& saving) {
   }
 }
 
+// Unlike a clock, progress.seconds is the same on all ranks.
+bool Checkpointer::is_due_at(const Progress& progress) const {
+  const double seconds = 60 * config_.checkpoint.interval_minutes;
+  return progress.step % config_.checkpoint.interval == 0 || (seconds > 0 && progress.seconds - last_due_seconds_ >= seconds);
+}
+
 void Checkpointer::save_if_due(const TrainingState& state) {
   if (!manager_) {
     return;
   }
-  const bool is_due = state.progress.step % config_.checkpoint.interval == 0;
+  const bool is_due = is_due_at(state.progress);
   // Rank 0 tries again alone, and the others do not wait for it: it must not take long then. Ranks that save together do not find
   // out in the same step that a save has failed.
   const bool tries_again = !layout_.is_sharded() && failed_at_ && is_async() && Clock::now() - *failed_at_ > retry_pause_;
@@ -250,6 +257,7 @@ void Checkpointer::save_if_due(const TrainingState& state) {
     attempt([&] { save(state, /*model_only=*/false); });
   }
   if (is_due) {
+    last_due_seconds_ = state.progress.seconds;
     world_.group().barrier();  // rank 0 may have waited for the save before this one
   }
 }

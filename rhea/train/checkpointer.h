@@ -40,9 +40,9 @@ class Checkpointer {
   // Returns the weight_checksum() of the run's newest checkpoint on this rank.
   std::int64_t saved_weights() const { return saved_weights_; }
 
-  // Every `interval` steps. The loop is held for the copy only. A save that fails (a full disk) does not end the run: it is
-  // warned of and tried again a minute later. Throws Error when a weight is not finite: nothing that cannot be trained on
-  // replaces what can.
+  // Saves every `interval` steps, and after `interval_minutes` without a save. The loop is held for the copy only. A save that
+  // fails (a full disk) does not end the run: it is warned of and tried again a minute later. Throws Error when a weight is not
+  // finite: nothing that cannot be trained on replaces what can.
   void save_if_due(const TrainingState& state);
 
   // The end of the run, or of this part of it: saves the last step unless that was done, and waits until all is on disk.
@@ -71,6 +71,7 @@ class Checkpointer {
   std::shared_ptr<ProcessGroup> writers(const std::string& name = "checkpoint") const;
   std::filesystem::path path_of(std::int64_t step) const;
   bool is_async() const;
+  bool is_due_at(const Progress& progress) const;
 
   const TrainConfig& config_;
   const World& world_;
@@ -82,6 +83,7 @@ class Checkpointer {
   std::optional<std::shared_ptr<ProcessGroup>> weight_writers_;  // of save_weights(), once it was called
   std::int64_t saved_step_ = -1;
   std::int64_t saved_weights_ = -1;
+  double last_due_seconds_ = 0.0;  // of training time
   std::chrono::milliseconds retry_pause_ = std::chrono::minutes(1);
   std::optional<std::chrono::steady_clock::time_point> failed_at_;
 };

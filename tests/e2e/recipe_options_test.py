@@ -41,6 +41,7 @@ training.steps=3
 training.max_tokens=200
 training.max_seconds=1e-6
 training.max_flops=1
+checkpoint.interval_minutes=1e-9
 training.target_loss=100
 training.max_norm=0
 training.norm_type=inf
@@ -165,6 +166,7 @@ class Recipe:
         self.name, self.numbers, self.tested = name, itertools.count(), {"job.dump_folder"}
         self.tested.add("validation.split_by")  # needs repeated prompts: leakage_test.py
         self.tested.add("training.merge_microbatches")  # needs a GPU: gpu_test.py
+        self.tested.add("job.fail_if_unfinished")  # needs a signal: preemption_test.py
         self.tested.add("dataset.streaming_window_mb")  # streaming_test.py
         self.tested |= {"metrics.enable_wandb", "metrics.enable_mlflow"}  # every recipe has a RunLog: trackers_test.py
         self.options = """dataset.path=texts.jsonl dataset.cache_folder=cache dataset.format=text dataset.packing=concat

@@ -50,7 +50,8 @@ std::int64_t new_checkpoints(const TrainConfig& config, const TrainingState& sta
   if (kept == 0 && !is_open_ended) {
     return saves;
   }
-  return std::clamp<std::int64_t>(std::max<std::int64_t>(kept, 2) - existing, 0, saves);
+  const std::int64_t most_saves = config.checkpoint.interval_minutes > 0 ? steps : saves;
+  return std::clamp<std::int64_t>(std::max<std::int64_t>(kept, 2) - existing, 0, most_saves);
 }
 
 double bytes_of_results(const TrainConfig& config, const Model& model, double text) {
