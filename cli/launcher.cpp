@@ -2,6 +2,7 @@
 
 #include "cli/installation.h"
 #include "rhea/core/descriptor.h"
+#include "rhea/core/descriptor_limit.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/socket.h"
@@ -237,6 +238,7 @@ int wait_for_all(std::vector<Rank>& ranks) {
 }  // namespace
 
 int launch(const LaunchOptions& options) {
+  reserve_descriptors(options.ranks, /*per_rank=*/1);
   count_stop_requests();
   hold_stop_signals();  // the ranks inherit this
   const int port = free_port();

@@ -1,6 +1,7 @@
 // Never construct a class of Gloo's here: the headers only stand in for them (cmake/gloo_declarations.h.in).
 #include "rhea/distributed/gloo.h"
 
+#include "rhea/core/descriptor_limit.h"
 #include "rhea/core/error.h"
 #include "rhea/core/row_range.h"
 #include "rhea/core/work_meter.h"
@@ -381,6 +382,7 @@ std::shared_ptr<c10d::Store> connect_store(const std::string& address, int port,
 
 c10::intrusive_ptr<c10d::Backend> make_gloo_backend(const std::shared_ptr<c10d::Store>& store, const std::string& name, int rank,
                                                     int size, const GlooOptions& options) {
+  reserve_descriptors(size, /*per_rank=*/std::ssize(options.addresses));
   const auto shared = c10::intrusive_ptr<c10d::Store>::reclaim_copy(store.get());
   auto backend_options = c10d::ProcessGroupGloo::Options::create(options.timeout);
   for (const std::string& address : options.addresses) {

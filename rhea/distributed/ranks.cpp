@@ -1,5 +1,6 @@
 #include "rhea/distributed/ranks.h"
 
+#include "rhea/core/descriptor_limit.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/distributed/nccl.h"
 
@@ -12,6 +13,7 @@ namespace rhea {
 
 std::shared_ptr<PeerWatch> connect_peer_watch(c10d::Store& store, int rank, int size, const GlooOptions& gloo,
                                               std::chrono::seconds to_meet) {
+  reserve_descriptors(size, /*per_rank=*/1);
   hold_stop_signals();  // a signal would interrupt the ranks' greetings, which take milliseconds
   auto watch = std::make_shared<PeerWatch>(store, rank, size, gloo.addresses.front(), to_meet);
   release_stop_signals();

@@ -1,5 +1,6 @@
 #include "rhea/distributed/world.h"
 
+#include "rhea/core/descriptor_limit.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
@@ -178,6 +179,8 @@ World::World(const WorldOptions& options) : device_(at::kCPU) {
 void World::meet_others(const WorldOptions& options, const std::string& device_problem) {
   const std::string address = master_address(size_);
   const int port = master_port(size_);
+  // Rank 0 needs these for the store, the peer watch and two groups. All ranks check, so that none waits for it in vain.
+  reserve_descriptors(size_, /*per_rank=*/4);
   const auto store = open_store(address, port, rank_, size_, options.init_timeout);
   device_ = agree_on_device(*store, *this, device_problem, options);
   const std::optional<at::Device> native = choose_collectives(*store, *this, options);
