@@ -262,7 +262,8 @@ void ParallelismConfig::declare(KeyTable& keys) {
 
 void CommConfig::declare(KeyTable& keys) {
   keys.section("comm", "Communication between ranks");
-  keys.add("init_timeout_seconds", &init_timeout_seconds, "how long to wait for all ranks at the start", between(1, 86400));
+  keys.add("init_timeout_seconds", &init_timeout_seconds,
+           "how long to wait for all ranks at the start, and until the first step has ended", between(1, 86400));
   keys.add("train_timeout_seconds", &train_timeout_seconds, "how long to wait for a rank during training before the job fails",
            between(1, 86400));
   keys.add("collectives", &collectives,

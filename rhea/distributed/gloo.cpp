@@ -31,12 +31,12 @@ using Clock = std::chrono::steady_clock;
 constexpr std::chrono::seconds kForever = std::chrono::hours(24 * 365);
 constexpr int kCollectiveTags = 1 << 24;  // those of send() and recv() follow
 
-[[noreturn]] void fail_for_loss(std::string_view what, std::string_view group, int size, Loss loss) {
+[[noreturn]] void fail_for_loss(std::string_view what, std::string_view group, int size, Loss loss,
+                                std::string_view timeout_key) {
   constexpr std::string_view kGoOn = "Run the same command again to resume from the last checkpoint";
   if (loss.hangs) {
-    throw Error(fmt::format("rank {} hangs: the others waited for it during the {} of \"{}\" ({} ranks) for longer than "
-                            "comm.train_timeout_seconds. {}",
-                            loss.rank, what, group, size, kGoOn),
+    throw Error(fmt::format("rank {} hangs: the others waited for it during the {} of \"{}\" ({} ranks) for longer than {}. {}",
+                            loss.rank, what, group, size, timeout_key, kGoOn),
                 kExitPeerLost);
   }
   throw Error(fmt::format("rank {} ended or was killed during the {} of \"{}\" ({} ranks); the last lines of its log say why. {}",
@@ -49,11 +49,11 @@ class GlooGroup : public ProcessGroup {
   GlooGroup(c10::intrusive_ptr<c10d::Backend> backend, std::string name, const GlooOptions& options)
       : backend_(std::move(backend)),
         name_(std::move(name)),
-        timeout_(options.waits_for_ever ? kForever : options.timeout),
+        step_timeout_(options.timeout),
         is_background_(options.waits_for_ever),
         watch_(options.watch) {
     if (options.collectives_wait_too) {
-      backend_->setTimeout(timeout_);
+      backend_->setTimeout(timeout());
     }
   }
 
@@ -164,11 +164,10 @@ class GlooGroup : public ProcessGroup {
   }
 
   void barrier() override {
-    const std::chrono::seconds timeout = std::exchange(timeout_, kForever);
+    is_in_barrier_ = true;
     backend_->setTimeout(kForever);
-    finish("barrier", 0, [&] { return backend_->barrier(c10d::BarrierOptions()); }, timeout);
-    backend_->setTimeout(timeout);
-    timeout_ = timeout;
+    finish("barrier", 0, [&] { return backend_->barrier(c10d::BarrierOptions()); }, is_background_ ? kForever : step_timeout_);
+    is_in_barrier_ = false;
   }
 
   void require_all() const override {
@@ -184,6 +183,13 @@ class GlooGroup : public ProcessGroup {
     std::size_t bytes = 0;  // received
     std::vector<c10::intrusive_ptr<c10d::Work>> works = {};
   };
+
+  std::chrono::seconds timeout() const {
+    return is_background_ || is_in_barrier_ ? kForever : watch_->current_timeout(step_timeout_);
+  }
+
+  // A barrier gives up only on a rank that does not answer, which it checks once per step timeout.
+  const char* timeout_key() const { return is_in_barrier_ ? "comm.train_timeout_seconds" : watch_->timeout_key(step_timeout_); }
 
   // Gloo sends and receives in host memory only.
   template <class Collective>
@@ -264,7 +270,7 @@ class GlooGroup : public ProcessGroup {
     });
     name_losses(messages.what, [&] {
       for (const auto& work : messages.works) {
-        if (!work->wait(timeout_)) {
+        if (!work->wait(timeout())) {
           fail("interrupted");  // name_losses() says by what
         }
       }
@@ -292,6 +298,9 @@ class GlooGroup : public ProcessGroup {
   template <class Start>
   void finish(std::string_view what, std::size_t bytes, const Start& start, std::chrono::seconds patience = kForever) {
     const WorkScope scope(Work::kCommunication, [&] { return WorkAmount{.bytes = static_cast<double>(bytes)}; });
+    if (!is_background_) {
+      backend_->setTimeout(timeout());
+    }
     bool is_lost = false;
     name_losses(what, [&] {
       const auto work = start();
@@ -312,18 +321,17 @@ class GlooGroup : public ProcessGroup {
     }
   }
 
-  [[noreturn]] void fail_lost(std::string_view what, Loss loss) const { fail_for_loss(what, name_, size(), loss); }
+  [[noreturn]] void fail_lost(std::string_view what, Loss loss) const { fail_for_loss(what, name_, size(), loss, timeout_key()); }
 
   // The watch knows a moment later than Gloo.
   [[noreturn]] void fail_broken(std::string_view what, const std::exception& error, Clock::duration waited) const {
-    if (waited >= timeout_) {
+    if (waited >= timeout()) {
       if (const auto hanging = watch_->find_hanging()) {
         fail_lost(what, *hanging);
       }
       watch_->break_off();  // two of them cannot reach each other
-      throw Error(fmt::format("the {} over the {} ranks of \"{}\" took longer than comm.train_timeout_seconds = {}, though all "
-                              "ranks take part in it",
-                              what, size(), name_, timeout_.count()),
+      throw Error(fmt::format("the {} over the {} ranks of \"{}\" took longer than {} = {}, though all ranks take part in it",
+                              what, size(), name_, timeout_key(), timeout().count()),
                   kExitPeerLost);
     }
     if (const auto lost = watch_->lost(std::chrono::seconds(5))) {
@@ -335,8 +343,9 @@ class GlooGroup : public ProcessGroup {
 
   c10::intrusive_ptr<c10d::Backend> backend_;
   std::string name_;
-  std::chrono::seconds timeout_;
+  std::chrono::seconds step_timeout_;
   bool is_background_;
+  bool is_in_barrier_ = false;
   std::shared_ptr<PeerWatch> watch_;
   int last_tag_ = 0;
   bool abandoned_ = false;
@@ -384,13 +393,17 @@ c10::intrusive_ptr<c10d::Backend> make_gloo_backend(const std::shared_ptr<c10d::
                                                     int size, const GlooOptions& options) {
   reserve_descriptors(size, /*per_rank=*/std::ssize(options.addresses));
   const auto shared = c10::intrusive_ptr<c10d::Store>::reclaim_copy(store.get());
-  auto backend_options = c10d::ProcessGroupGloo::Options::create(options.timeout);
+  const PeerWatch* watch = options.watch.get();
+  auto backend_options =
+      c10d::ProcessGroupGloo::Options::create(watch != nullptr ? watch->startup_timeout(options.timeout) : options.timeout);
   for (const std::string& address : options.addresses) {
     backend_options->devices.push_back(c10d::ProcessGroupGloo::createDeviceForHostname(address));
   }
   backend_options->threads = 2 * static_cast<int>(options.addresses.size());
   auto prefixed = c10::make_intrusive<c10d::PrefixStore>(name, shared);
-  return c10::make_intrusive<c10d::ProcessGroupGloo>(prefixed, rank, size, backend_options);
+  c10::intrusive_ptr<c10d::Backend> backend = c10::make_intrusive<c10d::ProcessGroupGloo>(prefixed, rank, size, backend_options);
+  backend->setTimeout(watch != nullptr ? watch->current_timeout(options.timeout) : options.timeout);
+  return backend;
 }
 
 std::shared_ptr<ProcessGroup> make_gloo_group(const std::shared_ptr<c10d::Store>& store, const std::string& name, int rank,
@@ -400,7 +413,7 @@ std::shared_ptr<ProcessGroup> make_gloo_group(const std::shared_ptr<c10d::Store>
   } catch (const std::exception&) {
     // A rank that has all its connections goes on, and may end while the others still make theirs.
     if (const auto lost = options.watch->lost(std::chrono::seconds(2))) {
-      fail_for_loss("setup", name, size, *lost);
+      fail_for_loss("setup", name, size, *lost, options.watch->timeout_key(options.timeout));
     }
     throw;
   }

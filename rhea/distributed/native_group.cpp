@@ -158,7 +158,8 @@ class NativeGroup : public ProcessGroup {
         make_backend_(std::move(make_backend)),
         watch_(std::move(watch)),
         backend_(make_backend_(name_, control_->rank(), control_->size()), watch_),
-        stream_watch_(device.is_cuda() ? std::make_unique<StreamWatch>(device, watch_, timeout) : nullptr) {}
+        stream_watch_(device.is_cuda() ? std::make_unique<StreamWatch>(device, watch_, timeout) : nullptr),
+        step_timeout_(timeout) {}
 
   int rank() const override { return control_->rank(); }
   int size() const override { return control_->size(); }
@@ -284,9 +285,21 @@ class NativeGroup : public ProcessGroup {
     }
   }
 
+  // On a GPU, the stream watch applies the timeout instead.
+  void update_timeout() {
+    const std::chrono::seconds timeout = watch_->current_timeout(step_timeout_);
+    if (stream_watch_ || std::exchange(applied_timeout_, timeout) == timeout) {
+      return;
+    }
+    backend_->setTimeout(timeout);
+    for (const auto& [key, communicator] : channels_) {
+      communicator->setTimeout(timeout);
+    }
+  }
+
   Pending start(
-      std::string_view what, std::size_t bytes, const std::function<BackendWork()>& launch,
-      std::function<void()> after = [] {}) const {
+      std::string_view what, std::size_t bytes, const std::function<BackendWork()>& launch, std::function<void()> after = [] {}) {
+    update_timeout();
     BackendWork work;
     name_failures(what, [&] { work = launch(); });
     return Pending([this, what, bytes, work, finish = std::move(after)] {
@@ -326,6 +339,8 @@ class NativeGroup : public ProcessGroup {
   Communicator backend_;
   std::map<Channel, Communicator> channels_;
   std::unique_ptr<StreamWatch> stream_watch_;
+  std::chrono::seconds step_timeout_;
+  std::chrono::seconds applied_timeout_{0};
 };
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <condition_variable>
 #include <cstdint>
 #include <exception>
@@ -64,6 +65,8 @@ struct PeerWatch::State {
   bool ends = false;
   std::optional<Question> question;  // that this rank asks
   std::list<std::function<void()>> interrupts;
+  std::chrono::seconds startup_timeout{0};  // constant after construction
+  std::atomic<bool> is_starting = false;
 
   void lose(Loss loss) {
     {
@@ -105,6 +108,7 @@ PeerWatch::PeerWatch()
 
 PeerWatch::PeerWatch(c10d::Store& store, int rank, int size, const std::string& address, std::chrono::seconds timeout)
     : rank_(rank), wake_(eventfd(0, EFD_CLOEXEC)), state_(std::make_shared<State>()) {
+  state_->startup_timeout = timeout;
   const auto deadline = Clock::now() + timeout;
   if (rank == 0) {
     const Socket listener = listen_at(address);
@@ -204,6 +208,22 @@ void PeerWatch::find_silent() const {
 
 void PeerWatch::break_off() const {
   state_->lose({.rank = rank_, .hangs = false});
+}
+
+std::chrono::seconds PeerWatch::startup_timeout(std::chrono::seconds step_timeout) const {
+  return std::max(step_timeout, state_->startup_timeout);
+}
+
+std::chrono::seconds PeerWatch::current_timeout(std::chrono::seconds step_timeout) const {
+  return state_->is_starting ? startup_timeout(step_timeout) : step_timeout;
+}
+
+const char* PeerWatch::timeout_key(std::chrono::seconds step_timeout) const {
+  return current_timeout(step_timeout) > step_timeout ? "comm.init_timeout_seconds" : "comm.train_timeout_seconds";
+}
+
+void PeerWatch::set_starting(bool is_starting) const {
+  state_->is_starting = is_starting;
 }
 
 std::optional<Loss> PeerWatch::find(Question question) const {

@@ -60,6 +60,15 @@ class PeerWatch {
   // This rank cannot reach another one, though both are there: it counts as lost, so that nobody waits for it.
   void break_off() const;
 
+  // Returns how long a group may take to connect: the longer of `step_timeout` and the constructor's timeout.
+  std::chrono::seconds startup_timeout(std::chrono::seconds step_timeout) const;
+  // Returns how long a collective may take now: startup_timeout() while the job is starting, else `step_timeout`.
+  std::chrono::seconds current_timeout(std::chrono::seconds step_timeout) const;
+  // Returns the config key that sets current_timeout(), for messages.
+  const char* timeout_key(std::chrono::seconds step_timeout) const;
+  // A job is starting until its first step has ended: ranks read cold files and compile kernels at different speeds.
+  void set_starting(bool is_starting) const;
+
   // While one lives, a loss calls its function, on another thread; at once, if there has been one.
   class Interrupt {
    public:

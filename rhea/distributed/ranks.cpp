@@ -40,9 +40,9 @@ std::shared_ptr<ProcessGroup> Ranks::make_group(const std::string& name, int ran
     return make_gloo_backend(store, "native/" + backend, member, members, gloo);
   };
   constexpr std::chrono::seconds kToFindHanging{60};  // before NCCL's watchdog aborts the process
-  return make_native_group(std::move(group), name, *native_,
-                           native_->is_cpu() ? gloo_backends : nccl_backends(store_, gloo_.timeout + kToFindHanging), gloo_.watch,
-                           gloo_.timeout);
+  const std::chrono::seconds watchdog = gloo_.watch->startup_timeout(gloo_.timeout) + kToFindHanging;
+  return make_native_group(std::move(group), name, *native_, native_->is_cpu() ? gloo_backends : nccl_backends(store_, watchdog),
+                           gloo_.watch, gloo_.timeout);
 }
 
 std::shared_ptr<ProcessGroup> Ranks::subgroup(const std::string& name, const std::vector<int>& members) const {

@@ -53,7 +53,7 @@ void StreamWatch::watch(const std::stop_token& stop) {
     }
     if (progress != Progress::kBlocked) {
       last_progress = now;
-    } else if (now - last_progress > timeout_) {
+    } else if (now - last_progress > peers_->current_timeout(timeout_)) {
       give_up();
     }
   }
@@ -63,8 +63,8 @@ void StreamWatch::give_up() const {
   if (peers_->find_hanging()) {
     return;
   }
-  log_error("a collective on {} took longer than comm.train_timeout_seconds = {}, though all ranks take part in it", gpu_.str(),
-            timeout_.count());
+  log_error("a collective on {} took longer than {} = {}, though all ranks take part in it", gpu_.str(),
+            peers_->timeout_key(timeout_), peers_->current_timeout(timeout_).count());
   peers_->break_off();
 }
 

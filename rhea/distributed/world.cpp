@@ -197,6 +197,12 @@ void World::meet_others(const WorldOptions& options, const std::string& device_p
 
 World::~World() = default;
 
+void World::set_starting(bool is_starting) const {
+  if (const PeerWatch* watch = ranks_->watch()) {
+    watch->set_starting(is_starting);
+  }
+}
+
 void World::wait_for_all() const {
   try {
     group().barrier();

@@ -41,6 +41,10 @@ class World {
   // is nothing to save.
   void wait_for_all() const;
 
+  // While set, collectives wait for init_timeout if that is longer than train_timeout. A training run sets it until its first
+  // step has ended.
+  void set_starting(bool is_starting) const;
+
   // For groups of some of them (mesh.h).
   const Ranks& ranks() const { return *ranks_; }
   [[deprecated("use ranks().subgroup()")]]

@@ -192,6 +192,7 @@ void RunLog::update_peak(double reached) {
 }
 
 void RunLog::count_step(const Progress& progress, const Budget& budget, const StepLosses& losses, double data_wait_seconds) {
+  world_.set_starting(false);
   config_rollback_.reset();
   log_activations(losses.activation_bytes);
   meter_.add_step(losses.computed_tokens, data_wait_seconds);

@@ -47,13 +47,16 @@ DataParallelDegrees data_parallel_degrees(const ParallelismConfig& config, int a
 Mesh build_mesh(const World& world, const ParallelismConfig& config) {
   const DataParallelDegrees degrees = data_parallel_degrees(config, world.size());
   const ModelParallelDegrees model = model_parallel_degrees(config);
+  world.set_starting(true);  // until RunLog counts a step
   // The ranks that exchange the most are neighbors, and so on one machine.
-  return Mesh(world.ranks(), {{std::string(kDataParallelReplicate), degrees.replicate},
-                              {std::string(kPipelineParallel), model.pipeline},
-                              {std::string(kExpertParallel), model.expert},
-                              {std::string(kDataParallelShard), degrees.shard / model.expert},
-                              {std::string(kContextParallel), model.context},
-                              {std::string(kTensorParallel), model.tensor}});
+  Mesh mesh(world.ranks(), {{std::string(kDataParallelReplicate), degrees.replicate},
+                            {std::string(kPipelineParallel), model.pipeline},
+                            {std::string(kExpertParallel), model.expert},
+                            {std::string(kDataParallelShard), degrees.shard / model.expert},
+                            {std::string(kContextParallel), model.context},
+                            {std::string(kTensorParallel), model.tensor}});
+  parallel_groups(world.group(), mesh);  // connects the flattened groups before loading data lets the ranks drift apart
+  return mesh;
 }
 
 ModelParallelDegrees model_parallel_degrees(const ParallelismConfig& config) {
