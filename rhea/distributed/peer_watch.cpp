@@ -1,6 +1,7 @@
 #include "rhea/distributed/peer_watch.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
 
 #include <ATen/core/ivalue.h>
 #include <torch/csrc/distributed/c10d/Store.hpp>
@@ -33,6 +34,8 @@ struct Greeting {
   std::int64_t rank;
 };
 
+constexpr int kNotWaiting = -1;
+
 constexpr const char* kMeetingPlace = "peer_watch";
 
 milliseconds time_left(Clock::time_point deadline) {
@@ -60,8 +63,9 @@ struct PeerWatch::State {
   std::condition_variable changed;
   std::mutex asking;  // one question at a time
   std::optional<Loss> lost;
-  int waiting = 0;               // Waiting objects
-  Clock::time_point last_asked;  // by rank 0, whether this one is there
+  int waiting = 0;                                 // Waiting objects
+  Clock::time_point last_asked;                    // by rank 0, whether this one is there
+  std::optional<Clock::time_point> overdue_since;  // the start of a wait() that has outlasted its patience
   bool ends = false;
   std::optional<Question> question;  // that this rank asks
   std::list<std::function<void()>> interrupts;
@@ -155,6 +159,7 @@ PeerWatch::~PeerWatch() {
 }
 
 bool PeerWatch::wait(c10::ivalue::Future& future, milliseconds patience) const {
+  const auto begin = Clock::now();
   const auto done = std::make_shared<bool>(false);
   future.addCallback([state = state_, done](c10::ivalue::Future&) {
     {
@@ -165,11 +170,13 @@ bool PeerWatch::wait(c10::ivalue::Future& future, milliseconds patience) const {
   });
   std::unique_lock lock(state_->mutex);
   while (!state_->changed.wait_for(lock, patience, [&] { return *done || state_->lost.has_value(); })) {
+    state_->overdue_since = begin;
     lock.unlock();
     if (const auto silent = find(Question::kWhoIsSilent)) {
       state_->lose(*silent);
     }
     lock.lock();
+    state_->overdue_since.reset();
   }
   return *done;
 }
@@ -197,7 +204,7 @@ void PeerWatch::find_silent() const {
   constexpr std::chrono::seconds kEnough{2};
   {
     const std::lock_guard lock(state_->mutex);
-    if (Clock::now() - state_->last_asked < kEnough) {
+    if (state_->lost || Clock::now() - state_->last_asked < kEnough) {
       return;
     }
   }
@@ -239,6 +246,40 @@ std::optional<Loss> PeerWatch::find(Question question) const {
 bool PeerWatch::is_waiting() const {
   const std::lock_guard lock(state_->mutex);
   return state_->waiting > 0;
+}
+
+// Returns how long an overdue wait has lasted; 0 during any other wait, or kNotWaiting.
+int PeerWatch::overdue_seconds() const {
+  const std::scoped_lock lock(state_->mutex);
+  if (const auto since = state_->overdue_since) {
+    return static_cast<int>((Clock::now() - *since) / std::chrono::seconds(1));
+  }
+  return state_->waiting > 0 ? 0 : kNotWaiting;
+}
+
+// Every waiting rank asks at its own times, so the lines are spaced by a fraction of the wait.
+void PeerWatch::log_late_ranks() {
+  int longest = overdue_seconds();
+  std::vector<int> late;
+  if (longest == kNotWaiting) {
+    late.push_back(rank_);
+  }
+  for (const Peer& peer : peers_) {
+    longest = std::max(longest, peer.overdue_seconds);
+    if (peer.overdue_seconds == kNotWaiting) {
+      late.push_back(peer.rank);
+    }
+  }
+  if (longest <= 0 || 3 * (Clock::now() - logged_at_) < std::chrono::seconds(longest)) {
+    return;
+  }
+  logged_at_ = Clock::now();
+  if (late.empty()) {
+    log_warning("all ranks are waiting for each other, some for {} s", longest);
+    return;
+  }
+  log_warning("still waiting for rank {} after {} s (busy ranks: {} of {})", std::ranges::min(late), longest, late.size(),
+              peers_.size() + 1);
 }
 
 void PeerWatch::watch() {
@@ -303,14 +344,17 @@ bool PeerWatch::take(Peer& peer, Message message) {
         answer_asker();
       }
       return true;
-    case Kind::kWaits: peer.has_answered = true; return true;
+    case Kind::kWaits:
+      peer.has_answered = true;
+      peer.overdue_seconds = message.rank;
+      return true;
     case Kind::kWhoHangs: ask_all(Question::kWhoHangs); return true;
     case Kind::kWhoIsSilent: ask_all(Question::kWhoIsSilent); return true;
     case Kind::kAreYouThere: {
       const std::lock_guard lock(state_->mutex);
       state_->last_asked = Clock::now();
     }
-      tell_others({.kind = Kind::kWaits});
+      tell_others({.kind = Kind::kWaits, .rank = overdue_seconds()});
       return true;
     case Kind::kDoYouWait: tell_others({.kind = is_waiting() ? Kind::kWaits : Kind::kIsBusy}); return true;
     case Kind::kNobodyHangs: answer_asker(); return true;
@@ -326,6 +370,7 @@ void PeerWatch::ask_all(Question question) {
   asked_ = question;
   for (Peer& peer : peers_) {
     peer.has_answered = false;
+    peer.overdue_seconds = 0;
   }
   tell_others({.kind = question == Question::kWhoHangs ? Kind::kDoYouWait : Kind::kAreYouThere});
 }
@@ -338,6 +383,7 @@ bool PeerWatch::end_asking() {
     report({.rank = silent != peers_.end() ? silent->rank : rank_, .hangs = true});
     return false;
   }
+  log_late_ranks();
   tell_others({.kind = Kind::kNobodyHangs});
   answer_asker();
   return true;

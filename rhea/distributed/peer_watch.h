@@ -46,7 +46,7 @@ class PeerWatch {
   PeerWatch& operator=(const PeerWatch&) = delete;
 
   // True when the future is completed, false when a rank was lost before. Each time that `patience` is over, a rank that does not
-  // answer counts as lost. From any thread.
+  // answer counts as lost, and rank 0 logs which ranks are late. From any thread.
   bool wait(c10::ivalue::Future& future, std::chrono::milliseconds patience) const;
   // The rank that was lost first; waits up to `patience` for the news.
   std::optional<Loss> lost(std::chrono::milliseconds patience) const;
@@ -98,12 +98,13 @@ class PeerWatch {
   enum class Kind : std::int32_t;
   struct Message {
     Kind kind;
-    std::int32_t rank = 0;
+    std::int32_t rank = 0;  // in the answer to kAreYouThere: overdue_seconds()
   };
   struct Peer {
     int rank;
     Socket socket;
     bool has_left = false, has_answered = false;  // since rank 0 asked it
+    int overdue_seconds = 0;                      // its answer
   };
   enum class Question { kWhoHangs, kWhoIsSilent };  // a rank that is busy with something else hangs, but is not silent
   struct State;
@@ -114,6 +115,8 @@ class PeerWatch {
   bool end_asking();
   void answer_asker();
   bool is_waiting() const;
+  int overdue_seconds() const;
+  void log_late_ranks();
   void report(Loss loss);
   void tell_others(Message message, int except = -1) const;
 
@@ -122,6 +125,7 @@ class PeerWatch {
   Socket wake_;                                                       // the thread, for what State says
   std::optional<std::chrono::steady_clock::time_point> answers_end_;  // while rank 0 asks
   Question asked_ = Question::kWhoHangs;
+  std::chrono::steady_clock::time_point logged_at_;  // by log_late_ranks()
   std::shared_ptr<State> state_;
   std::thread thread_;
 };

@@ -9,6 +9,7 @@
 #include "rhea/distributed/choose_device.h"
 #include "rhea/distributed/gloo.h"
 #include "rhea/distributed/nccl.h"
+#include "rhea/distributed/pulse.h"
 #include "rhea/distributed/rendezvous.h"
 #include "rhea/distributed/slurm.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
@@ -181,6 +182,10 @@ void World::meet_others(const WorldOptions& options, const std::string& device_p
   const int port = master_port(size_);
   // Rank 0 needs these for the store, the peer watch and two groups. All ranks check, so that none waits for it in vain.
   reserve_descriptors(size_, /*per_rank=*/4);
+  // Calls to a store whose host is frozen have no timeout.
+  const Pulse reminder(options.train_timeout, [&](std::chrono::seconds waited) {
+    log_warning("still waiting for {} ranks to connect to {}:{} after {} s", size_, address, port, waited.count());
+  });
   const auto store = open_store(address, port, rank_, size_, options.init_timeout);
   device_ = agree_on_device(*store, *this, device_problem, options);
   const std::optional<at::Device> native = choose_collectives(*store, *this, options);

@@ -53,7 +53,13 @@ void require_finite(const Model& model, std::int64_t step) {
 // must still end the wait.
 std::unique_ptr<Pulse> watch_writers(const World& world, const TrainConfig& config) {
   const PeerWatch* watch = world.ranks().watch();
-  return watch != nullptr ? std::make_unique<Pulse>(*watch, std::chrono::seconds(config.comm.train_timeout_seconds)) : nullptr;
+  if (watch == nullptr) {
+    return nullptr;
+  }
+  return std::make_unique<Pulse>(std::chrono::seconds(config.comm.train_timeout_seconds), [watch](std::chrono::seconds waited) {
+    log_info("still waiting for a checkpoint to be written after {} s", waited.count());
+    watch->find_silent();
+  });
 }
 
 void wait_for_save(CheckpointManager& manager, const World& world, const TrainConfig& config) {
