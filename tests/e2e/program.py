@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import shutil
+import socket
 import struct
 import subprocess
 import sys
@@ -140,6 +141,20 @@ def logged_step(run):
     except FileNotFoundError:
         return 0
     return json.loads(lines[-1])["step"] if lines else 0
+
+
+def free_port():
+    with socket.socket() as listener:
+        listener.bind(("127.0.0.1", 0))
+        return listener.getsockname()[1]
+
+
+def wait_until(condition, explain=str, timeout=120, pause=0.05):
+    """Polls the condition. After the timeout, fails with what `explain` returns."""
+    deadline = time.monotonic() + timeout
+    while not condition():
+        assert time.monotonic() < deadline, f"still waiting after {timeout} s\n{explain()[-4000:]}"
+        time.sleep(pause)
 
 
 def wait_until_step(process, run, step, timeout=120):

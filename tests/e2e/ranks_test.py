@@ -5,13 +5,12 @@ import random
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import time
 
 import pytest
-from program import BIN, LONG, ROOT, losses, metrics, repeats, require, rhea, small, tiny
+from program import BIN, LONG, ROOT, free_port, losses, metrics, repeats, require, rhea, small, tiny
 
 pytestmark = pytest.mark.scalable
 
@@ -149,12 +148,6 @@ def killed_jobs_start_again(folder):
         said = end_of(job, "a job that was killed three times")
         require(job.returncode == 128 + signal.SIGKILL and said.count("starting the job again") == 2 and said.count("resumed from") == 2,
                 f"status {job.returncode} after three failures and two restarts:\n{said}")
-
-
-def free_port():
-    with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
-        return listener.getsockname()[1]
 
 
 def start_ranks(count, overrides, master="127.0.0.1", prefixes=None):
