@@ -1,5 +1,5 @@
-// SIGINT, SIGTERM and SIGHUP as requests: the first one asks the program to finish its step, save and exit; a second one ends it
-// at once.
+// SIGINT, SIGTERM, SIGHUP and SIGUSR1 as requests: the first one asks the program to finish its step, save and exit; a second one
+// ends it at once. SIGUSR1 is a scheduler's warning: neither it nor a SIGTERM that follows it counts as a second request.
 //
 // One Ctrl-C may arrive twice: the terminal signals every process of its group, and a launcher in that group (rhea run --nproc,
 // torchrun, timeout) passes it on. So signals within a second of the first count as one request.
