@@ -16,6 +16,8 @@ void JobConfig::declare(KeyTable& keys) {
   keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));
   keys.add("print_config", &print_config, "print the resolved configuration at the start");
   keys.add("recipe", &recipe, "the recipe that this config is for; empty: inferred from its keys");
+  keys.add("fail_if_unfinished", &fail_if_unfinished,
+           "exit with status 75 instead of 0 when a signal stops the run, so that a job script can requeue it");
   keys.record_invocation(&invocation);
   keys.record_origins(&origins);
   keys.set_affects(Affects::kNothing);
@@ -260,7 +262,8 @@ void ParallelismConfig::declare(KeyTable& keys) {
 
 void CommConfig::declare(KeyTable& keys) {
   keys.section("comm", "Communication between ranks");
-  keys.add("init_timeout_seconds", &init_timeout_seconds, "how long to wait for all ranks at the start", between(1, 86400));
+  keys.add("init_timeout_seconds", &init_timeout_seconds,
+           "how long to wait for all ranks at the start, and until the first step has ended", between(1, 86400));
   keys.add("train_timeout_seconds", &train_timeout_seconds, "how long to wait for a rank during training before the job fails",
            between(1, 86400));
   keys.add("collectives", &collectives,
@@ -275,6 +278,8 @@ void CheckpointConfig::declare(KeyTable& keys) {
   keys.add("enable", &enable, "save checkpoints and resume from them; false: the trained model is not saved");
   keys.add("folder", &folder, "folder for checkpoints, inside job.dump_folder");
   keys.add("interval", &interval, "steps between checkpoints; with a smaller number a crash loses less work", at_least(1));
+  keys.add("interval_minutes", &interval_minutes,
+           "also save once this many minutes of training have passed since the last checkpoint; 0: only by steps", at_least(0));
   keys.add("keep_latest_k", &keep_latest_k,
            "how many checkpoints to keep; 0: all. Each is as large as the model and optimizer together", at_least(0));
   keys.add("load_step", &load_step, "go back to the checkpoint of this step and set later ones aside; -1: resume from the latest",

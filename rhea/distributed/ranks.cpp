@@ -1,5 +1,6 @@
 #include "rhea/distributed/ranks.h"
 
+#include "rhea/core/descriptor_limit.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/distributed/nccl.h"
 
@@ -12,6 +13,7 @@ namespace rhea {
 
 std::shared_ptr<PeerWatch> connect_peer_watch(c10d::Store& store, int rank, int size, const GlooOptions& gloo,
                                               std::chrono::seconds to_meet) {
+  reserve_descriptors(size, /*per_rank=*/1);
   hold_stop_signals();  // a signal would interrupt the ranks' greetings, which take milliseconds
   auto watch = std::make_shared<PeerWatch>(store, rank, size, gloo.addresses.front(), to_meet);
   release_stop_signals();
@@ -38,9 +40,9 @@ std::shared_ptr<ProcessGroup> Ranks::make_group(const std::string& name, int ran
     return make_gloo_backend(store, "native/" + backend, member, members, gloo);
   };
   constexpr std::chrono::seconds kToFindHanging{60};  // before NCCL's watchdog aborts the process
-  return make_native_group(std::move(group), name, *native_,
-                           native_->is_cpu() ? gloo_backends : nccl_backends(store_, gloo_.timeout + kToFindHanging), gloo_.watch,
-                           gloo_.timeout);
+  const std::chrono::seconds watchdog = gloo_.watch->startup_timeout(gloo_.timeout) + kToFindHanging;
+  return make_native_group(std::move(group), name, *native_, native_->is_cpu() ? gloo_backends : nccl_backends(store_, watchdog),
+                           gloo_.watch, gloo_.timeout);
 }
 
 std::shared_ptr<ProcessGroup> Ranks::subgroup(const std::string& name, const std::vector<int>& members) const {

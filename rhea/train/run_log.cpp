@@ -9,6 +9,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/unfinished_status.h"
 #include "rhea/distributed/world.h"
 #include "rhea/metrics/plot.h"
 #include "rhea/metrics/tracker_process.h"
@@ -191,6 +192,7 @@ void RunLog::update_peak(double reached) {
 }
 
 void RunLog::count_step(const Progress& progress, const Budget& budget, const StepLosses& losses, double data_wait_seconds) {
+  world_.set_starting(false);
   config_rollback_.reset();
   log_activations(losses.activation_bytes);
   meter_.add_step(losses.computed_tokens, data_wait_seconds);
@@ -289,6 +291,7 @@ void RunLog::log(const Progress& progress, const ValidationResult& validation) {
 }
 
 void RunLog::finish(const Progress& progress, const Budget& budget, const std::string& last_checkpoint) {
+  set_exits_as_unfinished(config_.job.fail_if_unfinished && progress.stopped);
   config_rollback_.reset();
   logger_.reset();
   if (world_.rank() != 0) {
