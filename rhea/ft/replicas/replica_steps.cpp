@@ -4,6 +4,7 @@
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
+#include "rhea/ft/replicas/save_claim.h"
 #include "rhea/models/model.h"
 #include "rhea/optim/optimizer.h"
 #include "rhea/train/run_length.h"
@@ -89,9 +90,10 @@ void end_step(RunContext& run, const Replicas& replicas, ReplicaMesh& mesh, cons
 
 void end_run(RunContext& run, std::unique_ptr<Replicas> replicas) {
   run.state.progress.stopped |= replicas->is_leaving();
-  const bool saves = replicas->saves();
+  const bool is_writer = replicas->saves();
   replicas.reset();
-  end_run(run, saves);
+  const SaveClaim claim(run, is_writer);
+  end_run(run, claim.must_save());
 }
 
 }  // namespace rhea

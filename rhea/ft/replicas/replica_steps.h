@@ -24,7 +24,8 @@ std::optional<StepTotals> compute_with_quorum(RunContext& run, Replicas& replica
 void end_step(RunContext& run, const Replicas& replicas, ReplicaMesh& mesh, const StepLosses& losses, const StepTotals& totals,
               Update update, double lr);
 
-// Leaves the quorum first, so that the other groups do not wait.
+// Leaves the quorum first, so that the other groups do not wait. Then saves, unless another group has saved this step or a
+// later one.
 void end_run(RunContext& run, std::unique_ptr<Replicas> replicas);
 
 }  // namespace rhea

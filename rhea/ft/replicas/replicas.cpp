@@ -21,6 +21,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <future>
 #include <iterator>
 #include <string_view>
 #include <thread>
@@ -141,27 +142,38 @@ bool Replicas::begin_step() {
   return false;
 }
 
-// Nothing: this process was asked to stop.
+// Nothing: a rank of this replica was asked to stop.
 std::optional<Quorum> Replicas::ask() {
-  std::string text;
-  if (network_->speaks()) {
-    const std::string store = network_->store_address();
-    const Member self{.replica_id = replica_id_,
-                      .address = "http://" + store,  // whoever keeps a connection to it sees it close when this process ends
-                      .store_address = store,
-                      .step = state_.progress.step,
-                      .ranks = world_.size(),
-                      .commit_failures = failures_,
-                      .settings = handshake_};
-    const auto quorum = network_->ask(self, [this] {
-      const PeerWatch* group = world_.ranks().watch();
-      return stop_requested() || (group != nullptr && group->lost(std::chrono::seconds(0)));
-    });
-    text = quorum ? to_text(*quorum) : "";
-  }
+  constexpr std::chrono::milliseconds kPoll{100};
   world_.group().barrier();  // which has no timeout
-  text = all_gather(world_.group(), text).front();
+  if (stop_requested_anywhere(world_.group())) {
+    return std::nullopt;
+  }
+  std::packaged_task<std::string(std::stop_token)> request([this](const std::stop_token& stop) {
+    const auto gives_up = [&stop] { return stop.stop_requested(); };
+    const auto quorum = network_->speaks() ? network_->ask(as_member(), gives_up) : std::nullopt;
+    return quorum ? to_text(*quorum) : "";
+  });
+  std::future<std::string> answer = request.get_future();
+  std::jthread asking(std::move(request));
+  while (!all_say(answer.wait_for(kPoll) == std::future_status::ready)) {
+    if (stop_requested_anywhere(world_.group())) {
+      asking.request_stop();
+    }
+  }
+  const std::string text = all_gather(world_.group(), answer.get()).front();
   return text.empty() ? std::nullopt : std::optional(to_quorum(text));
+}
+
+Member Replicas::as_member() const {
+  const std::string store = network_->store_address();
+  return {.replica_id = replica_id_,
+          .address = "http://" + store,  // whoever keeps a connection to it sees it close when this process ends
+          .store_address = store,
+          .step = state_.progress.step,
+          .ranks = world_.size(),
+          .commit_failures = failures_,
+          .settings = handshake_};
 }
 
 // False: a group was lost meanwhile.

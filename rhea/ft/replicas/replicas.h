@@ -95,8 +95,9 @@ class Replicas {
   // Computes this group's part of a step's batches. Nothing when a group was lost or outvoted; other errors pass through.
   std::optional<StepTotals> attempt(std::span<const Batch> batches);
 
-  // Whether this group writes checkpoints: its own, or those that all of them share.
-  bool saves() const { return saves_ || options_.has_own_checkpoints; }
+  // Whether this group writes checkpoints: its own, or those that all of them share. A group that stops without a quorum may be
+  // the last one with the state.
+  bool saves() const { return saves_ || options_.has_own_checkpoints || (is_leaving_ && mesh_.met() == nullptr); }
 
   // Whether this process was asked to stop by the end of the last attempt. The others know, and do not count on it any more.
   bool is_leaving() const { return is_leaving_; }
@@ -106,6 +107,7 @@ class Replicas {
   enum class Wish : std::int64_t { kNothing, kNextQuorum, kWaitForMe };
 
   std::optional<ft::Quorum> ask();
+  ft::Member as_member() const;
   bool join(const ft::Quorum& quorum);
   void meet(const ft::Quorum& quorum);
   void leave();
