@@ -55,12 +55,15 @@ const ft::Member* find_majority_member(const std::vector<const ft::Member*>& lea
 
 std::string describe_inputs(const std::filesystem::path& tokenizer, const TrainingState& state, const World& world,
                             const Layout& layout, bool compares_weights) {
-  std::string text;
+  std::string text = "replica protocol = 2\n";  // of the rendezvous and the checksums
   if (world.rank() == 0 && std::filesystem::exists(tokenizer)) {
-    text = fmt::format("tokenizer = hash {:016x}\n", load_tokenizer(tokenizer)->hash());
+    text += fmt::format("tokenizer = hash {:016x}\n", load_tokenizer(tokenizer)->hash());
   }
   text += fmt::format("dataset = {}\n", state.loader.position().stream);
-  text += fmt::format("dataset tokens = hash {:016x}\n", hash_of_tokens(state.loader.corpora()));
+  if (world.rank() == 0) {
+    text += fmt::format("dataset tokens = hash {:016x}\n", hash_of_tokens(state.loader.corpora()));
+  }
+  world.group().barrier();  // reading them may take longer than a step may
   if (compares_weights) {
     const std::vector<std::string> shards = all_gather(world.group(), std::to_string(weight_checksum(state.model)));
     text += fmt::format("{} (step {}, world size {}, shard degree {}) = hash {:016x}\n", kInitialWeights, state.progress.step,

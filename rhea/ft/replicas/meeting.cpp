@@ -3,7 +3,8 @@
 #include "rhea/core/error.h"
 #include "rhea/distributed/pulse.h"
 #include "rhea/ft/replicas/run_while_living.h"
-#include "rhea/parallel/layout.h"
+
+#include <torch/csrc/distributed/c10d/PrefixStore.hpp>
 
 #include <chrono>
 #include <future>
@@ -12,33 +13,36 @@
 namespace rhea {
 namespace {
 
-// For groups that have just said that they are there.
-constexpr std::chrono::seconds kToMeet{5};
-
 using Clock = std::chrono::steady_clock;
 
+std::shared_ptr<c10d::Store> with_prefix(const std::string& prefix, c10d::Store& store) {
+  const auto prefixed = c10::make_intrusive<c10d::PrefixStore>(prefix, c10::intrusive_ptr<c10d::Store>::reclaim_copy(&store));
+  return {prefixed.get(), [prefixed](c10d::Store* /*store*/) {}};
+}
+
 // Publishes the peer watch as soon as it exists, since the rest may block for a long time.
-std::unique_ptr<MetRanks> connect(const MeetingPlace& place, std::promise<std::weak_ptr<PeerWatch>>& watch) {
-  const auto store = connect_store(place.store.host, place.store.port, place.prefix, kToMeet);
+std::unique_ptr<MetRanks> connect(const MeetingPlace& place, int ranks_per_replica, std::chrono::seconds timeout,
+                                  std::promise<std::weak_ptr<PeerWatch>>& watch) {
+  const auto store = connect_store(place.store.host, place.store.port, place.prefix, timeout);
   GlooOptions gloo = place.gloo;
-  gloo.watch = connect_peer_watch(*store, place.rank, place.size, gloo, kToMeet);
+  gloo.watch = connect_peer_watch(*store, place.rank, place.size, gloo, timeout);
   watch.set_value(gloo.watch);
   const Pulse pulse(*gloo.watch, std::chrono::seconds(1));
-  Ranks ranks(store, place.rank, place.size, gloo, kToMeet);
+  const auto own_keys = with_prefix(fmt::format("rank-{}", place.rank % ranks_per_replica), *store);
+  Ranks ranks(own_keys, place.rank / ranks_per_replica, place.size / ranks_per_replica, gloo, timeout);
   std::string shape;
   for (const MeshDim& dim : place.dims) {
     shape += fmt::format(" {}={}", dim.name, dim.size);
   }
   std::vector<std::string> addresses = all_gather(ranks.group(), place.address + shape);
   for (std::string& said : addresses) {
-    if (!said.ends_with(shape)) {  // they would wait for each other in groups of which some do not exist
+    if (!said.ends_with(shape)) {  // counterparts would hold different shards
       fail_usage("the replica groups shard their models in different ways ({}, but{}): give all the same parallelism.* settings",
                  said, shape);
     }
     said.resize(said.size() - shape.size());
   }
-  Mesh mesh(ranks, place.dims);
-  parallel_groups(ranks.group(), mesh);  // connects them now, while a lost peer is noticed
+  Mesh mesh(ranks, {{std::string(kReplicaDim), ranks.size()}});
   return std::make_unique<MetRanks>(std::move(ranks), std::move(mesh), std::move(addresses));
 }
 
@@ -60,19 +64,21 @@ void require_responsive(const std::shared_future<std::weak_ptr<PeerWatch>>& publ
 
 }  // namespace
 
-std::unique_ptr<MetRanks> meet_ranks(const MeetingPlace& place, const std::function<void()>& require_living) {
-  if (place.size == 1) {
+std::unique_ptr<MetRanks> meet_ranks(const MeetingPlace& place, const std::function<void()>& require_living,
+                                     int ranks_per_replica, std::chrono::seconds timeout) {
+  if (place.size == ranks_per_replica) {
     const Ranks alone;
-    return std::make_unique<MetRanks>(alone, Mesh(alone, place.dims), std::vector{place.address});
+    return std::make_unique<MetRanks>(alone, Mesh(alone, {}), std::vector{place.address});
   }
   std::promise<std::weak_ptr<PeerWatch>> watch;
   const auto published = watch.get_future().share();
-  const auto deadline = Clock::now() + 2 * kToMeet;  // to reach the store, then the peers
+  const auto deadline = Clock::now() + 2 * timeout;  // to reach the store, then the peers
   const auto check_peers = [&] {
     require_living();
     require_responsive(published, deadline);
   };
-  return run_while_living([place, watch = std::move(watch)]() mutable { return connect(place, watch); }, check_peers);
+  auto meet = [=, watch = std::move(watch)]() mutable { return connect(place, ranks_per_replica, timeout, watch); };
+  return run_while_living(std::move(meet), check_peers);
 }
 
 }  // namespace rhea

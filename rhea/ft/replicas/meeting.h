@@ -12,7 +12,9 @@
 
 namespace rhea {
 
-// The ranks of several replica groups that have met. Those of one group follow each other.
+inline constexpr std::string_view kReplicaDim = "replica";
+
+// This rank and its counterparts in the other replicas, along kReplicaDim. Their peer watch covers all ranks of the quorum.
 struct MetRanks {
   Ranks ranks;
   Mesh mesh;
@@ -20,16 +22,17 @@ struct MetRanks {
 };
 
 struct MeetingPlace {
-  HostPort store;      // that one of the groups serves
-  std::string prefix;  // of this meeting's keys
-  int rank = 0, size = 1;
-  std::vector<MeshDim> dims = {};
-  std::string address = {};  // of this rank, for the others
+  HostPort store;                  // that one of the groups serves
+  std::string prefix;              // of this meeting's keys
+  int rank = 0, size = 1;          // in the quorum, replica after replica
+  std::vector<MeshDim> dims = {};  // must be the same on all
+  std::string address = {};        // of this rank, for the others
   GlooOptions gloo = {};
 };
 
 // `require_living` is called at growing intervals, and throws when one of them has ended: the others would wait for it in vain.
-// Throws Error too when they do not come within seconds, or stop responding.
-std::unique_ptr<MetRanks> meet_ranks(const MeetingPlace& place, const std::function<void()>& require_living);
+// Throws Error too when they do not come within `timeout`, or stop responding.
+std::unique_ptr<MetRanks> meet_ranks(const MeetingPlace& place, const std::function<void()>& require_living,
+                                     int ranks_per_replica = 1, std::chrono::seconds timeout = std::chrono::seconds(5));
 
 }  // namespace rhea

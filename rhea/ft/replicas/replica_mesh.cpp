@@ -1,48 +1,38 @@
 #include "rhea/ft/replicas/replica_mesh.h"
 
 #include "rhea/distributed/world.h"
+#include "rhea/ft/groups/cross_replica_group.h"
+#include "rhea/ft/groups/hierarchical_group.h"
 
 #include <string>
 #include <utility>
 #include <vector>
 
 namespace rhea {
+namespace {
 
-// A group whose ranks are those of another one, which can be replaced.
-class ReplicaMesh::Link final : public ProcessGroup {
- public:
-  explicit Link(ProcessGroup& group) : group_(&group) {}
-  void switch_to(ProcessGroup& group) { group_ = &group; }
-
-  int rank() const override { return group_->rank(); }
-  int size() const override { return group_->size(); }
-  void all_reduce(at::Tensor& tensor, ReduceOp op) override { group_->all_reduce(tensor, op); }
-  void broadcast(at::Tensor& tensor, int root) override { group_->broadcast(tensor, root); }
-  Pending all_gather(std::vector<at::Tensor> tensors) override { return group_->all_gather(std::move(tensors)); }
-  Pending reduce_scatter(std::vector<at::Tensor> tensors) override { return group_->reduce_scatter(std::move(tensors)); }
-  Pending all_to_all(const std::vector<at::Tensor>& outputs, const std::vector<at::Tensor>& inputs) override {
-    return group_->all_to_all(outputs, inputs);
+// Returns the ranks that have this rank's place in their replicas. `met` has only those, or all ranks, replica after replica.
+std::vector<int> counterparts(const MetRanks& met, int ranks_per_replica) {
+  const int stride = met.mesh.size(kReplicaDim) == met.ranks.size() ? 1 : ranks_per_replica;
+  std::vector<int> members;
+  for (int rank = met.ranks.rank() % stride; rank < met.ranks.size(); rank += stride) {
+    members.push_back(rank);
   }
-  Pending send(const at::Tensor& tensor, int to, int tag) override { return group_->send(tensor, to, tag); }
-  Pending recv(const at::Tensor& tensor, int from, int tag) override { return group_->recv(tensor, from, tag); }
-  void barrier() override { group_->barrier(); }
-  void require_all() const override { group_->require_all(); }
-
- private:
-  ProcessGroup* group_;
-};
-
-ReplicaMesh::ReplicaMesh(const World& world, const Mesh& own) : world_(world), own_(own) {
-  for (std::unique_ptr<Link>* link : {&all_, &shards_, &replicas_, &tensor_, &context_, &pipeline_, &experts_, &expert_shards_}) {
-    *link = std::make_unique<Link>(world.group());
-  }
-  switch_to(world.group(), own);
+  return members;
 }
+
+}  // namespace
+
+ReplicaMesh::ReplicaMesh(const World& world, const Mesh& own)
+    : own_(own),
+      inner_(parallel_groups(world.group(), own)),
+      all_(std::make_unique<HierarchicalGroup>(inner_.ranks)),
+      replicas_(std::make_unique<HierarchicalGroup>(inner_.replicas)) {}
 
 ReplicaMesh::~ReplicaMesh() = default;
 
 ParallelGroups ReplicaMesh::groups() {
-  return {*all_, *shards_, *replicas_, tensor_.get(), context_.get(), pipeline_.get(), experts_.get(), expert_shards_.get()};
+  return {*all_, inner_.shards, *replicas_, inner_.tensor, inner_.context, inner_.pipeline, inner_.experts, inner_.expert_shards};
 }
 
 std::vector<MeshDim> ReplicaMesh::dims(int replicas) const {
@@ -56,35 +46,37 @@ std::vector<MeshDim> ReplicaMesh::dims(int replicas) const {
   return dims;
 }
 
-void ReplicaMesh::switch_to(ProcessGroup& all, const Mesh& mesh) {
-  const ParallelGroups groups = parallel_groups(all, mesh);
-  all_->switch_to(all);
-  shards_->switch_to(groups.shards);
-  replicas_->switch_to(groups.replicas);
-  tensor_->switch_to(*groups.tensor);
-  context_->switch_to(*groups.context);
-  pipeline_->switch_to(*groups.pipeline);
-  experts_->switch_to(*groups.experts);
-  expert_shards_->switch_to(*groups.expert_shards);
+void ReplicaMesh::set_outer(ProcessGroup* outer) {
+  all_->set_outer(outer);
+  replicas_->set_outer(outer);
 }
 
 void ReplicaMesh::meet(std::unique_ptr<MetRanks> met) {
   leave();
   met_ = std::move(met);
-  switch_to(met_->ranks.group(), met_->mesh);
+  const std::vector<int> members = counterparts(*met_, inner_.ranks.size());
+  if (members.size() > 1) {
+    auto group = met_->ranks.subgroup("counterparts/" + std::to_string(members.front()), members);
+    const bool defers_errors = inner_.ranks.size() > 1;
+    outer_ = std::make_unique<CrossReplicaGroup>(std::move(group), *met_->ranks.watch(), defers_errors);
+    set_outer(outer_.get());
+  }
 }
 
 void ReplicaMesh::leave() {
-  switch_to(world_.group(), own_);
+  set_outer(nullptr);
+  outer_.reset();
   met_.reset();
 }
 
+bool ReplicaMesh::has_failed() const {
+  return outer_ != nullptr && outer_->has_failed();
+}
+
 void ReplicaMesh::alone(const std::function<void()>& work) {
-  switch_to(world_.group(), own_);
+  set_outer(nullptr);
   work();
-  if (met_) {
-    switch_to(met_->ranks.group(), met_->mesh);
-  }
+  set_outer(outer_.get());
 }
 
 }  // namespace rhea

@@ -1,6 +1,7 @@
 // The ranks of all replica groups that train together, as a mesh whose groups change while the model and its layout stay.
 //
-// Between two meetings, the ranks of this replica group are alone in it.
+// The process groups within this replica are those of its own mesh, on NCCL where that uses it. Only `ranks` and `replicas` of
+// groups() reach other replicas, and between two quorums they do not.
 #pragma once
 
 #include "rhea/distributed/mesh.h"
@@ -13,13 +14,15 @@
 
 namespace rhea {
 
+class CrossReplicaGroup;
+class HierarchicalGroup;
 class World;
 
 class ReplicaMesh {
  public:
   // `own`: how this group's ranks share a copy of the model. Both live longer.
   ReplicaMesh(const World& world, const Mesh& own);
-  ~ReplicaMesh();  // NOLINT(performance-trivially-destructible): Link is not known here
+  ~ReplicaMesh();  // NOLINT(performance-trivially-destructible): the groups are not known here
   ReplicaMesh(const ReplicaMesh&) = delete;
   ReplicaMesh& operator=(const ReplicaMesh&) = delete;
 
@@ -35,14 +38,18 @@ class ReplicaMesh {
   void leave();
   const MetRanks* met() const { return met_.get(); }  // null: this group is alone
 
- private:
-  class Link;
-  void switch_to(ProcessGroup& all, const Mesh& mesh);
+  // Whether a collective with other replicas has failed on this rank without throwing, as it does in a replica of several ranks.
+  // The results of that collective and of all later ones are meaningless.
+  bool has_failed() const;
 
-  const World& world_;
+ private:
+  void set_outer(ProcessGroup* outer);
+
   const Mesh& own_;
+  ParallelGroups inner_;
   std::unique_ptr<MetRanks> met_;
-  std::unique_ptr<Link> all_, shards_, replicas_, tensor_, context_, pipeline_, experts_, expert_shards_;
+  std::unique_ptr<CrossReplicaGroup> outer_;  // null without other replicas
+  std::unique_ptr<HierarchicalGroup> all_, replicas_;
 };
 
 }  // namespace rhea

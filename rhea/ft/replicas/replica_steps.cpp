@@ -1,6 +1,5 @@
 #include "rhea/ft/replicas/replica_steps.h"
 
-#include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
@@ -51,10 +50,6 @@ StepFunctions step_functions(RunContext& run, LrSchedule& schedule,
 std::unique_ptr<Replicas> build_replicas(const FaultTolerantConfig& config, RunContext& run, ReplicaMesh& mesh,
                                          LrSchedule& schedule, std::function<StepTotals(std::span<const Microbatch>)> compute,
                                          std::function<Update(const StepTotals&)> update) {
-  const bool is_on_gpus = run.world.device().is_cuda() && run.world.size() > 1;
-  if (config.comm.collectives == "native" || (config.comm.collectives == "auto" && is_on_gpus)) {
-    log_warning("comm.collectives has no effect: this recipe sends all tensors through Gloo, because its ranks come and go");
-  }
   require_update_without_collectives(run.state);
   StepFunctions functions = step_functions(run, schedule, std::move(compute), std::move(update));
   return std::make_unique<Replicas>(replica_options(config), run.world, mesh, run.layout, run.state, std::move(functions));

@@ -66,6 +66,19 @@ Quorum to_quorum(const std::string& text) {
   return quorum;
 }
 
+// Short, since a replica that hangs costs the others this time. Large jobs and slow networks get more.
+std::chrono::seconds rendezvous_timeout(int ranks, int failed_attempts) {
+  constexpr int kLeastSeconds = 5;
+  constexpr int kRanksPerSecond = 50;
+  constexpr int kMostFactor = 12;
+  return std::chrono::seconds((kLeastSeconds + (ranks / kRanksPerSecond)) * std::min(1 + failed_attempts, kMostFactor));
+}
+
+// A rank must give up on another replica before the ranks of its own replica, which wait for it, give up on it.
+std::chrono::seconds cross_replica_timeout(std::chrono::seconds inner, int ranks_per_replica) {
+  return ranks_per_replica > 1 ? inner - (inner / 4) : inner;
+}
+
 }  // namespace
 
 ReplicaOptions replica_options(const FaultTolerantConfig& config) {
@@ -194,10 +207,13 @@ bool Replicas::join(const Quorum& quorum) {
       has_met = false;
     }
   }
+  world_.group().barrier();  // the rendezvous has a timeout of its own
   if (!all_say(has_met)) {
+    ++failed_rendezvous_;
     break_off();
     return false;
   }
+  failed_rendezvous_ = 0;
   // In fp16, sums have the others' loss scale, which a group that comes back does not know.
   const bool can_listen = !state_.precision.state() || furthest(quorum).size() == quorum.members.size();
   agreed_ = can_listen ? Wish::kNothing : Wish::kWaitForMe;
@@ -221,7 +237,6 @@ void Replicas::break_off() {
   if (const PeerWatch* watch = mesh_.met()->ranks.watch()) {
     watch->break_off();
   }
-  abandon_microbatch(layout_);
   leave();
 }
 
@@ -248,16 +263,17 @@ void Replicas::meet(const Quorum& quorum) {
   std::ranges::transform(addresses_, std::back_inserter(processes), parse_address);
   std::ranges::transform(quorum.members, std::back_inserter(processes), parse_address, &Member::address);
   // A group that listens has nothing to compute, and waits for the others as long as they do.
-  const bool somebody_listens = furthest(quorum).size() < quorum.members.size();
-  const MeetingPlace meeting{
-      .store = parse_address(furthest(quorum).front()->store_address),
-      .prefix = fmt::format("torchft/{}/0", quorum.id),
-      .rank = place * world_.size() + world_.rank(),
-      .size = groups * world_.size(),
-      .dims = mesh_.dims(groups),
-      .address = network_->address(),
-      .gloo = {.addresses = {network_->host()}, .timeout = options_.timeout, .waits_for_ever = somebody_listens}};
-  mesh_.meet(meet_ranks(meeting, [&] { require_living(processes); }));
+  const bool listens = state_.progress.step < furthest(quorum).front()->step;
+  const std::chrono::seconds timeout = cross_replica_timeout(options_.timeout, world_.size());
+  const MeetingPlace meeting{.store = parse_address(furthest(quorum).front()->store_address),
+                             .prefix = fmt::format("torchft/{}/0", quorum.id),
+                             .rank = place * world_.size() + world_.rank(),
+                             .size = groups * world_.size(),
+                             .dims = mesh_.dims(groups),
+                             .address = network_->address(),
+                             .gloo = {.addresses = {network_->host()}, .timeout = timeout, .waits_for_ever = listens}};
+  const auto check_peers = [&] { require_living(processes); };
+  mesh_.meet(meet_ranks(meeting, check_peers, world_.size(), rendezvous_timeout(meeting.size, failed_rendezvous_)));
   if (const PeerWatch* watch = mesh_.met()->ranks.watch()) {
     // A group that is stopped, or whose network is cut, would else be waited for until the timeout of a long step.
     pulse_ = std::make_unique<Pulse>(*watch, std::chrono::seconds(1));
@@ -295,10 +311,8 @@ void Replicas::hand_out_state(const Quorum& quorum) {
       const Member& source = *sources[given++ % sources.size()];
       is_source = is_source || source.replica_id == replica_id_;
       if (member.replica_id == replica_id_) {
-        const int place = static_cast<int>(ft::place_of(quorum.members, source.replica_id));
-        const auto rank = static_cast<std::size_t>(place * world_.size() + world_.rank());
         source_->names += (i == 0 ? "" : " and ") + ft::name_of(source.replica_id);
-        source_->addresses.push_back(mesh_.met()->addresses[rank]);
+        source_->addresses.push_back(mesh_.met()->addresses[ft::place_of(quorum.members, source.replica_id)]);
       }
     }
   }
@@ -330,21 +344,30 @@ void Replicas::try_to_copy(const std::function<void()>& copy) const {
   }
 }
 
+// Runs collectives with the other replicas. Returns false, and leaves the quorum, if one was lost as far as this rank knows.
+bool Replicas::try_with_quorum(const std::function<void()>& collectives, const std::function<void()>& warn_of_loss) {
+  try {
+    collectives();
+    if (!mesh_.has_failed()) {
+      return true;
+    }
+  } catch (const Error& error) {
+    if (error.status() != kExitPeerLost || world_.size() > 1) {  // several ranks throw only when one of their own is lost
+      throw;
+    }
+    abandon_microbatch(layout_);
+  }
+  if (!stop_requested()) {
+    warn_of_loss();
+  }
+  break_off();
+  return false;
+}
+
 // A barrier of all replicas. When one is lost, some ranks may pass it while others fail, so this replica's ranks agree on the
 // outcome. Otherwise they would go on into different collectives among themselves, such as those of DiLoCo's local steps.
 bool Replicas::pass_barrier(const std::function<void()>& warn_of_loss) {
-  bool has_passed = true;
-  try {
-    layout_.ranks->barrier();
-  } catch (const Error& error) {
-    if (error.status() != kExitPeerLost) {
-      throw;
-    }
-    warn_of_loss();
-    break_off();
-    has_passed = false;
-  }
-  has_passed = all_say(has_passed);
+  const bool has_passed = all_say(try_with_quorum([this] { layout_.ranks->barrier(); }, warn_of_loss));
   if (!has_passed) {
     break_off();
   }
@@ -389,23 +412,23 @@ std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatc
   std::optional<ChecksumMismatch> mismatch;
   bool leaves = false;
   std::optional<StepTotals> totals;
-  // What the ranks of this group say among themselves comes after it: one of them may have got all messages, another not.
-  try {
+  const auto compute = [&] {
     totals = functions_.add_up(microbatches);
     leaves = stop_requested();
     mismatch = agree(leaves ? std::max(wish, Wish::kNextQuorum) : wish, batch);
+    const bool has_all_checksums = !mesh_.has_failed();
     if (mismatch) {
       // Also a barrier: no replica exits before all know of the mismatch, or the survivor of a tie would train on.
       mismatch->platforms = gather_platforms();
     }
-  } catch (const Error& error) {
-    if (error.status() != kExitPeerLost) {
-      throw;
+    if (!has_all_checksums) {
+      mismatch.reset();
     }
-    warn_of_loss();
+  };
+  if (!try_with_quorum(compute, warn_of_loss)) {
     totals.reset();
-    break_off();
   }
+  // One rank of this replica may have got all messages, and another not.
   at::Tensor votes = at::tensor({totals ? 0 : 1, leaves ? 1 : 0, mismatch ? 0 : 1}, at::kLong);
   world_.group().all_reduce(votes, ReduceOp::kMax);
   const auto* const vote = votes.const_data_ptr<std::int64_t>();
@@ -439,7 +462,9 @@ std::optional<ChecksumMismatch> Replicas::agree(Wish wish, std::int64_t batch) {
     wish = std::max(wish, Wish::kNextQuorum);
   }
   // One all-reduce carries the wish, then the batch checksum of every rank, then the weight checksum of every rank.
-  const auto ranks = static_cast<std::size_t>(layout_.ranks->size()), rank = static_cast<std::size_t>(layout_.ranks->rank());
+  const auto ranks_per_replica = static_cast<std::size_t>(world_.size());
+  const std::size_t ranks = names_.size() * ranks_per_replica;
+  const std::size_t rank = (place_ * ranks_per_replica) + static_cast<std::size_t>(world_.rank());
   std::vector<std::int64_t> own(1 + 2 * ranks, kNoChecksum);
   own.front() = static_cast<std::int64_t>(wish);
   if (!source_ && workers_ > 1) {
@@ -450,7 +475,6 @@ std::optional<ChecksumMismatch> Replicas::agree(Wish wish, std::int64_t batch) {
   layout_.ranks->all_reduce(reduced, ReduceOp::kMax);
   const std::span all(reduced.const_data_ptr<std::int64_t>(), own.size());
   agreed_ = static_cast<Wish>(all.front());
-  const auto ranks_per_replica = static_cast<std::size_t>(world_.size());
   if (auto mismatch = vote_on_checksums(ChecksumMismatch::Subject::kWeights, all.last(ranks), ranks_per_replica)) {
     return mismatch;
   }
@@ -459,11 +483,8 @@ std::optional<ChecksumMismatch> Replicas::agree(Wish wish, std::int64_t batch) {
 
 // Returns the platform of each replica's first rank.
 std::vector<std::string> Replicas::gather_platforms() const {
-  const std::vector<std::string> of_ranks = all_gather(*layout_.ranks, world_.device_name() + ", " + describe_platform());
-  std::vector<std::string> platforms;
-  for (std::size_t rank = 0; rank < of_ranks.size(); rank += static_cast<std::size_t>(world_.size())) {
-    platforms.push_back(of_ranks[rank]);
-  }
+  std::vector<std::string> platforms = all_gather(*layout_.ranks, world_.device_name() + ", " + describe_platform());
+  platforms.resize(mesh_.has_failed() ? 0 : names_.size());
   return platforms;
 }
 

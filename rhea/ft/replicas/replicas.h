@@ -116,6 +116,7 @@ class Replicas {
   void hand_out_state(const ft::Quorum& quorum);
   void listen();
   void try_to_copy(const std::function<void()>& copy) const;
+  bool try_with_quorum(const std::function<void()>& collectives, const std::function<void()>& warn_of_loss);
   bool pass_barrier(const std::function<void()>& warn_of_loss);
   void wait_for_all();
   std::optional<ChecksumMismatch> agree(Wish wish, std::int64_t batch);
@@ -140,6 +141,7 @@ class Replicas {
   std::unique_ptr<Pulse> pulse_;
   std::int64_t quorum_id_ = 0;
   std::int64_t failures_ = 0;            // attempts in a row
+  int failed_rendezvous_ = 0;            // in a row
   std::vector<std::string> names_ = {};  // of the groups, in their order
   std::size_t place_ = 0;                // of this replica in names_
   std::string handshake_;                // settings and input hashes

@@ -7,6 +7,7 @@
 #include "rhea/distributed/addresses.h"
 #include "rhea/distributed/gloo.h"
 #include "rhea/distributed/torch_error.h"
+#include "rhea/ft/groups/cross_replica_group.h"
 #include "rhea/ft/lighthouse/job_token.h"
 #include "rhea/ft/replicas/replicas.h"
 #include "rhea/ft/replicas/run_while_living.h"
@@ -114,12 +115,13 @@ void TorchftManager::meet(const Quorum& quorum, const Assignment& own) {
                         gloo = GlooOptions{.addresses = {network_.host()}, .timeout = options_.timeout, .watch = losses_}] {
     return make_gloo_group(connect_store(store.host, store.port, prefix, gloo.timeout), "0", rank, size, gloo);
   };
-  group_ = run_while_living(connect, [&others, deadline = ft::Clock::now() + options_.timeout] {
+  auto connected = run_while_living(connect, [&others, deadline = ft::Clock::now() + options_.timeout] {
     require_living(others);
     if (ft::Clock::now() > deadline) {  // calls to the store of a stopped process have no timeout
       fail("the replicas did not connect within comm.train_timeout_seconds");
     }
   });
+  group_ = std::make_shared<CrossReplicaGroup>(std::move(connected), *losses_, /*defers_errors=*/false);
 }
 
 void TorchftManager::hand_out_state() {
