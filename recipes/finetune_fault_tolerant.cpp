@@ -19,7 +19,7 @@ void finetune(const FinetuneReplicaConfig& given) {
   const FinetuneReplicaConfig config = for_this_replica(given, world.size());
   const FinetunePlan plan(config, world);
   ReplicaMesh replica_mesh(world, plan.mesh());     // the ranks of the current quorum
-  const DataLoaders loaders = build_loaders(plan);  // every replica reads the global batch
+  const DataLoaders loaders = build_loaders(plan);  // each quorum divides the global batch anew
   TrainableModel model = build_model(plan);
   model.layout() = Layout(replica_mesh.groups().ranks);
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));

@@ -92,7 +92,14 @@ class DataLoader::Prefetcher {
     return step;
   }
 
+  bool wait_until_idle(std::chrono::milliseconds patience) {
+    std::unique_lock lock(mutex_);
+    return changed_.wait_for(lock, patience, [this] { return finished_ || (holds_step_ && !has_space()); });
+  }
+
  private:
+  [[nodiscard]] bool has_space() const { return std::ssize(steps_) < loader_.options_.prefetch; }
+
   void work(const std::stop_token& stop) {
     yield_to_math();
     std::exception_ptr error;
@@ -100,10 +107,12 @@ class DataLoader::Prefetcher {
       while (!stop.stop_requested()) {
         auto step = loader_.read_step();
         std::unique_lock lock(mutex_);
-        const auto has_space = [&] { return std::ssize(steps_) < loader_.options_.prefetch; };
-        if (!step || !changed_.wait(lock, stop, has_space)) {
+        holds_step_ = true;
+        changed_.notify_all();
+        if (!step || !changed_.wait(lock, stop, [this] { return has_space(); })) {
           break;
         }
+        holds_step_ = false;
         steps_.push_back(std::move(*step));
         changed_.notify_all();
       }
@@ -121,6 +130,7 @@ class DataLoader::Prefetcher {
   std::condition_variable_any changed_;
   std::deque<Step> steps_;
   std::exception_ptr error_;
+  bool holds_step_ = false;  // that is read, but not yet in steps_
   bool finished_ = false;
   std::jthread thread_;  // last: it uses all others, and ends first
 };
@@ -135,6 +145,7 @@ void DataLoader::reset(const Corpora& corpora, const DataLoaderOptions& options)
   options_ = options;
   corpora_ = corpora;
   streams_.clear();
+  skipped_.clear();
   packing_summary_.clear();
   num_documents_ = num_tokens_ = 0;
   std::vector<std::unique_ptr<RowSource>> sources;
@@ -220,10 +231,28 @@ bool DataLoader::differs_only_in_unread_files(const DataPosition& position) cons
          position.files_read == hash_of_files_read(position.corpora);
 }
 
-std::optional<std::vector<Batch>> DataLoader::next_step() {
+void DataLoader::skip_microbatches(std::vector<bool> skipped) {
+  if (skipped == skipped_) {
+    return;
+  }
+  if (prefetcher_ != nullptr) {
+    seek(position_);  // drops the steps that were read ahead
+  }
+  skipped_ = std::move(skipped);
+}
+
+void DataLoader::prefetch() {
   if (prefetcher_ == nullptr) {
     prefetcher_ = std::make_unique<Prefetcher>(*this);
   }
+}
+
+bool DataLoader::wait_until_idle(std::chrono::milliseconds patience) {
+  return prefetcher_ == nullptr || prefetcher_->wait_until_idle(patience);
+}
+
+std::optional<std::vector<Batch>> DataLoader::next_step() {
+  prefetch();
   const WorkScope scope(Work::kData);
   const auto start = std::chrono::steady_clock::now();
   std::optional<Step> step = prefetcher_->next();
@@ -250,9 +279,11 @@ std::optional<DataLoader::Step> DataLoader::read_step() {
   }
   Step step;
   for (std::int64_t m = 0; m < options_.microbatches; ++m) {
+    const bool is_skipped = m < std::ssize(skipped_) && skipped_[static_cast<std::size_t>(m)];
+    step.batches.emplace_back();
     for (std::int64_t rank = 0; rank < options_.world; ++rank) {
-      if (rank == options_.rank) {
-        step.batches.push_back(read_microbatch());
+      if (rank == options_.rank && !is_skipped) {
+        step.batches.back() = read_microbatch();
         continue;
       }
       for (std::int64_t row = 0; row < options_.local_batch_size; ++row) {

@@ -26,6 +26,7 @@
 #include "rhea/data/loader/data_loader_options.h"
 #include "rhea/data/loader/data_position.h"
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -56,6 +57,16 @@ class DataLoader {
 
   // This rank's microbatches, or nothing when the epochs are over.
   std::optional<std::vector<Batch>> next_step();
+
+  // From the next step on, skips microbatch m of this rank where skipped[m] is true: next_step() returns a Batch without
+  // sequences in its place. For callers that divide a step unevenly, or only advance the position. An empty vector skips none.
+  void skip_microbatches(std::vector<bool> skipped);
+
+  // Starts reading ahead now, instead of in next_step().
+  void prefetch();
+  // Waits up to `patience` while steps are being read ahead. After true, seek() does not wait for data; nor does next_step(), if
+  // reading has started.
+  bool wait_until_idle(std::chrono::milliseconds patience);
 
   // Where the next step begins.
   const DataPosition& position() const { return position_; }
@@ -115,6 +126,7 @@ class DataLoader {
   DataPosition position_;
   bool has_ended_ = false;  // at position_
   double waited_ = 0;
+  std::vector<bool> skipped_;               // by microbatch
   std::unique_ptr<Prefetcher> prefetcher_;  // reads rows_ while it is there; none before the first step
 };
 

@@ -1,5 +1,7 @@
 // How a group comes back while the others train on.
 #include "rhea/core/log.h"
+#include "rhea/core/stop_signal.h"
+#include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
 #include "rhea/ft/replicas/replicas.h"
 #include "rhea/ft/replicas/state_download.h"
@@ -14,12 +16,6 @@
 
 namespace rhea {
 namespace {
-
-// A step of the others.
-struct HeardStep {
-  StepTotals totals;
-  std::vector<at::Tensor> gradients;  // summed over the groups, by parameter
-};
 
 std::vector<at::Tensor> take_gradients(const Model& model) {
   std::vector<at::Tensor> gradients;
@@ -46,73 +42,202 @@ void put_gradients(const Model& model, std::vector<at::Tensor> gradients) {
 
 }  // namespace
 
-// Returns when all ask for the next quorum, or a group was lost.
-void Replicas::listen() {
-  // As many as a group makes while another one computes a step.
-  constexpr std::size_t kUpdatesAtOnce = 3;
-  const double most_bytes = free_device_memory(state_.model.device(), ranks_on_this_machine(world_.size())).bytes / 2;
-  const double step_bytes = bytes_of_gradients(state_.model);
-  log_info("fetching the state after step {} from {}; buffering gradients for replay", source_->step, source_->names);
-  StateDownload download(source_->addresses, source_->step, options_.folder / "received");
-  std::deque<HeardStep> heard;
-  bool has_state = false;
-  const auto make_steps = [&](std::size_t most) {
-    for (; has_state && most > 0 && !heard.empty(); --most) {
-      functions_.read();
-      put_gradients(state_.model, std::move(heard.front().gradients));
-      functions_.update(heard.front().totals);
-      heard.pop_front();
+// The way from a peer's state to the quorum's step. All ranks of the replica call the same members.
+class Replicas::Healing {
+ public:
+  explicit Healing(Replicas& replicas)
+      : replicas_(replicas),
+        state_(replicas.state_),
+        source_(*replicas.source_),
+        most_bytes_(free_device_memory(state_.model.device(), ranks_on_this_machine(replicas.world_.size())).bytes / 2),
+        download_(source_.addresses, source_.step, replicas.options_.folder / "received") {}
+
+  bool has_state() const { return has_state_; }
+
+  // Does what it can without keeping the others waiting, and returns what to ask of them after their next step.
+  Wish advance() {
+    constexpr std::size_t kUpdatesAtOnce = 3;  // as many as a replica makes while another one computes a step
+    poll_data();
+    take_state_if_ready();
+    replay(kUpdatesAtOnce);
+    const double bytes = static_cast<double>(heard_.size() + 1) * bytes_of_gradients(state_.model);
+    const bool is_full = !replicas_.all_say(bytes <= most_bytes_);
+    if (!has_data_) {
+      if (is_full) {
+        drop_steps();  // a second transfer costs the others less than waiting for this replica's download
+      }
+      return Wish::kNothing;
     }
+    if (has_dropped_steps_ || (has_state_ && heard_.empty())) {
+      return Wish::kNextQuorum;
+    }
+    return is_full ? Wish::kWaitForMe : Wish::kNothing;
+  }
+
+  // Keeps the gradients of the step that the others have just committed.
+  void buffer(const StepTotals& totals) {
+    if (!has_dropped_steps_) {
+      heard_.push_back({totals, take_gradients(state_.model)});
+    }
+  }
+
+  // Gets as far as possible before the next quorum.
+  void finish(bool is_waited_for) {
+    if (is_waited_for && needs_state()) {
+      take_state();
+    }
+    take_state_if_ready();
+    replay(heard_.size());
+    const bool is_last_replica = !is_waited_for && replicas_.names_.size() == 2;  // the only other one has left
+    while (is_last_replica && has_state_ && !heard_.empty()) {
+      replicas_.wait_for_stream();
+      poll_data();
+      replay(heard_.size());
+    }
+  }
+
+  // A signal also ends the download, but the replica must go on to save what it has.
+  void require_download() const {
+    if (problem_ && !stop_requested()) {
+      std::rethrow_exception(problem_);
+    }
+  }
+
+ private:
+  // A step of the others.
+  struct HeardStep {
+    StepTotals totals;
+    std::vector<at::Tensor> gradients;  // summed over the groups, by parameter
   };
-  std::exception_ptr problem;  // of this rank
-  bool has_failed = false;     // on any rank of this group: they are all at one step
-  const auto take_state = [&] {
+
+  bool needs_state() const { return !has_state_ && !has_failed_ && !has_dropped_steps_; }
+
+  void drop_steps() {
+    heard_.clear();
+    has_dropped_steps_ = true;
+  }
+
+  // Waits as long as cached data may take, but not again for data that has turned out to be slow.
+  void poll_data() {
+    if (!state_.loader.is_streaming()) {
+      return;
+    }
+    const bool had_data = has_data_;
+    has_data_ = replicas_.all_say(state_.loader.wait_until_idle(std::chrono::seconds(had_data ? 1 : 0)));
+    if (had_data && !has_data_) {
+      log_info("preparing the data after step {} before this replica rejoins", state_.progress.step);
+    }
+  }
+
+  void take_state_if_ready() {
+    if (needs_state() && has_data_ && replicas_.all_say(download_.is_done())) {  // a busy loader cannot seek
+      take_state();
+    }
+  }
+
+  void take_state() {
     std::filesystem::path checkpoint;
     try {
-      checkpoint = download.finish();
+      checkpoint = download_.finish();
     } catch (const std::exception&) {
-      problem = std::current_exception();
+      problem_ = std::current_exception();
     }
-    world_.group().barrier();  // another rank may have more to wait for
-    has_failed = !all_say(!problem);
-    if (has_failed) {
+    replicas_.world_.group().barrier();  // another rank may have more to wait for
+    has_failed_ = !replicas_.all_say(!problem_);
+    if (has_failed_) {
       return;
     }
     restore_part(state_, checkpoint);
-    if (functions_.adopt_files) {
-      functions_.adopt_files(checkpoint);
+    if (replicas_.functions_.adopt_files) {
+      replicas_.functions_.adopt_files(checkpoint);
     }
-    has_state = true;
-    has_other_weights_ = false;
-    log_info("got the state after step {} from {}; steps to replay: {}", source_->step, source_->names, heard.size());
-  };
+    has_state_ = true;
+    replicas_.has_other_weights_ = false;
+    log_info("got the state after step {} from {}; steps to replay: {}", source_.step, source_.names, heard_.size());
+    replicas_.prefetch_stream();
+    poll_data();
+  }
+
+  void replay(std::size_t most) {
+    for (; has_state_ && has_data_ && most > 0 && !heard_.empty(); --most) {
+      if (!skip_batch()) {
+        drop_steps();
+        return;
+      }
+      put_gradients(state_.model, std::move(heard_.front().gradients));
+      replicas_.functions_.update(heard_.front().totals);
+      heard_.pop_front();
+      poll_data();
+    }
+  }
+
+  // Returns false, with the loader where it was, if a signal has ended a download of the stream.
+  bool skip_batch() {
+    const DataPosition position = state_.loader.position();
+    bool has_skipped = true;
+    try {
+      replicas_.functions_.read();
+    } catch (const Stopped&) {
+      has_skipped = false;
+    }
+    if (replicas_.all_say(has_skipped)) {
+      return true;
+    }
+    state_.loader.seek(position);
+    return false;
+  }
+
+  Replicas& replicas_;
+  const TrainingState& state_;
+  Source source_;
+  double most_bytes_;  // of buffered gradients
+  StateDownload download_;
+  std::deque<HeardStep> heard_;
+  std::exception_ptr problem_;  // of this rank's download
+  bool has_failed_ = false;     // the download of any rank
+  bool has_state_ = false;
+  bool has_data_ = true;            // no rank's loader waits for a stream
+  bool has_dropped_steps_ = false;  // so the next quorum must send a newer state
+};
+
+// Makes the loader open the data at its position, without reading a sequence.
+void Replicas::prefetch_stream() const {
+  state_.loader.skip_microbatches(std::vector<bool>(static_cast<std::size_t>(options_.microbatches), true));
+  if (state_.loader.is_streaming()) {
+    state_.loader.prefetch();
+  }
+}
+
+// A stop signal ends the stream's downloads, and so this wait.
+void Replicas::wait_for_stream() const {
+  for (std::chrono::seconds patience{3}; !state_.loader.wait_until_idle(patience); patience = std::chrono::seconds(30)) {
+    log_info("preparing the data after step {} before this replica asks for a quorum", state_.progress.step);
+  }
+  world_.group().barrier();  // which has no timeout
+}
+
+// Returns when all ask for the next quorum, or a group was lost.
+void Replicas::listen() {
+  log_info("fetching the state after step {} from {}; buffering gradients for replay", source_->step, source_->names);
+  Healing healing(*this);
   while (mesh_.met() != nullptr && agreed_ == Wish::kNothing) {
-    if (!has_state && !has_failed && all_say(download.is_done())) {
-      take_state();
-    }
-    make_steps(kUpdatesAtOnce);
-    const bool has_caught_up = all_say(has_state && heard.empty());
-    const bool is_full = static_cast<double>(heard.size() + 1) * step_bytes > most_bytes;
-    const auto totals = add_up(share({}), has_caught_up ? Wish::kNextQuorum : is_full ? Wish::kWaitForMe : Wish::kNothing);
-    if (totals && problem && !is_leaving()) {
-      std::rethrow_exception(problem);  // it is not that the source was lost
-    }
-    if (totals) {
-      heard.push_back({*totals, take_gradients(state_.model)});
+    const Wish wish = healing.advance();
+    if (const auto totals = add_up(share({}), wish)) {
+      if (!is_leaving()) {
+        healing.require_download();  // it is not that the source was lost
+      }
+      healing.buffer(*totals);
     }
   }
   const bool is_waited_for = agreed_ == Wish::kWaitForMe && mesh_.met() != nullptr;
-  if (!has_state && !has_failed && (is_waited_for || all_say(download.is_done()))) {
-    take_state();
-  }
-  make_steps(heard.size());
+  healing.finish(is_waited_for);
   if (is_waited_for) {
     wait_for_all();
-    if (problem && mesh_.met() != nullptr) {
-      std::rethrow_exception(problem);
+    if (mesh_.met() != nullptr) {
+      healing.require_download();
     }
   }
-  failures_ += has_state ? 1 : 0;  // so that all meet again, with the timeout of groups that compute
+  failures_ += healing.has_state() ? 1 : 0;  // so that all meet again, with the timeout of groups that compute
 }
 
 }  // namespace rhea

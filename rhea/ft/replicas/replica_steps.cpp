@@ -56,7 +56,7 @@ std::unique_ptr<Replicas> build_replicas(const FaultTolerantConfig& config, RunC
 }
 
 std::optional<StepTotals> compute_with_quorum(RunContext& run, Replicas& replicas, LrSchedule& schedule) {
-  while (replicas.begin_step()) {
+  while (replicas.begin_sharded_step()) {
     const DataPosition position = run.state.loader.position();
     const auto batches = begin_step(run, schedule);
     if (!batches) {

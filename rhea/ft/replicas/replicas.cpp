@@ -4,7 +4,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
-#include "rhea/data/loader/batch.h"
+#include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/pulse.h"
 #include "rhea/distributed/torch_error.h"
 #include "rhea/distributed/world.h"
@@ -131,7 +131,30 @@ bool Replicas::all_say(bool yes) const {
 }
 
 bool Replicas::begin_step() {
+  if (!find_quorum()) {
+    return false;
+  }
+  state_.loader.skip_microbatches({});
+  return true;
+}
+
+bool Replicas::begin_sharded_step() {
+  if (!find_quorum()) {
+    return false;
+  }
+  std::vector<bool> skipped;
+  for (std::int64_t i = 0; i < options_.microbatches; ++i) {
+    const bool is_compared = i == 0 && world_.rank() == 0;
+    skipped.push_back(!is_own(i) && !is_compared);
+  }
+  state_.loader.skip_microbatches(std::move(skipped));
+  return true;
+}
+
+bool Replicas::find_quorum() {
   if (handshake_.empty()) {
+    prefetch_stream();
+    wait_for_stream();  // before the lighthouse, or any other replica, counts on this one
     // Replicas that saved the same step in different quorums differ by rounding.
     const bool compares_weights = !options_.has_own_checkpoints || state_.progress.step == 0;
     handshake_ = options_.settings + describe_inputs(options_.tokenizer, state_, world_, layout_, compares_weights);
@@ -289,6 +312,11 @@ void Replicas::hand_out_state(const Quorum& quorum) {
   const bool states_differ = state_.outer_optimizer != nullptr || functions_.files;
   const std::size_t at_once = states_differ ? 1 : std::min<std::size_t>(2, sources.size());
   workers_ = std::ssize(sources);
+  if (source_ && source_->step > sources.front()->step) {
+    log_warning(
+        "no live replica has step {}, so training continues from step {}. If a later step was saved, restart to resume there",
+        source_->step, sources.front()->step);
+  }
   source_.reset();
   names_.clear();
   place_ = ft::place_of(quorum.members, replica_id_);
@@ -381,13 +409,19 @@ void Replicas::wait_for_all() {
   pass_barrier([this] { log_warning("{} was lost while the others waited for a group to rejoin", name_of_lost()); });
 }
 
+bool Replicas::is_own(std::int64_t microbatch) const {
+  const BatchDimInfo in_group = mesh_.own_batch_dim();
+  return microbatch % (workers_ * in_group.size) == (number_ * in_group.size) + in_group.rank;
+}
+
 // The same number of microbatches for each rank, some of them empty.
 std::vector<Microbatch> Replicas::share(std::span<const Batch> batches) const {
-  const BatchDimInfo in_group = mesh_.own_batch_dim();
-  const std::int64_t ranks = workers_ * in_group.size;
+  const std::int64_t ranks = workers_ * mesh_.own_batch_dim().size;
   std::vector<Microbatch> own;
-  for (std::int64_t i = number_ * in_group.size + in_group.rank; i < std::ssize(batches); i += ranks) {
-    own.push_back(to_microbatch(batches[static_cast<std::size_t>(i)], state_.model.device()));
+  for (std::int64_t i = 0; i < std::ssize(batches); ++i) {
+    if (is_own(i)) {
+      own.push_back(to_microbatch(batches[static_cast<std::size_t>(i)], state_.model.device()));
+    }
   }
   Microbatch empty;
   empty.inputs.tokens = empty.labels = at::empty({0, 1}, at::TensorOptions(at::kLong).device(state_.model.device()));
@@ -396,7 +430,8 @@ std::vector<Microbatch> Replicas::share(std::span<const Batch> batches) const {
 }
 
 std::optional<StepTotals> Replicas::attempt(std::span<const Batch> batches) {
-  return add_up(share(batches), Wish::kNothing, batch_checksum(batches));
+  const bool compares = world_.rank() == 0 && !batches.empty();
+  return add_up(share(batches), Wish::kNothing, compares ? batch_checksum(batches.first(1)) : 0);
 }
 
 std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatches, Wish wish, std::int64_t batch) {

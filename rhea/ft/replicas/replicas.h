@@ -18,8 +18,9 @@
 // Nobody waits for a group that comes back. While it gets a copy of the state, it listens to the sums of gradients, and then
 // makes the same updates with them.
 //
-// Replicas compare settings, tokenizer, dataset and initial weights when they join, and checksums of the batch and of all weights
-// in every attempt. A mismatch discards the attempt: the minority heals or leaves, and without a majority all replicas throw.
+// Replicas compare settings, tokenizer, dataset and initial weights when they join, and checksums of the first microbatch and of
+// all weights in every attempt. A mismatch discards the attempt: the minority heals or leaves, and without a majority all
+// replicas throw.
 #pragma once
 
 #include "rhea/data/loader/batch.h"
@@ -91,6 +92,8 @@ class Replicas {
   // Waits for the groups that train the next step together, if others than in the last one. False: the run is over, or this
   // process was asked to stop.
   bool begin_step();
+  // The same, but the state's loader then reads only the microbatches that attempt() uses on this rank.
+  bool begin_sharded_step();
 
   // Computes this group's part of a step's batches. Nothing when a group was lost or outvoted; other errors pass through.
   std::optional<StepTotals> attempt(std::span<const Batch> batches);
@@ -106,6 +109,9 @@ class Replicas {
   // What a group asks of the others at the end of a step. They do what the largest one says.
   enum class Wish : std::int64_t { kNothing, kNextQuorum, kWaitForMe };
 
+  class Healing;
+
+  bool find_quorum();
   std::optional<ft::Quorum> ask();
   ft::Member as_member() const;
   bool join(const ft::Quorum& quorum);
@@ -115,6 +121,9 @@ class Replicas {
   std::string name_of_lost() const;
   void hand_out_state(const ft::Quorum& quorum);
   void listen();
+  void prefetch_stream() const;
+  void wait_for_stream() const;
+  bool is_own(std::int64_t microbatch) const;
   void try_to_copy(const std::function<void()>& copy) const;
   bool try_with_quorum(const std::function<void()>& collectives, const std::function<void()>& warn_of_loss);
   bool pass_barrier(const std::function<void()>& warn_of_loss);
