@@ -24,7 +24,7 @@ pytestmark = pytest.mark.scalable
 class FinetuneJob(Job):
     recipe = "finetune_fault_tolerant"
 
-    def __init__(self, folder, name, settings, replicas=3, network=False):
+    def __init__(self, folder, name, settings, replicas=3, network=False, min_replicas=1):
         if network:
             self.host, self.prefixes = NetworkJob.host, NetworkJob.prefixes
         self.folder, self.groups, self.processes, self.launcher, self.min_replicas = (
@@ -32,7 +32,7 @@ class FinetuneJob(Job):
             replicas,
             [],
             [],
-            1,
+            min_replicas,
         )
         self.losses_at_kills = []
         atexit.register(self.end)

@@ -251,7 +251,7 @@ def check_fsdp(recipe):
 
 
 def check_collectives(recipe):
-    if recipe.name.startswith("pretrain_"):  # replicas always use ordered collectives
+    if recipe.name == "pretrain_torchft":  # its groups have one rank
         recipe.expect("comm.collectives=native", lambda result, _: "comm.collectives" in result.stderr)
     else:
         recipe.expect(f"{FSDP} {TRACE} comm.collectives=native", traced_operators)

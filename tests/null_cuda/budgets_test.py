@@ -6,6 +6,7 @@ import re
 import tempfile
 
 import pytest
+from counts import UPDATE
 from null_runtime import GIB, Process, program, start_ranks
 from program import BIN, require
 from replica_job import start_lighthouse
@@ -223,6 +224,23 @@ def replicas_train_together(folder):
             replicas = [stack.enter_context(Process(folder, [*command, f"fault_tolerance.replica_id={i}"])) for i in range(2)]
             for replica in replicas:
                 require(replica.finish().counts().training_step().attention_calls().keys() == {ATTENTION[89]}, replica.output())
+
+
+def test_a_replica_keeps_its_nccl_groups(folder):
+    lighthouse, port = start_lighthouse(f"{folder}/lighthouse.log", "--min_replicas=2", "--bind=127.0.0.1:0")
+    job = [f"fault_tolerance.lighthouse=http://127.0.0.1:{port}", "training.steps=1000000"]
+    command = training(folder, "pretrain_fault_tolerant", *TINY, FSDP, *job)
+    with start_ranks(folder, [*command, "fault_tolerance.replica_id=0"], 2) as survivor:
+        for _ in range(2):  # the other replica is killed, and heals
+            with start_ranks(folder, [*command, "fault_tolerance.replica_id=1"], 2) as other:
+                other[0].wait_for(r"(?s)(step: +\d+ .*){3}")
+    lighthouse.kill()
+    assert "got the state" in other[0].output()
+    for rank in survivor:
+        steps = rank.counts().between("op", UPDATE)
+        assert len(rank.counts().of("communicator")) == 1
+        assert all(step.collectives["AllGather"] > 0 and step.collectives["ReduceScatter"] > 0 for step in steps)
+        assert steps[0].attention_calls() == {ATTENTION[89]: 2}  # two layers, and one of the four microbatches
 
 
 def a_token_reads_the_weights_once(folder):

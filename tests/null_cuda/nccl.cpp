@@ -92,6 +92,7 @@ int ncclGetUniqueId(UniqueId* id) {
 }
 
 int ncclCommInitRankConfig(Communicator** communicator, int size, UniqueId /*id*/, int rank) {
+  log_event("communicator");
   *communicator = new Communicator{.size = size, .rank = rank};
   return 0;
 }
