@@ -1,9 +1,9 @@
 #include "rhea/ft/replicas/replica_steps.h"
 
-#include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
+#include "rhea/ft/replicas/save_claim.h"
 #include "rhea/models/model.h"
 #include "rhea/optim/optimizer.h"
 #include "rhea/train/run_length.h"
@@ -50,17 +50,13 @@ StepFunctions step_functions(RunContext& run, LrSchedule& schedule,
 std::unique_ptr<Replicas> build_replicas(const FaultTolerantConfig& config, RunContext& run, ReplicaMesh& mesh,
                                          LrSchedule& schedule, std::function<StepTotals(std::span<const Microbatch>)> compute,
                                          std::function<Update(const StepTotals&)> update) {
-  const bool is_on_gpus = run.world.device().is_cuda() && run.world.size() > 1;
-  if (config.comm.collectives == "native" || (config.comm.collectives == "auto" && is_on_gpus)) {
-    log_warning("comm.collectives has no effect: this recipe sends all tensors through Gloo, because its ranks come and go");
-  }
   require_update_without_collectives(run.state);
   StepFunctions functions = step_functions(run, schedule, std::move(compute), std::move(update));
   return std::make_unique<Replicas>(replica_options(config), run.world, mesh, run.layout, run.state, std::move(functions));
 }
 
 std::optional<StepTotals> compute_with_quorum(RunContext& run, Replicas& replicas, LrSchedule& schedule) {
-  while (replicas.begin_step()) {
+  while (replicas.begin_sharded_step()) {
     const DataPosition position = run.state.loader.position();
     const auto batches = begin_step(run, schedule);
     if (!batches) {
@@ -89,9 +85,10 @@ void end_step(RunContext& run, const Replicas& replicas, ReplicaMesh& mesh, cons
 
 void end_run(RunContext& run, std::unique_ptr<Replicas> replicas) {
   run.state.progress.stopped |= replicas->is_leaving();
-  const bool saves = replicas->saves();
+  const bool is_writer = replicas->saves();
   replicas.reset();
-  end_run(run, saves);
+  const SaveClaim claim(run, is_writer);
+  end_run(run, claim.must_save());
 }
 
 }  // namespace rhea

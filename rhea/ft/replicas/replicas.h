@@ -18,8 +18,9 @@
 // Nobody waits for a group that comes back. While it gets a copy of the state, it listens to the sums of gradients, and then
 // makes the same updates with them.
 //
-// Replicas compare settings, tokenizer, dataset and initial weights when they join, and checksums of the batch and of all weights
-// in every attempt. A mismatch discards the attempt: the minority heals or leaves, and without a majority all replicas throw.
+// Replicas compare settings, tokenizer, dataset and initial weights when they join, and checksums of the first microbatch and of
+// all weights in every attempt. A mismatch discards the attempt: the minority heals or leaves, and without a majority all
+// replicas throw.
 #pragma once
 
 #include "rhea/data/loader/batch.h"
@@ -91,12 +92,15 @@ class Replicas {
   // Waits for the groups that train the next step together, if others than in the last one. False: the run is over, or this
   // process was asked to stop.
   bool begin_step();
+  // The same, but the state's loader then reads only the microbatches that attempt() uses on this rank.
+  bool begin_sharded_step();
 
   // Computes this group's part of a step's batches. Nothing when a group was lost or outvoted; other errors pass through.
   std::optional<StepTotals> attempt(std::span<const Batch> batches);
 
-  // Whether this group writes checkpoints: its own, or those that all of them share.
-  bool saves() const { return saves_ || options_.has_own_checkpoints; }
+  // Whether this group writes checkpoints: its own, or those that all of them share. A group that stops without a quorum may be
+  // the last one with the state.
+  bool saves() const { return saves_ || options_.has_own_checkpoints || (is_leaving_ && mesh_.met() == nullptr); }
 
   // Whether this process was asked to stop by the end of the last attempt. The others know, and do not count on it any more.
   bool is_leaving() const { return is_leaving_; }
@@ -105,7 +109,11 @@ class Replicas {
   // What a group asks of the others at the end of a step. They do what the largest one says.
   enum class Wish : std::int64_t { kNothing, kNextQuorum, kWaitForMe };
 
+  class Healing;
+
+  bool find_quorum();
   std::optional<ft::Quorum> ask();
+  ft::Member as_member() const;
   bool join(const ft::Quorum& quorum);
   void meet(const ft::Quorum& quorum);
   void leave();
@@ -113,7 +121,11 @@ class Replicas {
   std::string name_of_lost() const;
   void hand_out_state(const ft::Quorum& quorum);
   void listen();
+  void prefetch_stream() const;
+  void wait_for_stream() const;
+  bool is_own(std::int64_t microbatch) const;
   void try_to_copy(const std::function<void()>& copy) const;
+  bool try_with_quorum(const std::function<void()>& collectives, const std::function<void()>& warn_of_loss);
   bool pass_barrier(const std::function<void()>& warn_of_loss);
   void wait_for_all();
   std::optional<ChecksumMismatch> agree(Wish wish, std::int64_t batch);
@@ -138,6 +150,7 @@ class Replicas {
   std::unique_ptr<Pulse> pulse_;
   std::int64_t quorum_id_ = 0;
   std::int64_t failures_ = 0;            // attempts in a row
+  int failed_rendezvous_ = 0;            // in a row
   std::vector<std::string> names_ = {};  // of the groups, in their order
   std::size_t place_ = 0;                // of this replica in names_
   std::string handshake_;                // settings and input hashes
