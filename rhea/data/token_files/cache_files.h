@@ -1,13 +1,11 @@
 // The parts of open_corpus() (token_cache.cpp), for a cache that locks and evicts its files itself.
 #pragma once
 
+#include "rhea/data/cache/cache_folder.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/data/token_files/token_file.h"
 
 namespace rhea {
-
-// Creates and tags the folder. Throws UsageError if it cannot be written.
-void prepare_cache(const std::filesystem::path& folder);
 
 // Returns a hash of everything that the tokens of these files depend on.
 std::uint64_t tokens_key(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,

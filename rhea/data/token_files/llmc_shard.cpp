@@ -33,16 +33,16 @@ const ShardKind& read_header(std::span<const std::byte> bytes, const std::string
 
 // Begin and end of each document.
 template <class Id>
-std::vector<std::uint64_t> find_documents(std::span<const Id> ids, std::span<const std::int32_t> separators) {
+std::vector<std::int64_t> find_documents(std::span<const Id> ids, std::span<const std::int32_t> separators) {
   const auto separates = [&](Id id) {
     return std::any_of(separators.begin(), separators.end(), [id](std::int32_t other) { return std::int64_t{id} == other; });
   };
-  std::vector<std::uint64_t> bounds;
+  std::vector<std::int64_t> bounds;
   for (auto begin = ids.begin(); begin != ids.end();) {
     const auto end = std::find_if(begin, ids.end(), separates);
     if (end != begin) {
-      bounds.push_back(static_cast<std::uint64_t>(begin - ids.begin()));
-      bounds.push_back(static_cast<std::uint64_t>(end - ids.begin()));
+      bounds.push_back(begin - ids.begin());
+      bounds.push_back(end - ids.begin());
     }
     begin = end == ids.end() ? end : end + 1;
   }
@@ -51,14 +51,15 @@ std::vector<std::uint64_t> find_documents(std::span<const Id> ids, std::span<con
 
 }  // namespace
 
-std::unique_ptr<const TokenFile> open_llmc_shard(const std::filesystem::path& path, std::span<const std::int32_t> separators) {
+std::unique_ptr<const TokenFile> open_llmc_shard(const std::filesystem::path& path, std::span<const std::int32_t> separators,
+                                                 const IndexCache& cache) {
   auto file = std::make_unique<const MappedFile>(path);
   const auto bytes = file->bytes();
   const auto bytes_per_token = static_cast<std::size_t>(read_header(bytes, path.string()).bytes_per_token);
   const auto count = static_cast<std::int64_t>((bytes.size() - sizeof(ShardHeader)) / bytes_per_token);
   const TokenSpan tokens(bytes.data() + sizeof(ShardHeader), count, bytes_per_token);
-  auto bounds = std::visit([&](auto ids) { return find_documents(ids, separators); }, tokens.ids());
-  return std::make_unique<const TokenFile>(std::move(file), sizeof(ShardHeader), bytes_per_token, std::move(bounds));
+  const auto find_bounds = [&] { return std::visit([&](auto ids) { return find_documents(ids, separators); }, tokens.ids()); };
+  return std::make_unique<const TokenFile>(path, std::move(file), sizeof(ShardHeader), bytes_per_token, cache, find_bounds);
 }
 
 }  // namespace rhea

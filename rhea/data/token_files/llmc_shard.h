@@ -28,6 +28,8 @@ inline constexpr ShardKind kWideShard = {20240801, 7, 4};
 inline constexpr std::int64_t kMostShardTokens = std::numeric_limits<std::int32_t>::max();
 
 // Documents are what lies between the separators, which belong to none. Throws Error saying what is broken.
-std::unique_ptr<const TokenFile> open_llmc_shard(const std::filesystem::path& path, std::span<const std::int32_t> separators);
+// `cache` stands for the file and the separators.
+std::unique_ptr<const TokenFile> open_llmc_shard(const std::filesystem::path& path, std::span<const std::int32_t> separators,
+                                                 const IndexCache& cache = {});
 
 }  // namespace rhea

@@ -38,7 +38,7 @@ std::size_t bytes_per_token(std::uint8_t dtype, const std::string& name) {
 }
 
 struct Sequences {
-  const std::string& name;
+  std::string name;
   Numbers<std::int32_t> lengths;
   Numbers<std::int64_t> pointers;
   std::int64_t bytes_per_token;
@@ -70,22 +70,22 @@ Range range_of(const Sequences& sequences, std::int64_t first, std::int64_t last
   return whole;
 }
 
+// A view of the mapped .idx file.
 struct Index {
-  std::size_t bytes_per_token = 0;
-  std::vector<Range> documents = {};
+  Sequences sequences;
+  std::int64_t num_sequences;
+  Numbers<std::int64_t> first_sequences;  // [num_documents + 1]
+  std::uint64_t num_documents;
 };
 
-Index read_index(const std::filesystem::path& path, std::uint64_t bin_bytes) {
-  const std::string name = path.string();
-  const MappedFile file(path);
-  const auto bytes = file.bytes();
+Index read_index(std::span<const std::byte> bytes, const std::string& name, std::uint64_t bin_bytes) {
   if (bytes.size() < kHeaderBytes || std::memcmp(bytes.data(), kMagic.data(), kMagic.size()) != 0) {
     fail("{}: not the index of a Megatron dataset: it does not begin with MMIDIDX", name);
   }
   if (const auto version = Numbers<std::uint64_t>(bytes.data() + 9)[0]; version != 1) {
     fail("{}: the Megatron index has version {}; Rhea reads version 1", name, version);
   }
-  Index index{.bytes_per_token = bytes_per_token(Numbers<std::uint8_t>(bytes.data() + 17)[0], name)};
+  const std::size_t token_bytes = bytes_per_token(Numbers<std::uint8_t>(bytes.data() + 17)[0], name);
   const Numbers<std::uint64_t> counts(bytes.data() + 18);
   const std::uint64_t sequences = counts[0], documents = counts[1];
   const std::uint64_t rest = bytes.size() - kHeaderBytes;
@@ -94,44 +94,56 @@ Index read_index(const std::filesystem::path& path, std::uint64_t bin_bytes) {
          sequences, documents, bytes.size());
   }
   const Sequences sequences_of{name, bytes.data() + kHeaderBytes, bytes.data() + kHeaderBytes + sequences * 4,
-                               static_cast<std::int64_t>(index.bytes_per_token), bin_bytes};
+                               static_cast<std::int64_t>(token_bytes), bin_bytes};
   const Numbers<std::int64_t> firsts(bytes.data() + kHeaderBytes + sequences * 12);
   if (documents == 0 || firsts[0] != 0 || firsts[documents - 1] != static_cast<std::int64_t>(sequences)) {
     fail("{}: the file is corrupt: the documents do not cover all sequences", name);
   }
-  for (std::uint64_t document = 0; document + 1 < documents; ++document) {
-    if (firsts[document + 1] < firsts[document] || firsts[document + 1] > static_cast<std::int64_t>(sequences)) {
-      fail("{}: the file is corrupt: document {} begins at sequence {} and ends at sequence {} of {}", name, document,
-           firsts[document], firsts[document + 1], sequences);
-    }
-    index.documents.push_back(range_of(sequences_of, firsts[document], firsts[document + 1]));
-  }
-  return index;
+  return {sequences_of, static_cast<std::int64_t>(sequences), firsts, documents - 1};
 }
 
-}  // namespace
+Range range_of_document(const Index& index, std::uint64_t document) {
+  const std::int64_t first = index.first_sequences[document];
+  const std::int64_t last = index.first_sequences[document + 1];
+  if (last < first || last > index.num_sequences) {
+    fail("{}: the file is corrupt: document {} begins at sequence {} and ends at sequence {} of {}", index.sequences.name,
+         document, first, last, index.num_sequences);
+  }
+  return range_of(index.sequences, first, last);
+}
 
-std::unique_ptr<const TokenFile> open_megatron(const std::filesystem::path& bin, std::span<const std::int32_t> separators) {
-  auto file = std::make_unique<const MappedFile>(bin);
-  const auto bytes = file->bytes();
-  const Index index = read_index(megatron_index_of(bin), bytes.size());
-  const auto count = static_cast<std::int64_t>(bytes.size() / index.bytes_per_token);
-  const TokenSpan tokens(bytes.data(), count, index.bytes_per_token);
+std::vector<std::int64_t> bounds_without_separators(const Index& index, const TokenSpan& tokens,
+                                                    std::span<const std::int32_t> separators) {
   const auto separates = [&](std::int64_t at) {
     std::int64_t id = 0;
     tokens.copy(at, {&id, 1});
     return std::find(separators.begin(), separators.end(), id) != separators.end();
   };
-  std::vector<std::uint64_t> bounds;
-  for (auto [begin, end] : index.documents) {
+  std::vector<std::int64_t> bounds;
+  for (std::uint64_t document = 0; document < index.num_documents; ++document) {
+    auto [begin, end] = range_of_document(index, document);
     begin += begin < end && separates(begin) ? 1 : 0;
     end -= begin < end && separates(end - 1) ? 1 : 0;
     if (begin < end) {
-      bounds.push_back(static_cast<std::uint64_t>(begin));
-      bounds.push_back(static_cast<std::uint64_t>(end));
+      bounds.push_back(begin);
+      bounds.push_back(end);
     }
   }
-  return std::make_unique<const TokenFile>(std::move(file), /*first=*/0, index.bytes_per_token, std::move(bounds));
+  return bounds;
+}
+
+}  // namespace
+
+std::unique_ptr<const TokenFile> open_megatron(const std::filesystem::path& bin, std::span<const std::int32_t> separators,
+                                               const IndexCache& cache) {
+  auto file = std::make_unique<const MappedFile>(bin);
+  const auto bytes = file->bytes();
+  const MappedFile index_file(megatron_index_of(bin));
+  const Index index = read_index(index_file.bytes(), megatron_index_of(bin).string(), bytes.size());
+  const auto token_bytes = static_cast<std::size_t>(index.sequences.bytes_per_token);
+  const TokenSpan tokens(bytes.data(), static_cast<std::int64_t>(bytes.size() / token_bytes), token_bytes);
+  const auto find_bounds = [&] { return bounds_without_separators(index, tokens, separators); };
+  return std::make_unique<const TokenFile>(bin, std::move(file), /*first=*/0, token_bytes, cache, find_bounds);
 }
 
 }  // namespace rhea

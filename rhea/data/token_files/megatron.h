@@ -19,6 +19,8 @@ inline std::filesystem::path megatron_index_of(std::filesystem::path bin) {
 }
 
 // A separator that begins or ends a document does not belong to it. Throws Error saying what is broken.
-std::unique_ptr<const TokenFile> open_megatron(const std::filesystem::path& bin, std::span<const std::int32_t> separators);
+// `cache` stands for both files and the separators.
+std::unique_ptr<const TokenFile> open_megatron(const std::filesystem::path& bin, std::span<const std::int32_t> separators,
+                                               const IndexCache& cache = {});
 
 }  // namespace rhea

@@ -1,7 +1,6 @@
 #include "rhea/data/token_files/token_cache.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/file_lock.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/readers/kept_columns.h"
@@ -17,7 +16,9 @@
 #include <algorithm>
 #include <chrono>
 #include <fstream>
+#include <numeric>
 #include <optional>
+#include <random>
 #include <set>
 #include <thread>
 
@@ -61,11 +62,51 @@ fs::path columns_of(const fs::path& tokens) {
   return fs::path(tokens).replace_extension(".columns");
 }
 
-std::unique_ptr<const TokenFile> open_cached(const fs::path& path, std::uint64_t key, const SourceOptions& options) {
-  if (!has_columns_file(options)) {
-    return std::make_unique<const TokenFile>(path, key);
+std::unique_ptr<const TokenFile> open_cached(const fs::path& path, std::uint64_t key, const SourceOptions& options,
+                                             const IndexCache& cache = {}) {
+  DocumentColumns columns;
+  if (has_columns_file(options)) {
+    columns = DocumentColumns(columns_of(path), !options.weight_column.empty());
   }
-  return std::make_unique<const TokenFile>(path, key, DocumentColumns(columns_of(path), !options.weight_column.empty()));
+  return std::make_unique<const TokenFile>(path, key, std::move(columns), cache.with_file(path));
+}
+
+struct FoundTokens {
+  std::unique_ptr<const TokenFile> file = {};  // null if it is missing or corrupt
+  std::string corruption = {};
+
+  void warn_if_corrupt() const {
+    if (!corruption.empty()) {
+      log_warning("{}. Rhea tokenizes the data again", corruption);
+    }
+  }
+};
+
+FoundTokens look_for_tokens(const fs::path& path, std::uint64_t key, const SourceOptions& options, const IndexCache& cache) {
+  if (std::error_code ignored; !fs::exists(path, ignored)) {
+    return {};
+  }
+  try {
+    auto file = open_cached(path, key, options, cache);
+    std::ifstream warnings(warnings_of(path));
+    for (std::string line; log_rank() == 0 && std::getline(warnings, line);) {
+      log_warning("{}", line);
+    }
+    return {.file = std::move(file)};
+  } catch (const Error& error) {
+    return {.corruption = error.what()};
+  }
+}
+
+// Does what lock_unless_found() does, but throws Stopped instead of waiting after a request to stop.
+std::unique_ptr<FileLock> lock_unless_found_or_stopped(const fs::path& path, const std::function<bool()>& find) {
+  return lock_unless_found(path, [&find] {
+    if (find()) {
+      return true;
+    }
+    throw_if_stop_requested();
+    return false;
+  });
 }
 
 struct TokenCounts {
@@ -99,26 +140,56 @@ TokenCounts write_cache(const fs::path& path, std::uint64_t key, DocumentReader&
   return {.documents = writer.num_documents(), .tokens = writer.num_tokens()};
 }
 
-std::unique_ptr<const TokenFile> open_or_make(std::span<const SourceFile> files, const SourceOptions& options,
-                                              const Tokenizer& tokenizer, const fs::path& folder, int threads,
-                                              bool stores_framing = false) {
+struct CorpusFile {
+  std::unique_ptr<const TokenFile> tokens;
+  IndexCache cache;  // stands for that file
+};
+
+CorpusFile open_or_make(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
+                        const fs::path& folder, int threads, bool stores_framing = false) {
   const std::uint64_t key = tokens_key(files, options, tokenizer, stores_framing);
   const fs::path path = folder / fmt::format("{:016x}.tokens", key);
-  prepare_cache(folder);
-  // Of several processes (ranks) one makes the file, and the others find it when they get the lock.
-  const FileLock lock(fs::path(path) += ".lock");
-  if (auto file = find_tokens(path, key, options)) {
-    return file;
+  const IndexCache cache(folder);
+  FoundTokens found;
+  const auto lock = lock_unless_found_or_stopped(path, [&] {
+    found = look_for_tokens(path, key, options, cache);
+    return found.file != nullptr;
+  });
+  if (lock == nullptr) {
+    return {std::move(found.file), cache.with_file(path)};
   }
+  found.warn_if_corrupt();
+  // Readers hold no lock, so what they may have mapped must not be overwritten in place.
+  fs::remove(path);
+  fs::remove(columns_of(path));
   const auto start = std::chrono::steady_clock::now();
   log_info("tokenizing {} ({} file{}) into {}", name_of(options), files.size(), files.size() == 1 ? "" : "s", path.string());
   const TokenCounts counts = write_cache(path, key, *open_documents(files, options), options, tokenizer, threads, stores_framing);
   const std::chrono::duration<double> seconds = std::chrono::steady_clock::now() - start;
   log_info("{} documents, {} tokens in {:.1f} s", counts.documents, counts.tokens, seconds.count());
-  return open_cached(path, key, options);
+  return {open_cached(path, key, options, cache), cache.with_file(path)};
 }
 
-std::vector<std::unique_ptr<const TokenFile>> open_shards(std::span<const SourceFile> shards, const Tokenizer& tokenizer) {
+CorpusFile open_indexed_shard(const fs::path& path, std::span<const std::int32_t> separators, IndexCache cache) {
+  cache = cache.with_file(path).with(fmt::format("separators {}", separators));
+  if (!fs::exists(megatron_index_of(path))) {
+    return {open_llmc_shard(path, separators, cache), cache};
+  }
+  cache = cache.with_file(megatron_index_of(path));
+  return {open_megatron(path, separators, cache), cache};
+}
+
+// Differs between ranks, so that they divide the indexing instead of all waiting for the same shard.
+std::vector<std::size_t> order_of_opening(std::size_t shards) {
+  std::vector<std::size_t> order(shards);
+  std::iota(order.begin(), order.end(), 0);
+  if (log_rank() != 0) {
+    std::shuffle(order.begin(), order.end(), std::mt19937(log_rank()));
+  }
+  return order;
+}
+
+std::vector<CorpusFile> open_shards(std::span<const SourceFile> shards, const Tokenizer& tokenizer, const IndexCache& cache) {
   std::vector<std::int32_t> separators;  // of the documents, which get them back when rows are made
   for (const auto id : {tokenizer.bos_id(), tokenizer.eos_id()}) {
     if (id) {
@@ -126,26 +197,27 @@ std::vector<std::unique_ptr<const TokenFile>> open_shards(std::span<const Source
     }
   }
   std::set<fs::path> folders;
-  std::vector<std::unique_ptr<const TokenFile>> files;
-  for (const SourceFile& shard : shards) {
+  std::vector<CorpusFile> files(shards.size());
+  for (const std::size_t i : order_of_opening(shards.size())) {
+    const SourceFile& shard = shards[i];
     if (folders.insert(shard.folder()).second) {
       require_made_with(tokenizer, shard.folder());
     }
-    const bool is_megatron = fs::exists(megatron_index_of(shard.path));
-    files.push_back(is_megatron ? open_megatron(shard.path, separators) : open_llmc_shard(shard.path, separators));
+    files[i] = open_indexed_shard(shard.path, separators, cache);
   }
   return files;
 }
 
-}  // namespace
-
-void prepare_cache(const fs::path& folder) {
-  require_writable_folder(folder, "the folder for cached tokens");
-  if (!fs::exists(folder / kCacheTag)) {
-    write_file_atomically(folder / kCacheTag,
-                          "Signature: 8a477f597d28d172789f06886806bc55\n# Tokens and tokenizers of Rhea's runs.\n");
+std::shared_ptr<const TokenCorpus> corpus_of(std::string name, const Tokenizer& tokenizer, std::vector<CorpusFile> files) {
+  const IndexCache cache = IndexCache::of_all(files, &CorpusFile::cache);
+  std::vector<std::unique_ptr<const TokenFile>> tokens;
+  for (CorpusFile& file : files) {
+    tokens.push_back(std::move(file.tokens));
   }
+  return std::make_shared<TokenCorpus>(std::move(name), tokenizer.vocab_size(), std::move(tokens), cache);
 }
+
+}  // namespace
 
 std::uint64_t tokens_key(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
                          bool stores_framing) {
@@ -154,20 +226,9 @@ std::uint64_t tokens_key(std::span<const SourceFile> files, const SourceOptions&
 }
 
 std::unique_ptr<const TokenFile> find_tokens(const fs::path& path, std::uint64_t key, const SourceOptions& options) {
-  if (!fs::exists(path)) {
-    return nullptr;
-  }
-  try {
-    auto file = open_cached(path, key, options);
-    std::ifstream warnings(warnings_of(path));
-    for (std::string line; log_rank() == 0 && std::getline(warnings, line);) {
-      log_warning("{}", line);
-    }
-    return file;
-  } catch (const Error& error) {
-    log_warning("{}. Rhea tokenizes the data again", error.what());
-    return nullptr;
-  }
+  FoundTokens found = look_for_tokens(path, key, options, IndexCache());
+  found.warn_if_corrupt();
+  return std::move(found.file);
 }
 
 std::unique_ptr<const TokenFile> write_tokens(const fs::path& path, std::uint64_t key, DocumentReader& documents,
@@ -179,19 +240,19 @@ std::unique_ptr<const TokenFile> write_tokens(const fs::path& path, std::uint64_
 std::shared_ptr<const TokenCorpus> open_corpus(const SourceOptions& options, const Tokenizer& tokenizer,
                                                const fs::path& cache_folder, int threads) {
   const std::vector<SourceFile> sources = find_sources(options);
-  std::vector<std::unique_ptr<const TokenFile>> files;
+  std::vector<CorpusFile> files;
   if (sources.front().kind == SourceKind::kTokenShard) {
-    files = open_shards(sources, tokenizer);
+    files = open_shards(sources, tokenizer, IndexCache(cache_folder));
   } else {
     files.push_back(open_or_make(sources, options, tokenizer, cache_folder, threads));
   }
-  return std::make_shared<TokenCorpus>(name_of(options), tokenizer.vocab_size(), std::move(files));
+  return corpus_of(name_of(options), tokenizer, std::move(files));
 }
 
 std::shared_ptr<const TokenCorpus> open_mixed_corpus(std::span<const SourceOptions> parts, const Tokenizer& tokenizer,
                                                      const fs::path& cache_folder) {
   std::vector<std::string> names;
-  std::vector<std::unique_ptr<const TokenFile>> files;
+  std::vector<CorpusFile> files;
   for (const SourceOptions& part : parts) {
     const std::vector<SourceFile> sources = find_sources(part);
     if (sources.front().kind == SourceKind::kTokenShard) {
@@ -201,7 +262,7 @@ std::shared_ptr<const TokenCorpus> open_mixed_corpus(std::span<const SourceOptio
     files.push_back(
         open_or_make(sources, part, tokenizer, cache_folder, /*threads=*/0, /*stores_framing=*/part.format == nullptr));
   }
-  return std::make_shared<TokenCorpus>(fmt::to_string(fmt::join(names, ", ")), tokenizer.vocab_size(), std::move(files));
+  return corpus_of(fmt::to_string(fmt::join(names, ", ")), tokenizer, std::move(files));
 }
 
 std::string train_tokenizer(DocumentReader& documents, const BpeTrainOptions& options) {
@@ -229,9 +290,8 @@ fs::path find_or_train_tokenizer(std::int64_t vocab_size, const SourceOptions& s
   const std::uint64_t key = hash_name(
       fmt::format("{}{} {} {}", describe(files, sources), train.vocab_size, train.pattern, fmt::join(train.special_tokens, " ")));
   const fs::path path = cache_folder / fmt::format("tokenizer-{:016x}.json", key);
-  prepare_cache(cache_folder);
-  const FileLock lock(fs::path(path) += ".lock");
-  if (!fs::exists(path)) {
+  std::error_code ignored;
+  if (const auto lock = lock_unless_found_or_stopped(path, [&] { return fs::exists(path, ignored); })) {
     log_info("training a tokenizer with vocabulary size {} on {} into {}", train.vocab_size, name_of(sources), path.string());
     write_file_atomically(path, train_tokenizer(*open_documents(files, sources), train));
   }

@@ -19,7 +19,7 @@ namespace rhea {
 
 // Opens the data set. Text and rows are tokenised once into cache_folder and mapped from there afterwards; a broken file is made
 // again with a warning. Several processes may do this at once: one works, the others wait for it. Shards are mapped where they
-// are.
+// are, and indexed once into cache_folder.
 std::shared_ptr<const TokenCorpus> open_corpus(const SourceOptions& options, const Tokenizer& tokenizer,
                                                const std::filesystem::path& cache_folder, int threads = 0);
 

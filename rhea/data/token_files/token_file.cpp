@@ -1,6 +1,8 @@
 #include "rhea/data/token_files/token_file.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/core/stop_signal.h"
 
 #include <algorithm>
 #include <cstring>
@@ -20,25 +22,38 @@ std::uint64_t bytes_of_bits(std::uint64_t count) {
   return padded_to_8((count + 7) / 8);
 }
 
+std::vector<std::int64_t> with_tokens_and_hash(std::vector<std::int64_t> bounds) {
+  std::int64_t tokens = 0;
+  for (std::size_t i = 0; i < bounds.size(); i += 2) {
+    tokens += bounds[i + 1] - bounds[i];
+  }
+  const std::uint64_t hash = hash_of<std::int64_t>(bounds);
+  bounds.push_back(tokens);
+  bounds.push_back(static_cast<std::int64_t>(hash));
+  return bounds;
+}
+
 }  // namespace
 
-TokenFile::TokenFile(const std::filesystem::path& path, std::uint64_t key, DocumentColumns columns)
-    : mapped_(std::make_unique<const MappedFile>(path)), first_token_(mapped_->bytes().data()), columns_(std::move(columns)) {
-  const std::string name = path.string();
+TokenFile::TokenFile(const std::filesystem::path& path, std::uint64_t key, DocumentColumns columns, const IndexCache& cache)
+    : name_(path.string()),
+      mapped_(std::make_unique<const MappedFile>(path)),
+      first_token_(mapped_->bytes().data()),
+      columns_(std::move(columns)) {
   const auto bytes = mapped_->bytes();
   TokenFileTrailer trailer;
   if (bytes.size() < sizeof(trailer)) {
-    fail("{}: {} bytes are too few for a token file", name, bytes.size());
+    fail("{}: {} bytes are too few for a token file", name_, bytes.size());
   }
   std::memcpy(&trailer, bytes.data() + bytes.size() - sizeof(trailer), sizeof(trailer));
   if (trailer.magic != TokenFileTrailer().magic || trailer.hash != trailer.own_hash()) {
-    fail("{}: the end of the file is corrupt", name);
+    fail("{}: the end of the file is corrupt", name_);
   }
   if (trailer.version != TokenFileTrailer().version) {
-    fail("{}: the file has format version {}; Rhea reads version {}", name, trailer.version, TokenFileTrailer().version);
+    fail("{}: the file has format version {}; Rhea reads version {}", name_, trailer.version, TokenFileTrailer().version);
   }
   if (trailer.key != key) {
-    fail("{}: the file was made from other text, with other options or with another tokenizer", name);
+    fail("{}: the file was made from other text, with other options or with another tokenizer", name_);
   }
   const std::uint64_t size = bytes.size();
   const bool plausible = (trailer.bytes_per_token == 2 || trailer.bytes_per_token == 4) && trailer.num_tokens <= size / 2 &&
@@ -48,53 +63,84 @@ TokenFile::TokenFile(const std::filesystem::path& path, std::uint64_t key, Docum
   const bool has_targets = trailer.num_targets < trailer.num_tokens;
   const std::uint64_t target_bytes = plausible && has_targets ? bytes_of_bits(trailer.num_tokens) : 0;
   if (!plausible || targets_at + target_bytes + sizeof(trailer) != size) {
-    fail("{}: {} tokens of {} bytes each and {} documents do not fit into a file of {} bytes", name, trailer.num_tokens,
+    fail("{}: {} tokens of {} bytes each and {} documents do not fit into a file of {} bytes", name_, trailer.num_tokens,
          trailer.bytes_per_token, trailer.num_documents, size);
   }
-  bounds_ = {reinterpret_cast<const std::uint64_t*>(bytes.data() + bounds_at), trailer.num_documents + 1};
-  if (hash_of(bounds_) != trailer.bounds_hash) {
-    fail("{}: the document boundaries are corrupt", name);
-  }
-  const bool ascending = std::adjacent_find(bounds_.begin(), bounds_.end(), std::greater_equal<>()) == bounds_.end();
-  if (!ascending || bounds_.front() != 0 || bounds_.back() != trailer.num_tokens) {
-    fail("{}: the document boundaries are corrupt: they must ascend from 0 to {}", name, trailer.num_tokens);
-  }
+  bounds_ = {reinterpret_cast<const std::int64_t*>(bytes.data() + bounds_at), trailer.num_documents + 1};
   if (has_targets) {
     target_bits_ = reinterpret_cast<const std::uint8_t*>(bytes.data() + targets_at);
-    if (hash_of(std::span(target_bits_, target_bytes)) != trailer.targets_hash) {
-      fail("{}: the loss mask is corrupt", name);
-    }
   }
+  stored_tokens_ = static_cast<std::int64_t>(trailer.num_tokens);
+  verify(trailer, cache);
   if (!columns_.fits(static_cast<std::int64_t>(trailer.num_documents))) {
-    fail("{}: the file of its columns has another number of documents", name);
+    fail("{}: the file of its columns has another number of documents", name_);
   }
   bytes_per_token_ = trailer.bytes_per_token;
   num_documents_ = static_cast<std::int64_t>(trailer.num_documents);
-  num_tokens_ = static_cast<std::int64_t>(trailer.num_tokens);
+  num_tokens_ = stored_tokens_;
   num_targets_ = static_cast<std::int64_t>(trailer.num_targets);
   fingerprint_ = trailer.bounds_hash ^ trailer.targets_hash;
   report_ = {static_cast<std::int64_t>(trailer.changed_texts), static_cast<std::int64_t>(trailer.rows_without_target),
              static_cast<std::int64_t>(trailer.rows_without_mask)};
 }
 
-TokenFile::TokenFile(std::unique_ptr<const MappedFile> file, std::size_t first, std::size_t bytes_per_token,
-                     std::vector<std::uint64_t> bounds)
-    : mapped_(std::move(file)),
+void TokenFile::verify(const TokenFileTrailer& trailer, const IndexCache& cache) const {
+  struct Checks {
+    std::uint64_t bounds_hash = 0;
+    std::uint64_t targets_hash = 0;
+    std::int64_t ascending_bounds = 0;
+  };
+  const Checks checks = cache.value("checks", [&] {
+    const std::size_t target_bytes = target_bits_ != nullptr ? bytes_of_bits(trailer.num_tokens) : 0;
+    return Checks{.bounds_hash = hash_of(bounds_),
+                  .targets_hash = hash_of(std::span(target_bits_, target_bytes)),
+                  .ascending_bounds = std::ranges::adjacent_find(bounds_, std::greater_equal<>()) - bounds_.begin()};
+  });
+  if (checks.bounds_hash != trailer.bounds_hash) {
+    fail("{}: the document boundaries are corrupt", name_);
+  }
+  if (checks.ascending_bounds != std::ssize(bounds_) || bounds_.front() != 0 || bounds_.back() != stored_tokens_) {
+    fail("{}: the document boundaries are corrupt: they must ascend from 0 to {}", name_, trailer.num_tokens);
+  }
+  if (target_bits_ != nullptr && checks.targets_hash != trailer.targets_hash) {
+    fail("{}: the loss mask is corrupt", name_);
+  }
+}
+
+TokenFile::TokenFile(const std::filesystem::path& path, std::unique_ptr<const MappedFile> file, std::size_t first,
+                     std::size_t bytes_per_token, const IndexCache& cache, const IndexCache::Build& find_bounds)
+    : name_(path.string()),
+      mapped_(std::move(file)),
       first_token_(mapped_->bytes().data() + first),
       bytes_per_token_(bytes_per_token),
-      own_bounds_(std::move(bounds)),
-      bounds_(own_bounds_),
-      stride_(2),
-      num_documents_(std::ssize(own_bounds_) / 2),
-      fingerprint_(hash_of(bounds_)) {
-  for (std::int64_t i = 0; i < num_documents_; ++i) {
-    num_tokens_ += length(i);
-  }
+      stored_tokens_(static_cast<std::int64_t>((mapped_->bytes().size() - first) / bytes_per_token)) {
+  index_ = cache.array("documents", [&] {
+    if (cache.stores_results()) {
+      throw_if_stop_requested();
+      log_info("indexing the documents of {}", name_);
+    }
+    return with_tokens_and_hash(find_bounds());
+  });
+  const std::int64_t num_bounds = index_.size() - 2;
+  num_documents_ = num_bounds / 2;
+  num_tokens_ = index_[num_bounds];
   num_targets_ = num_tokens_;
+  fingerprint_ = static_cast<std::uint64_t>(index_[num_bounds + 1]);
+}
+
+// Checks the bounds again, because it may be long since they were verified.
+TokenFile::Extent TokenFile::extent_of(std::int64_t document) const {
+  const std::int64_t begin = bounds_.empty() ? index_[2 * document] : bounds_[document];
+  const std::int64_t end = bounds_.empty() ? index_[(2 * document) + 1] : bounds_[document + 1];
+  if (begin < 0 || begin >= end || end > stored_tokens_) {
+    fail("{}: the boundaries of document {} are corrupt. Remove the folder index/ in dataset.cache_folder", name_, document);
+  }
+  return {.first = begin, .length = end - begin};
 }
 
 TokenSpan TokenFile::tokens(std::int64_t document) const {
-  return {first_token_ + static_cast<std::size_t>(begin(document)) * bytes_per_token_, length(document), bytes_per_token_};
+  const Extent extent = extent_of(document);
+  return {first_token_ + (static_cast<std::size_t>(extent.first) * bytes_per_token_), extent.length, bytes_per_token_};
 }
 
 TokenFileWriter::TokenFileWriter(const std::filesystem::path& path, std::int64_t vocab_size, std::uint64_t key)

@@ -11,6 +11,7 @@
 
 #include "rhea/core/files.h"
 #include "rhea/core/random.h"
+#include "rhea/data/cache/index_cache.h"
 #include "rhea/data/token_files/document_columns.h"
 #include "rhea/data/token_files/token_corpus.h"
 
@@ -54,33 +55,39 @@ inline std::uint64_t padded_to_8(std::uint64_t bytes) {
 class TokenFile {
  public:
   // A file of the token cache. Throws Error saying what is broken, or that it has another key.
-  TokenFile(const std::filesystem::path& path, std::uint64_t key, DocumentColumns columns = {});
+  // `cache` stands for the file, and remembers that its bounds and targets were verified.
+  TokenFile(const std::filesystem::path& path, std::uint64_t key, DocumentColumns columns = {}, const IndexCache& cache = {});
 
-  // Another program's file (llmc_shard.h, megatron.h), whose tokens begin at byte `first`. Document i is tokens
-  // [bounds[2 i], bounds[2 i + 1]), and none is empty.
-  TokenFile(std::unique_ptr<const MappedFile> file, std::size_t first, std::size_t bytes_per_token,
-            std::vector<std::uint64_t> bounds);
+  // Another program's file (llmc_shard.h, megatron.h), whose tokens begin at byte `first`. Calls find_bounds() unless `cache` has
+  // the result: document i is tokens [bounds[2 i], bounds[2 i + 1]), and none is empty.
+  TokenFile(const std::filesystem::path& path, std::unique_ptr<const MappedFile> file, std::size_t first,
+            std::size_t bytes_per_token, const IndexCache& cache, const IndexCache::Build& find_bounds);
 
   std::int64_t num_documents() const { return num_documents_; }
   std::int64_t num_tokens() const { return num_tokens_; }  // in documents
   std::int64_t num_targets() const { return num_targets_; }
   std::uint64_t fingerprint() const { return fingerprint_; }
   const EncodingReport& report() const { return report_; }
-  std::int64_t length(std::int64_t document) const { return end(document) - begin(document); }
+  std::int64_t length(std::int64_t document) const { return extent_of(document).length; }
   TokenSpan tokens(std::int64_t document) const;
-  TargetSpan targets(std::int64_t document) const { return {target_bits_, begin(document)}; }
+  TargetSpan targets(std::int64_t document) const { return {target_bits_, extent_of(document).first}; }
   const DocumentColumns& columns() const { return columns_; }
 
  private:
-  std::int64_t begin(std::int64_t i) const { return static_cast<std::int64_t>(bounds_[i * stride_]); }
-  std::int64_t end(std::int64_t i) const { return static_cast<std::int64_t>(bounds_[i * stride_ + 1]); }
+  struct Extent {
+    std::int64_t first = 0;
+    std::int64_t length = 0;
+  };
+  Extent extent_of(std::int64_t document) const;
+  void verify(const TokenFileTrailer& trailer, const IndexCache& cache) const;
 
+  std::string name_;
   std::unique_ptr<const MappedFile> mapped_;
   const std::byte* first_token_;
   std::size_t bytes_per_token_ = 0;
-  std::vector<std::uint64_t> own_bounds_;      // of another program's file
-  std::span<const std::uint64_t> bounds_;      // mapped, or own_bounds_
-  std::size_t stride_ = 1;                     // 1: a document ends where the next begins; 2: begin and end of each
+  std::int64_t stored_tokens_ = 0;             // separators included
+  std::span<const std::int64_t> bounds_;       // of a file of the token cache
+  IndexArray index_;                           // of another program's file: its bounds, num_tokens_ and fingerprint_
   const std::uint8_t* target_bits_ = nullptr;  // null: every token is a target
   std::int64_t num_documents_ = 0, num_tokens_ = 0, num_targets_ = 0;
   std::uint64_t fingerprint_ = 0;
