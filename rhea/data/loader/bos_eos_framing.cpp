@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/random.h"
+#include "rhea/data/cache/index_cache.h"
 #include "rhea/data/loader/batch.h"
 
 #include <algorithm>
@@ -38,6 +39,10 @@ bool FramedDocuments::has_any_target() const {
     is_first = false;
   }
   return false;
+}
+
+IndexCache FramedDocuments::index_cache() const {
+  return split_.index_cache().with(fmt::format("BOS {} EOS {}", options_.bos_id.value_or(-1), options_.eos_id.value_or(-1)));
 }
 
 Permutation FramedDocuments::order_of(std::int64_t epoch) const {

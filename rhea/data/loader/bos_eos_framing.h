@@ -23,6 +23,7 @@ class FramedDocuments {
   Permutation order_of(std::int64_t epoch) const;
   std::int64_t length(std::int64_t number) const;  // framed
   std::int64_t padding_token() const { return options_.eos_id.value_or(0); }
+  IndexCache index_cache() const;  // stands for the framed documents, in any order
 
   // Copies the framed tokens [first, first + out.size()). Throws Error for an id beyond the vocabulary.
   void copy(std::int64_t number, std::int64_t first, std::span<std::int64_t> out) const;

@@ -5,7 +5,7 @@
 // the epoch's order, and its own in the document) and how many rows of that rest have been served. Without shuffling, rows come
 // in order and a place is the next row's first token.
 //
-// Costs one pass over the lengths of the documents an epoch, and half a byte a document.
+// Costs one pass over the lengths of the documents an epoch, and half a byte a document. The result is cached (index_cache.h).
 #include "rhea/core/error.h"
 #include "rhea/core/random.h"
 #include "rhea/data/loader/row_source.h"
@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <thread>
 #include <vector>
 
 namespace rhea {
@@ -24,7 +25,8 @@ class ConcatenatedRows : public RowSource {
       : documents_(std::move(documents)),
         options_(options),
         seq_len_(options.seq_len),
-        key_(stream_key(options.seed, "order of rows")) {
+        key_(stream_key(options.seed, "order of rows")),
+        cache_(documents_.index_cache().with("lengths")) {
     open_rest({});
   }
 
@@ -65,6 +67,9 @@ class ConcatenatedRows : public RowSource {
   void skip_row() override {
     if (!ended() && ++rest_.served == num_rows_) {
       open_rest({.epoch = rest_.epoch + 1});
+    }
+    if (2 * rest_.served >= num_rows_) {
+      measure_ahead(rest_.epoch + 1);
     }
   }
 
@@ -122,8 +127,21 @@ class ConcatenatedRows : public RowSource {
       return;
     }
     order_ = documents_.order_of(epoch);
-    lengths_ = SizeIndex(documents_.num_places(), [this](std::int64_t index) { return length_of(order_(index)); });
+    lengths_ = SizeIndex(documents_.num_places(), std::bind_front(&ConcatenatedRows::length_of, this), order_, cache_);
     measured_epoch_ = epoch;
+  }
+
+  // Works in the background, so that no step waits for a pass over the corpus.
+  void measure_ahead(std::int64_t epoch) {
+    const bool has_new_order = options_.shuffle && (options_.epochs == 0 || epoch < options_.epochs);
+    if (epoch <= epoch_ahead_ || !has_new_order || !cache_.stores_results()) {
+      return;
+    }
+    epoch_ahead_ = epoch;
+    thread_ahead_ = std::jthread([this, epoch](const std::stop_token& stop) {
+      SizeIndex::build_ahead(documents_.num_places(), std::bind_front(&ConcatenatedRows::length_of, this),
+                             documents_.order_of(epoch), cache_, stop);
+    });
   }
 
   // Or the next epoch, if no target is left. A whole epoch has one (FramedDocuments), so the search ends.
@@ -152,6 +170,7 @@ class ConcatenatedRows : public RowSource {
   DataLoaderOptions options_;
   std::int64_t seq_len_;
   std::uint64_t key_;
+  IndexCache cache_;
 
   std::optional<std::int64_t> measured_epoch_;
   Permutation order_;  // of the measured epoch's documents
@@ -161,6 +180,9 @@ class ConcatenatedRows : public RowSource {
   std::int64_t first_token_ = 0, num_rows_ = 0;
   Permutation row_order_;
   std::vector<std::int64_t> tokens_;  // of one row and the token after it
+
+  std::int64_t epoch_ahead_ = 0;
+  std::jthread thread_ahead_;  // last: it uses other members, and ends first
 };
 
 }  // namespace

@@ -1,9 +1,11 @@
 #include "rhea/data/loader/data_report.h"
 
 #include "rhea/core/printable.h"
+#include "rhea/data/cache/index_cache.h"
 #include "rhea/data/loader/inspect.h"
 
 #include <algorithm>
+#include <bit>
 #include <unordered_set>
 
 namespace rhea {
@@ -42,9 +44,15 @@ void for_each_hash(std::span<const CorpusSplit> splits, const DocumentHash& hash
   }
 }
 
-}  // namespace
+// Identifies a pair by both of its documents, at the first.
+std::optional<std::uint64_t> hash_of_pair(const TokenCorpus& corpus, std::int64_t document) {
+  if (document % 2 != 0) {
+    return std::nullopt;
+  }
+  return document_hash(corpus, document) ^ std::rotl(document_hash(corpus, document + 1), 1);
+}
 
-TruncationCounts count_truncation(const FramedDocuments& documents, const DataLoaderOptions& options) {
+TruncationCounts scan_truncation(const FramedDocuments& documents, const DataLoaderOptions& options) {
   TruncationCounts counts;
   for (std::int64_t number = 0; number < documents.num_places(); ++number) {
     if (!documents.split().contains(number)) {
@@ -63,6 +71,14 @@ TruncationCounts count_truncation(const FramedDocuments& documents, const DataLo
     counts.kept_weight += static_cast<double>(targets - lost) * documents.split().corpus().weight(number);
   }
   return counts;
+}
+
+}  // namespace
+
+TruncationCounts count_truncation(const FramedDocuments& documents, const DataLoaderOptions& options) {
+  const IndexCache cache =
+      documents.index_cache().with(fmt::format("{} {}", options.seq_len, fate_of_overlong(options.overlong)));
+  return cache.value("truncation", [&] { return scan_truncation(documents, options); });
 }
 
 std::string show_example(const FramedDocuments& documents, const Tokenizer& tokenizer, std::int64_t seq_len) {
@@ -93,6 +109,14 @@ std::int64_t count_leaked(std::span<const CorpusSplit> training, std::span<const
   const std::int64_t all = std::ssize(unseen);
   for_each_hash(training, hash_of, [&](std::uint64_t hash) { unseen.erase(hash); });
   return all - std::ssize(unseen);
+}
+
+std::int64_t count_duplicates(std::span<const CorpusSplit> training, std::span<const CorpusSplit> validation, bool pairs) {
+  const IndexCache cache = IndexCache::of_all(training, &CorpusSplit::index_cache)
+                               .with(pairs ? "pairs" : "documents")
+                               .with(IndexCache::of_all(validation, &CorpusSplit::index_cache));
+  const DocumentHash hash = pairs ? DocumentHash(hash_of_pair) : document_hash;
+  return cache.value("duplicates", [&] { return count_leaked(training, validation, hash); });
 }
 
 }  // namespace rhea

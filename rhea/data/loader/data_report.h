@@ -29,4 +29,7 @@ using DocumentHash = std::function<std::optional<std::uint64_t>(const TokenCorpu
 std::int64_t count_leaked(std::span<const CorpusSplit> training, std::span<const CorpusSplit> validation,
                           const DocumentHash& hash_of);
 
+// Counts the validation documents, or pairs, that have the same tokens as one in training.
+std::int64_t count_duplicates(std::span<const CorpusSplit> training, std::span<const CorpusSplit> validation, bool pairs);
+
 }  // namespace rhea

@@ -46,7 +46,7 @@ class PackedRows : public RowSource {
     options.pairs ? survey_pairs() : survey();
     open_window(0, 0, pieces_.total() > 0);
     const auto rows_a_target = static_cast<double>(window_.rows.size()) / static_cast<double>(window_.targets);
-    rows_per_epoch_ = std::llround(static_cast<double>(num_targets_ - targets_left_out_) * rows_a_target);
+    rows_per_epoch_ = std::llround(static_cast<double>(counts_.targets - counts_.targets_left_out) * rows_a_target);
   }
 
   RowPlace place() const override {
@@ -113,16 +113,16 @@ class PackedRows : public RowSource {
       return fmt::format("{}; {:.1f} pairs per sequence; {}", pair_counts_.summary(seq_len_),
                          static_cast<double>(window_.pieces.size()) / static_cast<double>(rows), text);
     }
-    if (num_overlong_ == 0) {
+    if (counts_.overlong == 0) {
       return text + "; every document fits into a sequence";
     }
-    text += fmt::format("; {} of {} documents ({:.2f} %) are longer than a sequence and {}", with_thousands(num_overlong_),
+    text += fmt::format("; {} of {} documents ({:.2f} %) are longer than a sequence and {}", with_thousands(counts_.overlong),
                         with_thousands(documents_.split().num_documents()),
-                        percent(num_overlong_, documents_.split().num_documents()), fate_of_overlong(options_.overlong));
+                        percent(counts_.overlong, documents_.split().num_documents()), fate_of_overlong(options_.overlong));
     if (options_.overlong == Overlong::kSplit) {
       text += ": a later piece is trained on without what the earlier ones say (dataset.overlong)";
     }
-    if (targets_left_out_ > 0) {
+    if (counts_.targets_left_out > 0) {
       const TruncationCounts counts = count_truncation(documents_, options_);
       text += fmt::format(", which leaves out {:.2f} % of the targets", percent(counts.lost_targets, counts.targets));
     }
@@ -142,17 +142,25 @@ class PackedRows : public RowSource {
     PackedItems rows = {};  // of pieces, in the order in which they are handed out
   };
 
+  // Of an epoch.
+  struct Counts {
+    std::int64_t targets = 0;
+    std::int64_t targets_left_out = 0;
+    std::int64_t overlong = 0;
+  };
+
   // One pass over the lengths: what becomes of over-long documents, and that there is a target in a row at all.
-  void survey() {
+  Counts count_epoch() const {
+    Counts counts;
     bool has_target = false;
     for (std::int64_t number = 0; number < documents_.num_places(); ++number) {
       if (!documents_.split().contains(number)) {
         continue;
       }
       const std::int64_t targets = documents_.length(number) - 1, served = served_targets(number);
-      num_targets_ += targets;
-      targets_left_out_ += targets - served;
-      num_overlong_ += targets > seq_len_ ? 1 : 0;
+      counts.targets += targets;
+      counts.targets_left_out += targets - served;
+      counts.overlong += targets > seq_len_ ? 1 : 0;
       has_target = has_target || documents_.has_target(number, 1, served);
       if (served / seq_len_ >= kMostPiecesOfDocument) {
         fail_usage(
@@ -164,16 +172,24 @@ class PackedRows : public RowSource {
       fail_usage(
           "{}: no target is left to train on in sequences of {} tokens. {} of {} documents are longer than a sequence, and "
           "dataset.overlong cuts or drops them. Use dataset.overlong=split or a larger training.seq_len",
-          documents_.split().corpus().name(), seq_len_, num_overlong_, documents_.split().num_documents());
+          documents_.split().corpus().name(), seq_len_, counts.overlong, documents_.split().num_documents());
     }
-    if (options_.shuffle && num_overlong_ > 0 && options_.overlong == Overlong::kSplit) {
-      pieces_ = SizeIndex(documents_.num_places(), [this](std::int64_t number) { return num_pieces(number); });
+    return counts;
+  }
+
+  void survey() {
+    const IndexCache cache =
+        documents_.index_cache().with(fmt::format("pieces {} {}", seq_len_, fate_of_overlong(options_.overlong)));
+    counts_ = cache.value("packing", [this] { return count_epoch(); });
+    if (options_.shuffle && counts_.overlong > 0 && options_.overlong == Overlong::kSplit) {
+      pieces_ =
+          SizeIndex(documents_.num_places(), [this](std::int64_t number) { return num_pieces(number); }, Permutation(), cache);
     }
   }
 
   void survey_pairs() {
     pair_counts_ = count_pairs(documents_, options_);
-    num_targets_ = pair_counts_.positions;
+    counts_.targets = pair_counts_.positions;
   }
 
   // How many of a document's targets are in rows.
@@ -288,9 +304,9 @@ class PackedRows : public RowSource {
   DataLoaderOptions options_;
   std::int64_t seq_len_;
   std::uint64_t key_;
-  std::int64_t rows_per_epoch_ = 0;                                         // if all windows are packed like the first
-  std::int64_t num_overlong_ = 0, targets_left_out_ = 0, num_targets_ = 0;  // of an epoch
-  SizeIndex pieces_;                                                        // of each document; empty: not to be shuffled
+  std::int64_t rows_per_epoch_ = 0;  // if all windows are packed like the first
+  Counts counts_;
+  SizeIndex pieces_;  // of each document; empty: not to be shuffled
   PairCounts pair_counts_;
   Window window_;
   std::int64_t row_ = 0;              // in the window

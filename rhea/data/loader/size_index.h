@@ -3,19 +3,26 @@
 // Keeps the sum of sizes before every 16th item, half a byte an item, and walks over the rest.
 #pragma once
 
+#include "rhea/data/cache/index_cache.h"
+#include "rhea/data/loader/shuffle.h"
+
 #include <cstdint>
 #include <functional>
-#include <vector>
+#include <stop_token>
 
 namespace rhea {
 
 class SizeIndex {
  public:
-  using SizeOf = std::function<std::int64_t(std::int64_t item)>;  // at least 0, always the same
+  using SizeOf = std::function<std::int64_t(std::int64_t number)>;  // at least 0, always the same
 
   SizeIndex() = default;  // of no items
-  // Asks for each size once.
-  SizeIndex(std::int64_t count, SizeOf size_of);
+  // Item i has the size size_of(order(i)). Asks for each size once, unless `cache`, which stands for the sizes, has their sums.
+  SizeIndex(std::int64_t count, SizeOf size_of, const Permutation& order = {}, const IndexCache& cache = {});
+
+  // Stores the sums for a later SizeIndex with these arguments, unless it is stopped first.
+  static void build_ahead(std::int64_t count, const SizeOf& size_of, const Permutation& order, const IndexCache& cache,
+                          const std::stop_token& stop);
 
   std::int64_t total() const { return total_; }
   std::int64_t begin_of(std::int64_t item) const;  // item < count
@@ -27,7 +34,8 @@ class SizeIndex {
 
  private:
   SizeOf size_of_;
-  std::vector<std::int64_t> begins_;  // of items 0, 16, 32, ...
+  Permutation order_;
+  IndexArray begins_;  // of items 0, 16, 32, ..., and then the total
   std::int64_t total_ = 0;
 };
 

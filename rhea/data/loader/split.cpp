@@ -3,7 +3,10 @@
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/random.h"
+#include "rhea/data/cache/index_cache.h"
 #include "rhea/data/loader/prompts.h"
+
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cmath>
@@ -53,6 +56,37 @@ double fitted_share(const std::vector<std::int64_t>& deciding, std::uint64_t key
 CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, Split split, double held_out_share, bool pairs)
     : CorpusSplit(std::move(corpus), split_options(split, held_out_share, pairs)) {}
 
+IndexCache CorpusSplit::index_cache() const {
+  const std::uint64_t draws = xxh64({reinterpret_cast<const char*>(deciding_.data()), deciding_.size() * sizeof(std::int64_t)});
+  return corpus_->index_cache().with(
+      fmt::format("split {} {} {} {:x} {}", static_cast<int>(split_), share_, item_size_, draws, excluded_items_));
+}
+
+void CorpusSplit::count_documents() {
+  if (split_ == Split::kAll) {
+    num_documents_ = corpus_->num_documents();
+    num_tokens_ = corpus_->num_tokens();
+    return;
+  }
+  hold_out_one();
+  struct Counts {
+    std::int64_t documents = 0;
+    std::int64_t tokens = 0;
+  };
+  const Counts total = index_cache().value("split", [this] {
+    Counts counts;
+    for (std::int64_t i = 0; i < corpus_->num_documents(); ++i) {
+      if (contains(i)) {
+        ++counts.documents;
+        counts.tokens += corpus_->length(i);
+      }
+    }
+    return counts;
+  });
+  num_documents_ = total.documents;
+  num_tokens_ = total.tokens;
+}
+
 void CorpusSplit::divide() {
   if (corpus_->num_documents() % item_size_ != 0) {
     fail_usage("{}: {} documents cannot be preference pairs", corpus_->name(), corpus_->num_documents());
@@ -60,15 +94,7 @@ void CorpusSplit::divide() {
   if (split_ != Split::kAll && !(share_ > 0 && share_ < 1)) {
     fail_usage("the fraction of held-out documents is {}; it must be between 0 and 1", share_);
   }
-  if (split_ != Split::kAll) {
-    hold_out_one();
-  }
-  for (std::int64_t i = 0; i < corpus_->num_documents(); ++i) {
-    if (contains(i)) {
-      ++num_documents_;
-      num_tokens_ += corpus_->length(i);
-    }
-  }
+  count_documents();
   if (split_ != Split::kAll && (num_documents_ == 0 || num_documents_ == corpus_->num_documents())) {
     fail_usage(
         "{}: cannot divide {} documents into a part for training and a part for validation (validation.share = {}). Change "

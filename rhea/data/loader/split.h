@@ -23,9 +23,11 @@ class CorpusSplit {
   const TokenCorpus& corpus() const { return *corpus_; }
   std::int64_t num_documents() const { return num_documents_; }  // of this split
   std::int64_t num_tokens() const { return num_tokens_; }
+  IndexCache index_cache() const;  // stands for the documents of this split
 
  private:
   void divide();
+  void count_documents();
   void hold_out_one();
   std::int64_t deciding_item(std::int64_t item) const { return deciding_.empty() ? item : deciding_[item]; }
   void exclude(const std::set<std::uint64_t>& hashes);

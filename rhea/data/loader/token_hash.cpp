@@ -4,8 +4,9 @@
 #include "rhea/data/token_files/token_file.h"
 
 namespace rhea {
+namespace {
 
-std::uint64_t hash_of_tokens(const Corpora& corpora) {
+std::uint64_t hash_spaced_documents(const Corpora& corpora) {
   constexpr std::int64_t kMostTokens = std::int64_t{1} << 28;
   Xxh64 hash;
   const auto add = [&hash](const auto& ids) { hash.update(ids.data(), ids.size_bytes()); };
@@ -15,6 +16,13 @@ std::uint64_t hash_of_tokens(const Corpora& corpora) {
     }
   }
   return hash.digest();
+}
+
+}  // namespace
+
+std::uint64_t hash_of_tokens(const Corpora& corpora) {
+  const IndexCache cache = IndexCache::of_all(corpora, &TokenCorpus::index_cache);
+  return cache.value("hash", [&corpora] { return hash_spaced_documents(corpora); });
 }
 
 std::uint64_t hash_of_ids(std::span<const std::int32_t> ids, std::int64_t vocab_size) {

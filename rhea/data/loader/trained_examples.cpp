@@ -105,7 +105,9 @@ HeldOutSet without_trained(HeldOutSet set, const TrainedExamples& earlier, const
   if (options.held_out_share == 0) {
     return {};
   }
-  for (const std::uint64_t hash : split_hashes(set.corpora, options)) {
+  // A large corpus records no hashes, and resuming on it must not read its held-out documents.
+  const auto held_out = earlier.hashes.empty() ? std::vector<std::uint64_t>() : split_hashes(set.corpora, options);
+  for (const std::uint64_t hash : held_out) {
     if (std::ranges::binary_search(earlier.hashes, hash) && !std::ranges::binary_search(now.hashes, hash)) {
       options.excluded.insert(hash);
     }

@@ -8,7 +8,6 @@
 #include "rhea/data/streaming/file_stream.h"
 
 #include <algorithm>
-#include <bit>
 
 namespace rhea {
 namespace {
@@ -23,14 +22,6 @@ void log_truncation(const FramedDocuments& documents, const DataLoaderOptions& o
   log_warning("{}, because {} of {} examples are longer than {} tokens. training.seq_len={} fits all of them", fraction,
               with_thousands(counts.overlong_examples), with_thousands(documents.split().num_documents()), options.seq_len,
               counts.seq_len_needed);
-}
-
-// Identifies a pair by both of its documents, at the first.
-std::optional<std::uint64_t> hash_of_pair(const TokenCorpus& corpus, std::int64_t document) {
-  if (document % 2 != 0) {
-    return std::nullopt;
-  }
-  return document_hash(corpus, document) ^ std::rotl(document_hash(corpus, document + 1), 1);
 }
 
 }  // namespace
@@ -87,7 +78,7 @@ void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const 
   const std::int64_t size = options.pairs ? 2 : 1;
   const std::string of_all =
       fmt::format("of {} validation {}", with_thousands(examples / size), options.pairs ? "pairs" : "examples");
-  const std::int64_t duplicates = count_leaked(trained, validated, options.pairs ? DocumentHash(hash_of_pair) : document_hash);
+  const std::int64_t duplicates = count_duplicates(trained, validated, options.pairs);
   if (duplicates > 0) {
     log_warning("{} {} are exact duplicates of training examples, so the validation loss is too optimistic",
                 with_thousands(duplicates), of_all);
