@@ -4,9 +4,8 @@
 #include "rhea/core/error.h"
 #include "rhea/hub/model_files.h"
 #include "rhea/hub/ollama_store.h"
+#include "rhea/hub/path_pattern.h"
 #include "rhea/hub/snapshot.h"
-
-#include <fnmatch.h>
 
 #include <algorithm>
 #include <iterator>
@@ -116,7 +115,7 @@ HubDataset::HubDataset(const std::string& path, const std::string& commit)
     const fs::path place = snapshot_->folder() / file.path;
     if (name.path.empty() || file.path.starts_with(name.path + "/")) {
       inside.push_back(place);
-    } else if (file.path == name.path || ::fnmatch(name.path.c_str(), file.path.c_str(), FNM_PATHNAME) == 0) {
+    } else if (file.path == name.path || matches_path_pattern(name.path, file.path)) {
       matching.push_back(place);
     }
   }

@@ -27,7 +27,7 @@ import program
 import pytest
 import server
 import tiny_base
-from hub_server import Hub, Repository
+from hub_server import Hub, Repository, encode_texts
 
 pytestmark = pytest.mark.scalable
 
@@ -200,10 +200,12 @@ def smollm2_files():
 
 def start_hub():
     """What pages and configurations name: data sets in small, one model whole, of the others their shape."""
-    story = b'{"text": "One day, a little girl named Lily found a needle in her room. She went to her mom to share it."}\n'
+    story = "One day, a little girl named Lily found a needle in her room. She went to her mom to share it."
+    stories = ["TinyStories-train.txt", "TinyStories-valid.txt", "TinyStories_all_data.tar.gz"]
+    stories += ["data/train-00000-of-00004-2d5a1467fff1081b.parquet", "data/validation-00000-of-00001-869c898b519ad725.parquet"]
     smollm2 = smollm2_files()
     repositories = {
-        "datasets/roneneldan/TinyStories": Repository({"data/train-00000-of-00001.jsonl": story * 500}),
+        "datasets/roneneldan/TinyStories": Repository({name: encode_texts(name, [story] * 500) for name in stories}),
         "models/HuggingFaceTB/SmolLM2-135M-Instruct": Repository(smollm2),
         "models/HuggingFaceTB/SmolLM2-360M-Instruct": Repository(smollm2),
     }

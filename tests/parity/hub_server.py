@@ -18,6 +18,25 @@ def git_blob(data):
     return hashlib.sha1(b"blob %d\0" % len(data) + data).hexdigest()
 
 
+def encode_texts(name, texts, **parquet_options):
+    """Returns a file of these documents, in the format and the compression that its name says."""
+    import pyarrow.parquet  # most users of this module need no pyarrow
+
+    stem, _, suffix = name.rpartition(".")
+    if codec := {"gz": "gzip", "zst": "zstd", "bz2": "bz2"}.get(suffix):
+        sink = pyarrow.BufferOutputStream()
+        with pyarrow.CompressedOutputStream(sink, codec) as stream:
+            stream.write(encode_texts(stem, texts))
+        return sink.getvalue().to_pybytes()
+    if suffix == "parquet":
+        sink = pyarrow.BufferOutputStream()
+        pyarrow.parquet.write_table(pyarrow.table({"text": texts, "id": range(len(texts))}), sink, **parquet_options)
+        return sink.getvalue().to_pybytes()
+    if suffix in ("json", "jsonl"):
+        return "".join(json.dumps({"text": text}) + "\n" for text in texts).encode()
+    return "\n".join(["text", *texts] if suffix == "csv" else texts).encode()
+
+
 class Repository:
     def __init__(self, files, gated=False):
         self.files, self.gated = files, gated

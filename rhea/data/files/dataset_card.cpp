@@ -4,10 +4,10 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
-#include "rhea/data/files/dataset_splits.h"
+#include "rhea/data/files/data_formats.h"
+#include "rhea/hub/path_pattern.h"
 
 #include <fmt/ranges.h>
-#include <fnmatch.h>
 #include <yaml-cpp/yaml.h>
 
 #include <algorithm>
@@ -69,16 +69,6 @@ std::vector<CardSubset> read_card_subsets(const fs::path& readme) {
   }
 }
 
-// A * stays within a folder; ** crosses any number of them.
-bool matches_card_pattern(const std::string& pattern, const std::string& path) {
-  const std::size_t stars = pattern.find("**");
-  if (stars == std::string::npos) {
-    return ::fnmatch(pattern.c_str(), path.c_str(), FNM_PATHNAME) == 0;
-  }
-  const std::string without_folder = pattern.compare(stars, 3, "**/") == 0 ? std::string(pattern).erase(stars, 3) : pattern;
-  return ::fnmatch(pattern.c_str(), path.c_str(), 0) == 0 || ::fnmatch(without_folder.c_str(), path.c_str(), FNM_PATHNAME) == 0;
-}
-
 std::vector<std::string> all_patterns(const CardSubset& subset) {
   std::vector<std::string> all;
   for (const auto& [split, patterns] : subset.patterns) {
@@ -91,16 +81,17 @@ class CardFiles {
  public:
   CardFiles(const fs::path& folder, const std::vector<fs::path>& files) : folder_(folder) {
     for (const fs::path& file : files) {
-      if (file.filename() != "README.md") {
-        names_.push_back(file.lexically_relative(folder).string());
-      }
+      names_.push_back(file.lexically_relative(folder).string());
     }
   }
 
   std::vector<fs::path> matching(const std::vector<std::string>& patterns) const {
     std::vector<fs::path> files;
     for (const std::string& name : names_) {
-      if (std::ranges::any_of(patterns, [&](const std::string& pattern) { return matches_card_pattern(pattern, name); })) {
+      const auto selects = [&name](const std::string& pattern) {
+        return matches_path_pattern(pattern, name) && (!is_repository_metadata(name) || is_repository_metadata(pattern));
+      };
+      if (std::ranges::any_of(patterns, selects)) {
         files.push_back(folder_ / name);
       }
     }
@@ -112,7 +103,7 @@ class CardFiles {
   std::vector<std::string> names_;  // relative to the folder
 };
 
-CardSubset choose_subset(const fs::path& folder, const std::vector<CardSubset>& subsets, const std::string& name) {
+CardSubset choose_subset(const DatasetRoot& root, const std::vector<CardSubset>& subsets, const std::string& name) {
   std::vector<std::string> names;
   for (const CardSubset& subset : subsets) {
     if (name.empty() ? subset.is_default || subsets.size() == 1 : subset.name == name) {
@@ -120,11 +111,17 @@ CardSubset choose_subset(const fs::path& folder, const std::vector<CardSubset>& 
     }
     names.push_back(subset.name);
   }
-  fail_usage("{}: the dataset has no {}; its subsets are {}. Choose one with dataset.subset=NAME", folder.string(),
-             name.empty() ? "default subset" : fmt::format("subset {:?}", name), fmt::join(names, ", "));
+  if (name.empty()) {
+    fail_usage("{}: the dataset has no default subset; its subsets are {}. Choose one with dataset.subset=NAME", root.name,
+               fmt::join(names, ", "));
+  }
+  fail_usage(
+      "{0}: the dataset has no subset {1:?}; its subsets are {2}. Choose one with dataset.subset=NAME. It applies to all "
+      "paths, so to mix different subsets, name their folders instead: {0}/FOLDER",
+      root.name, name, fmt::join(names, ", "));
 }
 
-std::vector<fs::path> choose_card_split(const fs::path& folder, const CardFiles& files, const CardSubset& subset,
+std::vector<fs::path> choose_card_split(const DatasetRoot& root, const CardFiles& files, const CardSubset& subset,
                                         const std::string& split) {
   std::vector<std::string> present;
   for (const auto& [name, patterns] : subset.patterns) {
@@ -134,29 +131,32 @@ std::vector<fs::path> choose_card_split(const fs::path& folder, const CardFiles&
   }
   const std::string usual = present.size() == 1 ? present.front() : "train", wanted = split.empty() ? usual : split;
   if (std::ranges::find(present, wanted) == present.end()) {
-    fail_usage("{}: subset {} has no split {:?}; there are {}. Name one with dataset.split", folder.string(), subset.name, wanted,
+    fail_usage("{}: subset {} has no split {:?}; there are {}. Name one with dataset.split", root.name, subset.name, wanted,
                fmt::join(present, ", "));
   }
-  log_info("{}: subset {:?}, split {:?}", folder.string(), subset.name, wanted);
-  return files.matching(subset.patterns.at(wanted));
+  log_info("{}: subset {:?}, split {:?}", root.name, subset.name, wanted);
+  std::vector<fs::path> chosen = files.matching(subset.patterns.at(wanted));
+  keep_data_formats(chosen);
+  return chosen;
 }
 
 }  // namespace
 
-std::optional<std::vector<fs::path>> choose_files_by_card(const fs::path& folder, const std::vector<fs::path>& files,
+std::optional<std::vector<fs::path>> choose_files_by_card(const DatasetRoot& root, const std::vector<fs::path>& files,
                                                           const std::string& subset, const std::string& split) {
-  std::vector<CardSubset> subsets = read_card_subsets(folder / "README.md");
-  const CardFiles candidates(folder, files);
+  std::vector<CardSubset> subsets = read_card_subsets(root.path / "README.md");
+  const CardFiles candidates(root.path, files);
   // A local copy may hold only some of the subsets.
   std::erase_if(subsets, [&](const CardSubset& each) { return candidates.matching(all_patterns(each)).empty(); });
   if (subsets.empty()) {
     return std::nullopt;
   }
-  const CardSubset chosen = choose_subset(folder, subsets, subset);
+  const CardSubset chosen = choose_subset(root, subsets, subset);
   if (chosen.patterns.empty()) {
-    return choose_data_files(folder / chosen.data_dir, candidates.matching(all_patterns(chosen)), split);
+    const DatasetRoot inner{.path = root.path / chosen.data_dir, .name = (root.name / chosen.data_dir).string()};
+    return choose_data_files(inner, candidates.matching(all_patterns(chosen)), split);
   }
-  return choose_card_split(folder, candidates, chosen, split);
+  return choose_card_split(root, candidates, chosen, split);
 }
 
 }  // namespace rhea

@@ -4,8 +4,9 @@
 #include "rhea/core/files.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
-#include "rhea/data/files/find_sources.h"
+#include "rhea/data/files/data_formats.h"
 #include "rhea/data/files/unsupported_files.h"
+#include "rhea/hub/hub.h"
 
 #include <fmt/ranges.h>
 
@@ -78,78 +79,157 @@ Paths saved_split(const fs::path& folder, const std::string& split) {
   return saved_files(folder / wanted);
 }
 
-// "data/SPLIT-00000-of-00003.parquet" is what push_to_hub() writes; SPLIT is any word.
+// "data/SPLIT-00000-of-00003.parquet" is what push_to_hub() writes; SPLIT is any word. Older versions append a hash.
 std::string sharded_split(const fs::path& path) {
-  static const std::regex sharded(R"((\w+(\.\w+)*)-\d{5}-of-\d{5,}\..*)");
+  static const std::regex sharded(R"((\w+(\.\w+)*)-\d{5}-of-\d{5}.*\..*)");
   const std::string name = path.filename().string();
   std::smatch match;
   return path.parent_path() == "data" && std::regex_match(name, match, sharded) ? match[1].str() : std::string();
 }
 
-// Removes what is not data, as far as the folder's layout tells.
-void keep_data(const fs::path& folder, Paths& files, bool is_split) {
-  const auto is_rows = [](const fs::path& file) { return !is_not_data(file) && is_records(kind_of(file)); };
-  const auto is_pushed = [&](const fs::path& file) { return !sharded_split(file.lexically_relative(folder)).empty(); };
-  if (std::any_of(files.begin(), files.end(), is_pushed)) {
-    std::erase_if(files, std::not_fn(is_pushed));
+std::string split_of_folders(const fs::path& path) {
+  for (fs::path parent = path.parent_path(); !parent.empty(); parent = parent.parent_path()) {
+    if (std::string split = keyword_in(parent.filename().string()); !split.empty()) {
+      return split;
+    }
   }
-  skip_unsupported_files(folder, files);
-  if (is_split || std::any_of(files.begin(), files.end(), is_rows)) {
-    std::erase_if(files, is_not_data);
+  return "";
+}
+
+// Keeps the files whose relative path gives a split by this rule, if there are any.
+void prefer_files(const DatasetRoot& root, Paths& files, std::string (*rule)(const fs::path&)) {
+  const auto has_split = [&](const fs::path& file) { return !rule(file.lexically_relative(root.path)).empty(); };
+  if (std::ranges::any_of(files, has_split)) {
+    std::erase_if(files, std::not_fn(has_split));
   }
 }
 
-Paths hub_files(const fs::path& folder, Paths files, const std::string& split) {
-  keep_data(folder, files, !split.empty());
+struct SplitFiles {
   std::map<std::string, Paths> by_split;
+  Paths others;
+
+  [[nodiscard]] std::set<std::string> names() const {
+    const auto keys = std::views::keys(by_split);
+    return {keys.begin(), keys.end()};
+  }
+};
+
+SplitFiles group_by_split(const DatasetRoot& root, const Paths& files) {
+  SplitFiles groups;
   for (const fs::path& file : files) {
-    by_split[split_of(file.lexically_relative(folder))].push_back(file);
+    if (!is_not_data(file)) {
+      const std::string split = split_of(file.lexically_relative(root.path));
+      Paths& group = split.empty() ? groups.others : groups.by_split[split];
+      group.push_back(file);
+    }
   }
-  const bool each_has_one = by_split.erase("") == 0;
-  const auto names = std::views::keys(by_split);
-  const std::set<std::string> splits(names.begin(), names.end());
-  if (split.empty() && splits.size() > 1 && !each_has_one) {
-    log_warning(
-        "{}: some files belong to no split, so all files are read, even those of {}. To read one split only, set dataset.split",
-        folder.string(), fmt::join(splits, ", "));
+  return groups;
+}
+
+Paths take_split(const DatasetRoot& root, const SplitFiles& groups, const std::string& split) {
+  auto found = groups.by_split.find(split.empty() ? "train" : split);
+  if (split.empty() && groups.by_split.size() == 1 && groups.others.empty()) {
+    found = groups.by_split.begin();
   }
-  if (split.empty() && (splits.size() < 2 || !each_has_one)) {
+  if (found == groups.by_split.end()) {
+    refuse_split(root.name, split, groups.names());
+  }
+  log_info("{}: split {} of {}", root.name, found->first, fmt::join(groups.names(), ", "));
+  if (split.empty() && !groups.others.empty() && log_rank() == 0) {
+    log_warning("{}: leaving out the files that belong to no split ({}, such as {}). To read them, add them to dataset.path",
+                root.name, groups.others.size(), groups.others.front().lexically_relative(root.path).string());
+  }
+  return found->second;
+}
+
+Paths repository_split(const DatasetRoot& root, Paths files, const std::string& split) {
+  std::erase_if(files, [&](const fs::path& file) {
+    return is_not_data(file) || is_repository_metadata(file.lexically_relative(root.path));
+  });
+  keep_data_formats(files);
+  SplitFiles groups = group_by_split(root, files);
+  if (groups.by_split.empty()) {
+    groups.by_split["train"].swap(groups.others);
+  }
+  files = take_split(root, groups, split);
+  const std::size_t candidates = files.size();
+  prefer_files(root, files, split_of_folders);
+  keep_main_format(files);
+  if (files.size() < candidates) {
+    log_info("{}: reading {} of {} files, such as {}; the others have a different format or lie outside the split's folders",
+             root.name, files.size(), candidates, files.front().lexically_relative(root.path).string());
+  }
+  return files;
+}
+
+// Among many articles or source files, some are called "train" or "test" by chance.
+bool forms_splits(const SplitFiles& groups, std::size_t num_files) {
+  if (groups.by_split.size() < 2) {
+    return false;
+  }
+  const auto train = groups.by_split.find("train");
+  if (train == groups.by_split.end()) {
+    return groups.others.empty();
+  }
+  return std::ranges::any_of(train->second, has_record_format) || 2 * groups.others.size() <= num_files;
+}
+
+Paths local_split(const DatasetRoot& root, Paths files, const std::string& split) {
+  const SplitFiles groups = group_by_split(root, files);
+  if (!split.empty() || forms_splits(groups, files.size())) {
+    files = take_split(root, groups, split);
+    if (std::ranges::any_of(files, has_record_format)) {
+      keep_data_formats(files);  // train.py beside train.jsonl
+    }
     return files;
   }
-  const auto found = by_split.find(split.empty() ? "train" : split);
-  if (found == by_split.end()) {
-    refuse_split(folder, split, splits);
+  const bool has_records =
+      std::ranges::any_of(files, [](const fs::path& file) { return !is_not_data(file) && has_record_format(file); });
+  if (has_records) {
+    std::erase_if(files, is_not_data);
   }
-  log_info("{}: split {} of {}, {} of {} files", folder.string(), found->first, fmt::join(splits, ", "), found->second.size(),
-           files.size());
-  return found->second;
+  if (groups.by_split.size() > 1 || (has_records && !groups.by_split.empty() && !groups.others.empty())) {
+    log_warning(
+        "{}: some files belong to no split, so all files are read, not only those of {}. To read one split, set dataset.split",
+        root.name, fmt::join(groups.names(), ", "));
+  }
+  return files;
 }
 
 }  // namespace
 
 std::string split_of(const fs::path& path) {
-  if (std::string split = sharded_split(path); !split.empty()) {
-    return split;
-  }
-  for (fs::path parent = path.parent_path(); !parent.empty(); parent = parent.parent_path()) {
-    if (std::string split = keyword_in(parent.filename().string()); !split.empty()) {
+  for (const auto rule : {sharded_split, split_of_folders}) {
+    if (std::string split = rule(path); !split.empty()) {
       return split;
     }
   }
   return keyword_in(path.filename().string());
 }
 
-Paths choose_data_files(const fs::path& folder, const Paths& files, const std::string& split) {
-  if (fs::exists(folder / "dataset_dict.json")) {
-    return saved_split(folder, split);
+bool is_repository_metadata(const fs::path& path) {
+  static const std::set<fs::path> names = {"README.md",         "config.json",        "dataset_dict.json",
+                                           "dataset_info.json", "dataset_infos.json", "dummy_data.zip"};
+  const std::string folders = "/" + path.parent_path().string();
+  return names.contains(path.filename()) || folders.find("/__") != std::string::npos;  // __MACOSX, __pycache__
+}
+
+Paths choose_data_files(const DatasetRoot& root, Paths files, const std::string& split) {
+  if (fs::exists(root.path / "dataset_dict.json")) {
+    return saved_split(root.path, split);
   }
-  if (fs::exists(folder / "state.json") && fs::exists(folder / "dataset_info.json")) {
+  if (fs::exists(root.path / "state.json") && fs::exists(root.path / "dataset_info.json")) {
     if (!split.empty()) {
-      refuse_split(folder, split, {});
+      refuse_split(root.name, split, {});
     }
-    return saved_files(folder);
+    return saved_files(root.path);
   }
-  return hub_files(folder, files, split);
+  prefer_files(root, files, sharded_split);
+  skip_media_files(root, files);
+  const auto choose = is_hub_dataset(root.name) ? repository_split : local_split;
+  Paths chosen = choose(root, std::move(files), split);
+  reject_unsupported_files(root, chosen);
+  return chosen;
 }
 
 }  // namespace rhea

@@ -15,10 +15,18 @@
 
 namespace rhea {
 
-// Which of the folder's files to read (sorted, with those in its folders). Without a split: "train" if there are several splits
-// and every file belongs to one; else all files, with a warning if some belong to one. Throws UsageError naming the splits.
-std::vector<std::filesystem::path> choose_data_files(const std::filesystem::path& folder,
-                                                     const std::vector<std::filesystem::path>& files, const std::string& split);
+struct DatasetRoot {
+  std::filesystem::path path;  // where its files are or will be
+  std::string name;            // as the user would type it: hf://datasets/... on the hub
+};
+
+// Selects the files of a split from all of the folder's. An empty `split` means train or the only one. A local folder whose names
+// do not clearly form splits is read in full. Throws UsageError naming the splits.
+std::vector<std::filesystem::path> choose_data_files(const DatasetRoot& root, std::vector<std::filesystem::path> files,
+                                                     const std::string& split);
+
+// Tells whether a repository's file is never data, such as its card. `path` is relative to the repository.
+bool is_repository_metadata(const std::filesystem::path& path);
 
 // The split that a path inside the folder says, or nothing: "data/train_sft-00000-of-00002.parquet" belongs to "train_sft".
 // Folders' names, from the innermost out, come before the file's, as in datasets.

@@ -111,10 +111,10 @@ struct FolderSelection {
   std::string subset, split;
   bool found_subsets = false;
 
-  std::vector<fs::path> choose(const fs::path& folder, const std::vector<fs::path>& files) {
-    const auto declared = choose_files_by_card(folder, files, subset, split);
+  std::vector<fs::path> choose(const DatasetRoot& root, const std::vector<fs::path>& files) {
+    const auto declared = choose_files_by_card(root, files, subset, split);
     found_subsets = found_subsets || declared;
-    return declared ? *declared : choose_data_files(folder, files, split);
+    return declared ? *declared : choose_data_files(root, files, split);
   }
 };
 
@@ -133,12 +133,18 @@ void download_card(const HubDataset& dataset) {
 
 // Returns the files of the split, and downloads only the card.
 std::vector<fs::path> choose_hub_files(const HubDataset& dataset, FolderSelection& selection) {
-  if (!dataset.folder().empty()) {
-    download_card(dataset);
-  } else if (!selection.split.empty()) {
-    refuse_split_of_file(dataset.path(), selection.split);
+  if (dataset.folder().empty()) {
+    if (!selection.split.empty()) {
+      refuse_split_of_file(dataset.path(), selection.split);
+    }
+    return dataset.files();
   }
-  return dataset.folder().empty() ? dataset.files() : selection.choose(dataset.folder(), dataset.files());
+  download_card(dataset);
+  std::vector<fs::path> files = selection.choose({.path = dataset.folder(), .name = dataset.path()}, dataset.files());
+  if (files.empty()) {
+    fail_usage("{}: the dataset has no data files", dataset.path());
+  }
+  return files;
 }
 
 // The files that a path of the configuration stands for.
@@ -146,6 +152,7 @@ std::vector<fs::path> expand(const std::string& path, FolderSelection& selection
   if (is_hub_dataset(path)) {
     const HubDataset dataset(path);
     std::vector<fs::path> files = choose_hub_files(dataset, selection);
+    std::ranges::for_each(files, kind_of);  // rejects unsupported files before they are downloaded
     dataset.download(files);
     return files;
   }
@@ -159,7 +166,7 @@ std::vector<fs::path> expand(const std::string& path, FolderSelection& selection
     std::vector<fs::path> inside = {one};
     if (fs::is_directory(one)) {
       inside = files_in(one);
-      inside = inside.empty() ? inside : selection.choose(one, inside);
+      inside = inside.empty() ? inside : selection.choose({.path = one, .name = one.string()}, inside);
     } else if (!selection.split.empty()) {
       refuse_split_of_file(one.string(), selection.split);
     }

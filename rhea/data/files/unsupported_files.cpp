@@ -36,10 +36,14 @@ std::string ending_of(const fs::path& file) {
   return is_compressed_suffix(suffix) ? file.stem().extension().string() + suffix : suffix;
 }
 
-// "folder/*/*.txt" for folder/a/b.txt. A name without an ending stands for itself.
-std::string pattern_of(const fs::path& folder, const fs::path& file) {
-  const fs::path name = file.lexically_relative(folder);
-  fs::path pattern = folder;
+// "folder/*/*.txt" for folder/a/b.txt. A name without an ending stands for itself, and so does the file of a split, whose
+// pattern would match the other splits too.
+std::string pattern_of(const DatasetRoot& root, const fs::path& file) {
+  const fs::path name = file.lexically_relative(root.path);
+  fs::path pattern = root.name;
+  if (!split_of(name).empty()) {
+    return (pattern / name).string();
+  }
   for (auto levels = std::distance(name.begin(), name.end()); levels > 1; --levels) {
     pattern /= "*";
   }
@@ -52,8 +56,8 @@ bool is_unsupported_suffix(const std::string& suffix) {
   return contains(kUnsupported, suffix);
 }
 
-void skip_unsupported_files(const fs::path& folder, std::vector<fs::path>& files) {
-  std::set<std::string> media, unsupported, patterns;
+void skip_media_files(const DatasetRoot& root, std::vector<fs::path>& files) {
+  std::set<std::string> media;
   const std::size_t skipped = std::erase_if(files, [&](const fs::path& file) {
     const bool is_media = contains(kMedia, file.extension().string());
     if (is_media) {
@@ -62,22 +66,26 @@ void skip_unsupported_files(const fs::path& folder, std::vector<fs::path>& files
     return is_media;
   });
   if (skipped > 0) {
-    log_warning("{}: skipping {} file{} without text ({})", folder.string(), skipped, skipped == 1 ? "" : "s",
-                fmt::join(media, ", "));
+    log_warning("{}: skipping {} file{} without text ({})", root.name, skipped, skipped == 1 ? "" : "s", fmt::join(media, ", "));
   }
+}
+
+void reject_unsupported_files(const DatasetRoot& root, const std::vector<fs::path>& files) {
+  std::set<std::string> unsupported;
+  std::set<std::string> patterns;
   for (const fs::path& file : files) {
     const std::string ending = ending_of(file);
     if (is_unsupported_suffix(ending.substr(0, ending.find('.', 1)))) {
       unsupported.insert(ending);
     } else {
-      patterns.insert(pattern_of(folder, file));
+      patterns.insert(pattern_of(root, file));
     }
   }
   constexpr std::size_t kShown = 5;
   if (!unsupported.empty() && !patterns.empty()) {
     const bool all = patterns.size() <= kShown;
     fail_usage("{}: this folder has {} files, which are not supported. Instead of the folder, name the files to read: '{}'{}",
-               folder.string(), fmt::join(unsupported, ", "),
+               root.name, fmt::join(unsupported, ", "),
                fmt::join(patterns.begin(), all ? patterns.end() : std::next(patterns.begin(), kShown), ","),
                all ? "" : " and so on");
   }

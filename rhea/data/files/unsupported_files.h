@@ -4,14 +4,18 @@
 // folder is refused, with patterns that name the files that can be read.
 #pragma once
 
+#include "rhea/data/files/dataset_splits.h"
+
 #include <filesystem>
 #include <string>
 #include <vector>
 
 namespace rhea {
 
-// Removes the media from the files that were found in the folder. Throws UsageError for documents and archives.
-void skip_unsupported_files(const std::filesystem::path& folder, std::vector<std::filesystem::path>& files);
+void skip_media_files(const DatasetRoot& root, std::vector<std::filesystem::path>& files);
+
+// Throws UsageError for documents and archives beside files that can be read.
+void reject_unsupported_files(const DatasetRoot& root, const std::vector<std::filesystem::path>& files);
 
 // Whether files with this ending (".pdf") are documents or archives.
 bool is_unsupported_suffix(const std::string& suffix);

@@ -345,9 +345,9 @@ TEST(DatasetFolder, OnlyFoldersWithSplitsAreSplit) {
   folder.write("set/more.jsonl", "{}");
   folder.write("set/test.jsonl", "{}");
   testing::internal::CaptureStderr();
-  EXPECT_EQ(names(""), (Texts{"set/more.jsonl", "set/test.jsonl", "set/train.jsonl"})) << "a file without a split: no splits";
+  EXPECT_EQ(names(""), Texts{"set/train.jsonl"});
   EXPECT_THAT_SAYS(testing::internal::GetCapturedStderr(),
-                   "set: some files belong to no split, so all files are read, even those of test, train");
+                   "set: leaving out the files that belong to no split (1, such as more.jsonl)");
   EXPECT_EQ(names("test"), Texts{"set/test.jsonl"});
   EXPECT_SAYS(names("dev"), "there is no split \"dev\"; there are test, train. Name one with dataset.split");
   folder.write("texts/README.md", "a text");

@@ -1,0 +1,86 @@
+#include "rhea/data/files/data_formats.h"
+
+#include "rhea/core/lower_case.h"
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <string_view>
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+struct DataExtension {
+  std::string_view suffix;
+  std::string_view format;
+  bool has_records = false;
+};
+
+// The first wins a tie. Formats that Rhea cannot read are listed so that they are rejected, not passed over for a stray file.
+constexpr auto kDataExtensions = std::to_array<DataExtension>({
+    {".parquet", "parquet", true},
+    {".arrow", "arrow", true},
+    {".jsonl", "json", true},
+    {".json", "json", true},
+    {".csv", "csv", true},
+    {".zip", "zip", false},
+    {".xml", "xml", false},
+    {".txt", "text", false},
+    {".tsv", "csv", true},
+    {".tar", "tar", false},
+    {".pdf", "pdf", false},
+    {".ndjson", "json", true},
+    {".bin", "tokens", false},
+    {".xlsx", "xlsx", true},
+    {".xlsm", "xlsx", true},
+    {".md", "markdown", false},
+});
+
+// Returns the last one in the name, which a compression's may follow, or null.
+const DataExtension* data_extension_of(const fs::path& file) {
+  for (fs::path name = file.filename(); name.has_extension(); name = name.stem()) {
+    const auto found = std::ranges::find(kDataExtensions, lower_case(name.extension().string()), &DataExtension::suffix);
+    if (found != kDataExtensions.end()) {
+      return &*found;
+    }
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+void keep_data_formats(std::vector<fs::path>& files) {
+  const auto is_data = [](const fs::path& file) { return data_extension_of(file) != nullptr; };
+  if (std::ranges::any_of(files, is_data)) {
+    std::erase_if(files, std::not_fn(is_data));
+  }
+}
+
+void keep_main_format(std::vector<fs::path>& files) {
+  keep_data_formats(files);
+  std::array<std::size_t, kDataExtensions.size()> counts{};
+  for (const fs::path& file : files) {
+    const DataExtension* extension = data_extension_of(file);
+    if (extension != nullptr && file.stem() != "metadata") {
+      ++counts.at(extension - kDataExtensions.data());
+    }
+  }
+  const auto most = std::ranges::max_element(counts);
+  if (*most == 0) {
+    return;
+  }
+  const std::string_view main_format = kDataExtensions.at(most - counts.begin()).format;
+  std::erase_if(files, [main_format](const fs::path& file) {
+    const std::string_view format = data_extension_of(file)->format;
+    return format != main_format && format != "zip";  // an archive may hold more of the same
+  });
+}
+
+bool has_record_format(const fs::path& file) {
+  const DataExtension* extension = data_extension_of(file);
+  return extension != nullptr && extension->has_records;
+}
+
+}  // namespace rhea

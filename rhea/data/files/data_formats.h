@@ -1,0 +1,18 @@
+// Tells a repository's data files from its scripts and notes by their extensions, as the datasets library does.
+#pragma once
+
+#include <filesystem>
+#include <vector>
+
+namespace rhea {
+
+// Removes the files without the extension of a data format, unless that would leave none.
+void keep_data_formats(std::vector<std::filesystem::path>& files);
+
+// Keeps the files of the most frequent data format, if there is one. Repositories often hold the same records in several.
+void keep_main_format(std::vector<std::filesystem::path>& files);
+
+// Tells whether the name is that of a file of records. Unlike kind_of(), it accepts any name.
+bool has_record_format(const std::filesystem::path& file);
+
+}  // namespace rhea
