@@ -25,10 +25,10 @@ def shards(text: str, count: int, size: int) -> dict[str, bytes]:
 
 
 def listed_once(files: dict[str, bytes]) -> Repository:
-    """The mock would hash all files for each request."""
+    """The mock would sort all files for each request."""
     repository = Repository(files)
-    entries = list(repository.tree())
-    repository.tree = lambda: entries
+    entries = repository.tree()
+    repository.tree = lambda *_: entries
     return repository
 
 

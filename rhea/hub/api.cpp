@@ -27,6 +27,10 @@ bool has_masked_hash(const JsonView& entry) {
          (entry.has("lfs") && entry["lfs"].string("oid", "").starts_with('*'));
 }
 
+bool is_folder_entry(const JsonView& entry) {
+  return entry["type"].string() != "file";
+}
+
 }  // namespace
 
 std::string HubApi::place() const {
@@ -46,12 +50,18 @@ std::string HubApi::get(const std::string& url, HttpReply& reply) {
       fail("{}: the hub's answer is longer than {} bytes", url, kLongestAnswer);
     }
   };
-  Retries retries(kRequestTries);
-  do {
+  // Someone without a network, or with a mistyped model path, should not wait minutes for the error.
+  Retries brief(kRequestTries);
+  Retries patient(kDownloadTries);
+  for (;;) {
     body.clear();
     reply = client_.get({.url = url, .token = token_for(url), .receive = receive});
-  } while (!reply.is_complete() && retries.wait(reply));
-  return body;
+    has_answered_ = has_answered_ || reply.is_complete() || (name_.is_dataset && reply.status / 100 == 5);
+    Retries& retries = has_answered_ ? patient : brief;
+    if (reply.is_complete() || !retries.wait(reply)) {
+      return body;
+    }
+  }
 }
 
 std::string HubApi::find_commit() {
@@ -70,13 +80,18 @@ std::string HubApi::find_commit() {
   return std::string(commit.string());
 }
 
-std::vector<RepositoryFile> HubApi::list_files(const std::string& commit) {
-  std::vector<RepositoryFile> files;
-  std::string url = fmt::format("{}/api/{}/{}/tree/{}?recursive=true&expand=false", settings_.endpoint,
-                                name_.is_dataset ? "datasets" : "models", name_.repository, escape_url(commit));
+HubListing HubApi::list_files(const std::string& commit, const ListingScope& scope) {
+  HubListing listing{.scope = scope};
+  bool has_folders = false;
+  std::string url = fmt::format("{}/api/{}/{}/tree/{}{}?recursive={}&expand=false", settings_.endpoint,
+                                name_.is_dataset ? "datasets" : "models", name_.repository, escape_url(commit),
+                                scope.folder.empty() ? "" : "/" + escape_url(scope.folder), scope.is_recursive);
   while (!url.empty()) {
     HttpReply reply;
     std::string body = get(url, reply);
+    if (reply.status == 404 && !scope.folder.empty()) {
+      return list_files(commit, {});
+    }
     if (!reply.is_complete()) {
       refuse(reply);
     }
@@ -85,10 +100,12 @@ std::vector<RepositoryFile> HubApi::list_files(const std::string& commit) {
     if (std::ranges::any_of(page.items(), has_masked_hash)) {
       refuse({.status = 403, .headers = {{"x-error-code", "GatedRepo"}}});
     }
-    append_listed_files(page, files);
+    append_listed_files(page, listing.files);
+    has_folders = has_folders || std::ranges::any_of(page.items(), is_folder_entry);
     url = next_page(reply);
   }
-  return files;
+  listing.scope.is_recursive = scope.is_recursive || !has_folders;
+  return listing;
 }
 
 HttpRequest HubApi::request_for(const std::string& commit, const std::string& path) const {

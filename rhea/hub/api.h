@@ -3,6 +3,7 @@
 
 #include "rhea/hub/http.h"
 #include "rhea/hub/hub_name.h"
+#include "rhea/hub/path_pattern.h"
 #include "rhea/hub/repository_files.h"
 #include "rhea/hub/settings.h"
 
@@ -11,6 +12,13 @@
 
 namespace rhea {
 
+inline constexpr int kDownloadTries = 6;  // over two minutes
+
+struct HubListing {
+  ListingScope scope;
+  std::vector<RepositoryFile> files = {};
+};
+
 // Throws Error with what to do when the hub refuses, or cannot be reached.
 class HubApi {
  public:
@@ -18,7 +26,8 @@ class HubApi {
 
   // The commit that the revision is now.
   std::string find_commit();
-  std::vector<RepositoryFile> list_files(const std::string& commit);
+  // Lists the scope or a larger one: the whole repository if the hub does not know the folder.
+  HubListing list_files(const std::string& commit, const ListingScope& scope);
   // From first_byte on, or from where the server likes.
   HttpRequest request_for(const std::string& commit, const std::string& path) const;
   [[noreturn]] void refuse(const HttpReply& reply);
@@ -34,6 +43,7 @@ class HubApi {
   const HubName& name_;
   const HubSettings& settings_;
   HttpClient client_;
+  bool has_answered_ = false;
 };
 
 }  // namespace rhea

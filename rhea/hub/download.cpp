@@ -127,8 +127,6 @@ class PartialFile {
   std::uint64_t size_ = 0;
 };
 
-constexpr int kDownloadTries = 6;
-
 fs::path incomplete(const fs::path& blob) {
   return blob.string() + ".incomplete";
 }
@@ -153,16 +151,6 @@ std::uint64_t check_space(const std::string& name, const std::vector<BlobDownloa
          bytes_text(missing), folder.string(), bytes_text(space.available));
   }
   return missing;
-}
-
-std::unique_ptr<FileLock> lock(const BlobDownload& one) {
-  constexpr std::chrono::seconds kUnmentioned(2);
-  make_folder(one.lock.parent_path());
-  if (auto held = FileLock::try_lock(one.lock, kUnmentioned)) {
-    return held;
-  }
-  log_info("waiting for another program that downloads {}", one.file.path);
-  return std::make_unique<FileLock>(one.lock);
 }
 
 void receive_rest(HubApi& api, const std::string& commit, PartialFile& part, DownloadProgress& progress,
@@ -195,7 +183,7 @@ void receive_rest(HubApi& api, const std::string& commit, PartialFile& part, Dow
 }
 
 void download(HubApi& api, const std::string& commit, const BlobDownload& one, DownloadProgress& progress) {
-  const std::unique_ptr<FileLock> held = lock(one);
+  const std::unique_ptr<FileLock> held = lock_in_hub_cache(one.lock, "downloads " + one.file.path);
   if (fs::exists(one.blob)) {  // another program was faster
     progress.add(static_cast<std::int64_t>(one.file.size));
     return;
@@ -219,6 +207,16 @@ void download(HubApi& api, const std::string& commit, const BlobDownload& one, D
 }
 
 }  // namespace
+
+std::unique_ptr<FileLock> lock_in_hub_cache(const fs::path& path, const std::string& activity) {
+  constexpr std::chrono::seconds kUnmentioned(2);
+  make_folder(path.parent_path());
+  if (auto held = FileLock::try_lock(path, kUnmentioned)) {
+    return held;
+  }
+  log_info("waiting for another program that {}", activity);
+  return std::make_unique<FileLock>(path);
+}
 
 void fail_download(HubApi& api, const RepositoryFile& file, const HttpReply& reply) {
   constexpr std::uint64_t kLargestHttpFile = 50'000'000'000;

@@ -1,6 +1,7 @@
 // Files of a repository into the cache's blobs.
 #pragma once
 
+#include "rhea/core/file_lock.h"
 #include "rhea/hub/api.h"
 
 #include <filesystem>
@@ -16,6 +17,9 @@ struct BlobDownload {
   std::filesystem::path lock;  // held meanwhile, as huggingface_hub does
   std::stop_token stop = {};   // ends the download with Stopped
 };
+
+// Takes the lock. If that takes long, says that another program does `activity` ("downloads a.json").
+std::unique_ptr<FileLock> lock_in_hub_cache(const std::filesystem::path& path, const std::string& activity);
 
 // Reports a failed request for a file by throwing Error.
 [[noreturn]] void fail_download(HubApi& api, const RepositoryFile& file, const HttpReply& reply);

@@ -54,6 +54,45 @@ const RepositoryFile& listed_file(const HubSnapshot& snapshot, const fs::path& f
   return *found;
 }
 
+bool has_match(const HubSnapshot& snapshot, const std::string& pattern) {
+  return std::ranges::any_of(snapshot.files(),
+                             [&](const RepositoryFile& file) { return matches_path_pattern(pattern, file.path); });
+}
+
+// Lists everything if that is likely to take fewer requests, or if nothing matches.
+void list_patterns(HubSnapshot& snapshot, const std::vector<std::string>& patterns) {
+  constexpr std::size_t kMostScopes = 32;
+  std::set<ListingScope> scopes;
+  std::ranges::transform(patterns, std::inserter(scopes, scopes.end()), scope_of_pattern);
+  if (scopes.size() > kMostScopes) {
+    scopes = {ListingScope()};
+  }
+  for (const ListingScope& scope : scopes) {
+    snapshot.list(scope);
+  }
+  if (std::ranges::none_of(patterns, [&](const std::string& pattern) { return has_match(snapshot, pattern); })) {
+    snapshot.list({});
+  }
+}
+
+// The first listing shows whether the path names files or a folder, and whether the repository has a card.
+std::unique_ptr<HubSnapshot> list_dataset(const HubName& name, const HubDataset::PatternsOfCard& patterns_of) {
+  auto snapshot = std::make_unique<HubSnapshot>(name, scope_of_pattern(name.path));
+  if (snapshot->is_fully_listed() || has_match(*snapshot, name.path)) {
+    return snapshot;
+  }
+  std::vector<std::string> patterns;
+  if (!name.path.empty()) {
+    patterns = {name.path + "/**"};
+  } else if (patterns_of && has_match(*snapshot, "README.md")) {
+    const fs::path card = snapshot->folder() / "README.md";
+    snapshot->download({listed_file(*snapshot, card)});
+    patterns = patterns_of(card);
+  }
+  list_patterns(*snapshot, patterns);
+  return snapshot;
+}
+
 }  // namespace
 
 bool looks_like_hub_name(const std::string& name) {
@@ -103,8 +142,10 @@ bool is_hub_dataset(const std::string& path) {
 
 HubDataset::HubDataset(const std::string& path) : HubDataset(path, "") {}
 
-HubDataset::HubDataset(const std::string& path, const std::string& commit)
-    : snapshot_(std::make_unique<HubSnapshot>(dataset_at(path, commit))) {
+HubDataset::HubDataset(const std::string& path, const std::string& commit) : HubDataset(path, commit, {}) {}
+
+HubDataset::HubDataset(const std::string& path, const std::string& commit, const PatternsOfCard& patterns_of)
+    : snapshot_(list_dataset(dataset_at(path, commit), patterns_of)) {
   const HubName& name = snapshot_->name();
   const std::string script = name.repository.substr(name.repository.find('/') + 1) + ".py";  // loads old data sets in Python
   std::vector<fs::path> inside, matching;

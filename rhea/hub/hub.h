@@ -52,6 +52,10 @@ class HubDataset {
  public:
   explicit HubDataset(const std::string& path);
   HubDataset(const std::string& path, const std::string& commit);  // empty: the path's revision
+  // Returns the patterns of the files that are needed, given the path of the dataset's README.md; none: all files.
+  using PatternsOfCard = std::function<std::vector<std::string>(const std::filesystem::path&)>;
+  // Lists only the folders of these patterns, so files() may lack other files.
+  HubDataset(const std::string& path, const std::string& commit, const PatternsOfCard& patterns_of);
   ~HubDataset();
 
   const std::string& path() const;  // as it was given

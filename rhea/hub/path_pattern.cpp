@@ -33,4 +33,14 @@ bool matches_path_pattern(const std::string& pattern, const std::string& path) {
   return matched.back();
 }
 
+ListingScope scope_of_pattern(const std::string& pattern) {
+  if (pattern.starts_with('/') || pattern.find("./") != std::string::npos) {
+    return {};  // such a folder would change the meaning of the URL
+  }
+  const std::size_t wildcard = pattern.find_first_of("*?[\\");
+  const std::size_t slash = pattern.rfind('/', wildcard);
+  return {.folder = slash == std::string::npos ? "" : pattern.substr(0, slash),
+          .is_recursive = pattern.find('/', wildcard) != std::string::npos || pattern.find("**") != std::string::npos};
+}
+
 }  // namespace rhea

@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
+#include "rhea/core/hash.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/hub/api.h"
@@ -14,6 +15,7 @@
 #include <filesystem>
 #include <fstream>
 #include <functional>
+#include <iterator>
 #include <string>
 #include <vector>
 
@@ -168,22 +170,28 @@ void preview_gguf(HubApi& api, const std::string& commit, const std::string& nam
 
 }  // namespace
 
-HubSnapshot::HubSnapshot(HubName name)
+HubSnapshot::HubSnapshot(HubName name, const ListingScope& scope)
     : name_(std::move(name)), settings_(read_hub_settings()), repository_(settings_.cache / folder_name(name_)) {
-  const std::string known = is_commit(name_.revision) ? name_.revision : read_commit(repository_ / "refs" / name_.revision);
+  list(scope);
+}
+
+void HubSnapshot::list(const ListingScope& scope) {
+  if (is_fully_listed_ || list_from_cache(scope)) {
+    return;
+  }
+  const bool is_known = !commit_.empty();
   try {
-    find_files(known);
+    list_from_hub(scope);
   } catch (const Stopped&) {
     throw;
   } catch (const Error&) {
-    // Older versions of huggingface_hub keep no list of a repository's files.
-    if (known.empty() || !fs::is_directory(folder_)) {
+    // Older versions of huggingface_hub keep no list of a repository's files. Beside lists of folders, the copy is only a part.
+    if (!is_known || !fs::is_directory(folder_) || fs::exists(repository_ / "folders" / commit_)) {
       throw;
     }
-    files_ = files_on_disk(folder_);
+    add_files({}, files_on_disk(folder_));
     log_info("{}: the hub does not answer, so the copy on this machine is used as it is ({} files)", name_.text, files_.size());
   }
-  std::sort(files_.begin(), files_.end(), [](const auto& a, const auto& b) { return a.path < b.path; });
 }
 
 void HubSnapshot::set_commit(const std::string& commit) {
@@ -191,28 +199,58 @@ void HubSnapshot::set_commit(const std::string& commit) {
   folder_ = repository_ / "snapshots" / commit;
 }
 
-void HubSnapshot::find_files(const std::string& known_commit) {
-  const auto list_path = [this] { return repository_ / "trees" / (commit_ + ".json"); };
-  if (!known_commit.empty()) {
-    set_commit(known_commit);
-    if (auto files = read_file_list(list_path())) {
-      files_ = std::move(*files);
-      return;
-    }
+fs::path HubSnapshot::list_path(const ListingScope& scope) const {
+  if (scope == ListingScope()) {
+    return repository_ / "trees" / (commit_ + ".json");
   }
+  const std::uint64_t hash = hash_name(fmt::format("{} {}", scope.folder, scope.is_recursive));
+  return repository_ / "folders" / commit_ / fmt::format("{:016x}.json", hash);
+}
+
+void HubSnapshot::add_files(const ListingScope& scope, std::vector<RepositoryFile> files) {
+  is_fully_listed_ = scope == ListingScope();
+  std::ranges::move(files, std::back_inserter(files_));
+  std::ranges::sort(files_, {}, &RepositoryFile::path);
+  files_.erase(std::ranges::unique(files_, {}, &RepositoryFile::path).begin(), files_.end());
+}
+
+bool HubSnapshot::list_from_cache(ListingScope scope) {
+  if (commit_.empty()) {
+    set_commit(is_commit(name_.revision) ? name_.revision : read_commit(repository_ / "refs" / name_.revision));
+  }
+  while (!commit_.empty()) {
+    if (auto files = read_file_list(list_path(scope))) {
+      add_files(scope, std::move(*files));
+      return true;
+    }
+    if (scope == ListingScope()) {
+      break;
+    }
+    scope = {.folder = scope.is_recursive ? fs::path(scope.folder).parent_path().string() : scope.folder};  // the next larger one
+  }
+  return false;
+}
+
+void HubSnapshot::list_from_hub(const ListingScope& scope) {
   if (settings_.is_offline) {
     fail("{}: it is not in the cache ({}), and HF_HUB_OFFLINE is set: unset it to download, or name a folder on disk", name_.text,
          settings_.cache.string());
   }
+  // One rank asks the hub, and the others find its answer.
+  const auto lock = lock_in_hub_cache(settings_.cache / ".locks" / repository_.filename() / "list.lock", "lists " + name_.text);
+  if (list_from_cache(scope)) {
+    return;
+  }
   HubApi api(name_, settings_);
-  if (known_commit.empty()) {
+  const bool is_new = commit_.empty();
+  if (is_new) {
     set_commit(api.find_commit());
   }
-  files_ = api.list_files(commit_);
-  make_folder(settings_.cache);
+  HubListing listing = api.list_files(commit_, scope);
   tag_cache(settings_.cache);
-  write_file_list(list_path(), files_);
-  if (commit_ != name_.revision) {
+  write_file_list(list_path(listing.scope), listing.files);
+  add_files(listing.scope, std::move(listing.files));
+  if (is_new && commit_ != name_.revision) {
     write_file_atomically(repository_ / "refs" / name_.revision, commit_);
   }
 }

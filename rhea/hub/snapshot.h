@@ -4,9 +4,12 @@
 //   models--ORG--NAME/trees/COMMIT.json         its files
 //   models--ORG--NAME/blobs/CHECKSUM            their bytes
 //   models--ORG--NAME/snapshots/COMMIT/a.json   a link to a blob
+//
+// Rhea adds folders/COMMIT/HASH.json: the files of one folder, in the format of the trees.
 #pragma once
 
 #include "rhea/hub/hub_name.h"
+#include "rhea/hub/path_pattern.h"
 #include "rhea/hub/repository_files.h"
 #include "rhea/hub/settings.h"
 
@@ -21,7 +24,11 @@ namespace rhea {
 class HubSnapshot {
  public:
   // Asks the hub only for what the cache does not know.
-  explicit HubSnapshot(HubName name);
+  explicit HubSnapshot(HubName name, const ListingScope& scope = {});
+
+  // Adds at least these to files().
+  void list(const ListingScope& scope);
+  bool is_fully_listed() const { return is_fully_listed_; }
 
   const HubName& name() const { return name_; }
   const std::filesystem::path& folder() const { return folder_; }
@@ -35,7 +42,10 @@ class HubSnapshot {
   void preview(const std::vector<RepositoryFile>& parts, const std::function<void(const std::filesystem::path&)>& check) const;
 
  private:
-  void find_files(const std::string& known_commit);
+  std::filesystem::path list_path(const ListingScope& scope) const;
+  void add_files(const ListingScope& scope, std::vector<RepositoryFile> files);
+  bool list_from_cache(ListingScope scope);
+  void list_from_hub(const ListingScope& scope);
   void set_commit(const std::string& commit);
   void link(const RepositoryFile& file) const;
 
@@ -43,7 +53,8 @@ class HubSnapshot {
   HubSettings settings_;
   std::filesystem::path repository_, folder_;
   std::string commit_;
-  std::vector<RepositoryFile> files_;
+  std::vector<RepositoryFile> files_;  // sorted
+  bool is_fully_listed_ = false;
 };
 
 }  // namespace rhea

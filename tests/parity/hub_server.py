@@ -41,15 +41,28 @@ class Repository:
     def __init__(self, files, gated=False):
         self.files, self.gated = files, gated
         self.commit = hashlib.sha1(repr(sorted(files)).encode()).hexdigest()
+        self.entries = {}  # path -> (data, entry), so that a large file is hashed once
 
-    def tree(self):
-        for path, data in sorted(self.files.items()):
-            entry = {"type": "file", "path": path, "size": len(data), "oid": git_blob(data)}
+    def entry(self, path):
+        data = self.files[path]
+        if path not in self.entries or self.entries[path][0] is not data:
+            entry = {"type": "file", "path": path, "size": len(data)}
+            blob = data
             if len(data) >= LARGE:
                 sha256 = hashlib.sha256(data).hexdigest()
-                pointer = f"version https://git-lfs.github.com/spec/v1\noid sha256:{sha256}\nsize {len(data)}\n".encode()
-                entry |= {"oid": git_blob(pointer), "lfs": {"oid": sha256, "size": len(data), "pointerSize": len(pointer)}}
-            yield entry
+                blob = f"version https://git-lfs.github.com/spec/v1\noid sha256:{sha256}\nsize {len(data)}\n".encode()
+                entry["lfs"] = {"oid": sha256, "size": len(data), "pointerSize": len(blob)}
+            self.entries[path] = data, entry | {"oid": git_blob(blob)}
+        return self.entries[path][1]
+
+    def tree(self, folder="", recursive=True):
+        """Returns the entries in a folder: its subfolders first."""
+        prefix = folder + "/" if folder else ""
+        names = sorted(path.removeprefix(prefix) for path in self.files if path.startswith(prefix))
+        parents = {tuple(parent.split("/")) for parent in {name.rpartition("/")[0] for name in names} if parent}
+        folders = sorted({"/".join(parts[: n + 1]) for parts in parents for n in range(len(parts) if recursive else 1)})
+        entries = [{"type": "directory", "path": prefix + name, "size": 0, "oid": git_blob(name.encode())} for name in folders]
+        return entries + [self.entry(prefix + name) for name in names if recursive or "/" not in name]
 
 
 class Hub:
@@ -59,6 +72,7 @@ class Hub:
         self.repositories = repositories
         self.earlier = {}  # like `repositories`: a commit that is no longer main
         self.page_size = 3  # files in each page of a list
+        self.page_failures = []  # statuses for the next requests of a later page
         self.requests = []  # (method, path, headers) of both servers
         self.break_after = None  # bytes, after which a large file's connection breaks
         self.ignore_ranges = False
@@ -75,6 +89,9 @@ class Hub:
         for server in self.servers:
             server.shutdown()
             server.server_close()
+
+    def api_requests(self):
+        return [path for _, path, _ in self.requests if path.startswith("/api/")]
 
     def downloads(self, suffix=""):
         return [path for method, path, _ in self.requests if method == "GET" and "/api/" not in path and path.endswith(suffix)]
@@ -137,9 +154,9 @@ class HubHandler(Handler):
             names = [name.partition("/")[2] for name in self.hub.repositories if name.startswith(kind)]
             found = [{"id": name} for name in names if query["search"][0].lower() in name.lower()]
             return self.answer(200, json.dumps(found).encode())
-        match = re.fullmatch(r"/api/(\w+/[^/]+/[^/]+)/(revision|tree)/(.+)", path)
+        match = re.fullmatch(r"/api/(\w+/[^/]+/[^/]+)/(revision|tree)/([^/]+)/?(.*)", path)
         if match:
-            return self.describe(*match.groups())
+            return self.describe(*match.groups(), query)
         match = re.fullmatch(r"/((?:datasets/)?[^/]+/[^/]+)/resolve/([^/]+)/(.+)", path)
         name, revision, file = match.groups()
         return self.send_file(name if name.startswith("datasets/") else f"models/{name}", revision, file)
@@ -162,20 +179,25 @@ class HubHandler(Handler):
             return repository
         return None
 
-    def describe(self, name, what, revision):
+    def describe(self, name, what, revision, folder, query):
         repository = self.find(name, revision)
         if repository is None:
             return None
         if what == "revision":
             described = {"id": name.partition("/")[2], "sha": repository.commit, "private": False, "tags": [], "downloads": 0, "likes": 0}
             return self.answer(200, json.dumps(described).encode())
-        entries = list(repository.tree())
+        if "cursor" in query and self.hub.page_failures:
+            return self.answer(self.hub.page_failures.pop())
+        recursive = query.get("recursive", ["false"])[0].lower() == "true"
+        entries = repository.tree(folder, recursive)
+        if folder and not entries:
+            return self.refuse(404, "EntryNotFound")
         if repository.gated and not self.headers.get("Authorization"):
             entries = [entry | {"lfs": entry["lfs"] | {"oid": "*" * 64}} if "lfs" in entry else entry for entry in entries]
-        begin = int(urllib.parse.parse_qs(self.path.partition("?")[2]).get("cursor", ["0"])[0])
+        begin = int(query.get("cursor", ["0"])[0])
         headers = {}
         if begin + self.hub.page_size < len(entries):
-            headers["Link"] = f'<{self.hub.address}{self.path.partition("?")[0]}?cursor={begin + self.hub.page_size}>; rel="next"'
+            headers["Link"] = f'<{self.hub.address}{self.path.partition("?")[0]}?recursive={recursive}&cursor={begin + self.hub.page_size}>; rel="next"'
         return self.answer(200, json.dumps(entries[begin : begin + self.hub.page_size]).encode(), **headers)
 
     def send_file(self, name, revision, file):
@@ -187,7 +209,7 @@ class HubHandler(Handler):
         data = repository.files[file]
         if len(data) < LARGE:
             return self.answer(200, data, ETag=f'"{git_blob(data)}"', X_Repo_Commit=repository.commit)
-        sha256 = hashlib.sha256(data).hexdigest()
+        sha256 = repository.entry(file)["lfs"]["oid"]
         return self.answer(302, Location=f"{self.hub.store}/{name}/{file}", X_Repo_Commit=repository.commit,
                            X_Linked_Etag=f'"{sha256}"', X_Linked_Size=str(len(data)))
 
@@ -206,7 +228,7 @@ class StoreHandler(Handler):
         begin = int(asked[1]) if asked else 0
         self.send_response(206 if asked else 200)
         if asked:
-            size, data = len(data), data[: int(asked[2] or len(data)) + 1]
+            size, data = len(data), memoryview(data)[: int(asked[2] or len(data)) + 1]
             self.send_header("Content-Range", f"bytes {begin}-{len(data) - 1}/{size}")
         self.send_header("Content-Length", str(len(data) - begin))
         self.end_headers()

@@ -159,4 +159,12 @@ std::optional<std::vector<fs::path>> choose_files_by_card(const DatasetRoot& roo
   return choose_card_split(root, candidates, chosen, split);
 }
 
+std::vector<std::string> patterns_of_subset(const DatasetRoot& root, const std::string& subset) {
+  const std::vector<CardSubset> subsets = read_card_subsets(root.path / "README.md");
+  if (subsets.empty()) {
+    return {};
+  }
+  return all_patterns(choose_subset(root, subsets, subset));
+}
+
 }  // namespace rhea

@@ -17,4 +17,7 @@ std::optional<std::vector<std::filesystem::path>> choose_files_by_card(const Dat
                                                                        const std::vector<std::filesystem::path>& files,
                                                                        const std::string& subset, const std::string& split);
 
+// Returns the patterns of all splits of that subset; none if the card declares no subsets. Throws likewise.
+std::vector<std::string> patterns_of_subset(const DatasetRoot& root, const std::string& subset);
+
 }  // namespace rhea

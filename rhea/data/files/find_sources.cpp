@@ -118,6 +118,13 @@ struct FolderSelection {
   }
 };
 
+std::shared_ptr<const HubDataset> list_subset(const std::string& path, const std::string& commit, const std::string& subset) {
+  const auto patterns_of = [&](const fs::path& card) {
+    return patterns_of_subset({.path = card.parent_path(), .name = path}, subset);
+  };
+  return std::make_shared<const HubDataset>(path, commit, patterns_of);
+}
+
 // A cache that holds data files without the card must keep working offline.
 void download_card(const HubDataset& dataset) {
   try {
@@ -150,10 +157,10 @@ std::vector<fs::path> choose_hub_files(const HubDataset& dataset, FolderSelectio
 // The files that a path of the configuration stands for.
 std::vector<fs::path> expand(const std::string& path, FolderSelection& selection) {
   if (is_hub_dataset(path)) {
-    const HubDataset dataset(path);
-    std::vector<fs::path> files = choose_hub_files(dataset, selection);
+    const auto dataset = list_subset(path, /*commit=*/"", selection.subset);
+    std::vector<fs::path> files = choose_hub_files(*dataset, selection);
     std::ranges::for_each(files, kind_of);  // rejects unsupported files before they are downloaded
-    dataset.download(files);
+    dataset->download(files);
     return files;
   }
   std::vector<fs::path> found = fs::exists(path) ? std::vector<fs::path>{path} : expand_pattern(path);
@@ -280,7 +287,7 @@ std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisio
       }
       continue;
     }
-    const auto hub = std::make_shared<const HubDataset>(path, pinned.contains(path) ? pinned.at(path) : "");
+    const auto hub = list_subset(path, pinned.contains(path) ? pinned.at(path) : "", options.subset);
     for (const fs::path& file : choose_hub_files(*hub, selection)) {
       files.push_back(
           {.file = {.path = file, .kind = kind_of(file), .size = hub->size(file)}, .hub = hub, .checksum = hub->checksum(file)});
