@@ -100,10 +100,11 @@ RunContext::RunContext(RunFolder& folder, const RunParts& parts)
 }
 
 std::optional<std::vector<Batch>> begin_step(RunContext& run, LrSchedule& schedule) {
-  run.clock.start_once();
   run.profiler.begin_step(run.state.progress.step + 1);
   plan_run_length(run.state.progress, run.budget, run.state.loader.steps_left(), schedule);
-  return run.state.loader.is_streaming() ? next_streamed_step(run) : run.state.loader.next_step();
+  auto batches = run.state.loader.is_streaming() ? next_streamed_step(run) : run.state.loader.next_step();
+  run.clock.start_once();  // the wait for a stream's first window is setup
+  return batches;
 }
 
 void log_step(RunContext& run, const StepLosses& losses, const StepTotals& totals, double lr) {
