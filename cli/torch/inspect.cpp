@@ -7,7 +7,7 @@
 #include <rhea/core/printable.h>
 #include <rhea/data/loader/bos_eos_framing.h>
 #include <rhea/data/loader/inspect.h>
-#include <rhea/data/streaming/file_stream.h>
+#include <rhea/data/streaming/window_cache.h>
 #include <rhea/train/builders/dataset.h>
 #include <rhea/train/program.h>
 
@@ -106,9 +106,13 @@ void inspect(Config& config, std::int64_t count, const ShowOptions& options) {
   const std::conditional_t<std::is_base_of_v<FinetuneConfig, Config>, FinetunePlan, PretrainPlan> plan(config, world, &dry_run);
   Data data{.tokenizer = &plan.tokenizer(), .dataset = plan.dataset()};
   for (const auto& stream : std::exchange(data.dataset.streams, {})) {
-    const StreamWindow first = stream->windows(/*shuffle_key=*/std::nullopt).front();
-    fmt::print("stream      only its first {} file{} shown\n", first.size(), first.size() == 1 ? " is" : "s are");
-    data.dataset.corpora.push_back(stream->open({.window = first, .neighbors = {}, .is_urgent = true}, /*stop=*/{}));
+    const StreamPreview first = preview_stream(*stream);
+    if (first.has_whole_files) {
+      fmt::print("stream      only its first {} file{} shown\n", first.files, first.files == 1 ? " is" : "s are");
+    } else {
+      fmt::print("stream      only the beginning of {} is shown\n", first.corpus->name());
+    }
+    data.dataset.corpora.push_back(first.corpus);
   }
   print_statistics(config, data);
   const bool has_pairs = config.dataset.format.starts_with("preference");

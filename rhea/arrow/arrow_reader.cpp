@@ -16,14 +16,15 @@ namespace {
 
 class ArrowReader : public RecordReader {
  public:
-  ArrowReader(const std::string& path, SourceKind kind, const std::string& column) : path_(path) {
+  ArrowReader(const std::string& path, SourceKind kind, const std::string& column, const ParquetInput* input) : path_(path) {
     try {
-      batches_ = kind == SourceKind::kParquet ? open_parquet(path, column) : open_ipc(path, column);
+      batches_ = kind == SourceKind::kParquet ? open_parquet(path, column, input) : open_ipc(path, column);
     } catch (const Error&) {
       throw;
     } catch (const std::exception& error) {
       fail("{}: not a valid {} file: {}", path_, kind == SourceKind::kParquet ? "Parquet" : "Arrow", error.what());
     }
+    rows_ = batches_.rows_before;
     for (const std::string& name : batches_.schema->field_names()) {
       std::string& key = keys_.emplace_back(keys_.empty() ? "{" : ",");
       append_json_string(name, key);
@@ -97,8 +98,9 @@ class ArrowReader : public RecordReader {
 }  // namespace rhea
 
 // The only name that the module exports. rhea/data/readers/arrow_module.cpp calls it, and the caller owns the reader.
-extern "C" __attribute__((visibility("default"))) rhea::RecordReader* rhea_open_arrow_records(const char* path,
-                                                                                              rhea::SourceKind kind,
-                                                                                              const std::string& column) {
-  return new rhea::ArrowReader(path, kind, column);
+extern "C" __attribute__((visibility("default"))) rhea::RecordReader* rhea_open_arrow_reader(const char* path,
+                                                                                             rhea::SourceKind kind,
+                                                                                             const std::string& column,
+                                                                                             const rhea::ParquetInput* input) {
+  return new rhea::ArrowReader(path, kind, column, input);
 }

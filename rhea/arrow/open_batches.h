@@ -14,10 +14,13 @@
 
 namespace rhea {
 
+struct ParquetInput;
+
 struct Batches {
   std::shared_ptr<arrow::Schema> schema;
   std::function<arrow::Result<std::shared_ptr<arrow::RecordBatch>>()> next;  // null at the end
   std::vector<std::string> all_columns = {};                                 // of the file, read or not
+  std::int64_t rows_before = 0;                                              // the first batch
 };
 
 // With one column, or if none is named all that have a form in JSON. They throw Error for a missing column, other std::exceptions
@@ -25,7 +28,7 @@ struct Batches {
 //
 // Parquet: some MiB of rows at a time, through small buffers. IPC, in both its forms: the file's own batches, mapped (or in
 // memory where they are compressed).
-Batches open_parquet(const std::string& path, const std::string& column);
+Batches open_parquet(const std::string& path, const std::string& column, const ParquetInput* input);  // null: from the disk
 Batches open_ipc(const std::string& path, const std::string& column);
 
 // The number of the wanted column; if none is named, of all that have a form in JSON (append_json.h): pictures beside a text are

@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstring>
+#include <exception>
 #include <filesystem>
 #include <memory>
 #include <string_view>
@@ -46,7 +47,6 @@ class PartialFile {
 
   const RepositoryFile& file() const { return file_; }
   std::uint64_t size() const { return size_; }
-  bool has_all() const { return size_ == file_.size; }
 
   // Appends the bytes, or begins the file again with those at offset 0. Returns by how much it has grown.
   std::int64_t write(std::uint64_t offset, std::string_view bytes) {
@@ -153,33 +153,48 @@ std::uint64_t check_space(const std::string& name, const std::vector<BlobDownloa
   return missing;
 }
 
-void receive_rest(HubApi& api, const std::string& commit, PartialFile& part, DownloadProgress& progress,
-                  const std::stop_token& stop) {
+// Ends the transfer from a server that ignores Range.
+struct RangeComplete : std::exception {};
+
+// Repeats the request from `position()`, which request.receive advances, until that reaches `end`.
+void receive_until(HubApi& api, const RepositoryFile& file, HttpRequest request, const std::function<std::uint64_t()>& position,
+                   std::uint64_t end, const std::stop_token& stop) {
   Retries retries(kDownloadTries);
-  std::uint64_t furthest = part.size();
-  while (!part.has_all()) {
-    HttpRequest request = api.request_for(commit, part.file().path);
-    request.first_byte = part.size();
-    request.receive = [&](std::uint64_t offset, std::string_view bytes) { progress.add(part.write(offset, bytes)); };
-    request.gives_up = [&stop] { return stop.stop_requested(); };
-    HttpReply reply = api.client().get(request);
+  std::uint64_t furthest = position();
+  request.gives_up = [&stop] { return stop.stop_requested(); };
+  while (position() < end) {
+    request.first_byte = position();
+    request.bytes = end < file.size ? end - position() : 0;
+    HttpReply reply;
+    try {
+      reply = api.client().get(request);
+    } catch (const RangeComplete&) {
+      return;
+    }
     if (stop.stop_requested()) {
       throw Stopped("the download is no longer needed");
     }
-    if (part.has_all()) {
+    if (position() == end) {
       return;
     }
     if (reply.is_complete()) {
-      reply.problem = fmt::format("only {} of {} bytes came", part.size(), part.file().size);
+      reply.problem = fmt::format("only {} of {} bytes came", position(), end);
     }
-    if (part.size() > furthest) {
-      furthest = part.size();
+    if (position() > furthest) {
+      furthest = position();
       retries.start_over();
     }
     if (!retries.wait(reply, stop)) {
-      fail_download(api, part.file(), reply);
+      fail_download(api, file, reply);
     }
   }
+}
+
+void receive_rest(HubApi& api, const std::string& commit, PartialFile& part, DownloadProgress& progress,
+                  const std::stop_token& stop) {
+  HttpRequest request = api.request_for(commit, part.file().path);
+  request.receive = [&](std::uint64_t offset, std::string_view bytes) { progress.add(part.write(offset, bytes)); };
+  receive_until(api, part.file(), std::move(request), [&part] { return part.size(); }, part.file().size, stop);
 }
 
 void download(HubApi& api, const std::string& commit, const BlobDownload& one, DownloadProgress& progress) {
@@ -200,10 +215,7 @@ void download(HubApi& api, const std::string& commit, const BlobDownload& one, D
     progress.add(-static_cast<std::int64_t>(one.file.size));
     part.remove();
   }
-  fail(
-      "{}: the download is corrupt: its checksum is not {}. Run the same command again; if that does not help, a proxy changes "
-      "it",
-      one.file.path, one.file.etag());
+  fail_checksum(one.file);
 }
 
 }  // namespace
@@ -229,6 +241,32 @@ void fail_download(HubApi& api, const RepositoryFile& file, const HttpReply& rep
                 file.path);
   }
   api.refuse(reply);
+}
+
+void fail_checksum(const RepositoryFile& file) {
+  fail(
+      "{}: the download is corrupt: its checksum is not {}. Run the same command again; if that does not help, a proxy changes "
+      "it",
+      file.path, file.etag());
+}
+
+DownloadedRange download_range(HubApi& api, const std::string& commit, const RepositoryFile& file, std::uint64_t begin,
+                               std::uint64_t end, const std::stop_token& stop) {
+  DownloadedRange range;
+  range.bytes.reserve(end - begin);
+  const auto position = [&] { return begin + range.bytes.size(); };
+  HttpRequest request = api.request_for(commit, file.path);
+  request.receive = [&](std::uint64_t offset, std::string_view bytes) {
+    if (position() == end) {
+      throw RangeComplete();
+    }
+    range.was_ignored = range.was_ignored || offset < begin;
+    if (offset <= position() && position() - offset < bytes.size()) {
+      range.bytes += bytes.substr(position() - offset, end - position());
+    }
+  };
+  receive_until(api, file, std::move(request), position, end, stop);
+  return range;
 }
 
 void download_quietly(HubApi& api, const std::string& commit, const BlobDownload& one) {

@@ -24,6 +24,17 @@ std::unique_ptr<FileLock> lock_in_hub_cache(const std::filesystem::path& path, c
 // Reports a failed request for a file by throwing Error.
 [[noreturn]] void fail_download(HubApi& api, const RepositoryFile& file, const HttpReply& reply);
 
+[[noreturn]] void fail_checksum(const RepositoryFile& file);
+
+struct DownloadedRange {
+  std::string bytes;
+  bool was_ignored = false;  // the server sent the file from its beginning
+};
+
+// Downloads the bytes [begin, end) of a file, with retries.
+DownloadedRange download_range(HubApi& api, const std::string& commit, const RepositoryFile& file, std::uint64_t begin,
+                               std::uint64_t end, const std::stop_token& stop = {});
+
 // Downloads them one after the other, and says how far it is. Each is complete and has the right checksum, or is absent; what has
 // arrived of it stays beside it (.incomplete), and the next download begins there.
 void download_blobs(HubApi& api, const std::string& commit, const std::string& name, const std::vector<BlobDownload>& downloads);

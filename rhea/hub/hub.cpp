@@ -184,6 +184,10 @@ const std::string& HubDataset::commit() const {
   return snapshot_->commit();
 }
 
+const std::string& HubDataset::repository_path(const fs::path& file) const {
+  return listed_file(*snapshot_, file).path;
+}
+
 std::uint64_t HubDataset::size(const fs::path& file) const {
   return listed_file(*snapshot_, file).size;
 }

@@ -68,6 +68,7 @@ class HubDataset {
   // Afterwards these are on disk.
   void download(const std::vector<std::filesystem::path>& files) const;
   // Return what the hub lists for one of files().
+  const std::string& repository_path(const std::filesystem::path& file) const;
   std::uint64_t size(const std::filesystem::path& file) const;
   const std::string& checksum(const std::filesystem::path& file) const;
   // Returns one of files() if it is in the cache. Otherwise downloads it to `destination` and returns that.

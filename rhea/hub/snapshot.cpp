@@ -11,7 +11,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <exception>
 #include <filesystem>
 #include <fstream>
 #include <functional>
@@ -62,44 +61,12 @@ void tag_cache(const fs::path& cache) {
   }
 }
 
-// Ends the transfer from a server that ignores Range.
-struct PrefixComplete : std::exception {};
-
-// Extends `prefix` to the file's first `size` bytes.
-void fetch_prefix(HubApi& api, const std::string& commit, const RepositoryFile& file, std::uint64_t size, std::string& prefix) {
-  constexpr int kTries = 4;
-  Retries retries(kTries);
-  HttpRequest request = api.request_for(commit, file.path);
-  request.receive = [&](std::uint64_t offset, std::string_view bytes) {
-    if (prefix.size() >= size) {
-      throw PrefixComplete();
-    }
-    if (offset <= prefix.size() && prefix.size() - offset < bytes.size()) {
-      prefix += bytes.substr(prefix.size() - offset, size - prefix.size());
-      retries.start_over();
-    }
-  };
-  while (prefix.size() < size) {
-    request.first_byte = prefix.size();
-    request.bytes = size - prefix.size();
-    HttpReply reply;
-    try {
-      reply = api.client().get(request);
-    } catch (const PrefixComplete&) {
-      return;
-    }
-    if (prefix.size() < size && !retries.wait(reply)) {
-      fail_download(api, file, reply);
-    }
-  }
-}
-
 std::string fetch_gguf_header(HubApi& api, const std::string& commit, const std::string& name, const RepositoryFile& file) {
   constexpr std::uint64_t kFirstRequest = 1 << 20, kLargestHeader = 256 << 20;
   const std::string shown = name + "/" + file.path;
   std::string prefix;
   for (std::uint64_t size = kFirstRequest; size <= kLargestHeader; size *= 2) {
-    fetch_prefix(api, commit, file, std::min(size, file.size), prefix);
+    prefix += download_range(api, commit, file, prefix.size(), std::min(size, file.size)).bytes;
     if (!is_partial_gguf_header(shown, prefix) || size >= file.size) {
       return prefix;
     }

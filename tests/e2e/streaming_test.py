@@ -1,5 +1,7 @@
 """dataset.streaming against a mock hub on loopback. tests/unit/data/streaming_test.cpp checks the documents themselves."""
 
+import bz2
+import fcntl
 import gzip
 import json
 import os
@@ -9,6 +11,7 @@ import re
 import signal
 import subprocess
 
+import pyarrow.parquet
 import pytest
 from program import BIN, LONG, WORDS, logged_step, losses, require, rhea, tensors, tiny, wait_until_step
 from tiny_base import require_error, write_tokenizer
@@ -208,3 +211,123 @@ def test_a_finished_mixture_rejects_other_settings(stream):
     result = stream.train("run", *mixture, "optimizer.lr=0.5", check=False)
     assert result.returncode == 2
     assert "optimizer.lr" in result.stderr
+
+
+# Each step scores one document with the initial weights, so its loss identifies the document.
+ONE_BY_ONE = ["dataset.packing=none", "training.local_batch_size=1", "training.global_batch_size=1", "optimizer.lr=0"]
+ONE_BY_ONE += ["dataset.epochs=1", "training.steps=1000", "dataset.streaming_window_mb=1", "checkpoint.interval=1000"]
+
+
+def large_file(name, records=30, size=2_000_000, row_group_size=7):
+    """Returns short texts beside a field of noise, which makes the file large without making training long."""
+    generator = random.Random(name)
+    rows = [{"text": f"{i} of {name}", "id": generator.randbytes(size // records).hex()} for i in range(records)]
+    if name.endswith(".parquet"):
+        sink = pyarrow.BufferOutputStream()
+        pyarrow.parquet.write_table(pyarrow.Table.from_pylist(rows), sink, row_group_size=row_group_size)
+        return sink.getvalue().to_pybytes()
+    if name.endswith(".csv"):
+        return ("text,id\n" + "".join(f"{row['text']},{row['id']}\n" for row in rows)).encode()
+    compress = {
+        "gz": lambda data: gzip.compress(data, 1),
+        "zst": lambda data: pyarrow.compress(data, "zstd", asbytes=True),
+        "bz2": bz2.compress,
+        "jsonl": bytes,
+    }
+    return compress[name.rpartition(".")[2]]("".join(json.dumps(row) + "\n" for row in rows).encode())
+
+
+def scores(stream, name):
+    return [loss for loss, *_ in losses(stream.folder / name).values()]
+
+
+def test_slices_hold_each_document_once_and_resume_exactly(tmp_path):
+    files = {name: large_file(name) for name in ("a.parquet", "b.json.gz", "c.jsonl.zst", "d.csv", "e.jsonl")}
+    files["one-group.parquet"] = large_file("one-group.parquet", row_group_size=1000)
+    files["f.jsonl.bz2"] = large_file("f.jsonl.bz2", size=600_000)
+    stream = Stream(tmp_path, files)
+    settings = [*ONE_BY_ONE, f"dataset.path=hf://{NAME}/*"]
+    stream.train("whole", *settings, "dataset.streaming=false", "dataset.shuffle=false")
+    stream.train("calm", *settings)
+    whole, calm = scores(stream, "whole"), scores(stream, "calm")
+    assert len(whole) == 210
+    assert sorted(calm) == sorted(whole)
+    assert len({whole.index(score) // 30 for score in calm[:20]}) >= 3, "a window does not mix files"
+    stream.hub.break_after = 900_001
+    for steps in 50, 130, 1000:
+        stream.train("moved", *settings, f"training.steps={steps}")
+        stream.forget("moved")
+    assert scores(stream, "moved") == calm
+
+
+@pytest.mark.parametrize("name", ["a.parquet", "a.jsonl"])
+def test_a_record_may_span_windows(tmp_path, name):
+    stream = Stream(tmp_path, {name: large_file(name, records=2, size=3_000_000)})
+    stream.hub.ignore_ranges = True
+    assert "ignores range requests" in stream.train("run", *ONE_BY_ONE).stderr
+    assert len(set(scores(stream, "run"))) == logged_step(tmp_path / "run") == 2
+
+
+@pytest.mark.parametrize("name", ["a.parquet", "a.jsonl.zst"])
+def test_step_1_needs_only_the_beginning_of_a_file(tmp_path, name):
+    content = large_file(name, records=600, size=20_000_000)
+    stream = Stream(tmp_path, {name: content})
+    stream.train("run", *ONE_BY_ONE, "training.steps=1")
+    assert stream.hub.sent < len(content) / 2
+    stream.hub.status = 403
+    error = stream.train("run", *ONE_BY_ONE, check=False).stderr
+    assert "denies access" in error
+    assert "not a valid" not in error
+
+
+def test_two_ranks_fetch_a_file_once(tmp_path):
+    content = large_file("a.jsonl", records=80, size=4_000_000)
+    stream = Stream(tmp_path, {"a.jsonl": content})
+    stream.train("run", *ONE_BY_ONE, "training.global_batch_size=2", ranks=2)
+    assert logged_step(tmp_path / "run") == 40
+    assert stream.hub.sent == len(content)
+
+
+def test_a_sliced_file_is_checked_at_its_end(tmp_path):
+    stream = Stream(tmp_path, {"a.jsonl": large_file("a.jsonl")})
+    stream.hub.damage = True
+    require_error(stream.train("run", *ONE_BY_ONE, check=False), "download is corrupt")
+
+
+def test_the_unread_rest_of_a_file_may_be_repaired(stream):
+    content, path = large_file("a.jsonl"), stream.folder / "a.jsonl"
+    settings = [*ONE_BY_ONE, f"dataset.path={path}", "dataset.shuffle=false"]
+    path.write_bytes(content[:-500_000])
+    require_error(stream.train("run", *settings, check=False), "a.jsonl:27")
+    assert logged_step(stream.folder / "run") == content[: 2 << 20].count(b"\n"), "saved positions rely on where slices end"
+    path.write_bytes(content)
+    stream.train("run", *settings)
+    assert len(set(scores(stream, "run"))) == logged_step(stream.folder / "run") == 30
+
+
+def test_the_first_wait_shows_progress_and_is_no_training_time(tmp_path):
+    stream = Stream(tmp_path, {"a.jsonl": large_file("a.jsonl", size=150_000)})
+    stream.hub.slow = 1.5
+    result = stream.train("run", "training.steps=3", "training.max_seconds=3")
+    assert re.search(r"waiting for data: 30. kB of a.jsonl; \d+ kB fetched", result.stderr)
+    assert logged_step(tmp_path / "run") == 3
+
+
+@pytest.mark.parametrize("other", [[], ["debug.seed=7"]])
+def test_runs_keep_each_others_windows(tmp_path, other):
+    stream = Stream(tmp_path, {f"{i}.jsonl": large_file(f"{i}.jsonl", records=2, size=170_000) for i in range(30)})
+    shared = [*ONE_BY_ONE, f"dataset.cache_folder={tmp_path}/cache"]
+    process = stream.start("first", *shared, "dataset.epochs=0")
+    try:
+        wait_until_step(process, tmp_path / "first", 1)
+        with open(next(tmp_path.glob("cache/stream-*/write.lock"))) as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)  # it must not pause while it prepares a window
+            process.send_signal(signal.SIGSTOP)
+            os.waitpid(process.pid, os.WUNTRACED)
+        newest = max(tmp_path.glob("cache/stream-*/*.tokens"), key=lambda path: path.stat().st_mtime)
+        with open(newest) as window:
+            stream.train("second", *shared, *other)
+            assert os.fstat(window.fileno()).st_nlink == 1
+    finally:
+        process.kill()
+        process.wait()

@@ -52,7 +52,10 @@ LAYOUTS = {
         "2023-04-12_oasst_all.messages.jsonl.gz LICENSE data/train-00000-of-00001-b42a775f407cee45.parquet",
         "data/validation-00000-of-00001-134b8fd0c89408b6.parquet",
     ],
-    "SlimPajama": ["train/chunk1/example_train_0.jsonl.zst test/chunk1/example_holdout_0.jsonl.zst validation/chunk1/a.jsonl.zst"],
+    "SlimPajama": [
+        "train/chunk1/example_train_0.jsonl.zst test/chunk1/example_holdout_0.jsonl.zst",
+        "validation/chunk1/example_holdout_0.jsonl.zst",
+    ],
     "holdout": ["data/train-00000-of-00001-0a1b.parquet data/holdout-00000-of-00001-2c3d.parquet"],
     "script": ["train.jsonl test.jsonl prepare.py"],
     "scripts-named-like-splits": ["train.jsonl test.jsonl train.py eval.sh"],

@@ -1,6 +1,7 @@
 // Files compressed with gzip, Zstandard or bzip2. Each is one member or several (streams, frames), one after the other.
 #include "rhea/core/error.h"
 #include "rhea/core/lower_case.h"
+#include "rhea/data/files/decode_stream.h"
 #include "rhea/data/files/input_buffer.h"
 
 #include <bzlib.h>
@@ -116,12 +117,13 @@ class Zstandard {
 template <class Format>
 class DecompressingStream : public ByteStream {
  public:
-  explicit DecompressingStream(const std::filesystem::path& path) : path_(path.string()), input_(open_plain_stream(path)) {}
+  DecompressingStream(const std::filesystem::path& path, std::unique_ptr<ByteStream> stored)
+      : path_(path.string()), input_(std::move(stored)) {}
 
   std::size_t read(std::span<char> out) override {
     Step step;
     while (step.written == 0) {
-      if (!input_.refill()) {
+      if (!may_hold_output_ && !input_.refill()) {
         if (!complete_) {
           fail("{}: the {} data ends too early, at byte {}: the file was cut short", path_, Format::kName, input_.offset());
         }
@@ -133,6 +135,7 @@ class DecompressingStream : public ByteStream {
         fail("{}: broken {} data near byte {}: {}", path_, Format::kName, input_.offset(), step.error);
       }
       complete_ = step.ends_member;
+      may_hold_output_ = !complete_ && step.written == out.size();
     }
     return step.written;
   }
@@ -142,6 +145,7 @@ class DecompressingStream : public ByteStream {
   InputBuffer input_;
   Format format_;
   bool complete_ = false;  // all members so far
+  bool may_hold_output_ = false;
 };
 
 }  // namespace
@@ -152,14 +156,18 @@ bool is_compressed_suffix(std::string_view suffix) {
 }
 
 std::unique_ptr<ByteStream> open_decompressing_stream(const std::filesystem::path& path) {
+  return decompress_stream(path, open_plain_stream(path));
+}
+
+std::unique_ptr<ByteStream> decompress_stream(const std::filesystem::path& path, std::unique_ptr<ByteStream> stored) {
   const std::string suffix = lower_case(path.extension().string());
   if (suffix == ".zst") {
-    return std::make_unique<DecompressingStream<Zstandard>>(path);
+    return std::make_unique<DecompressingStream<Zstandard>>(path, std::move(stored));
   }
   if (suffix == ".bz2") {
-    return std::make_unique<DecompressingStream<Bzip2>>(path);
+    return std::make_unique<DecompressingStream<Bzip2>>(path, std::move(stored));
   }
-  return std::make_unique<DecompressingStream<Gzip>>(path);
+  return std::make_unique<DecompressingStream<Gzip>>(path, std::move(stored));
 }
 
 }  // namespace rhea

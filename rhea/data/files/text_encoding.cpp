@@ -1,6 +1,7 @@
 #include "rhea/data/files/text_encoding.h"
 
 #include "rhea/core/error.h"
+#include "rhea/data/files/decode_stream.h"
 
 #include <iconv.h>
 
@@ -28,7 +29,8 @@ const char* encoding_by_mark(std::string_view bytes) {
 
 class Utf8Stream : public ByteStream {
  public:
-  explicit Utf8Stream(const std::filesystem::path& path) : path_(path.string()), source_(open_byte_stream(path)) {
+  Utf8Stream(const std::filesystem::path& path, std::unique_ptr<ByteStream> source)
+      : path_(path.string()), source_(std::move(source)) {
     read_source();
     encoding_ = encoding_by_mark(raw_);
     if (encoding_ == nullptr) {
@@ -85,7 +87,11 @@ bool Transcoder::convert(std::string& input, std::string& utf8) {
 }
 
 std::unique_ptr<ByteStream> open_utf8_stream(const std::filesystem::path& path) {
-  return std::make_unique<Utf8Stream>(path);
+  return convert_stream_to_utf8(path, open_byte_stream(path));
+}
+
+std::unique_ptr<ByteStream> convert_stream_to_utf8(const std::filesystem::path& path, std::unique_ptr<ByteStream> text) {
+  return std::make_unique<Utf8Stream>(path, std::move(text));
 }
 
 }  // namespace rhea

@@ -197,7 +197,7 @@ void DataLoader::open_streams() {
 
 // A dataset may have got new commits since the position was saved.
 void DataLoader::pin_revisions(const DataPosition& position) {
-  if (!is_streaming() || position.revisions.empty() || position.revisions == position_.revisions) {
+  if (!is_streaming() || position.stream.empty() || position.revisions == position_.revisions) {
     return;
   }
   for (auto& stream : streams_) {

@@ -1,13 +1,16 @@
 #include "rhea/core/error.h"
 #include "rhea/core/module.h"
 #include "rhea/data/readers/record_formats.h"
+#include "rhea/data/readers/record_input.h"
 
 #include <dlfcn.h>
 
 namespace rhea {
+namespace {
 
-std::unique_ptr<RecordReader> open_arrow_records(const SourceFile& file, const std::string& column) {
-  using Open = RecordReader*(const char* path, SourceKind kind, const std::string& column);  // arrow_reader.cpp
+std::unique_ptr<RecordReader> open_in_arrow_module(const SourceFile& file, const std::string& column, const ParquetInput* input) {
+  using Open =
+      RecordReader*(const char* path, SourceKind kind, const std::string& column, const ParquetInput* input);  // arrow_reader.cpp
   static void* const module = load_module("arrow");
   if (module == nullptr) {
     fail(
@@ -16,11 +19,21 @@ std::unique_ptr<RecordReader> open_arrow_records(const SourceFile& file, const s
         "build in a new folder (or pass cmake -DRHEA_ARROW_DIR=FOLDER, the folder of the pyarrow package)",
         file.path.string());
   }
-  static auto* const open = reinterpret_cast<Open*>(::dlsym(module, "rhea_open_arrow_records"));
+  static auto* const open = reinterpret_cast<Open*>(::dlsym(module, "rhea_open_arrow_reader"));
   if (open == nullptr) {
     fail("{}: librhea_arrow.so belongs to another version of Rhea; build Rhea again", file.path.string());
   }
-  return std::unique_ptr<RecordReader>(open(file.path.c_str(), file.kind, column));
+  return std::unique_ptr<RecordReader>(open(file.path.c_str(), file.kind, column, input));
+}
+
+}  // namespace
+
+std::unique_ptr<RecordReader> open_arrow_records(const SourceFile& file, const std::string& column) {
+  return open_in_arrow_module(file, column, nullptr);
+}
+
+std::unique_ptr<RecordReader> open_parquet_records(const SourceFile& file, const std::string& column, const ParquetInput& input) {
+  return open_in_arrow_module(file, column, &input);
 }
 
 }  // namespace rhea

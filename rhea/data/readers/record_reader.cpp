@@ -1,7 +1,8 @@
 #include "rhea/data/readers/record_reader.h"
 
-#include "rhea/data/files/text_encoding.h"
+#include "rhea/data/files/decode_stream.h"
 #include "rhea/data/readers/record_formats.h"
+#include "rhea/data/readers/record_input.h"
 
 namespace rhea {
 
@@ -12,7 +13,14 @@ std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::st
   if (file.kind == SourceKind::kXlsx) {
     return open_xlsx(file.path.string(), file.sheet);
   }
-  InputBuffer input(open_utf8_stream(file.path));
+  return open_stored_records(file, open_plain_stream(file.path));
+}
+
+std::unique_ptr<RecordReader> open_stored_records(const SourceFile& file, std::unique_ptr<ByteStream> stored) {
+  if (is_compressed_suffix(file.path.extension().string())) {
+    stored = decompress_stream(file.path, std::move(stored));
+  }
+  InputBuffer input(convert_stream_to_utf8(file.path, std::move(stored)));
   input.skip_byte_order_mark();
   if (file.kind == SourceKind::kCsv || file.kind == SourceKind::kTsv) {
     return open_csv(file.path.string(), std::move(input), file.kind == SourceKind::kCsv ? ',' : '\t');

@@ -5,7 +5,7 @@
 #include "rhea/data/readers/field_advice.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/kept_columns.h"
-#include "rhea/data/readers/record_reader.h"
+#include "rhea/data/readers/record_input.h"
 #include "rhea/data/sample_formats/column_advice.h"
 
 #include <algorithm>
@@ -47,19 +47,19 @@ std::string without_schema_nulls(std::string_view json) {
 
 class TextFieldReader : public DocumentReader {
  public:
-  TextFieldReader(const SourceFile& file, const SourceOptions& options)
+  TextFieldReader(const SourceFile& file, const SourceOptions& options, const OpenRecords& open)
       : options_(options),
         field_(options.text_field),
         takes_rows_(options.format != nullptr),
         is_arrow_(file.kind == SourceKind::kParquet || file.kind == SourceKind::kArrow) {
     try {
-      records_ = open_records(file, takes_rows_ || keeps_columns(options) ? "" : field_);
+      records_ = open(takes_rows_ || keeps_columns(options) ? "" : field_);
     } catch (const MissingColumn& missing) {
       const auto column = std::ranges::find(missing.columns(), canonical_field_name(field_), canonical_field_name);
       if (column == missing.columns().end()) {
         fail("{}{}", missing.what(), text_field_advice(missing.columns(), options_.names));
       }
-      records_ = open_records(file, *column);
+      records_ = open(*column);
     }
   }
 
@@ -161,7 +161,11 @@ class TextFieldReader : public DocumentReader {
 }  // namespace
 
 std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options) {
-  return std::make_unique<TextFieldReader>(file, options);
+  return open_text_field(file, options, [&file](const std::string& column) { return open_records(file, column); });
+}
+
+std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const OpenRecords& open) {
+  return std::make_unique<TextFieldReader>(file, options, open);
 }
 
 }  // namespace rhea

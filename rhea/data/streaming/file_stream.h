@@ -1,14 +1,9 @@
 // A text dataset whose files are fetched and tokenized a window at a time, so that training starts before all are read.
 //
-// Each epoch takes the files in its own shuffled order, and cuts that order into windows. The first windows are small, and each
-// is twice as large as the one before, up to a limit. A window has at least one file. The cache holds the tokens of four windows
-// at most, and the downloads of one.
+// window_plan.h cuts the files into windows, window_reader.h reads their documents, and window_cache.h keeps their tokens.
 #pragma once
 
 #include "rhea/data/files/find_sources.h"
-#include "rhea/data/token_files/token_corpus.h"
-
-#include <stop_token>
 
 namespace rhea {
 
@@ -20,7 +15,17 @@ struct StreamOptions {
   std::uint64_t window_bytes = 0;  // of files as they are stored
 };
 
-using StreamWindow = std::vector<std::size_t>;  // indices of files
+// The records that belong to the stored bytes [begin, end) of a file; slice_reader.h says which these are.
+struct FileSlice {
+  std::size_t file = 0;  // index in the stream
+  std::uint64_t begin = 0;
+  std::uint64_t end = 0;
+};
+
+// Files are cut at multiples of this. Saved positions depend on it.
+inline constexpr std::uint64_t kSliceAlignment = 256 << 10;
+
+using StreamWindow = std::vector<FileSlice>;  // at most one of each file
 
 // Immutable; any thread may call it.
 class FileStream {
@@ -28,9 +33,17 @@ class FileStream {
   // Lists the files without reading them. The tokenizer must outlive the stream. Throws UsageError for files of tokens.
   FileStream(StreamOptions options, const Tokenizer& tokenizer, const Revisions& pinned = {});
 
-  // Returns the commit of each path on the hub.
+  [[nodiscard]] const StreamOptions& options() const { return options_; }
+  [[nodiscard]] const Tokenizer& tokenizer() const { return *tokenizer_; }
+  [[nodiscard]] const std::vector<ListedFile>& files() const { return files_; }
+  [[nodiscard]] bool may_slice(std::size_t file) const;
+  [[nodiscard]] bool ends_file(const FileSlice& slice) const { return slice.end == files_[slice.file].file.size; }
+  [[nodiscard]] bool is_whole(const FileSlice& slice) const { return slice.begin == 0 && ends_file(slice); }
+  [[nodiscard]] std::string name_of(const StreamWindow& window) const;
+
+  // Returns the commit of each path on the hub, and how windows are cut.
   [[nodiscard]] Revisions revisions() const;
-  // Returns the stream of the same paths at these commits.
+  // Returns the stream of the same paths at the revisions of a saved position.
   [[nodiscard]] std::shared_ptr<const FileStream> at(const Revisions& pinned) const;
   // Returns what the documents and their order depend on. It names no local path.
   [[nodiscard]] std::string description() const;
@@ -40,28 +53,11 @@ class FileStream {
   // Tells whether the stream reads this local file. A file on the hub is compared by name and size.
   [[nodiscard]] bool reads(const SourceFile& file) const;
 
-  // Without a key, the files stay sorted.
-  [[nodiscard]] std::vector<StreamWindow> windows(std::optional<std::uint64_t> shuffle_key) const;
-
-  struct Request {
-    StreamWindow window;
-    std::vector<StreamWindow> neighbors;  // whose tokens stay in the cache
-    bool is_urgent = false;               // training waits, so all cores may tokenize
-  };
-  // Returns the window's documents, from the cache if it has them. Throws Stopped once `stop` is requested.
-  [[nodiscard]] std::shared_ptr<const TokenCorpus> open(const Request& request, const std::stop_token& stop) const;
-
  private:
-  [[nodiscard]] std::uint64_t key_of(const StreamWindow& window) const;
-  [[nodiscard]] std::string name_of(const StreamWindow& window) const;
-  void evict(const Request& request) const;
-  [[nodiscard]] std::vector<SourceFile> fetch(const StreamWindow& window, const std::filesystem::path& folder,
-                                              const std::stop_token& stop) const;
-
   StreamOptions options_;
   const Tokenizer* tokenizer_;
   std::vector<ListedFile> files_;
-  std::filesystem::path folder_;
+  bool slices_files_ = true;
 };
 
 using FileStreams = std::vector<std::shared_ptr<const FileStream>>;

@@ -1,14 +1,17 @@
 #include "rhea/data/streaming/streamed_rows.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
 #include "rhea/core/random.h"
+#include "rhea/data/streaming/window_cache.h"
+#include "rhea/data/streaming/window_plan.h"
 
 #include <algorithm>
 #include <chrono>
 #include <functional>
 #include <future>
 #include <limits>
-#include <thread>
+#include <map>
 
 namespace rhea {
 namespace {
@@ -19,29 +22,48 @@ struct WindowNumber {
   bool operator==(const WindowNumber&) const = default;
 };
 
-std::vector<StreamWindow> windows_in(const FileStream& stream, const DataLoaderOptions& options, std::int64_t epoch) {
+WindowPlan plan_of_epoch(const FileStream& stream, const DataLoaderOptions& options, std::int64_t epoch) {
   const std::uint64_t key = stream_key(options.seed, fmt::format("order of files {}", epoch));
-  return stream.windows(options.shuffle ? std::optional(key) : std::nullopt);
+  return {stream, options.shuffle ? std::optional(key) : std::nullopt};
 }
 
 // Prepares a window on a thread, which its destructor or the loader's token stops.
 class WindowJob {
  public:
-  WindowJob(WindowNumber number, std::shared_ptr<const FileStream> stream, FileStream::Request request,
-            const std::stop_token& stop)
-      : number_(number),
-        task_([stream = std::move(stream), request = std::move(request)](const std::stop_token& own) {
-          return stream->open(request, own);
-        }),
-        corpus_(task_.get_future().share()),
-        thread_([this](const std::stop_token& own) { task_(own); }),
-        forward_(stop, [source = thread_.get_stop_source()]() mutable { source.request_stop(); }) {}
+  WindowJob(WindowNumber number, StreamWindow window, WindowCache& cache, bool is_urgent, const std::stop_token& stop)
+      : number_(number), window_(std::move(window)), cache_(&cache), forward_(stop, [this] { work_.stop.request_stop(); }) {
+    work_.is_urgent = is_urgent;
+    corpus_ = std::async(std::launch::async, [this] { return cache_->open(window_, work_); }).share();
+  }
+  WindowJob(const WindowJob&) = delete;
+  WindowJob& operator=(const WindowJob&) = delete;
+  ~WindowJob() {
+    work_.stop.request_stop();
+    corpus_.wait();
+  }
 
   [[nodiscard]] WindowNumber number() const { return number_; }
-  [[nodiscard]] std::shared_ptr<const TokenCorpus> wait() const { return corpus_.get(); }
+
+  std::shared_ptr<const TokenCorpus> wait() {
+    constexpr std::chrono::seconds kFirstPause(2);
+    constexpr std::chrono::seconds kLongestPause(30);
+    work_.is_urgent = true;
+    for (auto pause = kFirstPause; corpus_.wait_for(pause) != std::future_status::ready;
+         pause = std::min(2 * pause, kLongestPause)) {
+      // Ranks other than 0 log only warnings, and rank 0 may have a cache of its own.
+      const bool holds_up_rank_0 = log_rank() != 0 && work_.has_begun && pause == kLongestPause;
+      log_line(holds_up_rank_0 ? LogLevel::kWarning : LogLevel::kInfo,
+               "waiting for data: " + cache_->progress_of(window_, work_));
+    }
+    return corpus_.get();
+  }
+
   [[nodiscard]] bool has_failed() const {
     try {
-      return corpus_.wait_for(std::chrono::seconds(0)) == std::future_status::ready && corpus_.get() == nullptr;
+      if (corpus_.wait_for(std::chrono::seconds(0)) == std::future_status::ready) {
+        corpus_.get();
+      }
+      return false;
     } catch (const Error&) {
       return true;
     }
@@ -49,16 +71,20 @@ class WindowJob {
 
  private:
   WindowNumber number_;
-  std::packaged_task<std::shared_ptr<const TokenCorpus>(const std::stop_token&)> task_;
-  std::shared_future<std::shared_ptr<const TokenCorpus>> corpus_;
-  std::jthread thread_;
+  StreamWindow window_;
+  WindowCache* cache_;
+  WindowWork work_;
   std::stop_callback<std::function<void()>> forward_;
+  std::shared_future<std::shared_ptr<const TokenCorpus>> corpus_;
 };
 
 class StreamedRows final : public RowSource {
  public:
   StreamedRows(std::shared_ptr<const FileStream> stream, DataLoaderOptions options, std::stop_token stop)
-      : stream_(std::move(stream)), options_(std::move(options)), stop_(std::move(stop)) {}
+      : stream_(std::move(stream)),
+        options_(std::move(options)),
+        stop_(std::move(stop)),
+        cache_(*stream_, options_.shuffle ? std::optional(options_.seed) : std::nullopt) {}
 
   [[nodiscard]] RowPlace place() const override {
     RowPlace place = rows_ != nullptr ? rows_->place() : start_;
@@ -69,7 +95,7 @@ class StreamedRows final : public RowSource {
 
   void seek(const RowPlace& place) override {
     const bool is_past_end = options_.epochs > 0 && place.epoch + (place.window > 0 ? 1 : 0) > options_.epochs;
-    if (is_past_end || place.window >= std::ssize(windows_of(place.epoch))) {
+    if (is_past_end || find_window({.epoch = place.epoch, .window = place.window}) == nullptr) {
       fail("data position: the stream has no window {} in epoch {}", place.window, place.epoch);
     }
     number_ = {.epoch = place.epoch, .window = place.window};
@@ -101,37 +127,27 @@ class StreamedRows final : public RowSource {
  private:
   [[nodiscard]] bool is_after_end(WindowNumber number) const { return options_.epochs > 0 && number.epoch >= options_.epochs; }
 
-  [[nodiscard]] std::vector<StreamWindow> windows_of(std::int64_t epoch) const { return windows_in(*stream_, options_, epoch); }
-
-  [[nodiscard]] WindowNumber after(WindowNumber number) const {
-    if (number.window + 1 < std::ssize(windows_of(number.epoch))) {
-      return {.epoch = number.epoch, .window = number.window + 1};
+  const StreamWindow* find_window(WindowNumber number) {
+    if (!plans_.contains(number.epoch)) {
+      std::erase_if(plans_, [this](const auto& plan) { return plan.first != number_.epoch; });
+      plans_.emplace(number.epoch, plan_of_epoch(*stream_, options_, number.epoch));
     }
-    return {.epoch = number.epoch + 1};
+    return plans_.at(number.epoch).find(static_cast<std::size_t>(number.window));
   }
 
-  [[nodiscard]] std::optional<WindowNumber> before(WindowNumber number) const {
-    if (number.window > 0) {
-      return WindowNumber{.epoch = number.epoch, .window = number.window - 1};
-    }
-    if (number.epoch == 0) {
-      return std::nullopt;
-    }
-    return WindowNumber{.epoch = number.epoch - 1, .window = std::ssize(windows_of(number.epoch - 1)) - 1};
+  WindowNumber after(WindowNumber number) {
+    const WindowNumber next{.epoch = number.epoch, .window = number.window + 1};
+    return find_window(next) != nullptr ? next : WindowNumber{.epoch = number.epoch + 1};
   }
 
-  // Other ranks and the last checkpoint may be a little behind, so the two windows before it stay in the cache.
-  [[nodiscard]] std::unique_ptr<WindowJob> start_job(WindowNumber number, bool is_urgent) const {
-    const auto files_of = [this](WindowNumber of) { return windows_of(of.epoch).at(static_cast<std::size_t>(of.window)); };
-    FileStream::Request request{.window = files_of(number), .neighbors = {files_of(after(number))}, .is_urgent = is_urgent};
-    for (auto earlier = before(number); earlier && request.neighbors.size() < 3; earlier = before(*earlier)) {
-      request.neighbors.push_back(files_of(*earlier));
-    }
-    return std::make_unique<WindowJob>(number, stream_, std::move(request), stop_);
+  std::unique_ptr<WindowJob> start_job(WindowNumber number, bool is_urgent) {
+    return std::make_unique<WindowJob>(number, *find_window(number), cache_, is_urgent, stop_);
   }
 
   // A window that failed long before it is needed gets another try.
   std::shared_ptr<const TokenCorpus> wait_for_window() {
+    cache_.pin(*find_window(number_));
+    cache_.pin(*find_window(after(number_)));
     if (next_ != nullptr && next_->number() == number_ && !next_->has_failed()) {
       return std::exchange(next_, nullptr)->wait();
     }
@@ -145,10 +161,15 @@ class StreamedRows final : public RowSource {
     if (rows_ != nullptr) {
       return *rows_;
     }
+    auto corpus = wait_for_window();
+    while (corpus == nullptr) {  // never an epoch's last window
+      number_ = after(number_);
+      corpus = wait_for_window();
+    }
     DataLoaderOptions options = options_;
     options.epochs = 1;
     options.seed = stream_key(options_.seed, fmt::format("window {} {}", number_.epoch, number_.window));
-    auto rows = build_rows(FramedDocuments(wait_for_window(), options), options);
+    auto rows = build_rows(FramedDocuments(corpus, options), options);
     rows->seek(start_);
     rows_ = std::move(rows);
     if (next_ == nullptr && !is_after_end(after(number_))) {
@@ -168,6 +189,8 @@ class StreamedRows final : public RowSource {
   std::shared_ptr<const FileStream> stream_;
   DataLoaderOptions options_;
   std::stop_token stop_;
+  WindowCache cache_;
+  std::map<std::int64_t, WindowPlan> plans_;  // of the current epoch and one more
   WindowNumber number_;
   RowPlace start_;  // in that window, until it is open
   std::unique_ptr<RowSource> rows_;
@@ -190,8 +213,11 @@ std::size_t windows_read(const RowPlace& place) {
 }
 
 std::string describe_files_read(const FileStream& stream, const DataLoaderOptions& options, const RowPlace& place) {
-  std::vector<StreamWindow> windows = windows_in(stream, options, /*epoch=*/0);
-  windows.resize(std::min(windows.size(), windows_read(place)));
+  WindowPlan plan = plan_of_epoch(stream, options, /*epoch=*/0);
+  std::vector<StreamWindow> windows;
+  while (windows.size() < windows_read(place) && plan.find(windows.size()) != nullptr) {
+    windows.push_back(*plan.find(windows.size()));
+  }
   return stream.identity_of(windows);
 }
 

@@ -115,5 +115,28 @@ TEST_F(Streaming, ResumesAnywhereOnOtherRanks) {
   }
 }
 
+TEST(StreamedFile, StaysWholeForAPositionFromBeforeSlices) {
+  const test::Folder folder;
+  const auto tokenizer = test::byte_tokenizer(folder);
+  const std::string record = fmt::format("{{\"text\": \"some words\"{:100000}}}\n", "");
+  std::string lines;
+  for (int i = 0; i < 10; ++i) {
+    lines += record;
+  }
+  const StreamOptions stream{
+      .sources = {.paths = {folder.write("a.jsonl", lines)}}, .cache_folder = folder / "cache", .window_bytes = 1};
+  DataLoaderOptions options = options_of(1, Packing::kNone);
+  options.seq_len = 48;
+  DataLoader loader(FileStreams{std::make_shared<const FileStream>(stream, *tokenizer)}, options);
+  DataPosition earlier = loader.position();
+  earlier.revisions.clear();
+  ASSERT_TRUE(loader.next_step());
+  EXPECT_EQ(loader.position().corpora.front().window, 1);
+  loader.seek(earlier);
+  ASSERT_TRUE(loader.next_step());
+  EXPECT_EQ(loader.position().corpora.front().window, 0);
+  EXPECT_TRUE(loader.position().revisions.empty());
+}
+
 }  // namespace
 }  // namespace rhea
