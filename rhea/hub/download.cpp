@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstring>
+#include <exception>
 #include <filesystem>
 #include <memory>
 #include <string_view>
@@ -46,7 +47,6 @@ class PartialFile {
 
   const RepositoryFile& file() const { return file_; }
   std::uint64_t size() const { return size_; }
-  bool has_all() const { return size_ == file_.size; }
 
   // Appends the bytes, or begins the file again with those at offset 0. Returns by how much it has grown.
   std::int64_t write(std::uint64_t offset, std::string_view bytes) {
@@ -127,8 +127,6 @@ class PartialFile {
   std::uint64_t size_ = 0;
 };
 
-constexpr int kDownloadTries = 6;
-
 fs::path incomplete(const fs::path& blob) {
   return blob.string() + ".incomplete";
 }
@@ -155,47 +153,52 @@ std::uint64_t check_space(const std::string& name, const std::vector<BlobDownloa
   return missing;
 }
 
-std::unique_ptr<FileLock> lock(const BlobDownload& one) {
-  constexpr std::chrono::seconds kUnmentioned(2);
-  make_folder(one.lock.parent_path());
-  if (auto held = FileLock::try_lock(one.lock, kUnmentioned)) {
-    return held;
+// Ends the transfer from a server that ignores Range.
+struct RangeComplete : std::exception {};
+
+// Repeats the request from `position()`, which request.receive advances, until that reaches `end`.
+void receive_until(HubApi& api, const RepositoryFile& file, HttpRequest request, const std::function<std::uint64_t()>& position,
+                   std::uint64_t end, const std::stop_token& stop) {
+  Retries retries(kDownloadTries);
+  std::uint64_t furthest = position();
+  request.gives_up = [&stop] { return stop.stop_requested(); };
+  while (position() < end) {
+    request.first_byte = position();
+    request.bytes = end < file.size ? end - position() : 0;
+    HttpReply reply;
+    try {
+      reply = api.client().get(request);
+    } catch (const RangeComplete&) {
+      return;
+    }
+    if (stop.stop_requested()) {
+      throw Stopped("the download is no longer needed");
+    }
+    if (position() == end) {
+      return;
+    }
+    if (reply.is_complete()) {
+      reply.problem = fmt::format("only {} of {} bytes came", position(), end);
+    }
+    if (position() > furthest) {
+      furthest = position();
+      retries.start_over();
+    }
+    if (!retries.wait(reply, stop)) {
+      fail_download(api, file, reply);
+    }
   }
-  log_info("waiting for another program that downloads {}", one.file.path);
-  return std::make_unique<FileLock>(one.lock);
 }
 
 void receive_rest(HubApi& api, const std::string& commit, PartialFile& part, DownloadProgress& progress,
                   const std::stop_token& stop) {
-  Retries retries(kDownloadTries);
-  std::uint64_t furthest = part.size();
-  while (!part.has_all()) {
-    HttpRequest request = api.request_for(commit, part.file().path);
-    request.first_byte = part.size();
-    request.receive = [&](std::uint64_t offset, std::string_view bytes) { progress.add(part.write(offset, bytes)); };
-    request.gives_up = [&stop] { return stop.stop_requested(); };
-    HttpReply reply = api.client().get(request);
-    if (stop.stop_requested()) {
-      throw Stopped("the download is no longer needed");
-    }
-    if (part.has_all()) {
-      return;
-    }
-    if (reply.is_complete()) {
-      reply.problem = fmt::format("only {} of {} bytes came", part.size(), part.file().size);
-    }
-    if (part.size() > furthest) {
-      furthest = part.size();
-      retries.start_over();
-    }
-    if (!retries.wait(reply, stop)) {
-      fail_download(api, part.file(), reply);
-    }
-  }
+  HttpRequest request = api.request_for(commit, part.file().path);
+  request.receive = [&](std::uint64_t offset, std::string_view bytes) { progress.add(part.write(offset, bytes)); };
+  receive_until(api, part.file(), std::move(request), [&part] { return part.size(); }, part.file().size, stop);
 }
 
 void download(HubApi& api, const std::string& commit, const BlobDownload& one, DownloadProgress& progress) {
-  const std::unique_ptr<FileLock> held = lock(one);
+  const std::unique_ptr<FileLock> held = lock_in_hub_cache(one.lock, "downloads " + one.file.path);
   if (fs::exists(one.blob)) {  // another program was faster
     progress.add(static_cast<std::int64_t>(one.file.size));
     return;
@@ -212,13 +215,20 @@ void download(HubApi& api, const std::string& commit, const BlobDownload& one, D
     progress.add(-static_cast<std::int64_t>(one.file.size));
     part.remove();
   }
-  fail(
-      "{}: the download is corrupt: its checksum is not {}. Run the same command again; if that does not help, a proxy changes "
-      "it",
-      one.file.path, one.file.etag());
+  fail_checksum(one.file);
 }
 
 }  // namespace
+
+std::unique_ptr<FileLock> lock_in_hub_cache(const fs::path& path, const std::string& activity) {
+  constexpr std::chrono::seconds kUnmentioned(2);
+  make_folder(path.parent_path());
+  if (auto held = FileLock::try_lock(path, kUnmentioned)) {
+    return held;
+  }
+  log_info("waiting for another program that {}", activity);
+  return std::make_unique<FileLock>(path);
+}
 
 void fail_download(HubApi& api, const RepositoryFile& file, const HttpReply& reply) {
   constexpr std::uint64_t kLargestHttpFile = 50'000'000'000;
@@ -231,6 +241,32 @@ void fail_download(HubApi& api, const RepositoryFile& file, const HttpReply& rep
                 file.path);
   }
   api.refuse(reply);
+}
+
+void fail_checksum(const RepositoryFile& file) {
+  fail(
+      "{}: the download is corrupt: its checksum is not {}. Run the same command again; if that does not help, a proxy changes "
+      "it",
+      file.path, file.etag());
+}
+
+DownloadedRange download_range(HubApi& api, const std::string& commit, const RepositoryFile& file, std::uint64_t begin,
+                               std::uint64_t end, const std::stop_token& stop) {
+  DownloadedRange range;
+  range.bytes.reserve(end - begin);
+  const auto position = [&] { return begin + range.bytes.size(); };
+  HttpRequest request = api.request_for(commit, file.path);
+  request.receive = [&](std::uint64_t offset, std::string_view bytes) {
+    if (position() == end) {
+      throw RangeComplete();
+    }
+    range.was_ignored = range.was_ignored || offset < begin;
+    if (offset <= position() && position() - offset < bytes.size()) {
+      range.bytes += bytes.substr(position() - offset, end - position());
+    }
+  };
+  receive_until(api, file, std::move(request), position, end, stop);
+  return range;
 }
 
 void download_quietly(HubApi& api, const std::string& commit, const BlobDownload& one) {

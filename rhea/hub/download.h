@@ -1,6 +1,7 @@
 // Files of a repository into the cache's blobs.
 #pragma once
 
+#include "rhea/core/file_lock.h"
 #include "rhea/hub/api.h"
 
 #include <filesystem>
@@ -17,8 +18,22 @@ struct BlobDownload {
   std::stop_token stop = {};   // ends the download with Stopped
 };
 
+// Takes the lock. If that takes long, says that another program does `activity` ("downloads a.json").
+std::unique_ptr<FileLock> lock_in_hub_cache(const std::filesystem::path& path, const std::string& activity);
+
 // Reports a failed request for a file by throwing Error.
 [[noreturn]] void fail_download(HubApi& api, const RepositoryFile& file, const HttpReply& reply);
+
+[[noreturn]] void fail_checksum(const RepositoryFile& file);
+
+struct DownloadedRange {
+  std::string bytes;
+  bool was_ignored = false;  // the server sent the file from its beginning
+};
+
+// Downloads the bytes [begin, end) of a file, with retries.
+DownloadedRange download_range(HubApi& api, const std::string& commit, const RepositoryFile& file, std::uint64_t begin,
+                               std::uint64_t end, const std::stop_token& stop = {});
 
 // Downloads them one after the other, and says how far it is. Each is complete and has the right checksum, or is absent; what has
 // arrived of it stays beside it (.incomplete), and the next download begins there.

@@ -52,6 +52,10 @@ class HubDataset {
  public:
   explicit HubDataset(const std::string& path);
   HubDataset(const std::string& path, const std::string& commit);  // empty: the path's revision
+  // Returns the patterns of the files that are needed, given the path of the dataset's README.md; none: all files.
+  using PatternsOfCard = std::function<std::vector<std::string>(const std::filesystem::path&)>;
+  // Lists only the folders of these patterns, so files() may lack other files.
+  HubDataset(const std::string& path, const std::string& commit, const PatternsOfCard& patterns_of);
   ~HubDataset();
 
   const std::string& path() const;  // as it was given
@@ -64,6 +68,7 @@ class HubDataset {
   // Afterwards these are on disk.
   void download(const std::vector<std::filesystem::path>& files) const;
   // Return what the hub lists for one of files().
+  const std::string& repository_path(const std::filesystem::path& file) const;
   std::uint64_t size(const std::filesystem::path& file) const;
   const std::string& checksum(const std::filesystem::path& file) const;
   // Returns one of files() if it is in the cache. Otherwise downloads it to `destination` and returns that.
