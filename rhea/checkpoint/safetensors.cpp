@@ -149,6 +149,10 @@ FileRecord write_safetensors(const std::filesystem::path& path, std::vector<Name
   };
   const std::string header = header_of(tensors);
   const std::uint64_t length = header.size();
+  if (length > kMaxHeaderBytes) {
+    fail("{}: a header has at most {} bytes, but these {} tensors need {}", path.string(), kMaxHeaderBytes, tensors.size(),
+         length);
+  }
   write(&length, sizeof length);
   write(header.data(), header.size());
   for (const auto& [name, tensor] : tensors) {

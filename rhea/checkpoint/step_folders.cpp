@@ -1,6 +1,6 @@
 #include "rhea/checkpoint/step_folders.h"
 
-#include "rhea/checkpoint/store.h"
+#include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -18,16 +18,6 @@ namespace fs = std::filesystem;
 
 constexpr std::string_view kPrefix = "step-";
 constexpr std::size_t kMaxListed = 10;
-
-// Why read_checkpoint_index refuses it; empty if it does not.
-std::string refusal(const fs::path& step_folder) {
-  try {
-    read_checkpoint_index(step_folder);
-    return "";
-  } catch (const Error& error) {
-    return error.what();
-  }
-}
 
 }  // namespace
 
@@ -58,7 +48,7 @@ std::vector<std::int64_t> list_steps(const fs::path& folder) {
 
 std::vector<std::int64_t> list_complete_steps(const fs::path& folder) {
   std::vector<std::int64_t> steps = list_steps(folder);
-  std::erase_if(steps, [&](std::int64_t step) { return !refusal(folder / step_folder_name(step)).empty(); });
+  std::erase_if(steps, [&](std::int64_t step) { return !why_incomplete(folder / step_folder_name(step)).empty(); });
   return steps;
 }
 
@@ -98,7 +88,7 @@ fs::path resolve_checkpoint(const fs::path& path, std::string_view folder_name) 
     const std::vector<std::int64_t> steps = list_steps(folder);
     for (auto step = steps.rbegin(); step != steps.rend(); ++step) {
       const fs::path candidate = folder / step_folder_name(*step);
-      const std::string reason = refusal(candidate);
+      const std::string reason = why_incomplete(candidate);
       if (reason.empty()) {
         return candidate;
       }

@@ -1,0 +1,24 @@
+// The reading functions of store.h for a CompactIndex, which is what the library itself uses. All throw Error.
+#pragma once
+
+#include "rhea/checkpoint/compact_index.h"
+#include "rhea/checkpoint/store.h"
+
+namespace rhea {
+
+// Reads index.json, and touches no other file.
+CompactIndex read_compact_index(const std::filesystem::path& step_folder);
+
+// Also checks the size of every file. There are two or more for each writer, so one rank should do it for all.
+CompactIndex read_complete_index(const std::filesystem::path& step_folder);
+
+// Returns the error of read_complete_index(), or an empty string.
+std::string why_incomplete(const std::filesystem::path& step_folder);
+
+// With as many readers as there were writers, each verifies the files of its own rank, which it is about to load.
+void check_files(const std::filesystem::path& step_folder, const CompactIndex& index, int reader = 0, int readers = 1);
+
+// Opens only the files that hold an element of `into`.
+void copy_tensors(const std::filesystem::path& step_folder, const CompactIndex& index, const Snapshot& into);
+
+}  // namespace rhea
