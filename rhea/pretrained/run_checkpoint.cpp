@@ -1,7 +1,7 @@
 #include "rhea/pretrained/run_checkpoint.h"
 
+#include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/step_folders.h"
-#include "rhea/checkpoint/store.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
@@ -18,7 +18,7 @@ namespace fs = std::filesystem;
 class CheckpointWeights : public WeightSource {
  public:
   explicit CheckpointWeights(fs::path checkpoint) : checkpoint_(std::move(checkpoint)) {
-    for (const auto& [name, record] : read_checkpoint_index(checkpoint_).model) {
+    for (const auto& [name, record] : read_complete_index(checkpoint_).model) {
       names_.push_back(name);
     }
   }

@@ -163,19 +163,20 @@ std::shared_ptr<ProcessGroup> Checkpointer::writers(const std::string& name) con
 
 void Checkpointer::restore_from(const TrainingState& state, const fs::path& checkpoint) const {
   const StartingPoint& start = folder_.start();
+  const auto index = folder_.index_of(checkpoint);
   if (start.model_only) {
-    restore_model(state, checkpoint);
+    restore_model(state, checkpoint, *index);
     log_info("started from {} (weights only)", checkpoint.string());
     return;
   }
   try {
-    restore(state, checkpoint, start.exclude);
+    restore(state, checkpoint, *index, start.exclude);
   } catch (const Error&) {
     // A repeated command does not reset the data position again, unless the data has changed again.
     if (!start.exclude.empty() || std::ranges::count(config_.checkpoint.exclude_from_loading, "data") == 0) {
       throw;
     }
-    restore(state, checkpoint, {"data"});
+    restore(state, checkpoint, *index, {"data"});
   }
   log_info("{} from {} after step {}", start.resumes ? "resumed" : "started", checkpoint.string(), state.progress.step);
 }

@@ -1,7 +1,7 @@
 #include "rhea/train/run_folder.h"
 
+#include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/step_folders.h"
-#include "rhea/checkpoint/store.h"
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
@@ -76,7 +76,7 @@ RunFolder::RunFolder(const TrainConfig& config, const World& world, RequireSameM
     throw;
   }
   if (request_.empty() && start_.resumes) {  // what was asked for once is not to be done again later
-    request_ = request_of(read_checkpoint_index(start_.checkpoints.front()).values_json);
+    request_ = request_of(index_of(start_.checkpoints.front())->values_json);
   }
   if (!config.checkpoint.enable) {
     log_warning("checkpoint.enable=false: {}", config.result_name().empty()
@@ -108,6 +108,7 @@ void RunFolder::look_again() {
     const std::vector<std::int64_t> steps = list_steps(checkpoints_);
     newest_ = steps.empty() ? newest_ : std::ranges::max(steps);
     const VerifiedSteps verified = verify_checkpoints(checkpoints_, config_.checkpoint.load_step, world_);
+    indexes_ = verified.indexes;
     std::string choice;  // empty: another replica changed the folder meanwhile
     try {
       start_ = find_start(verified);
@@ -120,14 +121,28 @@ void RunFolder::look_again() {
     if (std::ranges::count(all_gather(world_.group(), choice), choice) != world_.size() || choice.empty()) {
       continue;
     }
-    const bool is_unverified = !start_.resumes && !start_.checkpoints.empty();
-    if (const auto problem = is_unverified ? find_corruption(start_.checkpoints.front(), world_, start_.model_only) : "";
-        !problem.empty()) {
-      fail("{}", problem);
+    if (!start_.resumes && !start_.checkpoints.empty()) {
+      verify_initial_checkpoint();
     }
     return;
   }
   fail("{}: the ranks do not agree on the checkpoint to load. All of them must see the same folder", checkpoints_.string());
+}
+
+void RunFolder::verify_initial_checkpoint() {
+  const fs::path& checkpoint = start_.checkpoints.front();
+  const VerifiedCheckpoint verified = verify_checkpoint(checkpoint, world_, start_.model_only);
+  if (!verified.problem.empty()) {
+    fail("{}", verified.problem);
+  }
+  indexes_[checkpoint] = verified.index;
+}
+
+std::shared_ptr<const CompactIndex> RunFolder::index_of(const fs::path& checkpoint) const {
+  if (const auto found = indexes_.find(checkpoint); found != indexes_.end()) {
+    return found->second;
+  }
+  return std::make_shared<const CompactIndex>(read_compact_index(checkpoint));
 }
 
 RunFolder::~RunFolder() {

@@ -21,6 +21,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -29,6 +30,7 @@
 namespace rhea {
 
 class World;
+struct CompactIndex;
 struct FinetuneConfig;
 struct PretrainConfig;
 struct TrainConfig;
@@ -72,6 +74,9 @@ class RunFolder {
   const StartingPoint& start() const { return start_; }
   bool is_writer() const;  // rank 0, with Access::kWrite
   Access access() const { return access_; }
+  const World& world() const { return world_; }
+  // Returns the index that was verified at the start, for restore(). Reads that of any other checkpoint.
+  std::shared_ptr<const CompactIndex> index_of(const std::filesystem::path& checkpoint) const;
   // Of the run that is starting. Its parts are set as they become known, before Checkpointer::load().
   RunIdentity& identity() { return identity_; }
   // Looks for it again, on all ranks together. Other processes may write into checkpoint.folder too, and delete old checkpoints.
@@ -91,6 +96,7 @@ class RunFolder {
  private:
   void open();
   void lock();
+  void verify_initial_checkpoint();
   void leave_no_trace() const;
   void require_no_other_checkpoints() const;
   std::unique_ptr<TrainConfig> read_config(const std::filesystem::path& config_toml) const;
@@ -119,6 +125,7 @@ class RunFolder {
   bool made_folder_ = false, made_lock_ = false, began_ = false;
   std::unique_ptr<FileLock> lock_;
   StartingPoint start_;
+  std::map<std::filesystem::path, std::shared_ptr<const CompactIndex>> indexes_;  // of the verified checkpoints
   std::int64_t newest_ = -1;  // checkpoint that was there; replica groups that share the folder may have written later ones since
 };
 

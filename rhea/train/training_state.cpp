@@ -1,5 +1,6 @@
 #include "rhea/train/training_state.h"
 
+#include "rhea/checkpoint/reader.h"
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/log.h"
@@ -208,19 +209,24 @@ std::string request_of(const std::string& values_json) {
 }
 
 void restore(const TrainingState& state, const std::filesystem::path& checkpoint, const std::vector<std::string>& exclude) {
+  restore(state, checkpoint, read_compact_index(checkpoint), exclude);
+}
+
+void restore(const TrainingState& state, const std::filesystem::path& checkpoint, const CompactIndex& index,
+             const std::vector<std::string>& exclude) {
   const bool keeps_optimizer = std::find(exclude.begin(), exclude.end(), "optimizer") != exclude.end();
-  CheckpointIndex index = read_checkpoint_index(checkpoint);
+  CompactIndex wanted = index;
   if (state.optimizer.recipe_state().empty()) {  // register_state() restores it later
-    std::erase_if(index.optimizer, [](const auto& entry) { return entry.first.find(kRecipeStateMark) != std::string::npos; });
+    std::erase_if(wanted.optimizer, [](const auto& entry) { return entry.first.find(kRecipeStateMark) != std::string::npos; });
   }
-  if (index.optimizer.empty() && !keeps_optimizer) {
+  if (wanted.optimizer.empty() && !keeps_optimizer) {
     fail(
         "{} holds only a model, no optimizer state. Load it with checkpoint.initial_load_path, or add "
         "checkpoint.exclude_from_loading=optimizer",
         checkpoint.string());
   }
   require_same_base(state, index.values_json, checkpoint.string());
-  copy_tensors(checkpoint, index, gather(state, {}, /*model_only=*/keeps_optimizer));
+  copy_tensors(checkpoint, wanted, gather(state, {}, /*model_only=*/keeps_optimizer));
   with_values(index.values_json, [&](const json& values) { restore_values(state, values, exclude); });
 }
 
@@ -231,13 +237,16 @@ Snapshot gather_part(const TrainingState& state) {
 }
 
 void restore_part(const TrainingState& state, const std::filesystem::path& checkpoint) {
-  const CheckpointIndex index = read_checkpoint_index(checkpoint);
+  const CompactIndex index = read_compact_index(checkpoint);
   copy_tensors(checkpoint, index, gather_part(state));
   with_values(index.values_json, [&](const json& values) { restore_values(state, values, {}); });
 }
 
 void restore_model(const TrainingState& state, const std::filesystem::path& checkpoint) {
-  const CheckpointIndex index = read_checkpoint_index(checkpoint);
+  restore_model(state, checkpoint, read_compact_index(checkpoint));
+}
+
+void restore_model(const TrainingState& state, const std::filesystem::path& checkpoint, const CompactIndex& index) {
   require_same_base(state, index.values_json, checkpoint.string());
   copy_tensors(checkpoint, index, gather(state, {}, /*model_only=*/true));
 }

@@ -10,6 +10,7 @@
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/progress.h"
+#include "rhea/train/run/first_rank.h"
 #include "rhea/train/run_folder.h"
 
 #include <algorithm>
@@ -46,9 +47,9 @@ std::optional<EvalEntry> scores_beside(const fs::path& weights) {
   return scores.empty() ? std::nullopt : std::optional(scores.front());
 }
 
-std::vector<SavedWeights> weights_in_best(const fs::path& folder) {
+std::vector<SavedWeights> weights_in_best(const fs::path& folder, const World& world) {
   std::vector<SavedWeights> found;
-  for (const std::int64_t step : list_complete_steps(folder)) {
+  for (const std::int64_t step : steps_on_first_rank(world, list_complete_steps, folder)) {
     const fs::path path = folder / step_folder_name(step);
     found.push_back({.step = step, .path = path, .scores = scores_beside(path), .place = SavedWeights::Place::kBest});
   }
@@ -139,9 +140,9 @@ FoundSelection BestWeights::find_selection() const {
   if (!keeps_best_) {
     return found;
   }
-  found.weights = weights_in_best(folder_ / kBestName);
+  found.weights = weights_in_best(folder_ / kBestName, parts_.world);
   const fs::path checkpoints = folder_ / training_->checkpoint.folder;
-  for (const std::int64_t step : list_complete_steps(checkpoints)) {
+  for (const std::int64_t step : steps_on_first_rank(parts_.world, list_complete_steps, checkpoints)) {
     found.weights.push_back({.step = step, .path = checkpoints / step_folder_name(step)});
   }
   std::erase_if(found.weights,
@@ -283,7 +284,7 @@ bool BestWeights::resume_selection() {
     return false;
   }
   require_copy_of_results(plan);
-  for (const SavedWeights& weights : weights_in_best(folder_ / kBestName)) {
+  for (const SavedWeights& weights : weights_in_best(folder_ / kBestName, parts_.world)) {
     if (parts_.checkpointer.identity().has_other_data_than(weights.path)) {
       plan.discarded.push_back(weights);
     }

@@ -1,6 +1,6 @@
 #include "rhea/train/plan/plan.h"
 
-#include "rhea/checkpoint/store.h"
+#include "rhea/checkpoint/compact_index.h"
 #include "rhea/config/rules/rules.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/train/memory/memory_check.h"
@@ -93,11 +93,11 @@ void check_resume(const TrainingPlan& plan, const DataLoaders& loaders) {
   if (start.checkpoints.empty() || start.model_only) {
     return;
   }
-  const CheckpointIndex index = read_checkpoint_index(start.checkpoints.front());
+  const auto index = plan.folder().index_of(start.checkpoints.front());
   if (!plan.has(RunFeature::kRestartedData)) {
-    loaders.training().seek(data_position_from_json(nlohmann::json::parse(index.values_json).at("data").dump()));
+    loaders.training().seek(data_position_from_json(nlohmann::json::parse(index->values_json).at("data").dump()));
   }
-  if (start.resumes && plan.config().checkpoint.load_step != index.step) {
+  if (start.resumes && plan.config().checkpoint.load_step != index->step) {
     plan.folder().identity().set_data(loaders.training(), loaders.validation());
     plan.folder().stop_if_complete(start.checkpoints.front(), /*epochs_are_over=*/loaders.training().steps_left() == 0);
   }

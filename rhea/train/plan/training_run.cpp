@@ -1,5 +1,6 @@
 #include "rhea/train/plan/training_run.h"
 
+#include "rhea/checkpoint/reader.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
@@ -32,9 +33,10 @@ StepLosses compute_with_dropout(RunContext& run, std::span<const Microbatch> mic
 }
 
 // Returns false if the checkpoint has no state of that name.
-bool restore_recipe_state(const TrainingState& state, const std::filesystem::path& checkpoint, const std::string& suffix) {
+bool restore_recipe_state(const TrainingState& state, const RunFolder& folder, const std::string& suffix) {
   const auto is_other = [&suffix](const auto& entry) { return !entry.first.ends_with(suffix); };
-  CheckpointIndex index = read_checkpoint_index(checkpoint);
+  const std::filesystem::path& checkpoint = folder.start().checkpoints.front();
+  CompactIndex index = *folder.index_of(checkpoint);
   index.model.clear();
   std::erase_if(index.optimizer, is_other);
   if (index.optimizer.empty()) {
@@ -51,7 +53,8 @@ bool restore_recipe_state(const TrainingState& state, const std::filesystem::pat
 
 TrainingRun::TrainingRun(const TrainingPlan& plan, const DataLoaders& loaders, TrainableModel& model, Optimizer& optimizer,
                          Optimizer* outer_optimizer)
-    : schedule_(build_lr_schedule(plan.config().lr_scheduler, plan.config().training.steps)),
+    : folder_(&plan.folder()),
+      schedule_(build_lr_schedule(plan.config().lr_scheduler, plan.config().training.steps)),
       guard_(build_outlier_guard(plan.config().optimizer)),
       budget_(budget_of(plan.config(), *model, loaders.training())),
       state_{.model = *model,
@@ -132,7 +135,7 @@ void TrainingRun::add_state(const std::string& name, const std::function<TensorM
   });
   require_replicated_state();
   const StartingPoint& start = context_.checkpointer.start();
-  if (!start.checkpoints.empty() && !start.model_only && !restore_recipe_state(state_, start.checkpoints.front(), suffix)) {
+  if (!start.checkpoints.empty() && !start.model_only && !restore_recipe_state(state_, *folder_, suffix)) {
     log_warning("{} has no state {:?}, which starts from its initial values", start.checkpoints.front().string(), name);
   }
 }

@@ -40,6 +40,7 @@ class TrainingRun {
   void add_state(const std::string& name, const std::function<TensorMap()>& read);
   void require_replicated_state();
 
+  const RunFolder* folder_;
   LrSchedule schedule_;
   std::unique_ptr<OutlierGuard> guard_;
   Progress progress_;

@@ -1,4 +1,5 @@
 // Moves the files that a run would overwrite out of its way.
+#include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/train_config.h"
@@ -23,8 +24,10 @@ fs::path RunFolder::unused_name(const fs::path& folder, std::string_view name) {
 
 // Else a later start would take them for the newest.
 void RunFolder::set_aside_steps(std::int64_t step) const {
-  std::vector<std::int64_t> later = list_complete_steps(checkpoints_);
-  std::erase_if(later, [&](std::int64_t other) { return other <= step || other > newest_; });
+  std::vector<std::int64_t> later = list_steps(checkpoints_);
+  std::erase_if(later, [&](std::int64_t other) {
+    return other <= step || other > newest_ || !why_incomplete(checkpoints_ / step_folder_name(other)).empty();
+  });
   if (later.empty()) {
     return;
   }

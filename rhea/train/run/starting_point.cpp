@@ -1,6 +1,6 @@
 // Finds the checkpoint that a run starts from, and tells whether anything is left to do.
+#include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/step_folders.h"
-#include "rhea/checkpoint/store.h"
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
@@ -11,6 +11,7 @@
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/build.h"
+#include "rhea/train/run/first_rank.h"
 #include "rhea/train/run/verify_checkpoints.h"
 #include "rhea/train/run_folder.h"
 #include "rhea/train/training_state.h"
@@ -79,8 +80,21 @@ std::string limit_of(const std::string& reason) {
 }
 
 // Only the last checkpoint of a complete run can lack the optimizer.
-bool has_only_weights(const fs::path& checkpoint) {
-  return read_checkpoint_index(checkpoint).optimizer.empty();
+bool has_only_weights(const CompactIndex& index) {
+  return index.optimizer.empty();
+}
+
+// Resolves checkpoint.initial_load_path on rank 0, because the search looks at every file of a checkpoint.
+fs::path resolve_initial_checkpoint(const CheckpointConfig& config, const World& world) {
+  const std::string& path = config.initial_load_path;
+  const std::string suffix = on_first_rank(world, [&] {
+    try {
+      return resolve_checkpoint(path, config.folder).string().substr(path.size());
+    } catch (const UsageError&) {
+      return std::string();  // every rank throws it below
+    }
+  });
+  return resolve_checkpoint(path + suffix, config.folder);
 }
 
 }  // namespace
@@ -114,8 +128,9 @@ StartingPoint RunFolder::find_start(const VerifiedSteps& verified) const {
     fail_usage("checkpoint.load_step = {}: {} holds no checkpoint", config_.checkpoint.load_step, checkpoints_.string());
   }
   if (is_new) {
+    StartingPoint start = find_initial_start();  // a collective, so no rank may throw before it
     require_no_other_checkpoints();
-    return find_initial_start();
+    return start;
   }
   if (!config_.checkpoint.enable) {
     fail_usage(
@@ -152,7 +167,7 @@ StartingPoint RunFolder::find_own_start(const std::vector<std::int64_t>& steps) 
   require_same_model_(*read_config(newest / "config.toml"), folder_.string(), "choose another job.dump_folder");
   require_same_recipe(newest, config_);
   warn_of_changed_source(newest, config_);
-  const bool is_done = !request_.empty() && request_of(read_checkpoint_index(newest).values_json) == request_;
+  const bool is_done = !request_.empty() && request_of(index_of(newest)->values_json) == request_;
   const bool goes_back = config_.checkpoint.load_step >= 0 && !is_done;
 
   StartingPoint start;
@@ -198,7 +213,7 @@ StartingPoint RunFolder::find_initial_start() const {
   if (path.empty()) {
     return start;
   }
-  const fs::path checkpoint = resolve_checkpoint(path, config_.checkpoint.folder);
+  const fs::path checkpoint = resolve_initial_checkpoint(config_.checkpoint, world_);
   require_same_model_(*read_initial_config(checkpoint), path, "choose that model, or leave out checkpoint.initial_load_path");
   start.checkpoints = {checkpoint};
   start.model_only = config_.checkpoint.initial_load_model_only;
@@ -215,13 +230,15 @@ void RunFolder::select_newest(const std::vector<std::int64_t>& steps, StartingPo
   if (!compares_inputs(newest) || !training_changes(newest, config_, /*inputs_may_move=*/true).empty()) {
     stop_if_complete(newest);
   }
-  const bool is_complete = has_only_weights(newest) && (!may_train_again(newest, config_) || !reason_to_end(newest).empty());
+  const bool is_complete =
+      has_only_weights(*index_of(newest)) && (!may_train_again(newest, config_) || !reason_to_end(newest).empty());
   if (is_complete && !config_.result_name().empty()) {
     start.exclude.emplace_back("optimizer");  // at most the results are left to write
   }
   const bool needs_optimizer = !contains(start.exclude, "optimizer");
   for (const std::int64_t step : steps) {
-    if (const fs::path checkpoint = checkpoints_ / step_folder_name(step); !needs_optimizer || !has_only_weights(checkpoint)) {
+    if (const fs::path checkpoint = checkpoints_ / step_folder_name(step);
+        !needs_optimizer || !has_only_weights(*index_of(checkpoint))) {
       start.checkpoints = {checkpoint};
       return;
     }
@@ -234,14 +251,14 @@ void RunFolder::select_newest(const std::vector<std::int64_t>& steps, StartingPo
 
 // Returns the limit that the run has reached with this checkpoint, if any.
 std::string RunFolder::reason_to_end(const fs::path& checkpoint) const {
-  Progress progress = progress_of(read_checkpoint_index(checkpoint).values_json);
+  Progress progress = progress_of(index_of(checkpoint)->values_json);
   progress.stopped_early = results_.has_stopped_early && !identity_.has_other_data_than(checkpoint) &&
                            results_.has_stopped_early(checkpoint, progress.step);
   return reason_to_stop(progress, build_budget(config_.training));
 }
 
 bool RunFolder::has_results(const fs::path& checkpoint) const {
-  const std::int64_t step = read_checkpoint_index(checkpoint).step;
+  const std::int64_t step = index_of(checkpoint)->step;
   if (identity_.check(RunIdentity::Part::kHeldOut, RunIdentity::of_results(folder_)) == RunIdentity::Check::kFailed) {
     return false;
   }
@@ -277,7 +294,7 @@ void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_ove
     fail_usage(
         "{} holds a finished run of {} steps with other settings ({}). For a new run, choose another folder "
         "(job.dump_folder={}). To train the finished model further, raise {}",
-        folder_.string(), read_checkpoint_index(checkpoint).step, different,
+        folder_.string(), index_of(checkpoint)->step, different,
         unused_name(folder_.parent_path(), folder_.filename().string()).string(), limit_of(reason));
   }
   const bool has_moved_inputs = !training_changes(checkpoint, config_, /*inputs_may_move=*/false).empty();

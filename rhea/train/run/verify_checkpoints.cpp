@@ -1,18 +1,15 @@
 #include "rhea/train/run/verify_checkpoints.h"
 
+#include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/step_folders.h"
-#include "rhea/checkpoint/store.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/distributed/world.h"
-
-#include <fmt/ranges.h>
+#include "rhea/train/run/first_rank.h"
 
 #include <algorithm>
 #include <chrono>
-#include <iterator>
-#include <sstream>
 #include <thread>
 
 namespace rhea {
@@ -20,18 +17,33 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// Returns the steps as rank 0 sees them, newest first.
-std::vector<std::int64_t> steps_on_first_rank(const fs::path& folder, const World& world) {
-  const std::vector<std::int64_t> own = list_steps(folder);
-  std::istringstream text(all_gather(world.group(), fmt::format("{}", fmt::join(own.rbegin(), own.rend(), " "))).front());
-  return {std::istream_iterator<std::int64_t>(text), {}};
+// Only rank 0 learns of a problem; the others then get no index.
+VerifiedCheckpoint broadcast_index(const fs::path& checkpoint, const World& world) {
+  VerifiedCheckpoint found;
+  const std::string text = on_first_rank(world, [&] {
+    try {
+      found.index = std::make_shared<const CompactIndex>(read_complete_index(checkpoint));
+      return to_text(*found.index);  // compact, even if the file is of version 1
+    } catch (const Error& error) {
+      found.problem = error.what();
+      return std::string();
+    }
+  });
+  if (world.rank() > 0 && !text.empty()) {
+    found.index = std::make_shared<const CompactIndex>(parse_compact_index(text, (checkpoint / kIndexName).string()));
+  }
+  return found;
 }
 
-bool has_optimizer_state(const fs::path& checkpoint) {
+std::string find_wrong_checksum(const fs::path& checkpoint, CompactIndex index, const World& world, bool model_only) {
+  if (model_only) {
+    index.optimizer.clear();
+  }
   try {
-    return !read_checkpoint_index(checkpoint).optimizer.empty();
-  } catch (const Error&) {
-    return false;  // another replica has deleted it
+    check_files(checkpoint, index, world.rank(), world.size());
+    return "";
+  } catch (const Error& error) {
+    return error.what();
   }
 }
 
@@ -48,36 +60,35 @@ bool file_appears(const fs::path& folder, const std::string& name) {
 
 }  // namespace
 
-std::string find_corruption(const fs::path& checkpoint, const World& world, bool model_only) {
-  std::string problem;
-  try {
-    CheckpointIndex index = read_checkpoint_index(checkpoint);
-    if (model_only) {
-      index.optimizer.clear();
-    }
-    check_files(checkpoint, index, world.rank(), world.size());
-  } catch (const Error& error) {
-    problem = error.what();
+VerifiedCheckpoint verify_checkpoint(const fs::path& checkpoint, const World& world, bool model_only) {
+  VerifiedCheckpoint verified = broadcast_index(checkpoint, world);
+  if (verified.index != nullptr) {
+    verified.problem = find_wrong_checksum(checkpoint, *verified.index, world, model_only);
   }
   world.wait_for_all();  // a large model takes longer than the timeout of a collective
-  return std::ranges::max(all_gather(world.group(), problem));
+  verified.problem = std::ranges::max(all_gather(world.group(), verified.problem));
+  return verified;
 }
 
 VerifiedSteps verify_checkpoints(const fs::path& folder, std::int64_t load_step, const World& world) {
   VerifiedSteps verified;
   bool can_resume = false;
-  for (const std::int64_t step : steps_on_first_rank(folder, world)) {
+  std::vector<std::int64_t> steps = steps_on_first_rank(world, list_steps, folder);
+  std::ranges::reverse(steps);
+  for (const std::int64_t step : steps) {
     if (can_resume && step != load_step) {
       continue;
     }
     const fs::path checkpoint = folder / step_folder_name(step);
-    if (const std::string problem = find_corruption(checkpoint, world, /*model_only=*/false); !problem.empty()) {
+    const auto [problem, index] = verify_checkpoint(checkpoint, world, /*model_only=*/false);
+    if (!problem.empty()) {
       log_warning("skipping the corrupt checkpoint {}: {}", checkpoint.string(), problem);
       verified.problems.push_back(fmt::format("{} is broken ({})", step_folder_name(step), problem));
       continue;
     }
     verified.intact.push_back(step);
-    can_resume |= all_reduce(world.group(), std::int64_t{has_optimizer_state(checkpoint) ? 1 : 0}, ReduceOp::kMin) != 0;
+    verified.indexes[checkpoint] = index;
+    can_resume |= !index->optimizer.empty();
   }
   return verified;
 }

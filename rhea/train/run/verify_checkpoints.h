@@ -3,19 +3,28 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
 namespace rhea {
 
 class World;
+struct CompactIndex;
 
-// Checks the checksums, each rank a part of the files. Returns what is wrong, or an empty string.
-std::string find_corruption(const std::filesystem::path& checkpoint, const World& world, bool model_only);
+struct VerifiedCheckpoint {
+  std::string problem;                        // empty: it is intact
+  std::shared_ptr<const CompactIndex> index;  // of an intact one
+};
+
+// Rank 0 reads the index, checks the sizes of the files and broadcasts the index. Then each rank verifies some of the checksums.
+VerifiedCheckpoint verify_checkpoint(const std::filesystem::path& checkpoint, const World& world, bool model_only);
 
 struct VerifiedSteps {
-  std::vector<std::int64_t> intact;   // newest first
-  std::vector<std::string> problems;  // one for each corrupt checkpoint
+  std::vector<std::int64_t> intact;                                              // newest first
+  std::vector<std::string> problems;                                             // one for each corrupt checkpoint
+  std::map<std::filesystem::path, std::shared_ptr<const CompactIndex>> indexes;  // of the intact ones
 };
 
 // Verifies the checkpoints of a folder from the newest down to the first that can be resumed, and `load_step` if it is there.
