@@ -24,6 +24,7 @@
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/build.h"
 #include "rhea/train/builders/dataset.h"
+#include "rhea/train/run/first_rank.h"
 #include "rhea/train/run/protect_inputs.h"
 #include "rhea/train/run_folder.h"
 
@@ -238,7 +239,7 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
   }
   Provenance provenance = identify_base(config.model.path, base);
   if (folder.access() == RunFolder::Access::kWrite || !folder.start().checkpoints.empty()) {
-    provenance.base_fingerprint = weights_fingerprint(base, /*with_adapter=*/true);
+    provenance.base_fingerprint = on_first_rank(folder.world(), [&] { return weights_fingerprint(base, /*with_adapter=*/true); });
   }
   provenance.data_fingerprint = fmt::format("{:016x}", hash_of_tokens(dataset.corpora));
   provenance.quantization = config.adapter.is_none() ? "" : base.quantization;

@@ -7,7 +7,7 @@
 #include "rhea/finetune/chat_tokens.h"
 #include "rhea/finetune/finetuned_model.h"
 #include "rhea/parallel/frozen_weights.h"
-#include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/quantization/fake_quantization.h"
 #include "rhea/train/build.h"
@@ -43,7 +43,9 @@ PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const Wo
   } else {
     load_frozen_weights(model, base, device);
   }
-  load_adapter(model, base);  // an existing adapter is trained further
+  load_adapter(model, base, /*verifies_base=*/world.rank() == 0);  // an existing adapter is trained further
+  // Reading a large base takes some ranks longer than the timeout of a collective.
+  world.wait_for_all();
   check_memory(config, model, world);
   const TensorTypes qat_types =
       plan.qat_type.empty() ? TensorTypes() : gguf_tensor_types(base, gguf_file_type(plan.qat_type).type);

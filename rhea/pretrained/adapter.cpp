@@ -112,13 +112,17 @@ std::unique_ptr<Model> load_model(const Pretrained& source, at::ScalarType dtype
 }
 
 void load_adapter(Model& model, const Pretrained& source) {
+  load_adapter(model, source, /*verifies_base=*/true);
+}
+
+void load_adapter(Model& model, const Pretrained& source, bool verifies_base) {
   if (source.adapter.empty()) {
     return;
   }
   if (fs::exists(source.adapter / kIndexName)) {
-    return load_checkpoint_adapter(model, source.adapter);
+    return load_checkpoint_adapter(model, source.adapter, verifies_base);
   }
-  if (const auto provenance = read_provenance(source.adapter)) {
+  if (const auto provenance = read_provenance(source.adapter); provenance && verifies_base) {
     require_recorded_base(*provenance, source.adapter, source.base, weights_fingerprint(source, /*with_adapter=*/false));
   }
   const Family& family = family_of_adapter(model, source);

@@ -1,7 +1,7 @@
 #include "rhea/pretrained/finetune_run.h"
 
+#include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/step_folders.h"
-#include "rhea/checkpoint/store.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/json_view.h"
@@ -30,7 +30,7 @@ std::string current_model_path(const fs::path& checkpoint) {
 }
 
 Pretrained open_finetune_checkpoint(const fs::path& checkpoint) {
-  CheckpointIndex text_files = read_checkpoint_index(checkpoint);  // tensors are verified when they are read
+  CompactIndex text_files = read_complete_index(checkpoint);  // tensors are verified when they are read
   text_files.model.clear();
   text_files.optimizer.clear();
   check_files(checkpoint, text_files);
@@ -181,16 +181,18 @@ void add_configured_lora(Model& model, const LoraConfig& lora, std::uint64_t see
            seed);
 }
 
-void load_checkpoint_adapter(Model& model, const fs::path& checkpoint) {
+void load_checkpoint_adapter(Model& model, const fs::path& checkpoint, bool verifies_base) {
   const Pretrained start = open_starting_model(checkpoint, current_model_path(checkpoint));
-  require_starting_model(checkpoint, start);
+  if (verifies_base) {
+    require_starting_model(checkpoint, start);
+  }
   if (start.adapter.empty()) {
     add_configured_lora(model, read_finetune_config(checkpoint).adapter, /*seed=*/0);
   } else {
-    load_adapter(model, start);
+    load_adapter(model, start, verifies_base);
   }
   const auto provenance = read_provenance(checkpoint);
-  if (!provenance && read_checkpoint_index(checkpoint).values_json.find(frozen_fingerprint(model)) == std::string::npos) {
+  if (!provenance && read_compact_index(checkpoint).values_json.find(frozen_fingerprint(model)) == std::string::npos) {
     fail("{} belongs to another model: the weights of {} have changed since it was trained", checkpoint.string(), start.name);
   }
   for (Parameter* matrix : token_matrices(model)) {
