@@ -37,6 +37,18 @@ TEST(Checkpoint, HoldsTheTokenizerBesideTheModel) {
   EXPECT_FALSE(read_checkpoint_index(folder / "step-3").optimizer.empty());
 }
 
+TEST(Checkpoint, IsNotWrittenIfItCouldNotBeRead) {
+  const testing::TemporaryFolder folder;
+  std::vector<Snapshot> snapshots(3, snapshot_of(1));
+  snapshots[0].values_json = R"({"loss": NaN})";
+  snapshots[1].sharded["weight"] = {.first = 0, .all = 8};
+  snapshots[2].files[kIndexName] = "{}";
+  for (const Snapshot& snapshot : snapshots) {
+    EXPECT_THROW(write_checkpoint(folder.path(), 3, snapshot), Error);
+    EXPECT_TRUE(fs::is_empty(folder.path()));
+  }
+}
+
 // Written by several ranks, for example.
 TEST(Checkpoint, PutsTheSlicesOfATensorTogether) {
   const testing::TemporaryFolder folder;
