@@ -113,7 +113,7 @@ void DatasetConfig::declare(KeyTable& keys) {
   keys.add("streaming", &streaming,
            "pre-training: fetch and tokenize the files while training, a window at a time, instead of all before the first step");
   keys.add("streaming_window_mb", &streaming_window_mb,
-           "streaming: MB of files, as stored, whose documents are shuffled together; a window has at least one file, and the "
+           "streaming: MB of files, as stored, whose documents are shuffled together; the "
            "cache holds the tokens of four",
            between(1, 1 << 20));
   keys.add("prefetch", &prefetch, "steps of data to prepare in advance; a larger number hides a slow disk but takes memory",

@@ -163,13 +163,14 @@ std::shared_ptr<ProcessGroup> Checkpointer::writers(const std::string& name) con
 
 void Checkpointer::restore_from(const TrainingState& state, const fs::path& checkpoint) const {
   const StartingPoint& start = folder_.start();
+  const auto index = folder_.index_of(checkpoint);
   if (start.model_only) {
-    restore_model(state, checkpoint);
+    restore_model(state, checkpoint, *index);
     log_info("started from {} (weights only)", checkpoint.string());
     return;
   }
   const bool may_restart_data = std::ranges::count(config_.checkpoint.exclude_from_loading, "data") > 0;
-  restore(state, checkpoint, may_restart_data ? folder_.seek(state.loader) : start.exclude);
+  restore(state, checkpoint, *index, may_restart_data ? folder_.seek(state.loader) : start.exclude);
   log_info("{} from {} after step {}", start.resumes ? "resumed" : "started", checkpoint.string(), state.progress.step);
 }
 

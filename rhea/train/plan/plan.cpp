@@ -1,6 +1,6 @@
 #include "rhea/train/plan/plan.h"
 
-#include "rhea/checkpoint/store.h"
+#include "rhea/checkpoint/compact_index.h"
 #include "rhea/config/rules/rules.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/unfinished_status.h"
@@ -100,7 +100,7 @@ void check_resume(const TrainingPlan& plan, const DataLoaders& loaders) {
   if (!plan.config().base_model().empty()) {
     plan.folder().identity().set_data(loaders.training(), loaders.validation());
   }
-  plan.folder().require_work(progress_of(read_checkpoint_index(start.checkpoints.front()).values_json), loaders.training());
+  plan.folder().require_work(progress_of(plan.folder().index_of(start.checkpoints.front())->values_json), loaders.training());
 }
 
 }  // namespace rhea
