@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/host_name.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
 
@@ -25,12 +26,6 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::string_view kUnfinished = ".tmp-", kReplaced = ".replaced";
-
-std::string host_name() {
-  std::array<char, HOST_NAME_MAX + 1> name{};
-  gethostname(name.data(), name.size() - 1);
-  return name.data();
-}
 
 // Nothing in it has changed for an hour, by the file system's clock: those of the hosts may differ.
 bool is_abandoned(const fs::path& unfinished) {

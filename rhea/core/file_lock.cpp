@@ -1,6 +1,7 @@
 #include "rhea/core/file_lock.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/host_name.h"
 #include "rhea/core/lease_lock.h"
 #include "rhea/core/stop_signal.h"
 
@@ -49,10 +50,8 @@ struct LeaseHolder {
 };
 
 LeaseHolder this_lease_holder() {
-  std::array<char, 256> host{};
-  gethostname(host.data(), host.size() - 1);
   std::error_code ignored;
-  return {fmt::format("{}/{}", host.data(), fs::read_symlink("/proc/self/ns/pid", ignored).string()), getpid()};
+  return {fmt::format("{}/{}", host_name(), fs::read_symlink("/proc/self/ns/pid", ignored).string()), getpid()};
 }
 
 LeaseHolder read_lease_holder(const fs::path& lease) {

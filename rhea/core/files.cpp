@@ -1,6 +1,7 @@
 #include "rhea/core/files.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/host_name.h"
 
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -67,7 +68,7 @@ void check_fits_into_memory(std::uint64_t size, const fs::path& path) {
 fs::path temporary_beside(const fs::path& path) {
   static std::atomic<unsigned> calls = 0;
   fs::path beside = path;
-  beside += fmt::format(".tmp-{}-{}", getpid(), calls++);
+  beside += fmt::format(".tmp-{}-{}-{}", host_name(), getpid(), calls++);  // containers have equal pids
   return beside;
 }
 

@@ -2,6 +2,7 @@
 
 #include "rhea/core/descriptor_limit.h"
 #include "rhea/core/error.h"
+#include "rhea/core/host_name.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/text.h"
@@ -97,12 +98,6 @@ int master_port(int size) {
     fail_usage("environment: MASTER_PORT={}: expected a port from 1 to 65535", port);
   }
   return port;
-}
-
-std::string host_name() {
-  char name[256] = "";
-  gethostname(name, sizeof name - 1);
-  return name;
 }
 
 void prepare_device(at::Device device, int ranks_on_same_cores) {

@@ -6,6 +6,7 @@
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/host_name.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/unfinished_status.h"
@@ -45,9 +46,7 @@ std::string holder(const fs::path& lock) {
 }
 
 std::string own_name() {
-  std::string host(256, '\0');
-  gethostname(host.data(), host.size() - 1);
-  return fmt::format("process {} on {}", getpid(), host.c_str());
+  return fmt::format("process {} on {}", getpid(), host_name());
 }
 
 }  // namespace
