@@ -21,7 +21,8 @@ std::size_t read_json_lines(const std::filesystem::path& path, const Visit& visi
     const std::string place = fmt::format("{}:{}", path.string(), ++number);
     line += lines.eof() ? "" : "\n";
     try {
-      visit(parser.parse(place, line), line);
+      const JsonView json = parser.parse(place, line);  // which may reallocate the line
+      visit(json, line);
     } catch (const Error& error) {
       if (!lines.eof()) {
         skip(number, error);

@@ -124,12 +124,12 @@ def a_full_finetune_saves_the_matrices_that_it_trained(folder):
 def impossible_settings_are_rejected(folder):
     cases = {
         "needs stochastic rounding": [BF16, "optimizer.name=Muon"],
-        "float16's loss scaling": [BF16, "training.mixed_precision_param=float16"],
+        "loss scaling needs fp32": [BF16, "training.mixed_precision_param=float16"],
     }
     for words, settings in cases.items():
         require_error(pretrain(folder, *settings, check=False), words)
     cut = pretrain(folder, EIGHT_BITS, "parallelism.tensor_parallel_degree=2", ranks=2, check=False)
-    require_error(cut, "tensor parallelism would cut")
+    require_error(cut, "tensor parallelism that would cut")
     require_error(tiny_base.finetune(tiny_base.prepare(folder), BF16, check=False), "adapter.kind=none")
 
 

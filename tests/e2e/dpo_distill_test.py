@@ -134,7 +134,7 @@ def unusable_pairs_are_counted(folder):
     require(counts.format(2) + "; 1 truncated" in shown and "-- rejected" in shown, shown)
     log = rhea("dpo", *options).stderr
     require(counts.format(2) in log and "reference log-probs of 64 sequences" in log, log)
-    log = rhea("validate", "dpo.loss=ipo", *options, "dataset.overlong=drop").stderr
+    log = rhea("validate", "dpo.loss=ipo", *options, "dataset.overlong=drop", f"job.dump_folder={folder}/new").stderr
     require(counts.format(3) in log and "truncated" not in log, log)
     require_error(train("dpo", folder, "short", "training.seq_len=16", check=False), "no pair is left")
 
@@ -276,7 +276,7 @@ def wrong_use_is_rejected(folder):
         ("dpo", f"checkpoint.initial_load_path={folder}/used", "would not change DPO's reference model"),
         ("distill", "distill.teacher=", "distill.teacher is not set"),
         ("distill", f"distill.teacher={folder}/foreign", 'token 6 is "<|other|>" for the teacher and "<|unused_3|>"'),
-        ("distill", "parallelism.pipeline_parallel_degree=2", "does not support"),
+        ("distill", "parallelism.pipeline_parallel_degree=2", "rhea distill cannot be used with"),
         ("distill", "dataset.format=preference", "use rhea dpo"),
         ("distill", f"job.dump_folder={folder}/used", "holds a run of the dpo recipe"),
     ]:

@@ -218,4 +218,4 @@ def what_would_go_wrong_is_refused(folder):
     refused("model.path is not set", model__path="")
     refused("no layer is named", adapter__targets="wx", job__dump_folder=f"{folder}/new")
     refused("at most 512 tokens", training__seq_len=1024, job__dump_folder=f"{folder}/new")
-    refused("leave out adapter.dropout", adapter__kind="none", adapter__dropout=0.1, job__dump_folder=f"{folder}/new")
+    refused("cannot be used with adapter.dropout", adapter__kind="none", adapter__dropout=0.1, job__dump_folder=f"{folder}/new")

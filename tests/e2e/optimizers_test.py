@@ -73,4 +73,4 @@ def loraplus_scales_the_first_step_of_lora_b(folder):
         factor = 4 if name.endswith(".lora_B") else 1
         require(any(values) and np.array_equal(np.multiply(values, factor), found[4][name]), f"{name} is not scaled by {factor}")
     result = tiny_base.finetune(folder, "adapter.kind=none", "optimizer.loraplus_lr_ratio=4", check=False)
-    tiny_base.require_error(result, "needs adapter.kind=lora")
+    tiny_base.require_error(result, "has no adapter")

@@ -264,7 +264,7 @@ def check_pipeline(recipe):
     for option in "layers_per_stage=1", "first_stage_less_layers=9", "last_stage_less_layers=9":
         recipe.tested.add(f"parallelism.pipeline_parallel_{key_of(option)}")
         result, _ = recipe.run(*PIPELINE.split(), f"parallelism.pipeline_parallel_{option}")
-        reasons = " stages", "torchft", "rhea distill", "with grpo"
+        reasons = " stages", "torchft", "rhea distill", "rhea grpo"
         require(result.returncode == 2 and any(reason in result.stderr for reason in reasons), result.stderr)
     recipe.expect("parallelism.pipeline_parallel_schedule=GPipe", lambda result, _: "have no effect" in result.stderr)
     if recipe.name in FINETUNING:

@@ -127,16 +127,15 @@ def unchanged_settings_keep_the_history(folder):
 
 
 def train_one_label_then_the_other(root, *overrides, run):
-    first = [f"dataset.path={root}/long.csv", "eval.kind=labels", "eval.freq=24", "training.steps=24"]
-    then = [f"dataset.path={root}/train.csv", "checkpoint.exclude_from_loading=data", "training.steps=48"]
-    rhea("resume", train(root, *first, *overrides, run=run), *then)
+    write_answers(root / "both.csv", ["not by a wide margin"] * 24 * 4 + ["yes"] * 24 * 4)
+    data = [f"dataset.path={root}/both.csv", "dataset.shuffle=false", "dataset.packing=none", "training.global_batch_size=4"]
+    train(root, *data, "training.local_batch_size=4", "eval.kind=labels", "eval.freq=24", "training.steps=48", *overrides, run=run)
     return root / run
 
 
 def a_changed_metric_selects_by_the_new_one(folder):
     """The long label has most of the tokens, and so decides the loss. "yes" has most of the examples."""
     root, long_label = prepare_answers(folder), "not by a wide margin"
-    write_answers(root / "long.csv", [long_label] * 24)
     write_answers(root / "test.csv", ["yes", "yes", long_label] * 3, question="Was {} fine?")
     last = tensors(train_one_label_then_the_other(root, run="last") / "adapter")
     run = train_one_label_then_the_other(root, "eval.keep_best=true", "eval.metric=loss", run="run")
@@ -149,7 +148,6 @@ def a_changed_metric_selects_by_the_new_one(folder):
 
 def the_best_by_an_earlier_metric_wins_again(folder):
     root, long_label = prepare_answers(folder), "not by a wide margin"
-    write_answers(root / "long.csv", [long_label] * 24)
     write_answers(root / "test.csv", ["yes", "yes", long_label] * 3, question="Was {} fine?")
     run = train_one_label_then_the_other(root, "eval.keep_best=true", "eval.metric=loss", run="run")
     by_loss = tensors(run / "adapter")

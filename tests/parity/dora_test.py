@@ -137,7 +137,7 @@ def a_dora_run_resumes_and_splits(folder):
             f"job.dump_folder={root}/tensor",
             check=False,
         ),
-        "DoRA cannot be used",
+        "dora cannot be used",
     )
     require(np.allclose(list(losses(root / "run").values()), list(losses(root / "ranks").values()), rtol=1e-4), "two ranks")
     finetune(root, f"job.dump_folder={root}/lora")

@@ -159,7 +159,7 @@ def errors_are_exceptions_with_the_programs_message(folder):
 
     raises(rhea_llm.ConfigError, "optimizer.lr", train(learning_rate=1e-3))
     raises(rhea_llm.ConfigError, 'did you mean "steps"', train(training={"stpes": 3}))
-    raises(rhea_llm.RheaError, "nothing.csv", train(folder / "nothing.csv"))
+    raises(rhea_llm.RheaError, "nothing.csv", train(folder / "nothing.csv", training={"seq_len": 64}))
     raises(TypeError, "dataset.path is given twice", train(dataset={"path": "other"}))
     raises(TypeError, "pass one", train(datasets.DatasetDict(train=datasets.Dataset.from_list([{"text": "a"}]))))
     raises(TypeError, "record 1", train([{"text": "a"}, 7]))

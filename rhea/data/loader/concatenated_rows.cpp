@@ -45,8 +45,11 @@ class ConcatenatedRows : public RowSource {
     const bool possible = place.epoch >= 0 && (options_.epochs == 0 || place.epoch < options_.epochs) && place.document >= 0 &&
                           place.document < documents && place.token >= 0 && place.served >= 0;
     if (!possible && !at_end) {
-      fail("data position: epoch {}, document {}, token {} does not exist; the data has {} documents{}", place.epoch,
-           place.document, place.token, documents, options_.epochs > 0 ? fmt::format(" and {} epochs", options_.epochs) : "");
+      fail_usage("data position: epoch {}, document {}, token {} does not exist; the data has {} documents{}", place.epoch,
+                 place.document, place.token, documents,
+                 options_.epochs > 0
+                     ? fmt::format(" and {} epochs. If the run is beyond dataset.epochs, raise that", options_.epochs)
+                     : "");
     }
     if (possible) {
       measure(place.epoch);

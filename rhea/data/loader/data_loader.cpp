@@ -335,12 +335,6 @@ void DataLoader::seek(DataPosition position) {
         what_differs(position.stream, position_.stream), what_differs(position_.stream, position.stream));
   }
   const std::vector<RowPlace> places = places_of(position);
-  const RowPlace& first = places.front();
-  const std::int64_t begun = first.epoch + (first.document > 0 || first.token > 0 || first.served > 0 ? 1 : 0);
-  if (places.size() == 1 && options_.epochs > 0 && begun > options_.epochs) {
-    fail_usage("the run has reached epoch {}, beyond dataset.epochs = {}. Raise it, or choose another job.dump_folder", begun,
-               options_.epochs);
-  }
   // Rows of an epoch that were served in shuffled order cannot be cut otherwise afterwards.
   const bool mid_epoch = std::any_of(places.begin(), places.end(), [](const RowPlace& place) { return place.served > 0; });
   if (mid_epoch && position.seq_len != options_.seq_len) {

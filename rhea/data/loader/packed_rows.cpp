@@ -65,9 +65,11 @@ class PackedRows : public RowSource {
     }
     const bool there = possible && window_.epoch == place.epoch && std::cmp_less(place.token, window_.rows.size());
     if (!there && !at_end) {
-      fail("data position: epoch {}, document {}, sequence {} does not exist; the data has {} documents{}", place.epoch,
-           place.document, place.token, documents_.num_places(),
-           options_.epochs > 0 ? fmt::format(" and {} epochs", options_.epochs) : "");
+      fail_usage("data position: epoch {}, document {}, sequence {} does not exist; the data has {} documents{}", place.epoch,
+                 place.document, place.token, documents_.num_places(),
+                 options_.epochs > 0
+                     ? fmt::format(" and {} epochs. If the run is beyond dataset.epochs, raise that", options_.epochs)
+                     : "");
     }
     row_ = place.token;
   }
