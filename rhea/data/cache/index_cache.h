@@ -48,8 +48,8 @@ class IndexCache {
   // Does the same for an 8-byte number, or a struct of such numbers.
   template <class Compute>
   [[nodiscard]] auto value(std::string_view name, const Compute& compute) const {
-    using Value = decltype(compute());
-    using Words = std::array<std::int64_t, sizeof(Value) / 8>;
+    using Computed = decltype(compute());
+    using Words = std::array<std::int64_t, sizeof(Computed) / 8>;
     const IndexArray stored = array(name, [&compute] {
       const auto computed = std::bit_cast<Words>(compute());
       return std::vector<std::int64_t>(computed.begin(), computed.end());
@@ -58,7 +58,7 @@ class IndexCache {
     for (std::int64_t i = 0; i < std::ssize(words); ++i) {
       words[i] = stored[i];
     }
-    return std::bit_cast<Value>(words);
+    return std::bit_cast<Computed>(words);
   }
 
   // Builds a result for a later array(), unless it exists or another process is building it. Ignores failures, which array()
