@@ -30,8 +30,8 @@ void pretrain(const DilocoConfig& given) {
   const World world = build_world(given);
   const DilocoConfig config = for_this_group(given, world.size());
   const PretrainPlan plan(config, world);
-  ReplicaMesh replica_mesh(world, plan.mesh());                       // the ranks of the current quorum
-  const DataLoaders loaders(plan, BatchDimInfo{}, plan.batch_dim());  // each quorum divides the global batch anew
+  ReplicaMesh replica_mesh(world, plan.mesh(), ReplicaTopology::kHierarchical);  // the ranks of the current quorum
+  const DataLoaders loaders(plan, BatchDimInfo{}, plan.batch_dim());             // each quorum divides the global batch anew
   TrainableModel model = build_model(plan, replica_mesh.groups());
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
   LocalWeights weights(*model, config);  // this group's, beside the global parameters

@@ -10,7 +10,7 @@ import subprocess
 import time
 import urllib.request
 
-from program import BIN, require, tensors, tiny
+from program import BIN, free_port, require, tensors, tiny
 
 LIMIT = 120
 LONG = os.environ.get("RHEA_LONG") == "1"  # repeat every failure many times
@@ -27,6 +27,12 @@ def start_lighthouse(log, *options, prefix=()):
         require(process.poll() is None, pathlib.Path(log).read_text())
         time.sleep(0.005)
     return process, found[1]
+
+
+def rank_environments(ranks):
+    """Returns the variables of each rank of one replica that starts without a launcher."""
+    shared = {"WORLD_SIZE": str(ranks), "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": str(free_port())}
+    return [{"RANK": str(rank), "LOCAL_RANK": str(rank), **shared} for rank in range(ranks)]
 
 
 class Job:

@@ -2,10 +2,11 @@
 
 import os
 import signal
+import subprocess
 
 import pytest
-from program import LONG, losses, repeats, rhea, tiny
-from replica_job import Job
+from program import BIN, LONG, free_port, losses, repeats, rhea, tiny
+from replica_job import LIMIT, Job, rank_environments
 
 pytestmark = pytest.mark.scalable
 
@@ -18,12 +19,19 @@ LAYOUTS = {
 }
 
 
-@pytest.mark.parametrize("layout", LAYOUTS if LONG else ["ddp"])
-def test_losses_are_those_of_one_process(folder, layout):
+class FlatJob(Job):
+    recipe = BIN / "ead3562-pretrain_fault_tolerant"
+
+
+ALL_CASES = [(kind, layout) for kind in (Job, FlatJob) for layout in LAYOUTS]
+
+
+@pytest.mark.parametrize(("kind", "layout"), ALL_CASES if LONG else [(Job, "ddp"), (FlatJob, "fsdp")])
+def test_losses_are_those_of_one_process(folder, kind, layout):
     # Six microbatches do not divide among four ranks. DDP reduces embeddings of this size during backward, with padded rows.
     settings = {"training__global_batch_size": 12, "optimizer__lr": 2e-4, "lr_scheduler__total_steps": 10**6}
     settings["model__vocab_size"] = 2050
-    job = Job(folder, "job", 2, ranks=2, min_replicas=2, **settings, **LAYOUTS[layout])
+    job = kind(folder, "job", 2, ranks=2, min_replicas=2, **settings, **LAYOUTS[layout])
     job.wait_for_steps()
     for kill in range(repeats(1, 4)):
         job.kill_one_rank(kill % 2)
@@ -44,4 +52,26 @@ def test_one_suspended_rank_does_not_end_the_other_replica(folder):
     job.wait_for_steps()
     os.kill(job.ranks(0)[1], signal.SIGSTOP)
     job.wait_for_steps([1])
+    job.end()
+
+
+def test_the_default_mesh_holds_all_ranks_in_replica_order():
+    port = str(free_port())
+    ranks = [
+        subprocess.Popen([BIN / "replica_mesh_runner", replica, port], env=os.environ | own, stdout=subprocess.PIPE, text=True)
+        for replica in "01"
+        for own in rank_environments(2)
+    ]
+    for rank, process in enumerate(ranks):
+        group = f"rank {rank} of 4, sum 4, recv {(rank - 1) % 4}, all_to_all [0, 1, 2, 3]"
+        assert process.communicate(timeout=LIMIT)[0].splitlines() == ["met 4: 0.0 0.1 1.0 1.1", "alone 2", group, group]
+        assert process.returncode == 0
+
+
+def test_another_topology_is_refused(folder):
+    job = Job(folder, "job", 2, ranks=2, min_replicas=2, started=1)
+    job.recipe = FlatJob.recipe
+    job.processes.append(job.start(1))
+    assert job.processes[1].wait(LIMIT) == 2
+    assert "replica topology" in job.log(1)
     job.end()

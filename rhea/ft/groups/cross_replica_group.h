@@ -1,4 +1,4 @@
-// The process group of one rank and its counterparts in the other replicas of a quorum.
+// The process group that a quorum connects: all ranks, or one rank and its counterparts in the other replicas.
 //
 // The ranks of a replica notice a lost replica at different points of a step. If they threw there, they would leave collectives
 // among themselves unmatched, and need new NCCL communicators. So this group can defer the error: its collectives then do

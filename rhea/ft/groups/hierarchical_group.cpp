@@ -42,7 +42,7 @@ std::vector<at::Tensor> own_shards(std::vector<at::Tensor> tensors, const Proces
 
 ProcessGroup& HierarchicalGroup::only_level() const {
   if (!has_one_level()) {
-    fail("replicas of several ranks do not support all_to_all(), send() and recv() between replicas");
+    fail("all_to_all(), send() and recv() between replicas of several ranks need ReplicaTopology::kFlat");
   }
   return outer_->size() == 1 ? *inner_ : *outer_;
 }

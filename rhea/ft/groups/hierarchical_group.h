@@ -13,8 +13,11 @@ class HierarchicalGroup final : public ProcessGroup {
  public:
   explicit HierarchicalGroup(ProcessGroup& inner) : inner_(&inner) {}
 
-  // Null leaves the inner group alone. No collective may be pending.
-  void set_outer(ProcessGroup* outer) { outer_ = outer != nullptr ? outer : no_outer_.get(); }
+  // Without `outer`, this group only forwards to `inner`. No collective may be pending.
+  void set_levels(ProcessGroup& inner, ProcessGroup* outer = nullptr) {
+    inner_ = &inner;
+    outer_ = outer != nullptr ? outer : no_outer_.get();
+  }
 
   [[nodiscard]] int rank() const override { return (inner_->rank() * outer_->size()) + outer_->rank(); }
   [[nodiscard]] int size() const override { return inner_->size() * outer_->size(); }

@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/distributed/pulse.h"
 #include "rhea/ft/replicas/run_while_living.h"
+#include "rhea/parallel/layout.h"
 
 #include <torch/csrc/distributed/c10d/PrefixStore.hpp>
 
@@ -20,16 +21,25 @@ std::shared_ptr<c10d::Store> with_prefix(const std::string& prefix, c10d::Store&
   return {prefixed.get(), [prefixed](c10d::Store* /*store*/) {}};
 }
 
+Mesh connect_mesh(const Ranks& ranks, const MeetingPlace& place) {
+  if (ranks.size() < place.size) {
+    return {ranks, {{std::string(kCounterpartDim), ranks.size()}}};
+  }
+  Mesh mesh(ranks, place.dims);
+  parallel_groups(ranks.group(), mesh);  // connects them now, while a lost peer is noticed
+  return mesh;
+}
+
 // Publishes the peer watch as soon as it exists, since the rest may block for a long time.
-std::unique_ptr<MetRanks> connect(const MeetingPlace& place, int ranks_per_replica, std::chrono::seconds timeout,
+std::unique_ptr<MetRanks> connect(const MeetingPlace& place, int stride, std::chrono::seconds timeout,
                                   std::promise<std::weak_ptr<PeerWatch>>& watch) {
   const auto store = connect_store(place.store.host, place.store.port, place.prefix, timeout);
   GlooOptions gloo = place.gloo;
   gloo.watch = connect_peer_watch(*store, place.rank, place.size, gloo, timeout);
   watch.set_value(gloo.watch);
   const Pulse pulse(*gloo.watch, std::chrono::seconds(1));
-  const auto own_keys = with_prefix(fmt::format("rank-{}", place.rank % ranks_per_replica), *store);
-  Ranks ranks(own_keys, place.rank / ranks_per_replica, place.size / ranks_per_replica, gloo, timeout);
+  const auto own_keys = with_prefix(fmt::format("rank-{}", place.rank % stride), *store);
+  Ranks ranks(own_keys, place.rank / stride, place.size / stride, gloo, timeout);
   std::string shape;
   for (const MeshDim& dim : place.dims) {
     shape += fmt::format(" {}={}", dim.name, dim.size);
@@ -42,7 +52,7 @@ std::unique_ptr<MetRanks> connect(const MeetingPlace& place, int ranks_per_repli
     }
     said.resize(said.size() - shape.size());
   }
-  Mesh mesh(ranks, {{std::string(kReplicaDim), ranks.size()}});
+  Mesh mesh = connect_mesh(ranks, place);
   return std::make_unique<MetRanks>(std::move(ranks), std::move(mesh), std::move(addresses));
 }
 
@@ -64,11 +74,16 @@ void require_responsive(const std::shared_future<std::weak_ptr<PeerWatch>>& publ
 
 }  // namespace
 
-std::unique_ptr<MetRanks> meet_ranks(const MeetingPlace& place, const std::function<void()>& require_living,
-                                     int ranks_per_replica, std::chrono::seconds timeout) {
-  if (place.size == ranks_per_replica) {
+std::unique_ptr<MetRanks> meet_ranks(const MeetingPlace& place, const std::function<void()>& require_living) {
+  constexpr std::chrono::seconds kTimeout{5};
+  return meet_counterparts(place, require_living, /*stride=*/1, kTimeout);
+}
+
+std::unique_ptr<MetRanks> meet_counterparts(const MeetingPlace& place, const std::function<void()>& require_living, int stride,
+                                            std::chrono::seconds timeout) {
+  if (place.size == stride) {
     const Ranks alone;
-    return std::make_unique<MetRanks>(alone, Mesh(alone, {}), std::vector{place.address});
+    return std::make_unique<MetRanks>(alone, connect_mesh(alone, place), std::vector{place.address});
   }
   std::promise<std::weak_ptr<PeerWatch>> watch;
   const auto published = watch.get_future().share();
@@ -77,7 +92,7 @@ std::unique_ptr<MetRanks> meet_ranks(const MeetingPlace& place, const std::funct
     require_living();
     require_responsive(published, deadline);
   };
-  auto meet = [=, watch = std::move(watch)]() mutable { return connect(place, ranks_per_replica, timeout, watch); };
+  auto meet = [=, watch = std::move(watch)]() mutable { return connect(place, stride, timeout, watch); };
   return run_while_living(std::move(meet), check_peers);
 }
 

@@ -12,9 +12,10 @@
 
 namespace rhea {
 
-inline constexpr std::string_view kReplicaDim = "replica";
+// The only dimension of a mesh of meet_counterparts() that leaves ranks out.
+inline constexpr std::string_view kCounterpartDim = "counterpart";
 
-// This rank and its counterparts in the other replicas, along kReplicaDim. Their peer watch covers all ranks of the quorum.
+// The ranks of several replica groups that have met. Those of one group follow each other.
 struct MetRanks {
   Ranks ranks;
   Mesh mesh;
@@ -31,8 +32,12 @@ struct MeetingPlace {
 };
 
 // `require_living` is called at growing intervals, and throws when one of them has ended: the others would wait for it in vain.
-// Throws Error too when they do not come within `timeout`, or stop responding.
-std::unique_ptr<MetRanks> meet_ranks(const MeetingPlace& place, const std::function<void()>& require_living,
-                                     int ranks_per_replica = 1, std::chrono::seconds timeout = std::chrono::seconds(5));
+// Throws Error too when they do not come within seconds, or stop responding.
+std::unique_ptr<MetRanks> meet_ranks(const MeetingPlace& place, const std::function<void()>& require_living);
+
+// The same, but connects this rank only to every `stride`-th one: 1 gives all ranks, and the size of a replica gives one rank of
+// each replica. The peer watch covers all ranks either way.
+std::unique_ptr<MetRanks> meet_counterparts(const MeetingPlace& place, const std::function<void()>& require_living, int stride,
+                                            std::chrono::seconds timeout);
 
 }  // namespace rhea

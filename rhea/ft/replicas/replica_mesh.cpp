@@ -4,6 +4,7 @@
 #include "rhea/ft/groups/cross_replica_group.h"
 #include "rhea/ft/groups/hierarchical_group.h"
 
+#include <numeric>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,28 +12,26 @@
 namespace rhea {
 namespace {
 
-// Returns the ranks that have this rank's place in their replicas. `met` has only those, or all ranks, replica after replica.
-std::vector<int> counterparts(const MetRanks& met, int ranks_per_replica) {
-  const int stride = met.mesh.size(kReplicaDim) == met.ranks.size() ? 1 : ranks_per_replica;
-  std::vector<int> members;
-  for (int rank = met.ranks.rank() % stride; rank < met.ranks.size(); rank += stride) {
-    members.push_back(rank);
-  }
-  return members;
+bool has_only_counterparts(const MetRanks& met) {
+  return met.mesh.size(kCounterpartDim) > 1;
 }
 
 }  // namespace
 
-ReplicaMesh::ReplicaMesh(const World& world, const Mesh& own)
+ReplicaMesh::ReplicaMesh(const World& world, const Mesh& own, ReplicaTopology topology)
     : own_(own),
       inner_(parallel_groups(world.group(), own)),
-      all_(std::make_unique<HierarchicalGroup>(inner_.ranks)),
-      replicas_(std::make_unique<HierarchicalGroup>(inner_.replicas)) {}
+      is_hierarchical_(topology == ReplicaTopology::kHierarchical && world.size() > 1) {
+  for (auto* group : {&all_, &shards_, &replicas_, &tensor_, &context_, &pipeline_, &experts_, &expert_shards_}) {
+    *group = std::make_unique<HierarchicalGroup>(world.group());
+  }
+  switch_to(inner_);
+}
 
 ReplicaMesh::~ReplicaMesh() = default;
 
 ParallelGroups ReplicaMesh::groups() {
-  return {*all_, inner_.shards, *replicas_, inner_.tensor, inner_.context, inner_.pipeline, inner_.experts, inner_.expert_shards};
+  return {*all_, *shards_, *replicas_, tensor_.get(), context_.get(), pipeline_.get(), experts_.get(), expert_shards_.get()};
 }
 
 std::vector<MeshDim> ReplicaMesh::dims(int replicas) const {
@@ -46,37 +45,55 @@ std::vector<MeshDim> ReplicaMesh::dims(int replicas) const {
   return dims;
 }
 
-void ReplicaMesh::set_outer(ProcessGroup* outer) {
-  all_->set_outer(outer);
-  replicas_->set_outer(outer);
+void ReplicaMesh::switch_to(const ParallelGroups& groups, ProcessGroup* outer) {
+  all_->set_levels(groups.ranks, outer);
+  replicas_->set_levels(groups.replicas, outer);
+  shards_->set_levels(groups.shards);
+  tensor_->set_levels(*groups.tensor);
+  context_->set_levels(*groups.context);
+  pipeline_->set_levels(*groups.pipeline);
+  experts_->set_levels(*groups.experts);
+  expert_shards_->set_levels(*groups.expert_shards);
+}
+
+void ReplicaMesh::switch_to_quorum() {
+  if (quorum_ == nullptr || has_only_counterparts(*met_)) {
+    switch_to(inner_, quorum_.get());
+    return;
+  }
+  switch_to(parallel_groups(*quorum_, met_->mesh));
+  if (replicas_->size() == quorum_->size()) {
+    replicas_->set_levels(*quorum_);  // the same ranks, with their waits monitored
+  }
 }
 
 void ReplicaMesh::meet(std::unique_ptr<MetRanks> met) {
   leave();
   met_ = std::move(met);
-  const std::vector<int> members = counterparts(*met_, inner_.ranks.size());
-  if (members.size() > 1) {
-    auto group = met_->ranks.subgroup("counterparts/" + std::to_string(members.front()), members);
-    const bool defers_errors = inner_.ranks.size() > 1;
-    outer_ = std::make_unique<CrossReplicaGroup>(std::move(group), *met_->ranks.watch(), defers_errors);
-    set_outer(outer_.get());
+  const Ranks& ranks = met_->ranks;
+  if (ranks.size() > 1) {
+    std::vector<int> members(static_cast<std::size_t>(ranks.size()));
+    std::iota(members.begin(), members.end(), 0);
+    quorum_ = std::make_unique<CrossReplicaGroup>(ranks.subgroup("all", members), *ranks.watch(),
+                                                  /*defers_errors=*/has_only_counterparts(*met_));
   }
+  switch_to_quorum();
 }
 
 void ReplicaMesh::leave() {
-  set_outer(nullptr);
-  outer_.reset();
+  switch_to(inner_);
+  quorum_.reset();
   met_.reset();
 }
 
 bool ReplicaMesh::has_failed() const {
-  return outer_ != nullptr && outer_->has_failed();
+  return quorum_ != nullptr && quorum_->has_failed();
 }
 
 void ReplicaMesh::alone(const std::function<void()>& work) {
-  set_outer(nullptr);
+  switch_to(inner_);
   work();
-  set_outer(outer_.get());
+  switch_to_quorum();
 }
 
 }  // namespace rhea

@@ -1,13 +1,13 @@
 // The ranks of all replica groups that train together, as a mesh whose groups change while the model and its layout stay.
 //
-// The process groups within this replica are those of its own mesh, on NCCL where that uses it. Only `ranks` and `replicas` of
-// groups() reach other replicas, and between two quorums they do not.
+// Between two quorums, the ranks of this replica group are alone in it.
 #pragma once
 
 #include "rhea/distributed/mesh.h"
 #include "rhea/ft/replicas/meeting.h"
 #include "rhea/parallel/layout.h"
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -18,15 +18,27 @@ class CrossReplicaGroup;
 class HierarchicalGroup;
 class World;
 
+// How each quorum connects replicas of several ranks. For replicas of one rank, both are the same.
+enum class ReplicaTopology : std::uint8_t {
+  // Connects all ranks, and every group anew, on Gloo. Ranks are numbered replica after replica.
+  kFlat,
+  // Connects a rank only to the same rank of the other replicas, which are all that met() holds. The groups within a replica
+  // stay,
+  // on NCCL where it uses that. In `ranks` and `replicas` of groups(), the replica varies fastest, and send(), recv() and
+  // all_to_all() throw Error.
+  kHierarchical,
+};
+
 class ReplicaMesh {
  public:
   // `own`: how this group's ranks share a copy of the model. Both live longer.
-  ReplicaMesh(const World& world, const Mesh& own);
+  ReplicaMesh(const World& world, const Mesh& own, ReplicaTopology topology = ReplicaTopology::kFlat);
   ~ReplicaMesh();  // NOLINT(performance-trivially-destructible): the groups are not known here
   ReplicaMesh(const ReplicaMesh&) = delete;
   ReplicaMesh& operator=(const ReplicaMesh&) = delete;
 
   ParallelGroups groups();
+  bool is_hierarchical() const { return is_hierarchical_; }  // never with one rank
   BatchDimInfo own_batch_dim() const { return batch_dim_info(own_); }
   // For Mesh: those of this group, in `replicas` groups.
   std::vector<MeshDim> dims(int replicas) const;
@@ -38,18 +50,20 @@ class ReplicaMesh {
   void leave();
   const MetRanks* met() const { return met_.get(); }  // null: this group is alone
 
-  // Whether a collective with other replicas has failed on this rank without throwing, as it does in a replica of several ranks.
+  // Whether a collective with other replicas has failed on this rank without throwing, as it does in a hierarchical mesh.
   // The results of that collective and of all later ones are meaningless.
   bool has_failed() const;
 
  private:
-  void set_outer(ProcessGroup* outer);
+  void switch_to(const ParallelGroups& groups, ProcessGroup* outer = nullptr);
+  void switch_to_quorum();
 
   const Mesh& own_;
   ParallelGroups inner_;
+  bool is_hierarchical_;
   std::unique_ptr<MetRanks> met_;
-  std::unique_ptr<CrossReplicaGroup> outer_;  // null without other replicas
-  std::unique_ptr<HierarchicalGroup> all_, replicas_;
+  std::unique_ptr<CrossReplicaGroup> quorum_;  // the ranks of met_, if several
+  std::unique_ptr<HierarchicalGroup> all_, shards_, replicas_, tensor_, context_, pipeline_, experts_, expert_shards_;
 };
 
 }  // namespace rhea

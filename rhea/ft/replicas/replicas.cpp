@@ -75,8 +75,8 @@ std::chrono::seconds rendezvous_timeout(int ranks, int failed_attempts) {
 }
 
 // A rank must give up on another replica before the ranks of its own replica, which wait for it, give up on it.
-std::chrono::seconds cross_replica_timeout(std::chrono::seconds inner, int ranks_per_replica) {
-  return ranks_per_replica > 1 ? inner - (inner / 4) : inner;
+std::chrono::seconds cross_replica_timeout(std::chrono::seconds inner, const ReplicaMesh& mesh) {
+  return mesh.is_hierarchical() ? inner - (inner / 4) : inner;
 }
 
 }  // namespace
@@ -157,7 +157,8 @@ bool Replicas::find_quorum() {
     wait_for_stream();  // before the lighthouse, or any other replica, counts on this one
     // Replicas that saved the same step in different quorums differ by rounding.
     const bool compares_weights = !options_.has_own_checkpoints || state_.progress.step == 0;
-    handshake_ = options_.settings + describe_inputs(options_.tokenizer, state_, world_, layout_, compares_weights);
+    const char* topology = world_.size() > 1 && !mesh_.is_hierarchical() ? "replica topology = flat\n" : "";
+    handshake_ = options_.settings + topology + describe_inputs(options_.tokenizer, state_, world_, layout_, compares_weights);
   }
   while (functions_.goes_on()) {
     if (agreed_ == Wish::kWaitForMe && mesh_.met() != nullptr) {
@@ -260,6 +261,9 @@ void Replicas::break_off() {
   if (const PeerWatch* watch = mesh_.met()->ranks.watch()) {
     watch->break_off();
   }
+  if (!mesh_.is_hierarchical()) {
+    abandon_microbatch(layout_);
+  }
   leave();
 }
 
@@ -287,7 +291,7 @@ void Replicas::meet(const Quorum& quorum) {
   std::ranges::transform(quorum.members, std::back_inserter(processes), parse_address, &Member::address);
   // A group that listens has nothing to compute, and waits for the others as long as they do.
   const bool listens = state_.progress.step < furthest(quorum).front()->step;
-  const std::chrono::seconds timeout = cross_replica_timeout(options_.timeout, world_.size());
+  const std::chrono::seconds timeout = cross_replica_timeout(options_.timeout, mesh_);
   const MeetingPlace meeting{.store = parse_address(furthest(quorum).front()->store_address),
                              .prefix = fmt::format("torchft/{}/0", quorum.id),
                              .rank = place * world_.size() + world_.rank(),
@@ -296,11 +300,17 @@ void Replicas::meet(const Quorum& quorum) {
                              .address = network_->address(),
                              .gloo = {.addresses = {network_->host()}, .timeout = timeout, .waits_for_ever = listens}};
   const auto check_peers = [&] { require_living(processes); };
-  mesh_.meet(meet_ranks(meeting, check_peers, world_.size(), rendezvous_timeout(meeting.size, failed_rendezvous_)));
+  const int stride = mesh_.is_hierarchical() ? world_.size() : 1;
+  mesh_.meet(meet_counterparts(meeting, check_peers, stride, rendezvous_timeout(meeting.size, failed_rendezvous_)));
   if (const PeerWatch* watch = mesh_.met()->ranks.watch()) {
     // A group that is stopped, or whose network is cut, would else be waited for until the timeout of a long step.
     pulse_ = std::make_unique<Pulse>(*watch, std::chrono::seconds(1));
   }
+}
+
+const std::string& Replicas::counterpart_address(std::size_t replica) const {
+  const std::size_t flat_rank = (replica * static_cast<std::size_t>(world_.size())) + static_cast<std::size_t>(world_.rank());
+  return mesh_.met()->addresses.at(mesh_.is_hierarchical() ? replica : flat_rank);
 }
 
 // Groups that are behind get the state of those that are not: each from two at once, so that one may have a full
@@ -340,7 +350,7 @@ void Replicas::hand_out_state(const Quorum& quorum) {
       is_source = is_source || source.replica_id == replica_id_;
       if (member.replica_id == replica_id_) {
         source_->names += (i == 0 ? "" : " and ") + ft::name_of(source.replica_id);
-        source_->addresses.push_back(mesh_.met()->addresses[ft::place_of(quorum.members, source.replica_id)]);
+        source_->addresses.push_back(counterpart_address(ft::place_of(quorum.members, source.replica_id)));
       }
     }
   }
@@ -380,10 +390,9 @@ bool Replicas::try_with_quorum(const std::function<void()>& collectives, const s
       return true;
     }
   } catch (const Error& error) {
-    if (error.status() != kExitPeerLost || world_.size() > 1) {  // several ranks throw only when one of their own is lost
+    if (error.status() != kExitPeerLost || mesh_.is_hierarchical()) {  // which throws only for a lost rank of this replica
       throw;
     }
-    abandon_microbatch(layout_);
   }
   if (!stop_requested()) {
     warn_of_loss();
@@ -518,8 +527,12 @@ std::optional<ChecksumMismatch> Replicas::agree(Wish wish, std::int64_t batch) {
 
 // Returns the platform of each replica's first rank.
 std::vector<std::string> Replicas::gather_platforms() const {
-  std::vector<std::string> platforms = all_gather(*layout_.ranks, world_.device_name() + ", " + describe_platform());
-  platforms.resize(mesh_.has_failed() ? 0 : names_.size());
+  const std::vector<std::string> of_ranks = all_gather(*layout_.ranks, world_.device_name() + ", " + describe_platform());
+  const auto stride = static_cast<std::size_t>(mesh_.is_hierarchical() ? 1 : world_.size());
+  std::vector<std::string> platforms(mesh_.has_failed() ? 0 : names_.size());
+  for (std::size_t replica = 0; replica < platforms.size(); ++replica) {
+    platforms[replica] = of_ranks[replica * stride];
+  }
   return platforms;
 }
 

@@ -116,6 +116,7 @@ class Replicas {
   ft::Member as_member() const;
   bool join(const ft::Quorum& quorum);
   void meet(const ft::Quorum& quorum);
+  const std::string& counterpart_address(std::size_t replica) const;
   void leave();
   void break_off();
   std::string name_of_lost() const;
