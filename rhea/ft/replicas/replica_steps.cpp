@@ -52,7 +52,12 @@ std::unique_ptr<Replicas> build_replicas(const FaultTolerantConfig& config, RunC
                                          std::function<Update(const StepTotals&)> update) {
   require_update_without_collectives(run.state);
   StepFunctions functions = step_functions(run, schedule, std::move(compute), std::move(update));
-  return std::make_unique<Replicas>(replica_options(config), run.world, mesh, run.layout, run.state, std::move(functions));
+  auto replicas =
+      std::make_unique<Replicas>(replica_options(config), run.world, mesh, run.layout, run.state, std::move(functions));
+  if (config.checkpoint.enable) {
+    replicas->watch_checkpoints(std::filesystem::path(config.job.dump_folder) / config.checkpoint.folder);
+  }
+  return replicas;
 }
 
 std::optional<StepTotals> compute_with_quorum(RunContext& run, Replicas& replicas, LrSchedule& schedule) {

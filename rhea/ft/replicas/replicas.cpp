@@ -9,6 +9,7 @@
 #include "rhea/distributed/torch_error.h"
 #include "rhea/distributed/world.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
+#include "rhea/ft/replicas/checkpoint_watch.h"
 #include "rhea/ft/replicas/handshake.h"
 #include "rhea/ft/replicas/network.h"
 #include "rhea/models/model.h"
@@ -125,6 +126,10 @@ Replicas::~Replicas() {
   std::filesystem::remove(options_.folder.parent_path(), error);  // after the last rank
 }
 
+void Replicas::watch_checkpoints(const std::filesystem::path& folder) {
+  checkpoints_ = std::make_unique<CheckpointWatch>(folder, world_);
+}
+
 // True only if every rank of this group says yes.
 bool Replicas::all_say(bool yes) const {
   return all_reduce(world_.group(), static_cast<std::int64_t>(yes ? 1 : 0), ReduceOp::kMin) != 0;
@@ -215,6 +220,9 @@ Member Replicas::as_member() const {
 
 // False: a group was lost meanwhile.
 bool Replicas::join(const Quorum& quorum) {
+  if (checkpoints_) {  // before the rendezvous, whose success shows that the members have not trained on without this replica
+    checkpoints_->note_later_steps(furthest(quorum).front()->step);
+  }
   const bool is_new = quorum_id_ == 0;
   bool has_met = true;
   if (quorum.id != quorum_id_ || mesh_.met() == nullptr) {
@@ -238,6 +246,9 @@ bool Replicas::join(const Quorum& quorum) {
     return false;
   }
   failed_rendezvous_ = 0;
+  if (checkpoints_) {
+    checkpoints_->require_none_intact();
+  }
   // In fp16, sums have the others' loss scale, which a group that comes back does not know.
   const bool can_listen = !state_.precision.state() || furthest(quorum).size() == quorum.members.size();
   agreed_ = can_listen ? Wish::kNothing : Wish::kWaitForMe;
@@ -323,9 +334,7 @@ void Replicas::hand_out_state(const Quorum& quorum) {
   const std::size_t at_once = states_differ ? 1 : std::min<std::size_t>(2, sources.size());
   workers_ = std::ssize(sources);
   if (source_ && source_->step > sources.front()->step) {
-    log_warning(
-        "no live replica has step {}, so training continues from step {}. If a later step was saved, restart to resume there",
-        source_->step, sources.front()->step);
+    log_warning("no live replica has step {}, so training continues from step {}", source_->step, sources.front()->step);
   }
   source_.reset();
   names_.clear();
@@ -502,7 +511,9 @@ std::optional<ChecksumMismatch> Replicas::agree(Wish wish, std::int64_t batch) {
   const bool somebody_listens = workers_ < std::ssize(names_);
   const bool somebody_waits =
       network_->speaks() && network_->must_ask_again(quorum_id_, state_.progress.step + 1) && !somebody_listens;
-  if (somebody_waits) {
+  // A replica leaves before it saves, so its checkpoint may appear after the quorum has formed.
+  const bool may_be_behind = checkpoints_ && !source_ && checkpoints_->has_new_step(state_.progress.step + 1);
+  if (somebody_waits || may_be_behind) {
     wish = std::max(wish, Wish::kNextQuorum);
   }
   // One all-reduce carries the wish, then the batch checksum of every rank, then the weight checksum of every rank.

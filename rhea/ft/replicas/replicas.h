@@ -48,6 +48,7 @@ namespace rhea {
 
 class Pulse;
 class CheckpointManager;
+class CheckpointWatch;
 class Network;
 class World;
 struct FaultToleranceConfig;
@@ -88,6 +89,9 @@ class Replicas {
   ~Replicas();  // the others go on without this group
   Replicas(const Replicas&) = delete;
   Replicas& operator=(const Replicas&) = delete;
+
+  // Makes begin_step() throw Error once this shared folder has an intact checkpoint that is ahead of the whole quorum.
+  void watch_checkpoints(const std::filesystem::path& folder);
 
   // Waits for the groups that train the next step together, if others than in the last one. False: the run is over, or this
   // process was asked to stop.
@@ -147,7 +151,8 @@ class Replicas {
   std::unique_ptr<Network> network_;
   std::vector<std::string> addresses_;  // where each rank of this group serves its part of the state
   std::unique_ptr<CheckpointManager> copies_;
-  std::int64_t copied_step_ = -1;  // of the latest copy, which may still be written
+  std::int64_t copied_step_ = -1;                 // of the latest copy, which may still be written
+  std::unique_ptr<CheckpointWatch> checkpoints_;  // null without a shared folder
   std::unique_ptr<Pulse> pulse_;
   std::int64_t quorum_id_ = 0;
   std::int64_t failures_ = 0;            // attempts in a row
