@@ -62,3 +62,16 @@ def test_load_step_goes_back_behind_later_checkpoints(folder):
     job.processes.append(job.start(1, "checkpoint.load_step=2"))
     job.finish()
     assert list(job.logged(1)) == [3, 4]
+
+
+def test_training_time_continues_after_healing(folder):
+    job = Job(folder, "job", 2, started=1)
+    job.wait_for_steps(steps=20)
+    job.processes.append(job.start(1))
+    job.wait_for_steps()
+    job.kill(0)
+    job.wait_for_steps([1])
+    job.end()
+    times = [line["time"] for line in job.logged(1).values()]
+    assert times == sorted(times)
+    assert times[-1] > job.logged(0)[job.step(0)]["time"]

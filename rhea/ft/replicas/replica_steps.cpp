@@ -22,6 +22,15 @@ void require_update_without_collectives(const TrainingState& state) {
   (state.outer_optimizer != nullptr ? *state.outer_optimizer : state.optimizer).require_shardable(sharded);
 }
 
+// A replica that has healed takes over the job's training time. Its own setup does not count, even before its first step.
+void catch_up_clock(RunContext& run) {
+  run.clock.start_once();
+  if (run.clock.seconds() < run.state.progress.seconds) {
+    run.clock = TrainingClock(run.state.progress.seconds);
+    run.clock.start_once();
+  }
+}
+
 }  // namespace
 
 StepFunctions step_functions(RunContext& run, LrSchedule& schedule,
@@ -37,7 +46,10 @@ StepFunctions step_functions(RunContext& run, LrSchedule& schedule,
     plan_run_length(run.state.progress, run.budget, run.state.loader.steps_left(), schedule);
     return run.state.loader.next_step();
   };
-  functions.add_up = std::move(compute);
+  functions.add_up = [&run, compute = std::move(compute)](std::span<const Microbatch> microbatches) {
+    catch_up_clock(run);
+    return compute(microbatches);
+  };
   functions.update = [&run, update = std::move(update)](const StepTotals& totals) {
     Progress& progress = run.state.progress;
     advance(progress, totals, update(totals), run.state.model, run.config.training.seq_len);
