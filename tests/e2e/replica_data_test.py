@@ -1,12 +1,13 @@
 """What the ranks of a replica read, and that slow data of one replica does not hold up or trap another."""
 
+import json
 import pathlib
 import re
 import threading
 
 import pytest
 from program import losses, rhea, tiny
-from replica_job import LIMIT, Job
+from replica_job import LIMIT, Job, rank_environments
 from streaming_test import NAME, web_files
 from tiny_base import write_tokenizer
 
@@ -117,3 +118,18 @@ def test_a_rank_holds_only_its_own_sequences(folder):
 
     batch = {"training__local_batch_size": 16, "training__global_batch_size": 1 << 16}
     assert peak_mib(2) < 0.7 * peak_mib(1)
+
+
+def test_a_rank_with_other_tokens_stops_its_replica(folder, monkeypatch):
+    """Two working directories stand for two hosts. Swapped words keep the documents' lengths."""
+    write_tokenizer(pathlib.Path(folder))
+    job = Job(folder, "job", 1, steps=3, started=0, tokenizer__path=f"{folder}/tokenizer.json")
+    for text, environment in zip(["a b c " * 50, "a c b " * 50], rank_environments(2), strict=True):
+        host = pathlib.Path(folder, f"host-{environment['RANK']}")
+        host.mkdir()
+        (host / "own.jsonl").write_text((json.dumps({"text": text}) + "\n") * 20)
+        monkeypatch.chdir(host)
+        job.processes.append(job.start(0, "dataset.path=own.jsonl", "dataset.cache_folder=cache", **environment))
+    assert [process.wait(LIMIT) for process in job.processes] == [2, 2], job.tail(0)
+    assert "step 1: batch checksum mismatch between ranks 0 and 1" in job.log(0)
+    job.end()

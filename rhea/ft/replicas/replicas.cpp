@@ -18,6 +18,7 @@
 
 #include <ATen/ops/empty.h>
 #include <ATen/ops/tensor.h>
+#include <ATen/ops/zeros.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -78,6 +79,23 @@ std::chrono::seconds rendezvous_timeout(int ranks, int failed_attempts) {
 // A rank must give up on another replica before the ranks of its own replica, which wait for it, give up on it.
 std::chrono::seconds cross_replica_timeout(std::chrono::seconds inner, const ReplicaMesh& mesh) {
   return mesh.is_hierarchical() ? inner - (inner / 4) : inner;
+}
+
+// Compares the ranks of one replica. The vote between replicas needs a second replica, and a third to spare the intact one.
+void require_same_batch(ProcessGroup& ranks, std::int64_t checksum, std::int64_t step) {
+  ranks.barrier();  // reading may take longer than a collective may
+  at::Tensor checksums = at::zeros({ranks.size()}, at::kLong);
+  const std::span all(checksums.data_ptr<std::int64_t>(), static_cast<std::size_t>(ranks.size()));
+  all[static_cast<std::size_t>(ranks.rank())] = checksum;
+  ranks.all_reduce(checksums, ReduceOp::kMax);
+  for (std::size_t rank = 1; rank < all.size(); ++rank) {
+    if (all[rank] != all.front()) {
+      fail_usage(
+          "step {}: batch checksum mismatch between ranks 0 and {} of this replica. Give all hosts identical copies of the "
+          "dataset",
+          step, rank);
+    }
+  }
 }
 
 }  // namespace
@@ -149,7 +167,7 @@ bool Replicas::begin_sharded_step() {
   }
   std::vector<bool> skipped;
   for (std::int64_t i = 0; i < options_.microbatches; ++i) {
-    const bool is_compared = i == 0 && world_.rank() == 0;
+    const bool is_compared = i == 0;
     skipped.push_back(!is_own(i) && !is_compared);
   }
   state_.loader.skip_microbatches(std::move(skipped));
@@ -448,8 +466,9 @@ std::vector<Microbatch> Replicas::share(std::span<const Batch> batches) const {
 }
 
 std::optional<StepTotals> Replicas::attempt(std::span<const Batch> batches) {
-  const bool compares = world_.rank() == 0 && !batches.empty();
-  return add_up(share(batches), Wish::kNothing, compares ? batch_checksum(batches.first(1)) : 0);
+  const std::int64_t checksum = batches.empty() ? 0 : batch_checksum(batches.first(1));
+  require_same_batch(world_.group(), checksum, state_.progress.step + 1);
+  return add_up(share(batches), Wish::kNothing, checksum);
 }
 
 std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatches, Wish wish, std::int64_t batch) {
