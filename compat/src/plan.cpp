@@ -1,10 +1,12 @@
 // What recipes called themselves before a plan did it for them.
 #include "rhea/config/recipe_name.h"
 #include "rhea/config/rules/rules.h"
+#include "rhea/finetune/base_model.h"
 #include "rhea/finetune/distill/teacher.h"
 #include "rhea/finetune/plan/folder_rules.h"
 #include "rhea/finetune/tuned_defaults.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
+#include "rhea/pretrained/provenance.h"
 #include "rhea/train/checkpointer.h"
 
 namespace rhea {
@@ -39,7 +41,13 @@ Pretrained open_teacher(const DistillConfig& config, const Tokenizer& tokenizer)
 }
 
 void pin_teacher(const Pretrained& teacher, const RunFolder& folder, Checkpointer& checkpointer) {
-  checkpointer.add_file(kTeacherFingerprintName, checked_fingerprint(teacher, folder));
+  checkpointer.add_file(kTeacherFingerprintName,
+                        checked_fingerprint(teacher, folder, weights_fingerprint(teacher, /*with_adapter=*/true)));
+}
+
+Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, Pretrained& base, const Dataset& dataset,
+                         const Tokenizer& tokenizer) {
+  return plan_finetune(config, folder, base, dataset, tokenizer, weights_fingerprint(base, /*with_adapter=*/true));
 }
 
 }  // namespace rhea

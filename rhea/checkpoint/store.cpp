@@ -8,6 +8,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
+#include "rhea/distributed/no_messages.h"
 #include "rhea/distributed/torch_error.h"
 
 #include <ATen/ops/empty.h>
@@ -136,7 +137,7 @@ std::string receive_text(ProcessGroup& group, int from) {
 }
 
 // Merges the writers' indexes into that of rank 0 along a binomial tree, so that no rank parses more than log2(writers) of them.
-void reduce_index(ProcessGroup& writers, CompactIndex& index) {
+void reduce_along_tree(ProcessGroup& writers, CompactIndex& index) {
   std::exception_ptr failure;  // thrown later, since other ranks wait for this one
   for (int distance = 1; distance < writers.size(); distance *= 2) {
     if (writers.rank() % (2 * distance) != 0) {
@@ -159,6 +160,19 @@ void reduce_index(ProcessGroup& writers, CompactIndex& index) {
     }
     return "";
   });
+}
+
+void reduce_index(ProcessGroup& writers, CompactIndex& index) {
+  try {
+    reduce_along_tree(writers, index);
+  } catch (const NoMessages&) {  // on every rank, before anything was merged
+    const std::vector<std::string> parts = all_gather(writers, to_text(index));
+    for (int rank = 0; rank < writers.size(); ++rank) {
+      if (rank != writers.rank()) {
+        merge_index(index, parse_compact_index(parts[rank], "a rank's part of the checkpoint", /*is_part=*/true));
+      }
+    }
+  }
 }
 
 }  // namespace

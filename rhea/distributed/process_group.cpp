@@ -1,6 +1,7 @@
 #include "rhea/distributed/process_group.h"
 
 #include "rhea/core/error.h"
+#include "rhea/distributed/no_messages.h"
 
 #include <ATen/ops/empty.h>
 #include <ATen/ops/full.h>
@@ -60,11 +61,11 @@ Pending ProcessGroup::all_to_all(const std::vector<at::Tensor>& /*outputs*/, con
 }
 
 Pending ProcessGroup::send(const at::Tensor& /*tensor*/, int /*to*/, int /*tag*/) {
-  fail("this process group does not implement send()");
+  throw NoMessages("this process group does not implement send()");
 }
 
 Pending ProcessGroup::recv(const at::Tensor& /*tensor*/, int /*from*/, int /*tag*/) {
-  fail("this process group does not implement recv()");
+  throw NoMessages("this process group does not implement recv()");
 }
 
 std::shared_ptr<ProcessGroup> single_rank_group() {

@@ -24,7 +24,6 @@
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/build.h"
 #include "rhea/train/builders/dataset.h"
-#include "rhea/train/run/first_rank.h"
 #include "rhea/train/run/protect_inputs.h"
 #include "rhea/train/run_folder.h"
 
@@ -227,7 +226,7 @@ Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder
 }
 
 Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, Pretrained& base, const Dataset& dataset,
-                         const Tokenizer& tokenizer) {
+                         const Tokenizer& tokenizer, const std::string& fingerprint) {
   learn_answer_end(base, config.dataset, dataset, tokenizer);
   record_prompt_settings(config.dataset, dataset, tokenizer, base);
   if (!folder.start().checkpoints.empty()) {
@@ -238,9 +237,7 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
     log_warning("{}", *reason);
   }
   Provenance provenance = identify_base(config.model.path, base);
-  if (folder.access() == RunFolder::Access::kWrite || !folder.start().checkpoints.empty()) {
-    provenance.base_fingerprint = on_first_rank(folder.world(), [&] { return weights_fingerprint(base, /*with_adapter=*/true); });
-  }
+  provenance.base_fingerprint = fingerprint;
   provenance.data_fingerprint = fmt::format("{:016x}", hash_of_tokens(dataset.corpora));
   provenance.quantization = config.adapter.is_none() ? "" : base.quantization;
   choose_qat_type(config, base);

@@ -58,7 +58,8 @@ std::vector<std::string> tracker_command(const std::vector<std::string>& argumen
       "import sys; folder = sys.argv.pop(1); sys.path[:] = filter(None, [folder, *sys.path]); "
       "from rhea_llm.trackers.command import main; main()";
   const PackageLocation location = locate_package();
-  std::vector<std::string> command = {"/bin/sh", "-c", R"(exec "$0" "$@")", location.python, "-c", kScript, location.folder};
+  std::vector<std::string> command = {"/bin/sh", "-c",           R"(trap '' USR1; exec "$0" "$@")", location.python, "-c",
+                                      kScript,   location.folder};
   command.insert(command.end(), arguments.begin(), arguments.end());
   return command;
 }

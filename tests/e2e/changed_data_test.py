@@ -181,3 +181,23 @@ def test_a_run_keeps_the_split_of_the_run_that_it_starts_from(tmp_path, run):
     train(tmp_path, "parent", *own, "validation.split_by=prompt_text")
     child = train(tmp_path, "child", *own, "model.path=parent/adapter")
     assert 'split_by = "prompt_text"' in (child / "config.toml").read_text()
+
+
+def test_pretraining_notices_other_tokens_of_the_same_lengths(tmp_path):
+    make_base(tmp_path / "base")
+    command = "pretrain model.flavor=debugmodel_tiny tokenizer.path=base dataset.path=text.txt training.seq_len=16".split()
+    command.append("dataset.cache_folder=cache")
+    (tmp_path / "text.txt").write_text("abcd" * 200)
+    rhea(*command, "training.steps=1", cwd=tmp_path)
+    (tmp_path / "text.txt").write_text("abxd" * 200)
+    result = rhea(*command, "training.steps=2", cwd=tmp_path, check=False)
+    assert result.returncode == 2 and "the data has changed" in result.stderr
+
+
+@pytest.mark.parametrize("name", ["USR1", "TERM"])
+def test_a_signal_that_reaches_the_reward_program_too_is_a_stop(tmp_path, run, name):
+    script = f"n=0; while read -r line; do n=$((n + 1)); [ $n != 200 ] || kill -{name} $PPID $$; echo 1; done"
+    command = ["grpo", "model.path=base", "dataset.path=held_out.jsonl", "job.dump_folder=grpo", "job.fail_if_unfinished=true"]
+    command += ["training.seq_len=64", "grpo.max_new_tokens=2", "grpo.rewards=program", f"grpo.reward_command={script}"]
+    result = rhea(*command, "training.steps=99", "validation.enable=false", cwd=tmp_path, check=False)
+    assert result.returncode == 75 and list(tmp_path.glob("grpo/checkpoint/step-*")), result.stderr

@@ -66,8 +66,13 @@ class Slurm:
 def slurm(folder):
     if not shutil.which("apt-get") or subprocess.run(["unshare", "--net", "--pid", "--mount", "true"], check=False).returncode:
         pytest.skip("needs Debian's Slurm packages, and root for namespaces")
+    if not shutil.which("slurmctld"):
+        install = "tools/setup.sh --system munge slurm-client slurmctld slurmd"
+        if pathlib.Path("/run/systemd/system").exists():
+            pytest.skip(f"installing Slurm would start its services on this machine. If that is fine: {install}")
+        subprocess.run(install.split(), cwd=ROOT, check=True)
     with subprocess.Popen([ROOT / "tests/e2e/start_slurm.sh", folder], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
-        assert process.stdout.readline() == b"ready\n", "tools/setup.sh --tests installs Slurm"
+        assert process.stdout.readline() == b"ready\n"
         yield Slurm(pathlib.Path(folder), *psutil.Process(process.pid).children())
 
 

@@ -151,6 +151,12 @@ def test_a_local_collection_is_read_in_full(publish):
     assert "all files are read" in layout.count(layout.local).stderr
 
 
+def test_names_that_only_contain_a_split_do_not_split_a_collection(publish):
+    layout = publish("train_schedules.jsonl dev_blog.jsonl books.jsonl news.jsonl wiki.jsonl web.jsonl")
+    (layout.local / "README.md").unlink()
+    assert layout.read(layout.local) == set(layout.names)
+
+
 def test_a_held_out_split_is_no_default(publish):
     layout = publish("corpus.jsonl test.jsonl")
     assert f'{layout.remote}: there is no split "train"' in layout.count(layout.remote).stderr

@@ -331,7 +331,8 @@ void DataLoader::seek(DataPosition position) {
   if (position.stream != position_.stream) {
     fail(
         "the data or their settings have changed since this run was saved. To continue with the new data, from their beginning, "
-        "add checkpoint.exclude_from_loading=data; for another run, choose another job.dump_folder. Saved: {}. Now: {}",
+        "add checkpoint.exclude_from_loading=data; for another run, choose another job.dump_folder. If other files of a folder "
+        "are read now, name the earlier ones in dataset.path instead. Saved: {}. Now: {}",
         what_differs(position.stream, position_.stream), what_differs(position_.stream, position.stream));
   }
   const std::vector<RowPlace> places = places_of(position);

@@ -15,7 +15,6 @@
 #include "rhea/tokenizers/tokenizer.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/mixed_precision.h"
-#include "rhea/train/run/first_rank.h"
 #include "rhea/train/run/protect_inputs.h"
 #include "rhea/train/run_folder.h"
 
@@ -51,9 +50,8 @@ std::unique_ptr<Model> build_teacher(const FinetunePlan& plan, DistillConfig& co
   return teacher;
 }
 
-std::string checked_fingerprint(const Pretrained& teacher, const RunFolder& folder) {
+std::string checked_fingerprint(const Pretrained& teacher, const RunFolder& folder, std::string fingerprint) {
   constexpr std::uint64_t kMostBytes = 1024;
-  std::string fingerprint = on_first_rank(folder.world(), [&] { return weights_fingerprint(teacher, /*with_adapter=*/true); });
   if (folder.start().resumes) {
     const std::filesystem::path saved = folder.start().checkpoints.front() / kTeacherFingerprintName;
     if (std::filesystem::exists(saved) && read_file(saved, kMostBytes) != fingerprint) {

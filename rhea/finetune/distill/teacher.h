@@ -29,7 +29,7 @@ Pretrained open_teacher(const DistillConfig& config, const Tokenizer& tokenizer)
 std::unique_ptr<Model> load_teacher(const DistillConfig& config, const Pretrained& source, at::Device device);
 
 // Returns the teacher's fingerprint. Throws UsageError if the run resumes with another teacher.
-std::string checked_fingerprint(const Pretrained& teacher, const RunFolder& folder);
+std::string checked_fingerprint(const Pretrained& teacher, const RunFolder& folder, std::string fingerprint);
 // Deprecated: a FinetunePlan records that fingerprint in the run's checkpoints.
 void pin_teacher(const Pretrained& teacher, const RunFolder& folder, Checkpointer& checkpointer);
 

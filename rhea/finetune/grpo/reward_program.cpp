@@ -65,9 +65,11 @@ RewardProgram::RewardProgram(std::string command, double timeout_seconds, const 
     : command_(std::move(command)), timeout_seconds_(timeout_seconds) {
   survive_broken_connections();
   Pipe requests = open_pipe(), answers = open_pipe();
-  process_ = spawn_process({"/bin/sh", "-c", in_directory(directory, command_)}, requests.reader, answers.writer, /*group=*/0);
+  // A scheduler sends its warning to every process of a job.
+  process_ = spawn_process({"/bin/sh", "-c", "trap '' USR1; " + in_directory(directory, command_)}, requests.reader,
+                           answers.writer, /*group=*/0);
   Pipe lifeline = open_pipe();
-  watchdog_ = spawn_process({"/bin/sh", "-c", "trap '' HUP INT TERM; read -r line; kill -s KILL 0"}, lifeline.reader,
+  watchdog_ = spawn_process({"/bin/sh", "-c", "trap '' HUP INT TERM USR1; read -r line; kill -s KILL 0"}, lifeline.reader,
                             lifeline.reader, process_);
   lifeline_ = std::move(lifeline.writer);
   input_ = std::move(requests.writer);

@@ -5,6 +5,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/random.h"
+#include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/tasks/task.h"
@@ -113,7 +114,10 @@ void score_rollouts(RunContext& run, std::span<Rollout> rollouts, const Reward& 
   }
   run.state.loader.seek(position);
   const std::string checkpoint = run.checkpointer.finish(run.state, /*run_is_complete=*/false);
-  run.world.group().barrier();  // a launcher ends all ranks when the first fails
+  // Also a barrier: a launcher ends all ranks when the first fails.
+  if (all_reduce(run.world.group(), std::int64_t{stop_requested() ? 1 : 0}, ReduceOp::kMax) > 0) {
+    throw Stopped(fmt::format("stopped after step {}: the signal has ended the reward function too", run.state.progress.step));
+  }
   if (problem.empty()) {
     throw Error(fmt::format("the reward function failed on rank {}", failed), kExitPeerLost);
   }

@@ -11,12 +11,17 @@
 #include "rhea/finetune/prepare_model.h"
 #include "rhea/finetune/results.h"
 #include "rhea/train/plan/dry_run.h"
+#include "rhea/train/run/first_rank.h"
 
 #include <iomanip>
 #include <sstream>
 
 namespace rhea {
 namespace {
+
+std::string hash_on_first_rank(const Pretrained& source, const World& world) {
+  return on_first_rank(world, [&source] { return weights_fingerprint(source, /*with_adapter=*/true); });
+}
 
 // Hashes the scripts that a reward command names. Its other files may be outputs.
 std::uint64_t hash_of_scripts(const GrpoSection& config) {
@@ -58,13 +63,15 @@ FinetunePlan::FinetunePlan(const FinetuneConfig& config, const World& world, con
 void FinetunePlan::plan_teacher(bool needs_weights) {
   teacher_ = open_teacher(config(), *tokenizer_, needs_weights);
   if (needs_weights) {
-    checkpoint_files_[kTeacherFingerprintName] = checked_fingerprint(teacher_, *folder_);
+    checkpoint_files_[kTeacherFingerprintName] = checked_fingerprint(teacher_, *folder_, hash_on_first_rank(teacher_, world()));
   }
 }
 
 void FinetunePlan::plan_examples(const Model& shapes) {
   dataset_ = build_dataset(config().dataset, *tokenizer_);
-  provenance_ = plan_finetune(config(), *folder_, base_, dataset_, *tokenizer_);
+  const bool needs_hash = folder_->access() == RunFolder::Access::kWrite || !folder_->start().checkpoints.empty();
+  provenance_ =
+      plan_finetune(config(), *folder_, base_, dataset_, *tokenizer_, needs_hash ? hash_on_first_rank(base_, world()) : "");
   checkpoint_files_[kProvenanceName] = provenance_json(provenance_);
   require_embeddings(dataset_, *tokenizer_, shapes);
   const bool knows_tokens = base_.weights != nullptr && base_.adapter.empty();

@@ -97,7 +97,7 @@ void check_resume(const TrainingPlan& plan, const DataLoaders& loaders) {
     return;
   }
   plan.folder().seek(loaders.training());
-  if (!plan.config().base_model().empty()) {
+  if (!plan.has(RunFeature::kStreaming)) {
     plan.folder().identity().set_data(loaders.training(), loaders.validation());
   }
   plan.folder().require_work(progress_of(plan.folder().index_of(start.checkpoints.front())->values_json), loaders.training());

@@ -17,7 +17,7 @@ namespace rhea {
 namespace {
 
 RunFolder& with_identity(RunFolder& folder, const RunParts& parts) {
-  if (!parts.config.result_name().empty()) {
+  if (!parts.config.dataset.streaming) {
     folder.identity().set_data(parts.state.loader, parts.validation);
   }
   return folder;

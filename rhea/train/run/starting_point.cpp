@@ -343,7 +343,14 @@ void RunFolder::require_work(const Progress& progress, const DataLoader& loader)
     stop_if_complete(start_.checkpoints.front(), /*epochs_are_over=*/loader.steps_left() == 0);
   }
   const std::string limit = reason_to_stop(progress, build_budget(config_.training));
-  if (!limit.empty() && !start_.checkpoints.empty() && identity_.has_other_data_than(start_.checkpoints.front())) {
+  if (start_.checkpoints.empty() || !identity_.has_other_data_than(start_.checkpoints.front())) {
+    return;
+  }
+  if (start_.resumes && !contains(config_.checkpoint.exclude_from_loading, "data")) {
+    fail_usage("the data has changed since the run in {} was saved. To continue on it, add checkpoint.exclude_from_loading=data",
+               folder_.string());
+  }
+  if (!limit.empty()) {
     fail_usage("{} has reached {}, so no step would train on the new data. Raise that limit", start_.checkpoints.front().string(),
                limit);
   }
