@@ -135,6 +135,9 @@ void validate(PretrainConfig& config, const World& world, const RunPlace& place,
   } else if (dry_run.reads_data && !config.dataset.streaming) {
     check_saved_run(plan, cli::checked_loaders(plan));
   }
+  if (plan.folder().start().resumes && (is_corpus || config.dataset.streaming)) {
+    fmt::print("not checked whether the data is that of the saved run, which takes tokenizing it\n");
+  }
   check_memory(config, place);
 }
 

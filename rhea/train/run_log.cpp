@@ -324,7 +324,9 @@ void RunLog::finish(const Progress& progress, const Budget& budget, const std::s
   const fs::path folder = config_.job.dump_folder;
   log_info("written to {}: config.toml, metrics.jsonl, tokenizer/{}", folder.string(),
            last_checkpoint.empty() ? "" : ", the last checkpoint is " + last_checkpoint);
-  if (progress.stopped) {
+  if (progress.stopped && !config_.checkpoint.enable) {
+    log_warning("nothing was saved, because checkpoint.enable=false");
+  } else if (progress.stopped) {
     log_info("to continue: run the same command again, or rhea resume {}", folder.string());
   }
   if (config_.metrics.final_plot && progress.step > 1 && trained) {

@@ -201,3 +201,13 @@ def test_a_signal_that_reaches_the_reward_program_too_is_a_stop(tmp_path, run, n
     command += ["training.seq_len=64", "grpo.max_new_tokens=2", "grpo.rewards=program", f"grpo.reward_command={script}"]
     result = rhea(*command, "training.steps=99", "validation.enable=false", cwd=tmp_path, check=False)
     assert result.returncode == 75 and list(tmp_path.glob("grpo/checkpoint/step-*")), result.stderr
+
+
+def test_a_trained_prompt_with_a_new_response_is_not_held_out(tmp_path, run):
+    def held_out(name, *overrides):
+        examples = train(tmp_path, name, "validation.path=", "training.steps=2", *overrides) / "eval/examples.jsonl"
+        return set(re.findall(r"Q\d+", examples.read_text()))
+
+    first = held_out("parent")
+    write_answers(tmp_path / "edited.jsonl", "mnop")
+    assert first and held_out("child", "model.path=parent", "dataset.path=edited.jsonl", "validation.share=0.4") == first

@@ -30,6 +30,7 @@ SETTINGS = {
     "optimizer.loraplus_lr_ratio": "optimizer.loraplus_lr_ratio=2",
     "optimizer.embedding_lr_ratio": "optimizer.embedding_lr_ratio=2",
     "optimizer.skip_loss_zscore or optimizer.skip_grad_norm_zscore": "optimizer.skip_loss_zscore=9",
+    "job.fail_if_unfinished or checkpoint.interval_minutes": "job.fail_if_unfinished=true",
     "dataset.streaming": "dataset.streaming=true",
     "dataset.columns": "dataset.columns=w",
     "dataset.weight_column": "dataset.weight_column=w",

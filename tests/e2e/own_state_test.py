@@ -35,6 +35,13 @@ def test_a_resumed_run_continues_its_average(root):
     assert tensors(root / "parts/adapter") == tensors(root / "whole/adapter")
 
 
+def test_a_recipe_without_the_average_says_that_it_drops_it(root):
+    train(root, "run", "training.steps=3")
+    assert "does not register" not in train(root, "run", "training.steps=4").stderr
+    result = rhea("finetune", *settings(root, "training.steps=6", f"validation.path={root}/test.jsonl"))
+    assert "does not register the saved state" in result.stderr
+
+
 def test_the_average_is_resharded(root):
     train(root, "whole", *FULL, "checkpoint.interval=1", "checkpoint.keep_latest_k=0")
     train(root, "parts", *FULL, "training.steps=2")

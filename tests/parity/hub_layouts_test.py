@@ -157,6 +157,18 @@ def test_names_that_only_contain_a_split_do_not_split_a_collection(publish):
     assert layout.read(layout.local) == set(layout.names)
 
 
+@pytest.mark.parametrize(
+    ("names", "words"),
+    [
+        ("Train.jsonl Test.jsonl", "Test.jsonl is read too"),
+        ("data/train-00000-of-00001.jsonl data/train-extra.jsonl", "leaving out data/train-extra.jsonl"),
+    ],
+)
+def test_surprising_choices_are_warned_of(publish, names, words):
+    layout = publish(names)
+    assert words in layout.count(layout.local).stderr
+
+
 def test_a_held_out_split_is_no_default(publish):
     layout = publish("corpus.jsonl test.jsonl")
     assert f'{layout.remote}: there is no split "train"' in layout.count(layout.remote).stderr

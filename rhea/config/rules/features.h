@@ -45,6 +45,7 @@ enum class RunFeature : std::uint8_t {
   kHoldOut,
   kNoValidation,
   kNoCheckpoints,
+  kRequeueing,
   // Fine-tuning
   kFullFinetune,
   kAdapter,

@@ -48,6 +48,7 @@ const FeatureRules& training_rules() {
       {kExpertParallelism,
        {kTensorParallelism, kPipelineParallelism, kContextParallelism},
        "a mixture of experts supports none of them"},
+      {kRequeueing, {kNoCheckpoints}, "each start would begin at step 0. Add checkpoint.enable=true"},
       {kStreaming, {kColumns, kExampleWeights}, "a stream keeps no columns"},
       {kStreaming, {kAutoEpochs}, "a stream does not know the size of the data. Give a number, or 0"},
       {kStreaming,

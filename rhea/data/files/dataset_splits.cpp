@@ -4,6 +4,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/core/lower_case.h"
 #include "rhea/data/files/data_formats.h"
 #include "rhea/data/files/unsupported_files.h"
 #include "rhea/hub/hub.h"
@@ -200,6 +201,28 @@ Paths local_split(const DatasetRoot& root, Paths files, const std::string& split
   return files;
 }
 
+// The datasets library matches split names by case, and takes only the shards where there are some.
+void warn_of_surprises(const DatasetRoot& root, const Paths& all, const Paths& chosen) {
+  const auto name_of_file = [&root](const fs::path& file) { return file.lexically_relative(root.path).string(); };
+  const auto is_held_out_by_name = [&](const fs::path& file) {
+    const std::string split = split_of(lower_case(name_of_file(file)));
+    return has_record_format(file) && !split.empty() && split != "train" && split_of(name_of_file(file)).empty();
+  };
+  if (const auto file = std::ranges::find_if(chosen, is_held_out_by_name); chosen.size() > 1 && file != chosen.end()) {
+    log_warning(
+        "{}: {} is read too, because only names in lower case are splits. To leave it out, rename it or name the other files",
+        root.name, name_of_file(*file));
+  }
+  const auto is_shard = [&](const fs::path& file) { return !sharded_split(name_of_file(file)).empty(); };
+  const auto is_loose = [&](const fs::path& file) {
+    return has_record_format(file) && !is_shard(file) && split_of(name_of_file(file)) == "train";
+  };
+  if (const auto file = std::ranges::find_if(all, is_loose); file != all.end() && std::ranges::any_of(chosen, is_shard)) {
+    log_warning("{}: leaving out {}, which is not one of the shards in data/. To read it, add it to dataset.path", root.name,
+                name_of_file(*file));
+  }
+}
+
 }  // namespace
 
 std::string split_of(const fs::path& path) {
@@ -228,11 +251,15 @@ Paths choose_data_files(const DatasetRoot& root, Paths files, const std::string&
     }
     return saved_files(root.path);
   }
+  const Paths all = files;
   prefer_files(root, files, sharded_split);
   skip_media_files(root, files);
   const auto choose = is_hub_dataset(root.name) ? repository_split : local_split;
   Paths chosen = choose(root, std::move(files), split);
   reject_unsupported_files(root, chosen);
+  if (split.empty() && log_rank() == 0) {
+    warn_of_surprises(root, all, chosen);
+  }
   return chosen;
 }
 

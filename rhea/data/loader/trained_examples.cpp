@@ -18,7 +18,7 @@ namespace {
 constexpr const char* kSharesName = "held_out.json";
 constexpr const char* kHashesName = "trained_examples.xxh64";
 
-// Hashing reads the corpus at every start, and each checkpoint holds 8 bytes per document.
+// Hashing reads the corpus at every start, and each checkpoint holds up to 16 bytes per document.
 bool is_small_enough_to_hash(const Corpora& corpora) {
   constexpr std::int64_t kMaxTokens = 100'000'000;
   constexpr std::int64_t kMaxDocuments = 1'000'000;
@@ -26,13 +26,17 @@ bool is_small_enough_to_hash(const Corpora& corpora) {
          total_of(corpora, &TokenCorpus::num_documents) <= kMaxDocuments;
 }
 
-std::vector<std::uint64_t> split_hashes(const Corpora& corpora, const DataLoaderOptions& options) {
-  std::vector<std::uint64_t> hashes;
+// Returns the document_hash() of each document of the split, with the hash of its prompt if the split goes by that.
+std::vector<std::pair<std::uint64_t, std::uint64_t>> split_hashes(const Corpora& corpora, const DataLoaderOptions& options) {
+  std::vector<std::pair<std::uint64_t, std::uint64_t>> hashes;
   for (const auto& corpus : corpora) {
     const CorpusSplit split(corpus, options);
+    const std::vector<std::uint64_t> prompts = split_hashes_of(*corpus, options);
+    const std::int64_t item_size = options.pairs ? 2 : 1;
     for (std::int64_t document = 0; document < corpus->num_documents(); ++document) {
       if (split.contains(document)) {
-        hashes.push_back(document_hash(*corpus, document));
+        const std::uint64_t tokens = document_hash(*corpus, document);
+        hashes.emplace_back(tokens, prompts.empty() ? tokens : prompts[document / item_size]);
       }
     }
   }
@@ -78,7 +82,9 @@ TrainedExamples trained_examples(const std::string& name, const Corpora& corpora
   const bool holds_out = options.effective_split() == Split::kTraining;
   examples.shares[fmt::format("{:016x}{}", xxh64(identity), prompts)] = holds_out ? options.held_out_share : 0;
   if (is_small_enough_to_hash(corpora)) {
-    examples.hashes = split_hashes(corpora, options);
+    for (const auto& [tokens, prompt] : split_hashes(corpora, options)) {
+      examples.hashes.insert(examples.hashes.end(), {tokens, prompt});
+    }
     sort_unique(examples.hashes);
   }
   return examples;
@@ -106,10 +112,13 @@ HeldOutSet without_trained(HeldOutSet set, const TrainedExamples& earlier, const
     return {};
   }
   // A large corpus records no hashes, and resuming on it must not read its held-out documents.
-  const auto held_out = earlier.hashes.empty() ? std::vector<std::uint64_t>() : split_hashes(set.corpora, options);
-  for (const std::uint64_t hash : held_out) {
-    if (std::ranges::binary_search(earlier.hashes, hash) && !std::ranges::binary_search(now.hashes, hash)) {
-      options.excluded.insert(hash);
+  const Corpora to_hash = earlier.hashes.empty() ? Corpora() : set.corpora;
+  const auto was_trained = [&](std::uint64_t hash) {
+    return std::ranges::binary_search(earlier.hashes, hash) && !std::ranges::binary_search(now.hashes, hash);
+  };
+  for (const auto& [tokens, prompt] : split_hashes(to_hash, options)) {
+    if (was_trained(tokens) || was_trained(prompt)) {
+      options.excluded.insert(tokens);
     }
   }
   std::erase_if(set.corpora, [&options](const auto& corpus) { return CorpusSplit(corpus, options).num_documents() == 0; });

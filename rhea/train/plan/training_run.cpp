@@ -50,6 +50,23 @@ bool restore_recipe_state(const TrainingState& state, const RunFolder& folder, c
   return true;
 }
 
+void warn_of_dropped_state(const Optimizer& optimizer, const RunFolder& folder) {
+  if (!folder.start().resumes) {
+    return;
+  }
+  TensorMap registered;
+  for (const auto& read : optimizer.recipe_state()) {
+    registered.merge(read());
+  }
+  const auto index = folder.index_of(folder.start().checkpoints.front());
+  for (const auto& [name, record] : index->optimizer) {
+    if (name.find(kRecipeStateMark) != std::string::npos && !registered.contains(name)) {
+      log_warning("this recipe does not register the saved state {}, which later checkpoints will lack", name);
+      return;
+    }
+  }
+}
+
 }  // namespace
 
 TrainingRun::TrainingRun(const TrainingPlan& plan, const DataLoaders& loaders, TrainableModel& model, Optimizer& optimizer,
@@ -163,6 +180,7 @@ void TrainingRun::require_replicated_state() {
 bool should_continue_training(TrainingRun& run) {
   if (run.updated_step_ >= 0 && !std::exchange(run.has_compared_state_, true)) {
     run.require_replicated_state();  // which may have started from zeros
+    warn_of_dropped_state(run.state_.optimizer, *run.folder_);
   }
   return should_continue_training(run.progress(), run.context().budget);
 }
