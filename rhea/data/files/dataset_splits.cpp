@@ -4,6 +4,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/core/lower_case.h"
 #include "rhea/data/files/data_formats.h"
 #include "rhea/data/files/unsupported_files.h"
 #include "rhea/hub/hub.h"
@@ -171,7 +172,11 @@ bool forms_splits(const SplitFiles& groups, std::size_t num_files) {
   if (train == groups.by_split.end()) {
     return groups.others.empty();
   }
-  return std::ranges::any_of(train->second, has_record_format) || 2 * groups.others.size() <= num_files;
+  const auto is_named_as_split = [](const fs::path& file) {
+    const bool has_name = file.filename().string().starts_with("train.") || file.parent_path().filename() == "train";
+    return has_name && has_record_format(file);
+  };
+  return std::ranges::any_of(train->second, is_named_as_split) || 2 * groups.others.size() <= num_files;
 }
 
 Paths local_split(const DatasetRoot& root, Paths files, const std::string& split) {
@@ -194,6 +199,28 @@ Paths local_split(const DatasetRoot& root, Paths files, const std::string& split
         root.name, fmt::join(groups.names(), ", "));
   }
   return files;
+}
+
+// The datasets library matches split names by case, and takes only the shards where there are some.
+void warn_of_surprises(const DatasetRoot& root, const Paths& all, const Paths& chosen) {
+  const auto name_of_file = [&root](const fs::path& file) { return file.lexically_relative(root.path).string(); };
+  const auto is_held_out_by_name = [&](const fs::path& file) {
+    const std::string split = split_of(lower_case(name_of_file(file)));
+    return has_record_format(file) && !split.empty() && split != "train" && split_of(name_of_file(file)).empty();
+  };
+  if (const auto file = std::ranges::find_if(chosen, is_held_out_by_name); chosen.size() > 1 && file != chosen.end()) {
+    log_warning(
+        "{}: {} is read too, because only names in lower case are splits. To leave it out, rename it or name the other files",
+        root.name, name_of_file(*file));
+  }
+  const auto is_shard = [&](const fs::path& file) { return !sharded_split(name_of_file(file)).empty(); };
+  const auto is_loose = [&](const fs::path& file) {
+    return has_record_format(file) && !is_shard(file) && split_of(name_of_file(file)) == "train";
+  };
+  if (const auto file = std::ranges::find_if(all, is_loose); file != all.end() && std::ranges::any_of(chosen, is_shard)) {
+    log_warning("{}: leaving out {}, which is not one of the shards in data/. To read it, add it to dataset.path", root.name,
+                name_of_file(*file));
+  }
 }
 
 }  // namespace
@@ -224,11 +251,15 @@ Paths choose_data_files(const DatasetRoot& root, Paths files, const std::string&
     }
     return saved_files(root.path);
   }
+  const Paths all = files;
   prefer_files(root, files, sharded_split);
   skip_media_files(root, files);
   const auto choose = is_hub_dataset(root.name) ? repository_split : local_split;
   Paths chosen = choose(root, std::move(files), split);
   reject_unsupported_files(root, chosen);
+  if (split.empty() && log_rank() == 0) {
+    warn_of_surprises(root, all, chosen);
+  }
   return chosen;
 }
 
