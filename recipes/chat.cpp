@@ -16,10 +16,10 @@
 #include <rhea/distributed/world.h>
 #include <rhea/inference/generate.h>
 #include <rhea/inference/grammar/grammar_compiler.h>
+#include <rhea/inference/program.h>
 #include <rhea/pretrained/pretrained.h>
 #include <rhea/pretrained/writer.h>
 #include <rhea/tokenizers/token_decoder.h>
-#include <rhea/inference/program.h>
 
 #include <algorithm>
 

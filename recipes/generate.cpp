@@ -10,12 +10,12 @@
 #include <rhea/core/log.h>
 #include <rhea/distributed/world.h>
 #include <rhea/inference/generate.h>
+#include <rhea/inference/program.h>
 #include <rhea/pretrained/pretrained.h>
 #include <rhea/pretrained/writer.h>
 #include <rhea/tokenizers/text_stream.h>
 #include <rhea/tokenizers/token_decoder.h>
 #include <rhea/tokenizers/tokenizer.h>
-#include <rhea/inference/program.h>
 
 #include <rhea/chat/terminal_text.h>
 #include <unistd.h>

@@ -129,7 +129,9 @@ def unchanged_settings_keep_the_history(folder):
 def train_one_label_then_the_other(root, *overrides, run):
     write_answers(root / "both.csv", ["not by a wide margin"] * 24 * 4 + ["yes"] * 24 * 4)
     data = [f"dataset.path={root}/both.csv", "dataset.shuffle=false", "dataset.packing=none", "training.global_batch_size=4"]
-    train(root, *data, "training.local_batch_size=4", "eval.kind=labels", "eval.freq=24", "training.steps=48", *overrides, run=run)
+    train(
+        root, *data, "training.local_batch_size=4", "eval.kind=labels", "eval.freq=24", "training.steps=48", *overrides, run=run
+    )
     return root / run
 
 
