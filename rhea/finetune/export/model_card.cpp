@@ -65,18 +65,66 @@ std::string card_metadata(const Card& card, bool is_adapter, bool is_merged) {
   return text + (is_adapter || is_merged ? "- lora\n---\n" : "---\n");
 }
 
-std::string usage_example(const Card& card, bool is_adapter) {
-  std::string code = is_adapter ? "from peft import PeftModel\n" : "";
-  code +=
-      "from transformers import AutoModelForCausalLM, AutoTokenizer\n\n"
-      "path = \".\"  # this folder, or its name on the hub\n"
-      "tokenizer = AutoTokenizer.from_pretrained(path)\n";
-  if (is_adapter) {
-    code += fmt::format("base = AutoModelForCausalLM.from_pretrained({})\nmodel = PeftModel.from_pretrained(base, path)\n",
-                        json_string(card.repository.empty() ? "BASE_MODEL" : card.repository));
-  } else {
-    code += "model = AutoModelForCausalLM.from_pretrained(path)\n";
+// Python that sets `model`, given `path`.
+struct LoadingCode {
+  std::string imports;
+  std::string statements;
+};
+
+constexpr const char* kTransformersImport = "from transformers import AutoModelForCausalLM, AutoTokenizer\n";
+
+LoadingCode load_onto_gguf(const std::optional<HubName>& on_hub) {
+  const std::string add_adapter = "model = PeftModel.from_pretrained(base, path)\n";
+  if (on_hub) {
+    return {.imports = std::string("from peft import PeftModel\n") + kTransformersImport,
+            .statements = fmt::format("base = AutoModelForCausalLM.from_pretrained(  # needs the gguf package\n"
+                                      "    {}, gguf_file={}, revision={}\n)\n{}",
+                                      json_string(on_hub->repository), json_string(on_hub->path), json_string(on_hub->revision),
+                                      add_adapter)};
   }
+  return {.imports = std::string("import os\n\nfrom peft import PeftConfig, PeftModel\n") + kTransformersImport,
+          .statements =
+              "folder, file = os.path.split(PeftConfig.from_pretrained(path).base_model_name_or_path)\n"
+              "base = AutoModelForCausalLM.from_pretrained(folder, gguf_file=file)  # needs the gguf package\n" +
+              add_adapter};
+}
+
+// transformers reads only some architectures from GGUF, no RoPE scaling and no split file.
+bool transformers_reads_gguf(const std::string& file, const Pretrained& base) {
+  const bool is_known = base.family == "llama" || base.family == "qwen2" || base.family == "qwen3";
+  const auto is_scaled = [](const LayerKind& kind) { return kind.rope && kind.rope->scaling != ops::RopeScaling{}; };
+  if (!is_known || std::ranges::any_of(std::get<DecoderArgs>(base.args).kinds, is_scaled)) {
+    return false;
+  }
+  return file.ends_with(".gguf") && file.find("-00001-of-") == std::string::npos;
+}
+
+LoadingCode loading_code(const std::filesystem::path& folder, const Pretrained& base) {
+  if (!std::filesystem::exists(folder / "adapter_config.json")) {
+    return {.imports = kTransformersImport, .statements = "model = AutoModelForCausalLM.from_pretrained(path)\n"};
+  }
+  const std::string name(JsonFile(folder / "adapter_config.json").top().string("base_model_name_or_path", ""));
+  const auto on_hub = std::filesystem::exists(base.pinned_base) ? std::nullopt : parse_model_name(name);
+  if (on_hub ? on_hub->path.empty() : std::filesystem::exists(name + "/config.json")) {
+    // This class takes the base, its revision and its class from adapter_config.json.
+    return {.imports = "from peft import AutoPeftModelForCausalLM\nfrom transformers import AutoTokenizer\n",
+            .statements = "model = AutoPeftModelForCausalLM.from_pretrained(path)\n"};
+  }
+  if (transformers_reads_gguf(name, base)) {
+    return load_onto_gguf(on_hub);
+  }
+  return {.imports = std::string("import subprocess\nimport tempfile\n\n") + kTransformersImport,
+          .statements =
+              "with tempfile.TemporaryDirectory() as scratch:  # the base is not a Hugging Face folder, so Rhea merges the two\n"
+              "    subprocess.run([\"rhea\", \"export\", path, f\"{scratch}/model\"], check=True)\n"
+              "    model = AutoModelForCausalLM.from_pretrained(f\"{scratch}/model\")\n"};
+}
+
+std::string usage_example(const Card& card, const LoadingCode& loading) {
+  std::string code = loading.imports +
+                     "\npath = \".\"  # this folder, or its name on the hub\n"
+                     "tokenizer = AutoTokenizer.from_pretrained(path)\n" +
+                     loading.statements;
   if (card.chats) {
     code +=
         "messages = [{\"role\": \"user\", \"content\": \"Hello!\"}]\n"
@@ -164,7 +212,7 @@ std::string training_section(const FinetuneConfig& config, const Pretrained& bas
   return text + settings_block(config);
 }
 
-std::string card_text(const Card& card, bool is_adapter) {
+std::string card_text(const Card& card, const LoadingCode& loading, bool is_adapter) {
   const bool is_merged = !is_adapter && !card.method.empty();
   const std::string base =
       card.repository.empty() ? "a local base model" : fmt::format("[{0}](https://huggingface.co/{0})", card.repository);
@@ -176,7 +224,7 @@ std::string card_text(const Card& card, bool is_adapter) {
   return card_metadata(card, is_adapter, is_merged) +
          fmt::format("\n# Fine-tuned {}\n\n{} {}, trained with Rhea's `{}` recipe. The base model's license applies.\n",
                      name.empty() ? "model" : name, what, base, card.recipe) +
-         usage_example(card, is_adapter) + card.training;
+         usage_example(card, loading) + card.training;
 }
 
 constexpr std::string_view kChecksumHead = "\n<!-- Written by Rhea: ";
@@ -219,7 +267,8 @@ void write_model_cards(const FinetuneConfig& config, const Pretrained& base, con
   }
   for (const std::string folder : {"adapter/", "model/"}) {
     if (std::ranges::any_of(record->files, [&](const std::string& name) { return name.starts_with(folder); })) {
-      write_file_atomically(run / folder / "README.md", with_checksum(card_text(card, /*is_adapter=*/folder == "adapter/")));
+      const std::string text = card_text(card, loading_code(run / folder, base), /*is_adapter=*/folder == "adapter/");
+      write_file_atomically(run / folder / "README.md", with_checksum(text));
     }
   }
 }
