@@ -13,11 +13,12 @@ std::string server_sent_event(std::string_view data) {
 
 }  // namespace
 
-Reply::Reply(ApiRequest request, EngineLoop& engines, EngineLoop::Place place)
+Reply::Reply(ApiRequest request, EngineLoop& engines, EngineLoop::Place place, RecentItems& recent_items)
     : model_name_(request.model->name),
       options_(std::move(request.output)),
       samples_(request.samples),
-      writer_(model_name_, options_) {
+      writer_(model_name_, options_),
+      recent_items_(&recent_items) {
   for (const Request& sequence : request.sequences) {
     prompt_usage_.prompt_tokens += choices_.size() % samples_ == 0 ? std::ssize(sequence.prompt) : 0;
     choices_.emplace_back(*request.model, options_, sequence);
@@ -31,7 +32,7 @@ std::string Reply::collect(const IsConnected& is_connected) {
   }
   log_usage();
   if (!options_.responses_echo.empty()) {
-    ResponsesWriter writer(model_name_, options_.responses_echo);
+    ResponsesWriter writer(model_name_, options_.responses_echo, *recent_items_);
     writer.add(choices_.front().take());
     writer.finish(usage());
     return writer.response();
@@ -44,7 +45,7 @@ std::string Reply::collect(const IsConnected& is_connected) {
 }
 
 void Reply::stream_responses_events(const IsConnected& is_connected, const std::function<void(const std::string&)>& send) {
-  ResponsesWriter writer(model_name_, options_.responses_echo);
+  ResponsesWriter writer(model_name_, options_.responses_echo, *recent_items_);
   try {
     while (!is_finished()) {
       if (const std::string events = writer.take_events(); !events.empty()) {

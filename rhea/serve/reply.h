@@ -3,6 +3,7 @@
 
 #include "rhea/serve/engine_loop.h"
 #include "rhea/serve/response_writer.h"
+#include "rhea/serve/structured/recent_items.h"
 
 #include <chrono>
 #include <deque>
@@ -18,7 +19,7 @@ class Reply {
   using IsConnected = std::function<bool()>;
 
   // Throws ApiError if the server is shutting down.
-  Reply(ApiRequest request, EngineLoop& engines, EngineLoop::Place place);
+  Reply(ApiRequest request, EngineLoop& engines, EngineLoop::Place place, RecentItems& recent_items);
 
   [[nodiscard]] bool is_streamed() const { return options_.stream; }
 
@@ -39,6 +40,7 @@ class Reply {
   OutputOptions options_;
   std::size_t samples_;
   ResponseWriter writer_;
+  RecentItems* recent_items_;
   std::deque<ChoiceDecoder> choices_;
   Usage prompt_usage_;
   std::size_t finished_sequences_ = 0;

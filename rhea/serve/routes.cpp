@@ -51,6 +51,7 @@ constexpr std::array kPageFiles = {
 
 constexpr std::size_t kMinMemoryBudget = std::size_t{128} << 20U;
 constexpr std::size_t kBodiesInMemoryBudget = 32;
+constexpr std::size_t kRecentItemBytes = std::size_t{32} << 20U;
 
 // With a charset, cpp-httplib does not compress the body: its Brotli setting takes seconds per megabyte.
 constexpr const char* kJsonType = "application/json; charset=utf-8";
@@ -166,7 +167,8 @@ Routes::Routes(const ServeConfig& config, std::span<const ServedModel> models, E
       max_body_bytes_(static_cast<std::size_t>(config.max_body_mib) << 20U),
       default_chat_tokens_(config.max_new_tokens),
       started_(std::time(nullptr)),
-      memory_(std::max(kMinMemoryBudget, kBodiesInMemoryBudget * max_body_bytes_)) {}
+      memory_(std::max(kMinMemoryBudget, kBodiesInMemoryBudget * max_body_bytes_)),
+      recent_items_(kRecentItemBytes) {}
 
 void Routes::install(httplib::Server& server) const {
   using Result = httplib::Server::HandlerResponse;
@@ -280,13 +282,16 @@ std::unique_lock<std::mutex> Routes::wait_for_turn() const {
 }
 
 ApiRequest Routes::parse_completion(std::string_view path, std::string text) const {
-  const auto turn = text.size() > MemoryLease::kSmallBytes ? wait_for_turn() : std::unique_lock<std::mutex>();
+  auto turn = text.size() > MemoryLease::kSmallBytes ? wait_for_turn() : std::unique_lock<std::mutex>();
   JsonParser parser;
   if (path != "/v1/responses") {
     const Endpoint endpoint = path == "/v1/completions" ? Endpoint::kText : Endpoint::kChat;
     return parse_request(endpoint, parse_body(parser, text), models_, default_chat_tokens_);
   }
-  TranslatedRequest translated = translate_responses_request(parse_body(parser, text));
+  TranslatedRequest translated = translate_responses_request(parse_body(parser, text), recent_items_, max_body_bytes_);
+  if (!turn.owns_lock() && translated.chat.size() > MemoryLease::kSmallBytes) {
+    turn = wait_for_turn();
+  }
   ApiRequest request = parse_request(Endpoint::kChat, parse_body(parser, translated.chat), models_, default_chat_tokens_);
   request.output.responses_echo = std::move(translated.echo);
   return request;
@@ -311,7 +316,7 @@ void Routes::complete(Body body, const httplib::Request& request, httplib::Respo
   ApiRequest parsed = parse_completion(request.path, std::move(body.text));
   body.memory->hold_result(sequence_bytes(parsed) + parsed.output.responses_echo.size());
   const PeerSocket peer(request.local_port, request.remote_addr, request.remote_port);
-  const auto reply = std::make_shared<Reply>(std::move(parsed), engines_, std::move(place));
+  const auto reply = std::make_shared<Reply>(std::move(parsed), engines_, std::move(place), recent_items_);
   if (!reply->is_streamed()) {
     set_json(response, reply->collect([&] { return peer.is_connected(); }));
     return;

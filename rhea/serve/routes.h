@@ -6,6 +6,7 @@
 #include "rhea/serve/api_request.h"
 #include "rhea/serve/engine_loop.h"
 #include "rhea/serve/http/request_memory.h"
+#include "rhea/serve/structured/recent_items.h"
 
 #include <httplib.h>
 
@@ -48,6 +49,7 @@ class Routes {
   std::int64_t default_chat_tokens_;
   std::int64_t started_;
   mutable MemoryBudget memory_;
+  mutable RecentItems recent_items_;
   mutable std::mutex turn_;
 };
 

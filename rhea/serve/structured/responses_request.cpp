@@ -75,7 +75,26 @@ void add_input_item(const JsonView& item, Json& messages) {
   }
 }
 
-Json chat_messages(const JsonView& body) {
+// A reference may leave out its type, as a message may.
+bool is_item_reference(const JsonView& item) {
+  return item.has("type") ? item["type"].string() == "item_reference" : item.has("id") && !item.has("role");
+}
+
+// Returns the size of the item.
+std::size_t add_referenced_item(const JsonView& reference, RecentItems& recent, Json& messages) {
+  static const std::string source_name = "a stored item";
+  std::optional<std::string> item = recent.find(reference["id"].string());
+  if (!item) {
+    reference.refuse(
+        "no item has this id: the server keeps only recent items, until it stops. Send the item itself, as clients do with "
+        "store=false");
+  }
+  JsonParser parser;
+  add_input_item(parser.parse(source_name, *item), messages);
+  return item->size();
+}
+
+Json chat_messages(const JsonView& body, RecentItems& recent, std::size_t max_referenced_bytes) {
   Json messages = Json::array();
   if (!body.string("instructions", "").empty()) {
     messages.push_back({{"role", "system"}, {"content", body["instructions"].string()}});
@@ -84,8 +103,16 @@ Json chat_messages(const JsonView& body) {
     messages.push_back({{"role", "user"}, {"content", body["input"].string()}});
     return messages;
   }
+  std::size_t referenced_bytes = 0;
   for (const JsonView& item : body["input"].items()) {
-    add_input_item(item, messages);
+    if (is_item_reference(item)) {
+      referenced_bytes += add_referenced_item(item, recent, messages);
+    } else {
+      add_input_item(item, messages);
+    }
+    if (referenced_bytes > max_referenced_bytes) {
+      reject_parameter("input", "the referenced items are larger than serve.max_body_mib");
+    }
   }
   return messages;
 }
@@ -139,7 +166,8 @@ bool is_passed_on(std::string_view name, const JsonView& value) {
     return false;
   }
   if (std::ranges::count(kStateful, name) > 0) {
-    reject_parameter(name, "this server stores nothing: send the whole conversation as input", "unsupported_parameter");
+    reject_parameter(name, "this server stores nothing but recent output items: send the whole conversation as input",
+                     "unsupported_parameter");
   }
   if (std::ranges::count(kOnlyInChats, name) > 0) {
     reject_parameter(name, "this endpoint does not support this parameter", "unsupported_parameter");
@@ -153,6 +181,7 @@ Json repeated_parameters(const JsonView& body) {
                {"metadata", nullptr},
                {"temperature", nullptr},
                {"top_p", nullptr},
+               {"store", true},
                {"parallel_tool_calls", true},
                {"tool_choice", "auto"},
                {"tools", Json::array()},
@@ -167,14 +196,14 @@ Json repeated_parameters(const JsonView& body) {
 
 }  // namespace
 
-TranslatedRequest translate_responses_request(const JsonView& body) {
+TranslatedRequest translate_responses_request(const JsonView& body, RecentItems& recent, std::size_t max_referenced_bytes) {
   Json chat = Json::object();
   for (const auto& [name, value] : body.fields()) {
     if (is_passed_on(name, value)) {
       chat[name] = copy_of(value);
     }
   }
-  chat["messages"] = chat_messages(body);
+  chat["messages"] = chat_messages(body, recent, max_referenced_bytes);
   add_tool_parameters(body, chat);
   add_output_parameters(body, chat);
   return {.chat = serialize(chat), .echo = serialize(repeated_parameters(body))};

@@ -1,8 +1,9 @@
-// Translates a request to OpenAI's Responses API into one for a chat completion. The server keeps no state, so a request has to
-// bring the whole conversation.
+// Translates a request to OpenAI's Responses API into one for a chat completion. A request brings the whole conversation,
+// in which recent output items may be given by their ids.
 #pragma once
 
 #include "rhea/core/json_view.h"
+#include "rhea/serve/structured/recent_items.h"
 
 #include <string>
 
@@ -14,6 +15,6 @@ struct TranslatedRequest {
 };
 
 // Throws Error or ApiError that names the field.
-TranslatedRequest translate_responses_request(const JsonView& body);
+TranslatedRequest translate_responses_request(const JsonView& body, RecentItems& recent, std::size_t max_referenced_bytes);
 
 }  // namespace rhea::serve

@@ -10,8 +10,9 @@ struct ResponsesWriter::TextKind {
   std::string item_type, id_prefix, part_type;
 };
 
-ResponsesWriter::ResponsesWriter(const std::string& model, const std::string& echo)
-    : response_({{"id", "resp_" + random_id(kLongId)},
+ResponsesWriter::ResponsesWriter(const std::string& model, const std::string& echo, RecentItems& recent)
+    : recent_(&recent),
+      response_({{"id", "resp_" + random_id(kLongId)},
                  {"object", "response"},
                  {"created_at", std::time(nullptr)},
                  {"model", model},
@@ -61,6 +62,9 @@ void ResponsesWriter::close_item(const std::string& status) {
     open_text_ = nullptr;
   }
   last_item()["status"] = status;
+  if (response_["store"] != false) {
+    recent_->add(last_item()["id"].get<std::string>(), serialize(last_item()));
+  }
   emit("response.output_item.done", {{"output_index", response_["output"].size() - 1}, {"item", last_item()}});
 }
 

@@ -3,13 +3,14 @@
 
 #include "rhea/serve/json.h"
 #include "rhea/serve/response_writer.h"
+#include "rhea/serve/structured/recent_items.h"
 
 namespace rhea::serve {
 
 class ResponsesWriter {
  public:
-  // `echo` is that of translate_responses_request().
-  ResponsesWriter(const std::string& model, const std::string& echo);
+  // `echo` is that of translate_responses_request(). Finished items go to `recent`, unless the request has store=false.
+  ResponsesWriter(const std::string& model, const std::string& echo, RecentItems& recent);
 
   void add(const Delta& delta);
   // Call it after the delta with the finish reason.
@@ -31,6 +32,7 @@ class ResponsesWriter {
   void add_call(const ToolCall& call);
   Json& last_item() { return response_["output"].back(); }
 
+  RecentItems* recent_;
   Json response_;
   std::string events_;
   std::int64_t sequence_number_ = 0;
