@@ -11,6 +11,8 @@ def quoted(element: object) -> str:
 
 
 def value_text(value: object) -> str:
+    if isinstance(value, type) and hasattr(value, "model_json_schema"):  # a pydantic class
+        value = value.model_json_schema()
     if hasattr(value, "tolist"):  # from NumPy
         value = value.tolist()
     if isinstance(value, bool | Mapping):
