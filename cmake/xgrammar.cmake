@@ -6,8 +6,14 @@ set(RHEA_XGRAMMAR_URL
 set(xgrammar_sha256 87b466bca2475e29bb0323abc62c6c33cbcbcff47e5fb800a3e2099ac9620b90)
 set(xgrammar_dir ${CMAKE_BINARY_DIR}/xgrammar-0.2.9)
 
+set(xgrammar_stamp ${xgrammar_dir}/patched-2) # count up when a patch changes
+
+# A third argument names another file.
 function(patch_xgrammar old new)
   set(converter ${xgrammar_dir}/cpp/json_schema_converter.cc)
+  if(ARGN)
+    set(converter ${xgrammar_dir}/cpp/${ARGN})
+  endif()
   file(READ ${converter} text)
   string(REPLACE "${old}" "${new}" patched "${text}")
   if(patched STREQUAL text)
@@ -16,7 +22,7 @@ function(patch_xgrammar old new)
   file(WRITE ${converter} "${patched}")
 endfunction()
 
-if(NOT EXISTS ${xgrammar_dir}/unpacked)
+if(NOT EXISTS ${xgrammar_stamp})
   rhea_download(xgrammar-0.2.9 ${RHEA_XGRAMMAR_URL} ${xgrammar_sha256} "JSON schemas and strict tools will be rejected")
   if(NOT downloaded)
     return()
@@ -31,7 +37,38 @@ if(NOT EXISTS ${xgrammar_dir}/unpacked)
   patch_xgrammar([[return AddSubGrammar(Grammar::FromEBNF(RegexToEBNF(regex)));]]
                  [[XGRAMMAR_CHECK(!json_string) << "the pattern " << regex << " is not supported, or needs an escape in JSON";
   return AddSubGrammar(Grammar::FromEBNF(RegexToEBNF(regex)));]])
-  file(TOUCH ${xgrammar_dir}/unpacked)
+  # An edge into the end of a group would let (\.\d+)? match "1", and (ab+|c){2,} match "ccb".
+  patch_xgrammar([[if (!ends_.empty()) {
+    fsm.AddEpsilonEdge(start_, ends_.front());
+  }
+  return FSMWithStartEnd(fsm, start_, ends_);]] [[const int start = fsm.AddState();
+  fsm.AddEpsilonEdge(start, start_);
+  FSMWithStartEnd result(fsm, start, ends_);
+  result.AddEndState(start);
+  return result;]] fsm.cc)
+  patch_xgrammar([[lower bound FSM.";
+    result = FSMWithStartEnd::Concat(std::vector<FSMWithStartEnd>{result, child});]] [[lower bound FSM.";
+    result = FSMWithStartEnd::Concat(std::vector<FSMWithStartEnd>{result, child.Plus()});]] fsm_builder.cc)
+  patch_xgrammar([[result.GetFsm().AddEpsilonEdge(end, end_state_of_lower_bound_fsm);]] "" fsm_builder.cc)
+  # A client would read 1e999 as infinity.
+  patch_xgrammar([[Choice({Empty(), builder_.AddCharacterClass({{'+', '+'}, {'-', '-'}})}),
+            one_or_more_digits}]] [[RegexExpression("-\\d+|\\+?([0-2]?\\d?\\d|30[0-7])", false)}]])
+  # The rules for patterns and for properties in any order are Rhea's: rhea/inference/module/*_rules.cpp.
+  patch_xgrammar([[  int32_t GetAnyOrderRuleForProperties(]] [[  friend class PatternRules;
+  friend class PropertyRules;
+  int32_t PatternString(const StringSpec& spec, bool is_json);
+  std::optional<int32_t> UnorderedProperties(const std::vector<ObjectSpec::Property>& properties,
+      const std::unordered_set<std::string>& required, const SchemaSpecPtr& additional, const std::string& rule_name);
+  int32_t GetAnyOrderRuleForProperties(]] json_schema_converter.h)
+  patch_xgrammar([[if (any_order_) {
+    return GetAnyOrder]] [[if (auto rule = UnorderedProperties(properties, required, additional, rule_name)) return *rule;
+  if (false) {
+    return GetAnyOrder]])
+  patch_xgrammar([[RegexExpression(*spec.pattern, /*json_string=*/true)]] [[PatternString(spec, true)]])
+  patch_xgrammar([[RegexExpression(*spec.pattern, false, /*force_cfg_expansion=*/true)]] [[PatternString(spec, false)]])
+  patch_xgrammar([[GemmaRegexBody(*spec.pattern, rule_name + "_pattern")]] [[PatternString(spec, false)]] converter_ext/gemma.cc)
+  patch_xgrammar([[generative = "pattern";]] "")
+  file(TOUCH ${xgrammar_stamp})
 endif()
 
 # Its own CMake project would take -O3 with link-time optimization, which makes the first build minutes longer.
@@ -64,3 +101,11 @@ target_compile_options(xgrammar PRIVATE -Og -w -fsigned-char -fvisibility=hidden
 target_compile_definitions(xgrammar PRIVATE XGRAMMAR_ENABLE_CPPTRACE=0 XGRAMMAR_ENABLE_INTERNAL_CHECK=0 XGRAMMAR_LOG_CUSTOMIZE=1)
 target_include_directories(xgrammar SYSTEM PUBLIC ${xgrammar_dir}/include ${xgrammar_dir}/3rdparty/dlpack/include
                                            PRIVATE ${cpp} ${xgrammar_dir}/3rdparty/picojson)
+
+# Rhea's part of the library: a target of its own, so that it has warnings and clang-tidy finds its flags.
+add_library(xgrammar_rules OBJECT EXCLUDE_FROM_ALL rhea/inference/module/pattern_rules.cpp rhea/inference/module/property_rules.cpp)
+set_target_properties(xgrammar_rules PROPERTIES CXX_STANDARD 17)
+target_compile_options(xgrammar_rules PRIVATE -Og -Wall -Wextra -Wshadow -fsigned-char -fvisibility=hidden)
+target_compile_definitions(xgrammar_rules PRIVATE $<TARGET_PROPERTY:xgrammar,COMPILE_DEFINITIONS>)
+target_include_directories(xgrammar_rules SYSTEM PRIVATE $<TARGET_PROPERTY:xgrammar,INCLUDE_DIRECTORIES>)
+target_sources(xgrammar PRIVATE $<TARGET_OBJECTS:xgrammar_rules>)

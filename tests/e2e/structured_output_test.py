@@ -116,10 +116,15 @@ def what_cannot_be_enforced_is_named(folder):
             ({"anyOf": [text], "maxLength": 3}, "maxLength"),
             ({"maxLength": 3}, "maxLength"),
             (text | {"format": "regex"}, "format"),
-            (text | {"pattern": "a+", "maxLength": 3}, "maxLength"),
+            (text | {"pattern": "a{4}", "maxLength": 3}, "maxLength"),
             (text | {"pattern": "(?=a)b"}, "ookahead"),
-            (text | {"pattern": '^a"b$'}, "pattern"),
-            (text | {"pattern": "^ä\nb$"}, "pattern"),
+            (text | {"pattern": "a^b"}, "middle"),
+            (text | {"pattern": "(a"}, "unbalanced"),
+            (text | {"pattern": "^\x01$"}, "pattern"),
+            (text | {"format": "email", "maxLength": 100000}, "maxLength"),
+            ({"if": {}, "properties": {"a": {"not": {}}}}, '"if" is not supported; #/properties/a: the keyword "not"'),
+            ({"properties": {"a": text}, "propertyNames": {"pattern": "b"}}, "propertyNames"),
+            ({"oneOf": [{"properties": {"k": {"enum": [1, i]}}} for i in (2, 3)]}, "oneOf"),
             ({"anyOf": [text | {"pattern": f"{i}"} for i in range(33)]}, "patterns"),
             ({"type": "number", "minimum": 1e-8, "maximum": 5e-7}, "decimals"),
             ({"const": 12345678901234567890}, "64-bit"),
@@ -211,6 +216,18 @@ def check_agents_sdk(server):
     )
     answer = agents.Runner.run_sync(agent, "Weather?").final_output
     require(len(asked) == 1 and isinstance(answer, Weather), f"{asked}, {answer}")
+
+
+def test_items_are_referenced_by_id(folder):
+    options = {"temperature": 0, "max_output_tokens": 9}
+    with serve_tiny_models(folder) as server:
+        (item,) = server.call(RESPONSES, {"input": "Hi", **options})["output"]
+        forms = item, {"type": "item_reference", "id": item["id"]}, {"id": item["id"]}
+        replies = [server.call(RESPONSES, {"input": [*user("Hi"), form, *user("And?")], **options}) for form in forms]
+        assert len({(reply["usage"]["input_tokens"], reply["output"][0]["content"][0]["text"]) for reply in replies}) == 1
+        assert "referenced" in server.error(400, RESPONSES, {"input": [forms[2]] * 60_000})
+        (item,) = server.call(RESPONSES, {"input": "Hi", "store": False, **options})["output"]
+        assert "store=false" in server.error(400, RESPONSES, {"input": [{"id": item["id"]}]})
 
 
 def clients_work(folder):

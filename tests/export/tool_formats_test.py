@@ -18,7 +18,7 @@ PROPERTIES = {
     "days": {"type": "integer", "minimum": 1, "maximum": 9},
     "exact": {"type": "boolean"},
     "level": {"$ref": "#/$defs/Level"},
-    "note": {"anyOf": [{"type": "string", "pattern": "^[a-z]{1,3}$"}, {"type": "null"}]},
+    "note": {"anyOf": [{"type": "string", "pattern": "^[a-z]+$", "maxLength": 3}, {"type": "null"}]},
     "place": {"type": "object", "properties": {"tags": {"type": "array", "items": {"enum": ["a", "b, c"]}, "maxItems": 2}}},
     "zip": {"type": "string", "pattern": "^[0-9]{5}$"},
 }

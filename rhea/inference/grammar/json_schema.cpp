@@ -1,7 +1,8 @@
 #include "rhea/inference/grammar/json_schema.h"
 
 #include "rhea/core/error.h"
-#include "rhea/tokenizers/text/unicode.h"
+#include "rhea/inference/grammar/schema_dialects.h"
+#include "rhea/inference/grammar/string_patterns.h"
 
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
@@ -18,17 +19,18 @@ namespace {
 using SchemaJson = nlohmann::ordered_json;
 
 constexpr double kLargestInteger = 0x1p63;
+constexpr std::size_t kMaxRewrittenBytes = 2 * kMaxSchemaBytes;
 
 // clang-format off
 constexpr auto kAnnotations = std::to_array<std::string_view>({
-    "title", "description", "default", "examples", "deprecated", "readOnly", "writeOnly", "discriminator", "$schema", "$comment"});
+    "title", "description", "default", "examples", "deprecated", "readOnly", "writeOnly", "discriminator", "$schema", "$comment",
+    "example", "id", "contentEncoding", "markdownDescription", "enumNames"});
 // XGrammar reads one of these and ignores its siblings.
 constexpr auto kExclusiveKeywords = std::to_array<std::string_view>({"$ref", "const", "enum", "anyOf", "oneOf", "allOf"});
 constexpr auto kTypedKeywords = std::to_array<std::string_view>({
     "properties", "required", "additionalProperties", "items", "prefixItems", "minItems", "maxItems", "minLength", "maxLength",
-    "pattern", "format", "minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf"});
-constexpr auto kStringFormats = std::to_array<std::string_view>({
-    "date", "time", "date-time", "duration", "email", "hostname", "ipv4", "ipv6", "uuid", "uri"});
+    "pattern", "format", "minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf", "propertyNames"});
+constexpr auto kFormatsOfAnyValue = std::to_array<std::string_view>({"path", "password", "binary", "float", "double"});
 // clang-format on
 
 bool is_among(std::span<const std::string_view> names, std::string_view name) {
@@ -40,6 +42,9 @@ bool is_definitions(std::string_view keyword) {
 }
 
 bool constrains_nothing(const std::string& keyword, const SchemaJson& value) {
+  if (keyword == "format") {
+    return is_among(kFormatsOfAnyValue, value.get<std::string>());
+  }
   return is_among(kAnnotations, keyword) || keyword.starts_with("x-") || (keyword == "uniqueItems" && value == false);
 }
 
@@ -72,20 +77,6 @@ void check_exclusive_keyword(const SchemaJson& schema, const std::string& keywor
   }
 }
 
-// XGrammar matches a pattern against a JSON string only if it is written in printable ASCII.
-std::string ascii_pattern(std::string_view pattern) {
-  std::string ascii;
-  for_each_character(pattern, [&ascii](const Character& character) {
-    const std::int32_t code = character.code;
-    if (code >= ' ' && code <= '~') {
-      ascii += character.bytes;
-    } else {
-      ascii += code > 0xFFFF ? fmt::format("\\u{{{:x}}}", code) : fmt::format("\\u{:04x}", code);
-    }
-  });
-  return ascii;
-}
-
 // XGrammar writes a bounded number with six decimals, and would write nothing for a range without such a number.
 void check_number_range(const SchemaJson& schema, const std::string& place) {
   constexpr double kSteps = 1e6;
@@ -98,14 +89,45 @@ void check_number_range(const SchemaJson& schema, const std::string& place) {
   }
 }
 
-void check_string_keywords(const SchemaJson& schema, const std::string& place) {
-  if (schema.contains("format") && !is_among(kStringFormats, schema["format"].get<std::string>())) {
-    fail_usage(R"({}: the "format" {} is not supported, only {})", place, schema["format"].dump(),
-               fmt::join(kStringFormats, ", "));
+// zod writes several checks of one string as "allOf".
+bool is_list_of_patterns(const SchemaJson& list) {
+  return !list.empty() && std::all_of(list.begin(), list.end(), [](const SchemaJson& part) {
+    return part.contains("pattern") && part.size() == (allows_type(part, "string") ? 2 : 1);
+  });
+}
+
+// Removes "pattern", and an "allOf" of patterns.
+std::vector<std::string> take_patterns(SchemaJson& schema, const std::string& place) {
+  std::vector<std::string> patterns;
+  if (schema.contains("pattern")) {
+    patterns.push_back(full_match_pattern(schema["pattern"].get<std::string>(), place));
+    schema.erase("pattern");
   }
-  const bool has_length = schema.contains("minLength") || schema.contains("maxLength");
-  if (schema.count("format") + schema.count("pattern") + (has_length ? 1 : 0) > 1) {
-    fail_usage(R"({}: a string may have only one of "format", "pattern", and "minLength" or "maxLength")", place);
+  if (schema.value("type", SchemaJson()) == "string" && is_list_of_patterns(schema.value("allOf", SchemaJson()))) {
+    for (const SchemaJson& part : schema["allOf"]) {
+      patterns.push_back(full_match_pattern(part["pattern"].get<std::string>(), place));
+    }
+    schema.erase("allOf");
+  }
+  return patterns;
+}
+
+// Leaves one "pattern" with a line for each expression that the whole string must match (../module/pattern_rules.cpp).
+void merge_string_keywords(SchemaJson& schema, const std::string& place) {
+  std::vector<std::string> patterns = take_patterns(schema, place);
+  const std::string format = schema.value("format", "");
+  if (format == "uri" && schema.value("maxLength", 0) == kHttpUrlLength && schema.value("minLength", 0) == 1) {
+    patterns.push_back(http_url_pattern());
+    schema.erase("minLength");
+    schema.erase("maxLength");
+  } else if (const auto pattern = format_pattern(format)) {
+    patterns.push_back(*pattern);
+  } else if (!format.empty() && patterns.empty()) {  // zod spells out its own formats as patterns
+    fail_usage(R"({}: the "format" {:?} is not supported. Describe it with a "pattern")", place, format);
+  }
+  schema.erase("format");
+  if (!patterns.empty()) {
+    schema["pattern"] = fmt::to_string(fmt::join(patterns, "\n"));
   }
 }
 
@@ -114,6 +136,7 @@ std::int64_t count_patterns(const SchemaJson& value) {
     return 0;
   }
   std::int64_t count = value.contains("pattern") && value["pattern"].is_string() ? 1 : 0;
+  count += value.contains("patternProperties") ? 1 : 0;
   for (const SchemaJson& member : value) {
     count += count_patterns(member);
   }
@@ -126,7 +149,10 @@ void check_typed_keywords(const SchemaJson& schema, const std::string& place) {
       fail_usage(R"({}: {:?} needs a "type" beside it)", place, keyword);
     }
   }
-  check_string_keywords(schema, place);
+  const bool is_record = !schema.contains("properties") && schema.value("additionalProperties", SchemaJson()) != false;
+  if (schema.contains("propertyNames") && !is_record) {
+    fail_usage(R"({}: "propertyNames" is not supported in an object with fixed "properties")", place);
+  }
   check_number_range(schema, place);
   for (const SchemaJson& name : schema.value("required", SchemaJson::array())) {
     if (!schema.contains("properties") || !schema["properties"].contains(name.get<std::string>())) {
@@ -145,18 +171,22 @@ void add_open_defaults(SchemaJson& schema) {
   }
 }
 
-SchemaJson enforceable(const SchemaJson& schema, const std::string& place);
+struct SchemaWalk {
+  const SchemaJson* root = nullptr;
+  std::vector<std::string> unsupported = {};  // a message for each keyword
+  std::size_t bytes = 0;                      // of the result, which grows where records list their keys
+};
 
-SchemaJson enforceable_keyword(const std::string& keyword, const SchemaJson& value, const std::string& place) {
-  if (keyword == "items" || keyword == "additionalProperties") {
-    return enforceable(value, place);
-  }
-  if (keyword == "pattern") {
-    return ascii_pattern(value.get<std::string>());
+SchemaJson enforceable(const SchemaJson& schema, const std::string& place, SchemaWalk& walk);
+
+SchemaJson enforceable_keyword(const std::string& keyword, const SchemaJson& value, const std::string& place, SchemaWalk& walk) {
+  if (keyword == "items" || keyword == "additionalProperties" || keyword == "propertyNames") {
+    return enforceable(value, place, walk);
   }
   const bool has_named = keyword == "properties" || is_definitions(keyword);
   const bool has_list = keyword == "prefixItems" || keyword.ends_with("Of");
   if (keyword == "multipleOf" || (!has_named && !has_list)) {
+    walk.bytes += value.dump().size();
     return value;
   }
   if (has_named ? !value.is_object() : !value.is_array()) {
@@ -164,28 +194,48 @@ SchemaJson enforceable_keyword(const std::string& keyword, const SchemaJson& val
   }
   SchemaJson result = value;
   for (const auto& member : result.items()) {
-    member.value() = enforceable(member.value(), place + "/" + member.key());
+    walk.bytes += member.key().size() + 1;
+    member.value() = enforceable(member.value(), place + "/" + member.key(), walk);
   }
   return result;
 }
 
-SchemaJson enforceable(const SchemaJson& schema, const std::string& place) {
+SchemaJson enforceable_keywords(const SchemaJson& schema, const std::string& place, SchemaWalk& walk) {
+  constexpr std::size_t kMaxNamedKeywords = 10;
+  SchemaJson constraints = SchemaJson::object();
+  for (const auto& [keyword, value] : schema.items()) {
+    if (!constrains_nothing(keyword, value) && (keyword != "$id" || place != "#")) {
+      constraints[keyword] = value;
+    }
+  }
+  rewrite_dialects(constraints, *walk.root);
+  merge_string_keywords(constraints, place);
+  SchemaJson result = SchemaJson::object();
+  for (const auto& [keyword, value] : constraints.items()) {
+    if (keyword == "type" || is_definitions(keyword) || is_among(kExclusiveKeywords, keyword) ||
+        is_among(kTypedKeywords, keyword)) {
+      result[keyword] = enforceable_keyword(keyword, value, fmt::format("{}/{}", place, keyword), walk);
+    } else if (walk.unsupported.size() < kMaxNamedKeywords) {
+      walk.unsupported.push_back(fmt::format("{}: the keyword {:?} is not supported", place, keyword));
+    }
+  }
+  return result;
+}
+
+SchemaJson enforceable(const SchemaJson& schema, const std::string& place, SchemaWalk& walk) {
+  if (walk.bytes > kMaxRewrittenBytes) {
+    fail_usage(R"(with its "format" and "propertyNames" written out, the schema is beyond the limit of {} bytes)",
+               kMaxRewrittenBytes);
+  }
   if (schema.is_boolean()) {
     return schema;
   }
   if (!schema.is_object()) {
     fail_usage("{}: expected a schema, which is an object or a boolean", place);
   }
-  SchemaJson result = SchemaJson::object();
-  for (const auto& [keyword, value] : schema.items()) {
-    if (constrains_nothing(keyword, value) || (keyword == "$id" && place == "#")) {
-      continue;
-    }
-    if (keyword != "type" && !is_definitions(keyword) && !is_among(kExclusiveKeywords, keyword) &&
-        !is_among(kTypedKeywords, keyword)) {
-      fail_usage("{}: the keyword {:?} is not supported", place, keyword);
-    }
-    result[keyword] = enforceable_keyword(keyword, value, fmt::format("{}/{}", place, keyword));
+  SchemaJson result = enforceable_keywords(schema, place, walk);
+  if (!walk.unsupported.empty()) {
+    return result;
   }
   for (const std::string_view keyword : kExclusiveKeywords) {
     if (result.contains(keyword)) {
@@ -196,6 +246,19 @@ SchemaJson enforceable(const SchemaJson& schema, const std::string& place) {
   check_typed_keywords(result, place);
   add_open_defaults(result);
   return result;
+}
+
+SchemaJson enforceable_root(const SchemaJson& root) {
+  if (count_patterns(root) > kMaxSchemaPatterns) {
+    fail_usage("the schema has {} patterns; the limit is {}", count_patterns(root), kMaxSchemaPatterns);
+  }
+  SchemaWalk walk{.root = &root};
+  SchemaJson schema = enforceable(root, "#", walk);
+  if (!walk.unsupported.empty()) {
+    fail_usage("{}", fmt::to_string(fmt::join(walk.unsupported, "; ")));
+  }
+  rewrite_tagged_unions(schema);
+  return schema;
 }
 
 SchemaJson loosened(const SchemaJson& schema) {
@@ -233,11 +296,7 @@ SchemaJson with_parsed_schema(std::string_view text, const std::function<SchemaJ
 }  // namespace
 
 nlohmann::ordered_json enforceable_schema(std::string_view text) {
-  SchemaJson schema = with_parsed_schema(text, [](const SchemaJson& parsed) { return enforceable(parsed, "#"); });
-  if (count_patterns(schema) > kMaxSchemaPatterns) {
-    fail_usage("the schema has {} patterns; the limit is {}", count_patterns(schema), kMaxSchemaPatterns);
-  }
-  return schema;
+  return with_parsed_schema(text, enforceable_root);
 }
 
 std::string loosened_schema(std::string_view text) {

@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/json_string.h"
 #include "rhea/inference/grammar/json_schema.h"
+#include "rhea/inference/module/property_rules.h"
 
 #include <nlohmann/json.hpp>
 
@@ -39,8 +40,25 @@ Format some_whitespace() {
   return {{"type", "regex"}, {"pattern", "[ \\n]{0,2}"}};
 }
 
-Format json_value(const Format& schema, const char* style = "json", int max_whitespace = kMaxWhitespace) {
-  return {{"type", "json_schema"}, {"json_schema", schema}, {"style", style}, {"max_whitespace_cnt", max_whitespace}};
+// Returns whether the schema has a record, or an object with too many optional properties for a rule per subset.
+bool grammar_repeats_keys(const Format& schema) {
+  if (!schema.is_structured()) {
+    return false;
+  }
+  const std::size_t properties = schema.contains("properties") ? schema["properties"].size() : 0;
+  const std::size_t required = schema.contains("required") ? schema["required"].size() : 0;
+  const bool is_record = schema.contains("additionalProperties") && schema["additionalProperties"].is_object();
+  return is_record || properties > std::max(required, kMaxPermutedProperties) ||
+         std::any_of(schema.begin(), schema.end(), grammar_repeats_keys);
+}
+
+// With "any_order", the backend keeps keys from repeating, which it can do only in JSON.
+Format json_value(const Format& schema, const std::string& style = "json", int max_whitespace = kMaxWhitespace) {
+  return {{"type", "json_schema"},
+          {"json_schema", schema},
+          {"style", style},
+          {"max_whitespace_cnt", max_whitespace},
+          {"any_order", style == "json" && grammar_repeats_keys(schema)}};
 }
 
 // A string has no quotes here, so more than the line break on each side would become a part of it.

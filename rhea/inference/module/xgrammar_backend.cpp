@@ -1,4 +1,5 @@
 #include "rhea/inference/grammar/grammar_backend.h"
+#include "rhea/inference/module/unique_keys.h"
 
 #include <xgrammar/xgrammar.h>
 
@@ -56,15 +57,22 @@ class Utf8State {
 
 class XGrammarState : public rhea::GrammarState {
  public:
-  explicit XGrammarState(const xgrammar::CompiledGrammar& grammar)
-      : matcher_(grammar), vocabulary_(grammar.GetTokenizerInfo()), vocab_size_(vocabulary_.GetVocabSize()) {}
+  XGrammarState(const xgrammar::CompiledGrammar& grammar, bool checks_keys)
+      : matcher_(grammar),
+        vocabulary_(grammar.GetTokenizerInfo()),
+        vocab_size_(vocabulary_.GetVocabSize()),
+        checks_keys_(checks_keys) {}
 
   bool accept(std::int32_t token) override {
     Utf8State next = text_;
-    if (token >= vocab_size_ || !next.append(vocabulary_.GetDecodedVocab()[token]) || !matcher_.AcceptToken(token)) {
+    if (token >= vocab_size_ || !next.append(vocabulary_.GetDecodedVocab()[token]) || !keeps_keys_unique(token) ||
+        !matcher_.AcceptToken(token)) {
       return false;
     }
     text_ = next;
+    if (checks_keys_) {
+      keys_.append(vocabulary_.GetDecodedVocab()[token]);
+    }
     return true;
   }
 
@@ -73,13 +81,51 @@ class XGrammarState : public rhea::GrammarState {
     const std::vector<std::string>& tokens = vocabulary_.GetDecodedVocab();
     for (std::size_t id = 0; id < logits.size(); ++id) {
       const bool fits_grammar = id < tokens.size() && ((allowed[id / 32] >> (id % 32)) & 1U) != 0;
-      if (!fits_grammar || !Utf8State(text_).append(tokens[id])) {
+      if (!fits_grammar || !Utf8State(text_).append(tokens[id]) || !keeps_keys_unique(id)) {
         logits[id] = -std::numeric_limits<float>::infinity();
       }
     }
   }
 
  private:
+  // Also rejects a token after which the grammar would leave no choice but to repeat a key.
+  bool keeps_keys_unique(std::size_t token) {
+    if (!checks_keys_) {
+      return true;
+    }
+    const std::string& bytes = vocabulary_.GetDecodedVocab()[token];
+    if (bytes.empty() || !keys_.concerns(bytes)) {
+      return true;
+    }
+    rhea::UniqueKeys keys = keys_;
+    if (!keys.append(bytes)) {
+      return false;
+    }
+    if (!keys.may_repeat()) {
+      return true;
+    }
+    if (!keys.key().empty()) {
+      return leads_to_new_key(bytes, keys.key(), keys);
+    }
+    // The object around a tool call's arguments must have a space after its comma.
+    return leads_to_new_key(bytes + "\"", "\"", keys) || leads_to_new_key(bytes + " \"", "\"", keys);
+  }
+
+  // Returns whether the grammar allows `bytes`, which end in `key`, and then a key that the object does not have yet.
+  bool leads_to_new_key(const std::string& bytes, const std::string& key, const rhea::UniqueKeys& keys) {
+    if (!matcher_.AcceptString(bytes)) {
+      return false;
+    }
+    bool is_found = !keys.begins_earlier_key(key);
+    const bool is_repeated = keys.is_earlier_key(key);
+    for (int offset = 0; offset < 256 && !is_found && !is_repeated; ++offset) {
+      const std::string next(1, static_cast<char>('a' + offset));  // the likeliest bytes first
+      is_found = leads_to_new_key(next, key + next, keys);
+    }
+    matcher_.Rollback();
+    return is_found;
+  }
+
   std::vector<std::uint32_t> allowed_tokens() {
     std::int64_t words = xgrammar::GetBitmaskSize(vocab_size_);
     std::vector<std::uint32_t> bits(words);
@@ -97,17 +143,22 @@ class XGrammarState : public rhea::GrammarState {
   xgrammar::GrammarMatcher matcher_;
   xgrammar::TokenizerInfo vocabulary_;
   int vocab_size_;
+  bool checks_keys_;
   Utf8State text_;
+  rhea::UniqueKeys keys_;
 };
 
 class XGrammar : public rhea::Grammar {
  public:
-  explicit XGrammar(xgrammar::CompiledGrammar grammar) : grammar_(std::move(grammar)) {}
+  XGrammar(xgrammar::CompiledGrammar grammar, bool checks_keys) : grammar_(std::move(grammar)), checks_keys_(checks_keys) {}
 
-  [[nodiscard]] std::unique_ptr<rhea::GrammarState> start() const override { return std::make_unique<XGrammarState>(grammar_); }
+  [[nodiscard]] std::unique_ptr<rhea::GrammarState> start() const override {
+    return std::make_unique<XGrammarState>(grammar_, checks_keys_);
+  }
 
  private:
   xgrammar::CompiledGrammar grammar_;
+  bool checks_keys_;
 };
 
 }  // namespace
@@ -136,9 +187,10 @@ extern "C" __attribute__((visibility("default"))) void rhea_open_grammar_backend
                                      /*enable_dynamic_compilation=*/true);
   compile = [compiler](const std::string& structural_tag) mutable {
     last_warning().clear();
-    auto grammar = std::make_shared<const XGrammar>(compiler.CompileStructuralTag(structural_tag));
+    const bool checks_keys = structural_tag.find(R"("any_order":true)") != std::string::npos;
+    auto grammar = std::make_shared<const XGrammar>(compiler.CompileStructuralTag(structural_tag), checks_keys);
     if (!last_warning().empty()) {
-      throw std::runtime_error(last_warning());
+      throw std::runtime_error(last_warning().substr(0, last_warning().find("; ")));  // the rest names a fallback
     }
     return grammar;
   };

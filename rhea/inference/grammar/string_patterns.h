@@ -1,0 +1,21 @@
+// Turns JSON Schema's "pattern" and "format" into regular expressions that a whole string must match, in printable ASCII.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace rhea {
+
+// Allows any text beyond an end that has no anchor. Throws UsageError that begins with `place`.
+std::string full_match_pattern(std::string_view pattern, const std::string& place);
+
+// Leaves out spellings that validators reject, such as February 30. Returns nothing for an unknown format.
+std::optional<std::string> format_pattern(std::string_view format);
+
+// pydantic's HttpUrl is a "uri" with this "maxLength". Its schema does not tell the scheme in any other way.
+inline constexpr int kHttpUrlLength = 2083;
+// Matches no longer string.
+std::string http_url_pattern();
+
+}  // namespace rhea
