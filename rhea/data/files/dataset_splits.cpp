@@ -176,7 +176,7 @@ bool forms_splits(const SplitFiles& groups, std::size_t num_files) {
     const bool has_name = file.filename().string().starts_with("train.") || file.parent_path().filename() == "train";
     return has_name && has_record_format(file);
   };
-  return std::ranges::any_of(train->second, is_named_as_split) || 2 * groups.others.size() <= num_files;
+  return std::ranges::any_of(train->second, is_named_as_split) || 2 * groups.others.size() < num_files;
 }
 
 Paths local_split(const DatasetRoot& root, Paths files, const std::string& split) {

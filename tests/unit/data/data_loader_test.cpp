@@ -313,7 +313,8 @@ TEST(DataLoader, SidesShareTheDocuments) {
 TEST(DataLoader, RefusesWhatCannotBe) {
   const Folder folder;
   const auto corpus = test::make_corpus(folder, {{10, 11}, {12}}, kVocab);
-  const auto ones = test::make_corpus(folder, {{10}, {12}}, kVocab);
+  const Folder other;  // the first corpus stays mapped
+  const auto ones = test::make_corpus(other, {{10}, {12}}, kVocab);
   const auto with = [&](auto change) {
     DataLoaderOptions options;
     change(options);
