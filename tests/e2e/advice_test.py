@@ -106,6 +106,7 @@ def advice_on_files(folder):
     subsets = "".join(f"- config_name: {name}\n  data_files: {name}/a.jsonl\n" for name in ("old", "new"))
     write(folder, "set/README.md", f"---\nconfigs:\n{subsets}---\n")
     follow(folder, ["dataset.path=./set"], {"Choose one": TRAINED}, fill=["new"])
+    follow(folder, ["dataset.path=./set", "dataset.subset=neu"], {"Choose one": TRAINED}, fill=["new"])
     sheets = {name: [["question", "answer"], ["Tea?", name]] for name in ("No.", "Yes.")}
     follow(folder, [f"dataset.path={write_workbook(f'{folder}/a.xlsx', sheets)}"], {"Choose one": TRAINED}, fill=["Yes."])
     settings = ["dataset.path=./set/new", "dataset.split=test"]

@@ -154,6 +154,7 @@ def test_edited_example_weights_are_other_data(tmp_path, run):
 
 def test_the_best_weights_return_with_their_data(tmp_path, run):
     own = ["dataset.epochs=1", "eval.keep_best=true", "eval.freq=5", "eval.metric=loss", "checkpoint.keep_latest_k=0"]
+    own.append("model.path=run")  # which the new data makes worse
     worse = train(tmp_path, "worse", *own)
     best, last = tensors(worse / "adapter"), result_of(worse)["step"]
     assert result_of(worse)["best_step"] < last

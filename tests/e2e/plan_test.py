@@ -57,6 +57,7 @@ def large_models_are_planned_at_once():
             began = time.monotonic()
             said = rhea(*arguments, check=False)
             took = time.monotonic() - began
+            proposal = None
             if said.returncode == 2:
                 proposal = re.search(r": (\S.*) fits", said.stderr)
                 require(proposal, said.stderr)

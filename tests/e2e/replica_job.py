@@ -35,6 +35,14 @@ def rank_environments(ranks):
     return [{"RANK": str(rank), "LOCAL_RANK": str(rank), **shared} for rank in range(ranks)]
 
 
+def written_at(path):
+    """None while a run that starts at step 0 has moved the earlier file aside."""
+    try:
+        return path.stat().st_mtime_ns
+    except FileNotFoundError:
+        return None
+
+
 class Job:
     """A lighthouse and its groups, in a folder."""
 
@@ -81,11 +89,11 @@ class Job:
         """Suspends the other groups while the process loads, so that they neither take its CPU nor run far ahead."""
         others = [process for process in self.processes if process.poll() is None]
         config = self.run(number) / "config.toml"
-        written, deadline = config.stat().st_mtime_ns, time.time() + 2  # well below the heartbeat timeout
+        written, deadline = written_at(config), time.time() + 2  # well below the heartbeat timeout
         for process in others:
             process.send_signal(signal.SIGSTOP)
         self.processes[number] = self.start(number)
-        while config.stat().st_mtime_ns == written and time.time() < deadline:
+        while written_at(config) in (None, written) and time.time() < deadline:
             time.sleep(0.01)
         for process in others:
             process.send_signal(signal.SIGCONT)

@@ -38,6 +38,8 @@ class Fork:
         if self.pid == 0:
             try:
                 self.connection.close()
+                # torch replaces its thread pool at the first use after a fork, and transformers' loading threads race for that.
+                os.environ["HF_DEACTIVATE_ASYNC_LOAD"] = "1"
                 serve_cases(session, other_end)
             except Exception:
                 traceback.print_exc()
