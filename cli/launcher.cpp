@@ -2,9 +2,9 @@
 
 #include "cli/installation.h"
 #include "rhea/core/descriptor.h"
-#include "rhea/core/descriptor_limit.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/process/descriptor_limit.h"
 #include "rhea/core/socket.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/unfinished_status.h"

@@ -1,8 +1,8 @@
 // Never construct a class of Gloo's here: the headers only stand in for them (cmake/gloo_declarations.h.in).
 #include "rhea/distributed/gloo.h"
 
-#include "rhea/core/descriptor_limit.h"
 #include "rhea/core/error.h"
+#include "rhea/core/process/descriptor_limit.h"
 #include "rhea/core/row_range.h"
 #include "rhea/core/work_meter.h"
 #include "rhea/distributed/rendezvous.h"

@@ -1,6 +1,6 @@
 #include "rhea/distributed/ranks.h"
 
-#include "rhea/core/descriptor_limit.h"
+#include "rhea/core/process/descriptor_limit.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/distributed/nccl.h"
 

@@ -1,9 +1,9 @@
 #include "rhea/distributed/world.h"
 
-#include "rhea/core/descriptor_limit.h"
 #include "rhea/core/error.h"
 #include "rhea/core/host_name.h"
 #include "rhea/core/log.h"
+#include "rhea/core/process/descriptor_limit.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/text.h"
 #include "rhea/distributed/addresses.h"

@@ -9,6 +9,7 @@
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/eval/matching/reference.h"
+#include "rhea/train/build.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run/held_out.h"
 
@@ -151,6 +152,24 @@ std::optional<TrainedTexts> trained_texts(const fs::path& checkpoint, const std:
   return texts;
 }
 
+// Returns the held-out examples that the run did not score, because it had trained on their prompts before the data was edited.
+std::set<std::uint64_t> with_trained_prompts(const fs::path& checkpoint, const TrainedExamples& record,
+                                             const Tokenizer& tokenizer, const std::string& cache_folder) {
+  Description run = describe_run(checkpoint);
+  if (!holds_out_examples(run.validation)) {
+    return {};
+  }
+  run.dataset.cache_folder = cache_folder;
+  const Corpora corpora = build_dataset(run.dataset, tokenizer).corpora;
+  DataLoaderOptions options;
+  options.pairs = run.dataset.format.starts_with("preference");
+  const auto options_of = [&](Split split) {
+    return with_split(options, split, run.dataset, run.validation, corpora, tokenizer);
+  };
+  const TrainedExamples now = trained_examples("", corpora, options_of(Split::kTraining));
+  return without_trained({corpora, options_of(Split::kHeldOut)}, record, now).options.excluded;
+}
+
 // The texts of a mixture are stored, and so recorded, with the BOS and EOS that the run chose.
 bool has_framed_text(const TrainedExamples& record, const Example& text, const Tokenizer& tokenizer) {
   if (text.scored.size() != 1) {
@@ -236,12 +255,15 @@ std::optional<std::vector<bool>> find_trained_examples(const fs::path& model, co
   if (!record && !texts) {
     return std::nullopt;
   }
+  const auto edited =
+      record && texts ? with_trained_prompts(checkpoint, *record, tokenizer, cache_folder) : std::set<std::uint64_t>();
   std::vector<bool> is_trained;
   for (std::int64_t i = 0; i < task.size; ++i) {
     const Example example = task.example(i, kAnyContext);
     const bool has_same_tokens = record && std::ranges::binary_search(record->hashes, example.document_hash);
     const bool is_mixed_in = record && task.kind == TaskKind::kText && has_framed_text(*record, example, tokenizer);
-    is_trained.push_back(has_same_tokens || is_mixed_in || (texts && texts->contains(example)));
+    is_trained.push_back(has_same_tokens || is_mixed_in || edited.contains(example.document_hash) ||
+                         (texts && texts->contains(example)));
   }
   return is_trained;
 }

@@ -3,7 +3,7 @@
 #include "rhea/config/shipped_files.h"
 #include "rhea/core/clock.h"
 #include "rhea/core/error.h"
-#include "rhea/core/spawn.h"
+#include "rhea/core/process/spawn.h"
 
 #include <fcntl.h>
 #include <sys/socket.h>

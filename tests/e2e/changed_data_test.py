@@ -145,7 +145,10 @@ def test_edited_example_weights_are_other_data(tmp_path, run):
         records = ({"prompt": f"Q{i}", "completion": text, "w": weight} for i, (text, weight) in enumerate(answers))
         (tmp_path / "data.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records))
 
-    own = ["dataset.weight_column=w", "dataset.epochs=2", "eval.keep_best=true", "eval.freq=10", "eval.metric=loss"]
+    own = ["dataset.weight_column=w", "eval.keep_best=true", "eval.metric=loss"]
+    held_out = ({"prompt": f"Q{i}", "completion": "abcdabcd", "w": 1} for i in range(50, 54))
+    (tmp_path / "held_out.jsonl").write_text("".join(json.dumps(record) + "\n" for record in held_out))
+    own += ["eval.kind=generation", "dataset.epochs=6", "eval.freq=40"]
     write_weights(9, 0.01)
     before = tensors(train(tmp_path, "weighted", *own) / "adapter")
     write_weights(0.01, 9)
@@ -212,3 +215,11 @@ def test_a_trained_prompt_with_a_new_response_is_not_held_out(tmp_path, run):
     first = held_out("parent")
     write_answers(tmp_path / "edited.jsonl", "mnop")
     assert first and held_out("child", "model.path=parent", "dataset.path=edited.jsonl", "validation.share=0.4") == first
+    rhea("eval", "child", "eval.output=scores", cwd=tmp_path)
+    assert set(re.findall(r"Q\d+", (tmp_path / "scores/examples.jsonl").read_text())) == first
+
+
+def test_a_full_finetune_that_found_its_length_takes_its_command_again(tmp_path, run):
+    own = ["adapter.kind=none", "eval.find_length=true", "job.dump_folder=full"]
+    assert rerun("finetune", tmp_path, *own).returncode == 0
+    assert "nothing to do" in rerun("finetune", tmp_path, *own).stderr

@@ -132,7 +132,9 @@ void resolve_find_length(FinetuneConfig& config, const KeyTable& keys, const std
     fail_usage("the run in {} finds its own length, which {} would end. To continue it so, also give dataset.epochs",
                config.job.dump_folder, change);
   }
-  if (finds_length && !saved && !keys.is_given("lr_scheduler.decay_ratio")) {
+  const bool had_tuned_decay =
+      saved && config.dependent_defaults.finds_length && saved->lr_scheduler.decay_ratio == kTunedDecayRatio;
+  if ((saved ? had_tuned_decay : finds_length) && !keys.is_given("lr_scheduler.decay_ratio")) {
     config.lr_scheduler.decay_ratio = kTunedDecayRatio;
   }
 }

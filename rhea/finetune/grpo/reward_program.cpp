@@ -6,7 +6,7 @@
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
-#include "rhea/core/spawn.h"
+#include "rhea/core/process/spawn.h"
 #include "rhea/core/stop_signal.h"
 
 #include <fcntl.h>

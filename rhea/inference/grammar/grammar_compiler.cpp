@@ -4,7 +4,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/module.h"
 #include "rhea/core/printable.h"
-#include "rhea/core/spawn.h"
+#include "rhea/core/process/spawn.h"
 #include "rhea/inference/grammar/grammar_backend.h"
 #include "rhea/inference/grammar/json_schema.h"
 #include "rhea/inference/grammar/structural_tag.h"

@@ -90,6 +90,7 @@ TrainingRun::TrainingRun(const TrainingPlan& plan, const DataLoaders& loaders, T
   }
 }
 
+// NOLINTNEXTLINE(bugprone-unsafe-to-allow-exceptions): it never throws during unwinding
 TrainingRun::~TrainingRun() noexcept(false) {
   if (std::uncaught_exceptions() > 0) {
     return;

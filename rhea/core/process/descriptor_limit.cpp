@@ -1,4 +1,4 @@
-#include "rhea/core/descriptor_limit.h"
+#include "rhea/core/process/descriptor_limit.h"
 
 #include "rhea/core/error.h"
 

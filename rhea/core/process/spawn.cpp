@@ -1,4 +1,4 @@
-#include "rhea/core/spawn.h"
+#include "rhea/core/process/spawn.h"
 
 #include "rhea/core/error.h"
 
