@@ -127,7 +127,7 @@ def rhea(*arguments, check=True, timeout=300, env=None, cwd=None, input=None):
 
 def metrics(run):
     with open(pathlib.Path(run) / "metrics.jsonl", encoding="utf-8") as file:
-        return [json.loads(line) for line in file]
+        return [json.loads(line) for line in file.read().split("\n")[:-1]]  # a running job may be within the last line
 
 
 def losses(run):
