@@ -60,7 +60,9 @@ source tools/toolchain.sh
 phase "build, test packages" build_and_install_test_packages
 failed=0
 phase lint tools/lint.sh || failed=1
-RHEA_LONG=0 phase tests run_pytest --junitxml=build/tests.xml --numprocesses="$(tools/count_jobs.sh)" || failed=1
+workers=$(tools/count_jobs.sh)
+[ "$workers" = 1 ] || workers=$((workers + 1)) # tests of servers and timeouts spend much of their time waiting
+RHEA_LONG=0 phase tests run_pytest --junitxml=build/tests.xml --numprocesses="$workers" || failed=1
 if [ -n "$with_long" ]; then
   # One at a time, because several of them are whole builds.
   RHEA_LONG=1 phase "long tests" run_pytest --junitxml=build/long-tests.xml || failed=1

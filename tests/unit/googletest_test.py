@@ -11,6 +11,7 @@ MODULES = sorted({path.parent.name for path in ROOT.glob("tests/unit/*/*_test.cp
 
 def run(program, **variables):
     environment = {name: value for name, value in os.environ.items() if name != "OMP_NUM_THREADS"} | variables
+    environment["OMP_WAIT_POLICY"] = "passive"  # other tests need the cores
     status = subprocess.call([BIN / program, "--gtest_brief=1"], cwd=ROOT, env=environment)
     assert status == 0
 

@@ -9,12 +9,13 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <string>
 
 namespace rhea {
 namespace {
 
-[[noreturn]] void become_rank(int rank, int size, int port, const std::string& test) {
+void become_rank(int rank, int size, int port) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   const auto set = [](const char* name, const std::string& value) { setenv(name, value.c_str(), 1); };
   set("RANK", std::to_string(rank));
@@ -22,6 +23,23 @@ namespace {
   set("WORLD_SIZE", std::to_string(size));
   set("MASTER_ADDR", "127.0.0.1");
   set("MASTER_PORT", std::to_string(port));
+}
+
+bool is_single_threaded() {
+  return std::distance(std::filesystem::directory_iterator("/proc/self/task"), {}) == 1;
+}
+
+[[noreturn]] void run_and_exit(const std::function<void()>& body) {
+  try {
+    body();
+  } catch (const std::exception& error) {
+    ADD_FAILURE() << error.what();
+  }
+  std::fflush(stdout);
+  std::_Exit(testing::Test::HasFailure() ? 1 : 0);
+}
+
+[[noreturn]] void restart_at(const std::string& test) {
   execl("/proc/self/exe", "rank", ("--gtest_filter=" + test).c_str(), "--gtest_brief=1", nullptr);
   _exit(127);
 }
@@ -30,22 +48,23 @@ namespace {
 
 std::vector<int> run_ranks(int size, const std::function<void()>& body) {
   if (std::getenv("WORLD_SIZE") != nullptr) {
-    try {
-      body();
-    } catch (const std::exception& error) {
-      ADD_FAILURE() << error.what();
-    }
-    std::fflush(stdout);
-    std::_Exit(testing::Test::HasFailure() ? 1 : 0);
+    run_and_exit(body);
   }
   const testing::TestInfo& test = *testing::UnitTest::GetInstance()->current_test_info();
   const std::string name = std::string(test.test_suite_name()) + "." + test.name();
   const int port = free_port();
+  // Loading libtorch again takes longer than most tests, but a fork has none of its parent's thread pools.
+  const bool fork_suffices = is_single_threaded();
+  std::fflush(stdout);
   std::vector<pid_t> processes;
   for (int rank = 0; rank < size; ++rank) {
     processes.push_back(fork());
     if (processes.back() == 0) {
-      become_rank(rank, size, port, name);
+      become_rank(rank, size, port);
+      if (fork_suffices) {
+        run_and_exit(body);
+      }
+      restart_at(name);
     }
   }
   std::vector<int> ends;

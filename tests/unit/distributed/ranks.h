@@ -9,7 +9,7 @@
 namespace rhea {
 
 // Runs `body` in `size` copies of this program, each with the environment of its rank, and returns how each ended: 0, 1 when an
-// expectation failed, 128 + N for signal N. The copies run the current test up to this call, which does not return there.
+// expectation failed, 128 + N for signal N. A copy may first repeat the current test up to this call.
 std::vector<int> run_ranks(int size, const std::function<void()>& body);
 
 }  // namespace rhea
