@@ -1,6 +1,7 @@
 #include "rhea/data/files/data_formats.h"
 
 #include "rhea/core/lower_case.h"
+#include "rhea/data/files/byte_stream.h"
 
 #include <algorithm>
 #include <array>
@@ -41,7 +42,7 @@ constexpr auto kDataExtensions = std::to_array<DataExtension>({
 // Returns the last one in the name, which a compression's may follow, or null.
 const DataExtension* data_extension_of(const fs::path& file) {
   for (fs::path name = file.filename(); name.has_extension(); name = name.stem()) {
-    const auto found = std::ranges::find(kDataExtensions, lower_case(name.extension().string()), &DataExtension::suffix);
+    const auto found = std::ranges::find(kDataExtensions, format_suffix(name), &DataExtension::suffix);
     if (found != kDataExtensions.end()) {
       return &*found;
     }
@@ -50,6 +51,16 @@ const DataExtension* data_extension_of(const fs::path& file) {
 }
 
 }  // namespace
+
+std::string format_suffix(const fs::path& file) {
+  const std::string suffix = lower_case(file.extension().string());
+  return suffix.find("-of-") == std::string::npos ? suffix : suffix.substr(0, suffix.find('-'));
+}
+
+bool has_numbered_suffix(const fs::path& file) {
+  const fs::path name = is_compressed_suffix(file.extension().string()) ? file.stem() : file;
+  return format_suffix(name) != lower_case(name.extension().string());
+}
 
 void keep_data_formats(std::vector<fs::path>& files) {
   const auto is_data = [](const fs::path& file) { return data_extension_of(file) != nullptr; };

@@ -229,6 +229,7 @@ Paths choose_data_files(const DatasetRoot& root, Paths files, const std::string&
   const auto choose = is_hub_dataset(root.name) ? repository_split : local_split;
   Paths chosen = choose(root, std::move(files), split);
   reject_unsupported_files(root, chosen);
+  skip_stray_files(root, chosen);
   return chosen;
 }
 

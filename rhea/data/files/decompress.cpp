@@ -152,7 +152,7 @@ class DecompressingStream : public ByteStream {
 
 bool is_compressed_suffix(std::string_view suffix) {
   const std::string lower = lower_case(std::string(suffix));
-  return lower == ".gz" || lower == ".dz" || lower == ".zst" || lower == ".bz2";
+  return lower == ".gz" || lower == ".dz" || lower == ".zst" || lower == ".zstd" || lower == ".bz2";
 }
 
 std::unique_ptr<ByteStream> open_decompressing_stream(const std::filesystem::path& path) {
@@ -161,7 +161,7 @@ std::unique_ptr<ByteStream> open_decompressing_stream(const std::filesystem::pat
 
 std::unique_ptr<ByteStream> decompress_stream(const std::filesystem::path& path, std::unique_ptr<ByteStream> stored) {
   const std::string suffix = lower_case(path.extension().string());
-  if (suffix == ".zst") {
+  if (suffix == ".zst" || suffix == ".zstd") {
     return std::make_unique<DecompressingStream<Zstandard>>(path, std::move(stored));
   }
   if (suffix == ".bz2") {

@@ -3,9 +3,9 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
-#include "rhea/core/lower_case.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/files/byte_stream.h"
+#include "rhea/data/files/data_formats.h"
 #include "rhea/data/files/dataset_card.h"
 #include "rhea/data/files/dataset_splits.h"
 #include "rhea/data/files/unsupported_files.h"
@@ -210,11 +210,8 @@ SourceKind kind_of(const fs::path& path) {
         "finish, then name the file that it produces",
         path.string());
   }
-  std::string suffix = lower_case(path.extension().string());
-  const bool compressed = is_compressed_suffix(suffix);
-  if (compressed) {
-    suffix = lower_case(path.stem().extension().string());
-  }
+  const bool compressed = is_compressed_suffix(path.extension().string());
+  const std::string suffix = format_suffix(compressed ? path.stem() : path);
   if (suffix == ".xls" || suffix == ".xlsb" || suffix == ".ods" || suffix == ".numbers") {
     fail_usage("{}: {} files are not supported. Save the spreadsheet as .xlsx or as \"CSV UTF-8\"", path.string(), suffix);
   }

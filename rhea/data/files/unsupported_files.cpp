@@ -4,6 +4,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
 #include "rhea/data/files/byte_stream.h"
+#include "rhea/data/files/data_formats.h"
 
 #include <fmt/ranges.h>
 
@@ -12,6 +13,7 @@
 #include <set>
 #include <span>
 #include <string_view>
+#include <utility>
 
 namespace rhea {
 namespace {
@@ -28,6 +30,34 @@ constexpr auto kUnsupported = std::to_array<std::string_view>(
 
 bool contains(std::span<const std::string_view> suffixes, const std::string& suffix) {
   return std::find(suffixes.begin(), suffixes.end(), lower_case(suffix)) != suffixes.end();
+}
+
+bool is_job_marker(const fs::path& file) {
+  constexpr auto kMarkers = std::to_array<std::string_view>({"_success", "_metadata", "_common_metadata"});
+  const std::string name = file.filename().string();
+  return contains(kMarkers, name) || name.starts_with("_committed_") || name.starts_with("_started_");
+}
+
+bool is_stray_file(const fs::path& file, bool is_beside_records) {
+  constexpr auto kChecksums = std::to_array<std::string_view>({".crc", ".md5", ".sha1", ".sha256", ".sha512"});
+  constexpr auto kNames = std::to_array<std::string_view>(
+      {"md5sums", "sha1sums", "sha256sums", "sha512sums", "checksums", "checksums.txt", "thumbs.db", "desktop.ini"});
+  constexpr auto kTooling = std::to_array<std::string_view>({".bak", ".bat", ".cff", ".ini", ".ipynb", ".lock", ".log", ".ps1",
+                                                             ".py", ".pyc", ".sh", ".tmp", ".toml", ".yaml", ".yml"});
+  const std::string suffix = file.extension().string();
+  return contains(kChecksums, suffix) || contains(kNames, file.filename().string()) ||
+         (is_beside_records && contains(kTooling, suffix));
+}
+
+// Returns "a.sh, b.sh, c.sh and 2 more".
+std::string some_file_names(const DatasetRoot& root, const std::vector<fs::path>& files) {
+  constexpr std::size_t kNamed = 3;
+  std::vector<std::string> names;
+  for (const fs::path& file : std::span(files).first(std::min(files.size(), kNamed))) {
+    names.push_back(file.lexically_relative(root.path).string());
+  }
+  const std::string rest = files.size() > kNamed ? fmt::format(" and {} more", files.size() - kNamed) : "";
+  return fmt::format("{}{}", fmt::join(names, ", "), rest);
 }
 
 // ".txt", ".jsonl.gz"
@@ -67,6 +97,31 @@ void skip_media_files(const DatasetRoot& root, std::vector<fs::path>& files) {
   });
   if (skipped > 0) {
     log_warning("{}: skipping {} file{} without text ({})", root.name, skipped, skipped == 1 ? "" : "s", fmt::join(media, ", "));
+  }
+}
+
+void skip_stray_files(const DatasetRoot& root, std::vector<fs::path>& files) {
+  std::erase_if(files, is_job_marker);
+  const bool has_records = std::ranges::any_of(
+      files, [](const fs::path& file) { return has_record_format(file) && !is_stray_file(file, /*is_beside_records=*/true); });
+  std::vector<fs::path> skipped;
+  std::vector<fs::path> texts;
+  for (const fs::path& file : std::exchange(files, {})) {
+    if (is_stray_file(file, has_records)) {
+      skipped.push_back(file);
+      continue;
+    }
+    files.push_back(file);
+    if (has_records && !has_record_format(file)) {
+      texts.push_back(file);
+    }
+  }
+  if (!skipped.empty()) {
+    log_warning("{0}: skipping what does not look like data: {1}. To read every file, name '{0}/*'", root.name,
+                some_file_names(root, skipped));
+  }
+  if (!texts.empty()) {
+    log_warning("{}: beside the records, these files count as plain text: {}", root.name, some_file_names(root, texts));
   }
 }
 

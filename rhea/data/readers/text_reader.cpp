@@ -65,6 +65,11 @@ void check_is_utf8(std::string_view beginning, const std::string& path) {
   }
 }
 
+bool resembles_json_lines(std::string_view text) {
+  const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
+  return line.starts_with("{\"") && line.ends_with('}');
+}
+
 class TextReader : public DocumentReader {
  public:
   TextReader(const SourceFile& file, const std::string& document_start)
@@ -83,7 +88,13 @@ class TextReader : public DocumentReader {
     if (buffer_.starts_with(kByteOrderMark)) {
       begin_ = offset_ = kByteOrderMark.size();
     }
+    if (resembles_json_lines(std::string_view(buffer_).substr(begin_))) {
+      warnings_.push_back(path_ +
+                          ": this file looks like JSON lines, but is read as raw text. To read its records, rename it to .jsonl");
+    }
   }
+
+  [[nodiscard]] std::vector<std::string> warnings() const override { return warnings_; }
 
   bool next(DocumentPart& part) override {
     fill();
@@ -186,6 +197,7 @@ class TextReader : public DocumentReader {
   }
 
   std::string path_;
+  std::vector<std::string> warnings_;
   std::unique_ptr<ByteStream> stream_;
   std::optional<Regex> pattern_;
   std::string buffer_;    // from begin_ on: read and not returned yet

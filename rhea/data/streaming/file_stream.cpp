@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
+#include "rhea/data/files/data_formats.h"
 #include "rhea/hub/hub.h"
 #include "rhea/hub/progress.h"
 
@@ -67,6 +68,9 @@ std::string FileStream::identity_of(const std::vector<StreamWindow>& windows) co
   std::string identity = fmt::format("{} {} {}", sources.text_field, sources.document_start, options_.window_bytes);
   for (const ListedFile& listed : files_) {
     identity += " " + listed.file.path.filename().string();
+    if (is_records(listed.file.kind) && has_numbered_suffix(listed.file.path)) {
+      identity += " as records";  // the positions of releases that read it as text do not apply
+    }
   }
   for (const StreamWindow& window : windows) {
     identity += ';';
