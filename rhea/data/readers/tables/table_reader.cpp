@@ -22,14 +22,16 @@ std::ptrdiff_t filled_cells(const TableRow& row) {
   return std::ranges::count_if(row.cells, is_filled);
 }
 
-// A title is narrower than the table, and has a single cell or a blank row below it.
+// A title is narrower than the table, and has a single cell, or a blank row or known column names below it.
 bool is_title(const LeadingRows::const_iterator& row, const LeadingRows::const_iterator& widest) {
   const bool lacks_index_name = filled_cells(*row) + 1 == filled_cells(*widest) && !row->cells.empty() &&
                                 !is_filled(row->cells[0]) && is_filled(widest->cells[0]);
   if (lacks_index_name || has_known_field_name(row->cells)) {
     return false;
   }
-  return filled_cells(*row) <= 1 || std::ranges::find(row, widest, 0, filled_cells) != widest;
+  const bool groups_columns =
+      row + 1 == widest && filled_cells(*row) + 1 < filled_cells(*widest) && has_known_field_name(widest->cells);
+  return groups_columns || filled_cells(*row) <= 1 || std::ranges::find(row, widest, 0, filled_cells) != widest;
 }
 
 // The first row must not be blank.
@@ -44,6 +46,11 @@ std::ptrdiff_t find_header(const LeadingRows& rows) {
       std::ranges::find_if(rows, [](const TableRow& row) { return filled_cells(row) > 1 && is_chat_header(row.cells); });
   const bool is_certain = filled_cells(*header) > 1 && has_known_field_name(header->cells);
   return (named == rows.end() || is_certain ? header : named) - rows.begin();
+}
+
+bool resembles_sentence(std::string_view cell) {
+  cell = trimmed(cell);
+  return std::ranges::count(cell, ' ') > 1 || cell.ends_with('?') || cell.ends_with('.') || cell.ends_with('!');
 }
 
 class TableReader : public RecordReader {
@@ -61,6 +68,11 @@ class TableReader : public RecordReader {
     leading_.erase(leading_.begin(), leading_.begin() + above);
     next_row();
     adopt_header();
+    if (names_.size() == 1 && resembles_sentence(names_.front())) {
+      warnings_.push_back(fmt::format(
+          "{}: this row is read as the column's name. If it is data, add a header row above it, such as prompt or text",
+          row_.place));
+    }
     if (above > 0) {
       warnings_.push_back(fmt::format("{}: this row is the header; the title rows above it are skipped", row_.place));
     }

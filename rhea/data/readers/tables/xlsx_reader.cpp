@@ -19,7 +19,7 @@
 namespace rhea {
 namespace {
 
-// kDecorated: currencies, units, padding and rounding, which are not applied.
+// kDecorated: currencies, units and rounding, which are not applied.
 enum class NumberStyle { kPlain, kPercent, kDate, kTime, kDecorated };
 
 constexpr std::int64_t kSecondsPerDay = 86'400;
@@ -192,15 +192,22 @@ std::vector<std::string> read_shared_strings(const pugi::xml_document& part) {
   return strings;
 }
 
-std::vector<NumberStyle> read_number_styles(const pugi::xml_document& part) {
+struct NumberFormat {
+  NumberStyle style = NumberStyle::kPlain;
+  std::size_t digits = 0;  // of a format that pads with zeros, such as 00000 for postal codes
+};
+
+std::vector<NumberFormat> read_number_styles(const pugi::xml_document& part) {
   std::map<int, std::string> codes;
   for (const pugi::xml_node format : part.child("styleSheet").child("numFmts").children("numFmt")) {
     codes[format.attribute("numFmtId").as_int()] = format.attribute("formatCode").value();
   }
-  std::vector<NumberStyle> styles;
+  std::vector<NumberFormat> styles;
   for (const pugi::xml_node style : part.child("styleSheet").child("cellXfs").children("xf")) {
     const int id = style.attribute("numFmtId").as_int();
-    styles.push_back(classify_number_format(id, codes[id]));
+    const std::string& code = codes[id];
+    const bool pads = code.size() > 1 && code.find_first_not_of('0') == std::string::npos;
+    styles.push_back({.style = classify_number_format(id, code), .digits = pads ? code.size() : 0});
   }
   return styles;
 }
@@ -237,7 +244,7 @@ struct Workbook {
   XlsxArchive archive;
   std::vector<Worksheet> sheets;
   std::vector<std::string> strings;
-  std::vector<NumberStyle> styles;
+  std::vector<NumberFormat> styles;
   bool uses_1904_dates = false;
 };
 
@@ -247,7 +254,11 @@ class WorksheetRows : public TableRows {
       : book_(std::move(book)),
         name_(sheet.name),
         document_(book_->archive.load(sheet.part)),
-        next_(document_.child("worksheet").child("sheetData").child("row")) {}
+        next_(document_.child("worksheet").child("sheetData").child("row")) {
+    for (const pugi::xml_node merged : document_.child("worksheet").child("mergeCells").children("mergeCell")) {
+      add_merged_range(merged.attribute("ref").value());
+    }
+  }
 
   bool next(TableRow& row) override {
     if (!next_) {
@@ -259,6 +270,7 @@ class WorksheetRows : public TableRows {
     row = {.cells = {}, .place = place()};
     if (!is_gap) {
       read_cells(std::exchange(next_, next_.next_sibling("row")), row.cells);
+      fill_merged_cells(row.cells);
     }
     return true;
   }
@@ -278,6 +290,42 @@ class WorksheetRows : public TableRows {
  private:
   std::string place() const {
     return fmt::format("{}: sheet {:?}{}", book_->path, name_, number_ > 0 ? fmt::format(", row {}", number_) : "");
+  }
+
+  struct MergedRange {
+    std::size_t column = 0;  // the first, counted from 1
+    unsigned last_row = 0;
+    std::string text = {};
+  };
+
+  // Reads a range such as "A2:A5".
+  void add_merged_range(std::string_view range) {
+    const auto row_of = [](std::string_view cell) {
+      return parse_number<unsigned>(cell.substr(cell.find_last_not_of("0123456789") + 1)).value_or(0);
+    };
+    const std::string_view first = range.substr(0, range.find(':'));
+    if (row_of(range) > row_of(first)) {
+      merged_.emplace(row_of(first), MergedRange{.column = column_number(first, 1), .last_row = row_of(range)});
+    }
+  }
+
+  // Repeats a merged cell's value in the rows that it spans, unless they have nothing of their own.
+  void fill_merged_cells(std::vector<std::string>& cells) {
+    for (auto entry = merged_.begin(); !cells.empty() && entry != merged_.end() && entry->first <= number_;) {
+      MergedRange& range = entry->second;
+      if (range.last_row < number_) {
+        entry = merged_.erase(entry);
+        continue;
+      }
+      cells.resize(std::max(cells.size(), range.column));
+      std::string& cell = cells[range.column - 1];
+      if (entry->first == number_) {
+        range.text = cell;
+      } else if (cell.empty()) {
+        cell = range.text;
+      }
+      ++entry;
+    }
   }
 
   void read_cells(pugi::xml_node row, std::vector<std::string>& cells) {
@@ -339,10 +387,12 @@ class WorksheetRows : public TableRows {
   }
 
   std::string number_text(double number, std::size_t style_index) {
-    const NumberStyle style = style_index < book_->styles.size() ? book_->styles[style_index] : NumberStyle::kPlain;
+    const auto [style, digits] = style_index < book_->styles.size() ? book_->styles[style_index] : NumberFormat();
+    if (digits > 0 && number >= 0 && number == std::floor(number)) {
+      return fmt::format("{:0{}.0f}", number, digits);
+    }
     if (style == NumberStyle::kDecorated) {
-      warn(
-          "numbers are read without their display format (currency, rounding, leading zeros). To keep it, save as \"CSV UTF-8\"");
+      warn("numbers are read without their display format (currency, rounding, separators). To keep it, save as \"CSV UTF-8\"");
     }
     return format_cell_number(number, style, book_->uses_1904_dates);
   }
@@ -352,30 +402,47 @@ class WorksheetRows : public TableRows {
   pugi::xml_document document_;
   pugi::xml_node next_;
   unsigned number_ = 0;
+  std::multimap<unsigned, MergedRange> merged_;  // by their first row
   std::map<std::string, std::string> warnings_;  // with the first place of each
 };
 
-// The names of the visible sheets that are not empty, and of those with known chat columns.
+enum class TableEvidence : std::uint8_t { kEmpty, kText, kColumns, kChatColumns };
+
+// Notes beside a table have one column, which has no known name.
+TableEvidence evidence_of_table(WorksheetRows& rows) {
+  TableEvidence evidence = TableEvidence::kEmpty;
+  std::size_t seen = 0;
+  for (TableRow row; seen < kHeaderSearchRows && rows.next(row);) {
+    if (is_chat_header(row.cells)) {
+      return TableEvidence::kChatColumns;
+    }
+    if (!row.cells.empty()) {
+      ++seen;
+      const bool has_columns = std::ssize(row.cells) - std::ranges::count(row.cells, "") > 1 || has_known_field_name(row.cells);
+      evidence = std::max(evidence, has_columns ? TableEvidence::kColumns : TableEvidence::kText);
+    }
+  }
+  return evidence;
+}
+
+// The names of the visible sheets that are not empty, and of those with the best evidence.
 struct SheetSurvey {
-  std::vector<std::string> filled, with_chats;
+  std::vector<std::string> filled, likeliest;
 };
 
 SheetSurvey survey_sheets(const std::shared_ptr<const Workbook>& book) {
   SheetSurvey sheets;
+  std::map<TableEvidence, std::vector<std::string>> ranked;
   for (const Worksheet& sheet : book->sheets) {
     WorksheetRows rows(book, sheet);
-    std::size_t seen = 0;
-    bool has_chats = false;
-    for (TableRow row; sheet.is_visible && !has_chats && seen < kHeaderSearchRows && rows.next(row);) {
-      seen += row.cells.empty() ? 0 : 1;
-      has_chats = is_chat_header(row.cells);
-    }
-    if (seen > 0) {
+    const TableEvidence evidence = sheet.is_visible ? evidence_of_table(rows) : TableEvidence::kEmpty;
+    if (evidence != TableEvidence::kEmpty) {
       sheets.filled.push_back(sheet.name);
+      ranked[evidence].push_back(sheet.name);
     }
-    if (has_chats) {
-      sheets.with_chats.push_back(sheet.name);
-    }
+  }
+  if (!ranked.empty()) {
+    sheets.likeliest = ranked.rbegin()->second;
   }
   return sheets;
 }
@@ -392,17 +459,17 @@ std::unique_ptr<WorksheetRows> open_default_sheet(const std::shared_ptr<const Wo
   if (book->sheets.size() == 1) {
     return std::make_unique<WorksheetRows>(book, book->sheets.front());
   }
-  const auto [filled, with_chats] = survey_sheets(book);
+  const auto [filled, likeliest] = survey_sheets(book);
   if (filled.empty()) {
     fail("{}: all visible sheets are empty", book->path);
   }
   if (filled.size() == 1) {
     return open_named_sheet(book, filled.front());
   }
-  if (with_chats.size() != 1) {
+  if (likeliest.size() != 1) {
     fail_usage("{}: the workbook has the sheets {}. Choose one with dataset.subset=NAME", book->path, filled);
   }
-  auto rows = open_named_sheet(book, with_chats.front());
+  auto rows = open_named_sheet(book, likeliest.front());
   rows->warn(fmt::format("only this sheet of {} is read; dataset.subset chooses another", filled));
   return rows;
 }
