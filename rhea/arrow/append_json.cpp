@@ -1,6 +1,9 @@
 #include "rhea/arrow/append_json.h"
 
+#include "rhea/arrow/class_labels.h"
 #include "rhea/core/json_string.h"
+#include "rhea/core/json_view.h"
+#include "rhea/core/text.h"
 
 #include <arrow/array.h>
 #include <arrow/extension_type.h>
@@ -36,27 +39,98 @@ void append_text(std::string_view text, std::string& json) {
   append_json_string(text, json);
 }
 
+// Tells whether the type is that of a message, a tool or a tool call.
+bool is_chat_struct(const arrow::DataType& type) {
+  const auto has = [&type](std::initializer_list<std::string_view> names) {
+    return std::ranges::any_of(type.fields(),
+                               [names](const auto& field) { return std::ranges::count(names, field->name()) > 0; });
+  };
+  return (has({"role", "from"}) && has({"content", "value", "parts", "tool_calls", "function_call"})) ||
+         (has({"name"}) && has({"arguments", "parameters", "input_schema", "inputSchema", "parameter_definitions"})) ||
+         has({"function", "functionDeclarations", "function_declarations"});
+}
+
 template <class List>
-void append_list(const arrow::Array& array, std::int64_t row, std::string& json) {
+void append_list(const arrow::Array& array, std::int64_t row, std::string& json, CellOptions options) {
   const auto& list = as<List>(array);
+  if (options.nulls == NullMembers::kDropInChats && is_chat_struct(*list.value_type())) {
+    options.nulls = NullMembers::kDropExceptContent;
+  }
   const std::int64_t begin = list.value_offset(row), end = begin + list.value_length(row);
   json += '[';
   for (std::int64_t i = begin; i < end; ++i) {
     json += i > begin ? "," : "";
-    append_json(*list.values(), i, json);
+    append_json(*list.values(), i, json, options);
   }
   json += ']';
 }
 
-void append_struct(const arrow::StructArray& array, std::int64_t row, std::string& json) {
+void append_struct(const arrow::StructArray& array, std::int64_t row, std::string& json, CellOptions options) {
+  const bool keeps_content = options.nulls == NullMembers::kDropExceptContent;  // null in a message with tool calls
+  if (keeps_content) {
+    options.nulls = NullMembers::kDrop;
+  }
   json += '{';
   for (int i = 0; i < array.num_fields(); ++i) {
-    json += i > 0 ? "," : "";
-    append_json_string(array.struct_type()->field(i)->name(), json);
+    const std::string& name = array.struct_type()->field(i)->name();
+    const std::size_t member = json.size();
+    json += json.back() == '{' ? "" : ",";
+    append_json_string(name, json);
     json += ':';
-    append_json(*array.field(i), row, json);
+    const ClassLabels* labels = options.labels != nullptr ? options.labels->find(name) : nullptr;
+    append_json(*array.field(i), row, json, {.labels = labels, .nulls = options.nulls});
+    if (options.nulls == NullMembers::kDrop && json.ends_with(":null") && (!keeps_content || name != "content")) {
+      json.resize(member);
+    }
   }
   json += '}';
+}
+
+void append_class_name(const arrow::Array& array, std::int64_t row, const std::vector<std::string>& names, std::string& json) {
+  std::string number;
+  append_json(array, row, number);
+  const auto index = parse_number<std::size_t>(number);
+  if (!index) {  // negative: unlabeled
+    json += "null";
+    return;
+  }
+  if (*index >= names.size()) {
+    throw std::runtime_error(fmt::format("the label is {}, but its ClassLabel has only {} names", number, names.size()));
+  }
+  append_json_string(names[*index], json);
+}
+
+// Parses the text, so that a corrupt cell cannot change the structure of its record.
+void append_json_cell(const arrow::Array& storage, std::int64_t row, std::string& json) {
+  const std::string place = "a cell of the type JSON";
+  std::string quoted;
+  append_json(storage, row, quoted);
+  JsonParser parser;
+  std::string text(parser.parse(place, quoted).string());
+  json += parser.parse(place, text).to_json();
+}
+
+void append_uuid(std::string_view bytes, std::string& json) {
+  json += '"';
+  for (std::size_t i = 0; i < bytes.size(); ++i) {
+    const bool starts_group = i == 4 || i == 6 || i == 8 || i == 10;
+    json += fmt::format("{}{:02x}", starts_group ? "-" : "", static_cast<unsigned char>(bytes[i]));
+  }
+  json += '"';
+}
+
+void append_extension(const arrow::ExtensionArray& array, std::int64_t row, std::string& json) {
+  const std::string name = array.extension_type()->extension_name();
+  const arrow::Array& storage = *array.storage();
+  if (name == "arrow.json") {
+    append_json_cell(storage, row, json);
+  } else if (name == "arrow.uuid") {
+    append_uuid(as<arrow::FixedSizeBinaryArray>(storage).GetView(row), json);
+  } else if (name == "arrow.bool8") {
+    json += as<arrow::Int8Array>(storage).Value(row) != 0 ? "true" : "false";
+  } else {
+    append_json(storage, row, json);
+  }
 }
 
 bool is_text(arrow::Type::type type) {
@@ -128,20 +202,27 @@ bool has_json_form(const arrow::DataType& type) {
     case Type::DENSE_UNION:
     case Type::RUN_END_ENCODED: return false;
     case Type::DICTIONARY: return has_json_form(*static_cast<const arrow::DictionaryType&>(type).value_type());
-    case Type::EXTENSION: return has_json_form(*static_cast<const arrow::ExtensionType&>(type).storage_type());
+    case Type::EXTENSION: {
+      const auto& extension = static_cast<const arrow::ExtensionType&>(type);
+      return extension.extension_name() == "arrow.uuid" || has_json_form(*extension.storage_type());
+    }
     default:
       return std::all_of(type.fields().begin(), type.fields().end(),
                          [](const auto& field) { return has_json_form(*field->type()); });
   }
 }
 
-void append_json(const arrow::Array& array, std::int64_t row, std::string& json) {
+void append_json(const arrow::Array& array, std::int64_t row, std::string& json, CellOptions options) {
   using arrow::Type;
   if (json.size() > kMostJsonBytes) {
     throw std::runtime_error(fmt::format("the row takes more than {} GiB as JSON", kMostJsonBytes >> 30));
   }
   if (array.IsNull(row)) {
     json += "null";
+    return;
+  }
+  if (options.labels != nullptr && !options.labels->names.empty() && arrow::is_integer(array.type_id())) {
+    append_class_name(array, row, options.labels->names, json);
     return;
   }
   switch (array.type_id()) {
@@ -163,19 +244,19 @@ void append_json(const arrow::Array& array, std::int64_t row, std::string& json)
     case Type::STRING: append_text(as<arrow::StringArray>(array).GetView(row), json); return;
     case Type::LARGE_STRING: append_text(as<arrow::LargeStringArray>(array).GetView(row), json); return;
     case Type::STRING_VIEW: append_text(as<arrow::StringViewArray>(array).GetView(row), json); return;
-    case Type::LIST: append_list<arrow::ListArray>(array, row, json); return;
-    case Type::LARGE_LIST: append_list<arrow::LargeListArray>(array, row, json); return;
-    case Type::LIST_VIEW: append_list<arrow::ListViewArray>(array, row, json); return;
-    case Type::LARGE_LIST_VIEW: append_list<arrow::LargeListViewArray>(array, row, json); return;
-    case Type::FIXED_SIZE_LIST: append_list<arrow::FixedSizeListArray>(array, row, json); return;
-    case Type::STRUCT: append_struct(as<arrow::StructArray>(array), row, json); return;
+    case Type::LIST: append_list<arrow::ListArray>(array, row, json, options); return;
+    case Type::LARGE_LIST: append_list<arrow::LargeListArray>(array, row, json, options); return;
+    case Type::LIST_VIEW: append_list<arrow::ListViewArray>(array, row, json, options); return;
+    case Type::LARGE_LIST_VIEW: append_list<arrow::LargeListViewArray>(array, row, json, options); return;
+    case Type::FIXED_SIZE_LIST: append_list<arrow::FixedSizeListArray>(array, row, json, options); return;
+    case Type::STRUCT: append_struct(as<arrow::StructArray>(array), row, json, options); return;
     case Type::MAP: append_map(as<arrow::MapArray>(array), row, json); return;
     case Type::DICTIONARY: {
       const auto& coded = as<arrow::DictionaryArray>(array);
       append_json(*coded.dictionary(), coded.GetValueIndex(row), json);
       return;
     }
-    case Type::EXTENSION: append_json(*as<arrow::ExtensionArray>(array).storage(), row, json); return;
+    case Type::EXTENSION: append_extension(as<arrow::ExtensionArray>(array), row, json); return;
     case Type::TIMESTAMP: append_timestamp(array, row, json); return;
     case Type::DURATION: append_duration(as<arrow::DurationArray>(array), row, json); return;
     default: append_printed(array, row, json);

@@ -9,6 +9,7 @@
 //   lists, structs                  arrays, objects
 //   maps                            objects by key; arrays of pairs where keys are not strings
 //   dictionary-encoded              what the code stands for
+//   JSON, UUID, bool8               the JSON value, the UUID with hyphens, a boolean
 //   bytes, unions, run-end encoded  have no form in JSON
 #pragma once
 
@@ -22,11 +23,21 @@ namespace rhea {
 // Of one row: a few bytes of a file can stand for any number of values.
 inline constexpr std::size_t kMostJsonBytes = std::size_t{1} << 30;
 
+struct ClassLabels;
+
+// All structs of a column share one type, so Arrow pads each tool call with nulls for the arguments of all other tools.
+enum class NullMembers : std::uint8_t { kKeep, kDropInChats, kDropExceptContent, kDrop };
+
+struct CellOptions {
+  const ClassLabels* labels = nullptr;  // integers become these names, and negative ones null
+  NullMembers nulls = NullMembers::kKeep;
+};
+
 // Whether all that a column of this type holds can be written.
 bool has_json_form(const arrow::DataType& type);
 
 // The array must have passed check_structure() and have a type with a form in JSON. Throws std::runtime_error for text that is
 // not UTF-8, dates that no calendar has, and when `json` gets longer than kMostJsonBytes.
-void append_json(const arrow::Array& array, std::int64_t row, std::string& json);
+void append_json(const arrow::Array& array, std::int64_t row, std::string& json, CellOptions options = {});
 
 }  // namespace rhea

@@ -1,9 +1,10 @@
 // The rows of Parquet and Arrow IPC files, batch by batch, each as a JSON object.
 #include "rhea/arrow/append_json.h"
+#include "rhea/arrow/class_labels.h"
 #include "rhea/arrow/open_batches.h"
 #include "rhea/core/error.h"
 #include "rhea/core/json_string.h"
-#include "rhea/data/readers/record_reader.h"
+#include "rhea/data/readers/stored_records.h"
 
 #include <arrow/array.h>
 #include <arrow/record_batch.h>
@@ -14,7 +15,7 @@
 namespace rhea {
 namespace {
 
-class ArrowReader : public RecordReader {
+class ArrowReader : public ArrowRecordReader {
  public:
   ArrowReader(const std::string& path, SourceKind kind, const std::string& column, const ParquetInput* input) : path_(path) {
     try {
@@ -25,12 +26,13 @@ class ArrowReader : public RecordReader {
       fail("{}: not a valid {} file: {}", path_, kind == SourceKind::kParquet ? "Parquet" : "Arrow", error.what());
     }
     rows_ = batches_.rows_before;
+    labels_ = read_class_labels(path, *batches_.full_schema);
     for (const std::string& name : batches_.schema->field_names()) {
       std::string& key = keys_.emplace_back(keys_.empty() ? "{" : ",");
       append_json_string(name, key);
       key += ':';
     }
-    for (const std::string& name : batches_.all_columns) {
+    for (const std::string& name : batches_.full_schema->field_names()) {
       if (column.empty() && batches_.schema->GetFieldIndex(name) < 0) {
         warnings_.push_back(fmt::format("{}: the binary column {:?} is left out. To keep it, store it as text", path, name));
       }
@@ -42,24 +44,35 @@ class ArrowReader : public RecordReader {
       return false;
     }
     ++rows_;
-    json.clear();
-    for (std::size_t i = 0; i < keys_.size(); ++i) {
-      json += keys_[i];
-      try {
-        append_json(*batch_->column(static_cast<int>(i)), row_in_batch_, json);
-      } catch (const std::exception& error) {
-        fail("{}: column \"{}\": {}", place(), batch_->column_name(static_cast<int>(i)), error.what());
-      }
-    }
-    json += '}';
     ++row_in_batch_;
+    write_row(labels_, NullMembers::kDropInChats, json);
     return true;
+  }
+
+  [[nodiscard]] std::string stored() const override {
+    std::string json;
+    write_row({}, NullMembers::kKeep, json);
+    return json;
   }
 
   std::string place() const override { return fmt::format("{}: row {}", path_, rows_); }
   std::vector<std::string> warnings() const override { return warnings_; }
 
  private:
+  void write_row(const ClassLabels& labels, NullMembers nulls, std::string& json) const {
+    json.clear();
+    for (std::size_t i = 0; i < keys_.size(); ++i) {
+      const std::string& name = batch_->column_name(static_cast<int>(i));
+      json += keys_[i];
+      try {
+        append_json(*batch_->column(static_cast<int>(i)), row_in_batch_ - 1, json, {.labels = labels.find(name), .nulls = nulls});
+      } catch (const std::exception& error) {
+        fail("{}: column \"{}\": {}", place(), name, error.what());
+      }
+    }
+    json += '}';
+  }
+
   bool next_batch() {
     row_in_batch_ = 0;
     do {
@@ -87,6 +100,7 @@ class ArrowReader : public RecordReader {
 
   std::string path_;
   Batches batches_;
+  ClassLabels labels_;
   std::vector<std::string> warnings_;
   std::vector<std::string> keys_;  // of each column, what stands before its value: {"a": or ,"b":
   std::shared_ptr<arrow::RecordBatch> batch_;

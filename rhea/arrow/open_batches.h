@@ -19,7 +19,7 @@ struct ParquetInput;
 struct Batches {
   std::shared_ptr<arrow::Schema> schema;
   std::function<arrow::Result<std::shared_ptr<arrow::RecordBatch>>()> next;  // null at the end
-  std::vector<std::string> all_columns = {};                                 // of the file, read or not
+  std::shared_ptr<arrow::Schema> full_schema = {};                           // with unread columns, and metadata
   std::int64_t rows_before = 0;                                              // the first batch
 };
 

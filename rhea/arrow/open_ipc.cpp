@@ -55,7 +55,7 @@ Batches open_ipc(const std::string& path, const std::string& column) {
     throw std::runtime_error(status.message());
   }
   Batches batches = open(file, options);
-  batches.all_columns = all->field_names();
+  batches.full_schema = all;
   return batches;
 }
 

@@ -122,6 +122,7 @@ Batches open_parquet(const std::string& path, const std::string& column, const P
   parquet::ArrowReaderProperties arrow_properties;
   arrow_properties.set_pre_buffer(false);
   arrow_properties.set_use_threads(false);
+  arrow_properties.set_arrow_extensions_enabled(true);  // JSON and UUID columns of other writers than Arrow
   auto parquet_file = parquet::ParquetFileReader::Open(open_parquet_bytes(path, input), properties);
   const auto metadata = parquet_file->metadata();
   const std::shared_ptr<parquet::arrow::FileReader> file =
@@ -151,7 +152,7 @@ Batches open_parquet(const std::string& path, const std::string& column, const P
     }
     return batch;
   };
-  return {batches->schema(), next, all->field_names(), first_row};
+  return {batches->schema(), next, all, first_row};
 }
 
 }  // namespace rhea

@@ -21,6 +21,15 @@ JsonView required_column(const JsonView& record, const std::string& name, std::s
   return *cell;
 }
 
+// Converts "0,5". The comma of "1,500" may separate thousands, so it stays.
+std::string with_decimal_point(std::string number) {
+  const std::size_t comma = number.find(',');
+  if (comma != std::string::npos && (number.size() - comma != 4 || number.starts_with("0,"))) {
+    number[comma] = '.';
+  }
+  return number;
+}
+
 }  // namespace
 
 std::string kept_columns(const JsonView& record, const SourceOptions& options) {
@@ -53,7 +62,7 @@ double cell_number(const JsonView& cell) {
   if (text == "true" || text == "false") {
     return text == "true" ? 1 : 0;
   }
-  const auto value = parse_number<double>(text);
+  const auto value = parse_number<double>(with_decimal_point(std::string(text)));
   if (!value) {
     constexpr std::size_t kShown = 40;
     cell.refuse("expected a number such as 2 or 0.5, not {}", shortened(cell.to_json(), kShown));

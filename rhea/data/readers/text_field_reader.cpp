@@ -6,6 +6,7 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/kept_columns.h"
 #include "rhea/data/readers/record_input.h"
+#include "rhea/data/readers/stored_records.h"
 #include "rhea/data/sample_formats/column_advice.h"
 
 #include <algorithm>
@@ -67,9 +68,7 @@ class TextFieldReader : public DocumentReader {
     if (!next_record(part)) {
       return false;
     }
-    if (takes_rows_ && is_arrow_) {
-      part.text = without_schema_nulls(json_);
-    } else if (takes_rows_) {
+    if (takes_rows_) {
       std::swap(part.text, json_);
     } else {
       const JsonView row = parser_.parse(part.place, json_);
@@ -84,6 +83,9 @@ class TextFieldReader : public DocumentReader {
     if (!new_field_warning_.empty()) {
       all.push_back(new_field_warning_);
     }
+    if (unweighted_ > 0) {
+      all.push_back(fmt::format("{}. Such records ({}) get the weight 1", first_unweighted_, unweighted_));
+    }
     if (left_out_ > 0) {
       all.push_back(
           fmt::format("{} records are left out: they have the weight 0. One of them is {}", left_out_, first_left_out_));
@@ -97,10 +99,10 @@ class TextFieldReader : public DocumentReader {
     while (records_->next(json_)) {
       part = {.text = std::move(part.text), .place = records_->place()};
       if (keeps_columns(options_)) {
-        std::string copy = is_arrow_ ? without_schema_nulls(json_) : json_;
+        std::string copy = is_arrow_ ? without_schema_nulls(stored_record(*records_, json_)) : json_;
         const JsonView record = parser_.parse(part.place, copy);
         part.columns = kept_columns(record, options_);
-        part.weight = record_weight(record, options_.weight_column);
+        part.weight = weight_of(record);
       }
       if (part.weight > 0) {
         return true;
@@ -109,7 +111,24 @@ class TextFieldReader : public DocumentReader {
         first_left_out_ = part.place;
       }
     }
+    if (unweighted_ > 0 && !has_weights_) {
+      fail_usage("{}", first_unweighted_);
+    }
     return false;
+  }
+
+  // A weight is optional, but a column that no record has is a typo.
+  double weight_of(const JsonView& record) {
+    const std::string& column = options_.weight_column;
+    if (column.empty() || !record.is_object() || find_field(record, column)) {
+      has_weights_ = true;
+      return record_weight(record, column);
+    }
+    if (unweighted_++ == 0) {
+      first_unweighted_ = fmt::format("{}: the record has no column {:?} (dataset.weight_column); it has {}", record.file(),
+                                      column, list_fields(record));
+    }
+    return 1;
   }
 
   // The format is detected from the first record, so nobody has decided to drop a field that appears only later.
@@ -156,6 +175,9 @@ class TextFieldReader : public DocumentReader {
   std::string new_field_warning_;
   std::int64_t left_out_ = 0;
   std::string first_left_out_;
+  bool has_weights_ = false;
+  std::int64_t unweighted_ = 0;
+  std::string first_unweighted_;
 };
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/sample_formats/values/tool_datasets.h"
 
 #include <fmt/ranges.h>
 
@@ -24,7 +25,10 @@ class ChatFormat : public SampleFormat {
       samples.push_back({.text = "", .warnings = {"skipped, because " + chat.defect}});
       return;
     }
-    samples.push_back(renderer_.render(std::move(chat.messages), chat.tools, row.file()));
+    samples.push_back(renderer_.render(chat.messages, chat.tools, row.file()));
+    if (unwrap_tool_results(samples.back().text, chat.messages)) {
+      samples.back() = renderer_.render(chat.messages, chat.tools, row.file());
+    }
     if (reader_.reads_prompts()) {  // nothing is trained on a reference answer
       std::erase_if(samples.back().warnings, [](const std::string& warning) {
         return warning.starts_with("a response is empty") || warning.starts_with("the response ");

@@ -8,6 +8,8 @@
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/gemini_record.h"
 #include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/sample_formats/values/list_values.h"
+#include "rhea/data/sample_formats/values/tool_datasets.h"
 
 #include <algorithm>
 
@@ -48,21 +50,32 @@ bool is_plain_response(const JsonView& record, std::string_view path) {
          !has_key_text(std::string(value->string()), "from");
 }
 
+// Returns the setting with which the list in `field` is one value. Reuses the map's name for that field, if it has one.
+std::string whole_list_setting(const ColumnMap& columns, std::span<const std::string_view> names, std::string name,
+                               std::string_view field) {
+  for (const auto& entry : columns.entries()) {
+    if (is_one_of_fields(entry.first, names)) {
+      name = entry.first;
+    }
+  }
+  return columns.setting_with({{name, fmt::format("{}{}", field, kWholeList)}});
+}
+
 // Of several right answers, the first is trained on.
-std::string response_cell(const JsonView& record, std::string_view field, std::set<std::string>& warnings) {
+std::string response_cell(const JsonView& record, std::string_view field, const ColumnMap& columns,
+                          std::set<std::string>& warnings) {
   const auto value = find_field(record, field);
-  if (!value || !value->is_array()) {
+  if (!value || !value->is_array() || is_list_response(record, field)) {
     return field_text(record, field);
   }
+  const std::string advice =
+      "If the whole list is the response, add " + whole_list_setting(columns, kResponseNames, "response", field);
   if (resembles_answer_list(*value)) {
-    value->refuse(
-        "a list of alternative responses must hold only strings, as in [\"8\", \"eight\"]. If the whole list is the response, "
-        "write "
-        "it as one string");
+    value->refuse(R"(a list of alternative responses must hold only strings, as in ["8", "eight"]. {})", advice);
   }
   const std::vector<std::string> answers = text_list(*value);
   if (answers.size() > 1) {
-    warnings.emplace("the response is a list of texts, of which only the first is trained on");
+    warnings.insert("the response is a list of texts, of which only the first is trained on. " + advice);
   }
   if (!answers.empty()) {
     return answers.front();
@@ -70,11 +83,28 @@ std::string response_cell(const JsonView& record, std::string_view field, std::s
   return value->items().empty() ? "" : field_text(record, field);
 }
 
-ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, bool reads_prompts) {
+void append_prompt(const JsonView& record, std::string_view path, const ColumnMap& columns, const std::string& text,
+                   std::vector<jinja::Value>& messages) {
+  const JsonView field = field_at(record, path);
+  if (is_list_prompt(record, path)) {
+    messages.push_back(make_message("user", text));
+  } else if (text_list(field).empty()) {
+    append_turn(field, "user", text, messages);
+  } else {
+    field.refuse("expected a text or messages, not a list of texts. If the whole list is the prompt, add {}",
+                 whole_list_setting(columns, kMappedPromptNames, "prompt", path));
+  }
+}
+
+ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts) {
   ChatRecord chat;
   const std::string input = field_text(record, schema.input);
   const std::string prompt = with_input(field_text(record, schema.prompt), input);
-  const std::string response = reads_prompts ? "" : response_cell(record, schema.response, chat.warnings);
+  const std::string response = reads_prompts ? "" : response_cell(record, schema.response, columns, chat.warnings);
+  if (!reads_prompts && response.empty() && field_text(record, schema.response) == "[]") {
+    return {.defect = "the response is empty. To train on [], add " +
+                      whole_list_setting(columns, kResponseNames, "response", schema.response)};
+  }
   for (const std::string& defect : {reads_prompts ? "" : cell_defect("response", response), cell_defect("prompt", prompt)}) {
     if (!defect.empty()) {
       return {.defect = defect};
@@ -92,7 +122,7 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, bool 
     append_history(field_at(record, schema.history), chat.messages);
   }
   const std::size_t history = chat.messages.size();
-  append_turn(field_at(record, schema.prompt), "user", prompt, chat.messages);
+  append_prompt(record, schema.prompt, columns, prompt, chat.messages);
   for (jinja::Value& message : std::span(chat.messages).subspan(history)) {
     message = with_field(message, "weight", 0);  // responses inside a prompt are context
   }
@@ -100,7 +130,8 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, bool 
     if (is_assistant(chat.messages.back())) {
       return {.defect = "the prompt ends with an assistant message, and prefilled responses are not supported"};
     }
-  } else if (const JsonView field = field_at(record, schema.response); text_list(field).empty()) {
+  } else if (const JsonView field = field_at(record, schema.response);
+             text_list(field).empty() && !is_list_response(record, schema.response)) {
     append_turn(field, "assistant", response, chat.messages);
   } else {
     chat.messages.push_back(make_message("assistant", response));
@@ -118,7 +149,7 @@ std::size_t append_reference(const JsonView& record, const ChatSchema& schema, s
     messages.pop_back();
   }
   const std::size_t prompt_messages = messages.size();
-  if (has_key_text(reference, "role")) {
+  if (has_key_text(reference, "role") && !is_list_response(record, schema.response)) {
     append_turn(field_at(record, schema.response), "assistant", reference, messages);
   } else {
     messages.push_back(make_message("assistant", reference));
@@ -146,7 +177,8 @@ std::vector<std::string> fields_outside(const JsonView& record, const ChatSchema
 // Warns of fields that seem to mean something else than what they are read as.
 void check_meaning(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts,
                    ChatRecord& chat) {
-  if (const auto response = find_field(record, schema.response); response && resembles_answer_list(*response)) {
+  if (const auto response = find_field(record, schema.response);
+      response && resembles_answer_list(*response) && !is_list_response(record, schema.response)) {
     chat.warnings.emplace(kLiteralListWarning);
   }
   if (reads_prompts) {
@@ -166,6 +198,34 @@ void check_meaning(const JsonView& record, const ChatSchema& schema, const Colum
           name));
     }
   }
+}
+
+// OpenAI's former API and BFCL call tools functions.
+void claim_tools(const JsonView& record, const ColumnMap& columns, ChatSchema& schema) {
+  claim_field(record, schema, schema.tools, std::array{columns.column_of("tools")});
+  for (const std::string_view name : {"functions", "function"}) {
+    if (columns.column_of("tools") == "tools" && record.has(name) && holds_functions(record[name])) {
+      claim_field(record, schema, schema.tools, std::array{name});
+    }
+  }
+}
+
+// A column "history" may also be prose, such as a patient's.
+bool has_prose_history(const JsonView& record) {
+  const auto history = find_field(record, "history");
+  const std::string_view text = history && history->is_string() ? trimmed(history->string()) : "";
+  return !text.empty() && !text.starts_with('[');
+}
+
+bool is_glaive_schema(const JsonView& record, const ChatSchema& schema) {
+  return schema.messages == "chat" && is_glaive_record(record);
+}
+
+ChatRecord read_whole_chat(const JsonView& record, const ChatSchema& schema) {
+  if (is_glaive_schema(record, schema)) {
+    return read_glaive_record(record);
+  }
+  return {.messages = read_conversation(field_at(record, schema.messages))};
 }
 
 }  // namespace
@@ -211,7 +271,7 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
     claim_field(record, schema, field, names);
   };
   claim(schema.system, {columns_.column_of("system")});
-  claim(schema.tools, {columns_.column_of("tools")});
+  claim_tools(record, columns_, schema);
   for (const std::string_view name : kMessagesNames) {
     if (schema.messages.empty() && schema.prompt.empty() && (schema.response.empty() || reads_prompts_) &&
         columns_.find(record, name)) {
@@ -230,15 +290,23 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
   }
   claim_field(record, schema, schema.prompt, kPromptNames);
   claim_field(record, schema, schema.response, kResponseNames);
+  if (!schema.tools.empty() && !reads_prompts_) {
+    claim(schema.response, {"answers"});  // xLAM
+  }
+  if (schema.prompt.empty() && is_glaive_record(record)) {
+    return ChatSchema{.messages = "chat", .system = "system"};
+  }
   if (schema.prompt.empty() || (schema.response.empty() && !reads_prompts_)) {
     claim(schema.messages, {"contents"});
     const bool is_gemini = !schema.messages.empty() && is_gemini_chat(record[schema.messages]);
     return is_gemini ? std::optional(messages_schema(record, schema)) : std::nullopt;
   }
   claim_field(record, schema, schema.input, kInputNames);
-  claim(schema.history, {columns_.column_of("history")});
+  if (columns_.column_of("history") != "history" || !has_prose_history(record)) {
+    claim(schema.history, {columns_.column_of("history")});
+  }
   claim_field(record, schema, schema.system, std::span(kSystemNames).subspan(1));
-  if (field_at(record, schema.prompt).is_array()) {
+  if (field_at(record, schema.prompt).is_array() && !is_list_prompt(record, schema.prompt)) {
     schema.input = {};
   }
   return schema;
@@ -258,20 +326,26 @@ ChatSchema ChatRecordReader::require_schema(const JsonView& record) const {
 
 ChatRecord ChatRecordReader::read(const JsonView& record) const {
   const ChatSchema schema = require_schema(record);
-  ChatRecord chat = schema.messages.empty() ? read_exchange(record, schema, reads_prompts_)
-                                            : ChatRecord{.messages = read_conversation(field_at(record, schema.messages))};
+  ChatRecord chat =
+      schema.messages.empty() ? read_exchange(record, schema, columns_, reads_prompts_) : read_whole_chat(record, schema);
   if (!chat.defect.empty()) {
     return chat;
   }
   if (reads_prompts_) {
     chat.reference_messages = append_reference(record, schema, chat.messages);
   }
-  if (const std::string system = system_text(record, schema.system); !system.empty()) {
+  if (const std::string system = system_text(record, schema.system); !system.empty() && !is_glaive_schema(record, schema)) {
     chat.messages.insert(chat.messages.begin(), make_message("system", system));
   }
   if (const auto tools = find_field(record, schema.tools); tools && !tools->is_null()) {
     const bool is_gemini = !schema.messages.empty() && is_gemini_chat(field_at(record, schema.messages));
-    chat.tools = is_gemini ? with_gemini_functions(read_tools(*tools)) : read_tools(*tools);
+    chat.tools = is_gemini ? with_gemini_functions(read_tools(*tools)) : with_parameter_schemas(read_tools(*tools));
+  }
+  if (system_defines_tools(chat)) {
+    chat.tools = {};
+  }
+  if (!chat.tools.is_none() && schema.messages.empty() && !reads_prompts_ && !schema.response.ends_with(kWholeList)) {
+    chat.messages.back() = with_listed_calls(chat.messages.back());
   }
   chat.unused_fields = fields_outside(record, schema);
   check_meaning(record, schema, columns_, reads_prompts_, chat);
@@ -282,6 +356,9 @@ std::string describe_schema(const ChatSchema& schema) {
   if (!schema.messages.empty()) {
     if (canonical_field_name(schema.messages) == "contents") {
       return fmt::format("Gemini (field {:?})", schema.messages);
+    }
+    if (schema.messages == "chat") {
+      return R"(conversations (field "chat"))";
     }
     const bool is_sharegpt = canonical_field_name(schema.messages) == "conversations";
     return fmt::format("{} (field {:?})", is_sharegpt ? "ShareGPT" : "OpenAI messages", schema.messages);

@@ -5,6 +5,7 @@
 #include "rhea/data/readers/field_advice.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/sample_formats/values/list_values.h"
 
 #include <fmt/ranges.h>
 
@@ -37,8 +38,9 @@ std::vector<std::string> singular_words(std::string_view name) {
 
 // Returns how much a name suggests a response (positive) or a prompt (negative). The first explicit word decides.
 int response_score(std::string_view name) {
-  constexpr std::string_view kResponseHints[] = {"a",      "label", "category", "class",       "intent", "sentiment",
-                                                 "target", "tgt",   "summary",  "translation", "agent",  "bot"};
+  constexpr std::string_view kResponseHints[] = {"a",         "label",  "category", "class",   "intent",
+                                                 "sentiment", "target", "tgt",      "summary", "translation",
+                                                 "agent",     "bot",    "ner",      "entitie", "span"};
   constexpr std::string_view kPromptHints[] = {"q",      "text",    "sentence",  "source",   "src",     "article", "document",
                                                "review", "request", "utterance", "customer", "context", "user",    "human"};
   int score = 0;
@@ -232,7 +234,9 @@ std::string column_map_advice(const JsonView& record, const ColumnMap& columns, 
     if ((field.is_array() || field.is_object()) && response_score(name) == 2) {
       return nested_response_advice(record, columns, name);
     }
-    if (!field.is_array() && !field.is_object() && !is_metadata_field(name) && name != "system" && name != "rejected") {
+    const bool is_target_list = is_list_response(record, name) && response_score(name) > 0;
+    const bool is_cell = (!field.is_array() && !field.is_object()) || is_target_list || is_list_prompt(record, name);
+    if (is_cell && !is_metadata_field(name) && name != "system" && name != "rejected") {
       cells.push_back(name);
     }
   }

@@ -7,11 +7,13 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/kept_columns.h"
 #include "rhea/data/readers/record_reader.h"
+#include "rhea/data/readers/stored_records.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/pair_record.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/sample_formats/values/list_values.h"
 
 #include <algorithm>
 #include <functional>
@@ -71,13 +73,14 @@ std::function<ChatRecord(const JsonView&)> chat_reader(const std::vector<std::st
   };
 }
 
-}  // namespace
-
-void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
+void visit_each_record(std::span<const SourceFile> files, bool as_stored, const std::function<bool(const JsonView&)>& visit) {
   JsonParser parser;
   for (const SourceFile& file : files) {
     const auto records = is_records(file.kind) ? open_records(file) : nullptr;
     for (std::string json; records != nullptr && records->next(json);) {
+      if (as_stored) {
+        json = stored_record(*records, json);
+      }
       const std::string place = records->place();
       const JsonView record = parser.parse(place, json);
       if (!is_left_out(record, file) && !visit(record)) {
@@ -85,6 +88,16 @@ void visit_records(std::span<const SourceFile> files, const std::function<bool(c
       }
     }
   }
+}
+
+}  // namespace
+
+void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
+  visit_each_record(files, /*as_stored=*/false, visit);
+}
+
+void visit_stored_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
+  visit_each_record(files, /*as_stored=*/true, visit);
 }
 
 DetectedFormat detect_format(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
@@ -135,7 +148,7 @@ std::vector<AnswerList> read_answer_lists(std::span<const SourceFile> files, con
       return false;  // texts, or chats as messages
     }
     const auto response = find_field(record, schema->response);
-    if (!response || text_list(*response).empty()) {
+    if (!response || text_list(*response).empty() || is_list_response(record, schema->response)) {
       return true;
     }
     const std::vector<jinja::Value> messages = reader.read(record).messages;
@@ -154,7 +167,7 @@ void reject_unpaired_preferences(std::span<const SourceFile> files, const std::v
   const ColumnMap columns(column_map);
   std::int64_t marked = 0;
   std::int64_t bad = 0;
-  visit_records(files, [&](const JsonView& record) {
+  visit_stored_records(files, [&](const JsonView& record) {
     const auto label = find_pair_fields(record, columns) ? std::nullopt : preference_label(record);
     marked += label ? 1 : 0;
     bad += label == false ? 1 : 0;

@@ -6,6 +6,7 @@
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/gemini_record.h"
+#include "rhea/data/sample_formats/values/list_values.h"
 
 #include <algorithm>
 
@@ -77,8 +78,11 @@ std::string system_text(const JsonView& record, std::string_view path) {
 std::vector<jinja::Value> read_conversation(const JsonView& field) {
   JsonParser parser;
   const JsonView list = parsed_cell(field, parser);
+  if (const std::vector<JsonView> items = list.items(); items.size() == 1 && items.front().is_array()) {
+    return read_conversation(items.front());  // BFCL has a list of messages per turn
+  }
   if (!is_gemini_chat(list)) {
-    return read_messages(list);
+    return read_messages_with_lists(list);
   }
   std::vector<jinja::Value> messages;
   for (const JsonView& message : list.items()) {

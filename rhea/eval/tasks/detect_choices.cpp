@@ -4,6 +4,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/readers/stored_records.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/record_fields.h"
@@ -156,7 +157,7 @@ std::optional<ChoiceLayout> detect_choice_layout(const DatasetConfig& dataset, c
     return std::nullopt;
   }
   std::optional<ChoiceLayout> layout;
-  visit_records(files, [&](const JsonView& record) {
+  visit_stored_records(files, [&](const JsonView& record) {
     const auto own = find_choice_layout(record, columns, layout || !task.choices.empty());
     if (own && !layout) {
       const bool lacks_question = own->question.empty() && task.prompt.empty();

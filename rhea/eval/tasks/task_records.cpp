@@ -5,6 +5,7 @@
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_reader.h"
+#include "rhea/data/readers/stored_records.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/template_variables.h"
 #include "rhea/eval/tasks/gold_choices.h"
@@ -189,6 +190,7 @@ class TaskRecordReader {
     JsonParser parser;
     for (std::string json; reader->next(json);) {
       const std::string place = reader->place();
+      json = stored_record(*reader, json);
       add(parser.parse(place, json));
     }
     for (const std::string& warning : reader->warnings()) {
