@@ -1,4 +1,6 @@
 """Turns data in memory into files for the native programs."""
+import dataclasses
+import enum
 import hashlib
 import json
 import math
@@ -11,21 +13,26 @@ from typing import Any, TypeAlias
 StrPath: TypeAlias = str | os.PathLike[str]
 # A path, a list of paths, a list of dicts, a pandas or polars DataFrame, or a datasets.Dataset.
 Data: TypeAlias = StrPath | Iterable[Any]
+TEXT_TYPES = {"date", "time", "timedelta", "Decimal", "Fraction", "UUID", "PurePath", "Interval", "Period"}  # str() is exact
 
 
 def plain(value: Any) -> Any:
     """Returns the value in JSON's types. Missing values and binary data become None."""
     if isinstance(value, bytes) or type(value).__name__ in ("NAType", "NaTType"):
         return None
-    if hasattr(value, "tolist"):
-        value = value.tolist()
+    if hasattr(value, "model_dump"):
+        return value.model_dump(mode="json", by_alias=True)
+    if dataclasses.is_dataclass(value) or isinstance(value, enum.Enum):
+        return plain(value.value if isinstance(value, enum.Enum) else dataclasses.asdict(value))  # type: ignore[arg-type]
+    if hasattr(value, "tolist"):  # which would turn nanosecond timestamps into integers
+        value = (value.astype("M8[us]") if str(getattr(value, "dtype", "")) == "datetime64[ns]" else value).tolist()
     if isinstance(value, Mapping):
         return {str(key): plain(entry) for key, entry in value.items()}
-    if isinstance(value, list | tuple):
-        return [plain(entry) for entry in value]
+    if isinstance(value, list | tuple | set | frozenset):
+        return [plain(entry) for entry in (value if isinstance(value, list | tuple) else sorted(value, key=str))]
     if isinstance(value, float) and not math.isfinite(value):
         return None if math.isnan(value) else str(value)
-    return value
+    return str(value) if any(kind.__name__ in TEXT_TYPES for kind in type(value).__mro__) else value
 
 
 def as_typed(column: Any) -> Any:
@@ -48,10 +55,10 @@ def records_of(data: Any) -> Iterable[Any]:
 
 def write_jsonl(data: Any, path: Path) -> None:
     with open(path, "w", encoding="utf-8") as file:
-        for index, record in enumerate(records_of(data)):
+        for index, record in enumerate(map(plain, records_of(data))):
             if not isinstance(record, Mapping):
                 raise TypeError(f"record {index} is a {type(record).__name__}; expected a dict such as {{'text': ...}}")
-            file.write(json.dumps(plain(record), ensure_ascii=False, default=str) + "\n")
+            file.write(json.dumps(record, ensure_ascii=False) + "\n")
 
 
 def paths_of(data: Data, folder: Path) -> list[str]:
@@ -62,8 +69,8 @@ def paths_of(data: Data, folder: Path) -> list[str]:
         return [os.path.expanduser(entry) for entry in data]
     folder.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=folder) as scratch:
-        # Parquet keeps a Dataset's schema, by which Rhea knows the nulls that Arrow has added to nested fields.
-        if hasattr(data, "to_parquet") and hasattr(data, "features"):
+        # Parquet keeps a Dataset's features, such as label names, but to_parquet() ignores with_transform().
+        if hasattr(data, "to_parquet") and hasattr(data, "features") and getattr(data, "format", {}).get("type") != "custom":
             written = Path(scratch, "data.parquet")
             data.to_parquet(os.fspath(written))
         else:
