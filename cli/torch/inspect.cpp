@@ -8,6 +8,7 @@
 #include <rhea/data/loader/bos_eos_framing.h>
 #include <rhea/data/loader/inspect.h>
 #include <rhea/data/streaming/window_cache.h>
+#include <rhea/finetune/plan/sequence_length.h>
 #include <rhea/train/builders/dataset.h>
 #include <rhea/train/program.h>
 
@@ -139,6 +140,11 @@ int main(int argc, char** argv) {
     }
     const ShowOptions options{.colour = wants_colour(STDOUT_FILENO), .most_tokens = std::stoll(argv[2])};
     cli::with_training_config({"inspect", "show a dataset as the model will see it"}, {argv + 3, argv + argc},
-                              [&](auto& config, const KeyTable&) { inspect(config, std::stoll(argv[1]), options); });
+                              [&]<class Config>(Config& config, [[maybe_unused]] const KeyTable& keys) {
+                                if constexpr (std::is_base_of_v<FinetuneConfig, Config>) {
+                                  fit_sequence_length(config, keys);
+                                }
+                                inspect(config, std::stoll(argv[1]), options);
+                              });
   });
 }

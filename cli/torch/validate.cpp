@@ -10,6 +10,7 @@
 #include <rhea/data/readers/document_reader.h>
 #include <rhea/finetune/distill/teacher.h>
 #include <rhea/finetune/finetuned_model.h>
+#include <rhea/finetune/plan/sequence_length.h>
 #include <rhea/pretrained/adapter.h>
 #include <rhea/train/builders/dataset.h>
 #include <rhea/train/memory/layout_plans.h>
@@ -191,17 +192,19 @@ void validate(FinetuneConfig& config, const World& world, const RunPlace& place,
 
 // Resolves what the recipe does between parsing and planning.
 template <class Config>
-void resolve_for_ranks(Config& config, KeyTable& keys, int ranks) {
+void resolve_for_ranks(Config& config, KeyTable& keys, const RunPlace& place) {
   if constexpr (std::is_base_of_v<FinetuneConfig, Config>) {
     resolve_model_defaults(config, keys);
+    fit_sequence_length(config, keys, &place);
   }
   note_invocation(keys, "rhea validate");
   if constexpr (std::is_same_v<FinetuneReplicaConfig, Config>) {
-    config = for_this_replica(config, ranks);
+    config = for_this_replica(config, place.ranks);
   } else if constexpr (std::is_same_v<FaultTolerantConfig, Config>) {
-    config = config.job.recipe == "pretrain_torchft" ? for_this_torchft_group(config, ranks) : for_this_group(config, ranks);
+    config = config.job.recipe == "pretrain_torchft" ? for_this_torchft_group(config, place.ranks)
+                                                     : for_this_group(config, place.ranks);
   } else if constexpr (std::is_same_v<DilocoConfig, Config>) {
-    config = for_this_group(config, ranks);
+    config = for_this_group(config, place.ranks);
   }
 }
 
@@ -214,7 +217,7 @@ int main(int argc, char** argv) {
     }
     cli::with_training_config({"validate", "check a configuration"}, {argv + 4, argv + argc}, [&](auto& config, KeyTable& keys) {
       const RunPlace place = planned_place(config, std::stoi(argv[1]), std::stoi(argv[2]), std::stod(argv[3]));
-      resolve_for_ranks(config, keys, place.ranks);
+      resolve_for_ranks(config, keys, place);
       // The keys that a user's recipe has added are unknown here, so its run cannot be compared.
       const bool reads_run = !config.dataset.path.empty() && !keys.ignores("unknown");
       const DryRun dry_run{.ranks = place.ranks,

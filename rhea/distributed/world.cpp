@@ -9,6 +9,7 @@
 #include "rhea/distributed/addresses.h"
 #include "rhea/distributed/choose_device.h"
 #include "rhea/distributed/gloo.h"
+#include "rhea/distributed/launched_ranks.h"
 #include "rhea/distributed/nccl.h"
 #include "rhea/distributed/pulse.h"
 #include "rhea/distributed/rendezvous.h"
@@ -142,9 +143,13 @@ std::optional<at::Device> choose_collectives(c10d::Store& store, const World& wo
 
 }  // namespace
 
+int launched_ranks() {
+  const char* variable = world_size_variable();
+  return variable != nullptr ? integer_from_environment(variable).value_or(1) : 1;
+}
+
 World::World(const WorldOptions& options) : device_(at::kCPU) {
-  const char* size_variable = world_size_variable();
-  size_ = size_variable != nullptr ? *integer_from_environment(size_variable) : 1;
+  size_ = launched_ranks();
   if (size_ < 1) {
     fail_usage("environment: WORLD_SIZE must be at least 1");
   }

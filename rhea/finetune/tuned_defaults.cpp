@@ -1,5 +1,6 @@
 #include "rhea/finetune/tuned_defaults.h"
 
+#include "rhea/finetune/plan/sequence_length.h"
 #include "rhea/pretrained/pretrained.h"
 
 #include <algorithm>
@@ -24,6 +25,7 @@ bool parse_finetune_config(FinetuneConfig& config, const Program& program, int a
   }
   check(config);
   resolve_model_defaults(config, keys);
+  fit_sequence_length(config, keys);
   note_invocation(keys, argc > 0 ? argv[0] : program.name);
   return true;
 }

@@ -42,10 +42,6 @@ FormatOptions format_options(const DatasetConfig& dataset, const Tokenizer& toke
   return options;
 }
 
-std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
-  return build_sample_format(format_options(dataset, tokenizer), tokenizer, tokenizer.file());
-}
-
 // A chat template puts BOS and EOS where they belong.
 FramingOptions framing(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
   if (uses_chat_template(dataset)) {
@@ -157,6 +153,10 @@ std::optional<std::string> common_to_chats(const DatasetConfig& config, const Te
 }
 
 }  // namespace
+
+std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
+  return build_sample_format(format_options(dataset, tokenizer), tokenizer, tokenizer.file());
+}
 
 // Whose documents will be framed.
 SourceOptions framed_sources(const DatasetConfig& dataset, const std::vector<std::string>& paths, const Tokenizer& tokenizer,

@@ -16,6 +16,9 @@ std::int64_t epochs_by_size(const DatasetConfig& dataset, const Corpora& corpora
 DataLoaderOptions with_split(DataLoaderOptions options, Split split, const DatasetConfig& dataset,
                              const ValidationConfig& validation, const Corpora& corpora, const Tokenizer& tokenizer);
 
+// dataset.format must be resolved. Returns null for plain text.
+std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, const Tokenizer& tokenizer);
+
 SourceOptions framed_sources(const DatasetConfig& dataset, const std::vector<std::string>& paths, const Tokenizer& tokenizer,
                              const std::shared_ptr<const SampleFormat>& format);
 

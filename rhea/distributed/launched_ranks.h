@@ -1,0 +1,9 @@
+// The world size, for decisions that precede the rendezvous.
+#pragma once
+
+namespace rhea {
+
+// Returns the number of ranks that the launcher's environment names, or 1.
+int launched_ranks();
+
+}  // namespace rhea
