@@ -145,7 +145,10 @@ def test_edited_example_weights_are_other_data(tmp_path, run):
         records = ({"prompt": f"Q{i}", "completion": text, "w": weight} for i, (text, weight) in enumerate(answers))
         (tmp_path / "data.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records))
 
-    own = ["dataset.weight_column=w", "dataset.epochs=2", "eval.keep_best=true", "eval.freq=10", "eval.metric=loss"]
+    own = ["dataset.weight_column=w", "eval.keep_best=true", "eval.metric=loss"]
+    held_out = ({"prompt": f"Q{i}", "completion": "abcdabcd", "w": 1} for i in range(50, 54))
+    (tmp_path / "held_out.jsonl").write_text("".join(json.dumps(record) + "\n" for record in held_out))
+    own += ["eval.kind=generation", "dataset.epochs=6", "eval.freq=40"]
     write_weights(9, 0.01)
     before = tensors(train(tmp_path, "weighted", *own) / "adapter")
     write_weights(0.01, 9)
@@ -154,6 +157,7 @@ def test_edited_example_weights_are_other_data(tmp_path, run):
 
 def test_the_best_weights_return_with_their_data(tmp_path, run):
     own = ["dataset.epochs=1", "eval.keep_best=true", "eval.freq=5", "eval.metric=loss", "checkpoint.keep_latest_k=0"]
+    own.append("model.path=run")  # which the new data makes worse
     worse = train(tmp_path, "worse", *own)
     best, last = tensors(worse / "adapter"), result_of(worse)["step"]
     assert result_of(worse)["best_step"] < last
@@ -181,3 +185,41 @@ def test_a_run_keeps_the_split_of_the_run_that_it_starts_from(tmp_path, run):
     train(tmp_path, "parent", *own, "validation.split_by=prompt_text")
     child = train(tmp_path, "child", *own, "model.path=parent/adapter")
     assert 'split_by = "prompt_text"' in (child / "config.toml").read_text()
+
+
+def test_pretraining_notices_other_tokens_of_the_same_lengths(tmp_path):
+    make_base(tmp_path / "base")
+    command = "pretrain model.flavor=debugmodel_tiny tokenizer.path=base dataset.path=text.txt training.seq_len=16".split()
+    command.append("dataset.cache_folder=cache")
+    (tmp_path / "text.txt").write_text("abcd" * 200)
+    rhea(*command, "training.steps=1", cwd=tmp_path)
+    (tmp_path / "text.txt").write_text("abxd" * 200)
+    result = rhea(*command, "training.steps=2", cwd=tmp_path, check=False)
+    assert result.returncode == 2 and "the data has changed" in result.stderr
+
+
+@pytest.mark.parametrize("name", ["USR1", "TERM"])
+def test_a_signal_that_reaches_the_reward_program_too_is_a_stop(tmp_path, run, name):
+    script = f"n=0; while read -r line; do n=$((n + 1)); [ $n != 200 ] || kill -{name} $PPID $$; echo 1; done"
+    command = ["grpo", "model.path=base", "dataset.path=held_out.jsonl", "job.dump_folder=grpo", "job.fail_if_unfinished=true"]
+    command += ["training.seq_len=64", "grpo.max_new_tokens=2", "grpo.rewards=program", f"grpo.reward_command={script}"]
+    result = rhea(*command, "training.steps=99", "validation.enable=false", cwd=tmp_path, check=False)
+    assert result.returncode == 75 and list(tmp_path.glob("grpo/checkpoint/step-*")), result.stderr
+
+
+def test_a_trained_prompt_with_a_new_response_is_not_held_out(tmp_path, run):
+    def held_out(name, *overrides):
+        examples = train(tmp_path, name, "validation.path=", "training.steps=2", *overrides) / "eval/examples.jsonl"
+        return set(re.findall(r"Q\d+", examples.read_text()))
+
+    first = held_out("parent")
+    write_answers(tmp_path / "edited.jsonl", "mnop")
+    assert first and held_out("child", "model.path=parent", "dataset.path=edited.jsonl", "validation.share=0.4") == first
+    rhea("eval", "child", "eval.output=scores", cwd=tmp_path)
+    assert set(re.findall(r"Q\d+", (tmp_path / "scores/examples.jsonl").read_text())) == first
+
+
+def test_a_full_finetune_that_found_its_length_takes_its_command_again(tmp_path, run):
+    own = ["adapter.kind=none", "eval.find_length=true", "job.dump_folder=full"]
+    assert rerun("finetune", tmp_path, *own).returncode == 0
+    assert "nothing to do" in rerun("finetune", tmp_path, *own).stderr

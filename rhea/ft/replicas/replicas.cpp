@@ -9,6 +9,7 @@
 #include "rhea/distributed/torch_error.h"
 #include "rhea/distributed/world.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
+#include "rhea/ft/replicas/checkpoint_watch.h"
 #include "rhea/ft/replicas/handshake.h"
 #include "rhea/ft/replicas/network.h"
 #include "rhea/models/model.h"
@@ -17,6 +18,7 @@
 
 #include <ATen/ops/empty.h>
 #include <ATen/ops/tensor.h>
+#include <ATen/ops/zeros.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -75,8 +77,25 @@ std::chrono::seconds rendezvous_timeout(int ranks, int failed_attempts) {
 }
 
 // A rank must give up on another replica before the ranks of its own replica, which wait for it, give up on it.
-std::chrono::seconds cross_replica_timeout(std::chrono::seconds inner, int ranks_per_replica) {
-  return ranks_per_replica > 1 ? inner - (inner / 4) : inner;
+std::chrono::seconds cross_replica_timeout(std::chrono::seconds inner, const ReplicaMesh& mesh) {
+  return mesh.is_hierarchical() ? inner - (inner / 4) : inner;
+}
+
+// Compares the ranks of one replica. The vote between replicas needs a second replica, and a third to spare the intact one.
+void require_same_batch(ProcessGroup& ranks, std::int64_t checksum, std::int64_t step) {
+  ranks.barrier();  // reading may take longer than a collective may
+  at::Tensor checksums = at::zeros({ranks.size()}, at::kLong);
+  const std::span all(checksums.data_ptr<std::int64_t>(), static_cast<std::size_t>(ranks.size()));
+  all[static_cast<std::size_t>(ranks.rank())] = checksum;
+  ranks.all_reduce(checksums, ReduceOp::kMax);
+  for (std::size_t rank = 1; rank < all.size(); ++rank) {
+    if (all[rank] != all.front()) {
+      fail_usage(
+          "step {}: batch checksum mismatch between ranks 0 and {} of this replica. Give all hosts identical copies of the "
+          "dataset",
+          step, rank);
+    }
+  }
 }
 
 }  // namespace
@@ -125,6 +144,10 @@ Replicas::~Replicas() {
   std::filesystem::remove(options_.folder.parent_path(), error);  // after the last rank
 }
 
+void Replicas::watch_checkpoints(const std::filesystem::path& folder) {
+  checkpoints_ = std::make_unique<CheckpointWatch>(folder, world_);
+}
+
 // True only if every rank of this group says yes.
 bool Replicas::all_say(bool yes) const {
   return all_reduce(world_.group(), static_cast<std::int64_t>(yes ? 1 : 0), ReduceOp::kMin) != 0;
@@ -144,7 +167,7 @@ bool Replicas::begin_sharded_step() {
   }
   std::vector<bool> skipped;
   for (std::int64_t i = 0; i < options_.microbatches; ++i) {
-    const bool is_compared = i == 0 && world_.rank() == 0;
+    const bool is_compared = i == 0;
     skipped.push_back(!is_own(i) && !is_compared);
   }
   state_.loader.skip_microbatches(std::move(skipped));
@@ -157,7 +180,8 @@ bool Replicas::find_quorum() {
     wait_for_stream();  // before the lighthouse, or any other replica, counts on this one
     // Replicas that saved the same step in different quorums differ by rounding.
     const bool compares_weights = !options_.has_own_checkpoints || state_.progress.step == 0;
-    handshake_ = options_.settings + describe_inputs(options_.tokenizer, state_, world_, layout_, compares_weights);
+    const char* topology = world_.size() > 1 && !mesh_.is_hierarchical() ? "replica topology = flat\n" : "";
+    handshake_ = options_.settings + topology + describe_inputs(options_.tokenizer, state_, world_, layout_, compares_weights);
   }
   while (functions_.goes_on()) {
     if (agreed_ == Wish::kWaitForMe && mesh_.met() != nullptr) {
@@ -214,6 +238,9 @@ Member Replicas::as_member() const {
 
 // False: a group was lost meanwhile.
 bool Replicas::join(const Quorum& quorum) {
+  if (checkpoints_) {  // before the rendezvous, whose success shows that the members have not trained on without this replica
+    checkpoints_->note_later_steps(furthest(quorum).front()->step);
+  }
   const bool is_new = quorum_id_ == 0;
   bool has_met = true;
   if (quorum.id != quorum_id_ || mesh_.met() == nullptr) {
@@ -237,6 +264,9 @@ bool Replicas::join(const Quorum& quorum) {
     return false;
   }
   failed_rendezvous_ = 0;
+  if (checkpoints_) {
+    checkpoints_->require_none_intact();
+  }
   // In fp16, sums have the others' loss scale, which a group that comes back does not know.
   const bool can_listen = !state_.precision.state() || furthest(quorum).size() == quorum.members.size();
   agreed_ = can_listen ? Wish::kNothing : Wish::kWaitForMe;
@@ -259,6 +289,9 @@ void Replicas::break_off() {
   }
   if (const PeerWatch* watch = mesh_.met()->ranks.watch()) {
     watch->break_off();
+  }
+  if (!mesh_.is_hierarchical()) {
+    abandon_microbatch(layout_);
   }
   leave();
 }
@@ -287,7 +320,7 @@ void Replicas::meet(const Quorum& quorum) {
   std::ranges::transform(quorum.members, std::back_inserter(processes), parse_address, &Member::address);
   // A group that listens has nothing to compute, and waits for the others as long as they do.
   const bool listens = state_.progress.step < furthest(quorum).front()->step;
-  const std::chrono::seconds timeout = cross_replica_timeout(options_.timeout, world_.size());
+  const std::chrono::seconds timeout = cross_replica_timeout(options_.timeout, mesh_);
   const MeetingPlace meeting{.store = parse_address(furthest(quorum).front()->store_address),
                              .prefix = fmt::format("torchft/{}/0", quorum.id),
                              .rank = place * world_.size() + world_.rank(),
@@ -296,11 +329,17 @@ void Replicas::meet(const Quorum& quorum) {
                              .address = network_->address(),
                              .gloo = {.addresses = {network_->host()}, .timeout = timeout, .waits_for_ever = listens}};
   const auto check_peers = [&] { require_living(processes); };
-  mesh_.meet(meet_ranks(meeting, check_peers, world_.size(), rendezvous_timeout(meeting.size, failed_rendezvous_)));
+  const int stride = mesh_.is_hierarchical() ? world_.size() : 1;
+  mesh_.meet(meet_counterparts(meeting, check_peers, stride, rendezvous_timeout(meeting.size, failed_rendezvous_)));
   if (const PeerWatch* watch = mesh_.met()->ranks.watch()) {
     // A group that is stopped, or whose network is cut, would else be waited for until the timeout of a long step.
     pulse_ = std::make_unique<Pulse>(*watch, std::chrono::seconds(1));
   }
+}
+
+const std::string& Replicas::counterpart_address(std::size_t replica) const {
+  const std::size_t flat_rank = (replica * static_cast<std::size_t>(world_.size())) + static_cast<std::size_t>(world_.rank());
+  return mesh_.met()->addresses.at(mesh_.is_hierarchical() ? replica : flat_rank);
 }
 
 // Groups that are behind get the state of those that are not: each from two at once, so that one may have a full
@@ -313,9 +352,7 @@ void Replicas::hand_out_state(const Quorum& quorum) {
   const std::size_t at_once = states_differ ? 1 : std::min<std::size_t>(2, sources.size());
   workers_ = std::ssize(sources);
   if (source_ && source_->step > sources.front()->step) {
-    log_warning(
-        "no live replica has step {}, so training continues from step {}. If a later step was saved, restart to resume there",
-        source_->step, sources.front()->step);
+    log_warning("no live replica has step {}, so training continues from step {}", source_->step, sources.front()->step);
   }
   source_.reset();
   names_.clear();
@@ -340,7 +377,7 @@ void Replicas::hand_out_state(const Quorum& quorum) {
       is_source = is_source || source.replica_id == replica_id_;
       if (member.replica_id == replica_id_) {
         source_->names += (i == 0 ? "" : " and ") + ft::name_of(source.replica_id);
-        source_->addresses.push_back(mesh_.met()->addresses[ft::place_of(quorum.members, source.replica_id)]);
+        source_->addresses.push_back(counterpart_address(ft::place_of(quorum.members, source.replica_id)));
       }
     }
   }
@@ -380,10 +417,9 @@ bool Replicas::try_with_quorum(const std::function<void()>& collectives, const s
       return true;
     }
   } catch (const Error& error) {
-    if (error.status() != kExitPeerLost || world_.size() > 1) {  // several ranks throw only when one of their own is lost
+    if (error.status() != kExitPeerLost || mesh_.is_hierarchical()) {  // which throws only for a lost rank of this replica
       throw;
     }
-    abandon_microbatch(layout_);
   }
   if (!stop_requested()) {
     warn_of_loss();
@@ -430,8 +466,9 @@ std::vector<Microbatch> Replicas::share(std::span<const Batch> batches) const {
 }
 
 std::optional<StepTotals> Replicas::attempt(std::span<const Batch> batches) {
-  const bool compares = world_.rank() == 0 && !batches.empty();
-  return add_up(share(batches), Wish::kNothing, compares ? batch_checksum(batches.first(1)) : 0);
+  const std::int64_t checksum = batches.empty() ? 0 : batch_checksum(batches.first(1));
+  require_same_batch(world_.group(), checksum, state_.progress.step + 1);
+  return add_up(share(batches), Wish::kNothing, checksum);
 }
 
 std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatches, Wish wish, std::int64_t batch) {
@@ -493,7 +530,9 @@ std::optional<ChecksumMismatch> Replicas::agree(Wish wish, std::int64_t batch) {
   const bool somebody_listens = workers_ < std::ssize(names_);
   const bool somebody_waits =
       network_->speaks() && network_->must_ask_again(quorum_id_, state_.progress.step + 1) && !somebody_listens;
-  if (somebody_waits) {
+  // A replica leaves before it saves, so its checkpoint may appear after the quorum has formed.
+  const bool may_be_behind = checkpoints_ && !source_ && checkpoints_->has_new_step(state_.progress.step + 1);
+  if (somebody_waits || may_be_behind) {
     wish = std::max(wish, Wish::kNextQuorum);
   }
   // One all-reduce carries the wish, then the batch checksum of every rank, then the weight checksum of every rank.
@@ -518,8 +557,12 @@ std::optional<ChecksumMismatch> Replicas::agree(Wish wish, std::int64_t batch) {
 
 // Returns the platform of each replica's first rank.
 std::vector<std::string> Replicas::gather_platforms() const {
-  std::vector<std::string> platforms = all_gather(*layout_.ranks, world_.device_name() + ", " + describe_platform());
-  platforms.resize(mesh_.has_failed() ? 0 : names_.size());
+  const std::vector<std::string> of_ranks = all_gather(*layout_.ranks, world_.device_name() + ", " + describe_platform());
+  const auto stride = static_cast<std::size_t>(mesh_.is_hierarchical() ? 1 : world_.size());
+  std::vector<std::string> platforms(mesh_.has_failed() ? 0 : names_.size());
+  for (std::size_t replica = 0; replica < platforms.size(); ++replica) {
+    platforms[replica] = of_ranks[replica * stride];
+  }
   return platforms;
 }
 
