@@ -89,11 +89,11 @@ void check_saved_run(const TrainingPlan& plan, const DataLoaders& loaders) {
 void check_first_documents(const DatasetConfig& dataset) {
   constexpr std::size_t kMostMegabytes = 64;
   const SourceOptions options = source_options(dataset, dataset.path);
-  const std::vector<SourceFile> files = find_sources(options);
+  const std::vector<SourceFile> files = find_sources(options, reader_version(dataset));
   if (files.front().kind == SourceKind::kTokenShard) {
     return;
   }
-  const auto documents = open_documents(files, options);
+  const auto documents = open_documents(files, options, reader_version(dataset));
   DocumentPart part;
   for (std::size_t bytes = 0; documents->next(part);) {
     bytes += part.text.size() + 1;

@@ -78,7 +78,8 @@ void append_struct(const arrow::StructArray& array, std::int64_t row, std::strin
     append_json_string(name, json);
     json += ':';
     const ClassLabels* labels = options.labels != nullptr ? options.labels->find(name) : nullptr;
-    append_json(*array.field(i), row, json, {.labels = labels, .nulls = options.nulls});
+    append_json(*array.field(i), row, json,
+                {.labels = labels, .nulls = options.nulls, .converts_extensions = options.converts_extensions});
     if (options.nulls == NullMembers::kDrop && json.ends_with(":null") && (!keeps_content || name != "content")) {
       json.resize(member);
     }
@@ -119,17 +120,17 @@ void append_uuid(std::string_view bytes, std::string& json) {
   json += '"';
 }
 
-void append_extension(const arrow::ExtensionArray& array, std::int64_t row, std::string& json) {
+void append_extension(const arrow::ExtensionArray& array, std::int64_t row, std::string& json, CellOptions options) {
   const std::string name = array.extension_type()->extension_name();
   const arrow::Array& storage = *array.storage();
-  if (name == "arrow.json") {
+  if (name == "arrow.json" && options.converts_extensions) {
     append_json_cell(storage, row, json);
   } else if (name == "arrow.uuid") {
     append_uuid(as<arrow::FixedSizeBinaryArray>(storage).GetView(row), json);
-  } else if (name == "arrow.bool8") {
+  } else if (name == "arrow.bool8" && options.converts_extensions) {
     json += as<arrow::Int8Array>(storage).Value(row) != 0 ? "true" : "false";
   } else {
-    append_json(storage, row, json);
+    append_json(storage, row, json, options);
   }
 }
 
@@ -137,16 +138,16 @@ bool is_text(arrow::Type::type type) {
   return type == arrow::Type::STRING || type == arrow::Type::LARGE_STRING || type == arrow::Type::STRING_VIEW;
 }
 
-void append_map(const arrow::MapArray& array, std::int64_t row, std::string& json) {
+void append_map(const arrow::MapArray& array, std::int64_t row, std::string& json, CellOptions options) {
   const std::int64_t begin = array.value_offset(row), end = begin + array.value_length(row);
   const bool by_name = is_text(array.map_type()->key_type()->id());
   json += by_name ? '{' : '[';
   for (std::int64_t i = begin; i < end; ++i) {
     json += i > begin ? "," : "";
     json += by_name ? "" : "[";
-    append_json(*array.keys(), i, json);
+    append_json(*array.keys(), i, json, options);
     json += by_name ? ':' : ',';
-    append_json(*array.items(), i, json);
+    append_json(*array.items(), i, json, options);
     json += by_name ? "" : "]";
   }
   json += by_name ? '}' : ']';
@@ -250,17 +251,21 @@ void append_json(const arrow::Array& array, std::int64_t row, std::string& json,
     case Type::LARGE_LIST_VIEW: append_list<arrow::LargeListViewArray>(array, row, json, options); return;
     case Type::FIXED_SIZE_LIST: append_list<arrow::FixedSizeListArray>(array, row, json, options); return;
     case Type::STRUCT: append_struct(as<arrow::StructArray>(array), row, json, options); return;
-    case Type::MAP: append_map(as<arrow::MapArray>(array), row, json); return;
+    case Type::MAP: append_map(as<arrow::MapArray>(array), row, json, options); return;
     case Type::DICTIONARY: {
       const auto& coded = as<arrow::DictionaryArray>(array);
-      append_json(*coded.dictionary(), coded.GetValueIndex(row), json);
+      append_json(*coded.dictionary(), coded.GetValueIndex(row), json, options);
       return;
     }
-    case Type::EXTENSION: append_extension(as<arrow::ExtensionArray>(array), row, json); return;
+    case Type::EXTENSION: append_extension(as<arrow::ExtensionArray>(array), row, json, options); return;
     case Type::TIMESTAMP: append_timestamp(array, row, json); return;
     case Type::DURATION: append_duration(as<arrow::DurationArray>(array), row, json); return;
     default: append_printed(array, row, json);
   }
+}
+
+void append_json(const arrow::Array& array, std::int64_t row, std::string& json) {
+  append_json(array, row, json, {});
 }
 
 }  // namespace rhea

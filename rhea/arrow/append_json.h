@@ -31,6 +31,7 @@ enum class NullMembers : std::uint8_t { kKeep, kDropInChats, kDropExceptContent,
 struct CellOptions {
   const ClassLabels* labels = nullptr;  // integers become these names, and negative ones null
   NullMembers nulls = NullMembers::kKeep;
+  bool converts_extensions = true;  // false: JSON and bool8 are written as they are stored
 };
 
 // Whether all that a column of this type holds can be written.
@@ -38,6 +39,7 @@ bool has_json_form(const arrow::DataType& type);
 
 // The array must have passed check_structure() and have a type with a form in JSON. Throws std::runtime_error for text that is
 // not UTF-8, dates that no calendar has, and when `json` gets longer than kMostJsonBytes.
-void append_json(const arrow::Array& array, std::int64_t row, std::string& json, CellOptions options = {});
+void append_json(const arrow::Array& array, std::int64_t row, std::string& json, CellOptions options);
+void append_json(const arrow::Array& array, std::int64_t row, std::string& json);
 
 }  // namespace rhea

@@ -4,6 +4,7 @@
 #include "rhea/arrow/open_batches.h"
 #include "rhea/core/error.h"
 #include "rhea/core/json_string.h"
+#include "rhea/data/files/reader_version.h"
 #include "rhea/data/readers/stored_records.h"
 
 #include <arrow/array.h>
@@ -17,7 +18,9 @@ namespace {
 
 class ArrowReader : public ArrowRecordReader {
  public:
-  ArrowReader(const std::string& path, SourceKind kind, const std::string& column, const ParquetInput* input) : path_(path) {
+  ArrowReader(const std::string& path, SourceKind kind, const std::string& column, const ParquetInput* input,
+              ReaderVersion version)
+      : path_(path), converts_(version != ReaderVersion::kVersion1) {
     try {
       batches_ = kind == SourceKind::kParquet ? open_parquet(path, column, input) : open_ipc(path, column);
     } catch (const Error&) {
@@ -26,7 +29,9 @@ class ArrowReader : public ArrowRecordReader {
       fail("{}: not a valid {} file: {}", path_, kind == SourceKind::kParquet ? "Parquet" : "Arrow", error.what());
     }
     rows_ = batches_.rows_before;
-    labels_ = read_class_labels(path, *batches_.full_schema);
+    if (converts_) {
+      labels_ = read_class_labels(path, *batches_.full_schema);
+    }
     for (const std::string& name : batches_.schema->field_names()) {
       std::string& key = keys_.emplace_back(keys_.empty() ? "{" : ",");
       append_json_string(name, key);
@@ -45,7 +50,7 @@ class ArrowReader : public ArrowRecordReader {
     }
     ++rows_;
     ++row_in_batch_;
-    write_row(labels_, NullMembers::kDropInChats, json);
+    write_row(labels_, converts_ ? NullMembers::kDropInChats : NullMembers::kKeep, json);
     return true;
   }
 
@@ -65,7 +70,8 @@ class ArrowReader : public ArrowRecordReader {
       const std::string& name = batch_->column_name(static_cast<int>(i));
       json += keys_[i];
       try {
-        append_json(*batch_->column(static_cast<int>(i)), row_in_batch_ - 1, json, {.labels = labels.find(name), .nulls = nulls});
+        append_json(*batch_->column(static_cast<int>(i)), row_in_batch_ - 1, json,
+                    {.labels = labels.find(name), .nulls = nulls, .converts_extensions = converts_});
       } catch (const std::exception& error) {
         fail("{}: column \"{}\": {}", place(), name, error.what());
       }
@@ -99,6 +105,7 @@ class ArrowReader : public ArrowRecordReader {
   }
 
   std::string path_;
+  bool converts_;
   Batches batches_;
   ClassLabels labels_;
   std::vector<std::string> warnings_;
@@ -115,6 +122,7 @@ class ArrowReader : public ArrowRecordReader {
 extern "C" __attribute__((visibility("default"))) rhea::RecordReader* rhea_open_arrow_reader(const char* path,
                                                                                              rhea::SourceKind kind,
                                                                                              const std::string& column,
-                                                                                             const rhea::ParquetInput* input) {
-  return new rhea::ArrowReader(path, kind, column, input);
+                                                                                             const rhea::ParquetInput* input,
+                                                                                             rhea::ReaderVersion version) {
+  return new rhea::ArrowReader(path, kind, column, input, version);
 }

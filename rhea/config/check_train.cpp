@@ -74,6 +74,9 @@ void check_choices(const TrainConfig& config) {
   check_optimizer(config.optimizer);
   check_rules(RunFeatures(config), config.base_model().empty() ? "" : "fine-tuning");
   check_streaming(config.dataset);
+  if (!config.validation.enable && !(config.validation.split.empty() && config.validation.path.empty())) {
+    log_warning("validation.{} has no effect without validation.enable=true", config.validation.split.empty() ? "path" : "split");
+  }
   if (config.validation.steps == 0) {
     fail_usage("validation.steps = 0: expected at least 1, or -1 for the whole set (validation.enable=false turns it off)");
   }

@@ -89,6 +89,18 @@ void set_verbatim_chats(KeyTable& keys, const fs::path& config) {
   }
 }
 
+// Releases without the key had only version 1.
+void set_reader_version(KeyTable& keys, const fs::path& config) {
+  constexpr const char* kName = "dataset.reader_version";
+  if (!keys.has_key(kName) || keys.is_given(kName) || !fs::exists(config)) {
+    return;
+  }
+  const auto values = read_toml_values(config);
+  if (!values.contains(kName) || values.at(kName) == "1") {
+    keys.require_key("dataset", "reader_version", config.string()).set_from_text("1", config.string());
+  }
+}
+
 }  // namespace
 
 std::string to_toml(const KeyTable& keys) {
@@ -102,6 +114,9 @@ std::string to_toml(const KeyTable& keys) {
 void read_saved_keys(KeyTable& keys, const fs::path& path) {
   if (keys.has_key("validation.split_by")) {  // earlier releases had only this split, and no key for it
     *std::get<std::string*>(keys.require_key("validation", "split_by", "").field) = "position";
+  }
+  if (keys.has_key("dataset.reader_version")) {
+    *std::get<std::int64_t*>(keys.require_key("dataset", "reader_version", "").field) = 1;
   }
   keys.allow_other_keys();
   read_config_file(keys, path);
@@ -124,7 +139,9 @@ void keep_verbatim_chats(KeyTable& keys) {
   try {
     const std::vector<std::string> names = names_in(checkpoints);
     if (!names.empty()) {  // replicas have their configs elsewhere
-      set_verbatim_chats(keys, (fs::exists(run / "config.toml") ? run : checkpoints / names.front()) / "config.toml");
+      const fs::path saved = (fs::exists(run / "config.toml") ? run : checkpoints / names.front()) / "config.toml";
+      set_verbatim_chats(keys, saved);
+      set_reader_version(keys, saved);
     }
   } catch (const Error&) {
     return;  // whoever opens the run reports what is wrong with it

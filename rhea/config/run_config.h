@@ -50,7 +50,8 @@ std::optional<std::filesystem::path> run_folder_of(const std::filesystem::path& 
 void adopt_run_folder(KeyTable& keys, const std::filesystem::path& config);
 
 // Call it after reading all settings. If job.dump_folder holds checkpoints of a run with dataset.thinking=verbatim, as all runs
-// of earlier releases are, that stays the default, so that the run resumes on the tokens that it started with.
+// of earlier releases are, that stays the default, so that the run resumes on the tokens that it started with. So does its
+// dataset.reader_version.
 void keep_verbatim_chats(KeyTable& keys);
 
 // A run's config.toml gives every key, whether the user has chosen it or not, so it is an origin of its own.

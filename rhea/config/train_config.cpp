@@ -116,6 +116,10 @@ void DatasetConfig::declare(KeyTable& keys) {
            "streaming: MB of files, as stored, whose documents are shuffled together; the "
            "cache holds the tokens of four",
            between(1, 1 << 20));
+  keys.add("reader_version", &reader_version,
+           "how files and values are read; a run keeps its version. 2: class labels as names, lists as responses, merged cells "
+           "filled, tool calls converted, stray files skipped; 1: none of these, as in runs of earlier releases",
+           between(1, 2));
   keys.add("prefetch", &prefetch, "steps of data to prepare in advance; a larger number hides a slow disk but takes memory",
            between(1, 1024));
   keys.add("cache_folder", &cache_folder, "folder for trained tokenizers and tokenized data, shared by all runs", {},

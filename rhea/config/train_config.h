@@ -53,6 +53,7 @@ struct DatasetConfig {
   std::string cache_folder = "outputs/cache";
   std::string subset = {};
   std::int64_t small_dataset_epochs = 2;
+  std::int64_t reader_version = 2;
   std::string thinking = "auto";
   std::string system_prompt = {};
   std::string chat_template_kwargs = {};

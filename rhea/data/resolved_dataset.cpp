@@ -68,7 +68,7 @@ DatasetLayout detect_layout(DatasetConfig dataset) {
   }
   dataset.path = layout.paths;
   require_chats_in_all_paths_or_none(dataset);
-  layout.format = detect_format(dataset_files(dataset, dataset.path), dataset.column_map);
+  layout.format = detect_format(dataset_files(dataset, dataset.path), dataset.column_map, reader_version(dataset));
   return layout;
 }
 
@@ -81,6 +81,7 @@ DatasetLayout detect_layout_once(const DatasetConfig& dataset) {
       key += fmt::format(" {:?} {:?} {} {}", file.path.string(), file.sheet, file.size, file.modified);
     }
   }
+  key += fmt::format(" version {}", dataset.reader_version);
   static std::mutex mutex;
   static std::map<std::string, DatasetLayout> layouts;
   const std::scoped_lock lock(mutex);
@@ -128,9 +129,10 @@ std::vector<AnswerList> answer_lists_of(const DatasetConfig& dataset) {
   if (chats.format != "chat") {
     return {};
   }
-  std::vector<AnswerList> lists = read_answer_lists(dataset_files(chats, chats.path), chats.column_map);
+  std::vector<AnswerList> lists = read_answer_lists(dataset_files(chats, chats.path), chats.column_map, reader_version(dataset));
   if (!layout.unmapped.empty()) {
-    std::ranges::move(read_answer_lists(dataset_files(dataset, layout.unmapped), {}), std::back_inserter(lists));
+    std::ranges::move(read_answer_lists(dataset_files(dataset, layout.unmapped), {}, reader_version(dataset)),
+                      std::back_inserter(lists));
   }
   return lists;
 }
@@ -151,7 +153,11 @@ SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std
 }
 
 std::vector<SourceFile> dataset_files(const DatasetConfig& dataset, const std::vector<std::string>& paths) {
-  return find_sources(source_options(dataset, paths));
+  return find_sources(source_options(dataset, paths), reader_version(dataset), /*names_stray_files=*/false);
+}
+
+ReaderVersion reader_version(const DatasetConfig& dataset) {
+  return static_cast<ReaderVersion>(dataset.reader_version);
 }
 
 }  // namespace rhea

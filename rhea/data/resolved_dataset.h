@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/config/train_config.h"
+#include "rhea/data/files/reader_version.h"
 #include "rhea/data/sample_formats/detect_format.h"
 
 namespace rhea {
@@ -33,5 +34,7 @@ SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std
                              std::shared_ptr<const SampleFormat> format = nullptr);
 
 std::vector<SourceFile> dataset_files(const DatasetConfig& dataset, const std::vector<std::string>& paths);
+
+ReaderVersion reader_version(const DatasetConfig& dataset);
 
 }  // namespace rhea

@@ -59,12 +59,11 @@ void drop_trained_examples(std::vector<Candidate>& candidates, const EvalConfig&
   }
 }
 
-void require_same_references(const Candidate& a, const Candidate& b) {
+void require_same_references(const Candidate& a, const Candidate& b, std::string_view difference) {
   constexpr std::int64_t kContext = 1024;
   for (std::int64_t i = 0; i < a.task.size; ++i) {
     if (a.task.example(i, kContext).reference != b.task.example(i, kContext).reference) {
-      fail_usage("{} and {} were trained on different columns of this data. Set dataset.column_map, or evaluate them separately",
-                 a.name, b.name);
+      fail_usage("{} and {} were trained {} evaluate them separately", a.name, b.name, difference);
     }
   }
 }
@@ -119,7 +118,9 @@ std::vector<Candidate> build_candidates(const EvalConfig& config) {
       require_same_split(candidates.front(), candidate);
     }
     if (detected.dataset.column_map != configs.front().dataset.column_map) {
-      require_same_references(candidates.front(), candidate);
+      require_same_references(candidates.front(), candidate, "on different columns of this data. Set dataset.column_map, or");
+    } else if (detected.dataset.reader_version != configs.front().dataset.reader_version) {
+      require_same_references(candidates.front(), candidate, "on different responses, because of dataset.reader_version, so");
     }
   }
   warn_of_unscored_texts(configs.front(), candidates.front().task);

@@ -32,7 +32,7 @@ bool has_same_files(const DatasetConfig& a, const DatasetConfig& b) {
   const auto is_same = [](const SourceFile& x, const SourceFile& y) {
     return x.sheet == y.sheet && std::ranges::equal(MappedFile(x.path).bytes(), MappedFile(y.path).bytes());
   };
-  return std::ranges::equal(find_sources(source_options(a, a.path)), find_sources(source_options(b, b.path)), is_same);
+  return std::ranges::equal(dataset_files(a, a.path), dataset_files(b, b.path), is_same);
 }
 
 EvalConfig on_validation_set(EvalConfig config, const Description& data) {

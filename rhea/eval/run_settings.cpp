@@ -86,6 +86,7 @@ std::optional<EvalConfig> config_of_run(const std::string& run, const Descriptio
   if (!trained.is_finetune()) {
     return std::nullopt;
   }
+  config.dataset.reader_version = std::min(config.dataset.reader_version, trained.dataset.reader_version);
   adopt_run_settings(run, trained.dataset, config);
   bool is_chat = config.task.chat;
   try {

@@ -27,7 +27,7 @@ namespace fs = std::filesystem;
 constexpr auto kSharedKeys = std::to_array<std::string_view>(
     {"result.recipe", "result.step", "dataset.format", "dataset.column_map", "dataset.prompt_template", "dataset.add_bos",
      "validation.share", "validation.split_by", "validation.max_examples", "eval.kind", "eval.max_examples",
-     "eval.max_new_tokens", "eval.constrain"});
+     "eval.max_new_tokens", "eval.constrain", "dataset.reader_version"});
 
 std::vector<Key> shared_keys(Description& description) {
   KeyTable table;

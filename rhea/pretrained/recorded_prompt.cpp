@@ -7,6 +7,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
+#include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/pretrained/inference_defaults.h"
@@ -45,7 +46,8 @@ std::string thinking_of_model(const fs::path& tokenizer) {
 }
 
 std::vector<SourceFile> files_of(const DatasetConfig& dataset) {
-  return find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset, .subset_must_apply = false});
+  return find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset, .subset_must_apply = false},
+                      reader_version(dataset), /*names_stray_files=*/false);
 }
 
 // Data that cannot be read is reported by whoever trains on it.

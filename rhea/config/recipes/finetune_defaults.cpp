@@ -139,23 +139,24 @@ void resolve_find_length(FinetuneConfig& config, const KeyTable& keys, const std
   }
 }
 
-// A run that goes on from another with the same file keeps its split. Any other would hold out examples that were trained on.
-std::string inherited_split(const FinetuneConfig& config) {
+// A run that goes on from another with the same file keeps its split and reader version. With others it would hold out
+// examples that were trained on.
+std::optional<FinetuneConfig> parent_on_same_data(const FinetuneConfig& config) {
   const std::string& initial = config.checkpoint.initial_load_path;
   const std::filesystem::path start = initial.empty() ? config.model.path : initial;
   const auto file_name = [](const std::string& path) { return std::filesystem::path(path).filename(); };
   for (const char* run : {".", "..", "../.."}) {
-    const std::optional<FinetuneConfig> parent = resumed_config(start / run);
+    std::optional<FinetuneConfig> parent = resumed_config(start / run);
     if (parent && std::ranges::equal(parent->dataset.path, config.dataset.path, {}, file_name, file_name)) {
-      return parent->validation.split_by;
+      return parent;
     }
   }
-  return config.validation.split_by;
+  return std::nullopt;
 }
 
 ValidationConfig with_new_validation_defaults(const FinetuneConfig& config, const KeyTable& keys) {
   ValidationConfig validation = config.validation;
-  validation.split_by = inherited_split(config);
+  validation.split_by = parent_on_same_data(config).value_or(config).validation.split_by;
   if (!config.dependent_defaults.finds_length) {
     return validation;
   }
@@ -231,6 +232,9 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
   }
   if (config.training.dtype == "bfloat16" && !keys.is_given("checkpoint.async_mode")) {
     config.checkpoint.async_mode = "disabled";  // its copy of the state would take most of the memory that was saved
+  }
+  if (const auto parent = saved ? std::nullopt : parent_on_same_data(config)) {
+    set_default(keys, "dataset.reader_version", config.dataset.reader_version, parent->dataset.reader_version);
   }
   adopt_prompt_settings(config, keys, saved);
   resolve_validation(config, keys, saved);

@@ -8,6 +8,7 @@
 #include "rhea/data/files/data_formats.h"
 #include "rhea/data/files/dataset_card.h"
 #include "rhea/data/files/dataset_splits.h"
+#include "rhea/data/files/reader_version.h"
 #include "rhea/data/files/unsupported_files.h"
 #include "rhea/data/token_files/shard_record.h"
 #include "rhea/hub/hub.h"
@@ -25,9 +26,13 @@ namespace {
 
 namespace fs = std::filesystem;
 
-SourceFile describe(const fs::path& path) {
+SourceKind kind_in_version(const fs::path& path, ReaderVersion version) {
+  return version == ReaderVersion::kVersion1 && has_numbered_suffix(path) ? SourceKind::kText : kind_of(path);
+}
+
+SourceFile describe(const fs::path& path, ReaderVersion version) {
   std::error_code error;
-  SourceFile file{path, kind_of(path), fs::file_size(path, error), 0};
+  SourceFile file{path, kind_in_version(path, version), fs::file_size(path, error), 0};
   if (error) {
     fail("{}: {}", path.string(), error.message());
   }
@@ -109,12 +114,18 @@ std::vector<fs::path> files_in(const fs::path& folder) {
 // The subset and split to take from each folder.
 struct FolderSelection {
   std::string subset, split;
+  ReaderVersion version = ReaderVersion::kCurrent;
+  bool names_stray_files = true;
   bool found_subsets = false;
 
   std::vector<fs::path> choose(const DatasetRoot& root, const std::vector<fs::path>& files) {
     const auto declared = choose_files_by_card(root, files, subset, split);
     found_subsets = found_subsets || declared;
-    return declared ? *declared : choose_data_files(root, files, split);
+    std::vector<fs::path> chosen = declared ? *declared : choose_data_files(root, files, split);
+    if (!declared && version != ReaderVersion::kVersion1) {
+      skip_stray_files(root, chosen, names_stray_files && log_rank() == 0);
+    }
+    return chosen;
   }
 };
 
@@ -234,15 +245,20 @@ SourceKind kind_of(const fs::path& path) {
 }
 
 std::vector<SourceFile> find_sources(const SourceOptions& options) {
+  return find_sources(options, ReaderVersion::kCurrent);
+}
+
+std::vector<SourceFile> find_sources(const SourceOptions& options, ReaderVersion version, bool names_stray_files) {
   if (options.paths.empty()) {
     fail_usage("the dataset has no path: name files, folders or patterns");
   }
   std::vector<SourceFile> files;
-  FolderSelection selection{.subset = options.subset, .split = options.split};
+  FolderSelection selection{
+      .subset = options.subset, .split = options.split, .version = version, .names_stray_files = names_stray_files};
   std::set<fs::path> folders_of_shards;
   for (const std::string& path : options.paths) {
     for (const fs::path& file : expand(path, selection)) {
-      files.push_back(describe(file));
+      files.push_back(describe(file, version));
       files.back().weight_column = options.weight_column;
       if (files.back().kind == SourceKind::kXlsx) {
         files.back().sheet = options.subset;
@@ -275,19 +291,26 @@ std::vector<SourceFile> find_sources(const SourceOptions& options) {
 }
 
 std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisions& pinned) {
+  return list_sources(options, pinned, ReaderVersion::kCurrent);
+}
+
+std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisions& pinned, ReaderVersion version,
+                                     bool names_stray_files) {
   std::vector<ListedFile> files;
-  FolderSelection selection{.subset = options.subset, .split = options.split};
+  FolderSelection selection{
+      .subset = options.subset, .split = options.split, .version = version, .names_stray_files = names_stray_files};
   for (const std::string& path : options.paths) {
     if (!is_hub_dataset(path)) {
       for (const fs::path& file : expand(path, selection)) {
-        files.push_back({.file = describe(file)});
+        files.push_back({.file = describe(file, version)});
       }
       continue;
     }
     const auto hub = list_subset(path, pinned.contains(path) ? pinned.at(path) : "", options.subset);
     for (const fs::path& file : choose_hub_files(*hub, selection)) {
-      files.push_back(
-          {.file = {.path = file, .kind = kind_of(file), .size = hub->size(file)}, .hub = hub, .checksum = hub->checksum(file)});
+      files.push_back({.file = {.path = file, .kind = kind_in_version(file, version), .size = hub->size(file)},
+                       .hub = hub,
+                       .checksum = hub->checksum(file)});
     }
   }
   if (files.empty()) {

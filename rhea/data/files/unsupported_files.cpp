@@ -100,7 +100,7 @@ void skip_media_files(const DatasetRoot& root, std::vector<fs::path>& files) {
   }
 }
 
-void skip_stray_files(const DatasetRoot& root, std::vector<fs::path>& files) {
+void skip_stray_files(const DatasetRoot& root, std::vector<fs::path>& files, bool warns) {
   std::erase_if(files, is_job_marker);
   const bool has_records = std::ranges::any_of(
       files, [](const fs::path& file) { return has_record_format(file) && !is_stray_file(file, /*is_beside_records=*/true); });
@@ -116,11 +116,11 @@ void skip_stray_files(const DatasetRoot& root, std::vector<fs::path>& files) {
       texts.push_back(file);
     }
   }
-  if (!skipped.empty()) {
+  if (warns && !skipped.empty()) {
     log_warning("{0}: skipping what does not look like data: {1}. To read every file, name '{0}/*'", root.name,
                 some_file_names(root, skipped));
   }
-  if (!texts.empty()) {
+  if (warns && !texts.empty()) {
     log_warning("{}: beside the records, these files count as plain text: {}", root.name, some_file_names(root, texts));
   }
 }

@@ -20,7 +20,7 @@ void reject_unsupported_files(const DatasetRoot& root, const std::vector<std::fi
 // Whether files with this ending (".pdf") are documents or archives.
 bool is_unsupported_suffix(const std::string& suffix);
 
-// Removes the markers of Spark and Hadoop. Removes checksums, and beside records also scripts, logs and settings, with a warning.
-void skip_stray_files(const DatasetRoot& root, std::vector<std::filesystem::path>& files);
+// Removes the markers of Spark and Hadoop, checksums, and beside records also scripts, logs and settings.
+void skip_stray_files(const DatasetRoot& root, std::vector<std::filesystem::path>& files, bool warns);
 
 }  // namespace rhea

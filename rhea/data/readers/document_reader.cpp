@@ -7,8 +7,8 @@ namespace {
 
 class FilesReader : public DocumentReader {
  public:
-  FilesReader(std::span<const SourceFile> files, const SourceOptions& options)
-      : files_(files.begin(), files.end()), options_(options) {}
+  FilesReader(std::span<const SourceFile> files, const SourceOptions& options, ReaderVersion version)
+      : files_(files.begin(), files.end()), options_(options), version_(version) {}
 
   bool next(DocumentPart& part) override {
     part.columns = "{}";  // readers of text set neither
@@ -19,7 +19,7 @@ class FilesReader : public DocumentReader {
         return false;
       }
       const SourceFile& file = files_[opened_++];
-      reader_ = is_records(file.kind) ? open_text_field(file, options_) : open_text(file, options_.document_start);
+      reader_ = is_records(file.kind) ? open_text_field(file, options_, version_) : open_text(file, options_.document_start);
     }
     return true;
   }
@@ -37,14 +37,16 @@ class FilesReader : public DocumentReader {
   std::vector<std::string> warnings_;
   std::vector<SourceFile> files_;
   SourceOptions options_;
+  ReaderVersion version_;
   std::size_t opened_ = 0;
   std::unique_ptr<DocumentReader> reader_;
 };
 
 }  // namespace
 
-std::unique_ptr<DocumentReader> open_documents(std::span<const SourceFile> files, const SourceOptions& options) {
-  return std::make_unique<FilesReader>(files, options);
+std::unique_ptr<DocumentReader> open_documents(std::span<const SourceFile> files, const SourceOptions& options,
+                                               ReaderVersion version) {
+  return std::make_unique<FilesReader>(files, options, version);
 }
 
 void skip_documents(DocumentReader& reader, std::int64_t count) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "rhea/data/files/find_sources.h"
+#include "rhea/data/files/reader_version.h"
 
 #include <memory>
 #include <span>
@@ -33,11 +34,12 @@ class DocumentReader {
   virtual std::vector<std::string> warnings() const { return {}; }
 };
 
-std::unique_ptr<DocumentReader> open_documents(std::span<const SourceFile> files, const SourceOptions& options);
+std::unique_ptr<DocumentReader> open_documents(std::span<const SourceFile> files, const SourceOptions& options,
+                                               ReaderVersion version = ReaderVersion::kCurrent);
 
 // What that opens for each file: text_reader.cpp and text_field_reader.cpp.
 std::unique_ptr<DocumentReader> open_text(const SourceFile& file, const std::string& document_start);
-std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options);
+std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, ReaderVersion version);
 
 // Skips documents, or all if there are fewer.
 void skip_documents(DocumentReader& reader, std::int64_t count);

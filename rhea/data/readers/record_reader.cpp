@@ -7,11 +7,15 @@
 namespace rhea {
 
 std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column) {
+  return open_records(file, column, ReaderVersion::kCurrent);
+}
+
+std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, ReaderVersion version) {
   if (file.kind == SourceKind::kParquet || file.kind == SourceKind::kArrow) {
-    return open_arrow_records(file, column);
+    return open_arrow_records(file, column, version);
   }
   if (file.kind == SourceKind::kXlsx) {
-    return open_xlsx(file.path.string(), file.sheet);
+    return open_xlsx(file.path.string(), file.sheet, version);
   }
   return open_stored_records(file, open_plain_stream(file.path));
 }

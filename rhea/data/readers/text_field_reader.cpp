@@ -48,11 +48,12 @@ std::string without_schema_nulls(std::string_view json) {
 
 class TextFieldReader : public DocumentReader {
  public:
-  TextFieldReader(const SourceFile& file, const SourceOptions& options, const OpenRecords& open)
+  TextFieldReader(const SourceFile& file, const SourceOptions& options, ReaderVersion version, const OpenRecords& open)
       : options_(options),
         field_(options.text_field),
         takes_rows_(options.format != nullptr),
-        is_arrow_(file.kind == SourceKind::kParquet || file.kind == SourceKind::kArrow) {
+        is_arrow_(file.kind == SourceKind::kParquet || file.kind == SourceKind::kArrow),
+        drops_all_nulls_(is_arrow_ && version == ReaderVersion::kVersion1) {
     try {
       records_ = open(takes_rows_ || keeps_columns(options) ? "" : field_);
     } catch (const MissingColumn& missing) {
@@ -68,7 +69,9 @@ class TextFieldReader : public DocumentReader {
     if (!next_record(part)) {
       return false;
     }
-    if (takes_rows_) {
+    if (takes_rows_ && drops_all_nulls_) {
+      part.text = without_schema_nulls(json_);
+    } else if (takes_rows_) {
       std::swap(part.text, json_);
     } else {
       const JsonView row = parser_.parse(part.place, json_);
@@ -168,6 +171,7 @@ class TextFieldReader : public DocumentReader {
   SourceOptions options_;
   std::string field_;
   bool takes_rows_, is_arrow_;
+  bool drops_all_nulls_;  // inside lists, also those of responses
   std::unique_ptr<RecordReader> records_;
   std::string json_;
   JsonParser parser_;
@@ -182,12 +186,13 @@ class TextFieldReader : public DocumentReader {
 
 }  // namespace
 
-std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options) {
-  return open_text_field(file, options, [&file](const std::string& column) { return open_records(file, column); });
+std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, ReaderVersion version) {
+  return open_text_field(file, options, version, [&](const std::string& column) { return open_records(file, column, version); });
 }
 
-std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const OpenRecords& open) {
-  return std::make_unique<TextFieldReader>(file, options, open);
+std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, ReaderVersion version,
+                                                const OpenRecords& open) {
+  return std::make_unique<TextFieldReader>(file, options, version, open);
 }
 
 }  // namespace rhea

@@ -4,7 +4,7 @@
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/sample_format.h"
-#include "rhea/data/sample_formats/values/tool_datasets.h"
+#include "rhea/data/sample_formats/values/versioned_formats.h"
 
 #include <fmt/ranges.h>
 
@@ -13,10 +13,10 @@ namespace {
 
 class ChatFormat : public SampleFormat {
  public:
-  ChatFormat(const FormatOptions& options, ChatRenderer renderer)
+  ChatFormat(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version)
       : SampleFormat(fmt::format("{}, columns {}, {}", options.name == "prompt" ? "prompts and references" : "chat",
                                  fmt::join(options.column_map, " "), renderer.describe())),
-        reader_(options.column_map, /*reads_prompts=*/options.name == "prompt"),
+        reader_(options.column_map, /*reads_prompts=*/options.name == "prompt", version),
         renderer_(std::move(renderer)) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
@@ -25,10 +25,7 @@ class ChatFormat : public SampleFormat {
       samples.push_back({.text = "", .warnings = {"skipped, because " + chat.defect}});
       return;
     }
-    samples.push_back(renderer_.render(chat.messages, chat.tools, row.file()));
-    if (unwrap_tool_results(samples.back().text, chat.messages)) {
-      samples.back() = renderer_.render(chat.messages, chat.tools, row.file());
-    }
+    samples.push_back(renderer_.render(std::move(chat.messages), chat.tools, row.file()));
     if (reader_.reads_prompts()) {  // nothing is trained on a reference answer
       std::erase_if(samples.back().warnings, [](const std::string& warning) {
         return warning.starts_with("a response is empty") || warning.starts_with("the response ");
@@ -57,8 +54,9 @@ class ChatFormat : public SampleFormat {
 
 }  // namespace
 
-std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer) {
-  return std::make_shared<ChatFormat>(options, std::move(renderer));
+std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer,
+                                                      ReaderVersion version) {
+  return std::make_shared<ChatFormat>(options, std::move(renderer), version);
 }
 
 }  // namespace rhea

@@ -62,10 +62,11 @@ std::string whole_list_setting(const ColumnMap& columns, std::span<const std::st
 }
 
 // Of several right answers, the first is trained on.
-std::string response_cell(const JsonView& record, std::string_view field, const ColumnMap& columns,
+std::string response_cell(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns,
                           std::set<std::string>& warnings) {
+  const std::string_view field = schema.response;
   const auto value = find_field(record, field);
-  if (!value || !value->is_array() || is_list_response(record, field)) {
+  if (!value || !value->is_array() || is_list_response(record, field, schema.version)) {
     return field_text(record, field);
   }
   const std::string advice =
@@ -83,16 +84,16 @@ std::string response_cell(const JsonView& record, std::string_view field, const 
   return value->items().empty() ? "" : field_text(record, field);
 }
 
-void append_prompt(const JsonView& record, std::string_view path, const ColumnMap& columns, const std::string& text,
+void append_prompt(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, const std::string& text,
                    std::vector<jinja::Value>& messages) {
-  const JsonView field = field_at(record, path);
-  if (is_list_prompt(record, path)) {
+  const JsonView field = field_at(record, schema.prompt);
+  if (is_list_prompt(record, schema.prompt)) {
     messages.push_back(make_message("user", text));
   } else if (text_list(field).empty()) {
-    append_turn(field, "user", text, messages);
+    append_turn(field, "user", text, messages, schema.version);
   } else {
     field.refuse("expected a text or messages, not a list of texts. If the whole list is the prompt, add {}",
-                 whole_list_setting(columns, kMappedPromptNames, "prompt", path));
+                 whole_list_setting(columns, kMappedPromptNames, "prompt", schema.prompt));
   }
 }
 
@@ -100,7 +101,7 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
   ChatRecord chat;
   const std::string input = field_text(record, schema.input);
   const std::string prompt = with_input(field_text(record, schema.prompt), input);
-  const std::string response = reads_prompts ? "" : response_cell(record, schema.response, columns, chat.warnings);
+  const std::string response = reads_prompts ? "" : response_cell(record, schema, columns, chat.warnings);
   if (!reads_prompts && response.empty() && field_text(record, schema.response) == "[]") {
     return {.defect = "the response is empty. To train on [], add " +
                       whole_list_setting(columns, kResponseNames, "response", schema.response)};
@@ -122,7 +123,7 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
     append_history(field_at(record, schema.history), chat.messages);
   }
   const std::size_t history = chat.messages.size();
-  append_prompt(record, schema.prompt, columns, prompt, chat.messages);
+  append_prompt(record, schema, columns, prompt, chat.messages);
   for (jinja::Value& message : std::span(chat.messages).subspan(history)) {
     message = with_field(message, "weight", 0);  // responses inside a prompt are context
   }
@@ -131,8 +132,8 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
       return {.defect = "the prompt ends with an assistant message, and prefilled responses are not supported"};
     }
   } else if (const JsonView field = field_at(record, schema.response);
-             text_list(field).empty() && !is_list_response(record, schema.response)) {
-    append_turn(field, "assistant", response, chat.messages);
+             text_list(field).empty() && !is_list_response(record, schema.response, schema.version)) {
+    append_turn(field, "assistant", response, chat.messages, schema.version);
   } else {
     chat.messages.push_back(make_message("assistant", response));
   }
@@ -149,8 +150,8 @@ std::size_t append_reference(const JsonView& record, const ChatSchema& schema, s
     messages.pop_back();
   }
   const std::size_t prompt_messages = messages.size();
-  if (has_key_text(reference, "role") && !is_list_response(record, schema.response)) {
-    append_turn(field_at(record, schema.response), "assistant", reference, messages);
+  if (has_key_text(reference, "role") && !is_list_response(record, schema.response, schema.version)) {
+    append_turn(field_at(record, schema.response), "assistant", reference, messages, schema.version);
   } else {
     messages.push_back(make_message("assistant", reference));
   }
@@ -178,7 +179,7 @@ std::vector<std::string> fields_outside(const JsonView& record, const ChatSchema
 void check_meaning(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts,
                    ChatRecord& chat) {
   if (const auto response = find_field(record, schema.response);
-      response && resembles_answer_list(*response) && !is_list_response(record, schema.response)) {
+      response && resembles_answer_list(*response) && !is_list_response(record, schema.response, schema.version)) {
     chat.warnings.emplace(kLiteralListWarning);
   }
   if (reads_prompts) {
@@ -203,8 +204,11 @@ void check_meaning(const JsonView& record, const ChatSchema& schema, const Colum
 // OpenAI's former API and BFCL call tools functions.
 void claim_tools(const JsonView& record, const ColumnMap& columns, ChatSchema& schema) {
   claim_field(record, schema, schema.tools, std::array{columns.column_of("tools")});
+  if (schema.version == ReaderVersion::kVersion1 || columns.column_of("tools") != "tools") {
+    return;
+  }
   for (const std::string_view name : {"functions", "function"}) {
-    if (columns.column_of("tools") == "tools" && record.has(name) && holds_functions(record[name])) {
+    if (record.has(name) && holds_functions(record[name])) {
       claim_field(record, schema, schema.tools, std::array{name});
     }
   }
@@ -225,7 +229,7 @@ ChatRecord read_whole_chat(const JsonView& record, const ChatSchema& schema) {
   if (is_glaive_schema(record, schema)) {
     return read_glaive_record(record);
   }
-  return {.messages = read_conversation(field_at(record, schema.messages))};
+  return {.messages = read_conversation(field_at(record, schema.messages), schema.version)};
 }
 
 }  // namespace
@@ -235,8 +239,8 @@ bool ChatSchema::uses(std::string_view field) const {
   return std::ranges::find(fields, field) != fields.end();
 }
 
-ChatRecordReader::ChatRecordReader(const std::vector<std::string>& column_map, bool reads_prompts)
-    : columns_(column_map, kMappableChatFields), reads_prompts_(reads_prompts) {}
+ChatRecordReader::ChatRecordReader(const std::vector<std::string>& column_map, bool reads_prompts, ReaderVersion version)
+    : columns_(column_map, kMappableChatFields), reads_prompts_(reads_prompts), version_(version) {}
 
 std::string_view ChatRecordReader::mapped_field(const JsonView& record, std::span<const std::string_view> names) const {
   for (const auto& [name, column] : columns_.entries()) {
@@ -252,8 +256,11 @@ std::string_view ChatRecordReader::mapped_field(const JsonView& record, std::spa
 }
 
 ChatSchema ChatRecordReader::messages_schema(const JsonView& record, const ChatSchema& found) const {
-  ChatSchema schema{
-      .messages = found.messages, .response = reads_prompts_ ? found.response : "", .system = found.system, .tools = found.tools};
+  ChatSchema schema{.messages = found.messages,
+                    .response = reads_prompts_ ? found.response : "",
+                    .system = found.system,
+                    .tools = found.tools,
+                    .version = version_};
   if (is_gemini_chat(field_at(record, schema.messages))) {
     claim_field(record, schema, schema.system, kGeminiSystemNames);
   }
@@ -263,7 +270,8 @@ ChatSchema ChatRecordReader::messages_schema(const JsonView& record, const ChatS
 std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) const {
   ChatSchema schema{.messages = mapped_field(record, kMessagesNames),
                     .prompt = mapped_field(record, kMappedPromptNames),
-                    .response = mapped_field(record, kResponseNames)};
+                    .response = mapped_field(record, kResponseNames),
+                    .version = version_};
   if (schema.response.empty() && is_plain_response(record, schema.messages)) {
     std::swap(schema.response, schema.messages);
   }
@@ -339,13 +347,11 @@ ChatRecord ChatRecordReader::read(const JsonView& record) const {
   }
   if (const auto tools = find_field(record, schema.tools); tools && !tools->is_null()) {
     const bool is_gemini = !schema.messages.empty() && is_gemini_chat(field_at(record, schema.messages));
-    chat.tools = is_gemini ? with_gemini_functions(read_tools(*tools)) : with_parameter_schemas(read_tools(*tools));
+    chat.tools = is_gemini ? with_gemini_functions(read_tools(*tools)) : read_tools(*tools);
   }
-  if (system_defines_tools(chat)) {
-    chat.tools = {};
-  }
-  if (!chat.tools.is_none() && schema.messages.empty() && !reads_prompts_ && !schema.response.ends_with(kWholeList)) {
-    chat.messages.back() = with_listed_calls(chat.messages.back());
+  if (version_ != ReaderVersion::kVersion1) {
+    convert_tool_conventions(
+        chat, /*may_list_calls=*/schema.messages.empty() && !reads_prompts_ && !schema.response.ends_with(kWholeList));
   }
   chat.unused_fields = fields_outside(record, schema);
   check_meaning(record, schema, columns_, reads_prompts_, chat);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "rhea/chat/jinja/value.h"
+#include "rhea/data/files/reader_version.h"
 #include "rhea/data/sample_formats/column_map.h"
 
 #include <set>
@@ -12,6 +13,7 @@ namespace rhea {
 // The record's name or path for each field that is read; empty if it has none. Valid as long as the record and its reader.
 struct ChatSchema {
   std::string_view messages = {}, prompt = {}, input = {}, response = {}, history = {}, system = {}, tools = {};
+  ReaderVersion version = ReaderVersion::kCurrent;
 
   bool uses(std::string_view field) const;  // as a whole
 };
@@ -29,7 +31,8 @@ class ChatRecordReader {
  public:
   // Throws UsageError for a malformed dataset.column_map.
   // With reads_prompts, the last response is a reference answer: any JSON value, or missing, and then read as empty.
-  explicit ChatRecordReader(const std::vector<std::string>& column_map, bool reads_prompts = false);
+  explicit ChatRecordReader(const std::vector<std::string>& column_map, bool reads_prompts = false,
+                            ReaderVersion version = ReaderVersion::kCurrent);
 
   bool reads_prompts() const { return reads_prompts_; }
 
@@ -47,6 +50,7 @@ class ChatRecordReader {
 
   ColumnMap columns_;
   bool reads_prompts_;
+  ReaderVersion version_;
 };
 
 // Returns "question/answer (prompt: "Question", response: "Answer")" or the like.

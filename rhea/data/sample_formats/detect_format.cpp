@@ -63,20 +63,22 @@ bool renders_reasoning(const SampleFormat& format, const JsonView& record) {
 }
 
 // Of a pair, the reader returns the chosen chat.
-std::function<ChatRecord(const JsonView&)> chat_reader(const std::vector<std::string>& column_map, std::string_view format) {
+std::function<ChatRecord(const JsonView&)> chat_reader(const std::vector<std::string>& column_map, std::string_view format,
+                                                       ReaderVersion version) {
   if (!format.starts_with("preference")) {
-    return std::bind_front(&ChatRecordReader::read, ChatRecordReader(column_map, format == "prompt"));
+    return std::bind_front(&ChatRecordReader::read, ChatRecordReader(column_map, format == "prompt", version));
   }
-  return [columns = pair_columns(column_map), rules = pair_rules(format)](const JsonView& record) {
-    const PairRecord pair = read_pair(record, columns, rules);
+  return [columns = pair_columns(column_map), rules = pair_rules(format), version](const JsonView& record) {
+    const PairRecord pair = read_pair(record, columns, rules, version);
     return pair.defect.empty() ? ChatRecord{.messages = pair.chats[0], .tools = pair.tools} : ChatRecord();
   };
 }
 
-void visit_each_record(std::span<const SourceFile> files, bool as_stored, const std::function<bool(const JsonView&)>& visit) {
+void visit_each_record(std::span<const SourceFile> files, ReaderVersion version, bool as_stored,
+                       const std::function<bool(const JsonView&)>& visit) {
   JsonParser parser;
   for (const SourceFile& file : files) {
-    const auto records = is_records(file.kind) ? open_records(file) : nullptr;
+    const auto records = is_records(file.kind) ? open_records(file, "", version) : nullptr;
     for (std::string json; records != nullptr && records->next(json);) {
       if (as_stored) {
         json = stored_record(*records, json);
@@ -93,20 +95,21 @@ void visit_each_record(std::span<const SourceFile> files, bool as_stored, const 
 }  // namespace
 
 void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
-  visit_each_record(files, /*as_stored=*/false, visit);
+  visit_each_record(files, ReaderVersion::kCurrent, /*as_stored=*/false, visit);
 }
 
 void visit_stored_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
-  visit_each_record(files, /*as_stored=*/true, visit);
+  visit_each_record(files, ReaderVersion::kCurrent, /*as_stored=*/true, visit);
 }
 
-DetectedFormat detect_format(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
+DetectedFormat detect_format(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
+                             ReaderVersion version) {
   if (!files.empty() && files.front().kind == SourceKind::kText) {
     reject_records_named_as_text(files.front());
   }
-  const ChatRecordReader reader(column_map);
+  const ChatRecordReader reader(column_map, /*reads_prompts=*/false, version);
   DetectedFormat detected{"text", "plain text"};
-  visit_records(files, [&](const JsonView& record) {
+  visit_each_record(files, version, /*as_stored=*/false, [&](const JsonView& record) {
     if (!column_map.empty() || !is_plain_text_record(record, files.front().weight_column)) {
       detected = {"chat", describe_schema(reader.require_schema(record)) + ", rendered with the chat template"};
     } else if (record.names().size() > 1) {
@@ -137,18 +140,19 @@ bool holds_text(std::span<const SourceFile> files, const std::vector<std::string
   return is_text;
 }
 
-std::vector<AnswerList> read_answer_lists(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
-  const ChatRecordReader reader(column_map);
+std::vector<AnswerList> read_answer_lists(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
+                                          ReaderVersion version) {
+  const ChatRecordReader reader(column_map, /*reads_prompts=*/false, version);
   std::vector<AnswerList> lists;
   std::int64_t number = -1;
-  visit_records(files, [&](const JsonView& record) {
+  visit_each_record(files, version, /*as_stored=*/false, [&](const JsonView& record) {
     ++number;
     const auto schema = reader.find_schema(record);
     if (!schema || schema->response.empty()) {
       return false;  // texts, or chats as messages
     }
     const auto response = find_field(record, schema->response);
-    if (!response || text_list(*response).empty() || is_list_response(record, schema->response)) {
+    if (!response || text_list(*response).empty() || is_list_response(record, schema->response, version)) {
       return true;
     }
     const std::vector<jinja::Value> messages = reader.read(record).messages;
@@ -210,10 +214,10 @@ std::string system_prompt_of_chat(const ChatRecord& chat) {
 }
 
 std::optional<std::string> find_common_text(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
-                                            std::string_view format, const TextOfChat& text_of) {
-  const auto read = chat_reader(column_map, format);
+                                            std::string_view format, const TextOfChat& text_of, ReaderVersion version) {
+  const auto read = chat_reader(column_map, format, version);
   std::optional<std::string> common;
-  visit_records(files, [&](const JsonView& record) {
+  visit_each_record(files, version, /*as_stored=*/false, [&](const JsonView& record) {
     const ChatRecord chat = read(record);
     if (chat.messages.empty()) {
       return true;

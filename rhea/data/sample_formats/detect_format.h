@@ -4,6 +4,7 @@
 #include "rhea/chat/jinja/value.h"
 #include "rhea/core/json_view.h"
 #include "rhea/data/files/find_sources.h"
+#include "rhea/data/files/reader_version.h"
 
 #include <functional>
 #include <span>
@@ -19,7 +20,8 @@ struct DetectedFormat {
 };
 
 // Decides by the first record. Throws UsageError that proposes a column map if its fields match no schema.
-DetectedFormat detect_format(std::span<const SourceFile> files, const std::vector<std::string>& column_map);
+DetectedFormat detect_format(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
+                             ReaderVersion version = ReaderVersion::kCurrent);
 
 // Tells whether `format` renders reasoning for any of the first records of the first files. Skips records that it rejects.
 bool begins_with_reasoning(std::span<const SourceFile> files, const SampleFormat& format);
@@ -37,7 +39,8 @@ struct AnswerList {
   std::string json;  // of the list
 };
 
-std::vector<AnswerList> read_answer_lists(std::span<const SourceFile> files, const std::vector<std::string>& column_map);
+std::vector<AnswerList> read_answer_lists(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
+                                          ReaderVersion version);
 
 // Throws UsageError if the records are not pairs, but single responses that are marked as good or bad.
 void reject_unpaired_preferences(std::span<const SourceFile> files, const std::vector<std::string>& column_map);
@@ -51,6 +54,7 @@ std::string system_prompt_of_chat(const ChatRecord& chat);
 
 // Returns the text that every chat or pair in this dataset.format has, unless it is empty. Stops at the first that differs.
 std::optional<std::string> find_common_text(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
-                                            std::string_view format, const TextOfChat& text_of);
+                                            std::string_view format, const TextOfChat& text_of,
+                                            ReaderVersion version = ReaderVersion::kCurrent);
 
 }  // namespace rhea

@@ -56,11 +56,10 @@ class InstructFormat : public SampleFormat {
   }
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
-    const TemplateVariables variables = template_variables(row, columns_);
     const std::string_view output = columns_.require(row, "output").string();
     Sample sample;
     try {
-      sample.text = prompt_.render_prompt(variables);
+      sample.text = render_prompt(row, sample.warnings);
     } catch (const Error& error) {
       fail("{}: {}; the record has {}", row.file(), error.what(), list_fields(row));
     }
@@ -91,6 +90,26 @@ class InstructFormat : public SampleFormat {
   }
 
  private:
+  // A null is undefined, for `default` and `is defined`. If the template needs its value, it is empty like a cell of a table.
+  std::string render_prompt(const JsonView& row, std::set<std::string>& warnings) const {
+    TemplateVariables variables = template_variables(row, columns_);
+    try {
+      return prompt_.render_prompt(variables);
+    } catch (const Error&) {
+      const auto has_value = [&](const std::string& name) { return name != "output" && columns_.find(row, name); };
+      if (std::ranges::none_of(variables_, has_value)) {
+        throw;
+      }
+    }
+    for (const std::string& name : variables_) {
+      if (const auto field = find_field(row, columns_.column_of(name)); field && field->is_null()) {
+        variables.emplace_back(name, "");
+        warnings.insert(fmt::format("{:?} is null, and is left empty in the prompt", name));
+      }
+    }
+    return prompt_.render_prompt(variables);
+  }
+
   bool uses_field(const JsonView& row, std::string_view field) const {
     const auto is_read = [&](const std::string& name) { return variables_.contains(name); };
     const auto maps_it = [&](const auto& entry) { return is_read(entry.first) && root_field(row, entry.second) == field; };

@@ -140,20 +140,21 @@ std::string response_defect(const JsonView& record, const PairPaths& paths) {
   return {};
 }
 
-void append_pair_field(const JsonView& field, std::string_view role, const std::string& text, PairChat& messages) {
+void append_pair_field(const JsonView& field, std::string_view role, const std::string& text, PairChat& messages,
+                       ReaderVersion version) {
   if (is_gemini_message(field)) {
     std::ranges::move(read_gemini_message(field), std::back_inserter(messages));
   } else if (field.is_object()) {
     messages.push_back(read_message(field));
   } else {
-    append_turn(field, role, text, messages);
+    append_turn(field, role, text, messages, version);
   }
 }
 
 class PairReader {
  public:
-  PairReader(const JsonView& record, const ColumnMap& columns, PairRules rules)
-      : record_(&record), fields_(record, columns, rules), is_current_(rules == PairRules::kCurrent) {}
+  PairReader(const JsonView& record, const ColumnMap& columns, PairRules rules, ReaderVersion version)
+      : record_(&record), fields_(record, columns, rules), is_current_(rules == PairRules::kCurrent), version_(version) {}
 
   PairRecord read() && {
     const PairPaths paths = fields_.take_responses();
@@ -177,7 +178,7 @@ class PairReader {
   void read_chats(const PairPaths& paths) {
     for (std::size_t side = 0; side < paths.size(); ++side) {
       const std::string_view path = paths.at(side);
-      append_pair_field(field_at(*record_, path), "assistant", field_text(*record_, path), pair_.chats.at(side));
+      append_pair_field(field_at(*record_, path), "assistant", field_text(*record_, path), pair_.chats.at(side), version_);
     }
     const auto is_response = [](const PairChat& chat) { return is_assistant(chat.front()); };
     if (std::ranges::none_of(pair_.chats, is_response)) {
@@ -210,14 +211,14 @@ class PairReader {
     const std::string input = field.is_array() || field.is_object() ? "" : fields_.take_input();
     const std::string text = with_input(field_text(*record_, path), input);
     if (!is_current_) {
-      append_pair_field(field, "user", text, messages);
+      append_pair_field(field, "user", text, messages, version_);
       return messages;
     }
     pair_.defect = cell_defect("prompt", text);
     check_input(input, pair_.warnings);
     if (!append_transcript(text, messages)) {
       const auto enclosed = field.is_object() ? field.find("messages") : std::nullopt;
-      append_pair_field(enclosed.value_or(field), "user", text, messages);
+      append_pair_field(enclosed.value_or(field), "user", text, messages, version_);
     }
     drop_repeated_response(messages);
     return messages;
@@ -263,6 +264,7 @@ class PairReader {
   const JsonView* record_;
   PairFields fields_;
   bool is_current_;
+  ReaderVersion version_;
   PairRecord pair_;
 };
 
@@ -318,8 +320,8 @@ std::optional<PairPaths> find_pair_fields(const JsonView& record, const ColumnMa
   return is_ranked ? std::optional(PairPaths{"output[0]", "output[1]"}) : find_scored_completions(record);
 }
 
-PairRecord read_pair(const JsonView& record, const ColumnMap& columns, PairRules rules) {
-  return PairReader(record, columns, rules).read();
+PairRecord read_pair(const JsonView& record, const ColumnMap& columns, PairRules rules, ReaderVersion version) {
+  return PairReader(record, columns, rules, version).read();
 }
 
 TextPair read_text_pair(const JsonView& record, const ColumnMap& columns, PairRules rules) {

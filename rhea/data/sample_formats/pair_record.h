@@ -6,6 +6,7 @@
 #pragma once
 
 #include "rhea/chat/jinja/value.h"
+#include "rhea/data/files/reader_version.h"
 #include "rhea/data/sample_formats/column_map.h"
 
 #include <array>
@@ -39,7 +40,8 @@ ColumnMap pair_columns(const std::vector<std::string>& column_map);
 std::optional<std::array<std::string_view, 2>> find_pair_fields(const JsonView& record, const ColumnMap& columns);
 
 // Both throw Error that begins with the record's place.
-PairRecord read_pair(const JsonView& record, const ColumnMap& columns, PairRules rules = PairRules::kCurrent);
+PairRecord read_pair(const JsonView& record, const ColumnMap& columns, PairRules rules = PairRules::kCurrent,
+                     ReaderVersion version = ReaderVersion::kCurrent);
 TextPair read_text_pair(const JsonView& record, const ColumnMap& columns, PairRules rules);
 
 }  // namespace rhea

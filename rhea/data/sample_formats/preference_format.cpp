@@ -5,6 +5,7 @@
 #include "rhea/data/sample_formats/pair_record.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/sample_formats/values/versioned_formats.h"
 #include "rhea/tokenizers/text/unicode.h"
 
 #include <fmt/ranges.h>
@@ -24,15 +25,16 @@ Sample skipped_pair(const std::string& defect) {
 
 class PreferenceFormat : public SampleFormat {
  public:
-  PreferenceFormat(const FormatOptions& options, ChatRenderer renderer)
+  PreferenceFormat(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version)
       : SampleFormat(
             fmt::format("{} pairs, columns {}, {}", options.name, fmt::join(options.column_map, " "), renderer.describe())),
         columns_(pair_columns(options.column_map)),
         rules_(pair_rules(options.name)),
-        renderer_(std::move(renderer)) {}
+        renderer_(std::move(renderer)),
+        version_(version) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
-    PairRecord pair = read_pair(row, columns_, rules_);
+    PairRecord pair = read_pair(row, columns_, rules_, version_);
     if (!pair.defect.empty()) {
       samples.push_back(skipped_pair(pair.defect));
       return;
@@ -48,13 +50,14 @@ class PreferenceFormat : public SampleFormat {
   }
 
   void hash_prompt(const JsonView& row, PromptHashes& hashes) const override {
-    hashes = hash_messages(read_pair(row, columns_, rules_).chats[0]);
+    hashes = hash_messages(read_pair(row, columns_, rules_, version_).chats[0]);
   }
 
  private:
   ColumnMap columns_;
   PairRules rules_;
   ChatRenderer renderer_;
+  ReaderVersion version_;
 };
 
 // As in TRL, a space at the end of the common prefix belongs to the responses.
@@ -122,8 +125,9 @@ std::shared_ptr<const SampleFormat> build_preference_text_format(const FormatOpt
   return std::make_shared<PreferenceTextFormat>(options);
 }
 
-std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer) {
-  return std::make_shared<PreferenceFormat>(options, std::move(renderer));
+std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer,
+                                                            ReaderVersion version) {
+  return std::make_shared<PreferenceFormat>(options, std::move(renderer), version);
 }
 
 }  // namespace rhea

@@ -75,14 +75,14 @@ std::string system_text(const JsonView& record, std::string_view path) {
   return is_gemini_message(*value) ? content_text(read_gemini_message(*value).back()) : std::string(value->string());
 }
 
-std::vector<jinja::Value> read_conversation(const JsonView& field) {
+std::vector<jinja::Value> read_conversation(const JsonView& field, ReaderVersion version) {
   JsonParser parser;
   const JsonView list = parsed_cell(field, parser);
   if (const std::vector<JsonView> items = list.items(); items.size() == 1 && items.front().is_array()) {
-    return read_conversation(items.front());  // BFCL has a list of messages per turn
+    return read_conversation(items.front(), version);  // BFCL has a list of messages per turn
   }
   if (!is_gemini_chat(list)) {
-    return read_messages_with_lists(list);
+    return version == ReaderVersion::kVersion1 ? read_messages(list) : read_messages_with_lists(list);
   }
   std::vector<jinja::Value> messages;
   for (const JsonView& message : list.items()) {
@@ -132,10 +132,11 @@ bool has_key_text(const std::string& text, std::string_view key) {
   return text.find(fmt::format("\"{}\":", key)) != std::string::npos || text.find(fmt::format("'{}':", key)) != std::string::npos;
 }
 
-void append_turn(const JsonView& field, std::string_view role, const std::string& text, std::vector<jinja::Value>& messages) {
+void append_turn(const JsonView& field, std::string_view role, const std::string& text, std::vector<jinja::Value>& messages,
+                 ReaderVersion version) {
   const bool is_list =
       field.is_array() || (trimmed(text).starts_with("[{") && has_key_text(text, "role") && has_key_text(text, "content"));
-  const auto added = is_list ? read_conversation(field) : std::vector{make_message(role, text)};
+  const auto added = is_list ? read_conversation(field, version) : std::vector{make_message(role, text)};
   messages.insert(messages.end(), added.begin(), added.end());
 }
 

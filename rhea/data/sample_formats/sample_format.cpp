@@ -2,11 +2,12 @@
 
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/core/error.h"
+#include "rhea/data/sample_formats/values/versioned_formats.h"
 
 namespace rhea {
 
 std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& options, const Tokenizer& tokenizer,
-                                                        const std::filesystem::path& tokenizer_path) {
+                                                        const std::filesystem::path& tokenizer_path, ReaderVersion version) {
   if (options.name == "text") {
     return nullptr;
   }
@@ -20,12 +21,25 @@ std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& opt
                          options.system_prompt, options.chat_template_kwargs, options.tools},
                         tokenizer, tokenizer_path);
   if (options.name == "chat" || options.name == "prompt") {
-    return build_chat_format(options, std::move(renderer));
+    return build_chat_format(options, std::move(renderer), version);
   }
   if (options.name == "preference" || options.name == "preference_v1") {
-    return build_preference_format(options, std::move(renderer));
+    return build_preference_format(options, std::move(renderer), version);
   }
   fail_usage("dataset.format = \"{}\": expected text, instruct, chat, prompt or preference", options.name);
+}
+
+std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& options, const Tokenizer& tokenizer,
+                                                        const std::filesystem::path& tokenizer_path) {
+  return build_sample_format(options, tokenizer, tokenizer_path, ReaderVersion::kCurrent);
+}
+
+std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer) {
+  return build_chat_format(options, std::move(renderer), ReaderVersion::kCurrent);
+}
+
+std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer) {
+  return build_preference_format(options, std::move(renderer), ReaderVersion::kCurrent);
 }
 
 }  // namespace rhea

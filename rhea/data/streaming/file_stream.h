@@ -4,6 +4,7 @@
 #pragma once
 
 #include "rhea/data/files/find_sources.h"
+#include "rhea/data/files/reader_version.h"
 
 namespace rhea {
 
@@ -13,6 +14,7 @@ struct StreamOptions {
   SourceOptions sources;
   std::filesystem::path cache_folder;
   std::uint64_t window_bytes = 0;  // of files as they are stored
+  ReaderVersion version = ReaderVersion::kCurrent;
 };
 
 // The records that belong to the stored bytes [begin, end) of a file; slice_reader.h says which these are.

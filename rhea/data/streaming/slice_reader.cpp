@@ -119,14 +119,15 @@ class SequentialSlices final : public RecordReader {
 
 class ParquetSlices final : public RecordReader {
  public:
-  ParquetSlices(SlicedFile& file, const std::string& column) : file_(&file) {
+  ParquetSlices(SlicedFile& file, const std::string& column, ReaderVersion version) : file_(&file) {
     const auto read = [&file](std::uint64_t offset, std::span<char> out) { file.read(offset, out); };
     const auto first_row = [this](std::int64_t num_rows) {
       num_rows_ = num_rows;
       row_ = row_at(file_->slice().begin);
       return row_;
     };
-    records_ = open_parquet_records(file.source(), column, {.size = file.source().size, .read = read, .first_row = first_row});
+    records_ =
+        open_parquet_records(file.source(), column, {.size = file.source().size, .read = read, .first_row = first_row}, version);
   }
 
   bool next(std::string& json) override {
@@ -154,7 +155,7 @@ class ParquetSlices final : public RecordReader {
 
 class SliceDocuments final : public SliceReader {
  public:
-  SliceDocuments(const ListedFile& listed, const SourceOptions& options) : file_(listed), options_(&options) {}
+  SliceDocuments(const ListedFile& listed, const StreamOptions& options) : file_(listed), options_(&options) {}
 
   [[nodiscard]] bool can_reach(const FileSlice& slice) const override {
     return is_parquet() ? slice.begin == file_.slice().end : slice.begin >= file_.slice().end;
@@ -165,7 +166,8 @@ class SliceDocuments final : public SliceReader {
   bool next(DocumentPart& part) override {
     try {
       if (documents_ == nullptr) {
-        documents_ = open_text_field(file_.source(), *options_, [this](const std::string& column) { return open(column); });
+        documents_ = open_text_field(file_.source(), options_->sources, options_->version,
+                                     [this](const std::string& column) { return open(column); });
       }
       return documents_->next(part);
     } catch (const Error&) {
@@ -183,13 +185,13 @@ class SliceDocuments final : public SliceReader {
 
   std::unique_ptr<RecordReader> open(const std::string& column) {
     if (is_parquet()) {
-      return std::make_unique<ParquetSlices>(file_, column);
+      return std::make_unique<ParquetSlices>(file_, column, options_->version);
     }
     return std::make_unique<SequentialSlices>(file_);
   }
 
   SlicedFile file_;
-  const SourceOptions* options_;
+  const StreamOptions* options_;
   std::unique_ptr<DocumentReader> documents_;
 };
 
@@ -203,7 +205,7 @@ void WindowWork::throw_if_stopped() const {
 }
 
 std::unique_ptr<SliceReader> open_slice_reader(const FileStream& stream, std::size_t file) {
-  return std::make_unique<SliceDocuments>(stream.files()[file], stream.options().sources);
+  return std::make_unique<SliceDocuments>(stream.files()[file], stream.options());
 }
 
 }  // namespace rhea

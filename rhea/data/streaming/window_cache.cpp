@@ -93,7 +93,8 @@ std::uint64_t WindowCache::key_of(const StreamWindow& window) const {
     files.push_back(stream_->files()[slice.file].file);  // on the hub, its path has the commit
     ranges += fmt::format("{}-{} ", slice.begin, slice.end);
   }
-  return xxh64(ranges + std::to_string(tokens_key(files, stream_->options().sources, stream_->tokenizer())));
+  return xxh64(ranges +
+               std::to_string(tokens_key(files, stream_->options().sources, stream_->tokenizer(), stream_->options().version)));
 }
 
 fs::path WindowCache::path_of(std::uint64_t key, std::string_view extension) const {

@@ -39,13 +39,15 @@ bool has_columns_file(const SourceOptions& options) {
 }
 
 // Everything that the documents depend on.
-std::string describe(std::span<const SourceFile> files, const SourceOptions& options) {
+std::string describe(std::span<const SourceFile> files, const SourceOptions& options, ReaderVersion version) {
   std::string text = fmt::format("text_field={} document_start={} format={} bos={} eos={}\n", options.text_field,
                                  options.document_start, options.format != nullptr ? options.format->description() : "text",
                                  options.bos_id.value_or(-1), options.eos_id.value_or(-1));
   for (const SourceFile& file : files) {
     text += fmt::format("{} {} {}\n", fs::absolute(file.path).lexically_normal().string(), file.size, file.modified);
-    text += is_records(file.kind) ? fmt::format("version={} sheet={}\n", kRecordReadingVersion, file.sheet) : "";
+    text += is_records(file.kind)
+                ? fmt::format("version={}.{} sheet={}\n", kRecordReadingVersion, static_cast<int>(version), file.sheet)
+                : "";
   }
   if (has_columns_file(options)) {
     text += fmt::format("columns={} weight_column={} with prompt hashes\n", options.columns, options.weight_column);
@@ -146,8 +148,8 @@ struct CorpusFile {
 };
 
 CorpusFile open_or_make(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
-                        const fs::path& folder, int threads, bool stores_framing = false) {
-  const std::uint64_t key = tokens_key(files, options, tokenizer, stores_framing);
+                        const fs::path& folder, int threads, ReaderVersion version, bool stores_framing = false) {
+  const std::uint64_t key = tokens_key(files, options, tokenizer, version, stores_framing);
   const fs::path path = folder / fmt::format("{:016x}.tokens", key);
   const IndexCache cache(folder);
   FoundTokens found;
@@ -164,7 +166,8 @@ CorpusFile open_or_make(std::span<const SourceFile> files, const SourceOptions& 
   fs::remove(columns_of(path));
   const auto start = std::chrono::steady_clock::now();
   log_info("tokenizing {} ({} file{}) into {}", name_of(options), files.size(), files.size() == 1 ? "" : "s", path.string());
-  const TokenCounts counts = write_cache(path, key, *open_documents(files, options), options, tokenizer, threads, stores_framing);
+  const TokenCounts counts =
+      write_cache(path, key, *open_documents(files, options, version), options, tokenizer, threads, stores_framing);
   const std::chrono::duration<double> seconds = std::chrono::steady_clock::now() - start;
   log_info("{} documents, {} tokens in {:.1f} s", counts.documents, counts.tokens, seconds.count());
   return {open_cached(path, key, options, cache), cache.with_file(path)};
@@ -220,9 +223,9 @@ std::shared_ptr<const TokenCorpus> corpus_of(std::string name, const Tokenizer& 
 }  // namespace
 
 std::uint64_t tokens_key(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
-                         bool stores_framing) {
+                         ReaderVersion version, bool stores_framing) {
   return hash_name(
-      fmt::format("{}tokenizer={:x}{}", describe(files, options), tokenizer.hash(), stores_framing ? " framed" : ""));
+      fmt::format("{}tokenizer={:x}{}", describe(files, options, version), tokenizer.hash(), stores_framing ? " framed" : ""));
 }
 
 std::unique_ptr<const TokenFile> find_tokens(const fs::path& path, std::uint64_t key, const SourceOptions& options) {
@@ -238,29 +241,29 @@ std::unique_ptr<const TokenFile> write_tokens(const fs::path& path, std::uint64_
 }
 
 std::shared_ptr<const TokenCorpus> open_corpus(const SourceOptions& options, const Tokenizer& tokenizer,
-                                               const fs::path& cache_folder, int threads) {
-  const std::vector<SourceFile> sources = find_sources(options);
+                                               const fs::path& cache_folder, int threads, ReaderVersion version) {
+  const std::vector<SourceFile> sources = find_sources(options, version);
   std::vector<CorpusFile> files;
   if (sources.front().kind == SourceKind::kTokenShard) {
     files = open_shards(sources, tokenizer, IndexCache(cache_folder));
   } else {
-    files.push_back(open_or_make(sources, options, tokenizer, cache_folder, threads));
+    files.push_back(open_or_make(sources, options, tokenizer, cache_folder, threads, version));
   }
   return corpus_of(name_of(options), tokenizer, std::move(files));
 }
 
 std::shared_ptr<const TokenCorpus> open_mixed_corpus(std::span<const SourceOptions> parts, const Tokenizer& tokenizer,
-                                                     const fs::path& cache_folder) {
+                                                     const fs::path& cache_folder, ReaderVersion version) {
   std::vector<std::string> names;
   std::vector<CorpusFile> files;
   for (const SourceOptions& part : parts) {
-    const std::vector<SourceFile> sources = find_sources(part);
+    const std::vector<SourceFile> sources = find_sources(part, version);
     if (sources.front().kind == SourceKind::kTokenShard) {
       fail_usage("{}: tokens cannot be mixed with chats. Name the text that they were made of", name_of(part));
     }
     names.push_back(name_of(part));
     files.push_back(
-        open_or_make(sources, part, tokenizer, cache_folder, /*threads=*/0, /*stores_framing=*/part.format == nullptr));
+        open_or_make(sources, part, tokenizer, cache_folder, /*threads=*/0, version, /*stores_framing=*/part.format == nullptr));
   }
   return corpus_of(fmt::to_string(fmt::join(names, ", ")), tokenizer, std::move(files));
 }
@@ -276,9 +279,9 @@ std::string train_tokenizer(DocumentReader& documents, const BpeTrainOptions& op
   return train_bpe(next_text, options);
 }
 
-fs::path find_or_train_tokenizer(std::int64_t vocab_size, const SourceOptions& sources, const fs::path& cache_folder,
-                                 int threads) {
-  const std::vector<SourceFile> files = find_sources(sources);
+fs::path find_or_train_tokenizer(std::int64_t vocab_size, const SourceOptions& sources, const fs::path& cache_folder, int threads,
+                                 ReaderVersion version) {
+  const std::vector<SourceFile> files = find_sources(sources, version, /*names_stray_files=*/false);
   if (files.front().kind == SourceKind::kTokenShard) {
     const std::string path = read_shard_record(files.front().folder()).value_or(ShardRecord()).tokenizer.path;
     fail_usage(
@@ -287,13 +290,13 @@ fs::path find_or_train_tokenizer(std::int64_t vocab_size, const SourceOptions& s
         name_of(sources), path.empty() ? "" : "=", path);
   }
   const BpeTrainOptions train{.vocab_size = vocab_size, .threads = threads};
-  const std::uint64_t key = hash_name(
-      fmt::format("{}{} {} {}", describe(files, sources), train.vocab_size, train.pattern, fmt::join(train.special_tokens, " ")));
+  const std::uint64_t key = hash_name(fmt::format("{}{} {} {}", describe(files, sources, version), train.vocab_size,
+                                                  train.pattern, fmt::join(train.special_tokens, " ")));
   const fs::path path = cache_folder / fmt::format("tokenizer-{:016x}.json", key);
   std::error_code ignored;
   if (const auto lock = lock_unless_found_or_stopped(path, [&] { return fs::exists(path, ignored); })) {
     log_info("training a tokenizer with vocabulary size {} on {} into {}", train.vocab_size, name_of(sources), path.string());
-    write_file_atomically(path, train_tokenizer(*open_documents(files, sources), train));
+    write_file_atomically(path, train_tokenizer(*open_documents(files, sources, version), train));
   }
   return path;
 }

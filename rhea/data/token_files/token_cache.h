@@ -5,6 +5,7 @@
 #pragma once
 
 #include "rhea/data/files/find_sources.h"
+#include "rhea/data/files/reader_version.h"
 #include "rhea/data/readers/document_reader.h"
 #include "rhea/data/token_files/token_corpus.h"
 #include "rhea/tokenizers/tokenizer.h"
@@ -21,11 +22,13 @@ namespace rhea {
 // again with a warning. Several processes may do this at once: one works, the others wait for it. Shards are mapped where they
 // are, and indexed once into cache_folder.
 std::shared_ptr<const TokenCorpus> open_corpus(const SourceOptions& options, const Tokenizer& tokenizer,
-                                               const std::filesystem::path& cache_folder, int threads = 0);
+                                               const std::filesystem::path& cache_folder, int threads = 0,
+                                               ReaderVersion version = ReaderVersion::kCurrent);
 
 // The path of a data set's own tokenizer: CACHE_FOLDER/tokenizer-HASH.json, which is trained first if it is not there.
 std::filesystem::path find_or_train_tokenizer(std::int64_t vocab_size, const SourceOptions& sources,
-                                              const std::filesystem::path& cache_folder, int threads = 0);
+                                              const std::filesystem::path& cache_folder, int threads = 0,
+                                              ReaderVersion version = ReaderVersion::kCurrent);
 
 // Trains a tokenizer on documents, reading them to their end. Returns the contents of a tokenizer.json. Throws as train_bpe().
 std::string train_tokenizer(DocumentReader& documents, const BpeTrainOptions& options);

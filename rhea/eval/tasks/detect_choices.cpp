@@ -5,6 +5,7 @@
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/stored_records.h"
+#include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/record_fields.h"
@@ -152,7 +153,8 @@ bool answers_name_numbered_columns(const ChoiceLayout& layout) {
 // The first record decides. A later one may have more columns of choices.
 std::optional<ChoiceLayout> detect_choice_layout(const DatasetConfig& dataset, const TaskConfig& task) {
   const ColumnMap columns(dataset.column_map);
-  const auto files = find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset});
+  const auto files = find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset},
+                                  reader_version(dataset), /*names_stray_files=*/false);
   if (!is_records(files.front().kind)) {
     return std::nullopt;
   }

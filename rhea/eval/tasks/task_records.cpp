@@ -6,6 +6,7 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_reader.h"
 #include "rhea/data/readers/stored_records.h"
+#include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/template_variables.h"
 #include "rhea/eval/tasks/gold_choices.h"
@@ -182,11 +183,11 @@ class TaskRecordReader {
  public:
   TaskRecordReader(const DatasetConfig& dataset, const TaskConfig& task) : templates_(dataset, task) {}
 
-  void read(const SourceFile& file) {
+  void read(const SourceFile& file, ReaderVersion version) {
     if (!is_records(file.kind)) {
       fail_usage("{}: the templates of [task] need records with fields, such as JSONL, CSV or Parquet", file.path.string());
     }
-    const auto reader = open_records(file);
+    const auto reader = open_records(file, "", version);
     JsonParser parser;
     for (std::string json; reader->next(json);) {
       const std::string place = reader->place();
@@ -242,7 +243,7 @@ class TaskRecordReader {
 std::vector<TaskRecord> read_task_records(const DatasetConfig& dataset, const TaskConfig& task) {
   TaskRecordReader reader(dataset, task);
   for (const SourceFile& file : find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset})) {
-    reader.read(file);
+    reader.read(file, reader_version(dataset));
   }
   std::vector<TaskRecord> records = std::move(reader).finish(task);
   if (records.empty()) {

@@ -1,5 +1,6 @@
 #include "rhea/finetune/plan/sequence_length.h"
 
+#include "rhea/config/recipes/dpo_config.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/sample_formats/sample_format.h"
@@ -39,7 +40,8 @@ std::int64_t tokens_of_long_examples(const FinetuneConfig& config) {
   }
   const std::vector<SourceFile> files = dataset_files(dataset, dataset.path);
   const std::int64_t bytes = usual_maximum(files, [](const JsonView& record) { return std::ssize(record.to_json()); });
-  if (bytes + std::ssize(dataset.system_prompt) + std::ssize(dataset.tools) < config.training.seq_len) {
+  const std::int64_t copies = dataset.format.starts_with("preference") ? 2 : 1;  // of the prompt
+  if (copies * (bytes + std::ssize(dataset.system_prompt) + std::ssize(dataset.tools)) < config.training.seq_len) {
     return 0;
   }
   const auto tokenizer =
@@ -48,7 +50,11 @@ std::int64_t tokens_of_long_examples(const FinetuneConfig& config) {
   return usual_maximum(files, [&](const JsonView& record) -> std::int64_t {
     std::vector<Sample> samples;
     format->add_samples(record, samples);
-    return samples.empty() ? 0 : std::ssize(tokenizer->encode_with_special_tokens(samples.front().text)) + 1;
+    std::int64_t tokens = 0;
+    for (const Sample& sample : samples) {  // a pair shares one sequence
+      tokens += std::ssize(tokenizer->encode_with_special_tokens(sample.text)) + 1;
+    }
+    return tokens;
   });
 }
 
@@ -57,7 +63,8 @@ RunPlace place_of_this_process(const FinetuneConfig& config) {
   return run_place_here(/*ranks=*/1, /*ranks_here=*/1, candidate.problem.empty() ? candidate.device : at::Device(at::kCPU));
 }
 
-std::int64_t longest_that_fits(FinetuneConfig config, std::int64_t wanted, const RunPlace& place) {
+template <class Config>
+std::int64_t longest_that_fits(Config config, std::int64_t wanted, const RunPlace& place) {
   constexpr double kUsableMemory = 0.8;  // the run checks its plan again, when less is free
   const auto shapes = build_model(open_model_header(config.model.path, /*needs_tokenizer=*/false));
   plan_precision(config.training.mixed_precision_param, *shapes, place.device);
@@ -79,7 +86,9 @@ std::int64_t length_for_data(const FinetuneConfig& config, const RunPlace* place
     if (wanted <= config.training.seq_len) {
       return config.training.seq_len;
     }
-    return longest_that_fits(config, wanted, place != nullptr ? *place : place_of_this_process(config));
+    const RunPlace where = place != nullptr ? *place : place_of_this_process(config);
+    const auto* dpo = dynamic_cast<const DpoConfig*>(&config);
+    return dpo != nullptr ? longest_that_fits(*dpo, wanted, where) : longest_that_fits(config, wanted, where);
   } catch (const Stopped&) {
     throw;
   } catch (const Error&) {
@@ -90,7 +99,8 @@ std::int64_t length_for_data(const FinetuneConfig& config, const RunPlace* place
 }  // namespace
 
 void fit_sequence_length(FinetuneConfig& config, const KeyTable& keys, const RunPlace* place) {
-  if (typeid(config) != typeid(SftConfig) || keys.is_given("training.seq_len")) {
+  const bool has_known_memory = typeid(config) == typeid(SftConfig) || typeid(config) == typeid(DpoConfig);
+  if (!has_known_memory || keys.is_given("training.seq_len")) {
     return;
   }
   if (const auto saved = resumed_config(config.job.dump_folder)) {

@@ -1,4 +1,4 @@
-// The default of training.seq_len for supervised fine-tuning, which follows the data.
+// The default of training.seq_len for supervised fine-tuning and DPO, which follows the data.
 #pragma once
 
 #include "rhea/config/finetune_config.h"

@@ -8,6 +8,7 @@
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/mixed_layouts.h"
 #include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/sample_formats/values/versioned_formats.h"
 #include "rhea/data/streaming/file_stream.h"
 #include "rhea/data/token_files/mixed_corpus.h"
 #include "rhea/data/token_files/token_cache.h"
@@ -57,7 +58,7 @@ Corpora open_corpora(const DatasetConfig& dataset,
     return {open(dataset.path)};
   }
   if (!dataset.subset.empty()) {
-    find_sources(source_options(dataset, dataset.path));  // rejects a subset that none of the paths has
+    dataset_files(dataset, dataset.path);  // rejects a subset that none of the paths has
   }
   const double sum = std::accumulate(dataset.weights.begin(), dataset.weights.end(), 0.0);
   Corpora corpora;
@@ -100,9 +101,10 @@ Dataset build_mixed_dataset(const DatasetConfig& config, const DatasetConfig& ch
   DatasetConfig texts = config;
   texts.format = "text";
   FormatOptions options = format_options(chats, tokenizer);
-  const auto format = build_sample_format(options, tokenizer, tokenizer.file());
+  const auto format = build_sample_format(options, tokenizer, tokenizer.file(), reader_version(config));
   options.column_map.clear();
-  const auto unmapped = mixed.unmapped.empty() ? nullptr : build_sample_format(options, tokenizer, tokenizer.file());
+  const auto unmapped =
+      mixed.unmapped.empty() ? nullptr : build_sample_format(options, tokenizer, tokenizer.file(), reader_version(config));
   const auto open = [&](const std::vector<std::string>& paths) {
     std::vector<SourceOptions> parts;
     for (const std::string& path : paths) {
@@ -113,7 +115,7 @@ Dataset build_mixed_dataset(const DatasetConfig& config, const DatasetConfig& ch
       parts.back().subset_must_apply = false;
     }
     std::ranges::stable_partition(parts, [](const SourceOptions& part) { return part.format != nullptr; });
-    return open_mixed_corpus(parts, tokenizer, config.cache_folder);
+    return open_mixed_corpus(parts, tokenizer, config.cache_folder, reader_version(config));
   };
   return {.corpora = open_or_explain(config, open), .framing = framing(chats, tokenizer), .format = format};
 }
@@ -125,7 +127,8 @@ Dataset build_streamed_dataset(const DatasetConfig& config, const Tokenizer& tok
   const auto add = [&](const std::vector<std::string>& paths) {
     const StreamOptions options{.sources = framed_sources(config, paths, tokenizer, nullptr),
                                 .cache_folder = config.cache_folder,
-                                .window_bytes = static_cast<std::uint64_t>(config.streaming_window_mb) * kBytesPerMb};
+                                .window_bytes = static_cast<std::uint64_t>(config.streaming_window_mb) * kBytesPerMb,
+                                .version = reader_version(config)};
     dataset.streams.push_back(std::make_shared<const FileStream>(options, tokenizer));
     log_info("{}: {}", fmt::join(paths, ", "), dataset.streams.back()->description());
   };
@@ -133,7 +136,8 @@ Dataset build_streamed_dataset(const DatasetConfig& config, const Tokenizer& tok
     add(config.path);
     return dataset;
   }
-  list_sources(source_options(config, config.path));  // rejects a subset that none of the paths has
+  list_sources(source_options(config, config.path), {}, reader_version(config),
+               /*names_stray_files=*/false);  // rejects a subset that none of the paths has
   for (const std::string& path : config.path) {
     add({path});
   }
@@ -145,8 +149,10 @@ std::optional<std::string> common_to_chats(const DatasetConfig& config, const Te
   if (!uses_chat_template(chats)) {
     return std::nullopt;
   }
-  auto common = find_common_text(dataset_files(config, chats.path), chats.column_map, chats.format, text_of);
-  if (!layout.unmapped.empty() && find_common_text(dataset_files(config, layout.unmapped), {}, chats.format, text_of) != common) {
+  auto common =
+      find_common_text(dataset_files(config, chats.path), chats.column_map, chats.format, text_of, reader_version(config));
+  if (!layout.unmapped.empty() &&
+      find_common_text(dataset_files(config, layout.unmapped), {}, chats.format, text_of, reader_version(config)) != common) {
     return std::nullopt;
   }
   return common;
@@ -155,7 +161,7 @@ std::optional<std::string> common_to_chats(const DatasetConfig& config, const Te
 }  // namespace
 
 std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
-  return build_sample_format(format_options(dataset, tokenizer), tokenizer, tokenizer.file());
+  return build_sample_format(format_options(dataset, tokenizer), tokenizer, tokenizer.file(), reader_version(dataset));
 }
 
 // Whose documents will be framed.
@@ -192,7 +198,8 @@ Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer) {
     reject_unpaired_preferences(dataset_files(config, config.path), config.column_map);
   }
   const auto open = [&](const std::vector<std::string>& paths) {
-    return open_corpus(framed_sources(config, paths, tokenizer, format), tokenizer, config.cache_folder);
+    return open_corpus(framed_sources(config, paths, tokenizer, format), tokenizer, config.cache_folder, /*threads=*/0,
+                       reader_version(config));
   };
   return {.corpora = open_or_explain(config, open), .framing = framing(config, tokenizer), .format = format};
 }
@@ -250,9 +257,10 @@ DataPlan plan_data(const TrainConfig& config) {
     plan.bytes += file.size;
   };
   if (config.dataset.streaming) {
-    std::ranges::for_each(list_sources(sources), count, &ListedFile::file);
+    std::ranges::for_each(list_sources(sources, {}, reader_version(config.dataset), /*names_stray_files=*/false), count,
+                          &ListedFile::file);
   } else {
-    std::ranges::for_each(find_sources(sources), count);
+    std::ranges::for_each(dataset_files(config.dataset, config.dataset.path), count);
   }
   if (!config.tokenizer.path.empty()) {
     const auto tokenizer = load_tokenizer(config.tokenizer.path);

@@ -177,11 +177,11 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
                      tokenizer, dataset.format);
   sources.split = section.split;
   sources.weight_column.clear();  // validation is unweighted
-  const auto own = open_corpus(sources, tokenizer, config.dataset.cache_folder);
+  const auto own = open_corpus(sources, tokenizer, config.dataset.cache_folder, /*threads=*/0, reader_version(config.dataset));
   if (dataset.streams.empty()) {
     warn_of_leakage(config.dataset, dataset, {own}, tokenizer, options);
   } else {
-    warn_of_streamed_files(dataset, find_sources(sources));
+    warn_of_streamed_files(dataset, find_sources(sources, reader_version(config.dataset), /*names_stray_files=*/false));
   }
   return build_validation_loader({own}, tokenizer, dataset.framing, options);
 }

@@ -39,7 +39,8 @@ std::unique_ptr<Tokenizer> build_tokenizer(const PretrainConfig& config, const s
   const std::int64_t entries =
       config.tokenizer.vocab_size > 0 ? config.tokenizer.vocab_size : build_model(config, 0)->shape().vocab_size;
   const SourceOptions sources = source_options(config.dataset, config.dataset.path);
-  return load_tokenizer(find_or_train_tokenizer(entries, sources, config.dataset.cache_folder));
+  return load_tokenizer(
+      find_or_train_tokenizer(entries, sources, config.dataset.cache_folder, /*threads=*/0, reader_version(config.dataset)));
 }
 
 std::unique_ptr<Tokenizer> build_tokenizer(const TokenizerConfig& config, const std::filesystem::path& of_model) {

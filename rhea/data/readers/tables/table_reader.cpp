@@ -22,16 +22,14 @@ std::ptrdiff_t filled_cells(const TableRow& row) {
   return std::ranges::count_if(row.cells, is_filled);
 }
 
-// A title is narrower than the table, and has a single cell, or a blank row or known column names below it.
+// A title is narrower than the table, and has a single cell or a blank row below it.
 bool is_title(const LeadingRows::const_iterator& row, const LeadingRows::const_iterator& widest) {
   const bool lacks_index_name = filled_cells(*row) + 1 == filled_cells(*widest) && !row->cells.empty() &&
                                 !is_filled(row->cells[0]) && is_filled(widest->cells[0]);
   if (lacks_index_name || has_known_field_name(row->cells)) {
     return false;
   }
-  const bool groups_columns =
-      row + 1 == widest && filled_cells(*row) + 1 < filled_cells(*widest) && has_known_field_name(widest->cells);
-  return groups_columns || filled_cells(*row) <= 1 || std::ranges::find(row, widest, 0, filled_cells) != widest;
+  return filled_cells(*row) <= 1 || std::ranges::find(row, widest, 0, filled_cells) != widest;
 }
 
 // The first row must not be blank.
@@ -46,6 +44,19 @@ std::ptrdiff_t find_header(const LeadingRows& rows) {
       std::ranges::find_if(rows, [](const TableRow& row) { return filled_cells(row) > 1 && is_chat_header(row.cells); });
   const bool is_certain = filled_cells(*header) > 1 && has_known_field_name(header->cells);
   return (named == rows.end() || is_certain ? header : named) - rows.begin();
+}
+
+// The name of a column outside the groups is often merged over both rows.
+bool groups_columns(const TableRow& titles, const TableRow& below) {
+  if (filled_cells(titles) >= filled_cells(below) || !has_known_field_name(below.cells)) {
+    return false;
+  }
+  const auto differs = [](const std::string& a, const std::string& b) { return !is_filled(a) || a != b; };
+  const auto [title, name] = std::ranges::mismatch(titles.cells, below.cells, differs);
+  if (title != titles.cells.end() && name != below.cells.end()) {
+    return true;
+  }
+  return filled_cells(titles) + 1 < filled_cells(below) && !has_known_field_name(titles.cells);
 }
 
 bool resembles_sentence(std::string_view cell) {
@@ -64,7 +75,10 @@ class TableReader : public RecordReader {
     if (leading_.empty()) {
       fail("{}: the file is empty; expected the names of the columns on the first line", path);
     }
-    const std::ptrdiff_t above = find_header(leading_);
+    std::ptrdiff_t above = find_header(leading_);
+    if (rows_->may_group_columns() && above + 1 < std::ssize(leading_) && groups_columns(leading_[above], leading_[above + 1])) {
+      ++above;
+    }
     leading_.erase(leading_.begin(), leading_.begin() + above);
     next_row();
     adopt_header();

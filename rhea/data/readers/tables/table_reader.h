@@ -18,6 +18,8 @@ class TableRows {
   virtual bool next(TableRow& row) = 0;
   // Tells whether rows may differ in length. In CSV that is a sign of wrong quoting.
   virtual bool is_ragged() const { return false; }
+  // Tells whether a row of titles that each span several columns may stand above the header.
+  [[nodiscard]] virtual bool may_group_columns() const { return false; }
   virtual std::vector<std::string> warnings() const { return {}; }
 };
 

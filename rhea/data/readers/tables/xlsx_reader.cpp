@@ -1,5 +1,6 @@
 // Excel workbooks (ECMA-376): libzip unpacks the parts, and pugixml parses them. A worksheet is loaded into memory as a whole.
 #include "rhea/core/lower_case.h"
+#include "rhea/data/files/reader_version.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_formats.h"
 #include "rhea/data/readers/tables/table_reader.h"
@@ -218,7 +219,8 @@ struct Worksheet {
 };
 
 struct Workbook {
-  explicit Workbook(const std::string& file) : path(file), archive(file) {
+  Workbook(const std::string& file, ReaderVersion version)
+      : path(file), archive(file), reads_as_shown(version != ReaderVersion::kVersion1) {
     std::map<std::string, std::string> parts;
     const pugi::xml_document links = archive.load("xl/_rels/workbook.xml.rels"), book = archive.load("xl/workbook.xml");
     for (const pugi::xml_node link : links.child("Relationships").children("Relationship")) {
@@ -246,6 +248,7 @@ struct Workbook {
   std::vector<std::string> strings;
   std::vector<NumberFormat> styles;
   bool uses_1904_dates = false;
+  bool reads_as_shown;  // fills merged cells, and keeps leading zeros
 };
 
 class WorksheetRows : public TableRows {
@@ -259,6 +262,8 @@ class WorksheetRows : public TableRows {
       add_merged_range(merged.attribute("ref").value());
     }
   }
+
+  [[nodiscard]] bool may_group_columns() const override { return book_->reads_as_shown; }
 
   bool next(TableRow& row) override {
     if (!next_) {
@@ -304,7 +309,7 @@ class WorksheetRows : public TableRows {
       return parse_number<unsigned>(cell.substr(cell.find_last_not_of("0123456789") + 1)).value_or(0);
     };
     const std::string_view first = range.substr(0, range.find(':'));
-    if (row_of(range) > row_of(first)) {
+    if (book_->reads_as_shown && row_of(range) > row_of(first)) {
       merged_.emplace(row_of(first), MergedRange{.column = column_number(first, 1), .last_row = row_of(range)});
     }
   }
@@ -388,7 +393,7 @@ class WorksheetRows : public TableRows {
 
   std::string number_text(double number, std::size_t style_index) {
     const auto [style, digits] = style_index < book_->styles.size() ? book_->styles[style_index] : NumberFormat();
-    if (digits > 0 && number >= 0 && number == std::floor(number)) {
+    if (book_->reads_as_shown && digits > 0 && number >= 0 && number == std::floor(number)) {
       return fmt::format("{:0{}.0f}", number, digits);
     }
     if (style == NumberStyle::kDecorated) {
@@ -477,7 +482,11 @@ std::unique_ptr<WorksheetRows> open_default_sheet(const std::shared_ptr<const Wo
 }  // namespace
 
 std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet) {
-  const auto book = std::make_shared<const Workbook>(path);
+  return open_xlsx(path, sheet, ReaderVersion::kCurrent);
+}
+
+std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet, ReaderVersion version) {
+  const auto book = std::make_shared<const Workbook>(path, version);
   return open_table(path, sheet.empty() ? open_default_sheet(book) : open_named_sheet(book, sheet));
 }
 

@@ -33,9 +33,13 @@ bool names_part_kind(std::string_view name) {
   return std::ranges::any_of(kKinds, [name](std::string_view kind) { return name.starts_with(kind) || name.ends_with(kind); });
 }
 
+bool is_typed_part(const JsonView& item) {
+  return names_part_kind(string_member(item, "type"));
+}
+
 bool resembles_content_part(const JsonView& item) {
-  if (const std::string_view type = string_member(item, "type"); !type.empty()) {
-    return names_part_kind(type);
+  if (!string_member(item, "type").empty()) {
+    return is_typed_part(item);
   }
   return item.is_object() && std::ranges::all_of(item.names(), [](std::string_view name) {
            return names_part_kind(name) || name == "type" || name == "value" || name == "content" || name == "cache_control";
@@ -51,7 +55,7 @@ std::string last_word_of(std::string_view path) {
   return name.substr(name.find_last_of("_.") + 1);
 }
 
-// Bare strings are content parts in chats whose prompts are lists too.
+// Bare strings and objects without a type are content parts only in chats whose prompts are lists too.
 bool has_data_content(const JsonView& message, bool has_plain_prompts) {
   const std::string_view speaker = known_speaker(message);
   if (speaker != "assistant" && speaker != "user") {
@@ -62,10 +66,10 @@ bool has_data_content(const JsonView& message, bool has_plain_prompts) {
     return false;
   }
   const std::vector<JsonView> items = content->items();
-  if (std::ranges::all_of(items, &JsonView::is_string)) {
-    return speaker == "assistant" && has_plain_prompts && !message.has("tool_calls") && !message.has("function_call");
+  if (speaker == "assistant" && has_plain_prompts && !message.has("tool_calls") && !message.has("function_call")) {
+    return std::ranges::none_of(items, is_typed_part);
   }
-  return std::ranges::none_of(items, resembles_content_part);
+  return !std::ranges::all_of(items, &JsonView::is_string) && std::ranges::none_of(items, resembles_content_part);
 }
 
 bool is_plain_prompt(const JsonView& message) {
@@ -74,19 +78,22 @@ bool is_plain_prompt(const JsonView& message) {
 
 }  // namespace
 
-bool is_list_response(const JsonView& record, std::string_view path) {
+bool is_list_response(const JsonView& record, std::string_view path, ReaderVersion version) {
   constexpr auto kCollections =
       std::to_array<std::string_view>({"tags", "labels", "entities", "keywords", "categories", "topics"});
   const auto field = find_field(record, path);
   if (!field || !field->is_array()) {
     return false;
   }
+  if (version == ReaderVersion::kVersion1) {
+    return path.ends_with(kWholeList);
+  }
   if (path.ends_with(kWholeList) || is_one_of_fields(last_word_of(path), kCollections)) {
     return true;
   }
   const std::vector<JsonView> items = field->items();
   if (std::ranges::any_of(items, is_nested_value)) {
-    return std::ranges::none_of(items, resembles_message) && !std::ranges::all_of(items, resembles_content_part);
+    return std::ranges::none_of(items, resembles_message) && !std::ranges::all_of(items, is_typed_part);
   }
   // In question answering, a list holds alternatives, and an empty one marks a question without an answer.
   const bool holds_alternatives = canonical_field_name(path).find("answer") != std::string::npos;

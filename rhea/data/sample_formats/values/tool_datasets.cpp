@@ -9,6 +9,7 @@
 #include "rhea/tokenizers/text/pattern.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace rhea {
 namespace {
@@ -140,14 +141,6 @@ ChatRecord read_glaive_system(std::string_view system) {
   return chat;
 }
 
-}  // namespace
-
-bool holds_functions(const JsonView& field) {
-  const std::vector<jinja::Value> items = items_in_text(field.is_string() ? std::string(field.string()) : field.to_json());
-  return std::ranges::any_of(items,
-                             [](const jinja::Value& item) { return !first_field(item, {"parameters", "function"}).is_none(); });
-}
-
 jinja::Value with_parameter_schemas(const jinja::Value& tools) {
   if (tools.is_none()) {
     return tools;
@@ -184,21 +177,39 @@ bool system_defines_tools(const ChatRecord& chat) {
   });
 }
 
-bool unwrap_tool_results(std::string_view rendered, std::vector<jinja::Value>& messages) {
+// Returns a message for each <tool_response> that a tool result consists of, or else the message itself.
+std::vector<jinja::Value> unwrapped_results(const jinja::Value& message) {
   constexpr std::string_view kOpen = "<tool_response>";
   constexpr std::string_view kClose = "</tool_response>";
-  if (rendered.find("<tool_response>\n<tool_response>") == std::string_view::npos) {
-    return false;
+  std::string_view text = string_field(message, "role") == "tool" ? trimmed(string_field(message, "content")) : "";
+  std::vector<jinja::Value> results;
+  while (text.starts_with(kOpen) && text.ends_with(kClose)) {
+    const std::size_t end = text.find(kClose);
+    results.push_back(with_field(message, "content", trimmed(text.substr(kOpen.size(), end - kOpen.size()))));
+    text = trimmed(text.substr(end + kClose.size()));
   }
-  for (jinja::Value& message : messages) {
-    std::string_view text = trimmed(string_field(message, "content"));
-    if (string_field(message, "role") == "tool" && text.starts_with(kOpen) && text.ends_with(kClose)) {
-      text.remove_prefix(kOpen.size());
-      text.remove_suffix(kClose.size());
-      message = with_field(message, "content", trimmed(text));
-    }
+  if (results.empty() || !text.empty()) {
+    results.assign(1, message);
   }
-  return true;
+  return results;
+}
+
+}  // namespace
+
+bool holds_functions(const JsonView& field) {
+  const std::vector<jinja::Value> items = items_in_text(field.is_string() ? std::string(field.string()) : field.to_json());
+  return std::ranges::any_of(items,
+                             [](const jinja::Value& item) { return !first_field(item, {"parameters", "function"}).is_none(); });
+}
+
+void convert_tool_conventions(ChatRecord& chat, bool may_list_calls) {
+  chat.tools = system_defines_tools(chat) ? jinja::Value() : with_parameter_schemas(chat.tools);
+  if (may_list_calls && !chat.tools.is_none()) {
+    chat.messages.back() = with_listed_calls(chat.messages.back());
+  }
+  for (const jinja::Value& message : std::exchange(chat.messages, {})) {
+    std::ranges::move(unwrapped_results(message), std::back_inserter(chat.messages));
+  }
 }
 
 bool is_glaive_record(const JsonView& record) {

@@ -8,17 +8,10 @@ namespace rhea {
 // Tells whether the field is a list of function definitions, or the JSON text of one.
 bool holds_functions(const JsonView& field);
 
-// xLAM: converts parameters that are a map from names to Python types to JSON Schema. Returns other tools unchanged.
-jinja::Value with_parameter_schemas(const jinja::Value& tools);
-
-// xLAM: converts a response that is a JSON list of {"name", "arguments"} to tool calls. Returns other responses unchanged.
-jinja::Value with_listed_calls(const jinja::Value& response);
-
-// Hermes: tells whether the system message already defines all of the chat's tools, after <tools>.
-bool system_defines_tools(const ChatRecord& chat);
-
-// Hermes: removes <tool_response> around tool results if the template has added its own in `rendered`. Tells whether it did.
-bool unwrap_tool_results(std::string_view rendered, std::vector<jinja::Value>& messages);
+// xLAM: parameters with Python types become JSON Schema, and with `may_list_calls`, a last response that is a JSON list of
+// {"name", "arguments"} becomes tool calls. Hermes: removes what the chat template would write a second time, which is the tools
+// that the system message defines, and the tags around tool results.
+void convert_tool_conventions(ChatRecord& chat, bool may_list_calls);
 
 // Glaive: "system" is "SYSTEM: ..." followed by the functions, and "chat" is a transcript. Invalid JSON in either is a defect.
 bool is_glaive_record(const JsonView& record);

@@ -1,0 +1,23 @@
+// dataset.reader_version: the rules by which files become records and chats. A run keeps the version that it began with, so that
+// it resumes on the same tokens. Only a change to input that was accepted before needs to look at it.
+#pragma once
+
+#include "rhea/data/files/find_sources.h"
+
+namespace rhea {
+
+class RecordReader;
+
+// kVersion1 reads class labels as numbers, JSON cells as text and stray files as documents. It leaves merged cells empty, takes
+// no list for a response, and converts no function-calling dataset.
+enum class ReaderVersion : std::uint8_t { kVersion1 = 1, kCurrent = 2 };
+
+// The public functions of these names use the current version.
+std::vector<SourceFile> find_sources(const SourceOptions& options, ReaderVersion version, bool names_stray_files = true);
+std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisions& pinned, ReaderVersion version,
+                                     bool names_stray_files = true);
+std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, ReaderVersion version);
+std::unique_ptr<RecordReader> open_arrow_records(const SourceFile& file, const std::string& column, ReaderVersion version);
+std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet, ReaderVersion version);
+
+}  // namespace rhea

@@ -1,0 +1,15 @@
+// The builders of sample_format.h, for a given dataset.reader_version.
+#pragma once
+
+#include "rhea/data/files/reader_version.h"
+#include "rhea/data/sample_formats/sample_format.h"
+
+namespace rhea {
+
+std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& options, const Tokenizer& tokenizer,
+                                                        const std::filesystem::path& tokenizer_path, ReaderVersion version);
+std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version);
+std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer,
+                                                            ReaderVersion version);
+
+}  // namespace rhea
