@@ -9,6 +9,7 @@
 #include "rhea/core/gguf.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/pretrained/gguf/tensor_types.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/tokenizers/tokenizer.h"
@@ -28,6 +29,9 @@ constexpr auto kSharedKeys = std::to_array<std::string_view>(
     {"result.recipe", "result.step", "dataset.format", "dataset.column_map", "dataset.prompt_template", "dataset.add_bos",
      "validation.share", "validation.split_by", "validation.max_examples", "eval.kind", "eval.max_examples",
      "eval.max_new_tokens", "eval.constrain"});
+
+constexpr const char* kExactAnswersKey = "result.exact_answers";
+constexpr const char* kCalibrationKey = "result.calibration";
 
 std::vector<Key> shared_keys(Description& description) {
   KeyTable table;
@@ -57,6 +61,10 @@ void set_from_json(Key& key, const JsonView& value) {
 }
 
 void read_shared_keys(const JsonView& json, Description& description) {
+  description.has_exact_answers = json.boolean(kExactAnswersKey, false);
+  if (json.has(kCalibrationKey)) {
+    description.calibration = json[kCalibrationKey].to_json();
+  }
   for (Key& key : shared_keys(description)) {
     if (const auto value = json.find(key.full_name())) {
       set_from_json(key, *value);
@@ -162,6 +170,9 @@ Description describe_model(const Pretrained& source) {
     const GgufValue* value = file.find(kGgufDescriptionKey);
     std::string text(value != nullptr ? value->string() : "{}");
     read_shared_keys(JsonParser().parse(source.name, text), description);
+    if (std::ranges::any_of(file.tensors(), [](const auto& entry) { return is_quantized(entry.second.type); })) {
+      description.calibration.clear();  // llama-quantize keeps the metadata too
+    }
   } else if (fs::exists(place / kProvenanceName)) {
     const JsonFile file(place / kProvenanceName);
     if (const auto json = file.top().find("description")) {
@@ -181,6 +192,12 @@ std::string description_json(Description description, const Pretrained& source) 
     resolve_text_prompt(description.dataset, source);
   }
   nlohmann::ordered_json json;
+  if (description.has_exact_answers) {
+    json[kExactAnswersKey] = true;
+  }
+  if (!description.calibration.empty()) {
+    json[kCalibrationKey] = nlohmann::ordered_json::parse(description.calibration);
+  }
   for (const Key& key : shared_keys(description)) {
     if (key.section != "validation" || holds_out_examples(description.validation)) {
       std::visit([&](const auto* value) { json[key.full_name()] = *value; }, key.field);

@@ -22,6 +22,9 @@ struct Description {
   std::int64_t step = 0;      // of the weights; 0: unknown
   std::filesystem::path run;  // as run_of_model() returns it
 
+  bool has_exact_answers = false;  // which are scored by exact match and decoded greedily
+  std::string calibration = {};    // of the confidence of these very weights, as JSON; empty: it is raw
+
   [[nodiscard]] bool is_finetune() const;
   [[nodiscard]] bool has_text_prompts() const;  // to which no chat template is applied
 };

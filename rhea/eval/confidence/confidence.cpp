@@ -1,0 +1,228 @@
+#include "rhea/eval/confidence/confidence.h"
+
+#include "rhea/core/json_string.h"
+#include "rhea/inference/engine.h"
+#include "rhea/tokenizers/token_decoder.h"
+#include "rhea/tokenizers/tokenizer.h"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <cmath>
+
+namespace rhea {
+namespace {
+
+struct AlternativeToken {
+  std::string bytes;
+  double probability = 0;
+};
+
+struct DecodedToken {
+  TextSpan span;
+  double probability = 0;
+  std::vector<AlternativeToken> alternatives = {};
+
+  [[nodiscard]] bool overlaps(std::size_t begin, std::size_t end) const { return span.begin < end && span.end > begin; }
+};
+
+struct DecodedResponse {
+  std::string text;
+  std::vector<DecodedToken> tokens;
+
+  // Returns the text from `begin` on as it would be with another token.
+  [[nodiscard]] std::string with(const DecodedToken& token, const AlternativeToken& other, std::size_t begin) const {
+    if (begin <= token.span.begin) {
+      return text.substr(begin, token.span.begin - begin) + other.bytes;
+    }
+    return other.bytes.substr(std::min(other.bytes.size(), begin - token.span.begin));
+  }
+};
+
+DecodedResponse decode_after_reasoning(const Tokenizer& tokenizer, std::span<const ScoredToken> tokens) {
+  constexpr std::string_view kReasoningEnd = "</think>";
+  DecodedResponse response;
+  TokenDecoder decoder(tokenizer);
+  for (const ScoredToken& token : tokens) {
+    DecodedToken decoded{.span = {.begin = response.text.size(), .end = 0}, .probability = std::exp(double{token.logprob})};
+    for (const auto& [id, logprob] : token.top) {
+      if (id != token.id && id < tokenizer.vocab_size()) {
+        decoded.alternatives.push_back({.bytes = TokenDecoder(decoder).decode(id), .probability = std::exp(double{logprob})});
+      }
+    }
+    response.text += decoder.decode(token.id);
+    decoded.span.end = response.text.size();
+    response.tokens.push_back(std::move(decoded));
+  }
+  if (const std::size_t found = response.text.find(kReasoningEnd); found != std::string::npos) {
+    const std::size_t end = found + kReasoningEnd.size();
+    std::erase_if(response.tokens, [end](const DecodedToken& token) { return token.span.begin < end; });
+    response.text.replace(0, end, end, ' ');
+  }
+  return response;
+}
+
+struct LocatedMember {
+  std::string name = {};
+  std::size_t begin = 0;  // of the brace or comma before it
+  TextSpan key = {};      // with its quotes
+  std::size_t end = 0;    // of its value
+};
+
+struct LocatedObject {
+  std::vector<LocatedMember> members;
+  std::size_t closing_brace = 0;
+};
+
+std::size_t closing_quote(std::string_view json, std::size_t opening) {
+  std::size_t at = opening + 1;
+  while (json[at] != '"') {
+    at += json[at] == '\\' ? 2 : 1;
+  }
+  return at;
+}
+
+// Returns the position of the comma or brace that ends a member of a valid object.
+std::size_t member_delimiter(std::string_view json, std::size_t at) {
+  for (int depth = 0; depth > 0 || (json[at] != ',' && json[at] != '}'); ++at) {
+    if (json[at] == '"') {
+      at = closing_quote(json, at);
+    } else if (json[at] == '{' || json[at] == '[') {
+      ++depth;
+    } else if (json[at] == '}' || json[at] == ']') {
+      --depth;
+    }
+  }
+  return at;
+}
+
+// A code fence or an end token may stand around the object.
+std::optional<LocatedObject> locate_object(std::string_view text) {
+  const std::size_t first = text.find_first_of("{[");
+  const std::size_t last = text.rfind('}');
+  if (last == std::string_view::npos || first > last || !nlohmann::json::accept(text.substr(first, last + 1 - first)) ||
+      text.find('\0') < last) {
+    return std::nullopt;
+  }
+  LocatedObject object{.members = {}, .closing_brace = last};
+  for (std::size_t at = first; text.find('"', at) < last;) {
+    LocatedMember member{.begin = at};
+    member.key.begin = text.find('"', at);
+    member.key.end = closing_quote(text, member.key.begin) + 1;
+    member.name = nlohmann::json::parse(text.substr(member.key.begin, member.key.end - member.key.begin)).get<std::string>();
+    at = member_delimiter(text, member.key.end);
+    member.end = text.find_last_not_of(" \t\r\n", at - 1) + 1;
+    object.members.push_back(std::move(member));
+  }
+  return object;
+}
+
+// The token after a value tells 12 from 120. It also decides whether another field follows, which is no doubt about this one.
+double member_probability(const DecodedResponse& response, const LocatedMember& member) {
+  const std::string written = response.text.substr(member.begin, member.end - member.begin);
+  double product = 1;
+  for (const DecodedToken& token : response.tokens) {
+    if (!token.overlaps(member.begin, member.end + 1)) {
+      continue;
+    }
+    double agreeing = token.probability;
+    for (const AlternativeToken& other : token.alternatives) {
+      const std::string text = response.with(token, other, member.begin);
+      if (text.starts_with(written) && text.find_first_of(",} \n", written.size()) == written.size()) {
+        agreeing += other.probability;
+      }
+    }
+    product *= std::min(agreeing, 1.0);
+  }
+  return product;
+}
+
+// Returns the probability with which the model would have begun each of the absent keys instead of this token. An alternative
+// counts for the keys that it spells, and the remaining probability for all alike.
+std::vector<double> doubts_of_absence(const DecodedResponse& response, const DecodedToken& token, std::size_t key_begin,
+                                      std::span<const std::string> keys) {
+  std::vector<double> doubts(keys.size());
+  double remaining = 1 - token.probability;
+  for (const AlternativeToken& other : token.alternatives) {
+    const std::string text = response.with(token, other, key_begin);
+    const auto is_spelled = [&text](const std::string& key) { return key.starts_with(text) || text.starts_with(key); };
+    const auto spelled = static_cast<double>(std::ranges::count_if(keys, is_spelled));
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      if (is_spelled(keys[i])) {
+        doubts[i] += other.probability / spelled;
+        remaining -= other.probability / spelled;
+      }
+    }
+  }
+  for (double& doubt : doubts) {
+    doubt += std::max(remaining, 0.0) / static_cast<double>(keys.size());
+  }
+  return doubts;
+}
+
+// The model leaves out a field wherever it writes another key, and where it closes the object.
+void set_absent_fields(const DecodedResponse& response, const LocatedObject& object, std::vector<FieldConfidence>& fields) {
+  std::vector<double*> values;
+  std::vector<std::string> keys;
+  for (FieldConfidence& field : fields) {
+    if (!field.is_present) {
+      field.value = 1;
+      values.push_back(&field.value);
+      keys.push_back(json_string(field.name));
+    }
+  }
+  const std::size_t last_value_end = object.members.empty() ? 0 : object.members.back().end;
+  for (const DecodedToken& token : response.tokens) {
+    const auto has_token_in_key = [&token](const LocatedMember& each) { return token.overlaps(each.key.begin, each.key.end); };
+    const auto member = std::ranges::find_if(object.members, has_token_in_key);
+    const bool is_in_key = member != object.members.end();
+    if (!is_in_key && !token.overlaps(last_value_end, object.closing_brace + 1)) {
+      continue;
+    }
+    const std::vector<double> doubts =
+        doubts_of_absence(response, token, is_in_key ? member->key.begin : object.closing_brace, keys);
+    for (std::size_t i = 0; i < doubts.size(); ++i) {
+      *values[i] *= std::max(1 - doubts[i], token.probability);
+    }
+  }
+}
+
+}  // namespace
+
+void request_confidence(Request& request, std::span<const std::string> fields) {
+  constexpr std::int64_t kAlternatives = 4;
+  request.logprobs = true;
+  if (!fields.empty()) {
+    request.top_logprobs = kAlternatives;
+  }
+}
+
+Confidence raw_confidence(const Tokenizer& tokenizer, const Completion& completion, std::span<const std::string> fields) {
+  Confidence confidence;
+  for (const std::string& name : fields) {
+    confidence.fields.push_back({.name = name});
+  }
+  if (completion.reason == FinishReason::kLength) {
+    return confidence;
+  }
+  const DecodedResponse response = decode_after_reasoning(tokenizer, completion.tokens);
+  confidence.response = 1;
+  for (const DecodedToken& token : response.tokens) {
+    confidence.response *= token.probability;
+  }
+  const std::optional<LocatedObject> object = fields.empty() ? std::nullopt : locate_object(response.text);
+  if (!object) {
+    return confidence;
+  }
+  for (const LocatedMember& member : object->members) {
+    const auto field = std::ranges::find(confidence.fields, member.name, &FieldConfidence::name);
+    if (field != confidence.fields.end()) {
+      field->is_present = true;
+      field->value = member_probability(response, member);
+    }
+  }
+  set_absent_fields(response, *object, confidence.fields);
+  return confidence;
+}
+
+}  // namespace rhea
