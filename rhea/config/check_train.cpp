@@ -96,8 +96,24 @@ void check_choices(const TrainConfig& config) {
   }
 }
 
+void check_table_keys(const DatasetConfig& dataset) {
+  if (dataset.inputs.empty() != dataset.outputs.empty()) {
+    fail_usage("a table needs both its inputs and its outputs, as in dataset.inputs=subject,body dataset.outputs=team");
+  }
+  if (dataset.inputs.empty()) {
+    return;
+  }
+  if (!dataset.column_map.empty() || dataset.prompt_template != DatasetConfig().prompt_template) {
+    fail_usage("dataset.inputs and dataset.outputs replace dataset.column_map and dataset.prompt_template: leave those out");
+  }
+  if (dataset.format != "auto" && dataset.format != "chat") {
+    fail_usage("dataset.inputs and dataset.outputs work only with dataset.format=chat, but the format is {}", dataset.format);
+  }
+}
+
 // Refuses settings that the data's format does not use.
 void check_format(const DatasetConfig& dataset, bool has_tokenizer) {
+  check_table_keys(dataset);
   if (dataset.format == "auto") {
     return;  // checked once the format is detected
   }

@@ -13,9 +13,9 @@ namespace {
 
 void declare_evaluation_data(DatasetConfig& dataset, KeyTable& keys) {
   constexpr std::array kShared = {
-      "path",          "subset",        "format",       "text_key", "document_start", "column_map",           "prompt_template",
-      "chat_template", "chat_date",     "cache_folder", "thinking", "system_prompt",  "chat_template_kwargs", "tools",
-      "columns",       "reader_version"};
+      "path",          "subset",    "format",       "text_key",      "document_start", "column_map",           "prompt_template",
+      "chat_template", "chat_date", "cache_folder", "thinking",      "system_prompt",  "chat_template_kwargs", "tools",
+      "inputs",        "outputs",   "columns",      "reader_version"};
   keys.section("dataset", "The examples to evaluate on");
   const KeyTable all = key_table_of(dataset);
   for (const Key& key : all.keys()) {
@@ -53,6 +53,8 @@ void check_task(const EvalConfig& config) {
   require_no_effect_lost(task.few_shot == 0 && (!task.few_shot_path.empty() || !task.few_shot_split.empty()),
                          "task.few_shot_path or few_shot_split", "task.few_shot");
   const DatasetConfig &dataset = config.dataset, defaults = EvalConfig().dataset;
+  require_no_effect_lost(!dataset.inputs.empty() && !(task.prompt + task.text).empty(), "dataset.inputs",
+                         "a run without [task] templates");
   const bool has_format = dataset.format != defaults.format || !dataset.document_start.empty() ||
                           dataset.prompt_template != defaults.prompt_template || dataset.text_key != defaults.text_key;
   require_no_effect_lost(has_format && !(task.prompt + task.text).empty(),

@@ -32,6 +32,7 @@ struct TaskConfig {
   std::vector<std::string> stop, ignore, replace;
   std::string extract, extract_last;
   bool ignore_case = false;
+  std::string response_schema = {};  // has no key: the JSON schema under which a table run decodes
   void declare(KeyTable& keys);
 };
 

@@ -57,6 +57,8 @@ void DatasetConfig::declare(KeyTable& keys) {
   keys.add("text_key", &text_key, "format=text: the field that holds the text");
   keys.add("document_start", &document_start,
            "a regular expression: a new document starts at each match in a text file; empty: each file is one document");
+  keys.add("inputs", &inputs, "the columns of a table that the model reads, as in subject,body; they become one user message");
+  keys.add("outputs", &outputs, "the columns of a table that the model learns to fill in, as in team,priority; *: all others");
   keys.add("column_map", &column_map,
            "FIELD=COLUMN pairs, as in prompt=text,response=category. Fields of auto and chat: messages, prompt, input, response, "
            "system, history, tools; of instruct: output and the variables of prompt_template; of preference: prompt, chosen, "

@@ -62,6 +62,9 @@ struct DatasetConfig {
   std::string weight_column = {};
   bool streaming = false;
   std::int64_t streaming_window_mb = 256;
+  std::vector<std::string> inputs = {};
+  std::vector<std::string> outputs = {};
+  std::string table_schema = {};  // has no key: a trained model's, as JSON; empty: derived from the data
   void declare(KeyTable& keys);
 };
 

@@ -1,6 +1,7 @@
 #include "rhea/data/resolved_dataset.h"
 
 #include "rhea/data/sample_formats/mixed_layouts.h"
+#include "rhea/data/table/table_dataset.h"
 
 #include <fmt/ranges.h>
 
@@ -93,6 +94,9 @@ DatasetLayout detect_layout_once(const DatasetConfig& dataset) {
 
 // A setting that only one format reads decides without a look at the data.
 DatasetLayout find_layout(const DatasetConfig& dataset) {
+  if (is_table(dataset)) {
+    return {.format = {.name = "chat", .description = "a table, rendered with the chat template"}, .paths = dataset.path};
+  }
   if (dataset.prompt_template != DatasetConfig().prompt_template) {
     return {.format = {.name = "instruct", .description = "instruct, since dataset.prompt_template is set"},
             .paths = dataset.path};
@@ -126,7 +130,7 @@ bool mixes_chats_and_text(const DatasetConfig& dataset) {
 
 std::vector<AnswerList> answer_lists_of(const DatasetConfig& dataset) {
   const auto [chats, layout] = resolve_dataset(dataset);
-  if (chats.format != "chat") {
+  if (chats.format != "chat" || is_table(chats)) {
     return {};
   }
   std::vector<AnswerList> lists = read_answer_lists(dataset_files(chats, chats.path), chats.column_map, reader_version(dataset));

@@ -3,6 +3,7 @@
 #include "rhea/chat/find_template.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/answer_lists.h"
 #include "rhea/eval/candidates.h"
 #include "rhea/eval/run_data.h"
@@ -100,6 +101,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   }
   std::vector<std::int32_t> end_tokens = source.end_tokens;
   TaskConfig matching = config.task;
+  matching.response_schema = response_schema_of(config.dataset.table_schema);
   if (format == "chat" || format == "prompt") {
     const ChatTemplate chat = find_chat_template(config.dataset.chat_template, tokenizer.file(), "dataset.chat_template");
     add_answer_end(find_answer_end(chat, tokenizer, special_token_variables(tokenizer, tokenizer.file())), end_tokens, matching);

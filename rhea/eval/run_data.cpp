@@ -204,8 +204,9 @@ std::vector<EvalConfig> on_validation_sets(const EvalConfig& config, const std::
     if (own.held_out.has_value() != first.held_out.has_value() || !has_same_files(own.dataset, first.dataset)) {
       fail_usage("{} and {} were validated on different data. Name the examples for both with dataset.path", *first_run, model);
     }
-    if (trained.is_finetune() && (trained.dataset.column_map != own.dataset.column_map ||
-                                  trained.dataset.prompt_template != own.dataset.prompt_template)) {
+    if (trained.is_finetune() &&
+        (trained.dataset.column_map != own.dataset.column_map || trained.dataset.inputs != own.dataset.inputs ||
+         trained.dataset.prompt_template != own.dataset.prompt_template)) {
       log_warning("{} gets the prompts of {}, but was trained on others. For its own, set dataset.path", model, *first_run);
     }
     own.held_out = first.held_out;  // examples that another run was trained on are left out later

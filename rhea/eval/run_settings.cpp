@@ -2,6 +2,8 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/data/readers/field_names.h"
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/tasks/detect_choices.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/train/build.h"
@@ -46,12 +48,37 @@ void adopt_prompt_format(const std::string& run, DatasetConfig adopted, EvalConf
   log_info("reading the data as prompts with reference answers, as {} did", run);
 }
 
+// Data without the run's columns is another task, and is detected as usual. If only some are missing, reading fails.
+bool is_table_of(const DatasetConfig& trained, const DatasetConfig& given) {
+  if (!is_table(trained) || is_table(given)) {
+    return is_table(trained) && given.inputs == trained.inputs && given.outputs == trained.outputs;
+  }
+  constexpr int kSampledRecords = 100;
+  const auto outputs = trained.table_schema.empty() ? trained.outputs : parse_table_schema(trained.table_schema).output_names();
+  bool has_both = false;
+  int seen = 0;
+  visit_records(dataset_files(given, given.path), trained.inputs, [&](const JsonView& record) {
+    const auto is_there = [&](const std::string& column) { return find_field(record, column).has_value(); };
+    has_both = std::ranges::any_of(trained.inputs, is_there) && std::ranges::any_of(outputs, is_there);
+    return !has_both && ++seen < kSampledRecords;
+  });
+  return has_both;
+}
+
 // Reads the data as a fine-tuning run did, unless the user says how or the columns differ.
 void adopt_run_settings(const std::string& run, const DatasetConfig& trained, EvalConfig& config) {
   const DatasetConfig defaults = EvalConfig().dataset;
   DatasetConfig adopted = config.dataset;
   if (adopted.format != defaults.format || !adopted.column_map.empty() || adopted.prompt_template != defaults.prompt_template ||
       adopted.text_key != defaults.text_key || !adopted.document_start.empty() || has_task_templates(config)) {
+    return;
+  }
+  if (is_table_of(trained, adopted)) {
+    config.dataset.inputs = trained.inputs;
+    config.dataset.outputs = trained.outputs;
+    config.dataset.table_schema = trained.table_schema;
+  }
+  if (is_table(config.dataset)) {
     return;
   }
   adopted.column_map = trained.column_map;
@@ -112,7 +139,10 @@ bool has_task_templates(const EvalConfig& config) {
 // Each run gets the prompts of its own training, and other models those of the first run. Rewards subtract two models'
 // log-probs, so all read preference pairs alike.
 std::vector<EvalConfig> config_of_each_model(EvalConfig config, const std::vector<Description>& descriptions) {
-  config.task = with_detected_choices(config.dataset, config.task);
+  const auto reads_table = [&](const Description& trained) { return is_table_of(trained.dataset, config.dataset); };
+  if (has_task_templates(config) || std::ranges::none_of(descriptions, reads_table)) {
+    config.task = with_detected_choices(config.dataset, config.task);
+  }
   std::vector<std::optional<EvalConfig>> own;
   std::optional<EvalConfig> first, of_pairs;
   for (const std::string& name : config.eval.models) {

@@ -10,7 +10,9 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/data/loader/token_hash.h"
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/finetune/chat_tokens.h"
+#include "rhea/finetune/plan/table_plan.h"
 #include "rhea/finetune/stop_tokens.h"
 #include "rhea/hub/hub.h"
 #include "rhea/hub/model_files.h"
@@ -261,7 +263,11 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
     keep_base_checkpoint(provenance.pinned_base, config.job.dump_folder);
   }
   log_learning_rate(config, base);
-  warn_of_prompt_template(config.dataset);
+  if (is_table(config.dataset)) {
+    plan_table(config, folder, dataset, tokenizer);
+  } else {
+    warn_of_prompt_template(config.dataset);
+  }
   return provenance;
 }
 

@@ -192,7 +192,9 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
   if (!tuned.qat_type.empty()) {
     log_info("other programs need the quantized weights that were evaluated: rhea export {} model.gguf", folder.string());
   }
-  if (trained.has_text_prompts()) {
+  if (!config.dataset.outputs.empty()) {
+    log_info("to fill in a table: rhea predict {} dataset.path=FILE --output predicted.xlsx", folder.string());
+  } else if (trained.has_text_prompts()) {
     log_info("to apply it to a file: rhea predict {} dataset.path=FILE --output responses.jsonl", folder.string());
   } else {
     log_info("to chat with it: rhea chat {}", folder.string());

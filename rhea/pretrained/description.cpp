@@ -9,6 +9,7 @@
 #include "rhea/core/gguf.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/pretrained/gguf/tensor_types.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/pretrained/result_step.h"
@@ -33,16 +34,24 @@ constexpr auto kSharedKeys = std::to_array<std::string_view>(
 constexpr const char* kExactAnswersKey = "result.exact_answers";
 constexpr const char* kCalibrationKey = "result.calibration";
 
+// A table run has these too. Its schema holds the values of closed sets.
+constexpr auto kSharedTableKeys = std::to_array<std::string_view>({"dataset.inputs", "dataset.outputs", "result.table_schema"});
+
+bool is_table_key(const Key& key) {
+  return std::ranges::count(kSharedTableKeys, key.full_name()) > 0;
+}
+
 std::vector<Key> shared_keys(Description& description) {
   KeyTable table;
   table.section("result", "");
+  table.add("table_schema", &description.dataset.table_schema, "");
   table.add("recipe", &description.recipe, "");
   table.add("step", &description.step, "", at_least(0));
   description.dataset.declare(table);
   description.validation.declare(table);
   description.eval.declare(table);
   std::vector<Key> keys = table.keys();
-  std::erase_if(keys, [](const Key& key) { return std::ranges::count(kSharedKeys, key.full_name()) == 0; });
+  std::erase_if(keys, [](const Key& key) { return std::ranges::count(kSharedKeys, key.full_name()) == 0 && !is_table_key(key); });
   return keys;
 }
 
@@ -144,6 +153,9 @@ Description describe_run(const fs::path& model) {
   const fs::path saved = description.run / kConfigName;
   read_saved_config(description.dataset, saved);
   read_saved_config(description.validation, saved);
+  if (is_table(description.dataset)) {
+    description.dataset.table_schema = read_table_schema(description.run);
+  }
   std::string& format = description.dataset.format;
   if ((format == "preference" || format == "preference_text") && !config_sets(saved, "validation.split_by")) {
     format += "_v1";  // which reads pairs as the releases without that key did
@@ -191,6 +203,9 @@ std::string description_json(Description description, const Pretrained& source) 
     warn_of_edited_template(description.dataset.prompt_template, description.run / kConfigName);
     resolve_text_prompt(description.dataset, source);
   }
+  if (is_table(description.dataset) && description.dataset.table_schema.empty()) {
+    description.dataset.table_schema = read_table_schema(description.run);
+  }
   nlohmann::ordered_json json;
   if (description.has_exact_answers) {
     json[kExactAnswersKey] = true;
@@ -199,6 +214,9 @@ std::string description_json(Description description, const Pretrained& source) 
     json[kCalibrationKey] = nlohmann::ordered_json::parse(description.calibration);
   }
   for (const Key& key : shared_keys(description)) {
+    if (is_table_key(key) && !is_table(description.dataset)) {
+      continue;
+    }
     if (key.section != "validation" || holds_out_examples(description.validation)) {
       std::visit([&](const auto* value) { json[key.full_name()] = *value; }, key.field);
     }

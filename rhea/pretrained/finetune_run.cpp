@@ -6,6 +6,7 @@
 #include "rhea/config/run_config.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/peft/lora.h"
 #include "rhea/peft/trainable_tokens.h"
 #include "rhea/pretrained/adapter.h"
@@ -85,6 +86,9 @@ Pretrained open_unfinished_run(const fs::path& run, const fs::path& newest) {
 }  // namespace
 
 void warn_of_prompt_template(const DatasetConfig& config) {
+  if (const std::string layout = table_prompt_layout(config); !layout.empty()) {
+    log_info("in a chat, this model expects a line per input column: {:?}", layout);
+  }
   if (has_prompt_template(config)) {
     log_warning(
         "this fine-tune uses dataset.prompt_template, which rhea predict and rhea eval apply. rhea chat, rhea serve and Ollama "

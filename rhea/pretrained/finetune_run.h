@@ -11,7 +11,8 @@ struct DatasetConfig;
 struct FinetuneConfig;
 struct LoraConfig;
 
-// Warns if the data is rendered with dataset.prompt_template, which chats and Modelfiles do not use.
+// Warns if the data is rendered with dataset.prompt_template, which chats and Modelfiles do not use. For a table run, logs what
+// to type instead of a row.
 void warn_of_prompt_template(const DatasetConfig& config);
 
 // Reads the config.toml of a run or checkpoint.

@@ -10,6 +10,7 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/provenance.h"
 
@@ -52,6 +53,9 @@ std::vector<SourceFile> files_of(const DatasetConfig& dataset) {
 
 // Data that cannot be read is reported by whoever trains on it.
 bool has_reasoning_traces(const DatasetConfig& dataset, const Tokenizer& tokenizer, const std::string& thinking) {
+  if (is_table(dataset)) {
+    return false;
+  }
   const FormatOptions options{.name = dataset.format == "auto" ? "chat" : dataset.format,
                               .train_on = TrainOn::kAll,
                               .column_map = dataset.column_map,
@@ -73,7 +77,7 @@ bool was_trained_on_chats(const DatasetConfig& dataset) {
     return false;
   }
   try {
-    return detect_format(files_of(dataset), dataset.column_map).name == "chat";
+    return is_table(dataset) || detect_format(files_of(dataset), dataset.column_map).name == "chat";
   } catch (const Error&) {
     return true;
   }

@@ -3,13 +3,20 @@
 #include "rhea/config/schema_help.h"
 #include "rhea/core/error.h"
 
+#include <algorithm>
+#include <array>
+
 namespace rhea {
 
 void PredictConfig::declare(KeyTable& keys) {
   keys.section("predict", "Applying a model to a file");
   keys.add("model", &model, "required: a run, an adapter, a Hugging Face folder, a GGUF file or a hub name");
-  keys.add("output", &output, "required: a new .jsonl or .csv file, which gets the rows with their responses");
-  keys.add("column", &column, "the name of the response column");
+  keys.add("output", &output, "required: a new .xlsx, .tsv, .jsonl or .csv file, which gets the rows with their responses");
+  keys.add("column", &column, "the name of the response column; by default, a table run has its output columns instead");
+  keys.add("confidence", &confidence,
+           "add each response's probability of being right, and mark rows that are cut off; auto: for a table run",
+           one_of({"auto", "true", "false"}));
+  keys.add("per_file", &per_file, "a whole text file is one prompt, with its name in the column file; false: each line is one");
   keys.add("schema", &schema, std::string(kSchemaHelp));
   keys.add("system", &system, "the system prompt of rows without one; empty: that of the model's fine-tuning or chat template");
   keys.add("max_new_tokens", &max_new_tokens, "generate at most this many tokens per row", at_least(1));
@@ -26,6 +33,7 @@ void PredictConfig::declare(KeyTable& keys) {
   keys.add("path", &paths, "required: files, folders or patterns of any format that finetune reads; a line of text is a prompt");
   keys.add("subset", &subset, "the subset of a Hugging Face dataset, or the sheet of an .xlsx file; empty: the default");
   keys.add("split", &split, "the split of a Hugging Face dataset, such as test; empty: train, if the dataset has splits");
+  keys.add("inputs", &inputs, "the columns that make the prompt, as in subject,body; empty: those of the model's fine-tuning");
   keys.add("column_map", &column_map,
            "FIELD=COLUMN pairs, as in prompt=text; empty: those of the model's fine-tuning if the rows have them, else detected");
 }
@@ -37,8 +45,12 @@ void check(const PredictConfig& config) {
   if (config.paths.empty()) {
     fail_usage("dataset.path is not set: name the rows to answer (dataset.path=questions.csv)");
   }
-  if (!config.output.ends_with(".jsonl") && !config.output.ends_with(".csv")) {
-    fail_usage("name a new .jsonl or .csv file for the responses, as in --output answers.jsonl (predict.output)");
+  if (!config.inputs.empty() && !config.column_map.empty()) {
+    fail_usage("dataset.inputs and dataset.column_map both choose the prompt: give only one of them");
+  }
+  const auto is_extension = [&config](const char* extension) { return config.output.ends_with(extension); };
+  if (std::ranges::none_of(std::array{".xlsx", ".tsv", ".jsonl", ".csv"}, is_extension)) {
+    fail_usage("name a new .xlsx, .tsv, .jsonl or .csv file for the responses, as in --output answers.jsonl (predict.output)");
   }
   if (config.column.empty()) {
     fail_usage("predict.column is empty: name the response column");

@@ -27,11 +27,16 @@ struct PredictConfig {
   std::string subset;
   std::string split;
   std::vector<std::string> column_map;
+  std::vector<std::string> inputs = {};
+
+  // [predict]
+  std::string confidence = "auto";
+  bool per_file = false;
 
   void declare(KeyTable& keys);
 };
 
-// Throws UsageError if the model, the input or the output is missing, or the output is neither JSONL nor CSV.
+// Throws UsageError if the model, the input or the output is missing, or the output is not JSONL, CSV, TSV or .xlsx.
 void check(const PredictConfig& config);
 
 }  // namespace rhea

@@ -18,6 +18,5 @@ std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisio
                                      bool names_stray_files = true);
 std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, ReaderVersion version);
 std::unique_ptr<RecordReader> open_arrow_records(const SourceFile& file, const std::string& column, ReaderVersion version);
-std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet, ReaderVersion version);
 
 }  // namespace rhea

@@ -73,6 +73,14 @@ class CsvSample {
     return most;
   }
 
+  [[nodiscard]] std::ptrdiff_t named_columns(std::span<const std::string> names) const {
+    std::ptrdiff_t most = 0;
+    for (const CsvCells& row : rows_) {
+      most = std::max(most, count_named_columns(row, names));
+    }
+    return most;
+  }
+
   CsvDialect dialect() const {
     const auto header = std::ranges::find_if(rows_, [](const CsvCells& row) { return row.size() > 1; });
     const auto is_spaced = [](const std::string& cell) { return cell.starts_with(' '); };
@@ -103,7 +111,7 @@ const CsvSample& best_sample(const std::vector<CsvSample>& samples) {
 }
 
 // Chooses among comma, semicolon, tab and pipe. `expected`, which the extension implies, wins whenever it fits.
-CsvDialect detect_csv_dialect(std::string_view beginning, char expected) {
+CsvDialect detect_csv_dialect(std::string_view beginning, char expected, std::span<const std::string> names) {
   constexpr std::string_view kDeclaration = "sep=";
   const std::string_view first_line = beginning.substr(0, beginning.find_first_of("\r\n"));
   if (const auto declared = trimmed(first_line, "\"");
@@ -114,7 +122,13 @@ CsvDialect detect_csv_dialect(std::string_view beginning, char expected) {
   for (const char separator : {expected, ';', '\t', '|', ','}) {
     samples.emplace_back(beginning, separator);
   }
-  return best_sample(samples).dialect();
+  const CsvSample* best = &best_sample(samples);
+  for (const CsvSample& sample : samples) {
+    if (sample.named_columns(names) > best->named_columns(names)) {
+      best = &sample;
+    }
+  }
+  return best->dialect();
 }
 
 // Tells whether a quoted field has exactly the tabs of one table row per line break. It does if a quote at the start of a cell
@@ -133,12 +147,13 @@ bool swallows_tsv_rows(std::string_view field, std::size_t columns) {
 
 class CsvReader : public TableRows {
  public:
-  CsvReader(std::string path, InputBuffer input, char separator, std::size_t largest_row)
+  CsvReader(std::string path, InputBuffer input, char separator, const TableOptions& options, std::size_t largest_row)
       : path_(std::move(path)),
         input_(std::move(input)),
-        dialect_(detect_csv_dialect(input_.refill() ? input_.rest() : "", separator)),
-        largest_row_(largest_row) {
-    input_.use(dialect_.preamble_bytes);
+        dialect_(detect_csv_dialect(input_.refill() ? input_.rest() : "", separator, options.names)),
+        largest_row_(largest_row),
+        keeps_text_(options.on_row != nullptr) {
+    consume(dialect_.preamble_bytes);
   }
 
   bool next(TableRow& row) override {
@@ -146,6 +161,8 @@ class CsvReader : public TableRows {
       return false;
     }
     row.place = place();
+    row.text = std::exchange(text_, {});
+    row.separator = dialect_.separator;
     row.cells.resize(ends_.size());
     for (std::size_t i = 0; i < ends_.size(); ++i) {
       row.cells[i] = field(i);
@@ -159,6 +176,13 @@ class CsvReader : public TableRows {
   }
 
  private:
+  void consume(std::size_t bytes) {
+    if (keeps_text_) {
+      text_ += input_.rest().substr(0, bytes);
+    }
+    input_.use(bytes);
+  }
+
   void check_merged_rows(const TableRow& row) {
     const auto is_merged = [&](const std::string& cell) { return swallows_tsv_rows(cell, row.cells.size()); };
     if (dialect_.separator == '\t' && merged_rows_.empty() && std::ranges::any_of(row.cells, is_merged)) {
@@ -194,13 +218,13 @@ class CsvReader : public TableRows {
       if (input_.rest().front() != dialect_.separator) {
         fail("{}: field {} has text after its closing quote; write a quote inside a field as \"\"", place(), ends_.size());
       }
-      input_.use(1);
+      consume(1);
     }
   }
 
   void skip_spaces() {
     while (dialect_.separator != ' ' && input_.refill() && input_.rest().front() == ' ') {
-      input_.use(1);
+      consume(1);
     }
   }
 
@@ -209,7 +233,7 @@ class CsvReader : public TableRows {
       skip_spaces();
     }
     if (input_.refill() && input_.rest().front() == '"') {
-      input_.use(1);
+      consume(1);
       read_quoted();
       skip_spaces();
     } else {
@@ -224,13 +248,13 @@ class CsvReader : public TableRows {
     const std::uint64_t opened = line_;
     const std::size_t begin = row_.size();
     while (read_until([](char c) { return c == '"'; }, opened, ": is the closing quote of the field that begins here missing?")) {
-      input_.use(1);
+      consume(1);
       if (!input_.refill() || input_.rest().front() != '"') {
         count_lines(std::string_view(row_).substr(begin));
         return;
       }
       row_ += '"';
-      input_.use(1);
+      consume(1);
     }
     fail("{}:{}: a quoted field begins here, but its closing quote is missing", path_, opened);
   }
@@ -241,7 +265,7 @@ class CsvReader : public TableRows {
       const std::string_view rest = input_.rest();
       const auto size = static_cast<std::size_t>(std::find_if(rest.begin(), rest.end(), is_end) - rest.begin());
       row_ += rest.substr(0, size);
-      input_.use(size);
+      consume(size);
       if (row_.size() > largest_row_) {
         fail("{}:{}: the row is longer than {} bytes{}", path_, line, largest_row_, advice);
       }
@@ -279,9 +303,9 @@ class CsvReader : public TableRows {
     if (c != '\n' && c != '\r') {
       return false;
     }
-    input_.use(1);
+    consume(1);
     if (c == '\r' && input_.refill() && input_.rest().front() == '\n') {
-      input_.use(1);
+      consume(1);
     }
     ++line_;
     return true;
@@ -296,6 +320,8 @@ class CsvReader : public TableRows {
   InputBuffer input_;
   CsvDialect dialect_;
   std::size_t largest_row_;
+  bool keeps_text_;
+  std::string text_;                    // of the current row, as in the file
   std::string row_;                     // the fields of the current row, joined
   std::vector<std::size_t> ends_;       // of the fields in row_
   std::uint64_t line_ = 1, first_ = 1;  // of the input, of the row
@@ -305,9 +331,14 @@ class CsvReader : public TableRows {
 }  // namespace
 
 std::unique_ptr<RecordReader> open_csv(std::string path, InputBuffer input, char separator, std::size_t largest_row) {
+  return open_csv(std::move(path), std::move(input), separator, TableOptions(), largest_row);
+}
+
+std::unique_ptr<RecordReader> open_csv(std::string path, InputBuffer input, char separator, const TableOptions& options,
+                                       std::size_t largest_row) {
   const std::string name = path;
-  auto rows = std::make_unique<CsvReader>(std::move(path), std::move(input), separator, largest_row);
-  return with_windows_1252_fallback(open_table(name, std::move(rows)));
+  auto rows = std::make_unique<CsvReader>(std::move(path), std::move(input), separator, options, largest_row);
+  return with_windows_1252_fallback(open_table(name, std::move(rows), options));
 }
 
 }  // namespace rhea

@@ -4,13 +4,15 @@
 #include "rhea/data/files/byte_stream.h"
 #include "rhea/data/readers/document_reader.h"
 #include "rhea/data/readers/record_reader.h"
+#include "rhea/data/readers/tables/table_reader.h"
 
 #include <functional>
 
 namespace rhea {
 
 // Reads JSON, CSV or TSV from the file's bytes as they are stored.
-std::unique_ptr<RecordReader> open_stored_records(const SourceFile& file, std::unique_ptr<ByteStream> stored);
+std::unique_ptr<RecordReader> open_stored_records(const SourceFile& file, std::unique_ptr<ByteStream> stored,
+                                                  const TableOptions& options = {});
 
 struct ParquetInput {
   std::uint64_t size = 0;

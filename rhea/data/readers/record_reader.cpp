@@ -11,23 +11,29 @@ std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::st
 }
 
 std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, ReaderVersion version) {
+  return open_records(file, column, version, TableOptions());
+}
+
+std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, ReaderVersion version,
+                                           const TableOptions& options) {
   if (file.kind == SourceKind::kParquet || file.kind == SourceKind::kArrow) {
     return open_arrow_records(file, column, version);
   }
   if (file.kind == SourceKind::kXlsx) {
-    return open_xlsx(file.path.string(), file.sheet, version);
+    return open_xlsx(file.path.string(), file.sheet, version, options);
   }
-  return open_stored_records(file, open_plain_stream(file.path));
+  return open_stored_records(file, open_plain_stream(file.path), options);
 }
 
-std::unique_ptr<RecordReader> open_stored_records(const SourceFile& file, std::unique_ptr<ByteStream> stored) {
+std::unique_ptr<RecordReader> open_stored_records(const SourceFile& file, std::unique_ptr<ByteStream> stored,
+                                                  const TableOptions& options) {
   if (is_compressed_suffix(file.path.extension().string())) {
     stored = decompress_stream(file.path, std::move(stored));
   }
   InputBuffer input(convert_stream_to_utf8(file.path, std::move(stored)));
   input.skip_byte_order_mark();
   if (file.kind == SourceKind::kCsv || file.kind == SourceKind::kTsv) {
-    return open_csv(file.path.string(), std::move(input), file.kind == SourceKind::kCsv ? ',' : '\t');
+    return open_csv(file.path.string(), std::move(input), file.kind == SourceKind::kCsv ? ',' : '\t', options);
   }
   auto records = with_windows_1252_fallback(open_json(file.path.string(), std::move(input), /*may_be_array=*/true));
   return with_json_variants(std::move(records), /*may_be_wrapped=*/file.kind == SourceKind::kJson);

@@ -8,6 +8,7 @@
 #include "rhea/data/readers/record_input.h"
 #include "rhea/data/readers/stored_records.h"
 #include "rhea/data/sample_formats/column_advice.h"
+#include "rhea/data/sample_formats/sample_format.h"
 
 #include <algorithm>
 #include <set>
@@ -187,7 +188,9 @@ class TextFieldReader : public DocumentReader {
 }  // namespace
 
 std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, ReaderVersion version) {
-  return open_text_field(file, options, version, [&](const std::string& column) { return open_records(file, column, version); });
+  const TableOptions table{.names = options.format ? options.format->named_columns() : std::vector<std::string>()};
+  return open_text_field(file, options, version,
+                         [&](const std::string& column) { return open_records(file, column, version, table); });
 }
 
 std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, ReaderVersion version,

@@ -16,6 +16,7 @@ class ChatFormat : public SampleFormat {
   ChatFormat(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version)
       : SampleFormat(fmt::format("{}, columns {}, {}", options.name == "prompt" ? "prompts and references" : "chat",
                                  fmt::join(options.column_map, " "), renderer.describe())),
+        columns_(mapped_columns(options.column_map)),
         reader_(options.column_map, /*reads_prompts=*/options.name == "prompt", version),
         renderer_(std::move(renderer)) {}
 
@@ -47,7 +48,10 @@ class ChatFormat : public SampleFormat {
     hashes = hash_messages(reader_.read(row).messages);
   }
 
+  [[nodiscard]] std::vector<std::string> named_columns() const override { return columns_; }
+
  private:
+  std::vector<std::string> columns_;
   ChatRecordReader reader_;
   ChatRenderer renderer_;
 };

@@ -72,7 +72,7 @@ bool is_single_message(const JsonView& record) {
   });
 }
 
-std::string pair_advice(std::vector<std::string_view> columns, const ColumnMap& map) {
+std::string pair_advice(std::vector<std::string_view> columns, const ColumnMap& map, bool as_table) {
   const auto is_sentence = [](std::string_view name) { return name.ends_with('?') || name.ends_with('.'); };
   const char* header_hint =
       std::ranges::any_of(columns, is_sentence) ? ". If these names are data, add a header row: question,answer" : "";
@@ -81,9 +81,34 @@ std::string pair_advice(std::vector<std::string_view> columns, const ColumnMap& 
   const std::string_view response = *std::ranges::max_element(columns, {}, response_score);
   const bool is_guess =
       response_score(prompt) == response_score(response) || (columns.size() > 1 && response_score(response) <= 0);
+  const std::string settings =
+      as_table
+          ? columns_setting("dataset.inputs", std::array{prompt}) + " " + columns_setting("dataset.outputs", std::array{response})
+          : map.setting_with({{"prompt", std::string(prompt)}, {"response", std::string(response)}});
   return fmt::format("{}. To train the model to respond to {:?} with {:?}{}, add {}", header_hint, prompt, response,
-                     is_guess ? " (guessed from the column order: swap them if needed)" : "",
-                     map.setting_with({{"prompt", std::string(prompt)}, {"response", std::string(response)}}));
+                     is_guess ? " (guessed from the column order: swap them if needed)" : "", settings);
+}
+
+// A table has its inputs on the left. Its outputs begin at the first name of a target, or else after its last text.
+std::string table_advice(const JsonView& record, const std::vector<std::string_view>& columns) {
+  const auto is_text = [&](std::string_view name) {
+    return response_score(name) <= 0 && (response_score(name) < 0 || std::ranges::count(field_text(record, name), ' ') > 1);
+  };
+  const auto is_target = [](std::string_view name) { return response_score(name) > 0; };
+  auto first_output = std::ranges::find_if(columns, is_target);
+  const auto after_texts = std::find_if(std::make_reverse_iterator(first_output), columns.rend(), is_text).base();
+  if (first_output == columns.end()) {
+    first_output = after_texts == columns.begin() || after_texts == columns.end() ? columns.end() - 1 : after_texts;
+  }
+  std::vector<std::string_view> inputs(columns.begin(), first_output);
+  std::vector<std::string_view> outputs = {*first_output};
+  for (const std::string_view name : std::span(first_output + 1, columns.end())) {
+    std::vector<std::string_view>& side = is_text(name) || first_output == columns.begin() ? inputs : outputs;
+    side.push_back(name);
+  }
+  return fmt::format(". To train the model to respond to {:?} with {:?} (a guess: move or drop columns as needed), add {} {}",
+                     fmt::join(inputs, ", "), fmt::join(outputs, ", "), columns_setting("dataset.inputs", inputs),
+                     columns_setting("dataset.outputs", outputs));
 }
 
 // Returns the path of the text in a nested response: "answers.text" for SQuAD. Empty if there is none.
@@ -247,7 +272,10 @@ std::string column_map_advice(const JsonView& record, const ColumnMap& columns, 
     return ". Name them with dataset.column_map=prompt=COLUMN,response=COLUMN";
   }
   const std::string as_text = offers_text ? plain_text_advice(record, cells.front()) : "";
-  return as_text + (cells.size() == 1 ? "" : pair_advice(cells, columns));
+  if (offers_text && cells.size() > 2) {
+    return as_text + table_advice(record, cells);
+  }
+  return as_text + (cells.size() == 1 ? "" : pair_advice(cells, columns, /*as_table=*/offers_text));
 }
 
 }  // namespace rhea

@@ -9,7 +9,7 @@
 namespace rhea {
 
 // Returns sentences to append to an error, beginning with ". ". Where possible they end with a dataset.column_map, quoted for the
-// shell. `offers_text`: the record may also be read as plain text.
+// shell. `offers_text`: the record may also be read as plain text or as a table, for which dataset.inputs is proposed.
 std::string column_map_advice(const JsonView& record, const ColumnMap& columns, bool offers_text);
 
 // Returns the same for a record without a chosen and a rejected response, or nothing if no names suggest them.

@@ -14,11 +14,15 @@
 namespace rhea {
 namespace {
 
-std::string map_entry(std::string_view name, std::string_view column) {
-  if (column.find(',') == std::string_view::npos) {
-    return fmt::format("{}={}", name, column);
+std::string quoted_list_entry(std::string_view text) {
+  if (text.find(',') == std::string_view::npos) {
+    return std::string(text);
   }
-  return fmt::format("{0}{1}={2}{0}", column.find('"') == std::string_view::npos ? '"' : '\'', name, column);
+  return fmt::format("{0}{1}{0}", text.find('"') == std::string_view::npos ? '"' : '\'', text);
+}
+
+std::string map_entry(std::string_view name, std::string_view column) {
+  return quoted_list_entry(fmt::format("{}={}", name, column));
 }
 
 }  // namespace
@@ -32,6 +36,20 @@ std::string shell_setting(std::string_view key, std::string_view value) {
   return fmt::format("{0}{1}={2}{0}", std::ranges::all_of(value, is_safe) ? "" : "'", key, escaped);
 }
 
+std::vector<std::string> mapped_columns(const std::vector<std::string>& column_map) {
+  std::vector<std::string> columns = column_map;
+  for (std::string& entry : columns) {
+    entry.erase(0, entry.find('=') + 1);
+  }
+  return columns;
+}
+
+std::string columns_setting(std::string_view key, std::span<const std::string_view> columns) {
+  std::vector<std::string> entries;
+  std::ranges::transform(columns, std::back_inserter(entries), quoted_list_entry);
+  return shell_setting(key, fmt::to_string(fmt::join(entries, ",")));
+}
+
 ColumnMap::ColumnMap(const std::vector<std::string>& entries, std::span<const std::string> known)
     : known_(known.begin(), known.end()) {
   for (const std::string& entry : entries) {
@@ -41,7 +59,8 @@ ColumnMap::ColumnMap(const std::vector<std::string>& entries, std::span<const st
     }
     const std::string name = entry.substr(0, equals);
     if (column_of(name) != name) {
-      fail_usage("dataset.column_map: \"{}\" appears twice", name);
+      fail_usage("dataset.column_map: \"{}\" appears twice. For several columns, use dataset.inputs and dataset.outputs instead",
+                 name);
     }
     entries_.emplace_back(name, entry.substr(equals + 1));
   }

@@ -39,6 +39,12 @@ class ColumnMap {
   std::vector<std::string> known_;
 };
 
+// Returns the column of each entry.
+std::vector<std::string> mapped_columns(const std::vector<std::string>& column_map);
+
+// Returns "key=a,b" for a list of columns, quoted for the shell.
+std::string columns_setting(std::string_view key, std::span<const std::string_view> columns);
+
 // Returns "key=value", quoted for the shell if it needs that.
 std::string shell_setting(std::string_view key, std::string_view value);
 

@@ -8,6 +8,7 @@
 #include "rhea/data/readers/kept_columns.h"
 #include "rhea/data/readers/record_reader.h"
 #include "rhea/data/readers/stored_records.h"
+#include "rhea/data/readers/tables/table_reader.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/pair_record.h"
@@ -74,11 +75,11 @@ std::function<ChatRecord(const JsonView&)> chat_reader(const std::vector<std::st
   };
 }
 
-void visit_each_record(std::span<const SourceFile> files, ReaderVersion version, bool as_stored,
-                       const std::function<bool(const JsonView&)>& visit) {
+void visit_each_record(std::span<const SourceFile> files, const std::vector<std::string>& columns, ReaderVersion version,
+                       bool as_stored, const std::function<bool(const JsonView&)>& visit) {
   JsonParser parser;
   for (const SourceFile& file : files) {
-    const auto records = is_records(file.kind) ? open_records(file, "", version) : nullptr;
+    const auto records = is_records(file.kind) ? open_records(file, "", version, {.names = columns}) : nullptr;
     for (std::string json; records != nullptr && records->next(json);) {
       if (as_stored) {
         json = stored_record(*records, json);
@@ -95,11 +96,16 @@ void visit_each_record(std::span<const SourceFile> files, ReaderVersion version,
 }  // namespace
 
 void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
-  visit_each_record(files, ReaderVersion::kCurrent, /*as_stored=*/false, visit);
+  visit_each_record(files, {}, ReaderVersion::kCurrent, /*as_stored=*/false, visit);
+}
+
+void visit_records(std::span<const SourceFile> files, const std::vector<std::string>& columns,
+                   const std::function<bool(const JsonView&)>& visit) {
+  visit_each_record(files, columns, ReaderVersion::kCurrent, /*as_stored=*/false, visit);
 }
 
 void visit_stored_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
-  visit_each_record(files, ReaderVersion::kCurrent, /*as_stored=*/true, visit);
+  visit_each_record(files, {}, ReaderVersion::kCurrent, /*as_stored=*/true, visit);
 }
 
 DetectedFormat detect_format(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
@@ -109,7 +115,7 @@ DetectedFormat detect_format(std::span<const SourceFile> files, const std::vecto
   }
   const ChatRecordReader reader(column_map, /*reads_prompts=*/false, version);
   DetectedFormat detected{"text", "plain text"};
-  visit_each_record(files, version, /*as_stored=*/false, [&](const JsonView& record) {
+  visit_each_record(files, mapped_columns(column_map), version, /*as_stored=*/false, [&](const JsonView& record) {
     if (!column_map.empty() || !is_plain_text_record(record, files.front().weight_column)) {
       detected = {"chat", describe_schema(reader.require_schema(record)) + ", rendered with the chat template"};
     } else if (record.names().size() > 1) {
@@ -130,7 +136,7 @@ bool holds_text(std::span<const SourceFile> files, const std::vector<std::string
   }
   const ColumnMap columns(column_map);
   bool is_text = prefers_text;
-  visit_records(files, [&](const JsonView& record) {
+  visit_records(files, mapped_columns(column_map), [&](const JsonView& record) {
     const auto is_there = [&](const auto& entry) { return find_field(record, entry.second).has_value(); };
     const bool is_mapped = !column_map.empty() && std::ranges::all_of(columns.entries(), is_there);
     is_text = find_field(record, text_field) && !is_mapped &&
@@ -145,7 +151,7 @@ std::vector<AnswerList> read_answer_lists(std::span<const SourceFile> files, con
   const ChatRecordReader reader(column_map, /*reads_prompts=*/false, version);
   std::vector<AnswerList> lists;
   std::int64_t number = -1;
-  visit_each_record(files, version, /*as_stored=*/false, [&](const JsonView& record) {
+  visit_each_record(files, mapped_columns(column_map), version, /*as_stored=*/false, [&](const JsonView& record) {
     ++number;
     const auto schema = reader.find_schema(record);
     if (!schema || schema->response.empty()) {
@@ -191,7 +197,7 @@ bool begins_with_reasoning(std::span<const SourceFile> files, const SampleFormat
   bool found = false;
   for (std::size_t i = 0; i < std::min(files.size(), kFiles) && !found; ++i) {
     int seen = 0;
-    visit_records(files.subspan(i, 1), [&](const JsonView& record) {
+    visit_records(files.subspan(i, 1), format.named_columns(), [&](const JsonView& record) {
       found = renders_reasoning(format, record);
       return !found && ++seen < kRecordsPerFile;
     });
@@ -202,7 +208,7 @@ bool begins_with_reasoning(std::span<const SourceFile> files, const SampleFormat
 bool has_preference_fields(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
   const ColumnMap columns(column_map);
   bool has_both = false;
-  visit_records(files, [&](const JsonView& record) {
+  visit_records(files, mapped_columns(column_map), [&](const JsonView& record) {
     has_both = record.is_object() && find_pair_fields(record, columns);
     return false;
   });
@@ -217,7 +223,7 @@ std::optional<std::string> find_common_text(std::span<const SourceFile> files, c
                                             std::string_view format, const TextOfChat& text_of, ReaderVersion version) {
   const auto read = chat_reader(column_map, format, version);
   std::optional<std::string> common;
-  visit_each_record(files, version, /*as_stored=*/false, [&](const JsonView& record) {
+  visit_each_record(files, mapped_columns(column_map), version, /*as_stored=*/false, [&](const JsonView& record) {
     const ChatRecord chat = read(record);
     if (chat.messages.empty()) {
       return true;

@@ -21,7 +21,7 @@ bool has_chat_schema(const ChatRecordReader& reader, const JsonView& record) {
 bool begins_with_chat(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
   const ChatRecordReader reader(column_map);
   bool is_chat = true;
-  visit_records(files, [&](const JsonView& record) {
+  visit_records(files, mapped_columns(column_map), [&](const JsonView& record) {
     is_chat = has_chat_schema(reader, record);
     return false;
   });
@@ -29,7 +29,7 @@ bool begins_with_chat(std::span<const SourceFile> files, const std::vector<std::
 }
 
 void reject_other_columns(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
-  visit_records(files, [&](const JsonView& record) -> bool {
+  visit_records(files, mapped_columns(column_map), [&](const JsonView& record) -> bool {
     if (column_map.empty()) {
       fail_usage("{}: unlike the other chats, this path has the unknown fields {}{}", record.file(), list_fields(record),
                  column_map_advice(record, ColumnMap(column_map), /*offers_text=*/false));
@@ -48,7 +48,7 @@ void reject_chats_among_texts(std::span<const SourceFile> files, const std::vect
   std::string chat;  // the place of the first one
   std::string text;
   std::int64_t records = 0;
-  visit_records(files, [&](const JsonView& record) {
+  visit_records(files, mapped_columns(column_map), [&](const JsonView& record) {
     const bool has_text = find_field(record, text_field).has_value();
     if (std::string& first = has_text ? text : chat; first.empty() && has_text != has_chat_schema(reader, record)) {
       first = record.file();

@@ -3,6 +3,7 @@
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/core/error.h"
 #include "rhea/data/sample_formats/values/versioned_formats.h"
+#include "rhea/data/table/table_example.h"
 
 namespace rhea {
 
@@ -20,6 +21,9 @@ std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& opt
   ChatRenderer renderer({options.train_on, options.chat_template, options.chat_date, options.name == "prompt", options.thinking,
                          options.system_prompt, options.chat_template_kwargs, options.tools},
                         tokenizer, tokenizer_path);
+  if (options.name == "table") {
+    return build_table_format(parse_table_schema(options.prompt_template), std::move(renderer));
+  }
   if (options.name == "chat" || options.name == "prompt") {
     return build_chat_format(options, std::move(renderer), version);
   }

@@ -2,6 +2,7 @@
 //
 //   instruct    one sample a row: a prompt that a template makes of the row's fields, and the field "output"
 //   chat        one sample a row: the conversation that chat_record.h reads, rendered by the tokenizer's chat template
+//   table       as chat, from the columns of the table_schema.json whose text is the prompt_template
 //   prompt      as chat, but a row may lack the last response, which is then empty
 //   preference  two samples a row: the chats that end with the fields "chosen" and "rejected", in this order
 //   preference_text  the same as plain text: the field "prompt" followed by each of the two
@@ -37,6 +38,8 @@ class SampleFormat {
   virtual void add_speakers(const JsonView& /*row*/, std::set<std::string>& /*speakers*/) const {}
   // Identifies a row that has samples, for validation.split_by=prompt_hash. By default, its samples are split like plain text.
   virtual void hash_prompt(const JsonView& /*row*/, PromptHashes& /*hashes*/) const {}
+  // Returns the columns that the user has named, by which a table's header is told from its title.
+  [[nodiscard]] virtual std::vector<std::string> named_columns() const { return {}; }
   const std::string& description() const { return description_; }
 
  private:

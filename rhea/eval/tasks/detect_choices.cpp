@@ -235,7 +235,7 @@ TaskConfig with_detected_choices(const DatasetConfig& dataset, TaskConfig task) 
   if (!task.text.empty() || (!task.prompt.empty() && !task.answer.empty())) {
     return task;
   }
-  if (dataset.format == "auto" && !maps_a_chat(dataset)) {
+  if (dataset.format == "auto" && dataset.inputs.empty() && !maps_a_chat(dataset)) {
     if (const auto layout = detect_choice_layout(dataset, task)) {
       complete_task(*layout, task);
       return task;

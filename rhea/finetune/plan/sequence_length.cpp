@@ -3,6 +3,7 @@
 #include "rhea/config/recipes/dpo_config.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/distributed/choose_device.h"
 #include "rhea/distributed/launched_ranks.h"
@@ -21,10 +22,11 @@ constexpr std::int64_t kSeqLenStep = 256;
 constexpr std::int64_t kLongestDefaultSeqLen = 8192;
 
 // Returns the 99th percentile over the first records. A longer sequence means fewer steps, so an outlier must not decide.
-std::int64_t usual_maximum(std::span<const SourceFile> files, const std::function<std::int64_t(const JsonView&)>& measure) {
+std::int64_t usual_maximum(const DatasetConfig& dataset, const std::function<std::int64_t(const JsonView&)>& measure) {
   constexpr std::size_t kMeasuredRecords = 1000;
   std::vector<std::int64_t> sizes = {0};
-  visit_records(files, [&](const JsonView& record) {
+  const std::vector<std::string> columns = dataset.inputs.empty() ? mapped_columns(dataset.column_map) : dataset.inputs;
+  visit_records(dataset_files(dataset, dataset.path), columns, [&](const JsonView& record) {
     sizes.push_back(measure(record));
     return sizes.size() <= kMeasuredRecords;
   });
@@ -38,8 +40,7 @@ std::int64_t tokens_of_long_examples(const FinetuneConfig& config) {
   if (dataset.format == "text") {
     return 0;
   }
-  const std::vector<SourceFile> files = dataset_files(dataset, dataset.path);
-  const std::int64_t bytes = usual_maximum(files, [](const JsonView& record) { return std::ssize(record.to_json()); });
+  const std::int64_t bytes = usual_maximum(dataset, [](const JsonView& record) { return std::ssize(record.to_json()); });
   const std::int64_t copies = dataset.format.starts_with("preference") ? 2 : 1;  // of the prompt
   if (copies * (bytes + std::ssize(dataset.system_prompt) + std::ssize(dataset.tools)) < config.training.seq_len) {
     return 0;
@@ -47,7 +48,7 @@ std::int64_t tokens_of_long_examples(const FinetuneConfig& config) {
   const auto tokenizer =
       build_tokenizer(config.tokenizer, open_model_header(config.model.path, /*needs_tokenizer=*/true).tokenizer);
   const auto format = build_format(dataset, *tokenizer);
-  return usual_maximum(files, [&](const JsonView& record) -> std::int64_t {
+  return usual_maximum(dataset, [&](const JsonView& record) -> std::int64_t {
     std::vector<Sample> samples;
     format->add_samples(record, samples);
     std::int64_t tokens = 0;

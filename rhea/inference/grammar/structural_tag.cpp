@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/json_string.h"
+#include "rhea/core/json_view.h"
 #include "rhea/inference/grammar/json_schema.h"
 #include "rhea/inference/module/property_rules.h"
 
@@ -183,6 +184,24 @@ Format text_or_calls(const ResponseShape& shape) {
   return either({sequence({not_json, text_without_calls()}), tool_calls(shape)});
 }
 
+// A schema {"x-unquoted": true, "enum": [...]} stands for one of these strings as plain text.
+Format content_of_schema(const std::string& json_schema) {
+  if (!json_schema.starts_with(R"({"x-unquoted": true,)")) {
+    return json_value(enforceable_schema(json_schema));
+  }
+  if (json_schema.size() > kMaxSchemaBytes) {
+    fail_usage("the schema is larger than {} bytes", kMaxSchemaBytes);
+  }
+  const std::string name = "schema";
+  std::string text = json_schema;
+  JsonParser parser;
+  std::vector<Format> choices;
+  for (const JsonView& value : parser.parse(name, text)["enum"].items()) {
+    choices.push_back(literal(std::string(value.string())));
+  }
+  return either(choices);
+}
+
 Format answer(const ResponseShape& shape) {
   if (shape.must_call) {
     return tool_calls(shape);
@@ -190,7 +209,7 @@ Format answer(const ResponseShape& shape) {
   if (shape.json_schema.empty()) {
     return text_or_calls(shape);
   }
-  const Format content = json_value(enforceable_schema(shape.json_schema));
+  const Format content = content_of_schema(shape.json_schema);
   return shape.tools.empty() ? content : either({content, tool_calls(shape)});
 }
 

@@ -1,5 +1,6 @@
 #include "rhea/train/builders/dataset.h"
 
+#include "rhea/chat/messages.h"
 #include "rhea/chat/prompt_settings.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
@@ -10,6 +11,7 @@
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/sample_formats/values/versioned_formats.h"
 #include "rhea/data/streaming/file_stream.h"
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/data/token_files/mixed_corpus.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/pretrained/recorded_prompt.h"
@@ -40,6 +42,10 @@ FormatOptions format_options(const DatasetConfig& dataset, const Tokenizer& toke
   options.system_prompt = dataset.system_prompt;
   options.chat_template_kwargs = dataset.chat_template_kwargs;
   options.tools = dataset.tools;
+  if (is_table(dataset)) {
+    options.name = "table";
+    options.prompt_template = table_schema_json(table_schema_of(dataset));
+  }
   return options;
 }
 
@@ -78,7 +84,7 @@ Corpora open_or_explain(const DatasetConfig& dataset,
   } catch (const Stopped&) {
     throw;
   } catch (const Error&) {
-    if (dataset.format == "chat" || dataset.format == "text") {
+    if ((dataset.format == "chat" && !is_table(dataset)) || dataset.format == "text") {
       reject_chats_among_texts(dataset_files(dataset, dataset.path), dataset.column_map, dataset.text_key);
     } else if (dataset.format == "auto") {  // a mixture, whose paths may differ
       for (const std::string& path : dataset.path) {
@@ -149,6 +155,10 @@ std::optional<std::string> common_to_chats(const DatasetConfig& config, const Te
   if (!uses_chat_template(chats)) {
     return std::nullopt;
   }
+  if (is_table(chats)) {  // whose rows have no system prompt and no tools of their own
+    const std::string text = text_of({.messages = {make_message("user", "")}});
+    return text.empty() ? std::nullopt : std::optional(text);
+  }
   auto common =
       find_common_text(dataset_files(config, chats.path), chats.column_map, chats.format, text_of, reader_version(config));
   if (!layout.unmapped.empty() &&
@@ -214,7 +224,7 @@ bool uses_chat_template(const DatasetConfig& config) {
 }
 
 bool has_preference_pairs(const DatasetConfig& config) {
-  return has_preference_fields(dataset_files(config, config.path), config.column_map);
+  return !is_table(config) && has_preference_fields(dataset_files(config, config.path), config.column_map);
 }
 
 std::optional<std::string> common_system_prompt(const DatasetConfig& config) {

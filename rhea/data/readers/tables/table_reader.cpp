@@ -59,6 +59,22 @@ bool groups_columns(const TableRow& titles, const TableRow& below) {
   return filled_cells(titles) + 1 < filled_cells(below) && !has_known_field_name(titles.cells);
 }
 
+// Returns the row with the most named columns. Inside the table, a cell that spells a single name is data.
+std::ptrdiff_t find_named_header(const LeadingRows& rows, std::span<const std::string> names, std::ptrdiff_t guess) {
+  std::ptrdiff_t header = guess;
+  std::ptrdiff_t most = count_named_columns(rows[guess].cells, names);
+  for (std::ptrdiff_t i = 0; i < std::ssize(rows) && most < std::ssize(names); ++i) {
+    const std::ptrdiff_t count = count_named_columns(rows[i].cells, names);
+    const bool begins_table =
+        i <= guess + 1 || filled_cells(rows[i - 1]) == 0 || filled_cells(rows[i]) > filled_cells(rows[guess]);
+    if (count > most && (count > 1 || begins_table)) {
+      header = i;
+      most = count;
+    }
+  }
+  return header;
+}
+
 bool resembles_sentence(std::string_view cell) {
   cell = trimmed(cell);
   return std::ranges::count(cell, ' ') > 1 || cell.ends_with('?') || cell.ends_with('.') || cell.ends_with('!');
@@ -66,10 +82,13 @@ bool resembles_sentence(std::string_view cell) {
 
 class TableReader : public RecordReader {
  public:
-  TableReader(const std::string& path, std::unique_ptr<TableRows> rows) : rows_(std::move(rows)) {
+  TableReader(const std::string& path, std::unique_ptr<TableRows> rows, const TableOptions& options)
+      : rows_(std::move(rows)), on_row_(options.on_row) {
     while (leading_.size() < kHeaderSearchRows && rows_->next(row_)) {
       if (!leading_.empty() || filled_cells(row_) > 0) {
         leading_.push_back(row_);
+      } else {
+        report(RowRole::kTitle);
       }
     }
     if (leading_.empty()) {
@@ -79,8 +98,11 @@ class TableReader : public RecordReader {
     if (rows_->may_group_columns() && above + 1 < std::ssize(leading_) && groups_columns(leading_[above], leading_[above + 1])) {
       ++above;
     }
-    leading_.erase(leading_.begin(), leading_.begin() + above);
-    next_row();
+    above = find_named_header(leading_, options.names, above);
+    for (std::ptrdiff_t i = 0; i <= above; ++i) {
+      next_row();
+      report(i < above ? RowRole::kTitle : RowRole::kHeader);
+    }
     adopt_header();
     if (names_.size() == 1 && resembles_sentence(names_.front())) {
       warnings_.push_back(fmt::format(
@@ -93,16 +115,19 @@ class TableReader : public RecordReader {
   }
 
   bool next(std::string& json) override {
-    do {
-      if (!next_row()) {
-        return false;
+    while (next_row()) {
+      if (is_blank() || skips_repeated_header()) {
+        report(RowRole::kSkipped);
+        continue;
       }
-    } while (is_blank() || skips_repeated_header());
-    if (!rows_->is_ragged()) {
-      check_width();
+      if (!rows_->is_ragged()) {
+        check_width();
+      }
+      report(RowRole::kRecord);
+      write_record(json);
+      return true;
     }
-    write_record(json);
-    return true;
+    return false;
   }
 
   std::string place() const override { return row_.place; }
@@ -114,6 +139,12 @@ class TableReader : public RecordReader {
   }
 
  private:
+  void report(RowRole role) const {
+    if (on_row_) {
+      on_row_(row_, role);
+    }
+  }
+
   bool next_row() {
     if (leading_.empty()) {
       return rows_->next(row_);
@@ -176,6 +207,7 @@ class TableReader : public RecordReader {
   }
 
   std::unique_ptr<TableRows> rows_;
+  std::function<void(const TableRow&, RowRole)> on_row_;
   LeadingRows leading_;  // read ahead to find the header
   TableRow row_;
   std::vector<std::string> names_, warnings_;
@@ -184,8 +216,17 @@ class TableReader : public RecordReader {
 
 }  // namespace
 
-std::unique_ptr<RecordReader> open_table(const std::string& path, std::unique_ptr<TableRows> rows) {
-  return std::make_unique<TableReader>(path, std::move(rows));
+std::ptrdiff_t count_named_columns(std::span<const std::string> cells, std::span<const std::string> names) {
+  if (names.empty()) {
+    return 0;
+  }
+  std::set<std::string> present;
+  std::ranges::transform(cells, std::inserter(present, present.end()), canonical_field_name);
+  return std::ranges::count_if(names, [&](const std::string& name) { return present.contains(canonical_field_name(name)); });
+}
+
+std::unique_ptr<RecordReader> open_table(const std::string& path, std::unique_ptr<TableRows> rows, const TableOptions& options) {
+  return std::make_unique<TableReader>(path, std::move(rows), options);
 }
 
 }  // namespace rhea

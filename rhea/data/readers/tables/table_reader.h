@@ -1,16 +1,53 @@
 // Turns the rows of a CSV file or a worksheet into records: finds the header, and skips titles and blank rows and columns.
 #pragma once
 
+#include "rhea/data/files/input_buffer.h"
+#include "rhea/data/files/reader_version.h"
 #include "rhea/data/readers/record_reader.h"
+
+#include <functional>
+#include <map>
+#include <span>
 
 namespace rhea {
 
 inline constexpr std::size_t kHeaderSearchRows = 32;
 
+// A cell of a worksheet that is not text.
+struct StoredNumber {
+  double value = 0;  // of a date: in the 1900 system
+  bool is_boolean = false;
+  int format_id = 0;
+  std::string format_code = {};  // empty for a built-in format
+};
+
 struct TableRow {
   std::vector<std::string> cells;  // none for an empty line
   std::string place;
+
+  // What it takes to write the row again. Of CSV:
+  std::string text = {};  // as in the file, with its line end; only for TableOptions::on_row
+  char separator = ',';
+  // Of a worksheet:
+  std::string sheet = {};
+  std::uint32_t number = 0;                          // from 1
+  std::map<std::size_t, StoredNumber> numbers = {};  // by column, from 0
+  bool has_formula = false;
 };
+
+enum class RowRole : std::uint8_t { kTitle, kHeader, kRecord, kSkipped };
+
+struct TableOptions {
+  std::vector<std::string> names = {};  // of columns that the user has named: they choose the sheet, separator and header row
+  std::function<void(const TableRow&, RowRole)> on_row = {};  // sees each row in order, when the reader passes it
+};
+
+inline bool is_sheet(SourceKind kind) {
+  return kind == SourceKind::kCsv || kind == SourceKind::kTsv || kind == SourceKind::kXlsx;
+}
+
+// Counts the names that are among the cells, as match_field() compares them.
+std::ptrdiff_t count_named_columns(std::span<const std::string> cells, std::span<const std::string> names);
 
 class TableRows {
  public:
@@ -25,6 +62,14 @@ class TableRows {
 
 // Each record is an object of strings; a column without a name is called "column N". Throws Error for an empty table, repeated
 // column names, and rows that do not match the header.
-std::unique_ptr<RecordReader> open_table(const std::string& path, std::unique_ptr<TableRows> rows);
+std::unique_ptr<RecordReader> open_table(const std::string& path, std::unique_ptr<TableRows> rows, const TableOptions& options);
+
+// The public functions of these names have no options.
+std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, ReaderVersion version,
+                                           const TableOptions& options);
+std::unique_ptr<RecordReader> open_csv(std::string path, InputBuffer input, char separator, const TableOptions& options,
+                                       std::size_t largest_row = std::size_t{1} << 30);
+std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet, ReaderVersion version,
+                                        const TableOptions& options);
 
 }  // namespace rhea

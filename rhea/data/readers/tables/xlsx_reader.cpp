@@ -196,6 +196,8 @@ std::vector<std::string> read_shared_strings(const pugi::xml_document& part) {
 struct NumberFormat {
   NumberStyle style = NumberStyle::kPlain;
   std::size_t digits = 0;  // of a format that pads with zeros, such as 00000 for postal codes
+  int id = 0;
+  std::string code = {};
 };
 
 std::vector<NumberFormat> read_number_styles(const pugi::xml_document& part) {
@@ -208,7 +210,7 @@ std::vector<NumberFormat> read_number_styles(const pugi::xml_document& part) {
     const int id = style.attribute("numFmtId").as_int();
     const std::string& code = codes[id];
     const bool pads = code.size() > 1 && code.find_first_not_of('0') == std::string::npos;
-    styles.push_back({.style = classify_number_format(id, code), .digits = pads ? code.size() : 0});
+    styles.push_back({.style = classify_number_format(id, code), .digits = pads ? code.size() : 0, .id = id, .code = code});
   }
   return styles;
 }
@@ -272,9 +274,9 @@ class WorksheetRows : public TableRows {
     const unsigned number = next_.attribute("r").as_uint(number_ + 1);
     const bool is_gap = number > number_ + 1;  // blank rows are not stored; one stands for all of them
     number_ = is_gap ? number - 1 : number;
-    row = {.cells = {}, .place = place()};
+    row = {.cells = {}, .place = place(), .sheet = name_, .number = number_};
     if (!is_gap) {
-      read_cells(std::exchange(next_, next_.next_sibling("row")), row.cells);
+      read_cells(std::exchange(next_, next_.next_sibling("row")), row);
       fill_merged_cells(row.cells);
     }
     return true;
@@ -333,10 +335,30 @@ class WorksheetRows : public TableRows {
     }
   }
 
-  void read_cells(pugi::xml_node row, std::vector<std::string>& cells) {
+  void keep_number(pugi::xml_node cell, std::size_t column, TableRow& row) const {
+    constexpr double kDaysBefore1904 = 1462;
+    row.has_formula = row.has_formula || !cell.child("f").empty();
+    const std::string_view type = cell.attribute("t").as_string("n");
+    const auto value = parse_number<double>(cell.child_value("v"));
+    if (!value || !std::isfinite(*value) || (type != "n" && type != "b")) {
+      return;
+    }
+    const NumberFormat format = number_format(cell.attribute("s").as_uint());
+    const double shift = format.style == NumberStyle::kDate && book_->uses_1904_dates ? kDaysBefore1904 : 0;
+    row.numbers[column] = {
+        .value = *value + shift, .is_boolean = type == "b", .format_id = format.id, .format_code = format.code};
+  }
+
+  [[nodiscard]] NumberFormat number_format(std::size_t style_index) const {
+    return style_index < book_->styles.size() ? book_->styles[style_index] : NumberFormat();
+  }
+
+  void read_cells(pugi::xml_node row, TableRow& read) {
+    std::vector<std::string>& cells = read.cells;
     std::size_t column = 0, bytes = 0;
     for (const pugi::xml_node cell : row.children("c")) {
       column = column_number(cell.attribute("r").value(), column + 1);
+      keep_number(cell, column - 1, read);
       std::string text = cell_text(cell);
       bytes += text.size();
       if (bytes > kLargestXlsxPart / kHeaderSearchRows) {
@@ -392,7 +414,7 @@ class WorksheetRows : public TableRows {
   }
 
   std::string number_text(double number, std::size_t style_index) {
-    const auto [style, digits] = style_index < book_->styles.size() ? book_->styles[style_index] : NumberFormat();
+    const auto [style, digits, id, code] = number_format(style_index);
     if (book_->reads_as_shown && digits > 0 && number >= 0 && number == std::floor(number)) {
       return fmt::format("{:0{}.0f}", number, digits);
     }
@@ -411,13 +433,16 @@ class WorksheetRows : public TableRows {
   std::map<std::string, std::string> warnings_;  // with the first place of each
 };
 
-enum class TableEvidence : std::uint8_t { kEmpty, kText, kColumns, kChatColumns };
+enum class TableEvidence : std::uint8_t { kEmpty, kText, kColumns, kChatColumns, kNamedColumns };
 
 // Notes beside a table have one column, which has no known name.
-TableEvidence evidence_of_table(WorksheetRows& rows) {
+TableEvidence evidence_of_table(WorksheetRows& rows, std::span<const std::string> names) {
   TableEvidence evidence = TableEvidence::kEmpty;
   std::size_t seen = 0;
   for (TableRow row; seen < kHeaderSearchRows && rows.next(row);) {
+    if (!names.empty() && count_named_columns(row.cells, names) == std::ssize(names)) {
+      return TableEvidence::kNamedColumns;
+    }
     if (is_chat_header(row.cells)) {
       return TableEvidence::kChatColumns;
     }
@@ -435,12 +460,12 @@ struct SheetSurvey {
   std::vector<std::string> filled, likeliest;
 };
 
-SheetSurvey survey_sheets(const std::shared_ptr<const Workbook>& book) {
+SheetSurvey survey_sheets(const std::shared_ptr<const Workbook>& book, std::span<const std::string> names = {}) {
   SheetSurvey sheets;
   std::map<TableEvidence, std::vector<std::string>> ranked;
   for (const Worksheet& sheet : book->sheets) {
     WorksheetRows rows(book, sheet);
-    const TableEvidence evidence = sheet.is_visible ? evidence_of_table(rows) : TableEvidence::kEmpty;
+    const TableEvidence evidence = sheet.is_visible ? evidence_of_table(rows, names) : TableEvidence::kEmpty;
     if (evidence != TableEvidence::kEmpty) {
       sheets.filled.push_back(sheet.name);
       ranked[evidence].push_back(sheet.name);
@@ -460,11 +485,12 @@ std::unique_ptr<WorksheetRows> open_named_sheet(const std::shared_ptr<const Work
   return std::make_unique<WorksheetRows>(book, *sheet);
 }
 
-std::unique_ptr<WorksheetRows> open_default_sheet(const std::shared_ptr<const Workbook>& book) {
+std::unique_ptr<WorksheetRows> open_default_sheet(const std::shared_ptr<const Workbook>& book,
+                                                  std::span<const std::string> names) {
   if (book->sheets.size() == 1) {
     return std::make_unique<WorksheetRows>(book, book->sheets.front());
   }
-  const auto [filled, likeliest] = survey_sheets(book);
+  const auto [filled, likeliest] = survey_sheets(book, names);
   if (filled.empty()) {
     fail("{}: all visible sheets are empty", book->path);
   }
@@ -482,12 +508,13 @@ std::unique_ptr<WorksheetRows> open_default_sheet(const std::shared_ptr<const Wo
 }  // namespace
 
 std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet) {
-  return open_xlsx(path, sheet, ReaderVersion::kCurrent);
+  return open_xlsx(path, sheet, ReaderVersion::kCurrent, TableOptions());
 }
 
-std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet, ReaderVersion version) {
+std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet, ReaderVersion version,
+                                        const TableOptions& options) {
   const auto book = std::make_shared<const Workbook>(path, version);
-  return open_table(path, sheet.empty() ? open_default_sheet(book) : open_named_sheet(book, sheet));
+  return open_table(path, sheet.empty() ? open_default_sheet(book, options.names) : open_named_sheet(book, sheet), options);
 }
 
 }  // namespace rhea

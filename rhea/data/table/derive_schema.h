@@ -1,0 +1,21 @@
+// Derives the schema of a table from its rows.
+#pragma once
+
+#include "rhea/data/files/find_sources.h"
+#include "rhea/data/table/table_schema.h"
+
+#include <set>
+#include <span>
+
+namespace rhea {
+
+// An output "*" stands for all other columns. Types, and so the tokens, depend on all rows. Closed sets and required columns,
+// which constrain decoding, do not depend on the rows whose PromptHashes::prompt is in `held_out`.
+// Throws UsageError for a column that is missing or named twice.
+TableSchema derive_table_schema(std::span<const SourceFile> files, const std::vector<std::string>& inputs,
+                                const std::vector<std::string>& outputs, const std::set<std::uint64_t>& held_out = {});
+
+// Throws UsageError if a file lacks a column. JSON records may leave out their empty outputs.
+void require_table_columns(std::span<const SourceFile> files, const TableSchema& schema);
+
+}  // namespace rhea

@@ -1,0 +1,45 @@
+#include "rhea/data/table/table_dataset.h"
+
+#include "rhea/core/files.h"
+#include "rhea/data/loader/split.h"
+#include "rhea/data/resolved_dataset.h"
+#include "rhea/data/sample_formats/prompt_hashes.h"
+#include "rhea/data/table/derive_schema.h"
+#include "rhea/data/table/table_example.h"
+
+namespace rhea {
+
+TableSchema table_schema_of(const DatasetConfig& dataset) {
+  const std::vector<SourceFile> files = dataset_files(dataset, dataset.path);
+  TableSchema schema = dataset.table_schema.empty() ? derive_table_schema(files, dataset.inputs, dataset.outputs)
+                                                    : parse_table_schema(dataset.table_schema);
+  require_table_columns(files, schema);
+  return schema;
+}
+
+TableSchema trained_table_schema(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& training) {
+  std::set<std::uint64_t> held_out;
+  for (const auto& corpus : corpora) {
+    const CorpusSplit split(corpus, training);
+    for (std::int64_t document = 0; document < corpus->num_documents(); ++document) {
+      if (!split.contains(document)) {
+        held_out.insert(corpus->prompt_hashes(document).prompt);
+      }
+    }
+  }
+  return derive_table_schema(dataset_files(dataset, dataset.path), dataset.inputs, dataset.outputs, held_out);
+}
+
+std::string read_table_schema(const std::filesystem::path& folder) {
+  return std::filesystem::exists(folder / kTableSchemaName) ? read_file(folder / kTableSchemaName) : "";
+}
+
+std::string response_schema_of(const std::string& table_schema) {
+  return table_schema.empty() ? "" : response_schema(parse_table_schema(table_schema));
+}
+
+std::string table_prompt_layout(const DatasetConfig& dataset) {
+  return dataset.inputs.size() < 2 ? "" : table_prompt(dataset.inputs, std::vector<std::string>(dataset.inputs.size(), "..."));
+}
+
+}  // namespace rhea

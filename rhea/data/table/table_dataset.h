@@ -1,0 +1,30 @@
+// The [dataset] section of a table run.
+#pragma once
+
+#include "rhea/config/train_config.h"
+#include "rhea/data/loader/data_loader_options.h"
+#include "rhea/data/table/table_schema.h"
+
+namespace rhea {
+
+inline bool is_table(const DatasetConfig& dataset) {
+  return !dataset.outputs.empty();
+}
+
+// Returns the schema that a trained model has put into `dataset`, or else derives one from all rows. Throws UsageError if a file
+// lacks a column.
+TableSchema table_schema_of(const DatasetConfig& dataset);
+
+// Derives the schema of a run, whose closed sets know only the documents that a loader with `training` reads.
+TableSchema trained_table_schema(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& training);
+
+// Returns the schema in the folder of a run or checkpoint as JSON; empty if there is none.
+std::string read_table_schema(const std::filesystem::path& folder);
+
+// Returns the response_schema() of a schema in JSON; empty for an empty one.
+std::string response_schema_of(const std::string& table_schema);
+
+// Returns what to type in a chat to prompt the model as it was trained; empty if that is the plain input.
+std::string table_prompt_layout(const DatasetConfig& dataset);
+
+}  // namespace rhea

@@ -1,0 +1,121 @@
+#include "rhea/data/table/table_example.h"
+
+#include "rhea/core/json_string.h"
+#include "rhea/core/lower_case.h"
+#include "rhea/core/text.h"
+#include "rhea/data/readers/field_names.h"
+#include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/tokenizers/text/pattern.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cctype>
+#include <map>
+
+namespace rhea {
+namespace {
+
+std::string with_trained_spelling(const OutputColumn& column, const std::string& cell) {
+  const auto is_same = [&](const std::string& value) { return column.type == CellType::kBoolean && lower_case(value) == cell; };
+  const auto found = std::ranges::find_if(column.values, is_same);
+  return found == column.values.end() ? cell : *found;
+}
+
+}  // namespace
+
+std::string table_cell(const JsonView& record, std::string_view column) {
+  std::string text = field_text(record, column);
+  if (text.ends_with(".0") && !field_at(record, column).is_string()) {
+    text.resize(text.size() - 2);  // a spreadsheet shows 3.0 as 3
+  }
+  replace_all(text, "\r\n", "\n");
+  return std::string(trimmed(text));
+}
+
+std::vector<std::string> table_cells(const JsonView& record, std::span<const std::string> columns) {
+  std::vector<std::string> cells;
+  for (const std::string& column : columns) {
+    cells.push_back(table_cell(record, column));
+  }
+  return cells;
+}
+
+std::string table_prompt(std::span<const std::string> names, std::span<const std::string> cells) {
+  if (names.size() == 1) {
+    return cells.front();
+  }
+  std::vector<std::string> lines;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (!cells[i].empty()) {
+      const bool is_boolean = type_of_text(cells[i]) == CellType::kBoolean;  // which each kind of file spells differently
+      lines.push_back(names[i] + ": " + (is_boolean ? lower_case(cells[i]) : cells[i]));
+    }
+  }
+  return fmt::to_string(fmt::join(lines, "\n"));
+}
+
+std::string table_response(const TableSchema& schema, std::string_view prompt, std::span<const std::string> cells) {
+  if (schema.outputs.size() == 1) {
+    return schema.outputs.front().type == CellType::kBoolean ? lower_case(cells.front()) : cells.front();
+  }
+  std::vector<std::string> members;
+  std::multimap<std::size_t, std::string> slots;  // by their position in the prompt
+  for (std::size_t i = 0; i < cells.size(); ++i) {
+    if (cells[i].empty()) {
+      continue;
+    }
+    const OutputColumn& column = schema.outputs[i];
+    std::string member = json_string(column.name) + ": " + cell_json(column.type, cells[i]);
+    if (column.is_slot) {
+      slots.emplace(find_quotation(prompt, cells[i]), std::move(member));
+    } else {
+      members.push_back(std::move(member));
+    }
+  }
+  for (const auto& [position, member] : slots) {
+    members.push_back(member);
+  }
+  return fmt::format("{{{}}}", fmt::join(members, ", "));
+}
+
+std::optional<std::vector<std::string>> cells_of_response(const TableSchema& schema, std::string response) {
+  if (schema.outputs.size() == 1) {
+    return std::vector{with_trained_spelling(schema.outputs.front(), response)};
+  }
+  const std::string place = "response";
+  std::vector<std::string> cells;
+  try {
+    JsonParser parser;
+    const JsonView object = parser.parse(place, response);
+    object.refuse_repeated_names();
+    for (const OutputColumn& column : schema.outputs) {
+      cells.push_back(object.has(column.name) ? with_trained_spelling(column, field_text(object, column.name)) : "");
+    }
+  } catch (const Error&) {
+    return std::nullopt;
+  }
+  return cells;
+}
+
+std::size_t find_quotation(std::string_view prompt, std::string_view cell) {
+  const auto is_inside_word = [prompt](std::size_t at) {
+    const auto is_letter = [](unsigned char c) { return std::isalnum(c) != 0; };
+    return at > 0 && at < prompt.size() && is_letter(prompt[at - 1]) && is_letter(prompt[at]);
+  };
+  std::size_t at = prompt.find(cell);
+  while (at != std::string_view::npos && (is_inside_word(at) || is_inside_word(at + cell.size()))) {
+    at = prompt.find(cell, at + 1);
+  }
+  return at;
+}
+
+std::vector<std::string> other_columns(const JsonView& record, std::span<const std::string> used) {
+  std::vector<std::string_view> names = record.names();
+  for (const std::string& column : used) {
+    std::erase(names, root_field(record, column));
+  }
+  return {names.begin(), names.end()};
+}
+
+}  // namespace rhea

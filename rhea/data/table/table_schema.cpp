@@ -1,0 +1,177 @@
+#include "rhea/data/table/table_schema.h"
+
+#include "rhea/core/json_string.h"
+#include "rhea/core/json_view.h"
+#include "rhea/core/lower_case.h"
+#include "rhea/core/text.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+
+namespace rhea {
+namespace {
+
+constexpr auto kCellTypeNames = std::to_array<std::string_view>({"text", "integer", "number", "boolean", "json"});
+
+std::string_view cell_type_name(CellType type) {
+  return kCellTypeNames.at(static_cast<std::size_t>(type));
+}
+
+std::string json_array_of(std::vector<std::string> texts) {
+  std::ranges::transform(texts, texts.begin(), json_string);
+  return fmt::format("[{}]", fmt::join(texts, ", "));
+}
+
+std::vector<std::string> texts_of_array(const JsonView& array) {
+  std::vector<std::string> texts;
+  for (const JsonView& item : array.items()) {
+    texts.emplace_back(item.string());
+  }
+  return texts;
+}
+
+OutputColumn parse_output_column(const JsonView& json) {
+  const auto* type = std::ranges::find(kCellTypeNames, json["type"].string());
+  if (type == kCellTypeNames.end()) {
+    json["type"].refuse("expected one of {}", kCellTypeNames);
+  }
+  return {.name = std::string(json["name"].string()),
+          .type = static_cast<CellType>(type - kCellTypeNames.begin()),
+          .is_slot = json["is_slot"].boolean(),
+          .may_be_empty = json["may_be_empty"].boolean(),
+          .values = texts_of_array(json["values"])};
+}
+
+std::string describe_output_column(const OutputColumn& column) {
+  constexpr std::size_t kListedValues = 5;
+  std::string kind(cell_type_name(column.type));
+  if (column.values.size() > kListedValues) {
+    kind = fmt::format("one of {} values", column.values.size());
+  } else if (column.type == CellType::kText && !column.values.empty()) {
+    kind = fmt::format("one of {}", fmt::join(column.values, " | "));
+  }
+  return kind + (column.may_be_empty ? ", or empty" : "");
+}
+
+std::string column_json_schema(const OutputColumn& column) {
+  switch (column.type) {
+    case CellType::kText:
+      return column.values.empty() ? R"({"type": "string"})" : fmt::format(R"({{"enum": {}}})", json_array_of(column.values));
+    case CellType::kBoolean: return R"({"type": "boolean"})";
+    case CellType::kJson: return R"({"type": ["array", "object", "string"]})";
+    default: return R"({"type": ["number", "string"]})";
+  }
+}
+
+std::string single_column_schema(const OutputColumn& column) {
+  const auto values = column.type == CellType::kBoolean ? std::vector<std::string>{"false", "true"} : column.values;
+  return values.empty() ? "" : fmt::format(R"({{"x-unquoted": true, "enum": {}}})", json_array_of(values));
+}
+
+bool is_json_container(std::string_view text) {
+  if (!text.starts_with('[') && !text.starts_with('{')) {
+    return false;
+  }
+  try {
+    std::string padded(text);
+    JsonParser().parse("cell", padded);
+    return true;
+  } catch (const Error&) {
+    return false;
+  }
+}
+
+}  // namespace
+
+std::vector<std::string> TableSchema::output_names() const {
+  std::vector<std::string> names;
+  std::ranges::transform(outputs, std::back_inserter(names), &OutputColumn::name);
+  return names;
+}
+
+std::string table_schema_json(const TableSchema& schema) {
+  std::vector<std::string> outputs;
+  outputs.reserve(schema.outputs.size());
+  for (const OutputColumn& column : schema.outputs) {
+    outputs.push_back(fmt::format(R"(  {{"name": {}, "type": "{}", "is_slot": {}, "may_be_empty": {}, "values": {}}})",
+                                  json_string(column.name), cell_type_name(column.type), column.is_slot, column.may_be_empty,
+                                  json_array_of(column.values)));
+  }
+  return fmt::format("{{\"inputs\": {}, \"skips_empty_rows\": {}, \"outputs\": [\n{}\n]}}\n", json_array_of(schema.inputs),
+                     schema.skips_empty_rows, fmt::join(outputs, ",\n"));
+}
+
+TableSchema parse_table_schema(std::string json) {
+  const std::string name = kTableSchemaName;
+  JsonParser parser;
+  const JsonView top = parser.parse(name, json);
+  TableSchema schema{.inputs = texts_of_array(top["inputs"]), .skips_empty_rows = top["skips_empty_rows"].boolean()};
+  std::ranges::transform(top["outputs"].items(), std::back_inserter(schema.outputs), parse_output_column);
+  if (schema.inputs.empty() || schema.outputs.empty()) {
+    top.refuse("expected at least one input and one output");
+  }
+  return schema;
+}
+
+std::string describe_table(const TableSchema& schema) {
+  std::vector<std::string> kinds;
+  std::vector<std::string> groups;  // the columns of each kind
+  for (const OutputColumn& column : schema.outputs) {
+    const std::string kind = describe_output_column(column);
+    if (const auto found = std::ranges::find(kinds, kind); found != kinds.end()) {
+      groups[found - kinds.begin()] += ", " + column.name;
+    } else {
+      kinds.push_back(kind);
+      groups.push_back(column.name);
+    }
+  }
+  for (std::size_t i = 0; i < groups.size(); ++i) {
+    groups[i] += fmt::format(" ({})", kinds[i]);
+  }
+  return fmt::format("{} -> {}", fmt::join(schema.inputs, ", "), fmt::join(groups, "; "));
+}
+
+std::string response_schema(const TableSchema& schema) {
+  if (schema.outputs.size() == 1) {
+    return single_column_schema(schema.outputs.front());
+  }
+  std::vector<std::string> properties;
+  std::vector<std::string> required;
+  for (const OutputColumn& column : schema.outputs) {
+    properties.push_back(json_string(column.name) + ": " + column_json_schema(column));
+    if (!column.may_be_empty) {
+      required.push_back(column.name);
+    }
+  }
+  return fmt::format(R"({{"type": "object", "properties": {{{}}}, "required": {}, "additionalProperties": false}})",
+                     fmt::join(properties, ", "), json_array_of(required));
+}
+
+CellType type_of_text(std::string_view text) {
+  constexpr double kLargestExactNumber = 1e15;  // in a spreadsheet
+  constexpr auto kBooleans = std::to_array<std::string_view>({"true", "false", "True", "False", "TRUE", "FALSE"});
+  if (const auto number = parse_number<double>(text); number && std::abs(*number) < kLargestExactNumber) {
+    const std::string shortest = fmt::format("{}", *number);
+    if (text == shortest) {
+      return *number == std::trunc(*number) ? CellType::kInteger : CellType::kNumber;
+    }
+    return text == shortest + ".0" ? CellType::kNumber : CellType::kText;
+  }
+  if (std::ranges::count(kBooleans, text) > 0) {
+    return CellType::kBoolean;
+  }
+  return is_json_container(text) ? CellType::kJson : CellType::kText;
+}
+
+std::string cell_json(CellType type, const std::string& text) {
+  const auto widened = [](CellType own) { return own == CellType::kInteger ? CellType::kNumber : own; };
+  if (type == CellType::kText || widened(type) != widened(type_of_text(text))) {
+    return json_string(text);
+  }
+  return type == CellType::kBoolean ? lower_case(text) : text;
+}
+
+}  // namespace rhea

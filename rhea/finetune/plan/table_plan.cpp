@@ -1,0 +1,38 @@
+#include "rhea/finetune/plan/table_plan.h"
+
+#include "rhea/config/finetune_config.h"
+#include "rhea/core/files.h"
+#include "rhea/core/log.h"
+#include "rhea/core/printable.h"
+#include "rhea/data/table/derive_schema.h"
+#include "rhea/data/table/table_dataset.h"
+#include "rhea/eval/run_data.h"
+#include "rhea/train/builders/dataset.h"
+#include "rhea/train/run/first_rank.h"
+#include "rhea/train/run_folder.h"
+
+namespace rhea {
+
+void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dataset& dataset, const Tokenizer& tokenizer) {
+  const DataLoaderOptions training =
+      with_split(DataLoaderOptions(), Split::kTraining, config.dataset, config.validation, dataset.corpora, tokenizer);
+  const TableSchema schema = trained_table_schema(config.dataset, dataset.corpora, training);
+  if (config.validation.enable && !holds_out_examples(config.validation)) {
+    const DatasetConfig validation = validation_dataset(config.dataset, config.validation);
+    require_table_columns(dataset_files(validation, validation.path), schema);
+  }
+  log_info("table schema: {}", printable(describe_table(schema)));
+  if (folder.is_writer()) {
+    std::filesystem::create_directories(config.job.dump_folder);
+    write_file_atomically(std::filesystem::path(config.job.dump_folder) / kTableSchemaName, table_schema_json(schema));
+  }
+}
+
+std::string planned_table_schema(const FinetuneConfig& config, const World& world) {
+  if (!is_table(config.dataset)) {
+    return {};
+  }
+  return on_first_rank(world, [&config] { return read_table_schema(config.job.dump_folder); });
+}
+
+}  // namespace rhea
