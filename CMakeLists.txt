@@ -45,6 +45,7 @@ include(embed)
 include(markdown_it)
 include(xgrammar) # the static library xgrammar, where it could be downloaded
 include(packages) # the other libraries as imported targets
+include(xlsxwriter)
 include(module)   # rhea_module()
 include(programs) # rhea_program()
 include(recipe_command)

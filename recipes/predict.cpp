@@ -1,4 +1,4 @@
-// Applies a model to a file: the same rows come out, with a response column.
+// Applies a model to a file: the same rows come out, with a response column, or with a table run's outputs.
 //
 //   rhea predict outputs/mine dataset.path=questions.csv --output answers.csv
 //
@@ -23,6 +23,7 @@ void predict(const PredictConfig& config) {
   const PromptRows rows(config);
   const Predictor predictor(config, schema, world.device());
   PredictionFile output(config, schema, rows);
+  predictor.show_prompt(rows);
 
   install_stop_signals();
   {
@@ -30,9 +31,9 @@ void predict(const PredictConfig& config) {
     std::int64_t done = output.rows_done();
     const auto on_row = [&] { progress.show(static_cast<double>(++done) / static_cast<double>(rows.size())); };
     rows.for_each_batch(output.rows_done(), kRowsPerSlot * config.batch_size, [&](const std::vector<PromptRow>& batch) {
-      const auto predictions = predictor.predict(batch, on_row);
+      const auto predictions = predictor.predict_scored(batch, on_row);
       if (predictions) {
-        output.append(batch, *predictions);
+        output.append_scored(batch, *predictions);
       }
       return predictions.has_value();
     });

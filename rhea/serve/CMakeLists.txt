@@ -1,5 +1,5 @@
-rhea_module(serve TORCH LINK rhea_inference rhea_pretrained nlohmann_json::nlohmann_json)
-target_link_libraries(rhea_serve PRIVATE PkgConfig::httplib)
+rhea_module(serve TORCH LINK rhea_eval rhea_inference rhea_pretrained nlohmann_json::nlohmann_json)
+target_link_libraries(rhea_serve PRIVATE PkgConfig::httplib xlsxwriter::xlsxwriter)
 
 # Each file of the chat page becomes a string literal: page/chat.js is included as "page/chat.js.inc".
 foreach(name index.html chat.css chat.js response.js)

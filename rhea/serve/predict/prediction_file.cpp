@@ -7,11 +7,14 @@
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/serve/predict/prompt_reader.h"
+#include "rhea/serve/predict/table_copy.h"
+#include "rhea/serve/predict/unfinished_output.h"
 
 #include <fcntl.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <fstream>
 #include <limits>
 
 namespace rhea {
@@ -20,7 +23,6 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr const char* kRowsName = "rows.unfinished";
-constexpr const char* kProgressName = ".progress.json";  // hidden, so that no dataset includes it
 constexpr std::int64_t kWarnedRows = 5;
 
 std::string file_version(const fs::path& path) {
@@ -43,12 +45,22 @@ std::vector<std::string> model_version(const fs::path& model) {
   return versions;
 }
 
-std::string fingerprint_of(const PredictConfig& config, const std::string& json_schema, const PromptRows& rows) {
-  std::vector<std::string> versions = model_version(config.model);
+std::vector<std::string> input_versions(const PromptRows& rows) {
+  std::vector<std::string> versions;
   for (const SourceFile& file : rows.files()) {
     versions.push_back(file_version(file.path) + file.sheet);
   }
-  const std::vector<std::string> texts = {config.column, json_schema, config.system, config.dtype};
+  return versions;
+}
+
+std::string fingerprint_of(const PredictConfig& config, const std::string& json_schema, const PromptRows& rows,
+                           const TrainedTask& task) {
+  std::vector<std::string> versions = model_version(config.model);
+  std::ranges::copy(input_versions(rows), std::back_inserter(versions));
+  std::vector<std::string> texts = {config.column, json_schema, config.system, config.dtype};
+  if (!config.inputs.empty() || config.per_file || task.has_confidence) {  // else as in the releases without these keys
+    texts.push_back(fmt::format("{} {} {} {}", config.inputs, config.per_file, task.has_confidence, task.calibration.json()));
+  }
   const std::string all = fmt::format("{} {} {} {} {} {}", versions, texts, config.column_map, config.max_new_tokens,
                                       config.temperature, config.seed);
   return fmt::format("{:016x}", xxh64(all));
@@ -68,41 +80,29 @@ void write_at(const fs::path& path, std::int64_t offset, std::string_view text) 
   }
 }
 
-// Semicolons and tabs are quoted too: they separate cells in some spreadsheets, where a formula could follow them.
-std::string csv_cell(std::string_view text) {
-  if (text.find_first_of(",;\t\"\r\n") == std::string_view::npos && text == trimmed(text)) {
-    return std::string(text);
-  }
-  std::string quoted = "\"";
-  for (const char byte : text) {
-    quoted.append(byte == '"' ? 2 : 1, byte);
-  }
-  return quoted + "\"";
-}
-
-// A response that a spreadsheet would run as a formula gets an apostrophe in front.
-std::string without_formula(const std::string& text) {
-  const bool is_formula = trimmed(text).find_first_of("=+-@") == 0;
-  const bool is_number = text.find_first_not_of("+-.0123456789") == std::string::npos && parse_number<double>(text);
-  return is_formula && !is_number ? "'" + text : text;
-}
+using AddedCells = std::vector<std::optional<std::string>>;
 
 // The row's own text stays as it is.
-std::string jsonl_line(const PromptRow& row, const std::string& column, const Prediction& prediction) {
-  std::string line = with_json_member(row.json, column, prediction.problem.empty() ? json_string(prediction.response) : "null");
+std::string jsonl_line(const PromptRow& row, const AddedColumns& added, const AddedCells& cells) {
+  std::string line = row.json;
+  for (std::size_t i = 0; i < cells.size(); ++i) {
+    const std::optional<std::string>& cell = cells[i];
+    line = with_json_member(line, added.names()[i], cell ? cell_json(added.type(i), *cell) : "null");
+  }
   std::ranges::replace_if(line, [](char byte) { return byte == '\n' || byte == '\r'; }, ' ');  // none is inside a string
   return line + "\n";
 }
 
-std::string csv_header(std::span<const std::string> columns, const std::string& response_column) {
-  std::string header;
-  for (const std::string& column : columns) {
-    header += csv_cell(column) + ",";
+std::string csv_header(std::vector<std::string> columns, const AddedColumns& added) {
+  columns.insert(columns.end(), added.names().begin(), added.names().end());
+  for (std::string& column : columns) {
+    column = csv_cell(column);
   }
-  return header + csv_cell(response_column) + "\r\n";
+  return fmt::format("{}\r\n", fmt::join(columns, ","));
 }
 
-std::string csv_record(const PromptRow& row, std::span<const std::string> columns, const Prediction& prediction) {
+// Ends with a comma.
+std::string csv_record(const PromptRow& row, std::span<const std::string> columns) {
   JsonParser parser;
   std::string json = row.json;
   const JsonView record = parser.parse(row.place, json);
@@ -114,7 +114,7 @@ std::string csv_record(const PromptRow& row, std::span<const std::string> column
     }
     line += ',';
   }
-  return line + csv_cell(without_formula(prediction.response)) + "\r\n";
+  return line;
 }
 
 void require_absent(const fs::path& path) {
@@ -127,23 +127,27 @@ void require_absent(const fs::path& path) {
 
 PredictionFile::PredictionFile(const PredictConfig& config, const std::string& json_schema, const PromptRows& rows)
     : path_(config.output),
-      folder_(config.output + ".unfinished"),
-      column_(config.column),
-      fingerprint_(fingerprint_of(config, json_schema, rows)),
-      rows_(&rows) {
+      folder_(unfinished_folder_of(config.output)),
+      fingerprint_(fingerprint_of(config, json_schema, rows, rows.reader().task())),
+      input_versions_(input_versions(rows)),
+      rows_(&rows),
+      added_(std::make_shared<const AddedColumns>(config, rows)) {
   require_absent(path_);
+  if (const SourceKind kind = kind_of(path_); rows.copies_sheet() || kind == SourceKind::kXlsx || kind == SourceKind::kTsv) {
+    table_ = std::make_shared<const TableCopy>(rows, *added_, kind);
+  }
   require_writable_folder(folder_, "predict.output");
   lock_ = FileLock::try_lock(folder_ / ".lock");
   if (!lock_) {
     fail_usage("another process is writing {}", path_.string());
   }
-  if (fs::exists(folder_ / kProgressName)) {
+  if (fs::exists(folder_ / kPredictionProgressName)) {
     resume();
   }
 }
 
 void PredictionFile::resume() {
-  const JsonFile file(folder_ / kProgressName);
+  const JsonFile file(folder_ / kPredictionProgressName);
   if (file.top()["fingerprint"].string() != fingerprint_) {
     fail_usage("{} holds responses of another model, input or settings. Remove it to start again, or name another output",
                folder_.string());
@@ -169,11 +173,30 @@ void PredictionFile::count(const PromptRow& row, const Prediction& prediction) {
 }
 
 void PredictionFile::append(const std::vector<PromptRow>& rows, const std::vector<Prediction>& predictions) {
-  const bool is_csv = path_.extension() == ".csv";
-  std::string text = is_csv && progress_.rows == 0 ? csv_header(rows_->columns(), column_) : "";
+  append_scored(rows, {predictions.begin(), predictions.end()});
+}
+
+std::string PredictionFile::line_of(const PromptRow& row, const ScoredPrediction& prediction) const {
+  const AddedCells cells = added_->cells(prediction);
+  if (path_.string().ends_with(".jsonl")) {
+    return jsonl_line(row, *added_, cells);
+  }
+  std::vector<std::string> texts;
+  for (const std::optional<std::string>& cell : cells) {
+    texts.push_back(table_ ? json_string(cell.value_or("")) : csv_cell(without_formula(cell.value_or(""))));
+  }
+  if (table_) {
+    return fmt::format("[{}]\n", fmt::join(texts, ","));
+  }
+  const std::string header = progress_.rows == 0 ? csv_header(rows_->columns(), *added_) : "";
+  return fmt::format("{}{}{}\r\n", header, csv_record(row, rows_->columns()), fmt::join(texts, ","));
+}
+
+void PredictionFile::append_scored(const std::vector<PromptRow>& rows, const std::vector<ScoredPrediction>& predictions) {
+  std::string text;
   for (std::size_t i = 0; i < rows.size(); ++i) {
-    text += is_csv ? csv_record(rows[i], rows_->columns(), predictions[i]) : jsonl_line(rows[i], column_, predictions[i]);
-    count(rows[i], predictions[i]);
+    text += line_of(rows[i], predictions[i]);
+    count(rows[i], predictions[i].prediction());
   }
   commit(text);
 }
@@ -181,9 +204,38 @@ void PredictionFile::append(const std::vector<PromptRow>& rows, const std::vecto
 void PredictionFile::commit(const std::string& text) {
   write_at(folder_ / kRowsName, progress_.bytes, text);
   progress_.bytes += std::ssize(text);
-  write_file_atomically(folder_ / kProgressName,
-                        fmt::format(R"({{"fingerprint":"{}","rows":{},"bytes":{},"unanswered":{},"cut_off":{}}})", fingerprint_,
-                                    progress_.rows, progress_.bytes, progress_.unanswered, progress_.cut_off));
+  write_file_atomically(
+      folder_ / kPredictionProgressName,
+      fmt::format(R"({{"fingerprint":"{}","rows":{},"bytes":{},"unanswered":{},"cut_off":{},"keeps_layout":{}}})", fingerprint_,
+                  progress_.rows, progress_.bytes, progress_.unanswered, progress_.cut_off, !rows_->keeps_earlier_output_));
+}
+
+fs::path PredictionFile::write_table() const {
+  fs::path table = folder_ / "table.unfinished";
+  const std::string name = (folder_ / kRowsName).string();
+  std::ifstream saved(name, std::ios::binary);
+  JsonParser parser;
+  const auto require_same_input = [this] {
+    if (input_versions(*rows_) != input_versions_) {
+      fail("the input has changed since it was read. Remove {} to start again", folder_.string());
+    }
+  };
+  require_same_input();
+  table_->write(table, [&] {
+    std::string line;
+    std::getline(saved, line);
+    TableCopy::Cells cells;
+    for (const JsonView& cell : parser.parse(name, line).items()) {
+      cells.emplace_back(cell.string());
+    }
+    if (cells.size() != added_->names().size()) {
+      fail("{} is corrupt. Remove it to start again", folder_.string());
+    }
+    return cells;
+  });
+  require_same_input();
+  write_at(table, static_cast<std::int64_t>(fs::file_size(table)), "");  // flushes it to the disk
+  return table;
 }
 
 void PredictionFile::finish() {
@@ -191,8 +243,9 @@ void PredictionFile::finish() {
     fs::remove_all(folder_);
     fail("none of the {} rows got a response", progress_.rows);
   }
+  const fs::path finished = table_ ? write_table() : folder_ / kRowsName;
   require_absent(path_);
-  fs::rename(folder_ / kRowsName, path_);
+  fs::rename(finished, path_);
   sync_folder(fs::absolute(path_).parent_path());
   fs::remove_all(folder_);
   if (progress_.unanswered > 0) {

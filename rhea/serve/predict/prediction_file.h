@@ -10,6 +10,9 @@
 
 namespace rhea {
 
+class AddedColumns;
+class TableCopy;
+
 class PredictionFile {
  public:
   // Throws UsageError if the output exists, if another process writes it, or if its unfinished rows come from another model,
@@ -20,6 +23,7 @@ class PredictionFile {
 
   // The batch is on disk when this returns. Warns of the first rows whose response is missing or cut off.
   void append(const std::vector<PromptRow>& rows, const std::vector<Prediction>& predictions);
+  void append_scored(const std::vector<PromptRow>& rows, const std::vector<ScoredPrediction>& predictions);
   // Moves the file into place, and logs the totals. Throws Error if no row has a response.
   void finish();
 
@@ -31,10 +35,15 @@ class PredictionFile {
   void resume();
   void count(const PromptRow& row, const Prediction& prediction);
   void commit(const std::string& text);
+  [[nodiscard]] std::string line_of(const PromptRow& row, const ScoredPrediction& prediction) const;
+  [[nodiscard]] std::filesystem::path write_table() const;
 
   std::filesystem::path path_, folder_;
-  std::string column_, fingerprint_;
+  std::string fingerprint_;
+  std::vector<std::string> input_versions_;
   const PromptRows* rows_;
+  std::shared_ptr<const AddedColumns> added_;
+  std::shared_ptr<const TableCopy> table_;  // joins the saved cells to the input at the end; null: whole rows are saved
   std::unique_ptr<FileLock> lock_;
   Progress progress_;
 };

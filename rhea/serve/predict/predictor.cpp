@@ -4,10 +4,12 @@
 #include "rhea/chat/thought_marks.h"
 #include "rhea/chat/tool_formats/text_parameters.h"
 #include "rhea/core/json_string.h"
+#include "rhea/core/log.h"
+#include "rhea/core/printable.h"
 #include "rhea/core/stop_signal.h"
-#include "rhea/pretrained/description.h"
 #include "rhea/serve/choice_decoder.h"
 #include "rhea/serve/load_models.h"
+#include "rhea/serve/predict/trained_task.h"
 
 #include <algorithm>
 #include <deque>
@@ -59,12 +61,19 @@ struct Predictor::OpenRow {
 Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::Device device)
     : config_(config), json_schema_(std::move(json_schema)) {
   const Pretrained source = open_pretrained(config.model);
+  task_ = std::make_shared<const TrainedTask>(config, source);
+  if (json_schema_.empty() && task_->is_table()) {
+    json_schema_ = response_schema(task_->table);
+  }
+  if (task_->has_confidence) {
+    log_info("confidence: {}", task_->calibration.text());
+  }
   ServeConfig served;
   served.dtype = config.dtype;
   served.max_batch = config.batch_size;
   model_ = serve::load_one_model(served, source, device);
   model_.engine.reset();  // each batch gets a new one
-  if (const Description trained = describe_model(source); trained.has_text_prompts()) {
+  if (const Description& trained = task_->description; trained.has_text_prompts()) {
     model_.chat.reset();
     model_.adds_bos = trained.dataset.add_bos == "auto" ? model_.tokenizer->adds_bos() : trained.dataset.add_bos == "true";
     model_.grammars = std::make_shared<GrammarCompiler>(*model_.tokenizer, model_.defaults.end_tokens);
@@ -77,11 +86,32 @@ Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::
 }
 
 // Throws Error if the row cannot be asked.
-Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
+std::string Predictor::prompt_text(const PromptRow& row) const {
   if (!row.defect.empty()) {
     fail("{}", row.defect);
   }
-  const std::string text = model_.chat ? model_.chat->render(row.messages, row.tools, {}) : content_text(row.messages.back());
+  return model_.chat ? model_.chat->render(row.messages, row.tools, {}) : content_text(row.messages.back());
+}
+
+void Predictor::show_prompt(const PromptRows& rows) const {
+  constexpr std::size_t kShownBytes = 600;
+  rows.for_each_batch(0, 1, [&](const std::vector<PromptRow>& batch) {
+    const PromptRow& row = batch.front();
+    try {
+      const std::string text = prompt_text(row);
+      log_info("the prompt of {}: {:?}", row.place, shortened(text, kShownBytes));
+      if (model_.chat && row.tools.truth() && model_.chat->render(row.messages, jinja::Value::list({}), {}) == text) {
+        log_warning("the rows have tools, but the model's chat template leaves them out of the prompt");
+      }
+      return false;
+    } catch (const Error&) {
+      return true;  // the row is reported when its turn comes
+    }
+  });
+}
+
+Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
+  const std::string text = prompt_text(row);
   Request request = model_.defaults;
   if (!serve::exceeds_context(model_, text)) {
     request.prompt = model_.chat ? serve::encode_text(model_, text, /*with_bos=*/false) : encode_text_prompt(model_, text);
@@ -100,6 +130,9 @@ Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
     request.grammar = model_.grammars->compile(
         {.json_schema = json_schema_, .thought = thought_shape(text, model_.chat ? model_.chat->source() : "")});
   }
+  if (task_->has_confidence) {
+    request_confidence(request, task_->fields);
+  }
   open.output.in_reasoning = response_begins_in_thought(text);
   set_tool_options(row, model_.tools, open.output);
   open.output.is_constrained = request.grammar != nullptr;
@@ -111,24 +144,45 @@ Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
   return request;
 }
 
+ScoredPrediction Predictor::finish_row(OpenRow& open, const Completion& completion) const {
+  serve::ChoiceDecoder& decoder = open.decoder.value();  // NOLINT(bugprone-unchecked-optional-access)
+  decoder.finish(completion.reason == FinishReason::kLength);
+  const serve::Delta delta = decoder.take();
+  std::shared_ptr<const Confidence> confidence;
+  if (task_->has_confidence) {
+    confidence = std::make_shared<const Confidence>(
+        task_->calibration.apply(raw_confidence(*model_.tokenizer, completion, task_->fields)));
+  }
+  return ScoredPrediction({.response = response_text(delta), .problem = "", .is_cut_off = delta.finish_reason == "length"},
+                          confidence);
+}
+
 std::optional<std::vector<Prediction>> Predictor::predict(const std::vector<PromptRow>& rows,
                                                           const std::function<void()>& on_row) const {
-  std::vector<Prediction> predictions(rows.size());
+  const auto scored = predict_scored(rows, on_row);
+  if (!scored) {
+    return std::nullopt;
+  }
+  std::vector<Prediction> predictions;
+  std::ranges::transform(*scored, std::back_inserter(predictions), &ScoredPrediction::prediction);
+  return predictions;
+}
+
+std::optional<std::vector<ScoredPrediction>> Predictor::predict_scored(const std::vector<PromptRow>& rows,
+                                                                       const std::function<void()>& on_row) const {
+  std::vector<ScoredPrediction> predictions(rows.size());
   std::deque<OpenRow> open_rows(rows.size());
   Engine engine(*model_.model, {.max_requests = config_.batch_size, .vocab_size = model_.vocab_size});
   for (std::size_t i = 0; i < rows.size(); ++i) {
     try {
       Request request = request_of(rows[i], open_rows[i]);
       request.on_finish = [&, i](const Completion& completion) {
-        serve::ChoiceDecoder& decoder = open_rows[i].decoder.value();  // NOLINT(bugprone-unchecked-optional-access)
-        decoder.finish(completion.reason == FinishReason::kLength);
-        const serve::Delta delta = decoder.take();
-        predictions[i] = {.response = response_text(delta), .problem = "", .is_cut_off = delta.finish_reason == "length"};
+        predictions[i] = finish_row(open_rows[i], completion);
         on_row();
       };
       engine.submit(std::move(request));
     } catch (const Error& error) {
-      predictions[i].problem = error.what();
+      predictions[i] = ScoredPrediction({.response = "", .problem = error.what()});
       on_row();
     }
   }

@@ -10,27 +10,53 @@
 
 namespace rhea {
 
+struct Confidence;
+struct TrainedTask;
+
 struct Prediction {
   std::string response;  // without reasoning; tool calls as a JSON list
   std::string problem;   // why the row has no response; empty if it has
   bool is_cut_off = false;
 };
 
+class ScoredPrediction {
+ public:
+  explicit ScoredPrediction(Prediction prediction = {}, std::shared_ptr<const Confidence> confidence = nullptr)
+      : prediction_(std::move(prediction)), confidence_(std::move(confidence)) {}
+
+  [[nodiscard]] const Prediction& prediction() const { return prediction_; }
+
+ private:
+  friend class AddedColumns;
+
+  Prediction prediction_;
+  std::shared_ptr<const Confidence> confidence_;  // null without predict.confidence or a response
+};
+
 class Predictor {
  public:
-  // Loads the model. `json_schema` constrains the responses unless it is empty.
+  // Loads the model. `json_schema` constrains the responses; if it is empty, a table run's own schema does.
   Predictor(const PredictConfig& config, std::string json_schema, c10::Device device);
 
   // Returns nothing if the program was asked to stop. The result depends on no earlier batch, so a resumed run has the same
   // responses. on_row is called for each row that is done.
   std::optional<std::vector<Prediction>> predict(const std::vector<PromptRow>& rows, const std::function<void()>& on_row) const;
+  // Does the same, with the confidences of predict.confidence.
+  std::optional<std::vector<ScoredPrediction>> predict_scored(const std::vector<PromptRow>& rows,
+                                                              const std::function<void()>& on_row) const;
+
+  // Logs the first prompt, and warns if the chat template leaves out its tools.
+  void show_prompt(const PromptRows& rows) const;
 
  private:
   struct OpenRow;
+  [[nodiscard]] std::string prompt_text(const PromptRow& row) const;
+  ScoredPrediction finish_row(OpenRow& open, const Completion& completion) const;
   Request request_of(const PromptRow& row, OpenRow& open) const;
 
   PredictConfig config_;
   std::string json_schema_;
+  std::shared_ptr<const TrainedTask> task_;
   serve::ServedModel model_;  // without `chat` if it was trained on text prompts
 };
 

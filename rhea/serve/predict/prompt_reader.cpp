@@ -5,8 +5,11 @@
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/chat_record.h"
-#include "rhea/pretrained/description.h"
+#include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/table/table_example.h"
+#include "rhea/serve/predict/column_checks.h"
 
 #include <fmt/ranges.h>
 
@@ -32,9 +35,9 @@ bool maps_response(const std::string& entry) {
 }
 
 // A record need not have the response column. If it has, the map keeps that column out of the prompt.
-ChatRecordReader reader_for(const JsonView& record, MapEntries map) {
+ChatRecordReader reader_for(const JsonView& record, MapEntries map, ReaderVersion version = ReaderVersion::kCurrent) {
   std::erase_if(map, [&](const std::string& entry) { return maps_response(entry) && !find_field(record, mapped_column(entry)); });
-  return ChatRecordReader(map, /*reads_prompts=*/true);
+  return ChatRecordReader(map, /*reads_prompts=*/true, version);
 }
 
 bool has_prompt_columns(const ChatRecordReader& reader, const JsonView& record) {
@@ -67,8 +70,10 @@ MapEntries choose_chat_columns(const JsonView& record, MapEntries trained) {
     return usual;
   }
   if (record.names().size() != 1) {
-    fail_usage("{}: which of the columns {} is the prompt? Add dataset.column_map=prompt=COLUMN", record.file(),
-               list_fields(record));
+    reject_nested_messages(record, "");
+    fail_usage(
+        "{}: which of the columns {} is the prompt? Add dataset.column_map=prompt=COLUMN, or for several dataset.inputs=A,B",
+        record.file(), list_fields(record));
   }
   return {fmt::format("prompt={}", record.names().front())};
 }
@@ -95,49 +100,142 @@ ChatRecord apply_prompt_template(const SampleFormat& format, const JsonView& rec
     const std::string_view message = error.what();
     return {.defect = std::string(message.substr(0, message.rfind("; the record has")))};
   }
-  return {.messages = {make_message("user", samples.front().text)}};
+  return {.messages = {make_message("user", samples.front().text)}, .unused_fields = samples.front().unused_fields};
 }
 
-ChatRecord read_chat_prompt(const ChatRecordReader& reader, const JsonView& record, const std::string& system) {
-  ChatRecord chat = has_prompt_columns(reader, record) ? reader.read(record) : ChatRecord();
-  chat.messages.resize(chat.messages.size() - chat.reference_messages);
-  const std::string* first_role = chat.messages.empty() ? nullptr : role_of(chat.messages.front());
-  if (!system.empty() && first_role != nullptr && *first_role != "system") {
-    chat.messages.insert(chat.messages.begin(), make_message("system", system));
+// Returns the columns in which the rows have the trained inputs.
+std::vector<std::string> find_table_inputs(const PredictConfig& config, std::vector<std::string> inputs, const JsonView& header) {
+  if (!config.inputs.empty()) {
+    if (config.inputs.size() != inputs.size()) {
+      fail_usage("dataset.inputs: the model reads {:?}. Name a column for each, in this order", fmt::join(inputs, ", "));
+    }
+    return std::ranges::is_permutation(config.inputs, inputs) ? inputs : config.inputs;
   }
-  if (chat.messages.empty() && chat.defect.empty()) {
-    chat.defect = "it has no prompt";
+  if (inputs.size() == 1 && config.column_map.size() == 1 && mapped_name(config.column_map.front()) == "prompt") {
+    return mapped_columns(config.column_map);
   }
-  return chat;
+  if (inputs.size() == 1 && config.column_map.empty() && !find_field(header, inputs.front())) {
+    const auto only = header.names().size() == 1 ? header.names().front() : match_field(header, "prompt");
+    return {std::string(only.value_or(inputs.front()))};
+  }
+  const ColumnMap renamed(config.column_map, inputs);
+  for (std::string& input : inputs) {
+    input = std::string(renamed.column_of(input));
+  }
+  return inputs;
+}
+
+bool holds_chats_instead(const PredictConfig& config, const std::vector<std::string>& inputs, const JsonView& header) {
+  const auto is_there = [&](const std::string& column) { return find_field(header, column).has_value(); };
+  return config.column_map.empty() && is_there("messages") && std::ranges::none_of(inputs, is_there);
+}
+
+// The input is a part of the user message, which the model has never seen without it.
+void check_trained_input(const TrainedTask& task, const MapEntries& map, const ChatSchema& schema, const JsonView& header) {
+  const auto input = std::ranges::find(map, "input", mapped_name);
+  if (input == map.end() || schema.prompt.empty() || find_field(header, mapped_column(*input))) {
+    return;
+  }
+  if (task.is_of_earlier_release() || header.names() == std::vector<std::string_view>{"prompt"}) {
+    log_warning("the model was trained with the column {:?}, which the rows lack", mapped_column(*input));
+    return;
+  }
+  require_prompt_columns(header, std::array{mapped_column(*input)},
+                         "The model was trained with it. To predict without it, add " +
+                             shell_setting("dataset.column_map", fmt::format("prompt={}", schema.prompt)));
 }
 
 }  // namespace
 
-PromptReader::PromptReader(const PredictConfig& config, const JsonView& first) : system_(config.system) {
-  const Description trained = describe_model(open_pretrained(config.model));
-  const DatasetConfig& dataset = trained.dataset;
-  if (trained.has_text_prompts() && !system_.empty()) {
+PromptReader::PromptReader(const PredictConfig& config, TrainedTask task, const JsonView& first, const JsonView& header)
+    : task_(std::move(task)), system_(config.system) {
+  if (task_.description.has_text_prompts() && !system_.empty()) {
     fail_usage("predict.system would have no effect: {} was trained without a chat template", config.model);
   }
-  if (has_prompt_template(dataset)) {
-    template_ = build_instruct_format(
-        {.prompt_template = dataset.prompt_template, .column_map = template_columns(config.column_map, dataset.column_map)});
-    log_info("prompts are made by the model's template {:?}", dataset.prompt_template);
-    if (dataset.prompt_template.ends_with(' ')) {
-      log_warning(
-          "the template's last space is tokenized as before a word. Responses that start with a digit may differ from rhea "
-          "eval's");
-    }
-    return;
+  if (has_prompt_template(task_.description.dataset)) {
+    choose_template(config, first);
+  } else if (!config.inputs.empty() || (task_.is_table() && !holds_chats_instead(config, task_.table.inputs, header))) {
+    choose_inputs(config, header);
+  } else {
+    choose_chat(config, first, header);
   }
-  column_map_ = config.column_map.empty() ? choose_chat_columns(first, dataset.column_map)
-                                          : with_trained_response(config.column_map, dataset.column_map);
-  log_info("reading the rows as {}", describe_schema(reader_for(first, column_map_).require_schema(first)));
+}
+
+void PromptReader::choose_template(const PredictConfig& config, const JsonView& first) {
+  const DatasetConfig& dataset = task_.description.dataset;
+  if (!config.inputs.empty()) {
+    fail_usage("dataset.inputs would have no effect: the model's template {:?} makes its prompts", dataset.prompt_template);
+  }
+  template_ = build_instruct_format(
+      {.prompt_template = dataset.prompt_template, .column_map = template_columns(config.column_map, dataset.column_map)});
+  log_info("prompts are made by the model's template {:?}", dataset.prompt_template);
+  if (const ChatRecord chat = apply_prompt_template(*template_, first); chat.defect.empty()) {
+    log_prompt_columns(first, other_columns(first, chat.unused_fields));
+  }
+  if (dataset.prompt_template.ends_with(' ')) {
+    log_warning(
+        "the template's last space is tokenized as before a word. Responses that start with a digit may differ from rhea "
+        "eval's");
+  }
+}
+
+void PromptReader::choose_inputs(const PredictConfig& config, const JsonView& header) {
+  input_names_ = task_.is_table() ? task_.table.inputs : config.inputs;
+  inputs_ = task_.is_table() ? find_table_inputs(config, input_names_, header) : config.inputs;
+  require_prompt_columns(
+      header, inputs_,
+      fmt::format("The prompt is made of {:?}. If your columns have other names, list them in this order in dataset.inputs",
+                  fmt::join(input_names_, ", ")));
+  log_prompt_columns(header, inputs_);
+}
+
+void PromptReader::choose_chat(const PredictConfig& config, const JsonView& first, const JsonView& header) {
+  const MapEntries& trained = task_.description.dataset.column_map;
+  column_map_ =
+      config.column_map.empty() ? choose_chat_columns(first, trained) : with_trained_response(config.column_map, trained);
+  const ChatRecordReader reader = reader_for(first, column_map_, reader_version(task_.description.dataset));
+  const ChatSchema schema = reader.require_schema(first);
+  const bool may_reject = !task_.is_of_earlier_release();
+  if (may_reject) {
+    MapEntries given = config.column_map;
+    std::erase_if(given, maps_response);
+    require_prompt_columns(header, mapped_columns(given), "Correct dataset.column_map");
+    if (!schema.prompt.empty()) {
+      reject_nested_messages(first, schema.prompt);
+    }
+  }
+  check_trained_input(task_, column_map_, schema, header);
+  const std::string doubt = std::ranges::all_of(column_map_, maps_response) ? doubt_about_prompt(first, schema, may_reject) : "";
+  log_info("reading the rows as {}", describe_schema(schema));
+  log_prompt_columns(header, columns_of_prompt(schema));
+  if (!doubt.empty()) {
+    log_warning("{}", doubt);
+  }
+}
+
+ChatRecord PromptReader::read_chat(const JsonView& record) const {
+  if (template_) {
+    return apply_prompt_template(*template_, record);
+  }
+  if (!inputs_.empty()) {
+    const std::string prompt = table_prompt(input_names_, table_cells(record, inputs_));
+    const std::string defect = cell_defect("input", prompt);
+    return defect.empty() ? ChatRecord{.messages = {make_message("user", prompt)}} : ChatRecord{.defect = defect};
+  }
+  const ChatRecordReader reader = reader_for(record, column_map_, reader_version(task_.description.dataset));
+  return has_prompt_columns(reader, record) ? reader.read(record) : ChatRecord();
 }
 
 PromptRow PromptReader::read(const JsonView& record) const {
-  ChatRecord chat =
-      template_ ? apply_prompt_template(*template_, record) : read_chat_prompt(reader_for(record, column_map_), record, system_);
+  ChatRecord chat = read_chat(record);
+  chat.messages.resize(chat.messages.size() - chat.reference_messages);
+  const std::string* first_role = chat.messages.empty() ? nullptr : role_of(chat.messages.front());
+  if (!system_.empty() && first_role != nullptr && *first_role != "system") {
+    chat.messages.insert(chat.messages.begin(), make_message("system", system_));
+  }
+  if (chat.messages.empty() && chat.defect.empty()) {
+    chat.defect = "it has no prompt";
+  }
   return {.place = record.file(), .json = {}, .messages = std::move(chat.messages), .tools = chat.tools, .defect = chat.defect};
 }
 

@@ -1,21 +1,21 @@
 #include "rhea/serve/predict/prompt_rows.h"
 
+#include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/data/files/input_buffer.h"
 #include "rhea/data/files/text_encoding.h"
-#include "rhea/data/readers/field_names.h"
-#include "rhea/data/readers/record_reader.h"
+#include "rhea/data/readers/record_formats.h"
+#include "rhea/serve/predict/added_columns.h"
 #include "rhea/serve/predict/prompt_reader.h"
+#include "rhea/serve/predict/unfinished_output.h"
+#include "rhea/serve/predict/xlsx_writer.h"
 
 #include <algorithm>
 
 namespace rhea {
 namespace {
-
-// Gets the row's text and its parsed form, and returns false to stop.
-using VisitRow = std::function<bool(const std::string& json, const JsonView& record)>;
 
 // A text file as rows with the one column "prompt".
 class LineRecords : public RecordReader {
@@ -54,56 +54,163 @@ class LineRecords : public RecordReader {
   std::int64_t line_ = 0;
 };
 
-std::unique_ptr<RecordReader> open_rows(const SourceFile& file) {
-  if (file.kind == SourceKind::kTokenShard) {
-    fail_usage("{}: token shards hold no prompts. Name the files that they were made from", file.path.string());
+// A text file as one row with the columns "file" and "prompt".
+class FileRecord : public RecordReader {
+ public:
+  explicit FileRecord(const SourceFile& file) : path_(file.path.string()) {}
+
+  bool next(std::string& json) override {
+    if (std::exchange(is_read_, true)) {
+      return false;
+    }
+    InputBuffer input(open_utf8_stream(path_));
+    std::string text;
+    for (input.skip_byte_order_mark(); input.refill(); input.use(input.rest().size())) {
+      text += input.rest();
+    }
+    json = fmt::format(R"({{"file":{},"prompt":{}}})", json_string(path_), json_string(trimmed(text)));
+    return true;
   }
-  if (is_records(file.kind)) {
-    return open_records(file);
+
+  [[nodiscard]] std::string place() const override { return path_; }
+
+ private:
+  std::string path_;
+  bool is_read_ = false;
+};
+
+// Counts the empty cells of a table with one column, which its reader skips as blank lines.
+struct EmptyCells {
+  bool has_one_column = false;
+  std::string place = {};
+  std::int64_t count = 0;
+  std::uint32_t last_number = 0;
+
+  void see(const TableRow& row, RowRole role) {
+    if (role == RowRole::kHeader) {
+      has_one_column = row.cells.size() == 1;
+    }
+    if (role == RowRole::kSkipped && has_one_column) {
+      place = row.place;
+      count += std::clamp<std::int64_t>(std::int64_t{row.number} - last_number, 1, kXlsxRows);
+    }
+    last_number = row.number;
   }
-  return std::make_unique<LineRecords>(file);
+};
+
+std::vector<std::string> columns_named_for(const PredictConfig& config, const TrainedTask& task) {
+  if (!config.inputs.empty()) {
+    return config.inputs;
+  }
+  if (!config.column_map.empty()) {
+    return mapped_columns(config.column_map);
+  }
+  return task.is_table() ? task.table.inputs : mapped_columns(task.description.dataset.column_map);
 }
 
-// Returns the readers' warnings.
-std::vector<std::string> visit_rows(const std::vector<SourceFile>& files, const VisitRow& visit) {
-  JsonParser parser;
-  std::vector<std::string> warnings;
-  for (const SourceFile& file : files) {
-    const std::unique_ptr<RecordReader> records = open_rows(file);
-    for (std::string json; records->next(json);) {
-      const std::string place = records->place();
-      std::string padded = json;
-      if (!visit(json, parser.parse(place, padded))) {
-        return warnings;
-      }
-    }
-    std::ranges::move(records->warnings(), std::back_inserter(warnings));
+void check_text_files(const std::vector<SourceFile>& files, bool per_file) {
+  const auto texts = std::ranges::count(files, SourceKind::kText, &SourceFile::kind);
+  if (per_file && texts == 0) {
+    fail_usage("predict.per_file would have no effect: it needs text files, but {} has records", files.front().path.string());
   }
-  return warnings;
+  if (!per_file && texts > 1) {
+    log_warning("each line of these {} files is a prompt. For one response per file, add predict.per_file=true", texts);
+  }
+}
+
+ReaderVersion version_of_rows(bool keeps_earlier_output) {
+  return keeps_earlier_output ? ReaderVersion::kVersion1 : ReaderVersion::kCurrent;
 }
 
 }  // namespace
 
-PromptRows::PromptRows(const PredictConfig& config)
-    : files_(find_sources({.paths = config.paths, .split = config.split, .subset = config.subset})) {
-  const std::vector<std::string> warnings = visit_rows(files_, [&](const std::string& /*json*/, const JsonView& record) {
-    add_columns(record.names());
-    if (!reader_) {
-      reader_ = std::make_shared<const PromptReader>(config, record);
+PromptRows::PromptRows(const PredictConfig& config) : per_file_(config.per_file) {
+  TrainedTask task(config, open_pretrained(config.model));
+  keeps_earlier_output_ = task.is_of_earlier_release() || was_begun_by_earlier_release(config.output);
+  named_columns_ = columns_named_for(config, task);
+  files_ = find_sources({.paths = config.paths, .split = config.split, .subset = config.subset},
+                        version_of_rows(keeps_earlier_output_));
+  check_text_files(files_, per_file_);
+  const bool writes_records = config.output.ends_with(".jsonl") || (keeps_earlier_output_ && config.output.ends_with(".csv"));
+  copies_sheet_ = files_.size() == 1 && is_sheet(files_.front().kind) && !writes_records;
+
+  std::string first;
+  std::string place;
+  const auto count = [&](const std::string& json, const JsonView& record) {
+    if (columns_.empty()) {
+      first = json;
+      place = record.file();
     }
-    (void)reader_->read(record);  // throws for a malformed row
+    add_columns(record.names());
     ++size_;
     return true;
-  });
-  for (const std::string& warning : warnings) {
-    log_warning("{}", warning);
-  }
+  };
+  visit_rows(count, /*warns=*/true);
   if (size_ == 0) {
     fail_usage("{} has no rows", config.paths.front());
   }
-  const std::string wanted = canonical_field_name(config.column);
-  if (std::ranges::count(columns_, wanted, canonical_field_name) > 0) {
-    fail_usage("the rows have a column {:?} already. Name another, as in predict.column=prediction", config.column);
+  std::string header = "{}";
+  for (const std::string& column : columns_) {
+    header = with_json_member(header, column, "null");
+  }
+  reader_ = std::make_shared<const PromptReader>(config, std::move(task), JsonParser().parse(place, first),
+                                                 JsonParser().parse(config.paths.front(), header));
+  check_rows(config.system);
+  (void)AddedColumns(config, *this);  // rejects a name before the model is loaded
+}
+
+std::unique_ptr<RecordReader> PromptRows::open(const SourceFile& file,
+                                               const std::function<void(const TableRow&, RowRole)>& on_row) const {
+  if (file.kind == SourceKind::kTokenShard) {
+    fail_usage("{}: token shards hold no prompts. Name the files that they were made from", file.path.string());
+  }
+  if (is_records(file.kind)) {
+    return open_records(file, "", version_of_rows(keeps_earlier_output_), {.names = named_columns_, .on_row = on_row});
+  }
+  if (per_file_) {
+    return with_windows_1252_fallback(std::make_unique<FileRecord>(file));
+  }
+  return std::make_unique<LineRecords>(file);
+}
+
+void PromptRows::visit_rows(const VisitRow& visit, bool warns) const {
+  JsonParser parser;
+  const auto visit_json = [&](const std::string& json, const std::string& place) {
+    std::string padded = json;
+    return visit(json, parser.parse(place, padded));
+  };
+  for (const SourceFile& file : files_) {
+    EmptyCells empty;
+    const std::unique_ptr<RecordReader> records = open(file, std::bind_front(&EmptyCells::see, &empty));
+    for (std::string json; records->next(json);) {
+      for (; empty.count > 0 && !copies_sheet_ && !keeps_earlier_output_; --empty.count) {
+        if (!visit_json("{}", empty.place)) {
+          return;
+        }
+      }
+      if (!visit_json(json, records->place())) {
+        return;
+      }
+    }
+    for (const std::string& warning : warns ? records->warnings() : std::vector<std::string>()) {
+      log_warning("{}", warning);
+    }
+  }
+}
+
+// Throws for a malformed row.
+void PromptRows::check_rows(const std::string& system) const {
+  std::int64_t with_other_system = 0;
+  visit_rows([&](const std::string& /*json*/, const JsonView& record) {
+    const PromptRow row = reader_->read(record);
+    with_other_system += !system.empty() && !row.messages.empty() && content_text(row.messages.front()) != system ? 1 : 0;
+    return true;
+  });
+  if (with_other_system > 0) {
+    log_warning(
+        "predict.system does not reach {} of {} rows, which have a system prompt of their own. If that column means something "
+        "else, name the columns to read with dataset.inputs",
+        with_other_system, size_);
   }
 }
 
@@ -124,7 +231,7 @@ void PromptRows::for_each_batch(std::int64_t first, std::int64_t size,
   std::vector<PromptRow> batch;
   std::int64_t index = -1;
   bool is_stopped = false;
-  visit_rows(files_, [&](const std::string& json, const JsonView& record) {
+  visit_rows([&](const std::string& json, const JsonView& record) {
     if (++index < first) {
       return true;
     }

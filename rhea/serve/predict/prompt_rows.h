@@ -12,7 +12,11 @@
 
 namespace rhea {
 
+class JsonView;
 class PromptReader;
+class RecordReader;
+struct TableRow;
+enum class RowRole : std::uint8_t;
 
 struct PromptRow {
   std::int64_t index = 0;
@@ -25,7 +29,7 @@ struct PromptRow {
 
 class PromptRows {
  public:
-  // Reads all rows once. Throws Error for one that cannot be read, and if there is none.
+  // Checks all rows. Throws Error for one that cannot be read, and if there is none.
   explicit PromptRows(const PredictConfig& config);
 
   // Calls `use` with each batch of `size` rows from the row `first` on, until it returns false.
@@ -36,8 +40,25 @@ class PromptRows {
   [[nodiscard]] const std::vector<SourceFile>& files() const { return files_; }
 
  private:
+  friend class AddedColumns;
+  friend class PredictionFile;
+  friend class TableCopy;
+
+  // Gets the row's text and its parsed form, and returns false to stop.
+  using VisitRow = std::function<bool(const std::string& json, const JsonView& record)>;
+
+  [[nodiscard]] const PromptReader& reader() const { return *reader_; }
+  [[nodiscard]] bool copies_sheet() const { return copies_sheet_; }
+  [[nodiscard]] std::unique_ptr<RecordReader> open(const SourceFile& file,
+                                                   const std::function<void(const TableRow&, RowRole)>& on_row) const;
+  void visit_rows(const VisitRow& visit, bool warns = false) const;
+  void check_rows(const std::string& system) const;
   void add_columns(const std::vector<std::string_view>& names);
 
+  bool per_file_ = false;
+  bool keeps_earlier_output_ = false;  // for a run or an unfinished output of an earlier release
+  bool copies_sheet_ = false;          // with its title and blank rows
+  std::vector<std::string> named_columns_;
   std::vector<SourceFile> files_;
   std::shared_ptr<const PromptReader> reader_;
   std::int64_t size_ = 0;

@@ -1,0 +1,29 @@
+# libxlsxwriter (BSD) as the target xlsxwriter::xlsxwriter: the system's, or else a static library built from its source, as with the
+# conda toolchain and in the wheel.
+pkg_check_modules(xlsxwriter QUIET IMPORTED_TARGET GLOBAL xlsxwriter)
+if(xlsxwriter_FOUND)
+  add_library(xlsxwriter::xlsxwriter ALIAS PkgConfig::xlsxwriter)
+  return()
+endif()
+
+set(RHEA_XLSXWRITER_URL https://deb.debian.org/debian/pool/main/libx/libxlsxwriter/libxlsxwriter_1.1.4.orig.tar.gz
+    CACHE STRING "Where to get the source of libxlsxwriter 1.1.4: a URL, or file:///PATH")
+set(xlsxwriter_dir ${CMAKE_BINARY_DIR}/libxlsxwriter-1.1.4)
+if(NOT EXISTS ${xlsxwriter_dir}/License.txt)
+  rhea_download(libxlsxwriter-1.1.4 ${RHEA_XLSXWRITER_URL} b379eb35fdd9c653ebe72485b9c992f612c7ea66f732784457997d6e782f619b "")
+  if(NOT downloaded)
+    message(FATAL_ERROR "Install libxlsxwriter (libxlsxwriter-dev), or set RHEA_XLSXWRITER_URL.")
+  endif()
+endif()
+
+file(GLOB sources ${xlsxwriter_dir}/src/*.c)
+set(bundled minizip/ioapi.c minizip/zip.c tmpfileplus/tmpfileplus.c)
+list(TRANSFORM bundled PREPEND ${xlsxwriter_dir}/third_party/)
+add_library(xlsxwriter STATIC EXCLUDE_FROM_ALL ${sources} ${bundled})
+set_target_properties(xlsxwriter PROPERTIES C_STANDARD 11 POSITION_INDEPENDENT_CODE ON EXPORT_COMPILE_COMMANDS OFF)
+target_compile_options(xlsxwriter PRIVATE -Og -w -fvisibility=hidden)
+target_compile_definitions(xlsxwriter PRIVATE NOCRYPT NOUNCRYPT USE_NO_MD5)
+target_include_directories(xlsxwriter SYSTEM PUBLIC ${xlsxwriter_dir}/include)
+target_link_libraries(xlsxwriter PUBLIC ZLIB::ZLIB)
+add_library(xlsxwriter::xlsxwriter ALIAS xlsxwriter)
+install(FILES ${xlsxwriter_dir}/License.txt DESTINATION share/rhea/licenses/libxlsxwriter)

@@ -1,0 +1,114 @@
+#include "rhea/serve/predict/added_columns.h"
+
+#include "rhea/data/readers/field_names.h"
+#include "rhea/data/table/table_example.h"
+#include "rhea/eval/confidence/confidence.h"
+#include "rhea/serve/predict/prompt_reader.h"
+
+#include <algorithm>
+#include <cmath>
+
+namespace rhea {
+namespace {
+
+constexpr const char* kPredictedPrefix = "predicted_";
+
+std::string probability_cell(double probability) {
+  constexpr double kSteps = 1e4;
+  return fmt::format("{}", std::round(probability * kSteps) / kSteps);
+}
+
+std::string prediction_note(const Prediction& prediction, bool is_readable) {
+  if (!prediction.problem.empty()) {
+    return "no response: " + prediction.problem;
+  }
+  if (prediction.is_cut_off) {
+    return "cut off";
+  }
+  return is_readable ? "" : "not a JSON object: " + prediction.response;
+}
+
+}  // namespace
+
+AddedColumns::AddedColumns(const PredictConfig& config, const PromptRows& rows) : rows_(&rows) {
+  const TrainedTask& task = rows.reader().task();
+  has_response_ = !rows.reader().fills_table() || config.column != PredictConfig().column;
+  has_outputs_ = rows.reader().fills_table() && (!has_response_ || !task.fields.empty());
+  if (has_response_ && is_taken(config.column)) {
+    fail_usage("the rows have a column {:?} already. Name another, as in predict.column=prediction", config.column);
+  }
+  if (has_response_) {
+    add(config.column, CellType::kText);
+  }
+  if (has_outputs_) {
+    add_outputs();
+  }
+  if (task.has_confidence) {
+    add("confidence", CellType::kNumber);
+    if (task.calibration.is_raw()) {
+      add("confidence_kind", CellType::kText);
+    }
+    for (const std::string& field : task.fields) {
+      add(field + "_confidence", CellType::kNumber);
+    }
+  }
+  if (task.has_confidence || task.is_table()) {
+    add("prediction_note", CellType::kText);
+  }
+}
+
+bool AddedColumns::is_taken(const std::string& name) const {
+  const auto has_it = [&name](const std::vector<std::string>& names) {
+    return std::ranges::count(names, canonical_field_name(name), canonical_field_name) > 0;
+  };
+  return has_it(rows_->columns()) || has_it(names_);
+}
+
+void AddedColumns::add(std::string name, CellType type) {
+  while (is_taken(name)) {
+    name.insert(0, kPredictedPrefix);
+  }
+  names_.push_back(std::move(name));
+  types_.push_back(type);
+}
+
+// All get the prefix or none, so that no prediction passes for one of the user's labels.
+void AddedColumns::add_outputs() {
+  const std::vector<OutputColumn>& outputs = rows_->reader().task().table.outputs;
+  const bool has_labels = std::ranges::any_of(outputs, [this](const OutputColumn& column) { return is_taken(column.name); });
+  for (const OutputColumn& column : outputs) {
+    add((has_labels ? kPredictedPrefix : "") + column.name, column.type);
+  }
+}
+
+std::vector<std::optional<std::string>> AddedColumns::cells(const ScoredPrediction& scored) const {
+  const TrainedTask& task = rows_->reader().task();
+  const Prediction& prediction = scored.prediction();
+  std::vector<std::optional<std::string>> row;
+  const auto append = [&row](const std::string& text) { row.push_back(text.empty() ? std::nullopt : std::optional(text)); };
+  if (has_response_) {
+    row.push_back(prediction.problem.empty() ? std::optional(prediction.response) : std::nullopt);
+  }
+  bool is_readable = true;
+  if (has_outputs_) {
+    const auto outputs = cells_of_response(task.table, prediction.response);
+    is_readable = outputs.has_value();
+    std::ranges::for_each(outputs.value_or(std::vector<std::string>(task.table.outputs.size())), append);
+  }
+  if (const Confidence* confidence = scored.confidence_.get()) {
+    append(probability_cell(confidence->response));
+    if (task.calibration.is_raw()) {
+      append("raw");
+    }
+    for (const FieldConfidence& field : confidence->fields) {
+      append(probability_cell(field.value));
+    }
+  }
+  if (task.has_confidence || task.is_table()) {
+    row.resize(names_.size() - 1);
+    append(prediction_note(prediction, is_readable));
+  }
+  return row;
+}
+
+}  // namespace rhea

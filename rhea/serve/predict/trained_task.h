@@ -1,0 +1,24 @@
+// What `rhea predict` takes from the model's description.
+#pragma once
+
+#include "rhea/config/recipes/predict_config.h"
+#include "rhea/data/table/table_schema.h"
+#include "rhea/eval/confidence/calibration.h"
+#include "rhea/pretrained/description.h"
+
+namespace rhea {
+
+struct TrainedTask {
+  TrainedTask(const PredictConfig& config, const Pretrained& source);
+
+  [[nodiscard]] bool is_table() const { return !table.outputs.empty(); }
+  [[nodiscard]] bool is_of_earlier_release() const;
+
+  Description description;
+  TableSchema table;
+  std::vector<std::string> fields;  // the outputs, if the response is an object of them
+  bool has_confidence = false;
+  Calibration calibration;  // raw if the settings change what the run's own responses were
+};
+
+}  // namespace rhea
