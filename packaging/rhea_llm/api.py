@@ -1,7 +1,7 @@
 """One function per recipe.
 
 Keyword arguments are the config's sections, as in `training={"steps": 100}`, or `config` and `nproc`, as on the command line.
-`validation_data` is held-out data. Calling a function again with the same `output` resumes the run there.
+`validation_data` is held-out data; `inputs` and `outputs` are a table's columns. The same `output` again resumes the run there.
 """
 import os
 import tempfile
@@ -21,6 +21,14 @@ Model: TypeAlias = StrPath | Mapping[str, Any]
 Models: TypeAlias = StrPath | Sequence[StrPath]
 
 
+def with_table(keys: dict[str, Any]) -> dict[str, object]:
+    """Takes the columns from inputs= and outputs=, or from a column_map that has lists."""
+    mapped = keys.get("dataset.column_map")
+    if isinstance(mapped, Mapping) and set(mapped) == {"prompt", "response"} and {list, tuple} & set(map(type, mapped.values())):
+        keys = flatten(keys | {"dataset.column_map": None}, inputs=mapped["prompt"], outputs=mapped["response"])
+    return flatten(keys, dataset__inputs=keys.pop("inputs", None), dataset__outputs=keys.pop("outputs", None))
+
+
 def train(recipe: str, data: Data | None, output: StrPath, sections: dict[str, Any], reward: Rewards | None = None) -> Run:
     folder = Path(output).expanduser().absolute()
     if isinstance(sections.get("model"), str | os.PathLike):
@@ -36,7 +44,7 @@ def train(recipe: str, data: Data | None, output: StrPath, sections: dict[str, A
         defaults: dict[str, object] = {"grpo.rewards": "program", "grpo.reward_timeout_seconds": 3600, "dataset.columns": "*"}
         keys = defaults | keys
     with changes.reward_command(folder, reward) as command:
-        keys = flatten(keys, grpo__reward_command=command)
+        keys = flatten(with_table(keys), grpo__reward_command=command)
         restored = changes.defaults_of_removed_keys(recipe, folder, keys)
         changes.record_given_keys(folder, [*keys, *restored])
         rhea("run", recipe, *overrides(restored | keys), run=folder, reward=reward)
@@ -44,7 +52,7 @@ def train(recipe: str, data: Data | None, output: StrPath, sections: dict[str, A
 
 
 def finetune(model: Model, data: Data, output: StrPath, **sections: Any) -> Run:
-    """Fine-tunes a pretrained model on chats, prompts with responses, or text. The default is LoRA."""
+    """Fine-tunes a pretrained model on a table (inputs=, outputs=), chats, prompts with responses, or text. The default is LoRA."""
     return train("finetune", data, output, sections | {"model": model})
 
 
@@ -91,5 +99,5 @@ def evaluate(
             dataset__path=None if data is None else paths_of(data, Path(scratch)),
             dataset__columns=None if reward is None or data is None else "*",
         )
-        rhea("run", "eval", *overrides(keys), reward=reward)
+        rhea("run", "eval", *overrides(with_table(keys)), reward=reward)
     return Run(output)

@@ -1,4 +1,5 @@
 """The folder of a run or an evaluation."""
+import importlib
 import os
 import tempfile
 import tomllib
@@ -48,18 +49,28 @@ class Run(os.PathLike[str]):
         """{model: {metric: value}}, where a fine-tune's models are "base" and "tuned". Empty if nothing was evaluated."""
         return run_files.read_scores(self.folder)
 
-    def predict(self, data: Data, *, dataset: Mapping[str, Any] | None = None, **keys: Any) -> list[str | None]:
-        """Returns a response per record or prompt of a list, or None where there is none. `keys` are those of [predict]."""
-        if isinstance(data, list | tuple) or getattr(data, "ndim", 0) == 1:
+    def predict(self, data: Data, *, dataset: Mapping[str, Any] | None = None, **keys: Any) -> Any:
+        """Returns a response or None per record or prompt; from a table run, a DataFrame. `keys` are those of [predict]."""
+        is_table = "column" not in keys and (self.config["dataset"].get("outputs") or keys.get("confidence") is True)
+        pandas = importlib.import_module("pandas") if is_table else None
+        column = None if is_table else keys.setdefault("column", RESPONSE_COLUMN)
+        if (isinstance(data, Sequence) and not isinstance(data, str)) or getattr(data, "ndim", 0) == 1:
             data = [entry if isinstance(entry, Mapping) else {"prompt": entry} for entry in data]  # type: ignore[union-attr]
             if not data:
                 return []
         with tempfile.TemporaryDirectory(prefix="rhea-") as scratch:
             output = Path(scratch, "responses.jsonl")
-            own = {"predict__model": self, "predict__output": output, "predict__column": RESPONSE_COLUMN}
+            own = {"predict__model": self, "predict__output": output}
             given = flatten({"predict": keys, "dataset": dataset}, dataset__path=paths_of(data, Path(scratch)), **own)
             rhea("run", "predict", *overrides(given), quiet=True)
-            return [record[RESPONSE_COLUMN] for record in run_files.read_lines(output)]
+            records = run_files.read_lines(output)
+        if pandas is None:
+            return [record[str(column)] for record in records]
+        table = pandas.DataFrame(records)
+        if isinstance(data, pandas.DataFrame):  # which keeps its index and dtypes
+            added = table.drop(columns=[*map(str, data.columns), *data.index.names], errors="ignore")
+            return pandas.concat([data, added.set_axis(data.index)], axis=1)
+        return table
 
     def chat(self, messages: str | Sequence[Mapping[str, Any]], **keys: Any) -> str:
         """Returns the response to a user message or a conversation. Each call loads the model; predict() batches."""
@@ -67,7 +78,7 @@ class Run(os.PathLike[str]):
             messages = [{"role": "user", "content": messages}]
         if not messages or messages[-1].get("role") == "assistant":
             raise ValueError("the conversation must end with a message for the model to answer")
-        (response,) = self.predict([{"messages": list(messages)}], **keys)
+        (response,) = self.predict([{"messages": list(messages)}], column=RESPONSE_COLUMN, **keys)
         return response or ""
 
     def export(self, destination: StrPath, type: str = "", calibration: StrPath = "", eval: bool = True) -> Path:

@@ -37,7 +37,7 @@ def execute(folder):
         make_base(folder / "base")
         for cell in notebook.cells:
             cell.source = cell.source.replace('"HuggingFaceTB/SmolLM2-135M-Instruct"', '"base"')
-            cell.source = cell.source.replace('"epochs": 4},', '"epochs": 30}, training={"seq_len": 128},')
+            cell.source = cell.source.replace('"epochs": 4},', '"epochs": 12}, training={"seq_len": 256},')
     os.environ.update(PYTHONPATH=str(ROOT / "packaging"), PATH=f"{pathlib.Path(sys.executable).parent}:{os.environ['PATH']}")
     Client(notebook, timeout=1200, resources={"metadata": {"path": folder}}).execute()
     return notebook
@@ -51,12 +51,13 @@ def outputs_of(notebook, code):
 def test_the_notebook_runs(folder):
     notebook = execute(folder)
     require(any("<progress" in page and "ETA" in page for page in Client.updates), "no progress bar while it trained")
-    require((folder / "tickets.gguf").exists() and "accuracy" in outputs_of(notebook, "pd.DataFrame(run.scores)"), "no results")
-    require(not LONG or "shipping" in outputs_of(notebook, "run.chat"), outputs_of(notebook, "run.chat"))
+    require((folder / "tickets.gguf").exists() and "field_f1" in outputs_of(notebook, "pd.DataFrame(run.scores)"), "no results")
+    assert (folder / "filled.csv").read_text().startswith("subject,body,team,priority,product,confidence,")
+    assert not LONG or "shipping" in outputs_of(notebook, "new =")
     body, _ = HTMLExporter(template_name="basic").from_notebook_node(notebook)
     (folder / "notebook.html").write_text(f'<meta charset="utf-8"><body style="font-family:sans-serif">{body}', encoding="utf-8")
     with open_page(folder / "notebook.html", width=1000) as page:
         require(page.evaluate("document.querySelector('progress').value") > 90, "the bar did not reach the end")
         require(page.evaluate("document.querySelector('img[alt=\"loss curves\"]').naturalWidth") > 0, "no curves")
-        require("accuracy" in page.frames[1].inner_text("body"), "the run does not display as its report")
+        require("field_f1" in page.frames[1].inner_text("body"), "the run does not display as its report")
         screenshot(page, "notebook")
