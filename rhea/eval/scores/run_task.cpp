@@ -28,7 +28,8 @@ class TaskRun {
   TaskRun(Model& model, const Tokenizer& tokenizer, const Task& task, const RunTaskOptions& options)
       : task_(&task),
         options_(options),
-        takes_drafts_(!model.shape().is_recurrent && !task.constrain && options.json_schema.empty()),
+        schema_(options.json_schema.empty() && !task.constrain ? task.matching.response_schema : options.json_schema),
+        takes_drafts_(!model.shape().is_recurrent && !task.constrain && schema_.empty()),
         tokenizer_(&tokenizer),
         grammars_(tokenizer, task.end_tokens),
         judge_(task, tokenizer),
@@ -135,9 +136,9 @@ class TaskRun {
                     .max_new_tokens = open->example.max_new_tokens,
                     .end_tokens = task_->end_tokens,
                     .choices = label_tokens_};
-    if (!options_.json_schema.empty()) {
+    if (!schema_.empty()) {
       const ThoughtShape thought = thought_shape(tokenizer_->decode(request.prompt), /*template_source=*/"");
-      request.grammar = grammars_.compile({.json_schema = options_.json_schema, .thought = thought});
+      request.grammar = grammars_.compile({.json_schema = schema_, .thought = thought});
     }
     // A task's limit is that of its longest reference, which must not cost a shorter example its prompt.
     const std::vector<Continuation>& references = open->example.scored;
@@ -177,6 +178,7 @@ class TaskRun {
 
   const Task* task_;
   RunTaskOptions options_;
+  std::string schema_;  // empty: unconstrained
   bool takes_drafts_;
   const Tokenizer* tokenizer_;
   GrammarCompiler grammars_;
