@@ -52,7 +52,7 @@ def train(recipe: str, data: Data | None, output: StrPath, sections: dict[str, A
 
 
 def finetune(model: Model, data: Data, output: StrPath, **sections: Any) -> Run:
-    """Fine-tunes a pretrained model on a table (inputs=, outputs=), chats, prompts with responses, or text. The default is LoRA."""
+    """Fine-tunes a model on a table (inputs=, outputs=), chats, prompts with responses, or text. The default is LoRA."""
     return train("finetune", data, output, sections | {"model": model})
 
 

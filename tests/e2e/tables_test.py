@@ -182,7 +182,11 @@ def test_a_workbook_comes_back_with_its_cells(root, tmp_path):
 @pytest.mark.parametrize(
     ("source", "encoding", "expected"),
     [
-        ('Nr;question\r\n"01";Größe?\r\n;\r\n2;"a\nb"', "utf-8-sig", '\ufeffNr;question;response\r\n"01";Größe?;7\r\n;;\r\n2;"a\nb";7'),
+        (
+            'Nr;question\r\n"01";Größe?\r\n;\r\n2;"a\nb"',
+            "utf-8-sig",
+            '\ufeffNr;question;response\r\n"01";Größe?;7\r\n;;\r\n2;"a\nb";7',
+        ),
         ("sep=|\nTitle\n\nid|question\n1|Größe\n", "cp1252", "\ufeffsep=|\nTitle\n\nid|question|response\n1|Größe|7\n"),
         ("question\nA?\n\nB?\n\n", "utf-8", "question,response\nA?,7\n,\nB?,7\n\n"),
     ],
