@@ -21,8 +21,9 @@ void evaluate(const EvalConfig& config) {
   const World world({.device = config.eval.device});
   const std::vector<Candidate> candidates = build_candidates(config);  // the first is the baseline
   const auto folder = world.rank() == 0 ? make_results_folder(config) : "";
-  const Results results = score_models(config, candidates, world);
+  Results results = score_models(config, candidates, world);
   if (world.rank() == 0) {
+    add_details_of_data(config, candidates, results);
     print_wrapped(results.table() + "\n");
     results.write(folder);
     log_info("wrote results.json and examples.jsonl to {0}. For an HTML page: rhea report {0}", folder.string());

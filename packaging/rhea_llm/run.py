@@ -1,4 +1,5 @@
 """The folder of a run or an evaluation."""
+import json
 import os
 import tempfile
 import tomllib
@@ -42,6 +43,22 @@ class Run(os.PathLike[str]):
     def metrics(self) -> list[dict[str, Any]]:
         """A dict per logged step and per validation, ready for pandas.DataFrame()."""
         return run_files.read_lines(self.folder / "metrics.jsonl")
+
+    @property
+    def errors(self) -> list[dict[str, Any]]:
+        """A dict per wrong response of the tuned or best model, with the columns of its record, ready for pandas.DataFrame()."""
+        folder = self.folder if (self.folder / "results.json").exists() else self.folder / "eval"
+        if not self.scores:
+            raise FileNotFoundError(f"{self.folder} has no scores of its last weights: resume() or evaluate() it")
+        best = json.loads((folder / "results.json").read_bytes()).get("best", {"model": -1})["model"]
+        rows = []
+        for example in run_files.read_lines(folder / "examples.jsonl"):
+            if (output := example["outputs"][best]).get("correct") is False:
+                own = example.get("columns", {"prompt": example["prompt"]})
+                added = {"expected": example["reference"], "predicted": output["text"]}
+                added |= {name: output[name] for name in ("confidence", "wrong_fields") if name in output}
+                rows.append(own | {f"rhea_{name}" if name in own else name: value for name, value in added.items()})
+        return rows
 
     @property
     def scores(self) -> dict[str, dict[str, float]]:

@@ -8,8 +8,7 @@
 namespace rhea {
 
 Task with_answer_lists(Task task, const DatasetConfig& dataset) {
-  const bool has_responses = task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels;
-  if (!has_responses || dataset.format == "prompt") {
+  if (!has_responses(task) || dataset.format == "prompt") {
     return task;  // prompts keep their references as JSON
   }
   std::multimap<std::string, AnswerList> by_answer;

@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/core/log_filter.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/scores/teacher_kl.h"
@@ -94,6 +95,7 @@ void warn_of_unscored_texts(const EvalConfig& config, const Task& task) {
 }  // namespace
 
 std::vector<Candidate> build_candidates(const EvalConfig& config) {
+  const LogFilter once_for_all_models(LogFilter::Drops::kRepeatedWarnings);
   std::vector<Pretrained> sources;
   std::vector<Description> descriptions;
   for (const std::string& name : config.eval.models) {

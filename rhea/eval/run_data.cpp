@@ -5,7 +5,9 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/core/log_filter.h"
 #include "rhea/core/text.h"
+#include "rhea/data/loader/split.h"
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/eval/matching/reference.h"
@@ -22,8 +24,6 @@ namespace rhea {
 namespace {
 
 namespace fs = std::filesystem;
-
-constexpr std::int64_t kAnyContext = 1 << 20;
 
 bool has_same_files(const DatasetConfig& a, const DatasetConfig& b) {
   if (a.path == b.path && a.split == b.split && a.subset == b.subset) {
@@ -93,24 +93,6 @@ class TrainedTexts {
   std::unordered_map<std::string, Hashes> prompts_by_question_;
 };
 
-// Reading a large dataset again would take longer than the evaluation.
-bool is_small_and_local(const DatasetConfig& dataset) {
-  constexpr std::uintmax_t kMaxBytes = 32 << 20;
-  std::uintmax_t bytes = 0;
-  for (const std::string& path : dataset.path) {
-    if (fs::is_regular_file(path)) {
-      bytes += fs::file_size(path);
-    } else if (fs::is_directory(path)) {
-      for (const fs::directory_entry& entry : fs::recursive_directory_iterator(path)) {
-        bytes += entry.is_regular_file() ? entry.file_size() : 0;
-      }
-    } else {
-      return false;
-    }
-  }
-  return bytes <= kMaxBytes;
-}
-
 using Indices = std::unordered_set<std::int64_t>;
 
 Indices held_out_indices(EvalConfig config, const ValidationConfig& validation, const BuildTask& build_task) {
@@ -119,7 +101,7 @@ Indices held_out_indices(EvalConfig config, const ValidationConfig& validation, 
     config.held_out = validation;
     const Task task = build_task(config);
     for (std::int64_t i = 0; i < task.size; ++i) {
-      indices.insert(task.example(i, kAnyContext).index);
+      indices.insert(task.example(i, kUnlimitedContext).index);
     }
   }
   return indices;
@@ -141,7 +123,7 @@ std::optional<TrainedTexts> trained_texts(const fs::path& checkpoint, const std:
     const Task all = build_task(config);
     const Indices held_out = record ? Indices() : held_out_indices(config, data.validation, build_task);
     for (std::int64_t i = 0; i < all.size; ++i) {
-      const Example example = all.example(i, kAnyContext);
+      const Example example = all.example(i, kUnlimitedContext);
       if (record ? std::ranges::binary_search(record->hashes, example.document_hash) : !held_out.contains(example.index)) {
         texts.add(example);
       }
@@ -226,17 +208,58 @@ DatasetConfig validation_dataset(DatasetConfig dataset, const ValidationConfig& 
   return dataset;
 }
 
-Task training_task(const Description& data, const BuildTask& build_task, const std::string& cache_folder) {
-  constexpr std::int64_t kSample = 4096;
+bool is_small_and_local(const DatasetConfig& dataset) {
+  constexpr std::uintmax_t kMaxBytes = 32 << 20;
+  std::uintmax_t bytes = 0;
+  for (const std::string& path : dataset.path) {
+    if (fs::is_regular_file(path)) {
+      bytes += fs::file_size(path);
+    } else if (fs::is_directory(path)) {
+      for (const fs::directory_entry& entry : fs::recursive_directory_iterator(path)) {
+        bytes += entry.is_regular_file() ? entry.file_size() : 0;
+      }
+    } else {
+      return false;
+    }
+  }
+  return bytes <= kMaxBytes;
+}
+
+std::vector<std::string> records_of_examples(const Task& task, DatasetConfig dataset, const Tokenizer& tokenizer) {
+  if (!has_responses(task) || !is_small_and_local(dataset)) {
+    return {};
+  }
+  dataset.columns = {"*"};
+  dataset.streaming = false;
+  Corpora corpora;
+  try {
+    const LogFilter said_before(LogFilter::Drops::kAll);
+    corpora = build_dataset(dataset, tokenizer).corpora;
+  } catch (const Error&) {
+    return {};  // the files have changed, or have a column without a JSON form
+  }
+  std::vector<std::string> records(task.size);
+  for (std::int64_t i = 0; i < task.size; ++i) {
+    const Example example = task.example(i, kUnlimitedContext);
+    for (const auto& corpus : corpora) {
+      if (example.index < corpus->num_documents() && document_hash(*corpus, example.index) == example.document_hash) {
+        records[i] = corpus->columns(example.index);
+      }
+    }
+  }
+  return records;
+}
+
+Task training_task(const Description& data, const BuildTask& build_task, const std::string& cache_folder, std::int64_t sample) {
   EvalConfig config;
   config.dataset = data.dataset;
   config.dataset.cache_folder = cache_folder;
   const Indices held_out = held_out_indices(config, data.validation, build_task);
-  config.eval.max_examples = kSample;
+  config.eval.max_examples = sample;
   Task all = build_task(config);
   std::vector<bool> is_held_out;
   for (std::int64_t i = 0; i < all.size; ++i) {
-    is_held_out.push_back(held_out.contains(all.example(i, kAnyContext).index));
+    is_held_out.push_back(held_out.contains(all.example(i, kUnlimitedContext).index));
   }
   return without_examples(std::move(all), is_held_out);
 }
@@ -259,7 +282,7 @@ std::optional<std::vector<bool>> find_trained_examples(const fs::path& model, co
       record && texts ? with_trained_prompts(checkpoint, *record, tokenizer, cache_folder) : std::set<std::uint64_t>();
   std::vector<bool> is_trained;
   for (std::int64_t i = 0; i < task.size; ++i) {
-    const Example example = task.example(i, kAnyContext);
+    const Example example = task.example(i, kUnlimitedContext);
     const bool has_same_tokens = record && std::ranges::binary_search(record->hashes, example.document_hash);
     const bool is_mixed_in = record && task.kind == TaskKind::kText && has_framed_text(*record, example, tokenizer);
     is_trained.push_back(has_same_tokens || is_mixed_in || edited.contains(example.document_hash) ||

@@ -20,11 +20,19 @@ std::vector<EvalConfig> on_validation_sets(const EvalConfig& config, const std::
 // Returns the dataset that a run takes its validation examples from.
 DatasetConfig validation_dataset(DatasetConfig dataset, const ValidationConfig& validation);
 
+// Tells whether the dataset can be read again in less time than an evaluation takes.
+bool is_small_and_local(const DatasetConfig& dataset);
+
+// Returns each example's record with all of its columns, as a JSON object, or empty where it is not in `dataset`. Returns none
+// for a task without responses, and for a dataset that is not small and local.
+std::vector<std::string> records_of_examples(const Task& task, DatasetConfig dataset, const Tokenizer& tokenizer);
+
 // Builds the task of the examples that `config` names.
 using BuildTask = std::function<Task(const EvalConfig& config)>;
 
 // Returns the examples that a fine-tuning run, or a checkpoint of one, did not hold out; of a large dataset, a sample of them.
-Task training_task(const Description& data, const BuildTask& build_task, const std::string& cache_folder);
+Task training_task(const Description& data, const BuildTask& build_task, const std::string& cache_folder,
+                   std::int64_t sample = 4096);
 
 // Tells for each example whether `model` was trained on it. It goes by the tokens that the model's run has recorded, and by the
 // text of the run's dataset while that is there. Returns nothing if the model has no run that could tell.

@@ -20,6 +20,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include "rhea/finetune/selection/shipped_answers.h"
 #include "rhea/peft/trainable_tokens.h"
 
 namespace rhea {
@@ -112,6 +113,16 @@ at::ScalarType result_dtype(const FinetuneConfig& config, const Model& model) {
   return config.adapter.kind == "none" && std::ranges::all_of(model.parameters(), is_fp32) ? at::kFloat : at::kBFloat16;
 }
 
+void apply_shipped_answers(const ShippedAnswers& answers, Pretrained& tuned, ResultRecord& record) {
+  if (answers.are_measured) {
+    record.settings[kExactAnswersSetting] = fmt::to_string(answers.are_exact);
+  }
+  if (answers.are_exact) {
+    tuned.generation = {.temperature = 0, .top_p = {}, .repetition_penalty = 1, .top_k = {}};
+    log_info("the answers are exact, so the model decodes greedily by default, as it is scored");
+  }
+}
+
 }  // namespace
 
 void make_trainable(Model& model, const LoraConfig& config, std::uint64_t seed) {
@@ -141,18 +152,26 @@ void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained
 }
 
 void save_results(const FinetuneConfig& config, Model& model, const Pretrained& base, ResultRecord record) {
+  save_results(config, model, base, std::move(record), ShippedAnswers());
+}
+
+void save_results(const FinetuneConfig& config, Model& model, const Pretrained& base, ResultRecord record,
+                  const ShippedAnswers& answers) {
   const std::filesystem::path folder = config.job.dump_folder;
   mark_as_being_replaced(folder);
   set_aside_scores(folder, record);
   Pretrained tuned = base;
   tuned.tokenizer = folder / "tokenizer";  // with the chat template of the training
   tuned.qat_type = trained_qat_type(config, model);
+  apply_shipped_answers(answers, tuned, record);
   const Description trained{.recipe = find_finetune_recipe(config.job.recipe) != nullptr ? config.job.recipe : "finetune",
                             .dataset = config.dataset,
                             .validation = config.validation,
                             .eval = config.resolved_eval(),
                             .step = record.weights_step(),
-                            .run = folder};
+                            .run = folder,
+                            .has_exact_answers = answers.are_exact,
+                            .calibration = answers.calibration.json()};
   const std::string description = description_json(trained, tuned);
   const bool has_adapter = config.adapter.kind != "none";
   if (has_adapter) {

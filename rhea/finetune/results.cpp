@@ -10,6 +10,7 @@
 #include "rhea/finetune/finetuned_model.h"
 #include "rhea/finetune/frozen_model.h"
 #include "rhea/finetune/selection/selection_files.h"
+#include "rhea/finetune/selection/shipped_answers.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/optim/optimizer.h"
 #include "rhea/parallel/frozen_weights.h"
@@ -101,6 +102,7 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
     log_info("stopped before the results were written. To finish: rhea resume {}", config.job.dump_folder);
     return;
   }
+  const ShippedAnswers& answers = evaluator.measure_answers(base);
   parts.state.optimizer.zero_grad();  // makes room for the base model
   ops::cpu::trim_large_blocks();
   const bool evaluates = evaluator.task().has_value();
@@ -115,7 +117,7 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
     if (evaluates) {
       record.files = {kEvalResultsName, kEvalExamplesName};
     }
-    save_results(config, model, base, std::move(record));
+    save_results(config, model, base, std::move(record), answers);
     write_model_cards(config, base, parts);
   }
   if (evaluates) {

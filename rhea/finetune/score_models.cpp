@@ -1,13 +1,74 @@
 #include "rhea/finetune/score_models.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/log_filter.h"
 #include "rhea/distributed/world.h"
+#include "rhea/eval/run_data.h"
+#include "rhea/eval/run_settings.h"
+#include "rhea/eval/scores/result_details.h"
 #include "rhea/finetune/grpo/run_reward.h"
+#include "rhea/finetune/selection/selection_files.h"
 #include "rhea/inference/grammar/response_shape.h"
+#include "rhea/metrics/run_files.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/train/mixed_precision.h"
 
 namespace rhea {
+namespace {
+
+// Returns the examples that fitted a model's calibration; none if its run cannot tell.
+std::set<std::uint64_t> calibration_examples(const Description& trained) {
+  std::set<std::uint64_t> examples;
+  if (trained.run.empty() || trained.calibration.empty()) {
+    return examples;
+  }
+  try {
+    if (JsonFile(trained.run / kEvalResultsName).top()["step"].number() == static_cast<double>(trained.step)) {
+      const auto add = [&examples](const JsonView& json, std::string_view /*line*/) {
+        examples.insert(example_hash(json["prompt"].string(), json["reference"].string()));
+      };
+      read_json_lines(trained.run / kEvalExamplesName, add, [](std::size_t /*number*/, const Error& error) { throw error; });
+    }
+  } catch (const Error&) {
+    examples.clear();
+  }
+  return examples;
+}
+
+// A calibration holds only for the prompts and the decoding of its run.
+ReportedConfidence confidence_of_model(const EvalConfig& config, const std::string& name, const Description& trained,
+                                       const TaskResponses& responses) {
+  const DatasetConfig& data = config.dataset;
+  const bool has_other_prompts = has_task_templates(config) ||
+                                 (!data.system_prompt.empty() && data.system_prompt != trained.dataset.system_prompt) ||
+                                 (!data.chat_template.empty() && data.chat_template != trained.dataset.chat_template);
+  const bool holds = config.eval.schema.empty() && !has_other_prompts;
+  const std::set<std::uint64_t> fitted = calibration_examples(trained);
+  return report_confidence(holds ? Calibration::from_json(trained.calibration, name) : Calibration(), responses,
+                           [&fitted](std::uint64_t example) { return fitted.empty() || fitted.contains(example); });
+}
+
+Description describe_again(const Pretrained& source) {
+  const LogFilter said_before(LogFilter::Drops::kAll);
+  return describe_model(source);
+}
+
+NearestExamples nearest_examples_of_run(const Candidate& candidate, const Description& trained, const std::string& cache_folder) {
+  if (trained.run.empty() || !trained.is_finetune() || !is_small_and_local(trained.dataset)) {
+    return {};
+  }
+  const BuildTask build = [&candidate](const EvalConfig& of_run) {
+    return build_task(of_run, candidate.source, *candidate.tokenizer);
+  };
+  try {
+    return copy_nearest_examples(training_task(trained, build, cache_folder, kMostNearestExamples), candidate.task,
+                                 *candidate.tokenizer);
+  } catch (const Error&) {
+    return {};  // the files are no longer what the run read
+  }
+}
+
+}  // namespace
 
 Results score_models(const EvalConfig& config, std::span<const Candidate> candidates, const World& world) {
   const std::string schema = read_schema_setting(config.eval.schema, "eval.schema");
@@ -18,21 +79,53 @@ Results score_models(const EvalConfig& config, std::span<const Candidate> candid
   const auto reward = world.rank() == 0 ? build_run_reward(config, candidates.front().task) : std::nullopt;
 
   Results results;
+  ResultDetails details{.are_rivals = config.eval.models.size() > 1};
   for (const auto& [name, source, tokenizer, task] : candidates) {
     const auto model = load_for_inference(source, dtype_name, world.device(), config.eval.context);
     const MixedPrecision precision(config.eval.dtype, *model, world.device());
-    auto outcomes =
-        run_task(*model, *tokenizer, task, world.group(),
-                 {.batch_size = config.eval.batch_size, .title = name, .teacher = teacher.get(), .json_schema = schema});
-    if (!outcomes) {
+    auto responses = run_task_with_confidence(
+        *model, *tokenizer, task, world.group(),
+        {.batch_size = config.eval.batch_size, .title = name, .teacher = teacher.get(), .json_schema = schema});
+    if (!responses) {
       fail("the evaluation of {} was interrupted", name);
     }
     if (reward) {
-      add_reward_scores(*reward, task, *tokenizer, *outcomes);
+      add_reward_scores(*reward, task, *tokenizer, responses->outcomes);
     }
-    results.add(name, task, std::move(*outcomes));
+    const Description trained = describe_again(source);
+    const bool is_base = results.models().size() + config.eval.models.size() < candidates.size();
+    if (trained.has_exact_answers && !is_base && !reward && !responses->confidences.empty()) {
+      details.confidence[results.models().size()] = confidence_of_model(config, name, trained, *responses);
+    }
+    results.add(name, task, std::move(responses->outcomes));
   }
+  if (!details.confidence.empty()) {
+    results.lead_with_exact_match();
+  }
+  results.set_details(std::move(details));
   return results;
+}
+
+void add_details_of_data(const EvalConfig& config, std::span<const Candidate> candidates, Results& results) {
+  const std::span<const Candidate> named = candidates.last(config.eval.models.size());
+  if (!has_responses(named.front().task) || has_task_templates(config)) {
+    return;
+  }
+  const LogFilter said_before(LogFilter::Drops::kAll);
+  ResultDetails details = results.details();
+  std::vector<Pretrained> sources;
+  std::vector<Description> descriptions;
+  for (const Candidate& candidate : named) {
+    descriptions.push_back(describe_model(sources.emplace_back(candidate.source)));
+    if (details.nearest.outcomes.empty()) {
+      details.nearest = nearest_examples_of_run(candidate, descriptions.back(), config.dataset.cache_folder);
+    }
+  }
+  const std::vector<EvalConfig> configs =
+      config.dataset.path.empty() ? on_validation_sets(config, descriptions) : config_of_each_model(config, descriptions);
+  const DatasetConfig dataset = with_prompt_of_finetune(configs.front(), sources.front(), sources).dataset;
+  details.records = records_of_examples(named.front().task, dataset, *named.front().tokenizer);
+  results.set_details(std::move(details));
 }
 
 }  // namespace rhea

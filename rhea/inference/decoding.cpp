@@ -133,13 +133,15 @@ ScoredToken Logprobs::score(std::int64_t row, std::int32_t token, std::int64_t t
   const bool is_greedy = logprobs[token] == largest && std::ranges::count(logprobs.first(token), largest) == 0;
   ScoredToken scored{.id = token, .logprob = logprobs[token], .is_greedy = is_greedy};
   const auto count = std::min(static_cast<std::size_t>(top), logprobs.size());
+  float least = NAN;  // of the list once it is full
   for (std::size_t id = 0; count > 0 && id < logprobs.size(); ++id) {
-    if (scored.top.size() == count && logprobs[id] <= scored.top.back().second) {
+    if (logprobs[id] <= least) [[likely]] {
       continue;
     }
     const auto place = std::ranges::find_if(scored.top, [&](const auto& entry) { return entry.second < logprobs[id]; });
     scored.top.emplace(place, static_cast<std::int32_t>(id), logprobs[id]);
     scored.top.resize(std::min(scored.top.size(), count));
+    least = scored.top.size() == count ? scored.top.back().second : least;
   }
   return scored;
 }

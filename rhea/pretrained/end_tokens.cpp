@@ -104,10 +104,14 @@ std::string write_generation_config(const Pretrained& source) {
   if (!source.end_tokens.empty()) {
     config["eos_token_id"] = source.end_tokens;
   }
-  if (!source.generation_config.empty()) {
+  const GenerationDefaults& generation = source.generation;
+  if (generation.temperature == 0 && generation.repetition_penalty == 1) {  // as scored, whatever the base's file says
+    for (const char* key : {"temperature", "top_p", "top_k", "min_p", "typical_p", "no_repeat_ngram_size", "num_beams"}) {
+      config.erase(key);
+    }
+  } else if (!source.generation_config.empty()) {
     return config.dump(2) + "\n";
   }
-  const GenerationDefaults& generation = source.generation;
   if (generation.repetition_penalty) {
     config["repetition_penalty"] = *generation.repetition_penalty;
   }

@@ -62,6 +62,7 @@ Pretrained open_master_weights(const fs::path& checkpoint, Pretrained rounded) {
   try {
     Pretrained master = open_finetune_checkpoint(checkpoint);
     master.end_tokens = rounded.end_tokens;
+    master.generation = rounded.generation;
     master.base = rounded.base;  // which other programs can open
     return master;
   } catch (const Error& error) {

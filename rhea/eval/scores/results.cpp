@@ -3,11 +3,13 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/eval/scores/label_metrics.h"
+#include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/structured_scores.h"
 
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <numeric>
 
 namespace rhea {
 namespace {
@@ -86,6 +88,26 @@ ResultJson output_json(const Outcome& outcome, TaskKind kind) {
   return json;
 }
 
+ResultJson coverage_json(std::span<const Outcome> outcomes, const ReportedConfidence& reported) {
+  ResultJson json = {{"calibration_examples", reported.calibration.examples()}, {"cross_fitted", reported.cross_fitted}};
+  for (const Coverage& row : accuracy_by_coverage(outcomes, reported.confidences)) {
+    const Interval interval = wilson_interval(static_cast<double>(row.correct), static_cast<double>(row.count));
+    json["coverage"].push_back({{"threshold", row.threshold},
+                                {"count", row.count},
+                                {"correct", row.correct},
+                                {"interval", interval_json(interval)},
+                                {"mean_confidence", row.mean_confidence}});
+  }
+  return json;
+}
+
+void add_confidence_json(const Confidence& confidence, ResultJson& output) {
+  output["confidence"] = confidence.response;
+  for (const FieldConfidence& field : confidence.fields) {
+    output["field_confidence"][field.name] = field.value;
+  }
+}
+
 }  // namespace
 
 nlohmann::ordered_json metrics_json(std::span<const Metric> metrics) {
@@ -122,6 +144,67 @@ void Results::add(std::string name, const Task& task, std::vector<Outcome> outco
   models_.push_back({.name = std::move(name), .outcomes = std::move(outcomes), .metrics = std::move(metrics)});
 }
 
+void Results::lead_with_exact_match() {
+  for (ModelResults& model : models_) {
+    const auto partial = std::ranges::find(model.metrics, "token_f1", &Metric::name);
+    const auto exact = std::ranges::find(partial, model.metrics.end(), "exact_match", &Metric::name);
+    if (exact != model.metrics.end()) {
+      std::iter_swap(partial, exact);
+    }
+  }
+}
+
+const ResultDetails& Results::details() const {
+  static const ResultDetails none;
+  return details_ ? *details_ : none;
+}
+
+void Results::set_details(ResultDetails details) {
+  details_ = std::make_shared<const ResultDetails>(std::move(details));
+}
+
+std::vector<std::size_t> Results::ranking() const {
+  std::vector<std::size_t> order(models_.size());
+  std::iota(order.begin(), order.end(), 0);
+  std::ranges::stable_sort(order, {}, [this](std::size_t model) {
+    const Metric& primary = models_[model].metrics.at(0);
+    return primary.higher_is_better() ? -primary.value : primary.value;
+  });
+  return order;
+}
+
+std::optional<Metric> Results::nearest_metric() const {
+  if (details().nearest.outcomes.empty()) {
+    return std::nullopt;
+  }
+  const std::vector<Metric> metrics = compute_metrics(kind_, details().nearest.outcomes);
+  const auto primary = std::ranges::find(metrics, models_.at(0).metrics.at(0).name, &Metric::name);
+  return primary == metrics.end() ? std::nullopt : std::optional(*primary);
+}
+
+nlohmann::ordered_json Results::details_json() const {
+  ResultJson json = ResultJson::object();
+  if (!details().verdict.empty()) {
+    json["verdict"] = details().verdict;
+    json["advice"] = details().advice;
+  }
+  if (const std::optional<Metric> nearest = nearest_metric()) {
+    json["nearest_baseline"] = {{"training_examples", details().nearest.training_examples},
+                                {"metrics", metrics_json({&*nearest, 1})}};
+  }
+  if (details().are_rivals) {
+    const std::vector<std::size_t> order = ranking();
+    const Difference lead = paired_difference(models_[order.at(1)].metrics.front(), models_[order[0]].metrics.front());
+    json["verdict"] = ranking_verdict();
+    json["best"] = {{"model", order[0]},
+                    {"second", order[1]},
+                    {"difference", lead.value},
+                    {"interval", interval_json(lead.interval)},
+                    {"within_noise", lead.is_within_noise}};
+  }
+  return json;
+}
+
 std::optional<Difference> Results::difference(std::size_t model, std::size_t metric) const {
   const ModelResults &baseline = models_.front(), &other = models_[model];
   const std::string& name = baseline.metrics[metric].name;
@@ -143,6 +226,12 @@ std::string Results::example_line(std::size_t example) const {
   }
   for (const ModelResults& model : models_) {
     json["outputs"].push_back(output_json(model.outcomes[example], kind_));
+  }
+  for (const auto& [model, reported] : details().confidence) {
+    add_confidence_json(reported.confidences.at(example), json["outputs"][model]);
+  }
+  if (example < details().records.size() && ResultJson::accept(details().records[example])) {
+    json["columns"] = ResultJson::parse(details().records[example]);
   }
   return json_text(json);
 }
@@ -182,6 +271,10 @@ void Results::write(const std::filesystem::path& folder, std::optional<std::int6
       }
     }
   }
+  for (const auto& [model, reported] : details().confidence) {
+    json["models"][model]["confidence"] = coverage_json(models_.at(model).outcomes, reported);
+  }
+  json.update(details_json());
   write_file_atomically(folder / "results.json", json_text(json, 2));
 }
 

@@ -6,11 +6,14 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include <filesystem>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 namespace rhea {
+
+struct ResultDetails;
 
 struct ModelResults {
   std::string name;
@@ -22,6 +25,12 @@ class Results {
  public:
   // The first model is the baseline of the others. Throws Error if their examples differ in number or kind.
   void add(std::string name, const Task& task, std::vector<Outcome> outcomes);
+
+  // Puts exact_match before token_f1 in the metrics of the models so far.
+  void lead_with_exact_match();
+
+  [[nodiscard]] const ResultDetails& details() const;
+  void set_details(ResultDetails details);
 
   [[nodiscard]] const std::vector<ModelResults>& models() const { return models_; }
 
@@ -39,7 +48,16 @@ class Results {
   [[nodiscard]] std::optional<Difference> difference(std::size_t model, std::size_t metric) const;
   [[nodiscard]] std::string comparison_lines(std::size_t model) const;
   [[nodiscard]] std::string example_line(std::size_t example) const;
+  [[nodiscard]] nlohmann::ordered_json details_json() const;
+  // Returns the indices of the models, from the best in the primary metric on.
+  [[nodiscard]] std::vector<std::size_t> ranking() const;
+  [[nodiscard]] std::string ranking_verdict() const;
+  // Returns the primary metric of copying the nearest training example, if that has one.
+  [[nodiscard]] std::optional<Metric> nearest_metric() const;
+  [[nodiscard]] std::string baseline_lines() const;
+  [[nodiscard]] std::string error_lines() const;
 
+  std::shared_ptr<const ResultDetails> details_;
   TaskKind kind_ = TaskKind::kText;
   std::string dataset_;
   bool has_literal_references_ = false;

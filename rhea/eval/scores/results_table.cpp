@@ -4,6 +4,7 @@
 #include "rhea/core/progress_bar.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/eval/scores/label_metrics.h"
+#include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/results.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/tokenizers/text/unicode.h"
@@ -171,6 +172,31 @@ std::string field_lines(const ModelResults& model) {
   return rows.size() == 1 ? "" : fmt::format("\nfields with the most errors of {}:\n{}", model.name, aligned(rows));
 }
 
+std::string coverage_lines(const ModelResults& model, const ReportedConfidence& reported) {
+  constexpr std::int64_t kFewestExamples = 10;
+  const std::int64_t examples = std::ssize(model.outcomes);
+  if (examples < kFewestExamples) {
+    return {};
+  }
+  TableRows rows;
+  for (const Coverage& row : accuracy_by_coverage(model.outcomes, reported.confidences)) {
+    const Interval interval = wilson_interval(static_cast<double>(row.correct), static_cast<double>(row.count));
+    rows.push_back(
+        {row.threshold > 0 ? fmt::format("above {}:", row.threshold) : "any:",
+         fmt::format("{:3.0f} % of the rows", percent(row.count, examples)),
+         fmt::format("{:5.1f} % right {}", percent(row.correct, row.count), uncertainty_text(interval, 0, /*is_fraction=*/true)),
+         fmt::format("mean confidence {:.2f}", row.mean_confidence)});
+  }
+  return fmt::format("\nconfidence of {} ({}{}):\n{}", model.name, reported.calibration.text(),
+                     reported.cross_fitted > 0 ? ", cross-fitted" : "", aligned(rows));
+}
+
+std::string difference_text(const Metric& metric, const Difference& difference) {
+  const std::string value =
+      metric.is_fraction ? fmt::format("{:+.1f} points", 100 * difference.value) : fmt::format("{:+.4g}", difference.value);
+  return with_uncertainty(value, uncertainty_text(difference.interval, difference.standard_error, metric.is_fraction));
+}
+
 const char* verdict_word(const Metric& metric, const Difference& difference) {
   if (difference.is_within_noise) {
     return "within noise";
@@ -193,10 +219,7 @@ std::string Results::comparison_lines(std::size_t model) const {
       rows.push_back({metric.name, "", "not comparable: the tokens differ"});
       continue;
     }
-    const std::string value =
-        metric.is_fraction ? fmt::format("{:+.1f} points", 100 * paired->value) : fmt::format("{:+.4g}", paired->value);
-    rows.push_back({metric.name,
-                    with_uncertainty(value, uncertainty_text(paired->interval, paired->standard_error, metric.is_fraction)),
+    rows.push_back({metric.name, difference_text(metric, *paired),
                     std::isnan(paired->standard_error) ? "one example: no test" : verdict_word(metric, *paired)});
   }
   return fmt::format("\n{} minus {}, paired:\n{}", models_[model].name, models_.front().name, aligned(rows));
@@ -215,14 +238,54 @@ std::string Results::verdict() const {
                        number_text(after), number_text(before));
   };
   std::string text = clause(0);
+  const std::optional<Metric> nearest = nearest_metric();
   const std::vector<Outcome>& outcomes = models_.back().outcomes;
   if (kind_ == TaskKind::kLabels && std::ranges::count(outcomes, true, &Outcome::correct) <= majority_baseline(outcomes).count) {
     text += ", but not above the majority baseline";
+  } else if (nearest && nearest->value > models_.back().metrics.front().value) {
+    text += fmt::format(", but below copying the nearest training example ({})", number_text(*nearest));
   }
   const auto loss = std::ranges::find(baseline.metrics, "loss", &Metric::name);
   const bool is_undecided = paired_difference(baseline.metrics.front(), models_.back().metrics.front()).is_within_noise;
   if (is_undecided && loss != baseline.metrics.begin() && loss != baseline.metrics.end()) {
     text += ", and " + clause(loss - baseline.metrics.begin());
+  }
+  return text;
+}
+
+std::string Results::ranking_verdict() const {
+  const std::vector<std::size_t> order = ranking();
+  const ModelResults& best = models_[order.at(0)];
+  const ModelResults& second = models_[order.at(1)];
+  const Metric& metric = best.metrics.front();
+  const Difference lead = paired_difference(second.metrics.front(), metric);
+  if (lead.value == 0) {
+    return fmt::format("{} and {} tie for the best {} ({})", best.name, second.name, metric.name, number_text(metric));
+  }
+  return fmt::format("{} has the best {} ({}), {} the second, {} ({}): {}", best.name, metric.name, number_text(metric),
+                     lead.is_within_noise ? "but is within noise of" : "and beats", second.name,
+                     number_text(second.metrics.front()), difference_text(metric, lead));
+}
+
+std::string Results::baseline_lines() const {
+  std::string text = kind_ == TaskKind::kLabels ? majority_line(models_.front().outcomes) : "";
+  if (const std::optional<Metric> nearest = nearest_metric()) {
+    text += fmt::format("copying the nearest of {} training examples has {} {}\n",
+                        with_thousands(details().nearest.training_examples), nearest->name, metric_text(*nearest));
+  }
+  return text;
+}
+
+std::string Results::error_lines() const {
+  std::string text;
+  for (const ModelResults& model : std::span(models_).last(details().are_rivals ? models_.size() : 1)) {
+    const bool has_labels = kind_ == TaskKind::kLabels;
+    const std::string fields = field_lines(model);
+    text += has_labels && fields.empty() ? confusion_lines(model) : fields;
+  }
+  const std::size_t chosen = details().are_rivals ? ranking().front() : models_.size() - 1;
+  if (details().confidence.contains(chosen)) {
+    text += coverage_lines(models_[chosen], details().confidence.at(chosen));
   }
   return text;
 }
@@ -239,13 +302,12 @@ std::string Results::table() const {
   if (kind_ == TaskKind::kGeneration || kind_ == TaskKind::kLabels) {
     caveats += reference_lines(models_.front(), has_literal_references_);
   }
-  const std::string majority = kind_ == TaskKind::kLabels ? majority_line(models_.front().outcomes) : "";
+  const std::string best = details().are_rivals ? fmt::format("\nVerdict: {}.\n", ranking_verdict()) : "";
   const std::int64_t examples = std::ssize(models_.front().outcomes);
   return terminal_text(fmt::format("\n{}: {} example{}, scored as {} ([95 % interval], ± one standard error)\n{}{}{}{}{}",
                                    dataset_, with_thousands(examples), examples == 1 ? "" : "s", name_of(kind_),
-                                   aligned_in_blocks(rows) + majority, comparisons,
-                                   kind_ == TaskKind::kLabels ? confusion_lines(models_.back()) : field_lines(models_.back()),
-                                   caveats.empty() ? "" : "\n", caveats));
+                                   aligned_in_blocks(rows) + baseline_lines(), comparisons, error_lines(),
+                                   caveats.empty() ? "" : "\n", caveats + best));
 }
 
 }  // namespace rhea

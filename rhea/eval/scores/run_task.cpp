@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/distributed/process_group.h"
+#include "rhea/eval/confidence/task_confidence.h"
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/scores/task_progress.h"
@@ -20,12 +21,19 @@ namespace rhea {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Outcome, index, question, reference, choices, bytes, words, text, answer, scores, correct,
                                    logprob, tokens, choice_logprobs, is_truncated, is_cut_off, generated)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(FieldConfidence, name, is_present, value)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Confidence, response, fields)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(TaskResponses, outcomes, confidences)
 
 namespace {
 
+struct TaskRunOptions : RunTaskOptions {
+  bool has_confidence = false;
+};
+
 class TaskRun {
  public:
-  TaskRun(Model& model, const Tokenizer& tokenizer, const Task& task, const RunTaskOptions& options)
+  TaskRun(Model& model, const Tokenizer& tokenizer, const Task& task, const TaskRunOptions& options)
       : task_(&task),
         options_(options),
         takes_drafts_(!model.shape().is_recurrent && !task.constrain && options.json_schema.empty()),
@@ -35,6 +43,9 @@ class TaskRun {
         engine_(
             model,
             {.max_requests = options.batch_size, .cache_tokens = options.cache_tokens, .vocab_size = tokenizer.vocab_size()}) {
+    if (options.has_confidence) {
+      fields_ = confidence_fields(task);
+    }
     for (const auto& [label, tokens] : task.labels) {
       if (task.constrain) {
         label_tokens_.push_back(tokens);
@@ -43,20 +54,21 @@ class TaskRun {
   }
 
   // Runs every world-th example from `rank` on. Examples are built only as the engine needs them, so that memory stays flat.
-  std::optional<std::vector<Outcome>> run(std::int64_t rank, std::int64_t world) {
+  std::optional<TaskResponses> run(std::int64_t rank, std::int64_t world) {
     std::optional<TaskProgress> own_progress;
     std::function<void(double)> show_progress = options_.on_progress;
     if (!show_progress) {
       show_progress = std::bind_front(&TaskProgress::show, &own_progress.emplace(options_.title));
     }
     outcomes_.resize((task_->size - rank + world - 1) / world);
+    confidences_.resize(options_.has_confidence ? outcomes_.size() : 0);
     std::int64_t next = 0;
     while (!stop_requested()) {
       for (; next < std::ssize(outcomes_) && engine_.stats().waiting < options_.batch_size; ++next) {
         submit(next, task_->example(rank + next * world, engine_.context()));
       }
       if (!engine_.step()) {
-        return std::move(outcomes_);
+        return TaskResponses{.outcomes = std::move(outcomes_), .confidences = std::move(confidences_)};
       }
       show_progress(done_ / static_cast<double>(outcomes_.size()));
     }
@@ -149,7 +161,13 @@ class TaskRun {
       response.push_back(token.id);
       return !judge_.has_stopped(response);
     };
+    if (options_.has_confidence) {
+      request_confidence(request, fields_);
+    }
     request.on_finish = [this, open](Completion completion) {
+      if (options_.has_confidence) {
+        confidences_[open->place] = raw_confidence(*tokenizer_, completion, fields_);
+      }
       open->results.response = std::move(completion);
       finish_request(*open);
     };
@@ -176,7 +194,7 @@ class TaskRun {
   }
 
   const Task* task_;
-  RunTaskOptions options_;
+  TaskRunOptions options_;
   bool takes_drafts_;
   const Tokenizer* tokenizer_;
   GrammarCompiler grammars_;
@@ -184,29 +202,31 @@ class TaskRun {
   Engine engine_;
   std::vector<std::vector<std::int32_t>> label_tokens_;  // empty: unconstrained
   std::vector<Outcome> outcomes_;
+  std::vector<std::string> fields_;  // that get a confidence
+  std::vector<Confidence> confidences_;
   double done_ = 0;  // examples
 };
 
-std::optional<std::vector<Outcome>> run_share(Model& model, const Tokenizer& tokenizer, const Task& task,
-                                              const RunTaskOptions& options, std::int64_t rank, std::int64_t world) {
-  std::optional<std::vector<Outcome>> outcomes;
+std::optional<TaskResponses> run_share(Model& model, const Tokenizer& tokenizer, const Task& task, const TaskRunOptions& options,
+                                       std::int64_t rank, std::int64_t world) {
+  std::optional<TaskResponses> responses;
   std::int64_t context = 0;
   {
     TaskRun run(model, tokenizer, task, options);  // its key-value cache is freed before the teacher runs
-    outcomes = run.run(rank, world);
+    responses = run.run(rank, world);
     context = run.context();
   }
   const auto example = [&](std::int64_t i) { return task.example(rank + i * world, context); };
-  if (outcomes && options.teacher != nullptr && !add_teacher_kl(model, *options.teacher, example, *outcomes)) {
+  if (responses && options.teacher != nullptr && !add_teacher_kl(model, *options.teacher, example, responses->outcomes)) {
     return std::nullopt;
   }
-  return outcomes;
+  return responses;
 }
 
-// A rank's message is its outcomes, its error as a string, or null if it was asked to stop.
-std::optional<std::vector<Outcome>> gather_outcomes(const nlohmann::json& own, std::int64_t size, ProcessGroup& ranks) {
+// A rank's message is its responses, its error as a string, or null if it was asked to stop.
+std::optional<TaskResponses> gather_responses(const nlohmann::json& own, std::int64_t size, ProcessGroup& ranks) {
   ranks.barrier();  // has no timeout, and a rank's share may take much longer than another's
-  std::vector<Outcome> outcomes(size);
+  TaskResponses responses{.outcomes = std::vector<Outcome>(size)};
   std::int64_t rank = 0;
   for (const std::string& text : all_gather(ranks, own.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace))) {
     const auto message = nlohmann::json::parse(text);
@@ -216,42 +236,59 @@ std::optional<std::vector<Outcome>> gather_outcomes(const nlohmann::json& own, s
     if (message.is_null()) {
       return std::nullopt;
     }
-    for (std::size_t i = 0; i < message.size(); ++i) {
-      message[i].get_to(outcomes.at(rank + i * ranks.size()));
+    auto share = message.get<TaskResponses>();
+    for (std::size_t i = 0; i < share.outcomes.size(); ++i) {
+      const std::size_t place = rank + (i * ranks.size());
+      responses.outcomes.at(place) = std::move(share.outcomes[i]);
+      if (!share.confidences.empty()) {
+        responses.confidences.resize(size);
+        responses.confidences[place] = std::move(share.confidences.at(i));
+      }
     }
     ++rank;
   }
-  return outcomes;
+  return responses;
 }
 
-std::optional<std::vector<Outcome>> run_on_ranks(Model& model, const Tokenizer& tokenizer, const Task& task, ProcessGroup& ranks,
-                                                 const RunTaskOptions& options) {
+std::optional<TaskResponses> run_on_ranks(Model& model, const Tokenizer& tokenizer, const Task& task, ProcessGroup& ranks,
+                                          const TaskRunOptions& options) {
   if (ranks.size() == 1) {
     return run_share(model, tokenizer, task, options, 0, 1);
   }
   nlohmann::json own;
   try {
-    if (const auto outcomes = run_share(model, tokenizer, task, options, ranks.rank(), ranks.size())) {
-      own = *outcomes;
+    if (const auto responses = run_share(model, tokenizer, task, options, ranks.rank(), ranks.size())) {
+      own = *responses;
     }
   } catch (const Error& error) {
     own = error.what();
   }
-  return gather_outcomes(own, task.size, ranks);
+  return gather_responses(own, task.size, ranks);
+}
+
+std::optional<TaskResponses> run_and_score(Model& model, const Tokenizer& tokenizer, const Task& task, ProcessGroup& ranks,
+                                           const TaskRunOptions& options) {
+  if (!options.json_schema.empty() && (task.kind != TaskKind::kGeneration || task.constrain)) {
+    fail_usage("eval.schema constrains generated responses, but this task is scored as {}", name_of(task.kind));
+  }
+  auto responses = run_on_ranks(model, tokenizer, task, ranks, options);
+  if (responses && options.generates) {
+    add_structured_scores(task, responses->outcomes);
+  }
+  return responses;
 }
 
 }  // namespace
 
 std::optional<std::vector<Outcome>> run_task(Model& model, const Tokenizer& tokenizer, const Task& task, ProcessGroup& ranks,
                                              const RunTaskOptions& options) {
-  if (!options.json_schema.empty() && (task.kind != TaskKind::kGeneration || task.constrain)) {
-    fail_usage("eval.schema constrains generated responses, but this task is scored as {}", name_of(task.kind));
-  }
-  auto outcomes = run_on_ranks(model, tokenizer, task, ranks, options);
-  if (outcomes && options.generates) {
-    add_structured_scores(task, *outcomes);
-  }
-  return outcomes;
+  auto responses = run_and_score(model, tokenizer, task, ranks, {options});
+  return responses ? std::optional(std::move(responses->outcomes)) : std::nullopt;
+}
+
+std::optional<TaskResponses> run_task_with_confidence(Model& model, const Tokenizer& tokenizer, const Task& task,
+                                                      ProcessGroup& ranks, const RunTaskOptions& options) {
+  return run_and_score(model, tokenizer, task, ranks, {options, options.generates && has_responses(task)});
 }
 
 }  // namespace rhea

@@ -110,15 +110,15 @@ void score_json(const Task& task, Outcome& outcome) {
 
 }  // namespace
 
+bool calls_a_tool(std::string_view response) {
+  const auto tools = called_tools(response);
+  return tools && !tools->empty();
+}
+
 AnswerStructure answer_structure(const Task& task, std::span<const std::string> references) {
-  const bool has_responses = task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels;
-  if (!has_responses || !task.matching.extract.empty() || !task.matching.extract_last.empty()) {
+  if (!has_responses(task) || !task.matching.extract.empty() || !task.matching.extract_last.empty()) {
     return AnswerStructure::kNone;
   }
-  const auto calls_a_tool = [](const std::string& reference) {
-    const auto tools = called_tools(reference);
-    return tools && !tools->empty();
-  };
   const auto is_json = [&task](const std::string& reference) { return json_reference(task, reference).has_value(); };
   const auto is_half = [references](std::int64_t count) { return count > 0 && 2 * count >= std::ssize(references); };
   const std::int64_t calls = std::ranges::count_if(references, calls_a_tool);

@@ -10,6 +10,8 @@
 
 namespace rhea {
 
+bool calls_a_tool(std::string_view response);
+
 enum class AnswerStructure : std::uint8_t { kNone, kJson, kToolCalls, kSomeToolCalls };
 
 // Answers are tool calls, or else JSON objects and arrays, if at least half of the references are. With fewer calls, a model that

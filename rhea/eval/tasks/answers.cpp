@@ -103,6 +103,21 @@ std::string response_text(const Tokenizer& tokenizer, std::span<const std::int32
       trimmed(std::string_view(text).substr(reasoning == std::string::npos ? 0 : reasoning + kReasoningEnd.size())));
 }
 
+std::vector<std::string> words_of(std::string_view text) {
+  std::vector<std::string> words(1);
+  for_each_character(comparable_text(to_valid_text(text)), [&words](const Character& character) {
+    if (!is_word_character(character.code) || is_punctuation(character.code)) {
+      words.emplace_back();
+    } else if (is_written_without_spaces(character.code)) {
+      words.insert(words.end(), {std::string(character.bytes), ""});
+    } else {
+      append_lower_case(character.code, words.back());
+    }
+  });
+  std::erase(words, "");
+  return words;
+}
+
 double token_f1(std::string_view answer, std::string_view reference) {
   const std::vector<std::string> given = sorted_words(answer), expected = sorted_words(reference);
   if (given.empty() && expected.empty()) {

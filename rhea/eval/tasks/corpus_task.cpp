@@ -2,6 +2,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/data/loader/split.h"
+#include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/eval/tasks/task.h"
 
@@ -74,6 +75,23 @@ class ChatDocuments {
     return example;
   }
 
+  // Tells whether an earlier response calls a tool, while the last one does not.
+  [[nodiscard]] bool has_only_earlier_calls(const CorpusDocument& document, const Ids& end_tokens) const {
+    const Ids tokens = document.tokens();
+    const TargetSpan targets = document.corpus->targets(document.number);
+    std::vector<Ids> responses;
+    for (std::int64_t i = 1; i < std::ssize(tokens); ++i) {
+      if (targets[i] && (!targets[i - 1] || responses.empty())) {
+        responses.emplace_back();
+      }
+      if (targets[i] && std::ranges::count(end_tokens, tokens[i]) == 0) {
+        responses.back().push_back(tokens[i]);
+      }
+    }
+    const auto calls = [this](const Ids& ids) { return calls_a_tool(response_text(*tokenizer_, ids, {})); };
+    return responses.size() > 1 && !calls(responses.back()) && std::ranges::any_of(responses, calls);
+  }
+
  private:
   std::optional<std::int32_t> bos_, eos_;
   const Tokenizer* tokenizer_;
@@ -126,6 +144,18 @@ std::int64_t response_limit(const Task& task, const ScoringConfig& config, const
     longest = std::max<std::int64_t>(longest, std::ssize(chat.tokens) - chat.score_from);
   }
   return longest * 3 / 2 + 8;
+}
+
+void warn_of_unscored_calls(const Task& task, const ChatDocuments& chats, const std::vector<CorpusDocument>& documents) {
+  const auto has_unscored = [&](const CorpusDocument& document) {
+    return chats.has_only_earlier_calls(document, task.end_tokens);
+  };
+  if (const auto count = std::ranges::count_if(documents, has_unscored); count > 0) {
+    log_warning(
+        "{}: the tool calls of {} of {} evaluated chats are not scored, because only a chat's last response is. To score a "
+        "call, add a copy of its chat that ends with it",
+        task.dataset, count, documents.size());
+  }
 }
 
 enum class TextFraming { kLmEval, kLoader };
@@ -214,6 +244,7 @@ Task task_of_documents(const Corpora& corpora, const DataLoaderOptions& options,
   }
   const ChatDocuments chats(options, tokenizer);
   add_labels(task, corpora, chats, tokenizer, config);
+  warn_of_unscored_calls(task, chats, documents);
   const std::int64_t limit = response_limit(task, config, chats, documents);
   task.example = [documents = std::move(documents), chats, ends = task.end_tokens, limit](std::int64_t i,
                                                                                           std::int64_t /*context*/) {

@@ -50,6 +50,13 @@ struct Task {
   bool has_literal_references = false;          // else one that is a JSON array of strings accepts any of them
 };
 
+// For Task::example() where no model will see the example.
+inline constexpr std::int64_t kUnlimitedContext = 1 << 20;
+
+inline bool has_responses(const Task& task) {
+  return task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels;
+}
+
 // Builds a task from tokenized documents, split and framed as `options` says. A chat's last response is the reference; documents
 // without a loss mask are texts; with options.pairs, the two responses of a pair are choices, of which the first is right. The
 // tokenizer must outlive the task. Throws UsageError for settings that do not fit the data.

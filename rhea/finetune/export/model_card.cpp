@@ -12,6 +12,7 @@
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/finetune/finetune_parts.h"
 #include "rhea/finetune/selection/selection_files.h"
+#include "rhea/finetune/selection/shipped_answers.h"
 #include "rhea/hub/hub.h"
 #include "rhea/hub/hub_name.h"
 #include "rhea/pretrained/pretrained.h"
@@ -33,6 +34,7 @@ struct Card {
   std::vector<std::string> hub_datasets;
   bool chats = false;
   std::string training;  // the sections after the usage example
+  bool is_greedy = false;
 };
 
 // A base that is a run or an adapter has other weights than the repository below it.
@@ -131,6 +133,9 @@ std::string usage_example(const Card& card, const LoadingCode& loading) {
         "inputs = tokenizer.apply_chat_template(messages, add_generation_prompt=True, return_tensors=\"pt\", return_dict=True)\n";
   } else {
     code += "inputs = tokenizer(\"Once upon a time\", return_tensors=\"pt\")\n";
+  }
+  if (card.is_greedy) {  // PEFT takes the defaults of the base
+    code += "model.generation_config.update(do_sample=False, repetition_penalty=1.0)  # as it was scored\n";
   }
   code +=
       "tokens = model.generate(**inputs, max_new_tokens=64)[0, inputs[\"input_ids\"].shape[1]:]\n"
@@ -262,6 +267,7 @@ void write_model_cards(const FinetuneConfig& config, const Pretrained& base, con
             .hub_datasets = hub_datasets_of(config.dataset),
             .chats = uses_chat_template(resolve_format(config.dataset)),
             .training = scores_section(run, *record) + training_section(config, base, parts.state, *record)};
+  card.is_greedy = record->settings.contains(kExactAnswersSetting) && record->settings.at(kExactAnswersSetting) == "true";
   if (config.adapter.kind == "none") {
     card.method.clear();
   }

@@ -2,6 +2,8 @@
 
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
+#include "rhea/eval/run_data.h"
+#include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/results.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/training_state.h"
@@ -15,9 +17,8 @@ namespace rhea {
 namespace {
 
 // Returns the end of the sentence "To train further".
-std::string how_to_train_further(const TrainingState& state, const TrainConfig& config) {
+std::string how_to_train_further(const TrainingState& state, const TrainConfig& config, const std::string& folder) {
   const std::int64_t last_step = state.progress.step;
-  const std::string& folder = config.job.dump_folder;
   if (last_step == state.progress.found_last_step || state.loader.steps_left() == 0) {
     const std::int64_t all_steps = last_step + state.loader.steps_left().value_or(0);
     const std::int64_t epochs_begun = ((last_step * state.loader.options().epochs) + all_steps - 1) / all_steps;
@@ -29,16 +30,20 @@ std::string how_to_train_further(const TrainingState& state, const TrainConfig& 
   return ", raise the limit that ended the run.";
 }
 
-std::string next_commands(const std::string& folder) {
-  return fmt::format(
-      "To try it:               rhea chat {0}\n"
-      "For curves and examples: rhea report {0}\n"
-      "To score a test file:    rhea eval {0} dataset.path=FILE\n"
-      "To export it:            rhea export {0} NAME.gguf\n",
-      folder);
+std::string next_commands(const std::string& folder, const DatasetConfig& dataset) {
+  const bool needs_columns = has_prompt_template(dataset);
+  const std::string first =
+      needs_columns ? fmt::format("To apply it to a file:   rhea predict {} dataset.path=FILE --output NEW.csv\n", folder)
+                    : fmt::format("To try it:               rhea chat {}\n", folder);
+  return first + fmt::format(
+                     "For curves and examples: rhea report {0}\n"
+                     "To score a test file:    rhea eval {0} dataset.path=FILE\n"
+                     "To export it:            rhea export {0} NAME.gguf\n",
+                     folder);
 }
 
-std::string length_advice(const HeldOutScorer& scorer, const std::vector<EvalEntry>& history, bool has_searched) {
+std::string length_advice(const HeldOutScorer& scorer, const std::vector<EvalEntry>& history, bool has_searched,
+                          const std::string& folder) {
   constexpr double kStillFalling = 0.95;
   constexpr double kFallingAfterPlateau = 0.85;  // the decay alone lowers the loss
   constexpr double kNothingToLearn = 0.005;
@@ -60,9 +65,9 @@ std::string length_advice(const HeldOutScorer& scorer, const std::vector<EvalEnt
   const double before = earlier.values.at(loss);
   const double after = last.values.at(loss);
   const std::string change = fmt::format("from {:.3f} at step {} to {:.3f} at step {}", before, earlier.step, after, last_step);
-  if (after > kRising * before && !has_searched) {
+  if (after > std::max(kRising * before, before + kNothingToLearn) && !has_searched) {
     return fmt::format(
-        "\nThe held-out loss rose {}: the model may be overfitting. Try fewer epochs, or eval.freq with eval.keep_best.", change);
+        "The held-out loss rose {}: the model may be overfitting. Try fewer epochs, or eval.freq with eval.keep_best.", change);
   }
   const Progress& progress = scorer.parts().state.progress;
   const bool has_found_length = last_step == progress.found_last_step;
@@ -70,8 +75,8 @@ std::string length_advice(const HeldOutScorer& scorer, const std::vector<EvalEnt
   if (after > falling * before || after < kNothingToLearn || progress.stopped_early) {
     return {};
   }
-  return fmt::format("\nThe held-out loss was still falling, {}. To train further{}", change,
-                     how_to_train_further(scorer.parts().state, scorer.training()));
+  return fmt::format("The held-out loss was still falling, {}. To train further{}", change,
+                     how_to_train_further(scorer.parts().state, scorer.training(), folder));
 }
 
 // The scores of a mixture's chats alone would misjudge a run that was mostly about its texts.
@@ -84,9 +89,41 @@ std::string overall_verdict(const HeldOutScorer& scorer, const Results& results)
                      results.verdict());
 }
 
+std::vector<std::string> final_advice(const HeldOutScorer& scorer, const BestWeights& best, bool has_searched,
+                                      const std::string& folder) {
+  constexpr std::int64_t kFewExamples = 30;
+  const Task& task = *scorer.task();
+  std::vector<std::string> advice;
+  if (task.size < kFewExamples && task.size != scorer.config().max_examples && task.kind != TaskKind::kText) {
+    advice.emplace_back(
+        "So few examples show only large differences. For more, run rhea eval on a test file, or raise "
+        "validation.share in a new run.");
+  }
+  if (std::string length = length_advice(scorer, best.history(), has_searched, folder); !length.empty()) {
+    advice.push_back(std::move(length));
+  }
+  return advice;
+}
+
+ResultDetails details_of_run(const HeldOutScorer& scorer, const ShippedAnswers& answers) {
+  const Task& task = *scorer.task();
+  if (!has_responses(task) || scorer.parts().world.rank() != 0) {
+    return {};
+  }
+  const Tokenizer& tokenizer = scorer.parts().tokenizer;
+  const TrainConfig& config = scorer.training();
+  ResultDetails details{.nearest = copy_nearest_examples(sample_of_training(scorer, task.end_tokens), task, tokenizer),
+                        .records = records_of_examples(task, validation_dataset(config.dataset, config.validation), tokenizer)};
+  if (const ScoredWeights& tuned = scorer.latest(); answers.are_exact && !tuned.confidences.empty()) {
+    details.confidence[1] = report_confidence(answers.calibration, {.outcomes = tuned.outcomes, .confidences = tuned.confidences},
+                                              [](std::uint64_t /*example*/) { return true; });
+  }
+  return details;
+}
+
 }  // namespace
 
-std::string final_comparison(const HeldOutScorer& scorer, BestWeights& best, bool has_searched) {
+std::string final_comparison(const HeldOutScorer& scorer, BestWeights& best, const ShippedAnswers& answers, bool has_searched) {
   const std::filesystem::path folder = scorer.training().job.dump_folder;
   if (scorer.latest().outcomes.empty() || scorer.base().outcomes.empty()) {
     const std::string command = scorer.training().checkpoint.enable
@@ -102,18 +139,22 @@ std::string final_comparison(const HeldOutScorer& scorer, BestWeights& best, boo
   results.add("base", *scorer.task(), std::move(before));
   results.add("tuned", *scorer.task(), scorer.latest().outcomes);
   best.add_to_history(make_eval_entry(0, scorer.id(), results.models().front().metrics));
+  if (answers.are_exact) {
+    results.lead_with_exact_match();
+  }
+  ResultDetails details = details_of_run(scorer, answers);
+  results.set_details(details);
+  details.verdict = overall_verdict(scorer, results);                // which weighs the baselines
+  details.advice = final_advice(scorer, best, has_searched, "RUN");  // the folder may move
+  results.set_details(details);
   if (scorer.parts().world.rank() == 0) {
     results.write(folder / "eval", scorer.latest().step);
   }
-  constexpr std::int64_t kFewExamples = 30;
-  const bool has_few = scorer.task()->size < kFewExamples && scorer.task()->size != scorer.config().max_examples &&
-                       scorer.task()->kind != TaskKind::kText;
-  return results.table() +
-         (has_few ? "\nSo few examples show only large differences. For more, run rhea eval on a test file, or raise "
-                    "validation.share in a new run.\n"
-                  : "") +
-         length_advice(scorer, best.history(), has_searched) + fmt::format("\nVerdict: {}.\n", overall_verdict(scorer, results)) +
-         next_commands(folder);
+  std::string text = results.table() + "\n";
+  for (const std::string& advice : final_advice(scorer, best, has_searched, folder)) {
+    text += advice + "\n";
+  }
+  return text + fmt::format("Verdict: {}.\n", details.verdict) + next_commands(folder, scorer.training().dataset);
 }
 
 }  // namespace rhea

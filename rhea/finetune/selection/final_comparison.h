@@ -2,10 +2,11 @@
 #pragma once
 
 #include "rhea/finetune/selection/best_weights.h"
+#include "rhea/finetune/selection/shipped_answers.h"
 
 namespace rhea {
 
 // Writes eval/ from the latest scores and those of the base, and returns the text to print.
-std::string final_comparison(const HeldOutScorer& scorer, BestWeights& best, bool has_searched);
+std::string final_comparison(const HeldOutScorer& scorer, BestWeights& best, const ShippedAnswers& answers, bool has_searched);
 
 }  // namespace rhea

@@ -16,7 +16,8 @@ HeldOutEvaluator::HeldOutEvaluator(const TrainConfig& training, EvaluatorSetup s
     : parts_(parts),
       scorer_(std::make_shared<HeldOutScorer>(training, std::move(setup), parts)),
       length_(std::make_shared<LengthFinder>(*scorer_)),
-      best_(std::make_shared<BestWeights>(*scorer_, length_->searches())) {}
+      best_(std::make_shared<BestWeights>(*scorer_, length_->searches())),
+      answers_(std::make_shared<ShippedAnswers>()) {}
 
 void HeldOutEvaluator::resume() {
   Progress& progress = parts_.state.progress;
@@ -93,6 +94,11 @@ void HeldOutEvaluator::select_model() {
   }
 }
 
+const ShippedAnswers& HeldOutEvaluator::measure_answers(const Pretrained& base) {
+  *answers_ = rhea::measure_answers(*scorer_, base);
+  return *answers_;
+}
+
 void HeldOutEvaluator::validate_if_due() {
   if (parts_.state.progress.step % scorer_->training().validation.freq == 0) {
     scorer_->validate_by_metric();
@@ -114,7 +120,7 @@ void HeldOutEvaluator::score_base(Model& base) {
 }
 
 std::string HeldOutEvaluator::compare_with_base() {
-  return final_comparison(*scorer_, *best_, length_->searches());
+  return final_comparison(*scorer_, *best_, *answers_, length_->searches());
 }
 
 const std::optional<Task>& HeldOutEvaluator::task() const {

@@ -28,6 +28,7 @@ class LengthFinder;
 struct FinetuneConfig;
 struct Pretrained;
 struct ScoringCost;
+struct ShippedAnswers;
 
 // What an evaluator scores, and how.
 struct EvaluatorSetup {
@@ -66,6 +67,8 @@ class HeldOutEvaluator {
   void restore_best();
   // Makes the model, as it is now, the result: scores it and saves it, unless that was done. write_results() calls it.
   void select_model();
+  // Decides whether that model's answers are exact, and calibrates their confidence. write_results() calls it.
+  const ShippedAnswers& measure_answers(const Pretrained& base);
 
   // For a recipe without a held-out loss: log its metric as the validation result, every validation.freq steps and before
   // end_run(). An evaluation of the same step reuses the responses.
@@ -95,6 +98,7 @@ class HeldOutEvaluator {
   std::shared_ptr<HeldOutScorer> scorer_;
   std::shared_ptr<LengthFinder> length_;
   std::shared_ptr<BestWeights> best_;
+  std::shared_ptr<ShippedAnswers> answers_;
   bool has_resumed_ = false;
   bool was_interrupted_ = false;
 };

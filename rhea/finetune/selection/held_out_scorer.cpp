@@ -77,6 +77,11 @@ OmittedTargets find_omitted_targets(const DataLoader& validation) {
   return omitted;
 }
 
+TaskResponses responses_with_confidence(Model& model, const Scoring& scoring) {
+  return run_task_with_confidence(model, scoring.tokenizer, scoring.task, scoring.ranks, scoring.options)
+      .value_or(TaskResponses());
+}
+
 }  // namespace
 
 Task held_out_task(const EvaluatorConfig& config, const Pretrained& base, const DataLoader& validation,
@@ -134,28 +139,45 @@ bool HeldOutScorer::resumes_on_task_loss() const {
          (history.back().scorer == id_.scorer || history.back().scorer.empty());
 }
 
-// Returns no outcomes if a signal came.
-std::vector<Outcome> HeldOutScorer::run(Model& model, const Task& task, const std::string& title, bool generates) {
+Scoring HeldOutScorer::prepare_scoring(Model& model, const Task& task, const std::string& title, bool generates) {
   constexpr std::int64_t kCachedSequences = 8;  // take less memory than the activations of one sequence in training
   if (&model == &parts_.state.model) {
     gather_weights(parts_.layout);
   }
-  const Scoring scoring{.tokenizer = parts_.tokenizer,
-                        .task = task,
-                        .ranks = *parts_.layout.ranks,
-                        .options = {.batch_size = setup_.config.batch_size,
-                                    .cache_tokens = kCachedSequences * training_->training.seq_len,
-                                    .generates = generates,
-                                    .title = "evaluating " + title,
-                                    .on_progress = parts_.log.show_activity("evaluating")}};
-  auto outcomes = setup_.metric.score && generates ? setup_.metric.score(model, scoring) : scoring.run(model);
-  if (!outcomes) {
-    return {};
+  return {.tokenizer = parts_.tokenizer,
+          .task = task,
+          .ranks = *parts_.layout.ranks,
+          .options = {.batch_size = setup_.config.batch_size,
+                      .cache_tokens = kCachedSequences * training_->training.seq_len,
+                      .generates = generates,
+                      .title = "evaluating " + title,
+                      .on_progress = parts_.log.show_activity("evaluating")}};
+}
+
+// Returns no outcomes if a signal came.
+TaskResponses HeldOutScorer::run(Model& model, const Task& task, const std::string& title, bool generates) {
+  const Scoring scoring = prepare_scoring(model, task, title, generates);
+  TaskResponses responses;
+  if (setup_.metric.score && generates) {
+    responses.outcomes = setup_.metric.score(model, scoring).value_or(std::vector<Outcome>());
+  } else {
+    responses = responses_with_confidence(model, scoring);
   }
-  if (setup_.metric.compare && outcomes->size() == base_.outcomes.size()) {
-    setup_.metric.compare(*outcomes, base_.outcomes);
+  if (setup_.metric.compare && !responses.outcomes.empty() && responses.outcomes.size() == base_.outcomes.size()) {
+    setup_.metric.compare(responses.outcomes, base_.outcomes);
   }
-  return std::move(*outcomes);
+  return responses;
+}
+
+const ScoredWeights& HeldOutScorer::latest_with_confidence() {
+  if (latest_.confidences.empty() && !latest_.outcomes.empty() && !latest_.outcomes.front().generated.empty()) {
+    Model& model = parts_.state.model;
+    TaskResponses again = responses_with_confidence(model, prepare_scoring(model, *task(), "the confidence", /*generates=*/true));
+    if (std::ranges::equal(again.outcomes, latest_.outcomes, {}, &Outcome::generated, &Outcome::generated)) {
+      latest_.confidences = std::move(again.confidences);
+    }
+  }
+  return latest_;
 }
 
 // Returns false if a signal came.
@@ -169,7 +191,9 @@ ScoredWeights HeldOutScorer::score(std::int64_t step, bool generates) {
   Model& model = parts_.state.model;
   ScoredWeights scores{.step = step, .checksum = weight_checksum(model)};
   if (!omitted_.any() || add_validation_loss(scores, model, parts_.layout)) {
-    scores.outcomes = run(model, *task(), fmt::format("step {}", step), generates);
+    TaskResponses responses = run(model, *task(), fmt::format("step {}", step), generates);
+    scores.outcomes = std::move(responses.outcomes);
+    scores.confidences = std::move(responses.confidences);
   }
   return scores;
 }
@@ -191,7 +215,7 @@ void HeldOutScorer::score_base(Model& base) {
     return;
   }
   if (omitted_.texts == 0 || add_validation_loss(base_, base, *parts_.layout.ranks)) {
-    base_.outcomes = run(base, *task(), "the base model");
+    base_.outcomes = run(base, *task(), "the base model").outcomes;
   }
 }
 
@@ -231,8 +255,8 @@ void HeldOutScorer::validate_by_metric() {
   }
   const double start = monotonic_seconds();
   const bool is_same_task = setup_.task && setup_.task->size == validation_task_->size;
-  const std::vector<Outcome> outcomes =
-      is_same_task ? score_once(progress.step).outcomes : run(parts_.state.model, *validation_task_, "the validation set");
+  const std::vector<Outcome> outcomes = is_same_task ? score_once(progress.step).outcomes
+                                                     : run(parts_.state.model, *validation_task_, "the validation set").outcomes;
   progress.stopped = outcomes.empty();
   if (progress.stopped) {
     return;

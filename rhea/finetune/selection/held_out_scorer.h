@@ -2,6 +2,7 @@
 // time.
 #pragma once
 
+#include "rhea/eval/confidence/task_confidence.h"
 #include "rhea/finetune/selection/held_out_evaluator.h"
 
 namespace rhea {
@@ -15,9 +16,10 @@ SelectionRule selection_rule(const std::string& asked, const Task& task, const R
 
 struct ScoredWeights {
   std::int64_t step = -1;
-  std::int64_t checksum = -1;          // of this rank's weights
-  std::vector<Outcome> outcomes = {};  // none: a signal came
-  double validation_loss = 0;          // where the task omits targets
+  std::int64_t checksum = -1;                // of this rank's weights
+  std::vector<Outcome> outcomes = {};        // none: a signal came
+  double validation_loss = 0;                // where the task omits targets
+  std::vector<Confidence> confidences = {};  // raw, for each outcome; none without responses, or from a recipe's own scoring
 };
 
 // The targets of a validation set that its task, which has the last response of each chat, does not score.
@@ -38,6 +40,8 @@ class HeldOutScorer {
   ScoredWeights score(std::int64_t step, bool generates = true);
   // Does the same and keeps the result as latest(), unless that is of these weights already.
   const ScoredWeights& score_once(std::int64_t step);
+  // Returns latest(), after generating its responses again if a recipe's own scoring has left them without confidences.
+  const ScoredWeights& latest_with_confidence();
   void score_base(Model& base);
   // Scores the base if the recipe's metric is relative to it. Returns false if a signal came.
   bool score_base_if_needed();
@@ -60,7 +64,8 @@ class HeldOutScorer {
   [[nodiscard]] std::int64_t tokens() const;
 
  private:
-  std::vector<Outcome> run(Model& model, const Task& task, const std::string& title, bool generates = true);
+  Scoring prepare_scoring(Model& model, const Task& task, const std::string& title, bool generates);
+  TaskResponses run(Model& model, const Task& task, const std::string& title, bool generates = true);
   bool add_validation_loss(ScoredWeights& scores, Model& model, const Layout& layout);
   [[nodiscard]] bool resumes_on_task_loss() const;
 

@@ -1,0 +1,18 @@
+// What the table and the files of Results show beside the scores. All of it is optional.
+#pragma once
+
+#include "rhea/eval/confidence/task_confidence.h"
+#include "rhea/eval/scores/nearest_example.h"
+
+namespace rhea {
+
+struct ResultDetails {
+  bool are_rivals = false;                                    // the models are alternatives, and not a base with its fine-tune
+  std::map<std::size_t, ReportedConfidence> confidence = {};  // by model
+  NearestExamples nearest = {};
+  std::vector<std::string> records = {};  // as records_of_examples() returns them
+  std::string verdict = {};               // for results.json, like the advice
+  std::vector<std::string> advice = {};
+};
+
+}  // namespace rhea

@@ -1,0 +1,69 @@
+#include "rhea/finetune/selection/shipped_answers.h"
+
+#include "rhea/core/error.h"
+#include "rhea/core/log_filter.h"
+#include "rhea/data/loader/data_loader.h"
+#include "rhea/eval/run_data.h"
+#include "rhea/eval/scores/exact_answers.h"
+#include "rhea/eval/scores/nearest_example.h"
+#include "rhea/eval/scores/results.h"
+#include "rhea/finetune/selection/held_out_scorer.h"
+#include "rhea/pretrained/result_step.h"
+#include "rhea/train/training_state.h"
+
+namespace rhea {
+namespace {
+
+bool run_has_exact_answers(const HeldOutScorer& scorer, const Pretrained& base) {
+  const Task training = sample_of_training(scorer, base.end_tokens);
+  if (!has_responses(training)) {
+    return false;
+  }
+  const std::optional<Task>& held_out = scorer.task();
+  return (held_out && held_out->kind == TaskKind::kLabels) || reproduces_references(scorer.latest().outcomes) ||
+         has_exact_references(training, scorer.parts().tokenizer);
+}
+
+Calibration fit_on_held_out(const Task& task, const ScoredWeights& scores) {
+  if (scores.confidences.empty()) {
+    return {};
+  }
+  Results graded;  // which lets numbers decide what is correct
+  graded.add("tuned", task, scores.outcomes);
+  return Calibration::fit(grade_confidences(graded.models().front().outcomes, scores.confidences));
+}
+
+}  // namespace
+
+Task sample_of_training(const HeldOutScorer& scorer, const std::vector<std::int32_t>& end_tokens) {
+  const DataLoader& loader = scorer.parts().state.loader;
+  if (loader.is_streaming() || loader.options().pairs || scorer.training().dataset.format == "prompt") {
+    return {};  // these runs imitate no response
+  }
+  const LogFilter not_evaluated(LogFilter::Drops::kAll);
+  ScoringConfig config;
+  config.kind = "generation";
+  config.max_examples = kMostNearestExamples;
+  Task task = validation_task(loader.corpora(), loader.options(), scorer.parts().tokenizer, config, end_tokens);
+  task.has_literal_references = true;
+  std::vector<bool> lacks_response(task.size);
+  for (std::int64_t i = 0; has_responses(task) && i < task.size; ++i) {
+    try {
+      task.example(i, kUnlimitedContext);
+    } catch (const Error&) {
+      lacks_response[i] = true;
+    }
+  }
+  return without_examples(std::move(task), lacks_response);
+}
+
+ShippedAnswers measure_answers(HeldOutScorer& scorer, const Pretrained& base) {
+  ShippedAnswers answers{.are_measured = true, .are_exact = run_has_exact_answers(scorer, base)};
+  if (const std::optional<Task>& task = scorer.task(); task && answers.are_exact) {
+    answers.calibration = fit_on_held_out(*task, scorer.latest_with_confidence());
+  }
+  const std::optional<ResultRecord> earlier = read_result_record(scorer.training().job.dump_folder);
+  return earlier && !earlier->settings.contains(kExactAnswersSetting) ? ShippedAnswers() : answers;
+}
+
+}  // namespace rhea

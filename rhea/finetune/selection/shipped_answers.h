@@ -1,0 +1,34 @@
+// What a run measures about the answers of the weights that it ships.
+#pragma once
+
+#include "rhea/eval/confidence/calibration.h"
+#include "rhea/eval/tasks/task.h"
+
+namespace rhea {
+
+class HeldOutScorer;
+class Model;
+struct FinetuneConfig;
+struct Pretrained;
+struct ResultRecord;
+
+// Among the settings of result.json: "true" or "false". A run whose results lack it is of an earlier release.
+inline constexpr const char* kExactAnswersSetting = "measured.exact_answers";
+
+struct ShippedAnswers {
+  bool are_measured = false;  // not in a run of an earlier release, which keeps its headline and decoding
+  bool are_exact = false;
+  Calibration calibration = {};
+};
+
+// Returns a sample of the run's training examples.
+Task sample_of_training(const HeldOutScorer& scorer, const std::vector<std::int32_t>& end_tokens);
+
+// Measures the scorer's latest weights. A collective, whose result counts on rank 0.
+ShippedAnswers measure_answers(HeldOutScorer& scorer, const Pretrained& base);
+
+// Does what the save_results() of finetuned_model.h does. Exact answers get greedy decoding as their default.
+void save_results(const FinetuneConfig& config, Model& model, const Pretrained& base, ResultRecord record,
+                  const ShippedAnswers& answers);
+
+}  // namespace rhea
