@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <numeric>
 
 namespace rhea::cli::report {
 namespace {
@@ -68,6 +69,19 @@ std::vector<Comparison> compare_runs(std::span<const Run> runs) {
     comparisons.push_back(compare_pair(runs, *baseline, i));
   }
   return comparisons;
+}
+
+std::optional<Comparison> compare_best_runs(std::span<const Run> runs) {
+  if (runs.size() < 2 || compare_runs(runs).size() + 1 < runs.size()) {
+    return std::nullopt;
+  }
+  std::vector<std::size_t> order(runs.size());
+  std::iota(order.begin(), order.end(), 0);
+  std::ranges::stable_sort(order, {}, [runs](std::size_t run) {
+    const Score* score = primary_score(*runs[run].evaluation);
+    return score->higher_is_better ? -*score->value : *score->value;
+  });
+  return compare_pair(runs, order[1], order[0]);
 }
 
 }  // namespace rhea::cli::report

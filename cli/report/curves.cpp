@@ -9,7 +9,14 @@
 namespace rhea::cli::report {
 namespace {
 
-// A single point is no curve, so a metric needs two evaluations in some run.
+bool has_same_points(const Chart& a, const Chart& b) {
+  return std::ranges::equal(a.lines, b.lines, [](const Line& first, const Line& second) {
+    return std::ranges::equal(first.points, second.points,
+                              [](const Point& p, const Point& q) { return p.x == q.x && p.y == q.y; });
+  });
+}
+
+// Leaves out a metric that has always equalled an earlier one.
 std::vector<Chart> score_charts(std::span<const Run> runs) {
   std::vector<Score> metrics;
   for (const Run& run : runs) {
@@ -20,10 +27,13 @@ std::vector<Chart> score_charts(std::span<const Run> runs) {
   }
   std::vector<Chart> charts;
   for (const Score& metric : metrics) {
-    Chart& chart = charts.emplace_back(Chart{printable("evaluation: " + metric.metric + (metric.is_fraction ? " (%)" : "")), {}});
+    Chart chart{printable("evaluation: " + metric.metric + (metric.is_fraction ? " (%)" : "")), {}};
     for (const Run& run : runs) {
       const bool is_drawn = metric.metric == "loss" && has_evaluation_in_loss_chart(run);
       chart.lines.push_back(is_drawn ? Line() : score_line(run, metric.metric));
+    }
+    if (std::ranges::none_of(charts, [&chart](const Chart& earlier) { return has_same_points(earlier, chart); })) {
+      charts.push_back(std::move(chart));
     }
   }
   return charts;
@@ -62,7 +72,7 @@ std::vector<Chart> all_charts(std::span<const Run> runs) {
   charts.push_back(gradient_norm_chart(runs));
   charts.insert(charts.end(), logged.begin() + kLossCharts, logged.end());
   std::erase_if(charts, [](const Chart& chart) {
-    return std::ranges::all_of(chart.lines, [](const Line& line) { return line.points.empty(); });
+    return std::ranges::all_of(chart.lines, [](const Line& line) { return line.points.size() <= 2; });  // they make no curve
   });
   return charts;
 }

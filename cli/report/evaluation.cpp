@@ -76,6 +76,19 @@ std::vector<Score> read_scores(const JsonView& metrics, std::int64_t examples) {
   return scores;
 }
 
+ConfidenceScores read_confidence(const JsonView& entry, std::int64_t examples) {
+  ConfidenceScores confidence{.calibration_examples = count_of(entry["calibration_examples"]),
+                              .is_cross_fitted = count_of(entry["cross_fitted"]) > 0};
+  for (const JsonView& row : entry["coverage"].items()) {
+    const std::int64_t count = row["count"].integer(1, examples);
+    confidence.coverage.push_back({.threshold = row["threshold"].number(),
+                                   .count = count,
+                                   .correct = row["correct"].integer(0, count),
+                                   .mean_confidence = row["mean_confidence"].number()});
+  }
+  return confidence;
+}
+
 ModelScores read_model(const JsonView& entry, std::int64_t examples) {
   ModelScores model{
       .name = std::string(entry["name"].string()), .scores = read_scores(entry["metrics"], examples), .confusions = {}};
@@ -92,6 +105,9 @@ ModelScores read_model(const JsonView& entry, std::int64_t examples) {
                             .expected = count_of(field["expected"]),
                             .predicted = count_of(field["predicted"]),
                             .correct = count_of(field["correct"])});
+  }
+  if (entry.has("confidence")) {
+    model.confidence = read_confidence(entry["confidence"], examples);
   }
   return model;
 }
@@ -137,7 +153,8 @@ Output read_output(const JsonView& entry, std::string_view primary) {
           .score = entry.has("scores") ? optional_number(entry["scores"], primary) : std::nullopt,
           .is_cut_off = entry.boolean("cut_off", false),
           .wrong_fields = read_wrong_fields(entry),
-          .is_invalid_json = entry.has("scores") && optional_number(entry["scores"], "valid_json") == 0.0};
+          .is_invalid_json = entry.has("scores") && optional_number(entry["scores"], "valid_json") == 0.0,
+          .confidence = optional_number(entry, "confidence")};
 }
 
 Example read_example(const JsonView& line, const Evaluation& evaluation) {
@@ -178,6 +195,14 @@ Evaluation read_results(const JsonView& results) {
                            .accuracy = majority["accuracy"].number(),
                            .macro_f1 = majority["macro_f1"].number()};
   }
+  if (results.has("nearest_baseline")) {
+    evaluation.nearest = read_scores(results["nearest_baseline"]["metrics"], evaluation.num_examples);
+  }
+  evaluation.verdict = results.string("verdict", "");
+  for (const JsonView& advice : optional_items(results, "advice")) {
+    evaluation.advice.emplace_back(advice.string());
+  }
+  evaluation.has_rivals = results.has("best");
   if (evaluation.models.empty()) {
     results["models"].refuse("expected at least one model");
   }
@@ -201,6 +226,21 @@ void add_difference_interval(Comparison& comparison, const Score& baseline, cons
 const Score* find_score(const std::vector<Score>& scores, std::string_view metric) {
   const auto found = std::ranges::find(scores, metric, &Score::metric);
   return found == scores.end() ? nullptr : &*found;
+}
+
+std::string first_equal_metric(const Evaluation& evaluation, const std::string& metric) {
+  for (const Score& other : evaluation.models.back().scores) {
+    const auto has_equal_scores = [&](const ModelScores& model) {
+      const Score* own = find_score(model.scores, metric);
+      const Score* others = find_score(model.scores, other.metric);
+      return own != nullptr && others != nullptr && own->value && own->value == others->value &&
+             own->is_fraction == others->is_fraction;
+    };
+    if (metric != evaluation.primary && std::ranges::all_of(evaluation.models, has_equal_scores)) {
+      return other.metric;
+    }
+  }
+  return metric;
 }
 
 std::optional<Evaluation> read_evaluation(const fs::path& folder) {

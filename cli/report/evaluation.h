@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,6 +42,20 @@ struct WrongField {
   std::string name, expected, predicted;
 };
 
+// The responses whose confidence reaches a threshold.
+struct CoverageRow {
+  double threshold = 0;
+  std::int64_t count = 0;
+  std::int64_t correct = 0;
+  double mean_confidence = 0;
+};
+
+struct ConfidenceScores {
+  std::int64_t calibration_examples = 0;  // 0: it is raw
+  bool is_cross_fitted = false;
+  std::vector<CoverageRow> coverage = {};  // none: the model has no confidence
+};
+
 struct ModelScores {
   std::string name;
   std::vector<Score> scores;
@@ -48,6 +63,7 @@ struct ModelScores {
   std::int64_t cut_off_responses = 0;
   std::int64_t truncated_prompts = 0;
   std::vector<FieldScore> fields = {};  // those with the most errors first
+  ConfidenceScores confidence = {};
 };
 
 // The paired difference `model` minus `baseline`.
@@ -68,6 +84,7 @@ struct Output {
   bool is_cut_off = false;
   std::vector<WrongField> wrong_fields = {};
   bool is_invalid_json = false;
+  std::optional<double> confidence = {};
 };
 
 struct Example {
@@ -94,7 +111,19 @@ struct Evaluation {
   std::vector<Comparison> comparisons;
   std::vector<Example> examples;  // fewer than num_examples if examples.jsonl is missing or cut short
   std::optional<Majority> majority;
+  std::vector<Score> nearest;  // of copying the nearest training example
+  std::string verdict;         // earlier releases stored none
+  std::vector<std::string> advice;
+  bool has_rivals = false;  // the models are alternatives, and not a base with its fine-tune
+
+  // Returns the models whose errors matter.
+  [[nodiscard]] std::span<const ModelScores> tuned_models() const {
+    return std::span(models).last(has_rivals ? models.size() : 1);
+  }
 };
+
+// Returns the first metric that has the same scores as `metric` for every model: usually that itself.
+std::string first_equal_metric(const Evaluation& evaluation, const std::string& metric);
 
 struct ScoresAtStep {
   std::int64_t step = 0;

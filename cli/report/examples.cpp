@@ -73,7 +73,10 @@ std::string field(std::string_view label, std::string_view classes, std::string_
 }
 
 std::string output_html(const std::string& model, const Output& output) {
-  const std::string loss = output.loss ? element("span", "muted loss", fmt::format("loss {:.3f}", *output.loss)) : "";
+  std::string loss = output.loss ? element("span", "muted loss", fmt::format("loss {:.3f}", *output.loss)) : "";
+  if (output.confidence) {
+    loss += element("span", "muted loss", fmt::format("confidence {:.2f}", *output.confidence));
+  }
   const std::string cut_off = output.is_cut_off ? " " + element("span", "badge caution", "cut off") : "";
   const std::string_view classes = !output.correct ? "" : *output.correct ? "correct" : "wrong";
   return field(text(model), classes, output.text ? loss + content(*output.text) + cut_off + wrong_fields_html(output) : loss);
@@ -131,10 +134,13 @@ std::string examples_html(const Evaluation& evaluation, std::size_t max_examples
   std::vector<const Example*> shown = worst_first(evaluation.examples);
   shown.resize(std::min(shown.size(), max_examples));
   std::string html = outcome_counts(evaluation.examples) + describe_selection(evaluation, shown.size());
-  for (const Example* example : shown) {
-    html += example_html(*example, evaluation.models);
+  constexpr std::size_t kVisibleExamples = 10;
+  std::string more;
+  for (std::size_t i = 0; i < shown.size(); ++i) {
+    std::string& part = i < kVisibleExamples ? html : more;
+    part += example_html(*shown[i], evaluation.models);
   }
-  return html;
+  return more.empty() ? html : html + collapsed(fmt::format("{} more", shown.size() - kVisibleExamples), more);
 }
 
 }  // namespace

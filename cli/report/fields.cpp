@@ -32,7 +32,14 @@ std::string field_table(const ModelScores& model) {
   }
   const std::string caption = fmt::format("{} of the {} fields of {}, those with the most errors first.", rows.size(),
                                           model.fields.size(), text(model.name));
-  return element("p", "muted", caption) + table("numbers fields", {"field", "precision", "recall"}, rows);
+  constexpr std::ptrdiff_t kVisibleFields = 10;
+  const Row header = {"field", "precision", "recall"};
+  const auto hidden = rows.begin() + std::min(std::ssize(rows), kVisibleFields);
+  std::string html = element("p", "muted", caption) + table("numbers fields", header, std::vector(rows.begin(), hidden));
+  if (hidden != rows.end()) {
+    html += collapsed("More fields", table("numbers fields", header, std::vector(hidden, rows.end())));
+  }
+  return html;
 }
 
 std::string wrong_field_html(const WrongField& field) {
@@ -63,10 +70,13 @@ std::string fields_section(std::span<const Run> runs) {
   std::string html;
   for (const Run& run : runs) {
     if (run.evaluation && !run.evaluation->models.back().fields.empty()) {
-      html += run_heading(run, runs) + field_table(run.evaluation->models.back());
+      html += run_heading(run, runs);
+      for (const ModelScores& model : run.evaluation->tuned_models()) {
+        html += field_table(model);
+      }
     }
   }
-  return section("fields", "Fields", html);
+  return section("fields", "Errors by field", html);
 }
 
 }  // namespace rhea::cli::report

@@ -33,6 +33,7 @@ summary { margin: 8px 0; color: #0b5fa5; cursor: pointer; }
 .columns { grid-template-columns: repeat(auto-fill, minmax(min(420px, 100%), 1fr)); align-items: start; }
 .headline { grid-template-columns: repeat(auto-fit, minmax(min(320px, 100%), 1fr)); margin-bottom: 12px; }
 .headline .card { padding: 14px 18px; }
+.verdict { margin-bottom: 12px; padding: 6px 18px; border-left: 4px solid #0b5fa5; }
 .figure { font-size: 30px; font-weight: 600; }
 .badge { padding: 2px 9px; border-radius: 12px; background: #e9ecf0; font-size: 12px; font-weight: 600; white-space: nowrap; }
 .good { background: #dff3e8; color: var(--good); }
@@ -95,9 +96,10 @@ bool is_report(std::string_view content) {
 
 std::string render_page(std::span<const Run> runs, std::size_t max_examples) {
   const std::string title = runs.size() == 1 ? text(runs[0].name) : fmt::format("{} runs", runs.size());
-  const std::string body = element("div", "muted", "Rhea report") + element("h1", "", title) + "\n" + headline(runs) +
-                           runs_section(runs) + scores_section(runs) + curves_section(runs) + confusions_section(runs) +
-                           fields_section(runs) + settings_section(runs) + examples_section(runs, max_examples);
+  const std::string body = element("div", "muted", "Rhea report") + element("h1", "", title) + "\n" + verdicts(runs) +
+                           headline(runs) + runs_section(runs) + fields_section(runs) + confusions_section(runs) +
+                           confidence_section(runs) + examples_section(runs, max_examples) + scores_section(runs) +
+                           curves_section(runs) + settings_section(runs);
   return fmt::format("{}{}<title>{} · Rhea report</title>\n</head>\n<body>\n<main>\n{}</main>\n</body>\n</html>\n", kSignature,
                      kHead, title, body);
 }

@@ -24,4 +24,7 @@ std::vector<Run> read_runs(std::span<const std::filesystem::path> folders);
 // whose primary metric is not the mean of its per-example scores, such as perplexity.
 std::vector<Comparison> compare_runs(std::span<const Run> runs);
 
+// Compares the best run with the second, if all can be compared with each other.
+std::optional<Comparison> compare_best_runs(std::span<const Run> runs);
+
 }  // namespace rhea::cli::report

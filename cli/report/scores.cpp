@@ -3,7 +3,7 @@
 #include "cli/report/sections.h"
 #include "rhea/core/printable.h"
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cmath>
@@ -85,7 +85,12 @@ std::string score_table(const Evaluation& evaluation) {
     header.push_back(text(evaluation.models[pair.second].name + " − " + evaluation.models[pair.first].name));
   }
   std::vector<Row> rows;
+  std::vector<std::string> equalities;
   for (const std::string& metric : metric_names(evaluation)) {
+    if (const std::string first = first_equal_metric(evaluation, metric); first != metric) {
+      equalities.push_back(fmt::format("{} equals {}", metric, first));
+      continue;
+    }
     Row& row = rows.emplace_back(Row{text(metric)});
     for (const ModelScores& model : evaluation.models) {
       row.push_back(score_html(find_score(model.scores, metric)));
@@ -94,7 +99,8 @@ std::string score_table(const Evaluation& evaluation) {
       row.push_back(cells.contains(metric) ? cells.at(metric) : kMissing);
     }
   }
-  return table("numbers", header, rows);
+  const std::string note = fmt::format("Not shown: {}.", fmt::join(equalities, "; "));
+  return table("numbers", header, rows) + (equalities.empty() ? "" : element("p", "muted", text(note)));
 }
 
 std::string describe(const Evaluation& evaluation) {
@@ -187,6 +193,26 @@ std::string score_html(const Score* score) {
   return value_html(score) + (score != nullptr && score->value ? error_html(*score) : "");
 }
 
+std::string verdicts(std::span<const Run> runs) {
+  std::string html;
+  if (const std::optional<Comparison> lead = compare_best_runs(runs)) {
+    const std::string sentence = fmt::format("{} has the best {}. Against the second, {}: ", runs[lead->model].name,
+                                             lead->difference.metric, runs[lead->baseline].name);
+    html = element("p", "best", element("b", "", "Verdict: ") + text(sentence) + difference_html(*lead));
+  }
+  for (const Run& run : runs) {
+    if (!run.evaluation || run.evaluation->verdict.empty()) {
+      continue;
+    }
+    html += element(
+        "p", "", element("b", "", runs.size() > 1 ? text(run.name) + ": " : "Verdict: ") + text(run.evaluation->verdict) + ".");
+    for (const std::string& advice : run.evaluation->advice) {
+      html += element("p", "advice", text(advice));
+    }
+  }
+  return html.empty() ? "" : element("div", "card verdict", html);
+}
+
 std::string headline(std::span<const Run> runs) {
   std::string cards;
   std::string caveats;
@@ -194,6 +220,12 @@ std::string headline(std::span<const Run> runs) {
     if (run.evaluation) {
       const std::string prefix = runs.size() > 1 ? run.name + " · " : "";
       cards += headline_cards(*run.evaluation, prefix);
+      if (const Score* nearest = find_score(run.evaluation->nearest, run.evaluation->primary);
+          nearest != nullptr && runs.size() == 1) {
+        cards += element(
+            "div", "card nearest",
+            element("div", "muted", "copying the nearest training example") + element("div", "figure", score_html(nearest)));
+      }
       caveats += caveats_html(*run.evaluation, prefix);
     }
   }
@@ -221,7 +253,7 @@ std::string confusions_section(std::span<const Run> runs) {
     }
     std::string tables;
     for (const ModelScores& model : run.evaluation->models) {
-      tables += confusion_table(model);
+      tables.insert(0, confusion_table(model));  // the tuned model first
     }
     html += tables.empty() ? "" : run_heading(run, runs) + element("div", "columns", tables);
   }

@@ -10,12 +10,14 @@ std::string render_page(std::span<const Run> runs, std::size_t max_examples);
 // Tells whether a file with this content was written by render_page().
 bool is_report(std::string_view content);
 
+std::string verdicts(std::span<const Run> runs);  // with the advice
 std::string headline(std::span<const Run> runs);  // a card per comparison of the primary metric
 std::string runs_section(std::span<const Run> runs);
 std::string scores_section(std::span<const Run> runs);
 std::string curves_section(std::span<const Run> runs);
 std::string confusions_section(std::span<const Run> runs);
 std::string fields_section(std::span<const Run> runs);  // of structured answers
+std::string confidence_section(std::span<const Run> runs);
 std::string settings_section(std::span<const Run> runs);
 std::string examples_section(std::span<const Run> runs, std::size_t max_examples);
 

@@ -78,7 +78,14 @@ std::string runs_section(std::span<const Run> runs) {
   std::vector<Row> rows;
   std::ranges::transform(runs, std::back_inserter(rows), overview_row);
   const bool is_bare_evaluation = runs.size() == 1 && runs[0].evaluation && runs[0].curves.loss.empty();
-  const Row header = {"run", "model", "last step", "loss", "validation loss", "score"};
+  Row header = {"run", "model", "last step", "loss", "validation loss", "score"};
+  const auto learning_rate = [](const Run& run) { return setting(run, "optimizer.lr"); };
+  if (std::ranges::count(runs, learning_rate(runs.front()), learning_rate) < std::ssize(runs)) {
+    header.insert(header.begin() + 2, "learning rate");
+    for (std::size_t i = 0; i < runs.size(); ++i) {
+      rows[i].insert(rows[i].begin() + 2, text(learning_rate(runs[i])));
+    }
+  }
   return is_bare_evaluation ? "" : table("numbers runs", header, rows);
 }
 

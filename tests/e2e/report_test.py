@@ -120,6 +120,11 @@ def several_runs(folder, page):
     write_run(pathlib.Path(folder, "b/run"), {"tuned": "0100100000"})  # six losses: p = 2 / 64
     page.goto(report(folder, "a/run", "b/run")[0])
     equal(texts(page, ".between .badge"), ["worse"])
+    write_run(pathlib.Path(folder, "c"), {"tuned": "1111111101"}, "lr = 0.003")
+    page.goto(report(folder, "b/run", "c", "a/run")[0])
+    (verdict,) = texts(page, ".best")
+    require("c has the best accuracy. Against the second, a/run: +10.0" in verdict and verdict.endswith(noise), verdict)
+    equal([row[2] for row in rows(page, ".runs")], ["0.001", "0.003", "0.001"])
 
 
 def markup_is_text(folder, page):
@@ -144,7 +149,7 @@ def evaluation_folders(folder, page):
     scores = pathlib.Path(folder, "scores")
     write_evaluation(scores, {"only": "0111"})
     page.goto(report(folder, scores)[0])
-    equal(texts(page, "h2"), ["Scores", "Commonest confusions", "Examples"])
+    equal(texts(page, "h2"), ["Commonest confusions", "Examples", "Scores"])
     equal(texts(page, ".figure"), ["75.0% (3/4) [30.1, 95.4]"])
 
     models = [{"name": name, "metrics": {"perplexity": score(value, None, False), "bits_per_byte": score(None, None, False)}}

@@ -1,0 +1,66 @@
+// Accuracy against coverage: how many responses reach a confidence, and how many of those are right.
+#include "cli/report/html.h"
+#include "cli/report/sections.h"
+#include "rhea/core/printable.h"
+
+#include <fmt/format.h>
+
+namespace rhea::cli::report {
+namespace {
+
+std::string proportion_html(std::int64_t count, std::int64_t examples) {
+  const auto successes = static_cast<double>(count);
+  const auto trials = static_cast<double>(examples);
+  const Score score{.metric = "",
+                    .value = successes / trials,
+                    .standard_error = {},
+                    .is_fraction = true,
+                    .interval = wilson_interval(successes, trials),
+                    .count = count,
+                    .examples = examples};
+  return score_html(&score);
+}
+
+std::string calibration_sentence(const ModelScores& model) {
+  const ConfidenceScores& confidence = model.confidence;
+  if (confidence.calibration_examples == 0) {
+    return fmt::format("The confidence of {} is raw: it ranks the responses, but is usually too high.", model.name);
+  }
+  return fmt::format("The confidence of {} is calibrated on {} held-out examples.{}", model.name,
+                     with_thousands(confidence.calibration_examples),
+                     confidence.is_cross_fitted ? " Each of them is scored here by a fit that left it out." : "");
+}
+
+std::string coverage_table(const ModelScores& model, std::int64_t examples) {
+  std::vector<Row> rows;
+  rows.reserve(model.confidence.coverage.size());
+  for (const CoverageRow& row : model.confidence.coverage) {
+    rows.push_back({row.threshold > 0 ? fmt::format("above {}", row.threshold) : "any",
+                    fmt::format("{:.0f}%", percent(row.count, examples)), proportion_html(row.correct, row.count),
+                    fmt::format("{:.2f}", row.mean_confidence)});
+  }
+  if (rows.empty()) {
+    return "";
+  }
+  return element("p", "muted", text(calibration_sentence(model))) +
+         table("numbers", {"confidence", "share of the rows", "right", "mean confidence"}, rows);
+}
+
+}  // namespace
+
+std::string confidence_section(std::span<const Run> runs) {
+  std::string html;
+  for (const Run& run : runs) {
+    if (!run.evaluation) {
+      continue;
+    }
+    std::string tables;
+    for (const ModelScores& model : run.evaluation->models) {
+      tables += coverage_table(model, run.evaluation->num_examples);
+    }
+    html += tables.empty() ? "" : run_heading(run, runs) + tables;
+  }
+  return section("confidence", "Which responses to trust", html);
+}
+
+}  // namespace rhea::cli::report
