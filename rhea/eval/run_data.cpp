@@ -17,6 +17,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <unordered_map>
 #include <unordered_set>
 
@@ -166,6 +167,29 @@ bool has_framed_text(const TrainedExamples& record, const Example& text, const T
   });
 }
 
+// Keeps a second copy of the data, with columns that were never trained on, out of the user's cache.
+class TemporaryCache {
+ public:
+  TemporaryCache() {
+    std::error_code error;
+    folder_ = fs::temp_directory_path(error) / "rhea-columns-XXXXXX";
+    if (error || mkdtemp(folder_.data()) == nullptr) {
+      fail("cannot create {}", folder_);
+    }
+  }
+  TemporaryCache(const TemporaryCache&) = delete;
+  TemporaryCache& operator=(const TemporaryCache&) = delete;
+  ~TemporaryCache() {
+    std::error_code ignored;
+    fs::remove_all(folder_, ignored);
+  }
+
+  [[nodiscard]] const std::string& folder() const { return folder_; }
+
+ private:
+  std::string folder_;
+};
+
 }  // namespace
 
 std::vector<EvalConfig> on_validation_sets(const EvalConfig& config, const std::vector<Description>& descriptions) {
@@ -234,9 +258,12 @@ std::vector<std::string> records_of_examples(const Task& task, DatasetConfig dat
   Corpora corpora;
   try {
     const LogFilter said_before(LogFilter::Drops::kAll);
+    const TemporaryCache cache;  // mapped files outlive it
+    dataset.cache_folder = cache.folder();
     corpora = build_dataset(dataset, tokenizer).corpora;
-  } catch (const Error&) {
-    return {};  // the files have changed, or have a column without a JSON form
+  } catch (const Error& error) {
+    log_info("examples.jsonl gets no columns of the records: {}", error.what());
+    return {};
   }
   std::vector<std::string> records(task.size);
   for (std::int64_t i = 0; i < task.size; ++i) {

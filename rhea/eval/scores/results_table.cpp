@@ -243,7 +243,7 @@ std::string Results::verdict() const {
   if (kind_ == TaskKind::kLabels && std::ranges::count(outcomes, true, &Outcome::correct) <= majority_baseline(outcomes).count) {
     text += ", but not above the majority baseline";
   } else if (nearest && nearest->value > models_.back().metrics.front().value) {
-    text += fmt::format(", but below copying the nearest training example ({})", number_text(*nearest));
+    text += fmt::format(", but not above copying the nearest training example ({})", number_text(*nearest));
   }
   const auto loss = std::ranges::find(baseline.metrics, "loss", &Metric::name);
   const bool is_undecided = paired_difference(baseline.metrics.front(), models_.back().metrics.front()).is_within_noise;

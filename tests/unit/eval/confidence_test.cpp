@@ -1,0 +1,87 @@
+#include "rhea/eval/confidence/calibration.h"
+#include "rhea/eval/scores/exact_answers.h"
+#include "rhea/inference/engine.h"
+#include "tests/unit/tokenizers/fixtures.h"
+
+#include <cmath>
+
+namespace rhea {
+namespace {
+
+using DecodingStep = std::vector<std::pair<std::string, double>>;  // the chosen token, then its alternatives
+
+// Returns the confidence of the response, and then those of the fields.
+std::vector<double> confidences_of(const std::vector<DecodingStep>& steps, const std::vector<std::string>& fields,
+                                   FinishReason reason = FinishReason::kEndToken) {
+  std::map<std::string, std::int32_t> vocab;
+  Completion completion;
+  completion.reason = reason;
+  for (const DecodingStep& step : steps) {
+    ScoredToken& token = completion.tokens.emplace_back();
+    for (const auto& [text, probability] : step) {
+      token.top.emplace_back(vocab.emplace(text, vocab.size()).first->second, std::log(probability));
+    }
+    std::tie(token.id, token.logprob) = token.top.front();
+  }
+  const auto tokenizer = test::Folder().load(fmt::format(
+      R"({{"model": {{"type": "BPE", "vocab": {}, "merges": []}}, "decoder": {{"type": "Fuse"}}}})", test::Json(vocab).dump()));
+  const Confidence confidence = raw_confidence(*tokenizer, completion, fields);
+  std::vector<double> values = {confidence.response};
+  for (const FieldConfidence& field : confidence.fields) {
+    values.push_back(field.value);
+  }
+  return values;
+}
+
+void expect_confidences(const std::vector<double>& found, const std::vector<double>& expected) {
+  ASSERT_EQ(found.size(), expected.size());
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    EXPECT_NEAR(found[i], expected[i], 1e-6) << i;  // log-probabilities are fp32
+  }
+}
+
+TEST(RawConfidence, ChargesEachDoubtToItsField) {
+  const std::vector<DecodingStep> steps = {
+      {{"{\"", 1}}, {{"city", 0.7}, {"coun", 0.3}}, {{"\":\"", 1}}, {{"Oslo", 0.9}, {"Rome", 0.1}}, {{"\"}", 0.8}, {"\",", 0.2}}};
+  expect_confidences(confidences_of(steps, {"city", "country", "day"}), {0.7 * 0.9 * 0.8, 0.7 * 0.9, 0.7 * 0.9, 0.9});
+}
+
+TEST(RawConfidence, FindsTheEndOfAValue) {
+  const std::vector<DecodingStep> steps = {
+      {{R"({"a":[{"b":"\",}"}])", 0.5}}, {{R"(,"b":12)", 1}}, {{"}", 0.6}, {"0", 0.3}, {",", 0.1}}};
+  expect_confidences(confidences_of(steps, {"a", "b"}), {0.3, 0.5, 0.7});
+}
+
+TEST(RawConfidence, KeepsTheProbabilityOfAForcedToken) {
+  expect_confidences(confidences_of({{{"{\"a\":", 1}}, {{"1", 0.01}, {"null", 0.99}}, {{"}", 1}}}, {"a"}), {0.01, 0.01});
+}
+
+TEST(RawConfidence, SkipsReasoningAndDistrustsBrokenResponses) {
+  expect_confidences(confidences_of({{{"{hm", 0.1}}, {{"</think>", 0.5}}, {{"{}", 0.8}}}, {"a"}), {0.8, 0.8});
+  expect_confidences(confidences_of({{{"{\"a\":}", 0.8}}}, {"a"}), {0.8, 0});
+  expect_confidences(confidences_of({{{"{}", 0.8}}}, {"a"}, FinishReason::kLength), {0, 0});
+}
+
+TEST(ConfidenceCalibration, PromisesNoCertaintyAndNeedsEnoughExamples) {
+  std::vector<GradedConfidence> responses(kFewestCalibrationExamples, {.confidence = {.response = 1}, .is_right = true});
+  const Calibration calibration = Calibration::from_json(Calibration::fit(responses).json(), "model");
+  EXPECT_NEAR(calibration.apply({.response = 1}).response, 31.0 / 32, 0.01);  // Laplace's rule, but for the prior
+  EXPECT_EQ(calibration.apply({.response = 0}).response, 0);
+  responses.pop_back();
+  EXPECT_TRUE(Calibration::fit(responses).is_raw());
+  EXPECT_THROW(Calibration::from_json(R"({"examples": 40})", "model"), Error);
+}
+
+TEST(ExactAnswers, AreReproducedUnlessTheyAreOneStockReply) {
+  std::vector<Outcome> queries;
+  std::vector<Outcome> chats;
+  for (int i = 0; i < 40; ++i) {
+    queries.push_back({.reference = std::to_string(i), .correct = i < 20});
+    chats.push_back({.reference = i < 20 ? "Sorry." : std::to_string(i), .correct = i < 20});
+  }
+  EXPECT_TRUE(reproduces_references(queries));
+  EXPECT_FALSE(reproduces_references(chats));
+}
+
+}  // namespace
+}  // namespace rhea
