@@ -74,7 +74,7 @@ class Run(os.PathLike[str]):
         if (isinstance(data, Sequence) and not isinstance(data, str)) or getattr(data, "ndim", 0) == 1:
             data = [entry if isinstance(entry, Mapping) else {"prompt": entry} for entry in data]  # type: ignore[union-attr]
             if not data:
-                return []
+                return pandas.DataFrame() if pandas else []
         with tempfile.TemporaryDirectory(prefix="rhea-") as scratch:
             output = Path(scratch, "responses.jsonl")
             own = {"predict__model": self, "predict__output": output}
@@ -83,7 +83,7 @@ class Run(os.PathLike[str]):
             records = run_files.read_lines(output)
         if pandas is None:
             return [record[str(column)] for record in records]
-        table = pandas.DataFrame(records)
+        table = pandas.DataFrame(records, dtype=object).convert_dtypes()  # integers stay so beside a None
         if isinstance(data, pandas.DataFrame):  # which keeps its index and dtypes
             added = table.drop(columns=[*map(str, data.columns), *data.index.names], errors="ignore")
             return pandas.concat([data, added.set_axis(data.index)], axis=1)

@@ -44,9 +44,9 @@ def cells_of(path):
 
 @pytest.fixture(scope="module")
 def root(tmp_path_factory):
-    folder = tiny_base.prepare(tmp_path_factory.mktemp("tables"))
+    folder = tiny_base.prepare(tmp_path_factory.mktemp("tables"), dim=64)
     table = write_csv(folder / "t.csv", [["Exported", "today"], HEADER, *ROWS])
-    settings = ["training.steps=120", "optimizer.lr=0.02", "checkpoint.interval=120", "validation.share=0.5"]
+    settings = ["training.steps=120", "optimizer.lr=0.006", "checkpoint.interval=120", "validation.share=0.5"]
     (folder / "log").write_text(train(folder, table, folder / "run", *COLUMNS, *settings).stderr)
     return folder
 
@@ -64,6 +64,14 @@ def test_a_row_becomes_one_exchange(root, tmp_path):
     assert "q: Hi<|im_end|>" in result.stdout
     assert warnings_of(result, "the row has no output")
     assert '"zip"' not in inspect(root, table, "dataset.inputs=q,r", "dataset.outputs=zip").stdout, "stale tokens"
+
+
+def test_rows_without_any_slot_are_examples(root, tmp_path):
+    rows = [["q", "day", "city"], ["Oslo 2025-02-03", "2025-02-03 00:00:00", "Oslo"], ["Hi", "", ""]]
+    result = inspect(root, write_csv(tmp_path / "t.csv", rows), "dataset.inputs=q", "dataset.outputs=*")
+    assert '{"city": "Oslo", "day": "2025-02-03"}' in result.stdout
+    assert "{}<|im_end|>" in result.stdout
+    assert warnings_of(result, "not labelled yet")
 
 
 @pytest.mark.parametrize("columns", ["dataset.inputs=mail dataset.outputs=team", "dataset.column_map=prompt=mail,response=team"])
@@ -122,7 +130,7 @@ def test_eval_and_predict_constrain_an_untrained_model_alike(root, tmp_path, out
     run = tmp_path / "run"
     test = write_csv(tmp_path / "test.csv", [HEADER, *([0, "c" * i, *ROWS[i][2:]] for i in range(1, 7))])
     settings = [f"dataset.outputs={outputs}", f"validation.path={test}", "eval.max_new_tokens=200", "training.steps=1"]
-    train(root, root / "t.csv", run, *COLUMNS, *settings)
+    train(root, root / "t.csv", run, *COLUMNS, *settings, "training.seq_len=256")
     rhea("eval", run, f"dataset.path={test}", "eval.max_new_tokens=200", "eval.output=scores", cwd=tmp_path)
     predict(run, test, tmp_path / "out.jsonl", "predict.column=said", "predict.max_new_tokens=200")
     rows = read_lines(tmp_path / "out.jsonl")
@@ -177,6 +185,8 @@ def test_a_workbook_comes_back_with_its_cells(root, tmp_path):
     assert [cell.value for cell in found[3][5:9]] == ["predicted_team", "predicted_n", "predicted_ok", "confidence"]
     assert [(cell.value, cell.data_type) for cell in found[4][5:8]] == [("=pay", "s"), (3, "n"), (True, "b")]
     assert found["F7"].value == "post"
+    predict(root / "run", tmp_path / "in.xlsx", tmp_path / "out.jsonl")
+    assert [row["predicted_team"] for row in read_lines(tmp_path / "out.jsonl")] == ["=pay", None, None, "post"]
 
 
 @pytest.mark.parametrize(

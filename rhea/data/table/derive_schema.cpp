@@ -88,12 +88,15 @@ class TableSurvey {
   void add(const JsonView& record, bool has_types, const std::set<std::uint64_t>& held_out) {
     const std::string prompt = table_prompt(inputs_, table_cells(record, inputs_));
     const std::vector<std::string> cells = table_cells(record, outputs_);
-    if (prompt.empty() || std::ranges::all_of(cells, &std::string::empty) || std::ranges::any_of(cells, is_spreadsheet_error)) {
+    if (prompt.empty() || std::ranges::any_of(cells, is_spreadsheet_error)) {
+      return;
+    }
+    ++rows_;
+    if (std::ranges::all_of(cells, &std::string::empty)) {
       return;
     }
     const PromptHashes hashes = hash_exchange(prompt, fmt::to_string(fmt::join(cells, "|")));
     const bool is_evidence = !held_out.contains(hashes.prompt) && trained_rows_.insert(hashes.example).second;
-    ++rows_;
     for (std::size_t i = 0; i < cells.size(); ++i) {
       if (cells[i].empty()) {
         continue;
@@ -112,7 +115,7 @@ class TableSurvey {
     std::size_t free_bytes = kClosedSetBytes;
     for (const ColumnSurvey& survey : columns_) {
       OutputColumn column{.name = outputs_[result.outputs.size()], .type = survey.type()};
-      column.is_slot = survey.all.filled < rows_ && survey.all.is_extracted();
+      column.is_slot = outputs_.size() > 1 && survey.all.filled < rows_ && survey.all.is_extracted();
       const bool is_always_filled = survey.trained.filled >= std::max(kRowsOfEvidence, std::ssize(trained_rows_));
       column.may_be_empty = outputs_.size() > 1 && (column.is_slot || !is_always_filled);
       const bool lists_values = column.type == CellType::kBoolean || (column.type == CellType::kText && survey.is_closed());

@@ -22,12 +22,23 @@ std::string with_trained_spelling(const OutputColumn& column, const std::string&
   return found == column.values.end() ? cell : *found;
 }
 
+constexpr std::size_t kIsoDateSize = 10;
+
+// pandas writes a spreadsheet's date with a time.
+bool is_date_at_midnight(std::string_view text) {
+  const std::string_view time = text.substr(std::min(text.size(), kIsoDateSize));
+  return (time == " 00:00:00" || time == "T00:00:00") && text.find_first_not_of("0123456789-") == kIsoDateSize;
+}
+
 }  // namespace
 
 std::string table_cell(const JsonView& record, std::string_view column) {
   std::string text = field_text(record, column);
   if (text.ends_with(".0") && !field_at(record, column).is_string()) {
     text.resize(text.size() - 2);  // a spreadsheet shows 3.0 as 3
+  }
+  if (is_date_at_midnight(text)) {
+    text.resize(kIsoDateSize);
   }
   replace_all(text, "\r\n", "\n");
   return std::string(trimmed(text));

@@ -65,7 +65,7 @@ class TableFormat : public SampleFormat {
       return cell_defect("output", *error);
     }
     if (schema_.skips_empty_rows && std::ranges::all_of(cells, &std::string::empty)) {
-      return "the row has no output";
+      return "the row has no output. If that is the right answer, write a word such as none, or the model will never give it";
     }
     return cell_defect("input", prompt);
   }

@@ -10,6 +10,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/token_hash.h"
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/finetune/finetune_parts.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/finetune/selection/shipped_answers.h"
@@ -35,6 +36,7 @@ struct Card {
   bool chats = false;
   std::string training;  // the sections after the usage example
   bool is_greedy = false;
+  std::string message = "Hello!";
 };
 
 // A base that is a run or an adapter has other weights than the repository below it.
@@ -128,8 +130,8 @@ std::string usage_example(const Card& card, const LoadingCode& loading) {
                      "tokenizer = AutoTokenizer.from_pretrained(path)\n" +
                      loading.statements;
   if (card.chats) {
+    code += R"(messages = [{"role": "user", "content": )" + json_string(card.message) + "}]\n";
     code +=
-        "messages = [{\"role\": \"user\", \"content\": \"Hello!\"}]\n"
         "inputs = tokenizer.apply_chat_template(messages, add_generation_prompt=True, return_tensors=\"pt\", return_dict=True)\n";
   } else {
     code += "inputs = tokenizer(\"Once upon a time\", return_tensors=\"pt\")\n";
@@ -267,6 +269,9 @@ void write_model_cards(const FinetuneConfig& config, const Pretrained& base, con
             .hub_datasets = hub_datasets_of(config.dataset),
             .chats = uses_chat_template(resolve_format(config.dataset)),
             .training = scores_section(run, *record) + training_section(config, base, parts.state, *record)};
+  if (const std::string layout = table_prompt_layout(config.dataset); !layout.empty()) {
+    card.message = layout;
+  }
   card.is_greedy = record->settings.contains(kExactAnswersSetting) && record->settings.at(kExactAnswersSetting) == "true";
   if (config.adapter.kind == "none") {
     card.method.clear();

@@ -1,6 +1,7 @@
 #include "rhea/finetune/selection/final_comparison.h"
 
 #include "rhea/data/loader/data_loader.h"
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/result_details.h"
@@ -31,7 +32,7 @@ std::string how_to_train_further(const TrainingState& state, const TrainConfig& 
 }
 
 std::string next_commands(const std::string& folder, const DatasetConfig& dataset) {
-  const bool needs_columns = has_prompt_template(dataset);
+  const bool needs_columns = has_prompt_template(dataset) || is_table(dataset);
   const std::string first =
       needs_columns ? fmt::format("To apply it to a file:   rhea predict {} dataset.path=FILE --output NEW.csv\n", folder)
                     : fmt::format("To try it:               rhea chat {}\n", folder);

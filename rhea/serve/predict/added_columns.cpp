@@ -18,14 +18,25 @@ std::string probability_cell(double probability) {
   return fmt::format("{}", std::round(probability * kSteps) / kSteps);
 }
 
-std::string prediction_note(const Prediction& prediction, bool is_readable) {
+// Numbers are not enforced, so a cell may lack its column's type.
+std::string note_on_types(const TableSchema& schema, const std::vector<std::string>& cells) {
+  for (std::size_t i = 0; i < cells.size(); ++i) {
+    const OutputColumn& column = schema.outputs[i];
+    if (column.type != CellType::kText && !cells[i].empty() && cell_json(column.type, cells[i]).starts_with('"')) {
+      return fmt::format("{} has a different type from training", column.name);
+    }
+  }
+  return {};
+}
+
+std::string prediction_note(const Prediction& prediction, const std::string& about_outputs) {
   if (!prediction.problem.empty()) {
     return "no response: " + prediction.problem;
   }
   if (prediction.is_cut_off) {
     return "cut off";
   }
-  return is_readable ? "" : "not a JSON object: " + prediction.response;
+  return about_outputs;
 }
 
 }  // namespace
@@ -89,10 +100,10 @@ std::vector<std::optional<std::string>> AddedColumns::cells(const ScoredPredicti
   if (has_response_) {
     row.push_back(prediction.problem.empty() ? std::optional(prediction.response) : std::nullopt);
   }
-  bool is_readable = true;
+  std::string about_outputs;
   if (has_outputs_) {
     const auto outputs = cells_of_response(task.table, prediction.response);
-    is_readable = outputs.has_value();
+    about_outputs = outputs ? note_on_types(task.table, *outputs) : "not a JSON object: " + prediction.response;
     std::ranges::for_each(outputs.value_or(std::vector<std::string>(task.table.outputs.size())), append);
   }
   if (const Confidence* confidence = scored.confidence_.get()) {
@@ -106,7 +117,7 @@ std::vector<std::optional<std::string>> AddedColumns::cells(const ScoredPredicti
   }
   if (task.has_confidence || task.is_table()) {
     row.resize(names_.size() - 1);
-    append(prediction_note(prediction, is_readable));
+    append(prediction_note(prediction, about_outputs));
   }
   return row;
 }

@@ -79,8 +79,8 @@ class FileRecord : public RecordReader {
   bool is_read_ = false;
 };
 
-// Counts the empty cells of a table with one column, which its reader skips as blank lines.
-struct EmptyCells {
+// Counts the blank rows inside a table, which its reader skips. An empty line of CSV is a row only if there is one column.
+struct BlankRows {
   bool has_one_column = false;
   std::string place = {};
   std::int64_t count = 0;
@@ -90,7 +90,8 @@ struct EmptyCells {
     if (role == RowRole::kHeader) {
       has_one_column = row.cells.size() == 1;
     }
-    if (role == RowRole::kSkipped && has_one_column) {
+    const bool is_row = has_one_column || row.number > 0 || !row.cells.empty();
+    if (role == RowRole::kSkipped && is_row) {
       place = row.place;
       count += std::clamp<std::int64_t>(std::int64_t{row.number} - last_number, 1, kXlsxRows);
     }
@@ -180,8 +181,8 @@ void PromptRows::visit_rows(const VisitRow& visit, bool warns) const {
     return visit(json, parser.parse(place, padded));
   };
   for (const SourceFile& file : files_) {
-    EmptyCells empty;
-    const std::unique_ptr<RecordReader> records = open(file, std::bind_front(&EmptyCells::see, &empty));
+    BlankRows empty;
+    const std::unique_ptr<RecordReader> records = open(file, std::bind_front(&BlankRows::see, &empty));
     for (std::string json; records->next(json);) {
       for (; empty.count > 0 && !copies_sheet_ && !keeps_earlier_output_; --empty.count) {
         if (!visit_json("{}", empty.place)) {

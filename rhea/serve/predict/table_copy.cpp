@@ -155,7 +155,9 @@ std::string TableCopy::csv_line(const TableRow& row, const Cells& added) const {
 
 TableCopy::Cells TableCopy::as_csv_cells(Cells added) const {
   for (std::size_t i = 0; i < added.size(); ++i) {
-    added[i] = without_formula(added[i]);
+    if (added[i].size() > 1) {  // a lone sign is a label
+      added[i] = without_formula(added[i]);
+    }
     if (keeps_dialect() && decimal_commas_ > 0 && stored_number_of(added_->type(i), added[i])) {
       std::ranges::replace(added[i], '.', ',');
     }
