@@ -186,4 +186,4 @@ def targets_are_not_misread(folder):
     says(sequences(run(folder, masked)), "assistant:a<|im_end|>user:u")
     squad = write(folder, "squad.jsonl", json.dumps({"title": "t", "question": "q", "answers": {"text": ["a"]}}))
     says(run(folder, squad, fails=True).stderr, '"answers" is nested')
-    says(run(folder, write(folder, "labels.csv", "text,label_id\nhi,3\n"), fails=True).stderr, "response=label_id")
+    says(run(folder, write(folder, "labels.csv", "text,label_id\nhi,3\n"), fails=True).stderr, "dataset.outputs=label_id")

@@ -51,7 +51,7 @@ def outputs_of(notebook, code):
 def test_the_notebook_runs(folder):
     notebook = execute(folder)
     require(any("<progress" in page and "ETA" in page for page in Client.updates), "no progress bar while it trained")
-    require((folder / "tickets.gguf").exists() and "field_f1" in outputs_of(notebook, "pd.DataFrame(run.scores)"), "no results")
+    require((folder / "tickets.gguf").exists() and "json_match" in outputs_of(notebook, "pd.DataFrame(run.scores)"), "no results")
     assert (folder / "filled.csv").read_text().startswith("subject,body,team,priority,product,confidence,")
     assert not LONG or "shipping" in outputs_of(notebook, "new =")
     body, _ = HTMLExporter(template_name="basic").from_notebook_node(notebook)
@@ -59,5 +59,5 @@ def test_the_notebook_runs(folder):
     with open_page(folder / "notebook.html", width=1000) as page:
         require(page.evaluate("document.querySelector('progress').value") > 90, "the bar did not reach the end")
         require(page.evaluate("document.querySelector('img[alt=\"loss curves\"]').naturalWidth") > 0, "no curves")
-        require("field_f1" in page.frames[1].inner_text("body"), "the run does not display as its report")
+        require("json_match" in page.frames[1].inner_text("body"), "the run does not display as its report")
         screenshot(page, "notebook")
