@@ -74,6 +74,9 @@ void check_choices(const TrainConfig& config) {
   check_optimizer(config.optimizer);
   check_rules(RunFeatures(config), config.base_model().empty() ? "" : "fine-tuning");
   check_streaming(config.dataset);
+  if (!config.validation.enable && !(config.validation.split.empty() && config.validation.path.empty())) {
+    log_warning("validation.{} has no effect without validation.enable=true", config.validation.split.empty() ? "path" : "split");
+  }
   if (config.validation.steps == 0) {
     fail_usage("validation.steps = 0: expected at least 1, or -1 for the whole set (validation.enable=false turns it off)");
   }
@@ -93,8 +96,24 @@ void check_choices(const TrainConfig& config) {
   }
 }
 
+void check_table_keys(const DatasetConfig& dataset) {
+  if (dataset.inputs.empty() != dataset.outputs.empty()) {
+    fail_usage("a table needs both its inputs and its outputs, as in dataset.inputs=subject,body dataset.outputs=team");
+  }
+  if (dataset.inputs.empty()) {
+    return;
+  }
+  if (!dataset.column_map.empty() || dataset.prompt_template != DatasetConfig().prompt_template) {
+    fail_usage("dataset.inputs and dataset.outputs replace dataset.column_map and dataset.prompt_template: leave those out");
+  }
+  if (dataset.format != "auto" && dataset.format != "chat") {
+    fail_usage("dataset.inputs and dataset.outputs work only with dataset.format=chat, but the format is {}", dataset.format);
+  }
+}
+
 // Refuses settings that the data's format does not use.
 void check_format(const DatasetConfig& dataset, bool has_tokenizer) {
+  check_table_keys(dataset);
   if (dataset.format == "auto") {
     return;  // checked once the format is detected
   }

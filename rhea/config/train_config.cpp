@@ -57,6 +57,8 @@ void DatasetConfig::declare(KeyTable& keys) {
   keys.add("text_key", &text_key, "format=text: the field that holds the text");
   keys.add("document_start", &document_start,
            "a regular expression: a new document starts at each match in a text file; empty: each file is one document");
+  keys.add("inputs", &inputs, "the columns of a table that the model reads, as in subject,body; they become one user message");
+  keys.add("outputs", &outputs, "the columns of a table that the model learns to fill in, as in team,priority; *: all others");
   keys.add("column_map", &column_map,
            "FIELD=COLUMN pairs, as in prompt=text,response=category. Fields of auto and chat: messages, prompt, input, response, "
            "system, history, tools; of instruct: output and the variables of prompt_template; of preference: prompt, chosen, "
@@ -116,6 +118,10 @@ void DatasetConfig::declare(KeyTable& keys) {
            "streaming: MB of files, as stored, whose documents are shuffled together; the "
            "cache holds the tokens of four",
            between(1, 1 << 20));
+  keys.add("reader_version", &reader_version,
+           "how files and values are read; a run keeps its version. 2: class labels as names, lists as responses, merged cells "
+           "filled, tool calls converted, stray files skipped; 1: none of these, as in runs of earlier releases",
+           between(1, 2));
   keys.add("prefetch", &prefetch, "steps of data to prepare in advance; a larger number hides a slow disk but takes memory",
            between(1, 1024));
   keys.add("cache_folder", &cache_folder, "folder for trained tokenizers and tokenized data, shared by all runs", {},

@@ -9,6 +9,8 @@
 #include "rhea/core/gguf.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/data/table/table_dataset.h"
+#include "rhea/pretrained/gguf/tensor_types.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/tokenizers/tokenizer.h"
@@ -27,18 +29,29 @@ namespace fs = std::filesystem;
 constexpr auto kSharedKeys = std::to_array<std::string_view>(
     {"result.recipe", "result.step", "dataset.format", "dataset.column_map", "dataset.prompt_template", "dataset.add_bos",
      "validation.share", "validation.split_by", "validation.max_examples", "eval.kind", "eval.max_examples",
-     "eval.max_new_tokens", "eval.constrain"});
+     "eval.max_new_tokens", "eval.constrain", "dataset.reader_version"});
+
+constexpr const char* kExactAnswersKey = "result.exact_answers";
+constexpr const char* kCalibrationKey = "result.calibration";
+
+// A table run has these too. Its schema holds the values of closed sets.
+constexpr auto kSharedTableKeys = std::to_array<std::string_view>({"dataset.inputs", "dataset.outputs", "result.table_schema"});
+
+bool is_table_key(const Key& key) {
+  return std::ranges::count(kSharedTableKeys, key.full_name()) > 0;
+}
 
 std::vector<Key> shared_keys(Description& description) {
   KeyTable table;
   table.section("result", "");
+  table.add("table_schema", &description.dataset.table_schema, "");
   table.add("recipe", &description.recipe, "");
   table.add("step", &description.step, "", at_least(0));
   description.dataset.declare(table);
   description.validation.declare(table);
   description.eval.declare(table);
   std::vector<Key> keys = table.keys();
-  std::erase_if(keys, [](const Key& key) { return std::ranges::count(kSharedKeys, key.full_name()) == 0; });
+  std::erase_if(keys, [](const Key& key) { return std::ranges::count(kSharedKeys, key.full_name()) == 0 && !is_table_key(key); });
   return keys;
 }
 
@@ -57,6 +70,10 @@ void set_from_json(Key& key, const JsonView& value) {
 }
 
 void read_shared_keys(const JsonView& json, Description& description) {
+  description.has_exact_answers = json.boolean(kExactAnswersKey, false);
+  if (json.has(kCalibrationKey)) {
+    description.calibration = json[kCalibrationKey].to_json();
+  }
   for (Key& key : shared_keys(description)) {
     if (const auto value = json.find(key.full_name())) {
       set_from_json(key, *value);
@@ -136,6 +153,9 @@ Description describe_run(const fs::path& model) {
   const fs::path saved = description.run / kConfigName;
   read_saved_config(description.dataset, saved);
   read_saved_config(description.validation, saved);
+  if (is_table(description.dataset)) {
+    description.dataset.table_schema = read_table_schema(description.run);
+  }
   std::string& format = description.dataset.format;
   if ((format == "preference" || format == "preference_text") && !config_sets(saved, "validation.split_by")) {
     format += "_v1";  // which reads pairs as the releases without that key did
@@ -162,6 +182,9 @@ Description describe_model(const Pretrained& source) {
     const GgufValue* value = file.find(kGgufDescriptionKey);
     std::string text(value != nullptr ? value->string() : "{}");
     read_shared_keys(JsonParser().parse(source.name, text), description);
+    if (std::ranges::any_of(file.tensors(), [](const auto& entry) { return is_quantized(entry.second.type); })) {
+      description.calibration.clear();  // llama-quantize keeps the metadata too
+    }
   } else if (fs::exists(place / kProvenanceName)) {
     const JsonFile file(place / kProvenanceName);
     if (const auto json = file.top().find("description")) {
@@ -180,8 +203,20 @@ std::string description_json(Description description, const Pretrained& source) 
     warn_of_edited_template(description.dataset.prompt_template, description.run / kConfigName);
     resolve_text_prompt(description.dataset, source);
   }
+  if (is_table(description.dataset) && description.dataset.table_schema.empty()) {
+    description.dataset.table_schema = read_table_schema(description.run);
+  }
   nlohmann::ordered_json json;
+  if (description.has_exact_answers) {
+    json[kExactAnswersKey] = true;
+  }
+  if (!description.calibration.empty()) {
+    json[kCalibrationKey] = nlohmann::ordered_json::parse(description.calibration);
+  }
   for (const Key& key : shared_keys(description)) {
+    if (is_table_key(key) && !is_table(description.dataset)) {
+      continue;
+    }
     if (key.section != "validation" || holds_out_examples(description.validation)) {
       std::visit([&](const auto* value) { json[key.full_name()] = *value; }, key.field);
     }

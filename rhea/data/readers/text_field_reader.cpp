@@ -6,7 +6,9 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/kept_columns.h"
 #include "rhea/data/readers/record_input.h"
+#include "rhea/data/readers/stored_records.h"
 #include "rhea/data/sample_formats/column_advice.h"
+#include "rhea/data/sample_formats/sample_format.h"
 
 #include <algorithm>
 #include <set>
@@ -47,11 +49,12 @@ std::string without_schema_nulls(std::string_view json) {
 
 class TextFieldReader : public DocumentReader {
  public:
-  TextFieldReader(const SourceFile& file, const SourceOptions& options, const OpenRecords& open)
+  TextFieldReader(const SourceFile& file, const SourceOptions& options, ReaderVersion version, const OpenRecords& open)
       : options_(options),
         field_(options.text_field),
         takes_rows_(options.format != nullptr),
-        is_arrow_(file.kind == SourceKind::kParquet || file.kind == SourceKind::kArrow) {
+        is_arrow_(file.kind == SourceKind::kParquet || file.kind == SourceKind::kArrow),
+        drops_all_nulls_(is_arrow_ && version == ReaderVersion::kVersion1) {
     try {
       records_ = open(takes_rows_ || keeps_columns(options) ? "" : field_);
     } catch (const MissingColumn& missing) {
@@ -67,7 +70,7 @@ class TextFieldReader : public DocumentReader {
     if (!next_record(part)) {
       return false;
     }
-    if (takes_rows_ && is_arrow_) {
+    if (takes_rows_ && drops_all_nulls_) {
       part.text = without_schema_nulls(json_);
     } else if (takes_rows_) {
       std::swap(part.text, json_);
@@ -84,6 +87,9 @@ class TextFieldReader : public DocumentReader {
     if (!new_field_warning_.empty()) {
       all.push_back(new_field_warning_);
     }
+    if (unweighted_ > 0) {
+      all.push_back(fmt::format("{}. Such records ({}) get the weight 1", first_unweighted_, unweighted_));
+    }
     if (left_out_ > 0) {
       all.push_back(
           fmt::format("{} records are left out: they have the weight 0. One of them is {}", left_out_, first_left_out_));
@@ -97,10 +103,10 @@ class TextFieldReader : public DocumentReader {
     while (records_->next(json_)) {
       part = {.text = std::move(part.text), .place = records_->place()};
       if (keeps_columns(options_)) {
-        std::string copy = is_arrow_ ? without_schema_nulls(json_) : json_;
+        std::string copy = is_arrow_ ? without_schema_nulls(stored_record(*records_, json_)) : json_;
         const JsonView record = parser_.parse(part.place, copy);
         part.columns = kept_columns(record, options_);
-        part.weight = record_weight(record, options_.weight_column);
+        part.weight = weight_of(record);
       }
       if (part.weight > 0) {
         return true;
@@ -109,7 +115,24 @@ class TextFieldReader : public DocumentReader {
         first_left_out_ = part.place;
       }
     }
+    if (unweighted_ > 0 && !has_weights_) {
+      fail_usage("{}", first_unweighted_);
+    }
     return false;
+  }
+
+  // A weight is optional, but a column that no record has is a typo.
+  double weight_of(const JsonView& record) {
+    const std::string& column = options_.weight_column;
+    if (column.empty() || !record.is_object() || find_field(record, column)) {
+      has_weights_ = true;
+      return record_weight(record, column);
+    }
+    if (unweighted_++ == 0) {
+      first_unweighted_ = fmt::format("{}: the record has no column {:?} (dataset.weight_column); it has {}", record.file(),
+                                      column, list_fields(record));
+    }
+    return 1;
   }
 
   // The format is detected from the first record, so nobody has decided to drop a field that appears only later.
@@ -149,6 +172,7 @@ class TextFieldReader : public DocumentReader {
   SourceOptions options_;
   std::string field_;
   bool takes_rows_, is_arrow_;
+  bool drops_all_nulls_;  // inside lists, also those of responses
   std::unique_ptr<RecordReader> records_;
   std::string json_;
   JsonParser parser_;
@@ -156,16 +180,22 @@ class TextFieldReader : public DocumentReader {
   std::string new_field_warning_;
   std::int64_t left_out_ = 0;
   std::string first_left_out_;
+  bool has_weights_ = false;
+  std::int64_t unweighted_ = 0;
+  std::string first_unweighted_;
 };
 
 }  // namespace
 
-std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options) {
-  return open_text_field(file, options, [&file](const std::string& column) { return open_records(file, column); });
+std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, ReaderVersion version) {
+  const TableOptions table{.names = options.format ? options.format->named_columns() : std::vector<std::string>()};
+  return open_text_field(file, options, version,
+                         [&](const std::string& column) { return open_records(file, column, version, table); });
 }
 
-std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const OpenRecords& open) {
-  return std::make_unique<TextFieldReader>(file, options, open);
+std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, ReaderVersion version,
+                                                const OpenRecords& open) {
+  return std::make_unique<TextFieldReader>(file, options, version, open);
 }
 
 }  // namespace rhea

@@ -4,6 +4,7 @@
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/sample_formats/values/versioned_formats.h"
 
 #include <fmt/ranges.h>
 
@@ -12,10 +13,11 @@ namespace {
 
 class ChatFormat : public SampleFormat {
  public:
-  ChatFormat(const FormatOptions& options, ChatRenderer renderer)
+  ChatFormat(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version)
       : SampleFormat(fmt::format("{}, columns {}, {}", options.name == "prompt" ? "prompts and references" : "chat",
                                  fmt::join(options.column_map, " "), renderer.describe())),
-        reader_(options.column_map, /*reads_prompts=*/options.name == "prompt"),
+        columns_(mapped_columns(options.column_map)),
+        reader_(options.column_map, /*reads_prompts=*/options.name == "prompt", version),
         renderer_(std::move(renderer)) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
@@ -46,15 +48,19 @@ class ChatFormat : public SampleFormat {
     hashes = hash_messages(reader_.read(row).messages);
   }
 
+  [[nodiscard]] std::vector<std::string> named_columns() const override { return columns_; }
+
  private:
+  std::vector<std::string> columns_;
   ChatRecordReader reader_;
   ChatRenderer renderer_;
 };
 
 }  // namespace
 
-std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer) {
-  return std::make_shared<ChatFormat>(options, std::move(renderer));
+std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer,
+                                                      ReaderVersion version) {
+  return std::make_shared<ChatFormat>(options, std::move(renderer), version);
 }
 
 }  // namespace rhea

@@ -7,11 +7,14 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/kept_columns.h"
 #include "rhea/data/readers/record_reader.h"
+#include "rhea/data/readers/stored_records.h"
+#include "rhea/data/readers/tables/table_reader.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/pair_record.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/sample_formats/values/list_values.h"
 
 #include <algorithm>
 #include <functional>
@@ -61,23 +64,26 @@ bool renders_reasoning(const SampleFormat& format, const JsonView& record) {
 }
 
 // Of a pair, the reader returns the chosen chat.
-std::function<ChatRecord(const JsonView&)> chat_reader(const std::vector<std::string>& column_map, std::string_view format) {
+std::function<ChatRecord(const JsonView&)> chat_reader(const std::vector<std::string>& column_map, std::string_view format,
+                                                       ReaderVersion version) {
   if (!format.starts_with("preference")) {
-    return std::bind_front(&ChatRecordReader::read, ChatRecordReader(column_map, format == "prompt"));
+    return std::bind_front(&ChatRecordReader::read, ChatRecordReader(column_map, format == "prompt", version));
   }
-  return [columns = pair_columns(column_map), rules = pair_rules(format)](const JsonView& record) {
-    const PairRecord pair = read_pair(record, columns, rules);
+  return [columns = pair_columns(column_map), rules = pair_rules(format), version](const JsonView& record) {
+    const PairRecord pair = read_pair(record, columns, rules, version);
     return pair.defect.empty() ? ChatRecord{.messages = pair.chats[0], .tools = pair.tools} : ChatRecord();
   };
 }
 
-}  // namespace
-
-void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
+void visit_each_record(std::span<const SourceFile> files, const std::vector<std::string>& columns, ReaderVersion version,
+                       bool as_stored, const std::function<bool(const JsonView&)>& visit) {
   JsonParser parser;
   for (const SourceFile& file : files) {
-    const auto records = is_records(file.kind) ? open_records(file) : nullptr;
+    const auto records = is_records(file.kind) ? open_records(file, "", version, {.names = columns}) : nullptr;
     for (std::string json; records != nullptr && records->next(json);) {
+      if (as_stored) {
+        json = stored_record(*records, json);
+      }
       const std::string place = records->place();
       const JsonView record = parser.parse(place, json);
       if (!is_left_out(record, file) && !visit(record)) {
@@ -87,13 +93,29 @@ void visit_records(std::span<const SourceFile> files, const std::function<bool(c
   }
 }
 
-DetectedFormat detect_format(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
+}  // namespace
+
+void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
+  visit_each_record(files, {}, ReaderVersion::kCurrent, /*as_stored=*/false, visit);
+}
+
+void visit_records(std::span<const SourceFile> files, const std::vector<std::string>& columns,
+                   const std::function<bool(const JsonView&)>& visit) {
+  visit_each_record(files, columns, ReaderVersion::kCurrent, /*as_stored=*/false, visit);
+}
+
+void visit_stored_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
+  visit_each_record(files, {}, ReaderVersion::kCurrent, /*as_stored=*/true, visit);
+}
+
+DetectedFormat detect_format(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
+                             ReaderVersion version) {
   if (!files.empty() && files.front().kind == SourceKind::kText) {
     reject_records_named_as_text(files.front());
   }
-  const ChatRecordReader reader(column_map);
+  const ChatRecordReader reader(column_map, /*reads_prompts=*/false, version);
   DetectedFormat detected{"text", "plain text"};
-  visit_records(files, [&](const JsonView& record) {
+  visit_each_record(files, mapped_columns(column_map), version, /*as_stored=*/false, [&](const JsonView& record) {
     if (!column_map.empty() || !is_plain_text_record(record, files.front().weight_column)) {
       detected = {"chat", describe_schema(reader.require_schema(record)) + ", rendered with the chat template"};
     } else if (record.names().size() > 1) {
@@ -114,7 +136,7 @@ bool holds_text(std::span<const SourceFile> files, const std::vector<std::string
   }
   const ColumnMap columns(column_map);
   bool is_text = prefers_text;
-  visit_records(files, [&](const JsonView& record) {
+  visit_records(files, mapped_columns(column_map), [&](const JsonView& record) {
     const auto is_there = [&](const auto& entry) { return find_field(record, entry.second).has_value(); };
     const bool is_mapped = !column_map.empty() && std::ranges::all_of(columns.entries(), is_there);
     is_text = find_field(record, text_field) && !is_mapped &&
@@ -124,18 +146,19 @@ bool holds_text(std::span<const SourceFile> files, const std::vector<std::string
   return is_text;
 }
 
-std::vector<AnswerList> read_answer_lists(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
-  const ChatRecordReader reader(column_map);
+std::vector<AnswerList> read_answer_lists(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
+                                          ReaderVersion version) {
+  const ChatRecordReader reader(column_map, /*reads_prompts=*/false, version);
   std::vector<AnswerList> lists;
   std::int64_t number = -1;
-  visit_records(files, [&](const JsonView& record) {
+  visit_each_record(files, mapped_columns(column_map), version, /*as_stored=*/false, [&](const JsonView& record) {
     ++number;
     const auto schema = reader.find_schema(record);
     if (!schema || schema->response.empty()) {
       return false;  // texts, or chats as messages
     }
     const auto response = find_field(record, schema->response);
-    if (!response || text_list(*response).empty()) {
+    if (!response || text_list(*response).empty() || is_list_response(record, schema->response, version)) {
       return true;
     }
     const std::vector<jinja::Value> messages = reader.read(record).messages;
@@ -154,7 +177,7 @@ void reject_unpaired_preferences(std::span<const SourceFile> files, const std::v
   const ColumnMap columns(column_map);
   std::int64_t marked = 0;
   std::int64_t bad = 0;
-  visit_records(files, [&](const JsonView& record) {
+  visit_stored_records(files, [&](const JsonView& record) {
     const auto label = find_pair_fields(record, columns) ? std::nullopt : preference_label(record);
     marked += label ? 1 : 0;
     bad += label == false ? 1 : 0;
@@ -174,7 +197,7 @@ bool begins_with_reasoning(std::span<const SourceFile> files, const SampleFormat
   bool found = false;
   for (std::size_t i = 0; i < std::min(files.size(), kFiles) && !found; ++i) {
     int seen = 0;
-    visit_records(files.subspan(i, 1), [&](const JsonView& record) {
+    visit_records(files.subspan(i, 1), format.named_columns(), [&](const JsonView& record) {
       found = renders_reasoning(format, record);
       return !found && ++seen < kRecordsPerFile;
     });
@@ -185,7 +208,7 @@ bool begins_with_reasoning(std::span<const SourceFile> files, const SampleFormat
 bool has_preference_fields(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
   const ColumnMap columns(column_map);
   bool has_both = false;
-  visit_records(files, [&](const JsonView& record) {
+  visit_records(files, mapped_columns(column_map), [&](const JsonView& record) {
     has_both = record.is_object() && find_pair_fields(record, columns);
     return false;
   });
@@ -197,10 +220,10 @@ std::string system_prompt_of_chat(const ChatRecord& chat) {
 }
 
 std::optional<std::string> find_common_text(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
-                                            std::string_view format, const TextOfChat& text_of) {
-  const auto read = chat_reader(column_map, format);
+                                            std::string_view format, const TextOfChat& text_of, ReaderVersion version) {
+  const auto read = chat_reader(column_map, format, version);
   std::optional<std::string> common;
-  visit_records(files, [&](const JsonView& record) {
+  visit_each_record(files, mapped_columns(column_map), version, /*as_stored=*/false, [&](const JsonView& record) {
     const ChatRecord chat = read(record);
     if (chat.messages.empty()) {
       return true;

@@ -4,6 +4,8 @@
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/readers/stored_records.h"
+#include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/record_fields.h"
@@ -151,12 +153,13 @@ bool answers_name_numbered_columns(const ChoiceLayout& layout) {
 // The first record decides. A later one may have more columns of choices.
 std::optional<ChoiceLayout> detect_choice_layout(const DatasetConfig& dataset, const TaskConfig& task) {
   const ColumnMap columns(dataset.column_map);
-  const auto files = find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset});
+  const auto files = find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset},
+                                  reader_version(dataset), /*names_stray_files=*/false);
   if (!is_records(files.front().kind)) {
     return std::nullopt;
   }
   std::optional<ChoiceLayout> layout;
-  visit_records(files, [&](const JsonView& record) {
+  visit_stored_records(files, [&](const JsonView& record) {
     const auto own = find_choice_layout(record, columns, layout || !task.choices.empty());
     if (own && !layout) {
       const bool lacks_question = own->question.empty() && task.prompt.empty();
@@ -232,7 +235,7 @@ TaskConfig with_detected_choices(const DatasetConfig& dataset, TaskConfig task) 
   if (!task.text.empty() || (!task.prompt.empty() && !task.answer.empty())) {
     return task;
   }
-  if (dataset.format == "auto" && !maps_a_chat(dataset)) {
+  if (dataset.format == "auto" && dataset.inputs.empty() && !maps_a_chat(dataset)) {
     if (const auto layout = detect_choice_layout(dataset, task)) {
       complete_task(*layout, task);
       return task;

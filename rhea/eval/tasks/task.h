@@ -44,11 +44,18 @@ struct Task {
   std::map<std::string, std::vector<std::int32_t>> labels = {};  // each with its tokens, up to and including an end token
   bool constrain = false;                                        // decoding to these labels
   std::vector<std::int32_t> end_tokens = {};
-  TaskConfig matching = {};                     // only stop, extract, extract_last, ignore and ignore_case are read
+  TaskConfig matching = {};                     // only stop, extract*, ignore* and response_schema are read
   bool keeps_prompts = false;                   // where both do not fit the context, the response is cut instead of the prompt
   std::map<std::string, bool> own_scores = {};  // that a recipe adds to each outcome, and whether higher is better
   bool has_literal_references = false;          // else one that is a JSON array of strings accepts any of them
 };
+
+// For Task::example() where no model will see the example.
+inline constexpr std::int64_t kUnlimitedContext = 1 << 20;
+
+inline bool has_responses(const Task& task) {
+  return task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels;
+}
 
 // Builds a task from tokenized documents, split and framed as `options` says. A chat's last response is the reference; documents
 // without a loss mask are texts; with options.pairs, the two responses of a pair are choices, of which the first is right. The

@@ -1,5 +1,6 @@
 #include "rhea/train/builders/dataset.h"
 
+#include "rhea/chat/messages.h"
 #include "rhea/chat/prompt_settings.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
@@ -8,7 +9,9 @@
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/mixed_layouts.h"
 #include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/sample_formats/values/versioned_formats.h"
 #include "rhea/data/streaming/file_stream.h"
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/data/token_files/mixed_corpus.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/pretrained/recorded_prompt.h"
@@ -39,11 +42,11 @@ FormatOptions format_options(const DatasetConfig& dataset, const Tokenizer& toke
   options.system_prompt = dataset.system_prompt;
   options.chat_template_kwargs = dataset.chat_template_kwargs;
   options.tools = dataset.tools;
+  if (is_table(dataset)) {
+    options.name = "table";
+    options.prompt_template = table_schema_json(table_schema_of(dataset));
+  }
   return options;
-}
-
-std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
-  return build_sample_format(format_options(dataset, tokenizer), tokenizer, tokenizer.file());
 }
 
 // A chat template puts BOS and EOS where they belong.
@@ -61,7 +64,7 @@ Corpora open_corpora(const DatasetConfig& dataset,
     return {open(dataset.path)};
   }
   if (!dataset.subset.empty()) {
-    find_sources(source_options(dataset, dataset.path));  // rejects a subset that none of the paths has
+    dataset_files(dataset, dataset.path);  // rejects a subset that none of the paths has
   }
   const double sum = std::accumulate(dataset.weights.begin(), dataset.weights.end(), 0.0);
   Corpora corpora;
@@ -81,7 +84,7 @@ Corpora open_or_explain(const DatasetConfig& dataset,
   } catch (const Stopped&) {
     throw;
   } catch (const Error&) {
-    if (dataset.format == "chat" || dataset.format == "text") {
+    if ((dataset.format == "chat" && !is_table(dataset)) || dataset.format == "text") {
       reject_chats_among_texts(dataset_files(dataset, dataset.path), dataset.column_map, dataset.text_key);
     } else if (dataset.format == "auto") {  // a mixture, whose paths may differ
       for (const std::string& path : dataset.path) {
@@ -104,9 +107,10 @@ Dataset build_mixed_dataset(const DatasetConfig& config, const DatasetConfig& ch
   DatasetConfig texts = config;
   texts.format = "text";
   FormatOptions options = format_options(chats, tokenizer);
-  const auto format = build_sample_format(options, tokenizer, tokenizer.file());
+  const auto format = build_sample_format(options, tokenizer, tokenizer.file(), reader_version(config));
   options.column_map.clear();
-  const auto unmapped = mixed.unmapped.empty() ? nullptr : build_sample_format(options, tokenizer, tokenizer.file());
+  const auto unmapped =
+      mixed.unmapped.empty() ? nullptr : build_sample_format(options, tokenizer, tokenizer.file(), reader_version(config));
   const auto open = [&](const std::vector<std::string>& paths) {
     std::vector<SourceOptions> parts;
     for (const std::string& path : paths) {
@@ -117,7 +121,7 @@ Dataset build_mixed_dataset(const DatasetConfig& config, const DatasetConfig& ch
       parts.back().subset_must_apply = false;
     }
     std::ranges::stable_partition(parts, [](const SourceOptions& part) { return part.format != nullptr; });
-    return open_mixed_corpus(parts, tokenizer, config.cache_folder);
+    return open_mixed_corpus(parts, tokenizer, config.cache_folder, reader_version(config));
   };
   return {.corpora = open_or_explain(config, open), .framing = framing(chats, tokenizer), .format = format};
 }
@@ -129,7 +133,8 @@ Dataset build_streamed_dataset(const DatasetConfig& config, const Tokenizer& tok
   const auto add = [&](const std::vector<std::string>& paths) {
     const StreamOptions options{.sources = framed_sources(config, paths, tokenizer, nullptr),
                                 .cache_folder = config.cache_folder,
-                                .window_bytes = static_cast<std::uint64_t>(config.streaming_window_mb) * kBytesPerMb};
+                                .window_bytes = static_cast<std::uint64_t>(config.streaming_window_mb) * kBytesPerMb,
+                                .version = reader_version(config)};
     dataset.streams.push_back(std::make_shared<const FileStream>(options, tokenizer));
     log_info("{}: {}", fmt::join(paths, ", "), dataset.streams.back()->description());
   };
@@ -137,7 +142,8 @@ Dataset build_streamed_dataset(const DatasetConfig& config, const Tokenizer& tok
     add(config.path);
     return dataset;
   }
-  list_sources(source_options(config, config.path));  // rejects a subset that none of the paths has
+  list_sources(source_options(config, config.path), {}, reader_version(config),
+               /*names_stray_files=*/false);  // rejects a subset that none of the paths has
   for (const std::string& path : config.path) {
     add({path});
   }
@@ -149,14 +155,24 @@ std::optional<std::string> common_to_chats(const DatasetConfig& config, const Te
   if (!uses_chat_template(chats)) {
     return std::nullopt;
   }
-  auto common = find_common_text(dataset_files(config, chats.path), chats.column_map, chats.format, text_of);
-  if (!layout.unmapped.empty() && find_common_text(dataset_files(config, layout.unmapped), {}, chats.format, text_of) != common) {
+  if (is_table(chats)) {  // whose rows have no system prompt and no tools of their own
+    const std::string text = text_of({.messages = {make_message("user", "")}});
+    return text.empty() ? std::nullopt : std::optional(text);
+  }
+  auto common =
+      find_common_text(dataset_files(config, chats.path), chats.column_map, chats.format, text_of, reader_version(config));
+  if (!layout.unmapped.empty() &&
+      find_common_text(dataset_files(config, layout.unmapped), {}, chats.format, text_of, reader_version(config)) != common) {
     return std::nullopt;
   }
   return common;
 }
 
 }  // namespace
+
+std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
+  return build_sample_format(format_options(dataset, tokenizer), tokenizer, tokenizer.file(), reader_version(dataset));
+}
 
 // Whose documents will be framed.
 SourceOptions framed_sources(const DatasetConfig& dataset, const std::vector<std::string>& paths, const Tokenizer& tokenizer,
@@ -192,7 +208,8 @@ Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer) {
     reject_unpaired_preferences(dataset_files(config, config.path), config.column_map);
   }
   const auto open = [&](const std::vector<std::string>& paths) {
-    return open_corpus(framed_sources(config, paths, tokenizer, format), tokenizer, config.cache_folder);
+    return open_corpus(framed_sources(config, paths, tokenizer, format), tokenizer, config.cache_folder, /*threads=*/0,
+                       reader_version(config));
   };
   return {.corpora = open_or_explain(config, open), .framing = framing(config, tokenizer), .format = format};
 }
@@ -207,7 +224,7 @@ bool uses_chat_template(const DatasetConfig& config) {
 }
 
 bool has_preference_pairs(const DatasetConfig& config) {
-  return has_preference_fields(dataset_files(config, config.path), config.column_map);
+  return !is_table(config) && has_preference_fields(dataset_files(config, config.path), config.column_map);
 }
 
 std::optional<std::string> common_system_prompt(const DatasetConfig& config) {
@@ -250,9 +267,10 @@ DataPlan plan_data(const TrainConfig& config) {
     plan.bytes += file.size;
   };
   if (config.dataset.streaming) {
-    std::ranges::for_each(list_sources(sources), count, &ListedFile::file);
+    std::ranges::for_each(list_sources(sources, {}, reader_version(config.dataset), /*names_stray_files=*/false), count,
+                          &ListedFile::file);
   } else {
-    std::ranges::for_each(find_sources(sources), count);
+    std::ranges::for_each(dataset_files(config.dataset, config.dataset.path), count);
   }
   if (!config.tokenizer.path.empty()) {
     const auto tokenizer = load_tokenizer(config.tokenizer.path);

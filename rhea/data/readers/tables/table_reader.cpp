@@ -46,37 +46,88 @@ std::ptrdiff_t find_header(const LeadingRows& rows) {
   return (named == rows.end() || is_certain ? header : named) - rows.begin();
 }
 
+// The name of a column outside the groups is often merged over both rows.
+bool groups_columns(const TableRow& titles, const TableRow& below) {
+  if (filled_cells(titles) >= filled_cells(below) || !has_known_field_name(below.cells)) {
+    return false;
+  }
+  const auto differs = [](const std::string& a, const std::string& b) { return !is_filled(a) || a != b; };
+  const auto [title, name] = std::ranges::mismatch(titles.cells, below.cells, differs);
+  if (title != titles.cells.end() && name != below.cells.end()) {
+    return true;
+  }
+  return filled_cells(titles) + 1 < filled_cells(below) && !has_known_field_name(titles.cells);
+}
+
+// Returns the row with the most named columns. Inside the table, a cell that spells a single name is data.
+std::ptrdiff_t find_named_header(const LeadingRows& rows, std::span<const std::string> names, std::ptrdiff_t guess) {
+  std::ptrdiff_t header = guess;
+  std::ptrdiff_t most = count_named_columns(rows[guess].cells, names);
+  for (std::ptrdiff_t i = 0; i < std::ssize(rows) && most < std::ssize(names); ++i) {
+    const std::ptrdiff_t count = count_named_columns(rows[i].cells, names);
+    const bool begins_table =
+        i <= guess + 1 || filled_cells(rows[i - 1]) == 0 || filled_cells(rows[i]) > filled_cells(rows[guess]);
+    if (count > most && (count > 1 || begins_table)) {
+      header = i;
+      most = count;
+    }
+  }
+  return header;
+}
+
+bool resembles_sentence(std::string_view cell) {
+  cell = trimmed(cell);
+  return std::ranges::count(cell, ' ') > 1 || cell.ends_with('?') || cell.ends_with('.') || cell.ends_with('!');
+}
+
 class TableReader : public RecordReader {
  public:
-  TableReader(const std::string& path, std::unique_ptr<TableRows> rows) : rows_(std::move(rows)) {
+  TableReader(const std::string& path, std::unique_ptr<TableRows> rows, const TableOptions& options)
+      : rows_(std::move(rows)), on_row_(options.on_row) {
     while (leading_.size() < kHeaderSearchRows && rows_->next(row_)) {
       if (!leading_.empty() || filled_cells(row_) > 0) {
         leading_.push_back(row_);
+      } else {
+        report(RowRole::kTitle);
       }
     }
     if (leading_.empty()) {
       fail("{}: the file is empty; expected the names of the columns on the first line", path);
     }
-    const std::ptrdiff_t above = find_header(leading_);
-    leading_.erase(leading_.begin(), leading_.begin() + above);
-    next_row();
+    std::ptrdiff_t above = find_header(leading_);
+    if (rows_->may_group_columns() && above + 1 < std::ssize(leading_) && groups_columns(leading_[above], leading_[above + 1])) {
+      ++above;
+    }
+    above = find_named_header(leading_, options.names, above);
+    for (std::ptrdiff_t i = 0; i <= above; ++i) {
+      next_row();
+      report(i < above ? RowRole::kTitle : RowRole::kHeader);
+    }
     adopt_header();
+    if (names_.size() == 1 && resembles_sentence(names_.front())) {
+      warnings_.push_back(fmt::format(
+          "{}: this row is read as the column's name. If it is data, add a header row above it, such as prompt or text",
+          row_.place));
+    }
     if (above > 0) {
       warnings_.push_back(fmt::format("{}: this row is the header; the title rows above it are skipped", row_.place));
     }
   }
 
   bool next(std::string& json) override {
-    do {
-      if (!next_row()) {
-        return false;
+    while (next_row()) {
+      if (is_blank() || skips_repeated_header()) {
+        report(RowRole::kSkipped);
+        continue;
       }
-    } while (is_blank() || skips_repeated_header());
-    if (!rows_->is_ragged()) {
-      check_width();
+      if (!rows_->is_ragged()) {
+        check_width();
+      }
+      report(RowRole::kRecord);
+      write_record(json);
+      return true;
     }
-    write_record(json);
-    return true;
+    return false;
   }
 
   std::string place() const override { return row_.place; }
@@ -88,6 +139,12 @@ class TableReader : public RecordReader {
   }
 
  private:
+  void report(RowRole role) const {
+    if (on_row_) {
+      on_row_(row_, role);
+    }
+  }
+
   bool next_row() {
     if (leading_.empty()) {
       return rows_->next(row_);
@@ -150,6 +207,7 @@ class TableReader : public RecordReader {
   }
 
   std::unique_ptr<TableRows> rows_;
+  std::function<void(const TableRow&, RowRole)> on_row_;
   LeadingRows leading_;  // read ahead to find the header
   TableRow row_;
   std::vector<std::string> names_, warnings_;
@@ -158,8 +216,17 @@ class TableReader : public RecordReader {
 
 }  // namespace
 
-std::unique_ptr<RecordReader> open_table(const std::string& path, std::unique_ptr<TableRows> rows) {
-  return std::make_unique<TableReader>(path, std::move(rows));
+std::ptrdiff_t count_named_columns(std::span<const std::string> cells, std::span<const std::string> names) {
+  if (names.empty()) {
+    return 0;
+  }
+  std::set<std::string> present;
+  std::ranges::transform(cells, std::inserter(present, present.end()), canonical_field_name);
+  return std::ranges::count_if(names, [&](const std::string& name) { return present.contains(canonical_field_name(name)); });
+}
+
+std::unique_ptr<RecordReader> open_table(const std::string& path, std::unique_ptr<TableRows> rows, const TableOptions& options) {
+  return std::make_unique<TableReader>(path, std::move(rows), options);
 }
 
 }  // namespace rhea
