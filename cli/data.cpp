@@ -14,7 +14,8 @@ constexpr std::string_view kDataUsage =
     "Shows a dataset as the model will see it: the number of documents and tokens, their lengths, the padding, and the first\n"
     "sequences. Text that the model reads but does not learn to write is grey (or between \u2039 and \u203A without colours).\n"
     "The tokenized data is cached, so later runs start sooner.\n"
-    "Takes the arguments of any training recipe: rhea data inspect model.path=MODEL dataset.path=FILE\n\n"
+    "Takes the arguments of any training recipe.\n\n"
+    "  rhea data inspect model.path=HuggingFaceTB/SmolLM2-135M-Instruct dataset.path=chats.jsonl\n\n"
     "  --rows N     how many sequences to show; with dataset.format=preference, how many pairs (2)\n"
     "  --tokens N   show at most this many tokens of each sequence (512)\n";
 

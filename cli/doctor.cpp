@@ -52,6 +52,7 @@ constexpr std::string_view kDoctorUsage =
     "usage: rhea doctor [--gpu]\n\n"
     "Shows this machine's CPU, memory, disk, GPUs and matmul throughput, and whether a launcher such as\n"
     "torchrun has set the variables that processes need to find each other.\n\n"
+    "  rhea doctor\n\n"
     "  --gpu   compare the GPU's results with the CPU's instead of measuring, and print a report to send in.\n"
     "          Started by torchrun or srun, it also checks the collectives. Exits with 1 if a check fails.\n";
 

@@ -21,7 +21,7 @@ std::string first_comment(const fs::path& path) {
 }
 
 constexpr std::string_view kListUsage =
-    "usage: rhea ls\n\nLists the recipes, and the configurations that come with Rhea or are in ./configs.\n";
+    "usage: rhea ls\n\nLists the recipes, and the configurations that come with Rhea or are in ./configs.\n\n  rhea ls\n";
 
 int list(Arguments& arguments) {
   require_count(arguments, 0, kListUsage);
@@ -39,7 +39,9 @@ int list(Arguments& arguments) {
 constexpr std::string_view kCopyUsage =
     "usage: rhea cp RECIPE_OR_CONFIG DESTINATION [--force]\n\n"
     "Copies the source of a recipe, or a configuration, so that you can change it. DESTINATION is a file or a folder. --force\n"
-    "replaces an existing file. Beside a recipe, it writes compile_commands.json for your editor.\n";
+    "replaces an existing file. Beside a recipe, it writes compile_commands.json for your editor.\n\n"
+    "  rhea cp finetune mine.cpp\n"
+    "  rhea cp llama3/small mine.toml\n";
 
 int copy(Arguments& arguments) {
   const bool force = take_flag(arguments, "--force");
@@ -61,14 +63,16 @@ int copy(Arguments& arguments) {
   return print(fmt::format("{} -> {}\n", arguments[0], destination.string()));
 }
 
-constexpr std::string_view kCatUsage = "usage: rhea cat CONFIG\n\nPrints a configuration: a file, or a name from rhea ls.\n";
+constexpr std::string_view kCatUsage =
+    "usage: rhea cat CONFIG\n\nPrints a configuration: a file, or a name from rhea ls.\n\n  rhea cat llama3/small\n";
 
 int cat(Arguments& arguments) {
   require_count(arguments, 1, kCatUsage);
   return print(read_file(find_config(arguments[0])));
 }
 
-constexpr std::string_view kDocsUsage = "usage: rhea docs\n\nPrints docs/config.md: every setting of every recipe.\n";
+constexpr std::string_view kDocsUsage =
+    "usage: rhea docs\n\nPrints docs/config.md: every setting of every recipe.\n\n  rhea docs > settings.md\n";
 
 int docs(Arguments& arguments) {
   require_count(arguments, 0, kDocsUsage);

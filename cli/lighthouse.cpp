@@ -9,6 +9,7 @@ constexpr std::string_view kLighthouseUsage =
     "Runs the quorum server for fault-tolerant training, in which replica groups may fail and rejoin. It replaces "
     "torchft_lighthouse\n"
     "and speaks the same protocol; point replica groups to it with TORCHFT_LIGHTHOUSE=http://HOST:29510.\n\n"
+    "  rhea lighthouse --min_replicas 2\n\n"
     "  --min_replicas N           replica groups that must be ready before a step begins\n"
     "  --bind ADDRESS             where to listen (default localhost:29510; for groups on other machines [::]:29510)\n"
     "  --status_port PORT         port of the status page, /status.json and /metrics (default: the port after --bind's)\n"

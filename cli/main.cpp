@@ -3,6 +3,7 @@
 #include "cli/commands.h"
 #include "cli/installation.h"
 #include "cli/own_recipe/own_recipe.h"
+#include "cli/recipes.h"
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/parse.h"
 #include "rhea/core/did_you_mean.h"
@@ -43,17 +44,14 @@ std::string help() {
   }
   return text +
          "\n"
-         "rhea COMMAND --help explains a command; rhea run pretrain --help lists all settings.\n\n"
-         "Train your first model on a folder of text files, generate text with it, and train it further:\n"
+         "rhea COMMAND --help has examples and the main settings of a command.\n\n"
+         "Fine-tune a pretrained model on your chats, and chat with the result:\n"
+         "  rhea finetune model.path=HuggingFaceTB/SmolLM2-135M-Instruct dataset.path=chats.jsonl \\\n"
+         "    job.dump_folder=outputs/finetuned\n"
+         "  rhea chat outputs/finetuned\n\n"
+         "Pre-train a small model on a folder of text files, and generate text with it:\n"
          "  rhea pretrain --config llama3/small dataset.path=my_texts/ job.dump_folder=outputs/mine\n"
-         "  rhea generate outputs/mine \"Once upon a time\"\n"
-         "  rhea resume outputs/mine training.steps=2000\n\n"
-         "Chat with a pretrained model:\n"
-         "  rhea chat HuggingFaceTB/SmolLM2-135M-Instruct\n\n"
-         "Fine-tune it on your chats, and chat with the result:\n"
-         "  rhea finetune model.path=HuggingFaceTB/SmolLM2-135M-Instruct dataset.path=chats.jsonl "
-         "job.dump_folder=outputs/finetuned\n"
-         "  rhea chat outputs/finetuned\n";
+         "  rhea generate outputs/mine \"Once upon a time\"\n";
 }
 
 [[noreturn]] void refuse(const std::string& word) {
@@ -80,17 +78,27 @@ std::string help() {
 int start(const Command& command, Arguments arguments) {
   const bool wants_help = asks_for_help(arguments);
   if (!command.usage.empty() && (wants_help || (arguments.empty() && command.needs_arguments))) {
-    print(command.usage);
+    const Recipe* recipe = find_recipe(command.name);
+    print(recipe != nullptr ? recipe->help(arguments, command.usage) : std::string(command.usage));
     return wants_help ? kExitDone : kExitUsage;
   }
   return command.function(arguments);
 }
 
-int dispatch(Arguments arguments) {
-  if (arguments.size() > 1 && arguments[0] == "help") {  // rhea help run
-    arguments = {arguments[1], "--help"};
+// Commands expect their run, model or recipe first.
+void move_verbose_back(Arguments& arguments) {
+  const auto option = std::ranges::find(arguments, "--verbose");
+  if (option != arguments.end() && option - arguments.begin() < 2) {
+    std::rotate(option, option + 1, arguments.end());
   }
-  if (arguments.empty() || arguments[0] == "--help" || arguments[0] == "-h" || arguments[0] == "help") {
+}
+
+int dispatch(Arguments arguments) {
+  move_verbose_back(arguments);
+  if (arguments.size() > 1 && arguments[0] == "help") {  // rhea help run
+    arguments[0] = std::exchange(arguments[1], "--help");
+  }
+  if (arguments.empty() || asks_for_help(std::span(arguments).first(1)) || arguments[0] == "help") {
     print(help());
     return arguments.empty() ? kExitUsage : kExitDone;
   }

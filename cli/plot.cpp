@@ -16,7 +16,8 @@ namespace {
 constexpr std::string_view kPlotUsage =
     "usage: rhea plot RUN... [--svg FILE]\n\n"
     "Plots the loss, validation loss, learning rate and tokens per second of one or more runs. RUN is a run's folder or its\n"
-    "metrics.jsonl. The plots appear in the terminal; with --svg they are written to an SVG file.\n";
+    "metrics.jsonl. The plots appear in the terminal; with --svg they are written to an SVG file.\n\n"
+    "  rhea plot outputs/first outputs/second --svg loss.svg\n";
 
 int plot(Arguments& arguments) {
   const std::string svg = take_option(arguments, "--svg");

@@ -4,13 +4,17 @@
 
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/generate_config.h"
+#include "rhea/config/help/help.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/recipe_name.h"
 #include "rhea/config/recipes/predict_config.h"
 #include "rhea/config/serve_config.h"
 #include "rhea/ft/config/finetune_replica_config.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -85,13 +89,26 @@ std::vector<DocumentedKeys> group_keys(const DocumentedKeys& keys, KeyColumn col
   return groups;
 }
 
-std::string recipes_having(const DocumentedKeys& keys) {
-  std::string names;
-  for (const DocumentedKeys& group : group_keys(keys, &DocumentedKey::recipe)) {
-    names += names.empty() ? "" : ", ";
-    names += group.front().recipe;
+// Replaces the members by the family's name, if all of them are there.
+void name_family(std::vector<std::string>& names, const std::string& family, const std::set<std::string>& members) {
+  const auto is_member = [&members](const std::string& name) { return members.contains(name); };
+  if (std::ranges::count_if(names, is_member) == std::ssize(members)) {
+    *std::ranges::find_if(names, is_member) = family;
+    std::erase_if(names, [&](const std::string& name) { return name != family && is_member(name); });
   }
-  return names;
+}
+
+std::string recipes_having(const DocumentedKeys& keys) {
+  std::vector<std::string> names;
+  for (const DocumentedKeys& group : group_keys(keys, &DocumentedKey::recipe)) {
+    names.push_back(group.front().recipe);
+  }
+  name_family(names, "pretrain", {"pretrain", "pretrain_fault_tolerant", "pretrain_torchft"});
+  name_family(names, "pretrain", {"pretrain", "pretrain_diloco"});
+  name_family(names, "finetune", {"finetune", "finetune_fault_tolerant"});
+  name_family(names, "fine-tuning", {"finetune", "dpo", "distill", "grpo"});
+  name_family(names, "training", {"pretrain", "fine-tuning"});
+  return fmt::format("{}", fmt::join(names, ", "));
 }
 
 // Returns the first recipe's value, then each different value with its recipes.
@@ -139,13 +156,21 @@ const std::vector<Recipe>& builtin_recipes() {
   return recipes;
 }
 
-bool Recipe::check(std::span<const std::string> arguments) const {
-  bool is_parsed = false;
+void Recipe::check(std::span<const std::string> arguments) const {
+  with_keys([&](KeyTable& keys) { return parse_arguments(keys, program, arguments); });
+}
+
+std::string Recipe::help(std::span<const std::string> arguments, std::string_view usage) const {
+  std::vector<std::string_view> subjects = {program.name};
+  if (program.name.ends_with("_fault_tolerant")) {
+    subjects.emplace_back("synchronous replicas");
+  }
+  std::string text;
   with_keys([&](KeyTable& keys) {
-    is_parsed = parse_arguments(keys, program, arguments);
-    return is_parsed;
+    text = requested_help(keys, program, arguments, {.usage = usage, .own_rules = rules_of_recipes(subjects, replica_rules())});
+    return false;
   });
-  return is_parsed;
+  return text;
 }
 
 std::string recipe_of_config(const std::filesystem::path& config) {
@@ -163,8 +188,7 @@ std::string config_documentation() {
   DocumentedKeys keys;
   for (const Recipe& recipe : builtin_recipes()) {
     recipe.with_keys([&](KeyTable& table) {
-      table.describe_defaults();
-      document_table(recipe.program.name, table, keys);
+      document_table(recipe.program.name, applicable_keys(table), keys);
       return false;
     });
   }
@@ -172,7 +196,10 @@ std::string config_documentation() {
   for (const Recipe& recipe : builtin_recipes()) {
     text += "- `" + recipe.program.name + "`: " + recipe.program.summary + "\n";
   }
-  text += "\n## Sections\n\nWhere recipes differ, the first line of a cell applies to those that the cell does not name.\n";
+  text +=
+      "\n## Sections\n\nWhere recipes differ, the first line of a cell applies to those that the cell does not name.\n"
+      "\"Fine-tuning\" stands for finetune, dpo, distill and grpo, and \"training\" for those and pretrain. The fault-tolerant\n"
+      "recipes count as pretrain or finetune unless they are named. `rhea run RECIPE --help-all` lists the keys of one recipe.\n";
   for (const DocumentedKeys& section : group_keys(keys, &DocumentedKey::section)) {
     text += section_documentation(section);
   }

@@ -18,8 +18,10 @@ struct Recipe {
   // Calls `use` with the keys of a new config, and checks that config if `use` returns true.
   std::function<void(const std::function<bool(KeyTable&)>& use)> with_keys;
 
-  // Parses and checks arguments as the recipe does. Returns false after printing the help.
-  [[nodiscard]] bool check(std::span<const std::string> arguments) const;
+  // Parses and checks arguments as the recipe does.
+  void check(std::span<const std::string> arguments) const;
+  // Returns the help that the arguments ask for, which begins with `usage` if that is given.
+  [[nodiscard]] std::string help(std::span<const std::string> arguments, std::string_view usage = {}) const;
 };
 
 const std::vector<Recipe>& builtin_recipes();

@@ -12,6 +12,7 @@ constexpr std::string_view kReportUsage =
     "usage: rhea report RUN... [--output FILE] [--examples N]\n\n"
     "Writes one self-contained HTML file with the curves, scores, settings and examples of one or more runs. RUN is a run's\n"
     "folder, finished or not, or the output folder of rhea eval.\n\n"
+    "  rhea report outputs/mine --output mine.html\n\n"
     "  --output FILE   where to write it (default: report.html); replaces an earlier report, but no other file\n"
     "  --examples N    how many examples to show per run, wrong ones first (default: 100; 0 leaves them out)\n";
 

@@ -18,9 +18,9 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::string_view kResumeUsage =
-    "usage: rhea resume RUN [--nproc N] [section.key=value ...]\n\n"
+    "usage: rhea resume RUN [--nproc N] [--verbose] [section.key=value ...]\n\n"
     "Continues a run that was stopped, from its latest checkpoint. RUN is the run's folder (job.dump_folder). You can change\n"
-    "settings, for example to train longer:\n\n"
+    "the settings of its recipe (rhea run RECIPE --help), for example to train longer:\n\n"
     "  rhea resume outputs training.steps=2000 training.max_seconds=0\n";
 
 void require_run(const fs::path& run) {

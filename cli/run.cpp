@@ -24,14 +24,15 @@ namespace {
 
 constexpr const char* kRunUsage =
     "usage: rhea run RECIPE [--nproc N] [--restarts N] [--config CONFIG] [section.key=value ...]\n\n"
-    "RECIPE is a built-in recipe (rhea ls), a .cpp file of your own, which is built first, or any other program.\n"
-    "Without RECIPE, rhea run --config CONFIG starts the recipe that the config names in job.recipe.\n"
-    "CONFIG is a .toml or .yaml file, or a name from rhea ls. Settings on the command line, such as training.steps=100, "
-    "override\n"
-    "those in CONFIG. rhea run RECIPE --help lists all settings.\n\n"
-    "--nproc N starts N processes (ranks) on this machine (see [parallelism]). Do not use it under torchrun, srun or mpirun.\n"
-    "You see the output of rank 0. Set LOG_RANK=1 in the environment to see rank 1, or LOG_RANK=all to see all.\n"
-    "--restarts N starts the job again, at most N times, when it fails or is killed. It resumes from its last checkpoint.\n";
+    "RECIPE is a built-in recipe (rhea ls), a .cpp file of your own, which is built first, or any other\n"
+    "program. Without RECIPE, the config's job.recipe names it. rhea run RECIPE --help has its settings.\n\n"
+    "  rhea run mine.cpp --config llama3/small dataset.path=my_texts/\n"
+    "  rhea run --config mine.toml --nproc 2 training.steps=100\n\n"
+    "  --config CONFIG  a .toml or .yaml file, or a name from rhea ls; settings override it\n"
+    "  --nproc N        start N processes (ranks) on this machine; not under torchrun, srun or mpirun.\n"
+    "                   You see rank 0, or what LOG_RANK in the environment names: a rank, or all\n"
+    "  --restarts N     resume the job at most N times when it fails or is killed\n"
+    "  --verbose        show every line of a training run's log on the terminal\n";
 
 constexpr int kMostRanks = 4096, kMostRestarts = 1 << 20;
 
@@ -168,10 +169,9 @@ void infer_recipe(Arguments& arguments) {
   arguments.insert(arguments.begin(), recipe);
 }
 
-// Returns false if it has printed the help.
-bool check_settings(const Recipe& recipe, const Arguments& arguments) {
+void check_settings(const Recipe& recipe, const Arguments& arguments) {
   try {
-    return recipe.check(arguments);
+    recipe.check(arguments);
   } catch (const UsageError& error) {
     if (std::string_view(error.what()).find("no section \"fault_tolerance\"") == std::string_view::npos) {
       throw;
@@ -198,7 +198,7 @@ int finetune(Arguments& arguments) {
 int run(Arguments& arguments) {
   const int ranks = static_cast<int>(parse_integer("--nproc", take_option(arguments, "--nproc", "1"), 1, kMostRanks));
   const int restarts = static_cast<int>(parse_integer("--restarts", take_option(arguments, "--restarts", "0"), 0, kMostRestarts));
-  if (arguments.empty() || arguments[0] == "--help" || arguments[0] == "-h") {
+  if (arguments.empty() || asks_for_help(std::span(arguments).first(1))) {
     print(kRunUsage);
     return arguments.empty() ? kExitUsage : kExitDone;
   }
@@ -212,9 +212,10 @@ int run(Arguments& arguments) {
   }
   if (builtin != nullptr) {
     refuse_config_without_option(arguments);
-    if (!check_settings(*builtin, arguments)) {
-      return kExitDone;  // it has printed the help
+    if (wants_help) {
+      return print(builtin->help(arguments));
     }
+    check_settings(*builtin, arguments);
   }
   const std::filesystem::path program = builtin != nullptr ? sibling_program(recipe) : program_of(recipe);
   // OpenMP's default is to spin for milliseconds, which takes the cores from other busy processes. In training, threads spin

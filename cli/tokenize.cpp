@@ -30,6 +30,7 @@ constexpr std::string_view kTokenizeUsage =
     "folder.\n"
     "PATH is text, .jsonl, .json, .csv or .tsv (each also compressed: .gz, .dz, .zst, .bz2), .parquet, .arrow, a folder or a\n"
     "pattern. If --output is interrupted, run the same command again: it continues after the last complete shard.\n\n"
+    "  rhea tokenize outputs/mine --count my_texts/\n\n"
     "  --text-key NAME           the field that holds the text (text)\n"
     "  --split NAME              which split of a Hugging Face dataset to read (train, if it has splits)\n"
     "  --subset NAME             which subset of a Hugging Face dataset, or sheet of an .xlsx file, to read (dataset.subset)\n"

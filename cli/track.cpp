@@ -15,7 +15,8 @@ constexpr std::string_view kTrackUsage =
     "Sends a run's config, metrics and scores to Weights & Biases or MLflow, as metrics.enable_wandb and metrics.enable_mlflow "
     "do\n"
     "during training. What the tracker has already is not sent again. The trackers' own environment variables say where to,\n"
-    "such as WANDB_PROJECT and MLFLOW_TRACKING_URI.\n";
+    "such as WANDB_PROJECT and MLFLOW_TRACKING_URI.\n\n"
+    "  rhea track outputs/mine --wandb\n";
 
 int track(Arguments& arguments) {
   Arguments trackers;

@@ -15,7 +15,9 @@ constexpr std::string_view kValidateUsage =
     "usage: rhea validate [CONFIG] [--world N] [--nproc M] [--memory GIB] [section.key=value ...]\n\n"
     "Checks a configuration without training: the settings, the data files, whether the tokenizer fits the model, and whether\n"
     "the run fits in free memory. Prints the number of parameters, and the memory and compute that training needs.\n"
-    "Fine-tuning data is tokenized and checked in full: rhea validate model.path=MODEL dataset.path=FILE\n\n"
+    "Fine-tuning data is tokenized and checked in full. Takes the arguments of any training recipe.\n\n"
+    "  rhea validate model.path=HuggingFaceTB/SmolLM2-135M-Instruct dataset.path=chats.jsonl\n"
+    "  rhea validate llama3/8B --world 8 --memory 80\n\n"
     "--world N     plans for N processes (ranks), and ranks their layouts by memory, traffic and pipeline bubble\n"
     "--nproc M     M of them are on each machine (default: 1; without --world: all, on this machine)\n"
     "--memory GIB  what each of them may use, instead of its share of what is free on this machine\n";

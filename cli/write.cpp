@@ -32,8 +32,7 @@ constexpr std::string_view kGenerateUsage =
     "usage: rhea generate MODEL [\"PROMPT\"] [generate.key=value ...]\n\n"
     "Continues the prompt. MODEL is the folder of a run or one of its checkpoints, a GGUF file, a Hugging Face folder, or the\n"
     "name of a model on the hub.\n\n"
-    "  rhea generate outputs \"Once upon a time\" generate.temperature=0.5\n\n"
-    "rhea run generate --help lists all settings.\n";
+    "  rhea generate outputs \"Once upon a time\" generate.temperature=0.5\n";
 
 int generate(Arguments& arguments) {
   std::size_t named = 0;  // leading arguments that are MODEL and PROMPT
@@ -60,8 +59,7 @@ constexpr std::string_view kChatUsage =
     "usage: rhea chat MODEL [chat.key=value ...]\n\n"
     "Talks with a model. MODEL is a GGUF file, a Hugging Face folder, the name of a model on the hub, or the folder of a run.\n\n"
     "  rhea chat SmolLM2-135M-Instruct.Q4_1.gguf chat.temperature=0.2\n"
-    "  echo \"What is a rhea?\" | rhea chat HuggingFaceTB/SmolLM2-135M-Instruct\n\n"
-    "rhea run chat --help lists all settings.\n";
+    "  echo \"What is a rhea?\" | rhea chat HuggingFaceTB/SmolLM2-135M-Instruct\n";
 
 int chat(Arguments& arguments) {
   if (!is_setting<ChatConfig>(arguments[0])) {
@@ -77,8 +75,7 @@ constexpr std::string_view kPredictUsage =
     "Writes the rows of a file again, each with the model's response in a new column. MODEL is anything that rhea chat takes.\n"
     "The input is anything that rhea finetune reads, and the output .jsonl or .csv. The same command resumes after a kill.\n\n"
     "  rhea predict outputs/mine dataset.path=questions.csv --output answers.csv\n"
-    "  rhea predict outputs/mine dataset.path=sentences.txt --output parsed.jsonl predict.schema=schema.json\n\n"
-    "rhea run predict --help lists all settings.\n";
+    "  rhea predict outputs/mine dataset.path=sentences.txt --output parsed.jsonl predict.schema=schema.json\n";
 
 int predict(Arguments& arguments) {
   if (const std::string output = take_option(arguments, "--output"); !output.empty()) {
@@ -94,6 +91,7 @@ int predict(Arguments& arguments) {
 
 // Replaces the arguments that are not settings by KEY=LIST of them. Throws UsageError for one that is not a model.
 void name_models(Arguments& arguments, std::string_view key, std::string_view usage) {
+  take_flag(arguments, "--verbose");  // these commands hide nothing
   Arguments settings;
   std::string list;
   for (std::size_t i = 0; i < arguments.size(); ++i) {
@@ -121,8 +119,7 @@ constexpr std::string_view kEvalUsage =
     "FILE is anything that finetune reads, or multiple-choice questions. rhea ls lists the standard tasks.\n"
     "Without FILE, runs are scored on the examples that they held out.\n\n"
     "  rhea eval outputs/mine dataset.path=test.jsonl\n"
-    "  rhea eval HuggingFaceTB/SmolLM2-135M-Instruct outputs/mine --config eval/arc_easy eval.max_examples=500\n\n"
-    "rhea run eval --help lists all settings.\n";
+    "  rhea eval HuggingFaceTB/SmolLM2-135M-Instruct outputs/mine --config eval/arc_easy eval.max_examples=500\n";
 
 int eval(Arguments& arguments) {
   name_models(arguments, "eval.models", kEvalUsage);
@@ -136,8 +133,7 @@ constexpr std::string_view kServeUsage =
     "run's folder, an adapter, a GGUF file, a Hugging Face folder, or a name on the hub. A fine-tune is served beside its "
     "base.\n\n"
     "  rhea serve outputs/finetuned\n"
-    "  rhea serve HuggingFaceTB/SmolLM2-135M-Instruct serve.port=8080\n\n"
-    "rhea run serve --help lists all settings.\n";
+    "  rhea serve HuggingFaceTB/SmolLM2-135M-Instruct serve.port=8080\n";
 
 int serve(Arguments& arguments) {
   name_models(arguments, "serve.models", kServeUsage);

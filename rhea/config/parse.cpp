@@ -1,12 +1,14 @@
 #include "rhea/config/parse.h"
 
 #include "rhea/config/file_readers.h"
+#include "rhea/config/help/help.h"
 #include "rhea/config/other_trainers.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/shipped_files.h"
 #include "rhea/config/text_value.h"
 #include "rhea/core/did_you_mean.h"
 #include "rhea/core/error.h"
+#include "rhea/core/log_details.h"
 
 #include <fmt/ranges.h>
 
@@ -95,7 +97,7 @@ std::string advice(const KeyTable& keys, const Override& given) {
   if (const auto meant = settings_meant(keys, given); !meant.empty()) {
     return suggestion(meant);
   }
-  const std::vector<std::string> options = {"config", "help"};
+  const std::vector<std::string> options = {"config", "help", "verbose"};
   if (const auto near = nearest_names(given.name, options); !near.empty()) {
     return suggestion(std::vector{"--" + near.front()});
   }
@@ -127,7 +129,8 @@ bool looks_like_setting(std::string_view argument) {
 }  // namespace
 
 bool asks_for_help(std::span<const std::string> arguments) {
-  return std::any_of(arguments.begin(), arguments.end(), [](const auto& word) { return word == "--help" || word == "-h"; });
+  return std::any_of(arguments.begin(), arguments.end(),
+                     [](const auto& word) { return word == "--help" || word == "-h" || word == "--help-all"; });
 }
 
 std::vector<std::string> take_values(std::vector<std::string>& arguments, std::string_view name) {
@@ -176,10 +179,12 @@ void apply_overrides(KeyTable& keys, std::span<const std::string> given) {
 bool parse_arguments(KeyTable& keys, const Program& program, std::span<const std::string> arguments) {
   std::vector<std::string> rest(arguments.begin(), arguments.end());
   if (asks_for_help(arguments)) {
-    keys.describe_defaults();
-    const std::string help = help_text(keys, program);
+    const std::string help = requested_help(keys, program, arguments);
     std::fwrite(help.data(), 1, help.size(), stdout);
     return false;
+  }
+  if (std::erase(rest, "--verbose") > 0) {
+    set_verbose();
   }
   for (const std::string& path : take_values(rest, "--config")) {
     const std::string file = std::filesystem::exists(path) ? path : find_config(path).string();

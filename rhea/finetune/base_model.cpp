@@ -8,7 +8,7 @@
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
-#include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/finetune/chat_tokens.h"
 #include "rhea/finetune/stop_tokens.h"
@@ -176,7 +176,7 @@ void log_learning_rate(const FinetuneConfig& config, const Pretrained& base) {
   constexpr double kHighForAllWeights = 1e-4;
   const bool is_full = config.adapter.is_none();
   const char* adapter = !base.adapter.empty() ? "adapter" : config.adapter.is_dora() ? "DoRA" : "LoRA";
-  log_info("{} fine-tuning with optimizer.lr = {}", is_full ? "full" : adapter, config.optimizer.lr);
+  log_detail("{} fine-tuning with optimizer.lr = {}", is_full ? "full" : adapter, config.optimizer.lr);
   if (is_full && config.optimizer.name != "SGD" && config.optimizer.lr >= kHighForAllWeights) {
     log_warning("this learning rate suits LoRA, but full fine-tuning may forget what the model knew: 5e-6 to 5e-5 is usual");
   }

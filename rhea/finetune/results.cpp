@@ -2,7 +2,7 @@
 
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/files.h"
-#include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/core/unfinished_status.h"
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/answers.h"
@@ -115,6 +115,7 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
     if (evaluates) {
       record.files = {kEvalResultsName, kEvalExamplesName};
     }
+    const DetailScope details(evaluates);  // the scores end with the next commands
     save_results(config, model, base, std::move(record));
     write_model_cards(config, base, parts);
   }

@@ -2,7 +2,7 @@
 
 #include "rhea/core/clock.h"
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/core/progress_bar.h"
 #include "rhea/metrics/console.h"
 #include "rhea/metrics/jsonl_writer.h"
@@ -11,7 +11,6 @@
 
 #include <unistd.h>
 
-#include <cstdlib>
 #include <limits>
 #include <utility>
 
@@ -19,8 +18,17 @@ namespace rhea {
 namespace {
 
 bool shows_progress(ShowProgress wish) {
-  const bool is_watched = isatty(STDERR_FILENO) != 0 || std::getenv("RHEA_PROGRESS_BAR") != nullptr;  // as by the Python package
-  return wish == ShowProgress::kOn || (wish == ShowProgress::kAuto && is_watched);
+  return wish == ShowProgress::kOn || (wish == ShowProgress::kAuto && is_watched(STDERR_FILENO));
+}
+
+// Returns the metric of a step that shows progress better than its loss, for the bar.
+std::string leading_metric(const StepMetrics& metrics) {
+  for (const auto& [name, value] : metrics.named) {
+    if (name == "reward" || name == "reward_accuracy") {
+      return fmt::format("  {} {:.3g}", name, value);
+    }
+  }
+  return {};
 }
 
 }  // namespace
@@ -33,6 +41,7 @@ struct Logger::Writers {
   std::optional<TensorboardWriter> tensorboard;
   std::optional<ProgressBar> bar;
   ProgressStatus status;
+  std::string bar_metric;  // follows the status
   double share = 0;
   TimeRange time_left;
 
@@ -88,6 +97,9 @@ void Logger::record(const StepMetrics& metrics) {
     return;
   }
   writers_->status.loss = metrics.loss;
+  if (!metrics.named.empty()) {
+    writers_->bar_metric = leading_metric(metrics);
+  }
   writers_->status.tokens_per_second = metrics.tokens_per_second;
   writers_->write(metrics);
 }
@@ -95,6 +107,9 @@ void Logger::record(const StepMetrics& metrics) {
 void Logger::log(const ValidationMetrics& metrics) {
   if (writers_ && writers_->console) {
     log_info("{}", console_line(metrics, writers_->colour));
+  }
+  if (writers_ && metrics.named.empty()) {
+    writers_->bar_metric = fmt::format("  val {:.4f}", metrics.loss);
   }
   if (writers_) {
     writers_->write(metrics);
@@ -118,10 +133,11 @@ void Logger::show_progress(std::int64_t step, std::int64_t total_steps, double s
   writers_->status.may_end_earlier = time_left.least < time_left.most;
   writers_->share = share;
   writers_->time_left = time_left;
+  const std::string text = progress_text(writers_->status) + writers_->bar_metric;
   if (time_left.most < 0) {
-    writers_->bar->update(share, progress_text(writers_->status), monotonic_seconds());
+    writers_->bar->update(share, text, monotonic_seconds());
   } else {
-    writers_->bar->show(share, progress_text(writers_->status), time_left, monotonic_seconds());
+    writers_->bar->show(share, text, time_left, monotonic_seconds());
   }
 }
 

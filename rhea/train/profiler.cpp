@@ -2,7 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
-#include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/metrics/work_table.h"
 #include "rhea/ops/peak_speed.h"
 
@@ -80,11 +80,11 @@ void Profiler::finish(c10::ScalarType dtype) {
     return;
   }
   const MachineLimits limits{ops::measure_gemm_peak(device_, dtype), ops::measure_memory_bandwidth(device_)};
-  fmt::print(
-      "where a step's time went, mean of {} steps; limits: {:.0f} GFLOP/s in matmuls of {}, {:.1f} GB/s of memory\n"
-      "{}",
-      steps_, limits.flops_per_second / 1e9, c10::toString(dtype), limits.bytes_per_second / 1e9,
-      work_table(totals_, steps_, limits));
+  print_unwrapped(
+      fmt::format("where a step's time went, mean of {} steps; limits: {:.0f} GFLOP/s in matmuls of {}, {:.1f} GB/s of memory\n"
+                  "{}",
+                  steps_, limits.flops_per_second / 1e9, c10::toString(dtype), limits.bytes_per_second / 1e9,
+                  work_table(totals_, steps_, limits)));
 }
 
 void Profiler::begin_trace(std::int64_t step) {

@@ -7,7 +7,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/host_name.h"
-#include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/unfinished_status.h"
 #include "rhea/distributed/world.h"
@@ -86,6 +86,9 @@ RunFolder::RunFolder(const TrainConfig& config, const World& world, RequireSameM
                                                    ? "the trained model will not be saved"
                                                    : "only a run that reaches its end leaves a model behind");
   }
+  if (access == Access::kWrite && config.metrics.progress_bar != "off") {  // without a bar, only the lines show progress
+    hide_details();
+  }
 }
 
 void RunFolder::open() {
@@ -149,6 +152,7 @@ std::shared_ptr<const CompactIndex> RunFolder::index_of(const fs::path& checkpoi
 }
 
 RunFolder::~RunFolder() {
+  show_details();
   if (!began_) {
     leave_no_trace();
   }

@@ -7,7 +7,7 @@
 #include "rhea/core/clock.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
-#include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/unfinished_status.h"
 #include "rhea/distributed/world.h"
@@ -29,7 +29,6 @@
 #include <unistd.h>
 
 #include <cmath>
-#include <cstdio>
 #include <exception>
 #include <utility>
 
@@ -98,6 +97,34 @@ bool is_short_run(const Progress& progress) {
   return std::max(progress.step, progress.planned_steps) <= kMostSteps;
 }
 
+fs::path log_file_of(const TrainConfig& config) {
+  return fs::path(config.job.dump_folder) / "rhea.log";
+}
+
+ValueOrigin origin_in(const TrainConfig& config, const std::string& key) {
+  return config.job.origins.contains(key) ? config.job.origins.at(key) : ValueOrigin::kDefault;
+}
+
+// The bar replaces the lines of steps, unless they are asked for or hold the metrics of a user's recipe.
+bool is_step_line_detail(const TrainConfig& config, bool has_named_metrics) {
+  const std::string& command = config.job.invocation.command;
+  const bool is_builtin = command.starts_with("rhea run ") && command.find('/') == std::string::npos;
+  return origin_in(config, "metrics.log_freq") != ValueOrigin::kCommandLine && (is_builtin || !has_named_metrics);
+}
+
+bool ends_with_scores(const TrainConfig& config) {
+  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
+  return finetune != nullptr && finetune->eval.enable;
+}
+
+void print_final_plot(const TrainConfig& config) {
+  const ValueOrigin origin = origin_in(config, "metrics.final_plot");
+  const bool is_asked_for = origin == ValueOrigin::kCommandLine || origin == ValueOrigin::kFile;
+  const DetailScope details(!is_asked_for && !config.result_name().empty());
+  const bool colour = wants_colour(STDOUT_FILENO) && !config.metrics.disable_color_printing;
+  print_unwrapped(terminal_loss_plot(fs::path(config.job.dump_folder) / "metrics.jsonl", colour));
+}
+
 }  // namespace
 
 class RunLog::ConfigRollback {
@@ -144,9 +171,12 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
     log_head(model);
     warn_of_idle_frozen_weights(config.parallelism.frozen_weights, model);
     if (config.training.share_prefixes && (model.shape().is_recurrent || model.shape().has_auxiliary_loss)) {
-      log_info("prefix sharing is off: the model has {}",
-               model.shape().is_recurrent ? "recurrent layers" : "a load-balancing loss");
+      log_detail("prefix sharing is off: the model has {}",
+                 model.shape().is_recurrent ? "recurrent layers" : "a load-balancing loss");
     }
+  }
+  if (!resumed_step) {  // a resumed run may still be rejected, which must leave its folder as it was
+    set_log_file(log_file_of(config));
   }
   logger_ = std::make_unique<Logger>(logger_options(config, world, resumed_step));
   if (world.rank() == 0) {
@@ -158,27 +188,32 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
 void RunLog::log_head(const Model& model) const {
   const std::int64_t seq_len = config_.training.seq_len;
   if (config_.job.print_config) {
-    std::fputs(to_toml(keys_of(config_)).c_str(), stdout);
+    print_unwrapped(to_toml(keys_of(config_)));
   }
-  log_info("model {}: {} parameters, {} FLOPs per token at length {} (torchtitan's formula), {} with causal attention",
-           config_.model_name(), with_thousands(model.num_parameters()), with_thousands(model.flops_per_token(seq_len)), seq_len,
-           with_thousands(model.causal_flops_per_token(seq_len)));
+  log_detail("model {}: {} parameters, {} FLOPs per token at length {} (torchtitan's formula), {} with causal attention",
+             config_.model_name(), with_thousands(model.num_parameters()), with_thousands(model.flops_per_token(seq_len)),
+             seq_len, with_thousands(model.causal_flops_per_token(seq_len)));
   std::int64_t trainable = 0;
   for (const Parameter& parameter : model.parameters()) {
     trainable += parameter.is_trained() ? parameter.numel() : 0;
   }
-  log_info("trainable parameters: {} ({:.2f} %)", with_thousands(trainable), percent(trainable, model.num_parameters()));
-  log_info("batch: {}", describe_batch(config_.training, data_parallel_degrees(config_.parallelism, world_.size()).size()));
-  log_info("planned memory per rank: {}", to_line(plan_));
+  log_detail("trainable parameters: {} ({:.2f} %)", with_thousands(trainable), percent(trainable, model.num_parameters()));
+  log_detail("batch: {}", describe_batch(config_.training, data_parallel_degrees(config_.parallelism, world_.size()).size()));
+  log_detail("planned memory per rank: {}", to_line(plan_));
   log_gpu_dtype(world_.device(), model.compute_dtype());
   if (const double peak = peak_flops_.value(); peak > 0) {
-    log_info("device: {}, {} in matmuls", world_.device_name(), describe_flops_per_second(peak));
+    log_detail("device: {}, {} in matmuls", world_.device_name(), describe_flops_per_second(peak));
+  }
+  if (hides_details()) {
+    log_info("model {}: {} parameters, {:.3g} % trainable", config_.model_name(), with_thousands(model.num_parameters()),
+             percent(trainable, model.num_parameters()));
+    log_info("device: {}; the full log is {} (--verbose shows it)", world_.device_name(), log_file_of(config_).string());
   }
 }
 
 void RunLog::replace_plan(const MemoryPlan& plan) {
   plan_ = plan;
-  log_info("planned memory per rank: {}", to_line(plan_));
+  log_detail("planned memory per rank: {}", to_line(plan_));
 }
 
 void RunLog::update_peak(double reached) {
@@ -187,13 +222,16 @@ void RunLog::update_peak(double reached) {
   peak_flops_.measure_if_due(now - start_seconds_, reached);
   meter_.exclude(monotonic_seconds() - now);
   if (before > 0 && peak_flops_.value() > kWorthTelling * before) {
-    log_info("mfu now refers to {}, a better measurement of the device", describe_flops_per_second(peak_flops_.value()));
+    log_detail("mfu now refers to {}, a better measurement of the device", describe_flops_per_second(peak_flops_.value()));
   }
 }
 
 void RunLog::count_step(const Progress& progress, const Budget& budget, const StepLosses& losses, double data_wait_seconds) {
   world_.set_starting(false);
   config_rollback_.reset();
+  if (counted_steps_ == 0) {
+    set_log_file(log_file_of(config_));
+  }
   log_activations(losses.activation_bytes);
   meter_.add_step(losses.computed_tokens, data_wait_seconds);
   meter_.add_flops(losses.flops);
@@ -213,7 +251,7 @@ void RunLog::show_time_left(const Progress& progress, const Budget& budget) {
   const TimeRange time_left = counts_steps ? estimate_.time_left(progress.step, earliest, last) : TimeRange();
   if (++counted_steps_ == kStepsForEstimate && counts_steps && progress.step < last) {
     const std::string least_steps = earliest < last ? with_thousands(earliest) + " to " : "";
-    log_info("{}{} steps: about {} left", least_steps, with_thousands(last), duration_text(time_left));
+    log_detail("{}{} steps: about {} left", least_steps, with_thousands(last), duration_text(time_left));
   }
   logger_->show_progress(progress.step, last, share_done(progress, budget), time_left);
 }
@@ -230,8 +268,8 @@ void RunLog::log_activations(std::int64_t measured_bytes) {
     return;
   }
   constexpr double kGib = 1 << 30;
-  log_info("activations at the start of backward: {:.2f} GiB, planned {:.2f}", static_cast<double>(measured_bytes) / kGib,
-           static_cast<double>(plan_.activations) / kGib);
+  log_detail("activations at the start of backward: {:.2f} GiB, planned {:.2f}", static_cast<double>(measured_bytes) / kGib,
+             static_cast<double>(plan_.activations) / kGib);
 }
 
 bool RunLog::is_due(const Progress& progress, const Budget& budget) const {
@@ -265,6 +303,7 @@ void RunLog::log(const Progress& progress, const StepTotals& totals, double lr) 
   if (progress.step == unprinted_step_) {
     logger_->record(metrics);
   } else {
+    const DetailScope details(is_step_line_detail(config_, !metrics.named.empty()));
     logger_->log(metrics);
   }
 }
@@ -283,6 +322,7 @@ void RunLog::log(const Progress& progress, const ValidationResult& validation) {
   metrics.memory_gib = memory.peak_gib;
   metrics.memory_share = memory.share;
   metrics.seconds = progress.seconds;
+  const DetailScope details(is_step_line_detail(config_, !metrics.named.empty()));
   logger_->log(metrics);
   meter_.exclude(validation.seconds);
   if (validation.metrics.empty()) {  // else it is another objective, without a perplexity
@@ -293,6 +333,7 @@ void RunLog::log(const Progress& progress, const ValidationResult& validation) {
 void RunLog::finish(const Progress& progress, const Budget& budget, const std::string& last_checkpoint) {
   set_exits_as_unfinished(config_.job.fail_if_unfinished && progress.stopped);
   config_rollback_.reset();
+  set_log_file(log_file_of(config_));
   logger_.reset();
   if (world_.rank() != 0) {
     return;
@@ -319,19 +360,21 @@ void RunLog::finish(const Progress& progress, const Budget& budget, const std::s
         progress.step);
   }
   if (validation_loss_) {
+    const DetailScope details(ends_with_scores(config_));
     log_info("validation loss {:.4f} nats per token (perplexity {:.2f})", *validation_loss_, std::exp(*validation_loss_));
   }
   const fs::path folder = config_.job.dump_folder;
-  log_info("written to {}: config.toml, metrics.jsonl, tokenizer/{}", folder.string(),
-           last_checkpoint.empty() ? "" : ", the last checkpoint is " + last_checkpoint);
+  log_detail("written to {}: config.toml, metrics.jsonl, tokenizer/{}", folder.string(),
+             last_checkpoint.empty() ? "" : ", the last checkpoint is " + last_checkpoint);
   if (progress.stopped && !config_.checkpoint.enable) {
     log_warning("nothing was saved, because checkpoint.enable=false");
   } else if (progress.stopped) {
     log_info("to continue: run the same command again, or rhea resume {}", folder.string());
+  } else if (hides_details() && config_.result_name().empty() && !last_checkpoint.empty()) {
+    log_info("to try it: rhea generate {} \"Once upon a time\"", folder.string());
   }
   if (config_.metrics.final_plot && progress.step > 1 && trained) {
-    const bool colour = wants_colour(STDOUT_FILENO) && !config_.metrics.disable_color_printing;
-    std::fputs(terminal_loss_plot(folder / "metrics.jsonl", colour).c_str(), stdout);
+    print_final_plot(config_);
   }
 }
 

@@ -1,6 +1,6 @@
 #include "rhea/train/sample.h"
 
-#include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/inference/generate.h"
 #include "rhea/models/model.h"
@@ -58,7 +58,7 @@ void print_sample(Model& model, const Layout& layout, const Tokenizer& tokenizer
     text += tokenizer.decode(generated, /*skip_special_tokens=*/true);
     left -= std::max<std::int64_t>(static_cast<std::int64_t>(generated.size()), 1);
   }
-  std::printf("\na sample of what the model writes:\n\n%s\n", terminal_text(to_valid_text(text)).c_str());
+  print_unwrapped(fmt::format("\na sample of what the model writes:\n\n{}\n", terminal_text(to_valid_text(text))));
 }
 
 }  // namespace rhea

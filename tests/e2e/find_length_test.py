@@ -2,16 +2,14 @@
 
 import json
 import math
-import os
-import pty
 import random
 import re
 import shutil
 import subprocess
-import termios
 import tomllib
 
 from program import BIN, losses, metrics, require, rhea, tensors
+from terminal import on_terminal
 from tiny_base import prepare, read_lines, require_error, write_chats
 
 
@@ -186,26 +184,10 @@ def the_held_out_set_and_its_cost_are_capped(folder):
     require(validated == [100, 200, 210], f"an explicit validation.freq is not kept: {validated}")
 
 
-def on_terminal(command, cwd):
-    """Returns all that was written to a terminal of 120 columns, without colors."""
-    ours, theirs = pty.openpty()
-    termios.tcsetwinsize(theirs, (40, 120))
-    process = subprocess.Popen(command, stdout=theirs, stderr=theirs, cwd=cwd)
-    os.close(theirs)
-    written = b""
-    try:
-        while chunk := os.read(ours, 1 << 16):
-            written += chunk
-    except OSError:  # the other side has closed
-        pass
-    require(process.wait() == 0, f"the run failed:\n{written.decode()}")
-    return re.sub(r"\x1b\[[0-9;]*m", "", written.decode())
-
-
 def the_terminal_tells_the_time_and_the_verdict(folder):
     """The bar is drawn ten times a second, so validation takes most of this run: it is then seen at any speed."""
     root = prepare_noise(folder, count=1500)
-    overrides = ["metrics.log_freq=10", "metrics.final_plot=true", "result.answers=2", "validation.freq=3"]
+    overrides = ["metrics.log_freq=10", "metrics.final_plot=true", "result.answers=2", "validation.freq=3", "--verbose"]
     written = on_terminal([BIN / "rhea", "finetune", *arguments(".", "run", *overrides)], root)
     lines = [line.rsplit("\r", 1)[-1].removeprefix("\x1b[K") for line in written.split("\r\n")]
     bars = re.findall(r"\r([^\r\n]+)\x1b\[K", written)

@@ -1,7 +1,7 @@
 #include "rhea/finetune/selection/best_weights.h"
 
 #include "rhea/checkpoint/step_folders.h"
-#include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/scores/results.h"
 #include "rhea/finetune/selection/selection_files.h"
@@ -59,7 +59,7 @@ EvalEntry BestWeights::entry_of(const ScoredWeights& evaluation) const {
   for (const Metric& metric : metrics) {
     line += fmt::format("  {}: {}", metric.name, metric_text(metric));
   }
-  log_info("{}", line);
+  log_detail("{}", line);
   return make_eval_entry(evaluation.step, scorer_->id(), metrics);
 }
 

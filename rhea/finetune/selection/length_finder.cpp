@@ -1,6 +1,6 @@
 #include "rhea/finetune/selection/length_finder.h"
 
-#include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/train/builders/dataset.h"
@@ -72,8 +72,8 @@ void LengthFinder::update_length(std::span<const EvalEntry> history) {
   Progress& progress = parts_.state.progress;
   if (is_check_due() && find_entry(history, progress.step) != nullptr && search_->is_plateau(history, progress.step)) {
     progress.found_last_step = search_->last_step(progress.step);
-    log_info("the held-out examples improve too slowly to go on: the learning rate decays, and the run ends after step {}",
-             with_thousands(progress.found_last_step));
+    log_detail("the held-out examples improve too slowly to go on: the learning rate decays, and the run ends after step {}",
+               with_thousands(progress.found_last_step));
   }
   progress.earliest_last_step = 0;
   if (search_ && progress.found_last_step == 0) {

@@ -1,6 +1,6 @@
 // Builds the training and validation loaders.
 #include "rhea/config/run_config.h"
-#include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/token_files/token_cache.h"
@@ -149,7 +149,7 @@ std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Da
   options.epochs = epochs(config, dataset.corpora, options);
   auto loader = build_dataloader(dataset.corpora, tokenizer, dataset.framing, options);
   if (const std::string summary = loader->packing_summary(); !summary.empty()) {
-    log_info("packing {}: {}", config.dataset.packing, summary);
+    log_detail("packing {}: {}", config.dataset.packing, summary);
   }
   if (log_rank() == 0) {
     log_training_data(config.dataset, dataset, tokenizer, loader->options());

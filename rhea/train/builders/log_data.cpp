@@ -1,6 +1,6 @@
 #include "rhea/train/builders/log_data.h"
 
-#include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/data_report.h"
 #include "rhea/data/loader/prompts.h"
@@ -17,7 +17,7 @@ void log_truncation(const FramedDocuments& documents, const DataLoaderOptions& o
   const std::string fraction = fmt::format("{}: {:.2f} % of the target tokens are truncated", documents.split().corpus().name(),
                                            percent(counts.lost_targets, counts.targets));
   if (counts.lost_targets == 0) {
-    return log_info("{}", fraction);
+    return log_detail("{}", fraction);
   }
   log_warning("{}, because {} of {} examples are longer than {} tokens. training.seq_len={} fits all of them", fraction,
               with_thousands(counts.overlong_examples), with_thousands(documents.split().num_documents()), options.seq_len,
