@@ -16,6 +16,7 @@ from typing import Any
 from rhea_llm import ConfigError, RheaError, launcher
 from rhea_llm.display import View, choose_view
 from rhea_llm.reward import COMMAND, Rewards, RewardServer
+from rhea_llm.settings import in_python_terms
 
 EXIT_USAGE = 2
 EXIT_UNFINISHED = 75
@@ -26,7 +27,7 @@ LOG_HEAD = r"\[rhea\] \S+ \S+"
 def error_of(status: int, output: str, cause: Exception | None) -> RheaError:
     messages = re.findall(rf"^{LOG_HEAD} ERROR (.*?)(?=\n{LOG_HEAD} |\Z)", output, re.MULTILINE | re.DOTALL)
     ending = f"was killed by {signal.Signals(-status).name}" if status < 0 else f"stopped early, with status {status}"
-    message = "\n".join(message.strip() for message in messages) or f"rhea {ending}:\n{output[-2000:]}"
+    message = "\n".join(in_python_terms(message.strip()) for message in messages) or f"rhea {ending}:\n{output[-2000:]}"
     message = re.sub(r"grpo.reward_command `.*` [^.]*", lambda _: repr(cause), message) if cause else message
     message = message.replace(COMMAND.replace('"', r'\"') + " # ", "")
     error = ConfigError(message) if status == EXIT_USAGE else RheaError(message)
@@ -35,7 +36,7 @@ def error_of(status: int, output: str, cause: Exception | None) -> RheaError:
 
 
 @contextlib.contextmanager
-def interrupts_passed_to(process: subprocess.Popen[bytes]) -> Iterator[list[int]]:
+def signals_passed_to(process: subprocess.Popen[bytes]) -> Iterator[list[int]]:
     """Rhea saves at the first interrupt and stops at the second. Only that one breaks into a reward function."""
     received: list[int] = []
 
@@ -47,23 +48,14 @@ def interrupts_passed_to(process: subprocess.Popen[bytes]) -> Iterator[list[int]
                 process.wait(0.2)  # it ignores a repetition within a second
                 raise KeyboardInterrupt
 
-    is_main = threading.current_thread() is threading.main_thread()
-    before = signal.signal(signal.SIGINT, pass_on) if is_main else None
-    try:
-        yield received
-    finally:
-        if before is not None:
-            signal.signal(signal.SIGINT, before)
-
-
-@contextlib.contextmanager
-def sigusr1_passed_to(process: subprocess.Popen[bytes]) -> Iterator[None]:
-    """A scheduler's warning would kill the interpreter, and so end the job before the save. A handler of the caller's stays."""
     with contextlib.ExitStack() as stack:
-        if threading.current_thread() is threading.main_thread() and signal.getsignal(signal.SIGUSR1) == signal.SIG_DFL:
+        is_main = threading.current_thread() is threading.main_thread()
+        if is_main and (before := signal.signal(signal.SIGINT, pass_on)) is not None:
+            stack.callback(signal.signal, signal.SIGINT, before)
+        if is_main and signal.getsignal(signal.SIGUSR1) == signal.SIG_DFL:  # a scheduler's warning must not kill Python
             signal.signal(signal.SIGUSR1, lambda number, _: process.send_signal(number))
             stack.callback(signal.signal, signal.SIGUSR1, signal.SIG_DFL)
-        yield
+        yield received
 
 
 def start(arguments: Sequence[str], variables: dict[str, str]) -> subprocess.Popen[bytes]:
@@ -80,19 +72,17 @@ def watch(process: subprocess.Popen[bytes], selector: selectors.BaseSelector, vi
     assert process.stdout
     output = process.stdout.fileno()
     decoder = codecs.getincrementaldecoder("utf-8")("replace")
-
-    def read_output() -> None:
-        if chunk := os.read(output, 1 << 16):
-            view.feed(decoder.decode(chunk))
-        else:
-            selector.unregister(output)
-
-    selector.register(output, selectors.EVENT_READ, read_output)
+    selector.register(output, selectors.EVENT_READ)
     while True:
         has_exited = process.poll() is not None
         events = selector.select(0 if has_exited else 0.2)
         for key, _ in events:
-            key.data()
+            if key.fd != output:
+                key.data()
+            elif chunk := os.read(output, 1 << 16):
+                view.feed(decoder.decode(chunk))
+            else:
+                selector.unregister(output)
         view.refresh(is_running=True)
         if output not in selector.get_map() or (has_exited and not events):
             process.wait()
@@ -119,8 +109,7 @@ def rhea(*arguments: str, run: Path | None = None, quiet: bool = False, reward: 
         stack.callback(view.refresh, is_running=False)
         stack.callback(stop, process)
         stack.callback(server.hang_up)
-        interrupts = stack.enter_context(interrupts_passed_to(process))
-        stack.enter_context(sigusr1_passed_to(process))
+        interrupts = stack.enter_context(signals_passed_to(process))
         watch(process, selector, view)
     if interrupts:
         raise KeyboardInterrupt

@@ -1,13 +1,13 @@
 """Turns keyword arguments into overrides for the command line. Only the native programs know which keys exist."""
 import json
 import os
+import re
+import shlex
 from collections.abc import Mapping
 from typing import Any
 
-
-def quoted(element: object) -> str:
-    text = value_text(element)
-    return f"'{text}'" if '"' in text else f'"{text}"'
+PARAMETERS = {"model.path": "model", "dataset.path": "data", "job.dump_folder": "output", "validation.path": "validation_data"}
+SETTING = r"""(?<![^\s(])(?:"\w+\.\w+=[^"\\]+"|'\w+\.\w+=(?:'\\''|[^'])+'|\w+\.\w+=(?:'[^']*'|\\'|[^\s'"\\])+(?<![.,;:)?]))"""
 
 
 def value_text(value: object) -> str:
@@ -20,7 +20,7 @@ def value_text(value: object) -> str:
     if isinstance(value, list | tuple):
         if any(isinstance(element, Mapping) for element in value):
             return json.dumps(value)
-        return f"[{', '.join(map(quoted, value))}]"
+        return "[" + ", ".join(f"'{text}'" if '"' in text else f'"{text}"' for text in map(value_text, value)) + "]"
     return os.fspath(value) if isinstance(value, os.PathLike) else str(value)
 
 
@@ -43,8 +43,26 @@ def overrides(keys: Mapping[str, object]) -> list[str]:
     """Returns the arguments. Names without a section, such as config and nproc, are options if they are Rhea's."""
     arguments = []
     for key, value in keys.items():
-        is_option = key in ("config", "nproc", "restarts")
         if key == "dataset.column_map" and isinstance(value, Mapping):
             value = [f"{field}={column}" for field, column in value.items()]
-        arguments.append(f"{'--' if is_option else ''}{key}={value_text(value)}")
+        dashes = "--" if key in ("config", "nproc", "restarts") else ""
+        arguments += ["--verbose"] * bool(value) if key == "verbose" else [f"{dashes}{key}={value_text(value)}"]
     return arguments
+
+
+def as_keywords(settings: str) -> str:
+    """Turns `dataset.epochs=3 job.dump_folder=a` into `dataset={'epochs': 3}, output='a'`."""
+    keywords: dict[str, Any] = {}
+    for key, text in (word.split("=", 1) for word in shlex.split(settings)):
+        section, name = key.split(".")
+        target = keywords if key in PARAMETERS or section == "predict" else keywords.setdefault(section, {})
+        is_literal = re.fullmatch(r"true|false|-?(0|[1-9]\d*)(\.\d+)?(e-?\d+)?", text)
+        target[PARAMETERS.get(key, name)] = json.loads(text) if is_literal else text
+    return ", ".join(f"{name}={value!r}" for name, value in keywords.items())
+
+
+def in_python_terms(message: str) -> str:
+    """Rewrites the settings in an error as arguments. Whole commands, which follow a colon, stay valid for a shell."""
+    pattern = rf"(: rhea \w+ .*)|({SETTING}(?: {SETTING})*)|{'|'.join(map(re.escape, PARAMETERS))}"
+    message = message.removeprefix("command line: ").replace(".key=value (--help", "={'key': value} (docs/config.md")
+    return re.sub(pattern, lambda found: found[1] or as_keywords(found[2] or "") or f"`{PARAMETERS[found[0]]}`", message)

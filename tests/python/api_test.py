@@ -157,7 +157,7 @@ def errors_are_exceptions_with_the_programs_message(folder):
     def train(data=chats, **keys):
         return lambda: rhea_llm.finetune(folder / "base", data, folder / "run", **keys)
 
-    raises(rhea_llm.ConfigError, "optimizer.lr", train(learning_rate=1e-3))
+    raises(rhea_llm.ConfigError, "optimizer={'lr': 0.001}", train(learning_rate=1e-3))
     raises(rhea_llm.ConfigError, 'did you mean "steps"', train(training={"stpes": 3}))
     raises(rhea_llm.RheaError, "nothing.csv", train(folder / "nothing.csv", training={"seq_len": 64}))
     raises(TypeError, "dataset.path is given twice", train(dataset={"path": "other"}))
