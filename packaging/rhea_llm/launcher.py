@@ -2,50 +2,40 @@
 
 Every command pays for the imports here, so torch, pathlib and importlib.metadata are not imported.
 """
-import importlib.util
 import os
 import signal
 import sys
+from importlib.machinery import PathFinder
 
 from rhea_llm import PREFIX, RheaError
 
-
-def package_folder(name: str) -> str | None:
-    spec = importlib.util.find_spec(name)
-    return os.path.dirname(spec.origin) if spec and spec.origin else None
+SITE = os.path.dirname(os.path.dirname(PREFIX))
 
 
-def read_text(*parts: str) -> str:
-    with open(os.path.join(*parts), encoding="utf-8") as file:
-        return file.read()
+def package_folder(name: str) -> str:
+    """Prefers the package beside this one, where `pip install --target` puts it. Empty if there is none."""
+    spec = PathFinder.find_spec(name, [SITE, *sys.path])
+    return os.path.dirname(spec.origin) if spec and spec.origin else ""
 
 
-def torch_version(folder: str) -> str:
-    """Returns the version without the build suffix, such as +cpu."""
-    lines = read_text(folder, "version.py").splitlines()
-    assignment = next((line for line in lines if line.startswith("__version__")), "=unknown")
-    return assignment.partition("=")[2].strip(" '\"").partition("+")[0]
-
-
-def require_torch() -> str:
-    """Returns torch's folder. pip only warns when a later installation replaces the pinned version."""
-    expected = read_text(PREFIX, "share/rhea/torch_version.txt").strip()
-    folder = package_folder("torch")
-    found = f"torch {torch_version(folder)}" if folder else "no torch"
-    if folder is None or found != f"torch {expected}":
-        raise RheaError(f"Rhea needs torch {expected}, but this environment has {found}. Run: pip install torch=={expected}")
-    return folder
+def read_version(path: str, start: str = "") -> str:
+    """Returns the version in the first line with this start, without a build suffix such as +cpu."""
+    with open(path, encoding="utf-8") as file:
+        line = next((line for line in file if line.startswith(start)), "unknown")
+    return line.rpartition("=")[2].strip(" '\"\n").partition("+")[0]
 
 
 def native_environment() -> dict[str, str]:
-    torch = require_torch()
-    environment = dict(os.environ, RHEA_TORCH_DIR=torch)
-    # The relative RPATHs cover this site-packages. With --user or --system-site-packages, dependencies can be in another.
-    site_packages = os.path.dirname(os.path.dirname(PREFIX)) + os.sep
-    folders = [os.path.join(torch, "lib"), package_folder("pyarrow")]
-    if elsewhere := [folder for folder in folders if folder and not folder.startswith(site_packages)]:
-        environment["LD_LIBRARY_PATH"] = os.pathsep.join(filter(None, [*elsewhere, os.environ.get("LD_LIBRARY_PATH")]))
-    return environment
+    expected, torch = read_version(f"{PREFIX}/share/rhea/torch_version.txt"), package_folder("torch")
+    found = "torch " + read_version(f"{torch}/version.py", "__version__") if torch else "no torch"
+    if found != f"torch {expected}":  # pip only warns when a later installation replaces the pinned version
+        advice = f"Run: pip install torch=={expected}, or give Rhea its own with pip install --target (docs/installation.md)"
+        raise RheaError(f"Rhea needs torch {expected}, but this environment has {found}. {advice}")
+    # The relative RPATHs cover SITE. With --user or --system-site-packages, dependencies can be elsewhere.
+    folders = [folder for folder in (f"{torch}/lib", package_folder("pyarrow")) if not folder.startswith(SITE + os.sep)]
+    inherited = os.environ.get("LD_LIBRARY_PATH", "").split(":")
+    folders += [folder for folder in inherited if not folder.rstrip("/").endswith("/torch/lib")]  # another torch would win
+    return dict(os.environ, RHEA_TORCH_DIR=torch, LD_LIBRARY_PATH=":".join(filter(None, folders)))
 
 
 def locate() -> tuple[str, dict[str, str]]:

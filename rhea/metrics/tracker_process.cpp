@@ -19,7 +19,7 @@
 namespace rhea {
 namespace {
 
-// The folder with the package, and a Python for it. In a wheel, the launcher names the Python, which has the package.
+// The folder with the package, and a Python for it. In a wheel, the launcher names the Python.
 struct PackageLocation {
   std::string folder;
   std::string python = "python3";
@@ -30,6 +30,9 @@ PackageLocation locate_package() {
   for (const std::filesystem::path& shared : share_folders()) {
     if (shared.is_absolute() && std::filesystem::exists(shared / "packaging/rhea_llm/trackers")) {
       location.folder = shared / "packaging";
+    }
+    if (shared.is_absolute() && shared.string().ends_with("/rhea_llm/native/share/rhea")) {
+      location.folder = (shared / "../../../..").lexically_normal();
     }
     if (shared.is_absolute() && std::filesystem::exists(shared / ".venv/bin/python")) {
       location.python = shared / ".venv/bin/python";
@@ -53,9 +56,11 @@ std::string read_answer(const Descriptor& socket) {
 }  // namespace
 
 std::vector<std::string> tracker_command(const std::vector<std::string>& arguments) {
-  // The package's folder replaces the working directory in sys.path, where a folder wandb/ would pass for the client.
+  // The working directory leaves sys.path, since a folder wandb/ would pass for the client. Only rhea_llm is imported from its
+  // folder: after pip install --target, that has other versions of the client's dependencies.
   constexpr const char* kScript =
-      "import sys; folder = sys.argv.pop(1); sys.path[:] = filter(None, [folder, *sys.path]); "
+      "import sys; folder = sys.argv.pop(1); path = list(filter(None, sys.path)); "
+      "sys.path[:] = filter(None, [folder, *path]); import rhea_llm; sys.path[:] = path; "
       "from rhea_llm.trackers.command import main; main()";
   const PackageLocation location = locate_package();
   std::vector<std::string> command = {"/bin/sh", "-c",           R"(trap '' USR1; exec "$0" "$@")", location.python, "-c",

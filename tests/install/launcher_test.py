@@ -31,10 +31,10 @@ class Launcher(unittest.TestCase):
         self.write(f"{site}/torch/__init__.py", "raise RuntimeError('importing torch takes seconds')")
         self.write(f"{site}/torch/version.py", f"__all__ = ['__version__']\n__version__ = '{version}'\n")
 
-    def launch(self, script, *arguments):
+    def launch(self, script, *arguments, **variables):
         self.write("venv/rhea_llm/native/bin/rhea", f"#!/bin/sh\n{script}\n")
         command = [sys.executable, "-S", "-P", "-c", "from rhea_llm.launcher import main; main()", *arguments]
-        environment = {"PYTHONPATH": f"{self.folder}/venv:{self.folder}/system"}
+        environment = {"PYTHONPATH": f"{self.folder}/venv:{self.folder}/system"} | variables
         return subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
 
     def test_passes_arguments_and_exit_status(self):
@@ -50,6 +50,14 @@ class Launcher(unittest.TestCase):
         self.install_torch("system", "2.13.0+cpu")
         torch = self.folder / "system/torch"
         self.assertEqual(self.launch("echo $LD_LIBRARY_PATH $RHEA_TORCH_DIR").stdout, f"{torch}/lib {torch}\n")
+
+    def test_prefers_its_own_torch_to_the_environments(self):
+        self.install_torch("venv", "2.13.0+cpu")
+        self.install_torch("system", "2.11.0+cu128")
+        paths = {"PYTHONPATH": f"{self.folder}/system:{self.folder}/venv"}
+        paths["LD_LIBRARY_PATH"] = f"{self.folder}/system/torch/lib:/driver"
+        result = self.launch("echo $LD_LIBRARY_PATH $RHEA_TORCH_DIR", **paths)
+        self.assertEqual(result.stdout, f"/driver {self.folder}/venv/torch\n")
 
     def test_rejects_a_missing_or_different_torch(self):
         self.assertIn("has no torch. Run: pip install torch==2.13.0", self.launch("true").stderr)
