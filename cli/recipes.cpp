@@ -165,9 +165,12 @@ std::string Recipe::help(std::span<const std::string> arguments, std::string_vie
   if (program.name.ends_with("_fault_tolerant")) {
     subjects.emplace_back("synchronous replicas");
   }
+  const HelpOptions options{.usage = usage,
+                            .own_rules = rules_of_recipes(subjects, replica_rules()),
+                            .has_one_process = program.name == "finetune_fault_tolerant" || program.name == "pretrain_torchft"};
   std::string text;
   with_keys([&](KeyTable& keys) {
-    text = requested_help(keys, program, arguments, {.usage = usage, .own_rules = rules_of_recipes(subjects, replica_rules())});
+    text = requested_help(keys, program, arguments, options);
     return false;
   });
   return text;

@@ -72,10 +72,11 @@ int chat(Arguments& arguments) {
 
 constexpr std::string_view kPredictUsage =
     "usage: rhea predict MODEL dataset.path=FILE --output FILE [section.key=value ...]\n\n"
-    "Writes the rows of a file again, each with the model's response in a new column. MODEL is anything that rhea chat takes.\n"
-    "The input is anything that rhea finetune reads, and the output .jsonl or .csv. The same command resumes after a kill.\n\n"
-    "  rhea predict outputs/mine dataset.path=questions.csv --output answers.csv\n"
-    "  rhea predict outputs/mine dataset.path=sentences.txt --output parsed.jsonl predict.schema=schema.json\n";
+    "Writes the rows of a file again, with the model's predictions in new columns. MODEL is anything that\n"
+    "rhea chat takes. The input is anything that rhea finetune reads, and the output is .xlsx, .csv, .tsv\n"
+    "or .jsonl. The same command resumes after a kill.\n\n"
+    "  rhea predict outputs/tickets dataset.path=new.xlsx --output filled.xlsx\n"
+    "  rhea predict outputs/mine dataset.path=lines.txt --output parsed.jsonl predict.schema=schema.json\n";
 
 int predict(Arguments& arguments) {
   if (const std::string output = take_option(arguments, "--output"); !output.empty()) {

@@ -47,8 +47,8 @@ void ResultConfig::declare(KeyTable& keys) {
   keys.section("result", "Outputs of the run");
   keys.add("merged_model", &merged_model, "also write the model with the adapter merged into it, for programs without adapters");
   keys.add("answers", &answers,
-           "at the end, answer this many prompts of the validation set, before and after training; of the default number, a "
-           "terminal shows the first",
+           "at the end, answer this many prompts of the validation set, before and after training; beside scores, a terminal "
+           "shows them only if this key or --verbose is given",
            at_least(0));
   keys.add("answer_tokens", &answer_tokens, "length of these answers", at_least(1));
   keys.add("dtype", &dtype,

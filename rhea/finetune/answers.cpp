@@ -2,7 +2,7 @@
 
 #include "rhea/chat/terminal_text.h"
 #include "rhea/config/finetune_config.h"
-#include "rhea/core/log_details.h"
+#include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/eval/tasks/answers.h"
@@ -115,7 +115,6 @@ void print_answers(const ResultConfig& config, const Task& task, const Tokenizer
   const std::vector<Tokens> old_responses = responses_of(before, task, prompts, tokenizer, config.answer_tokens);
   const std::vector<Tokens> new_responses = responses_of(now, task, prompts, tokenizer, config.answer_tokens);
   for (std::size_t i = 0; i < std::min(old_responses.size(), new_responses.size()); ++i) {
-    const DetailScope details(i > 0 && config.answers == ResultConfig().answers);
     print_wrapped(fmt::format("\n{}\n  before  {}\n  now     {}\n", terminal_text(last_user_message(tokenizer, prompts[i])),
                               one_line(tokenizer, old_responses[i]), one_line(tokenizer, new_responses[i])));
   }

@@ -68,6 +68,12 @@ std::unique_ptr<Model> gather_for_saving(const FinetuneConfig& config, const Pre
   return nullptr;
 }
 
+bool asks_for_answers(const FinetuneConfig& config) {
+  const auto origin = config.job.origins.find("result.answers");
+  const bool is_given = origin != config.job.origins.end() && origin->second >= ValueOrigin::kFile;
+  return is_given || config.result.answers != ResultConfig().answers;
+}
+
 // Only rank 0 runs `tuned`.
 void compare_with_base(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
                        HeldOutEvaluator& evaluator, Model& tuned) {
@@ -80,8 +86,10 @@ void compare_with_base(const FinetuneConfig& config, const Pretrained& base, con
   write_model_cards(config, base, parts);  // now with scores
   const Task& task = *evaluator.task();
   if (task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels) {
+    const DetailScope details(!asks_for_answers(config));
     print_answers(config.result, task, parts.tokenizer, {*untuned, evaluator.base_outcomes()}, {tuned, evaluator.outcomes()});
   } else {
+    const DetailScope details(!asks_for_answers(config));
     untuned.reset();
     print_answers(config.result, tuned, base, parts.tokenizer, parts.validation);
   }

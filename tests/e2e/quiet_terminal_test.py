@@ -8,7 +8,8 @@ from terminal import on_terminal, screen_of
 from tiny_base import make_base, write_chats
 
 SETTINGS = ["model.path=base", "dataset.path=chats.jsonl", "job.dump_folder=run", "training.seq_len=128", "training.steps=4"]
-DETAILS = ["grad_norm", "FLOPs per token", "planned memory", "packing best_fit", "eval step", "the adapter is in", "┤"]
+SETTINGS += ["lr_scheduler.warmup_steps=1"]
+DETAILS = ["grad_norm", "FLOPs per token", "planned memory", "packing best_fit", "eval step", "the adapter is in", "  before  ", "┤"]
 
 
 @pytest.fixture
@@ -50,7 +51,7 @@ def test_a_pipe_keeps_its_lines_and_a_resumed_run_appends(root):
 
 def test_what_is_asked_for_is_shown(root):
     screen = shown(root, "finetune", *SETTINGS, "metrics.log_freq=2", "metrics.final_plot=true", "result.answers=2")
-    assert found(DETAILS, screen) == ["grad_norm", "┤"] and screen.count("\n  before") == 2
+    assert found(DETAILS, screen) == ["grad_norm", "  before  ", "┤"] and screen.count("\n  before") == 2
 
 
 def test_an_early_error_comes_with_the_details_and_leaves_no_folder(root):

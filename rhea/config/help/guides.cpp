@@ -16,7 +16,7 @@ namespace {
 constexpr KeyNote kFolderNote = {"job.dump_folder", "the run's folder; the same command resumes it"};
 constexpr KeyNote kRateNote = {"optimizer.lr", "peak learning rate"};
 constexpr KeyNote kSeqLenNote = {"training.seq_len", "sequence length in tokens"};
-constexpr KeyNote kStepsNote = {"training.steps", "optimizer steps"};
+constexpr KeyNote kStepsNote = {"training.steps", "steps to train for"};
 constexpr KeyNote kEpochsNote = {"dataset.epochs", "passes over the data; -1: the run chooses"};
 constexpr KeyNote kFixedEpochsMeaning = {
     "dataset.epochs",
@@ -124,7 +124,7 @@ RecipeGuide dpo_guide() {
                             "preference_v1, preference_text_v1: as earlier releases read them, to resume their runs"});
   add_rejected(guide, {"dataset.format=text", "dataset.format=instruct", "dataset.format=chat", "dataset.format=prompt",
                        "dataset.format=auto", "dataset.packing=concat", "dataset.overlong=split", "dataset.text_key",
-                       "dataset.document_start", "dataset.prompt_template"});
+                       "dataset.document_start", "dataset.prompt_template", "dataset.inputs", "dataset.outputs"});
   return guide;
 }
 
@@ -158,9 +158,9 @@ RecipeGuide grpo_guide() {
       {{"dataset.epochs", "stop after this many passes over the prompts; 0: no limit"},
        {"training.global_batch_size", "prompts per step on all ranks together, each with grpo.group_size completions"},
        {"eval.max_new_tokens", "generate at most this many tokens per example; 0: grpo.max_new_tokens"}});
-  add_rejected(guide,
-               {"dataset.format", "dataset.packing", "dataset.overlong", "dataset.train_on=all", "dataset.text_key",
-                "dataset.document_start", "dataset.prompt_template", "dataset.small_dataset_epochs", "validation.max_overhead"});
+  add_rejected(guide, {"dataset.format", "dataset.packing", "dataset.overlong", "dataset.train_on=all", "dataset.text_key",
+                       "dataset.document_start", "dataset.prompt_template", "dataset.inputs", "dataset.outputs",
+                       "dataset.small_dataset_epochs", "validation.max_overhead"});
   return guide;
 }
 
@@ -185,7 +185,7 @@ RecipeGuide predict_guide() {
   RecipeGuide guide = guide_of<PredictConfig>("predict");
   guide.examples = {"predict.model=outputs/mine dataset.path=questions.csv predict.output=answers.csv"};
   guide.main_settings = {{"dataset.path", "required: the rows to answer"},
-                         {"dataset.column_map", "names the prompt's column, as in prompt=text"},
+                         {"dataset.inputs", "the columns that the model reads; without it, those of its training"},
                          {"predict.confidence", "also write the confidence of each prediction"},
                          {"predict.schema", "a JSON schema that constrains the responses"},
                          {"predict.max_new_tokens", "longest response"},

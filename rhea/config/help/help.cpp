@@ -152,12 +152,14 @@ std::string added_keys_help(const KeyTable& keys, const RecipeGuide& guide, std:
   return {};
 }
 
-std::string options_help(const KeyTable& keys) {
+std::string options_help(const KeyTable& keys, const HelpOptions& options) {
   std::string text = "\nOptions:\n  --config CONFIG  a .toml or .yaml file, or a name from rhea ls; settings override it\n";
-  if (keys.has_section("parallelism")) {
-    text +=
-        "  --nproc N        train with N processes (ranks) on this machine\n"
-        "  --verbose        show every line of the run's log on the terminal\n";
+  const bool trains = keys.has_section("parallelism");
+  if (trains && !options.has_one_process) {
+    text += "  --nproc N        train with N processes (ranks) on this machine\n";
+  }
+  if (trains) {
+    text += "  --verbose        show every line of the run's log on the terminal\n";
   }
   std::string sections = "the settings of one section:";
   for (const SectionHelp& section : keys.sections()) {
@@ -181,7 +183,7 @@ std::string requested_help(KeyTable& keys, const Program& program, std::span<con
   if (text.empty()) {
     text = usage_and_examples(program, typed_command(program, guide.name == program.name), guide);
   }
-  const std::string end = options_help(applicable);
+  const std::string end = options_help(applicable, options);
   if (std::ranges::count(arguments, "--help-all") > 0) {
     return text + end + "\nWrite section.key=VALUE or --section.key VALUE, and a list as a,b. The last value counts.\n" +
            help_of_keys(applicable, applicable.keys());

@@ -15,6 +15,7 @@ FeatureRules rules_of_recipes(std::span<const std::string_view> names, FeatureRu
 struct HelpOptions {
   std::string_view usage = {};  // with examples, of a command of `rhea` that has arguments of its own
   FeatureRules own_rules = {};
+  bool has_one_process = false;  // so it rejects --nproc
 };
 
 // Returns the help that the arguments ask for. Throws UsageError for an unknown section or key.
