@@ -11,6 +11,7 @@ from rhea_llm.settings import in_python_terms, overrides
         ("(validation.enable=false turns it off)", "(validation={'enable': False} turns it off)"),
         ("add 'dataset.column_map=prompt=it'\\''s me'", "add dataset={'column_map': \"prompt=it's me\"}"),
         ("add dataset.text_key='my text', or not", "add dataset={'text_key': 'my text'}, or not"),
+        ("add dataset.inputs=a,b dataset.outputs=c", "add inputs='a,b', outputs='c'"),
         ("Choose another job.dump_folder", "Choose another `output`"),
         ("Use model.path=outputs/a instead", "Use model='outputs/a' instead"),
         ("set predict.max_new_tokens=9", "set max_new_tokens=9"),

@@ -16,6 +16,10 @@ namespace {
 constexpr KeyNote kFolderNote = {"job.dump_folder", "the run's folder; the same command resumes it"};
 constexpr KeyNote kRateNote = {"optimizer.lr", "peak learning rate"};
 constexpr KeyNote kSeqLenNote = {"training.seq_len", "sequence length in tokens"};
+constexpr KeyNote kFittedLengthMeaning = {
+    "training.seq_len",
+    "sequence length in tokens; longer sequences take more memory and time. On one rank, the default grows until the examples "
+    "fit, within the model's context and the free memory"};
 constexpr KeyNote kStepsNote = {"training.steps", "steps to train for"};
 constexpr KeyNote kEpochsNote = {"dataset.epochs", "passes over the data; -1: the run chooses"};
 constexpr KeyNote kFixedEpochsMeaning = {
@@ -107,6 +111,7 @@ RecipeGuide sft_guide() {
   guide.examples = {"model.path=HuggingFaceTB/SmolLM2-135M-Instruct dataset.path=chats.jsonl",
                     "model.path=HuggingFaceTB/SmolLM2-135M-Instruct dataset.path=tickets.csv dataset.inputs=subject,body "
                     "dataset.outputs=team,priority job.dump_folder=outputs/tickets"};
+  guide.meanings.push_back(kFittedLengthMeaning);
   reject_pairs_and_prompts(guide);
   return guide;
 }
@@ -118,6 +123,7 @@ RecipeGuide dpo_guide() {
                                                           kEpochsNote});
   guide.examples = {"model.path=outputs/mine dataset.path=pairs.jsonl job.dump_folder=outputs/dpo"};
   guide.rule_subjects.emplace_back("rhea dpo");
+  guide.meanings.push_back(kFittedLengthMeaning);
   guide.meanings.push_back(kFixedEpochsMeaning);
   guide.meanings.push_back({"dataset.format",
                             "preference: chosen and rejected conversations; preference_text: the same without the chat template; "
