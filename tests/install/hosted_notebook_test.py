@@ -21,7 +21,7 @@ sys.path.append("rhea_packages")
 import pandas, pyarrow, rhea_llm
 assert pyarrow.__version__ == "25.0.1" and importlib.util.find_spec("torch").origin.startswith(sys.prefix)
 assert "rhea_packages" in rhea_llm.PREFIX
-pandas.DataFrame({"prompt": ["Hi"], "response": ["Ho"]}).to_parquet("rows.parquet")
+pandas.DataFrame({"prompt": list(map(str, range(40))), "response": "Yes"}).to_parquet("rows.parquet")
 try:
     rhea_llm.finetune("base", "rows.parquet", "tracked", training={"seq_len": 64}, metrics={"enable_wandb": True})
 except rhea_llm.RheaError as error:
@@ -54,6 +54,6 @@ def test_the_notebook_installs_rhea_beside_another_torch(tmp_path, monkeypatch):
     notebook_test.execute(tmp_path)
     assert any(tmp_path.glob("*.gguf"))
     output = run(host / "bin/python", "-c", AFTERWARDS, cwd=tmp_path, env=os.environ | {"PYTHONPATH": ""})
-    assert "1 documents" in output, "the programs cannot read Parquet"
+    assert "40 documents" in output, "the programs cannot read Parquet"
     assert f"{host}/bin/python -m pip install wandb" in output, "the trackers' process cannot import the package"
     assert files_of(host) == before

@@ -18,8 +18,8 @@ constexpr KeyNote kRateNote = {"optimizer.lr", "peak learning rate"};
 constexpr KeyNote kSeqLenNote = {"training.seq_len", "sequence length in tokens"};
 constexpr KeyNote kFittedLengthMeaning = {
     "training.seq_len",
-    "sequence length in tokens; longer sequences take more memory and time. On one rank, the default grows until the examples "
-    "fit, within the model's context and the free memory"};
+    "sequence length in tokens; longer sequences take more memory and time. In rhea finetune and rhea dpo on one rank, the "
+    "default grows until the examples fit, within the model's context and the free memory"};
 constexpr KeyNote kStepsNote = {"training.steps", "steps to train for"};
 constexpr KeyNote kEpochsNote = {"dataset.epochs", "passes over the data; -1: the run chooses"};
 constexpr KeyNote kFixedEpochsMeaning = {
