@@ -160,7 +160,7 @@ void set_log_file(const std::filesystem::path& path) {
     return;  // the shell sends the lines there already
   }
   const std::lock_guard lock(state().mutex);
-  state().file = std::filesystem::absolute(path);
+  state().file = path.empty() ? path : std::filesystem::absolute(path);
   save_to_log(state(), "");
 }
 

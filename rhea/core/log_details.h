@@ -40,6 +40,7 @@ bool hides_details();
 void set_verbose();
 
 // Appends everything to this file, starting with what no file has received yet. If a write fails, details are shown again.
+// An empty path keeps the lines for the next file.
 void set_log_file(const std::filesystem::path& path);
 
 // Stops hiding details, and shows those that no log file has received.

@@ -6,7 +6,7 @@
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
-#include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/finetune/export/model_card.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/models/model.h"
@@ -29,6 +29,7 @@ namespace {
 bool write_gguf_adapter(const std::filesystem::path& path, const Model& model, const Pretrained& base) {
   std::filesystem::remove(path);  // of earlier weights
   if (has_token_rows(model)) {
+    const DetailScope shown(/*is_detail=*/false);
     log_info(
         "no adapter.gguf, because that format cannot hold trained token embeddings. For llama.cpp and Ollama: rhea export {} "
         "model.gguf",
@@ -160,6 +161,7 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
     save_adapter(folder / kAdapterName, model, tuned, config.adapter.dropout, description);
     log_info("the adapter is in {}, for PEFT", (folder / kAdapterName).string());
     if (!base.quantization.empty()) {
+      const DetailScope shown(/*is_detail=*/false);
       log_info("it was trained on the base quantized to {}, which Rhea restores. PEFT applies it to the unquantized base",
                base.quantization);
     }
@@ -190,6 +192,7 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
   }
   write_result_record(folder, record);
   if (!tuned.qat_type.empty()) {
+    const DetailScope shown(/*is_detail=*/false);
     log_info("other programs need the quantized weights that were evaluated: rhea export {} model.gguf", folder.string());
   }
   if (trained.has_text_prompts()) {

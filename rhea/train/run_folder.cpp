@@ -64,8 +64,9 @@ RunFolder::RunFolder(const TrainConfig& config, const World& world, RequireSameM
       folder_(config.job.dump_folder),
       checkpoints_((folder_ / config.checkpoint.folder).lexically_normal()),
       request_(describe_request(config.checkpoint)) {
-  if (access == Access::kWrite) {  // for recipes that do not call build_world()
-    set_exits_as_unfinished(config.job.fail_if_unfinished);
+  if (access == Access::kWrite) {
+    set_exits_as_unfinished(config.job.fail_if_unfinished);  // for recipes that do not call build_world()
+    set_log_file({});                                        // an earlier run of this process may have set one
   }
   try {
     open();

@@ -54,6 +54,10 @@ def test_what_is_asked_for_is_shown(root):
     assert found(DETAILS, screen) == ["grad_norm", "  before  ", "┤"] and screen.count("\n  before") == 2
 
 
+def test_a_caveat_about_the_result_is_shown(root):
+    assert "no adapter.gguf" in shown(root, "finetune", *SETTINGS, "adapter.train_tokens=<|im_end|>")
+
+
 def test_an_early_error_comes_with_the_details_and_leaves_no_folder(root):
     screen = shown(root, "finetune", *SETTINGS, "training.seq_len=4", "dataset.overlong=drop", status=2)
     assert screen.index("optimizer.lr") < screen.index("ERROR") and not (root / "run").exists()

@@ -16,6 +16,7 @@ from rhea_llm.settings import in_python_terms, overrides
         ("Use model.path=outputs/a instead", "Use model='outputs/a' instead"),
         ("set predict.max_new_tokens=9", "set max_new_tokens=9"),
         ("To score it: rhea eval run dataset.path=FILE", "To score it: rhea eval run dataset.path=FILE"),
+        ("runs/model.path=a: no dataset.paths", "runs/model.path=a: no dataset.paths"),
         ("runs/optimizer.lr=3/a.csv: isn't there", "runs/optimizer.lr=3/a.csv: isn't there"),
     ],
 )
