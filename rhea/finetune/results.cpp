@@ -2,7 +2,7 @@
 
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/files.h"
-#include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/core/unfinished_status.h"
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/answers.h"
@@ -69,6 +69,12 @@ std::unique_ptr<Model> gather_for_saving(const FinetuneConfig& config, const Pre
   return nullptr;
 }
 
+bool asks_for_answers(const FinetuneConfig& config) {
+  const auto origin = config.job.origins.find("result.answers");
+  const bool is_given = origin != config.job.origins.end() && origin->second >= ValueOrigin::kFile;
+  return is_given || config.result.answers != ResultConfig().answers;
+}
+
 // Only rank 0 runs `tuned`.
 void compare_with_base(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
                        HeldOutEvaluator& evaluator, Model& tuned) {
@@ -81,8 +87,10 @@ void compare_with_base(const FinetuneConfig& config, const Pretrained& base, con
   write_model_cards(config, base, parts);  // now with scores
   const Task& task = *evaluator.task();
   if (task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels) {
+    const DetailScope details(!asks_for_answers(config));
     print_answers(config.result, task, parts.tokenizer, {*untuned, evaluator.base_outcomes()}, {tuned, evaluator.outcomes()});
   } else {
+    const DetailScope details(!asks_for_answers(config));
     untuned.reset();
     print_answers(config.result, tuned, base, parts.tokenizer, parts.validation);
   }
@@ -117,6 +125,7 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
     if (evaluates) {
       record.files = {kEvalResultsName, kEvalExamplesName};
     }
+    const DetailScope details(evaluates);  // the scores end with the next commands
     save_results(config, model, base, std::move(record), answers);
     write_model_cards(config, base, parts);
   }

@@ -7,7 +7,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/host_name.h"
-#include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/unfinished_status.h"
 #include "rhea/distributed/world.h"
@@ -64,8 +64,9 @@ RunFolder::RunFolder(const TrainConfig& config, const World& world, RequireSameM
       folder_(config.job.dump_folder),
       checkpoints_((folder_ / config.checkpoint.folder).lexically_normal()),
       request_(describe_request(config.checkpoint)) {
-  if (access == Access::kWrite) {  // for recipes that do not call build_world()
-    set_exits_as_unfinished(config.job.fail_if_unfinished);
+  if (access == Access::kWrite) {
+    set_exits_as_unfinished(config.job.fail_if_unfinished);  // for recipes that do not call build_world()
+    set_log_file({});                                        // an earlier run of this process may have set one
   }
   try {
     open();
@@ -85,6 +86,9 @@ RunFolder::RunFolder(const TrainConfig& config, const World& world, RequireSameM
     log_warning("checkpoint.enable=false: {}", config.result_name().empty()
                                                    ? "the trained model will not be saved"
                                                    : "only a run that reaches its end leaves a model behind");
+  }
+  if (access == Access::kWrite && config.metrics.progress_bar != "off") {  // without a bar, only the lines show progress
+    hide_details();
   }
 }
 
@@ -149,6 +153,7 @@ std::shared_ptr<const CompactIndex> RunFolder::index_of(const fs::path& checkpoi
 }
 
 RunFolder::~RunFolder() {
+  show_details();
   if (!began_) {
     leave_no_trace();
   }
