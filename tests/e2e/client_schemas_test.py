@@ -161,6 +161,22 @@ def test_a_large_bound_holds(server):
         assert 130 <= len(json.loads(text)) <= 140
 
 
+def test_a_large_bound_allows_escapes(server):
+    backslash = {str(len(tiny_base.SPECIAL) + ord("\\") - ord("!")): 60}
+    texts = sample(server, {"type": "string", "pattern": "^.{20,500}$"}, logit_bias=CLOSING | backslash)
+    assert any("\\" in text for text in texts)
+    assert all(re.fullmatch(".{20,500}", json.loads(text)) for text in texts)
+
+
+def test_a_posix_class_is_rejected(server):
+    assert "POSIX" in server.error(400, CHAT, request({"type": "string", "pattern": "^[[:alpha:]]+$"}))
+
+
+def test_an_enum_beside_a_tag_stays_optional(server):
+    options = [{"properties": {"kind": {"const": i}, "size": {"enum": [i, i + 1]}}} for i in (1, 3)]
+    assert {len(json.loads(text)) for text in sample(server, {"oneOf": options}, n=16)} == {1, 2}
+
+
 TRAINED = {"z": 'INV-7 "x"\ny', "b": [1, True], "a": {"k": 2}}
 
 

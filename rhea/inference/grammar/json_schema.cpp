@@ -115,6 +115,11 @@ std::vector<std::string> take_patterns(SchemaJson& schema, const std::string& pl
 // Leaves one "pattern" with a line for each expression that the whole string must match (../module/pattern_rules.cpp).
 void merge_string_keywords(SchemaJson& schema, const std::string& place) {
   std::vector<std::string> patterns = take_patterns(schema, place);
+  if (const auto bounded = patterns.size() == 1 ? split_large_bound(patterns.front()) : std::nullopt) {
+    patterns.front() = bounded->pattern;
+    schema["minLength"] = std::max(bounded->min_length, schema.value("minLength", bounded->min_length));
+    schema["maxLength"] = std::min(bounded->max_length, schema.value("maxLength", bounded->max_length));
+  }
   const std::string format = schema.value("format", "");
   if (format == "uri" && schema.value("maxLength", 0) == kHttpUrlLength && schema.value("minLength", 0) == 1) {
     patterns.push_back(http_url_pattern());

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <functional>
 #include <set>
 
 namespace rhea {
@@ -139,7 +140,7 @@ void rewrite_union(const SchemaPointer& pointer, SchemaNode& root) {
     options.push_back(reference_target(option, root).value_or(pointer / "oneOf" / index));
   }
   const SchemaNode candidates = member_of(root.at(options.front()), "properties");
-  bool has_tag = false;
+  std::vector<std::string> tags;
   int tried = 0;
   for (const auto& candidate : candidates.items()) {
     if (tried == kMaxTagCandidates || listed_values(candidate.value(), root).empty()) {
@@ -147,13 +148,24 @@ void rewrite_union(const SchemaPointer& pointer, SchemaNode& root) {
     }
     ++tried;
     if (is_union_tag(candidate.key(), options, root)) {
-      has_tag = true;
-      for (const SchemaPointer& option : options) {
-        require_tag(root.at(option), candidate.key());
-      }
+      tags.push_back(candidate.key());
     }
   }
-  if (has_tag) {
+  // The values of an optional enum may differ between the options by chance. Beside a constant, it stays optional.
+  const auto is_constant = [&](const std::string& name) {
+    return std::ranges::any_of(options, [&](const SchemaPointer& option) {
+      return listed_values(root.at(option / "properties" / name), root).size() == 1;
+    });
+  };
+  if (std::ranges::any_of(tags, is_constant)) {
+    std::erase_if(tags, std::not_fn(is_constant));
+  }
+  for (const std::string& tag : tags) {
+    for (const SchemaPointer& option : options) {
+      require_tag(root.at(option), tag);
+    }
+  }
+  if (!tags.empty()) {
     rename_keyword(root.at(pointer), "oneOf", "anyOf");
   }
 }

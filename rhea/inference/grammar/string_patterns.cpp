@@ -1,6 +1,7 @@
 #include "rhea/inference/grammar/string_patterns.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/text.h"
 #include "rhea/tokenizers/text/unicode.h"
 
 #include <fmt/ranges.h>
@@ -106,6 +107,9 @@ class RegexReader {
     const bool is_negated = skip("^");
     std::string text = is_negated ? "[^" : "[";
     while (!skip("]")) {
+      if (rest_.starts_with("[:") && rest_.find(":]", 2) + 1 == rest_.find(']')) {  // the dialects disagree on its meaning
+        fail_usage("it has a POSIX class. Write the characters, as in [a-zA-Z]");
+      }
       if (is_negated && rest_.starts_with("\\s")) {
         text += kUnicodeSpaces;
       }
@@ -236,6 +240,23 @@ std::string full_match_pattern(std::string_view pattern, const std::string& plac
   } catch (const UsageError& error) {
     fail_usage(R"({}: the "pattern" is not supported: {})", place, error.what());
   }
+}
+
+std::optional<BoundedPattern> split_large_bound(std::string_view pattern) {
+  constexpr int kMaxUnrolled = 128;
+  constexpr int kMaxCounted = 4096;
+  const std::size_t brace = pattern.rfind("]{");
+  if (!pattern.starts_with("([") || !pattern.ends_with("})") || brace != pattern.find(']')) {
+    return std::nullopt;
+  }
+  const std::string_view bounds = pattern.substr(brace + 2, pattern.size() - brace - 4);
+  const std::size_t comma = bounds.find(',');
+  const auto least = parse_number<int>(bounds.substr(0, comma));
+  const auto most = parse_number<int>(bounds.substr(comma + 1));
+  if (!least || !most || *most <= kMaxUnrolled || *most > kMaxCounted) {
+    return std::nullopt;
+  }
+  return BoundedPattern{.pattern = fmt::format("{}]*)", pattern.substr(0, brace)), .min_length = *least, .max_length = *most};
 }
 
 std::optional<std::string> format_pattern(std::string_view format) {
