@@ -56,6 +56,7 @@ def as_json(values):
 
 def test_lists_of_data_are_json(work):
     lists = [ENTITIES, [[0, 4, "CITY"]], [], [1, 2], [{"name": "Ada", "role": "CEO"}], [{"text": "Oslo", "type": "CITY"}]]
+    lists.append([{"text": "Oslo"}, {"text": "Bergen"}])
     assert targets(inspect(work, [{"prompt": "?", "response": value} for value in lists])) == as_json(lists)
     lists.append(["Oslo", "Bergen"])
     assert targets(inspect(work, [{"messages": [user("?"), assistant(value)]} for value in lists])) == as_json(lists)
@@ -136,7 +137,7 @@ def test_a_folder_with_stray_files(work):
         (work / "set" / name).write_bytes(content)
     result = inspect(work, "set")
     assert targets(result) == ["Yes."] * 2
-    assert "b.jsonl.sha256, get.sh" in result.stderr
+    assert result.stderr.count("b.jsonl.sha256, get.sh") == 1
 
 
 def test_doubtful_files_give_a_warning(work):
@@ -158,23 +159,32 @@ def test_weights_as_people_write_them(work):
         assert message in result.stderr
 
 
-def test_a_workbook_with_merged_cells_leading_zeros_group_titles_and_notes(work):
-    text = '<c t="str"><v>{}</v></c>'.format
-    rows = [text("Order") + "<c/>" + text("Details"), "".join(map(text, ["prompt", "zip", "price", "day"]))]
-    rows += [text("a") + '<c s="1"><v>2138</v></c>', text("b"), text("c")]
+def text_cell(text):
+    return f'<c t="str"><v>{text}</v></c>'
+
+
+def write_workbook(path, rows, merged):
+    """Writes a sheet of notes and a table. Style 1 pads numbers with zeros."""
     cells = "".join(f"<row>{row}</row>" for row in rows)
     links = "".join(f'<Relationship Id="{name}" Type="/{name}" Target="{name}.xml"/>' for name in ("notes", "sheet", "styles"))
     parts = {
         "_rels/workbook.xml.rels": f"<Relationships>{links}</Relationships>",
         "workbook.xml": '<workbook><sheets><sheet name="A" r:id="notes"/><sheet name="B" r:id="sheet"/></sheets></workbook>',
-        "notes.xml": f"<worksheet><sheetData><row>{text('Read me')}</row></sheetData></worksheet>",
+        "notes.xml": f"<worksheet><sheetData><row>{text_cell('Read me')}</row></sheetData></worksheet>",
         "styles.xml": '<styleSheet><numFmts><numFmt numFmtId="164" formatCode="00000"/></numFmts>'
         '<cellXfs><xf numFmtId="0"/><xf numFmtId="164"/></cellXfs></styleSheet>',
-        "sheet.xml": f'<worksheet><sheetData>{cells}</sheetData><mergeCells><mergeCell ref="B3:B4"/></mergeCells></worksheet>',
+        "sheet.xml": f'<worksheet><sheetData>{cells}</sheetData><mergeCells><mergeCell ref="{merged}"/></mergeCells></worksheet>',
     }
-    with zipfile.ZipFile(work / "a.xlsx", "w") as archive:
+    with zipfile.ZipFile(path, "w") as archive:
         for name, xml in parts.items():
             archive.writestr(f"xl/{name}", xml)
+
+
+@pytest.mark.parametrize("corner", ["Order", "prompt"])
+def test_a_workbook_with_merged_cells_leading_zeros_group_titles_and_notes(work, corner):
+    rows = [text_cell(corner) + "<c/>" + text_cell("Details"), "".join(map(text_cell, ["prompt", "zip", "price", "day"]))]
+    rows += [text_cell("a") + '<c s="1"><v>2138</v></c>', text_cell("b"), text_cell("c")]
+    write_workbook(work / "a.xlsx", rows, merged="B3:B4")
     assert targets(inspect(work, "a.xlsx", "dataset.column_map=response=zip")) == ["02138"] * 2
 
 
@@ -203,3 +213,23 @@ def test_the_default_length_fits_the_data(work):
     for steps in 1, 2:
         assert "0.00 % of the target tokens" in log_of("finetune", f"training.steps={steps}")
     assert (work / "run/checkpoint/step-2").exists()
+
+
+def test_the_default_length_fits_a_pair(work):
+    config = work / "base/config.json"
+    config.write_text(config.read_text().replace("2048", "4096"))
+    data = write(work, "a.jsonl", [{"prompt": "~" * 1050, "chosen": "a", "rejected": "b"}])
+    short = ["validation.enable=false", "result.answers=0", "training.steps=1", "training.local_batch_size=1"]
+    assert "training.seq_len = 2304, because" in rhea("dpo", "model.path=./base", data, *short, cwd=work).stderr
+
+
+def test_a_null_is_empty_in_a_prompt_template(work):
+    records = [{"a": "Tea", "b": None, "output": "Yes."}]
+    assert "Tea():" in shown(inspect(work, records, "dataset.prompt_template={{ a }}({{ b }}):"))
+    assert "Tea(-):" in shown(inspect(work, records, "dataset.prompt_template={{ a }}({{ b | default('-') }}):"))
+    assert '"c" is undefined' in inspect(work, records, "dataset.prompt_template={{ a }}{{ b }}{{ c }}", check=False).stderr
+
+
+def test_an_unused_validation_split_gives_a_warning(work):
+    data = write(work, "a.jsonl", [{"prompt": "?", "response": "Yes."}])
+    assert "validation.split has no effect" in run(work, "validate", data, "validation.split=test").stderr
