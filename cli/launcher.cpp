@@ -4,6 +4,7 @@
 #include "rhea/core/descriptor.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/process/cpus.h"
 #include "rhea/core/process/descriptor_limit.h"
 #include "rhea/core/socket.h"
 #include "rhea/core/stop_signal.h"
@@ -58,6 +59,16 @@ void set_environment(const LaunchOptions& options, int rank, int port) {
   set("MASTER_PORT", std::to_string(port));
 }
 
+// Linux then also takes the rank's memory from its own node. A placement that the user gave OpenMP stays in force.
+void bind_to_numa_node(int rank, int ranks) {
+  for (const char* name : {"OMP_PLACES", "OMP_PROC_BIND", "GOMP_CPU_AFFINITY"}) {
+    if (std::getenv(name) != nullptr) {
+      return;
+    }
+  }
+  bind_to_cpus(numa_cpus_of_rank(cpus_by_affinity(), rank, ranks));
+}
+
 Descriptor unnamed_file() {
   char name[] = "/tmp/rhea-rank-XXXXXX";
   Descriptor file(mkostemp(name, O_CLOEXEC | O_APPEND));
@@ -77,6 +88,7 @@ Descriptor unnamed_file() {
     reset_stop_signals();
   }
   set_environment(options, rank.number, port);
+  bind_to_numa_node(rank.number, options.ranks);
   if (rank.output) {
     dup2(rank.output.get(), STDOUT_FILENO);
     dup2(rank.output.get(), STDERR_FILENO);

@@ -6,6 +6,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/process/cpus.h"
 #include "rhea/core/utf8.h"
 #include "rhea/data/token_files/encode_corpus.h"
 #include "rhea/data/token_files/shard_writer.h"
@@ -16,7 +17,6 @@
 #include <unistd.h>
 
 #include <cstdlib>
-#include <thread>
 
 namespace rhea::cli {
 namespace {
@@ -66,8 +66,7 @@ Options parse(Arguments arguments) {
   options.sources.document_start = take_option(arguments, "--document-start");
   const std::string tokens = take_option(arguments, "--tokens-per-shard", "100000000");
   options.tokens_per_shard = parse_integer("--tokens-per-shard", tokens, 1, 2'000'000'000);
-  const std::string threads =
-      take_option(arguments, "--threads", std::to_string(std::max(1U, std::thread::hardware_concurrency())));
+  const std::string threads = take_option(arguments, "--threads", std::to_string(num_usable_cpus()));
   options.threads = static_cast<int>(parse_integer("--threads", threads, 1, 4096));
   if (const std::string entries = take_option(arguments, "--train"); !entries.empty()) {
     options.train = parse_integer("--train", entries, kLeastEntries, 1 << 24);

@@ -6,7 +6,6 @@
 #include <rhea/ops/peak_speed.h>
 #include <rhea/train/program.h>
 
-#include <ATen/Parallel.h>
 #include <ATen/Version.h>
 #include <ATen/native/DispatchStub.h>
 #include <torch/headeronly/version.h>
@@ -23,7 +22,7 @@ void report() {
   std::printf("libtorch\n");
   std::printf("  built with     %s\n", TORCH_VERSION);
   std::printf("  CPU kernels    %s\n", at::get_cpu_capability().c_str());
-  std::printf("  threads        %d (OMP_NUM_THREADS sets it)\n", at::get_num_threads());
+  std::printf("  threads        %s\n", ops::cpu::describe_threads().c_str());
   const int gpus = ops::gpu_count();
   std::printf("  GPUs           %d\n", gpus);
   std::printf("  between GPUs   %s\n", cli::describe_gpu_collectives().c_str());

@@ -1,5 +1,7 @@
 #include "rhea/metrics/memory.h"
 
+#include "rhea/core/process/control_groups.h"
+
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -35,10 +37,7 @@ double status_bytes(std::string_view key) {
 }
 
 GroupMemory own_group_memory() {
-  std::ifstream file("/proc/self/cgroup");
-  std::ostringstream membership;
-  membership << file.rdbuf();
-  return control_group_memory("/sys/fs/cgroup", membership.str());
+  return control_group_memory("/sys/fs/cgroup", read_system_file("/proc/self/cgroup"));
 }
 
 double number_in_file(const std::filesystem::path& path, double otherwise) {
@@ -97,24 +96,10 @@ FreeMemory free_memory(int processes, int threads) {
 
 GroupMemory control_group_memory(const std::filesystem::path& root, const std::string& membership) {
   GroupMemory lowest{.limit = kNoLimit, .free = kNoLimit};
-  std::istringstream lines(membership);
-  for (std::string line; std::getline(lines, line);) {  // "4:cpu,memory:/docker", in version 2 "0::/job/step"
-    const std::size_t first = line.find(':'), second = line.find(':', first + 1);
-    if (second == std::string::npos) {
-      continue;
-    }
-    const std::string controllers = "," + line.substr(first + 1, second - first - 1) + ",";
-    const bool is_version_2 = controllers == ",,";
-    if (!is_version_2 && controllers.find(",memory,") == std::string::npos) {
-      continue;
-    }
-    const GroupFiles files = is_version_2 ? GroupFiles{"memory.max", "memory.current", ""}
-                                          : GroupFiles{"memory.limit_in_bytes", "memory.usage_in_bytes", "total_"};
-    std::filesystem::path group = is_version_2 ? root : root / "memory";
-    apply_group(group, files, lowest);
-    for (const auto& part : std::filesystem::path(line.substr(second + 1)).relative_path()) {
-      apply_group(group /= part, files, lowest);
-    }
+  for (const ControlGroup& group : control_groups(root, membership, "memory")) {
+    const GroupFiles files = group.is_version_2 ? GroupFiles{"memory.max", "memory.current", ""}
+                                                : GroupFiles{"memory.limit_in_bytes", "memory.usage_in_bytes", "total_"};
+    apply_group(group.folder, files, lowest);
   }
   return lowest;
 }

@@ -3,6 +3,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/process/cpus.h"
 #include "rhea/data/streaming/window_plan.h"
 #include "rhea/data/token_files/cache_files.h"
 #include "rhea/hub/progress.h"
@@ -153,7 +154,7 @@ std::unique_ptr<const TokenFile> WindowCache::prepare(const StreamWindow& window
   fs::remove(path);  // a corrupt one, which the waiting processes would warn of again and again
   evict_windows(folder_);
   const auto documents = open_window_documents(*stream_, window, path_of(key, "downloads"), readers_, work);
-  const int spare_threads = static_cast<int>(std::max(1U, std::thread::hardware_concurrency() / 4));
+  const int spare_threads = std::max(1, num_usable_cpus() / 4);
   auto tokens = write_tokens(path, key, *documents, sources, stream_->tokenizer(), work.is_urgent ? 0 : spare_threads);
   fs::remove_all(path_of(key, "downloads"));
   return tokens;

@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/process/cpus.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/readers/kept_columns.h"
 #include "rhea/data/token_files/cache_files.h"
@@ -20,7 +21,6 @@
 #include <optional>
 #include <random>
 #include <set>
-#include <thread>
 
 namespace rhea {
 namespace {
@@ -117,13 +117,12 @@ struct TokenCounts {
 TokenCounts write_cache(const fs::path& path, std::uint64_t key, DocumentReader& documents, const SourceOptions& options,
                         const Tokenizer& tokenizer, int threads, bool stores_framing) {
   const fs::path unfinished = fs::path(path) += kUnfinishedSuffix;
-  const int machine_threads = static_cast<int>(std::max(1U, std::thread::hardware_concurrency()));
   TokenFileWriter writer(unfinished, tokenizer.vocab_size(), key);
   const auto columns = has_columns_file(options) ? std::make_unique<DocumentColumnsWriter>(columns_of(path)) : nullptr;
   std::vector<std::string> kept_fields = options.columns;
   kept_fields.push_back(options.weight_column);
   const EncodingReport report = encode_corpus(documents, tokenizer, writer,
-                                              {.threads = threads > 0 ? threads : machine_threads,
+                                              {.threads = threads > 0 ? threads : num_usable_cpus(),
                                                .format = options.format.get(),
                                                .bos_id = options.bos_id,
                                                .eos_id = options.eos_id,

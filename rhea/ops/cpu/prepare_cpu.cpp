@@ -1,6 +1,7 @@
 #include "rhea/ops/cpu/prepare_cpu.h"
 
 #include "rhea/core/log.h"
+#include "rhea/core/process/cpus.h"
 #include "rhea/ops/cpu/instruction_sets.h"
 #include "rhea/ops/cpu/large_blocks.h"
 
@@ -11,19 +12,14 @@
 #include <fmt/format.h>
 #include <malloc.h>
 #include <omp.h>
-#include <sched.h>
 
 #include <algorithm>
-#include <charconv>
+#include <bit>
 #include <cstdint>
 #include <cstdlib>
-#include <fstream>
-#include <iterator>
 #include <new>
 #include <set>
 #include <string>
-#include <thread>
-#include <utility>
 #include <vector>
 
 namespace rhea::ops::cpu {
@@ -94,27 +90,6 @@ class ReusingAllocator final : public c10::Allocator {
   }
 };
 
-int number_in(const std::string& path) {
-  std::ifstream file(path);
-  int number = -1;
-  file >> number;
-  return file ? number : -1;
-}
-
-std::set<int> cpus_by_affinity() {
-  std::set<int> found;
-  cpu_set_t cpus;
-  CPU_ZERO(&cpus);
-  if (sched_getaffinity(0, sizeof(cpus), &cpus) == 0) {
-    for (int cpu = 0; cpu < CPU_SETSIZE; ++cpu) {
-      if (CPU_ISSET(cpu, &cpus)) {
-        found.insert(cpu);
-      }
-    }
-  }
-  return found;
-}
-
 // Where OpenMP binds threads (OMP_PROC_BIND, OMP_PLACES), this thread may run on one place only, and threads have all of them.
 std::set<int> cpus_of_places() {
   std::set<int> found;
@@ -126,32 +101,25 @@ std::set<int> cpus_of_places() {
   return found;
 }
 
-// Two CPUs of one core share its arithmetic.
-int num_cores(const std::set<int>& cpus) {
-  std::set<std::pair<int, int>> cores;
-  for (const int cpu : cpus) {
-    const std::string topology = fmt::format("/sys/devices/system/cpu/cpu{}/topology/", cpu);
-    const int core = number_in(topology + "core_id");
-    // Without topology each CPU counts as a core.
-    cores.emplace(core < 0 ? -2 - cpu : number_in(topology + "physical_package_id"), core);
+std::string reason_for_threads(int threads) {
+  if (const char* asked = std::getenv("OMP_NUM_THREADS")) {
+    const auto names_count = [threads](const char* text) { return text != nullptr && std::strtol(text, nullptr, 10) == threads; };
+    if (names_count(asked)) {
+      return "set by OMP_NUM_THREADS";
+    }
+    if (names_count(std::getenv("MKL_NUM_THREADS"))) {
+      return "set by MKL_NUM_THREADS, which overrides OMP_NUM_THREADS";
+    }
+    return fmt::format("libtorch chose the number of cores instead of OMP_NUM_THREADS={}", asked);
   }
-  return cores.empty() ? static_cast<int>(std::thread::hardware_concurrency()) : static_cast<int>(cores.size());
+  const int usable = num_usable_cores();
+  if (threads < usable) {
+    return fmt::format("this rank's part of {} cores", usable);
+  }
+  return usable < count_cores(usable_cpus()) ? "the control group's CPU quota" : "one per available core";
 }
 
 }  // namespace
-
-int cores_of_quota(std::string_view cpu_max) {
-  long long quota = 0, period = 0;
-  const char* end = cpu_max.data() + cpu_max.size();
-  const auto [space, error] = std::from_chars(cpu_max.data(), end, quota);
-  if (error != std::errc() || space == end || *space != ' ') {
-    return 0;
-  }
-  if (std::from_chars(space + 1, end, period).ec != std::errc() || quota < 1 || period < 1) {
-    return 0;
-  }
-  return static_cast<int>(std::min((quota + period - 1) / period, 1LL << 20));
-}
 
 std::set<int> usable_cpus() {
   const std::set<int> places = cpus_of_places();
@@ -159,9 +127,7 @@ std::set<int> usable_cpus() {
 }
 
 int num_usable_cores() {
-  std::ifstream file("/sys/fs/cgroup/cpu.max");
-  const std::string cpu_max((std::istreambuf_iterator<char>(file)), std::istreambuf_iterator<char>());
-  const int quota = cores_of_quota(cpu_max), cores = std::max(1, num_cores(usable_cpus()));
+  const int quota = cpu_quota(), cores = count_cores(usable_cpus());
   return quota > 0 ? std::min(quota, cores) : cores;
 }
 
@@ -182,6 +148,32 @@ void share_cores(int processes) {
   if (std::getenv("OMP_NUM_THREADS") == nullptr) {
     at::set_num_threads(std::max(1, num_usable_cores() / processes));
   }
+}
+
+int useful_threads(std::int64_t dim, std::int64_t tokens) {
+  constexpr double kMultiplyAddsPerThread = 1 << 20;  // of a [dim, dim] matmul: tens of microseconds, like waking a thread
+  constexpr double kTokensPerRead = 32;               // reading a weight from memory takes as long as multiplying so many
+  const double work = static_cast<double>(dim * dim) * (static_cast<double>(tokens) + kTokensPerRead);
+  return static_cast<int>(std::bit_ceil(static_cast<unsigned>(std::clamp(work / kMultiplyAddsPerThread, 2.0, 65536.0))));
+}
+
+int threads_for(std::int64_t dim, std::int64_t tokens) {
+  const int threads = at::get_num_threads();
+  return std::getenv("OMP_NUM_THREADS") != nullptr ? threads : std::min(threads, useful_threads(dim, tokens));
+}
+
+std::string fit_threads_to(std::int64_t dim, std::int64_t tokens) {
+  const int available = at::get_num_threads(), threads = threads_for(dim, tokens);
+  if (threads == available) {
+    return describe_threads();
+  }
+  at::set_num_threads(threads);
+  return fmt::format("{} (the model and batch are too small for all {})", threads, available);
+}
+
+std::string describe_threads() {
+  const int threads = at::get_num_threads();
+  return fmt::format("{} ({})", threads, reason_for_threads(threads));
 }
 
 void prepare_cpu(int processes) {

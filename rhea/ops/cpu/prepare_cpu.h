@@ -1,8 +1,9 @@
 // Prepares a process to compute on a CPU: call prepare_cpu() once, before its first tensor.
 #pragma once
 
+#include <cstdint>
 #include <set>
-#include <string_view>
+#include <string>
 
 namespace rhea::ops::cpu {
 
@@ -34,7 +35,17 @@ std::set<int> usable_cpus();
 // quota allows. At least 1.
 int num_usable_cores();
 
-// CPUs that a control group's cpu.max ("150000 100000", "max 100000") allows, rounded up; 0: no limit, or not in this form.
-int cores_of_quota(std::string_view cpu_max);
+// Returns how many threads a forward pass over `tokens` tokens keeps busy in a model of width `dim`: a power of two, at least 2.
+// Every region wakes the whole team, so more threads would only cost time.
+int useful_threads(std::int64_t dim, std::int64_t tokens);
+
+// Returns the present thread count, lowered to useful_threads() unless OMP_NUM_THREADS is set.
+int threads_for(std::int64_t dim, std::int64_t tokens);
+
+// Lowers the process's thread count to threads_for(). Returns the count and its reason.
+std::string fit_threads_to(std::int64_t dim, std::int64_t tokens);
+
+// Returns the thread count that share_cores() left, and its reason: "4 (the control group's CPU quota)".
+std::string describe_threads();
 
 }  // namespace rhea::ops::cpu

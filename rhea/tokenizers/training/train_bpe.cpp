@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/process/cpus.h"
 #include "rhea/core/utf8.h"
 #include "rhea/tokenizers/text/pattern.h"
 #include "rhea/tokenizers/training/bpe_learner.h"
@@ -12,7 +13,6 @@
 #include <future>
 #include <mutex>
 #include <set>
-#include <thread>
 
 namespace rhea {
 namespace {
@@ -146,9 +146,8 @@ std::string to_json(const BpeTrainOptions& options, const BpeLearner& learner) {
 
 std::string train_bpe(const NextText& next_text, const BpeTrainOptions& options) {
   check(options);
-  const int machine_threads = static_cast<int>(std::max(1U, std::thread::hardware_concurrency()));
   BpeLearner learner(options.special_tokens,
-                     count_words(next_text, options.pattern, options.threads > 0 ? options.threads : machine_threads));
+                     count_words(next_text, options.pattern, options.threads > 0 ? options.threads : num_usable_cpus()));
   learner.learn(options.vocab_size);
   const auto learned = static_cast<std::int64_t>(learner.tokens().size());
   if (learned < options.vocab_size) {

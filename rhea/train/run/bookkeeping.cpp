@@ -1,7 +1,9 @@
 #include "rhea/train/run/bookkeeping.h"
 
+#include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/data_loader.h"
+#include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/train/build.h"
 #include "rhea/train/run/held_out.h"
 #include "rhea/train/run/released_evaluator.h"
@@ -21,6 +23,16 @@ RunFolder& with_identity(RunFolder& folder, const RunParts& parts) {
     folder.identity().set_data(parts.state.loader, parts.validation);
   }
   return folder;
+}
+
+// Runs before the log measures the device's peak, which depends on the thread count.
+const RunParts& with_fitted_threads(const RunParts& parts) {
+  if (parts.world.device().is_cpu()) {
+    const TrainingConfig& training = parts.config.training;
+    const std::int64_t sequences = std::max(training.local_batch_size, training.global_batch_size / parts.world.size());
+    log_info("threads: {}", ops::cpu::fit_threads_to(parts.state.model.shape().dim, sequences * training.seq_len));
+  }
+  return parts;
 }
 
 bool is_validation_step(const RunContext& run) {
@@ -88,7 +100,7 @@ std::optional<std::vector<Batch>> next_streamed_step(RunContext& run) {
 }  // namespace
 
 RunContext::RunContext(RunFolder& folder, const RunParts& parts)
-    : RunParts(parts),
+    : RunParts(with_fitted_threads(parts)),
       checkpointer(config, world, layout, with_identity(folder, parts), tokenizer),
       log(config, world, state.model, tokenizer, checkpointer.load(state)),
       profiler(profiler_options(config), world.rank(), world.device()),

@@ -1,9 +1,12 @@
 #include "rhea/ops/cpu/prepare_cpu.h"
 
+#include "rhea/core/process/cpus.h"
+
 #include <ATen/Parallel.h>
 #include <gtest/gtest.h>
 #include <sched.h>
 
+#include <cstdio>
 #include <cstdlib>
 #include <limits>
 #include <string>
@@ -49,6 +52,27 @@ TEST(NumUsableCoresDeathTest, CountsAllThatOpenMpBindsThreadsTo) {
               testing::ExitedWithCode(0), "");
   unsetenv("OMP_PROC_BIND");
   unsetenv("RHEA_TEST_USABLE_CORES");
+}
+
+TEST(UsefulThreads, GrowWithTheModelAndTheTokens) {
+  EXPECT_EQ(useful_threads(32, 64), 2);
+  EXPECT_EQ(useful_threads(576, 1), 16);
+  EXPECT_GE(useful_threads(576, 700), 96);
+  EXPECT_GE(useful_threads(2048, 1), 96);
+}
+
+TEST(FitThreadsDeathTest, LowersOnlyTheDefault) {
+  testing::FLAGS_gtest_death_test_style = "threadsafe";
+  EXPECT_EXIT(
+      {
+        at::set_num_threads(8);
+        setenv("OMP_NUM_THREADS", "8", 1);
+        std::fputs(fit_threads_to(32, 64).c_str(), stderr);
+        unsetenv("OMP_NUM_THREADS");
+        std::fputs(fit_threads_to(32, 64).c_str(), stderr);
+        std::_Exit(at::get_num_threads());
+      },
+      testing::ExitedWithCode(2), "8 .set by OMP_NUM_THREADS.2 .the model and batch are too small for all 8");
 }
 
 // In a process of its own: what is prepared stays so.
