@@ -106,9 +106,9 @@ int team_size() {
 }
 
 // Runs each task as the worker that would be free first.
-void time_stages(std::span<const rhea::ops::cpu::Stage> stages) {
+void time_stages(std::span<const rhea::ops::cpu::Stage> stages, int threads) {
   RegionCost cost{.serial = lap()};
-  std::vector<Nanoseconds> busy_until(team_size());
+  std::vector<Nanoseconds> busy_until(threads);
   Share alone;
   current_share = &alone;
   for (const rhea::ops::cpu::Stage& stage : stages) {
@@ -191,7 +191,8 @@ void end_step(std::int64_t tokens) {
 
 void end_rhea_step(std::int64_t tokens) {
   // Never destroyed: taking the destructor's address would bind it when the probe is loaded.
-  [[maybe_unused]] static const auto* const runner = new rhea::ops::cpu::ScopedTaskRunner(time_stages);
+  [[maybe_unused]] static const auto* const runner =
+      new rhea::ops::cpu::ScopedTaskRunner([threads = team_size()](auto stages) { time_stages(stages, threads); });
   end_step(tokens);
 }
 

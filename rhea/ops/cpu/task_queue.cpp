@@ -1,5 +1,7 @@
 #include "rhea/ops/cpu/task_queue.h"
 
+#include "rhea/ops/cpu/team_governor.h"
+
 #include <ATen/Parallel.h>
 #include <c10/util/ScopeExit.h>
 #include <omp.h>
@@ -13,8 +15,17 @@
 #include <mutex>
 #include <utility>
 
+// Exported by libtorch_cpu where it is built with MKL; null elsewhere.
+extern "C" __attribute__((weak)) int MKL_Set_Num_Threads_Local(int threads);
+
 namespace rhea::ops::cpu {
 namespace {
+
+using QueueClock = TeamGovernor::Clock;
+
+int exchange_mkl_threads(int threads) {
+  return MKL_Set_Num_Threads_Local != nullptr ? MKL_Set_Num_Threads_Local(threads) : 0;
+}
 
 // OpenMP keeps a team for each thread that starts regions, so this state is per thread too.
 struct TeamState {
@@ -22,6 +33,7 @@ struct TeamState {
   bool is_lost = false;  // in a forked child, where OpenMP would wait forever for the parent's threads
   bool is_in_region = false;
   const ScopedTaskRunner::Runner* runner = nullptr;
+  TeamGovernor governor;
 };
 
 TeamState& team_state() {
@@ -33,6 +45,7 @@ void forget_team_after_fork() {
   if (team_state().is_started) {
     team_state().is_lost = true;
     omp_set_num_threads(1);  // for libtorch's own regions
+    exchange_mkl_threads(1);
   }
 }
 
@@ -46,16 +59,23 @@ class RegionQueue {
     }
   }
 
-  // Runs tasks until none is left.
-  void work(int thread) {
-    std::int64_t ticket = take_ticket();
+  // Runs tasks until none is left, or until the deadline.
+  void work(int thread, QueueClock::time_point deadline = kNever) {
+    std::int64_t ticket = take_ticket(deadline);
+    if (ticket >= total_) {
+      return;
+    }
+    const ScopedThreadCount serial_libraries(1);
+    QueueClock::time_point begin = QueueClock::now();
     const int worker = total_ < threads_ ? static_cast<int>(ticket) : thread;
     std::int64_t first = 0, needed = 0;
     for (const Stage& stage : stages_) {
       needed = stage.waits ? first : needed;
       std::int64_t finished = 0;
-      for (; ticket < first + stage.tasks; ticket = take_ticket(), ++finished) {
-        wait_for(needed);
+      for (; ticket < first + stage.tasks; ticket = take_ticket(deadline), ++finished) {
+        if (finished == 0) {
+          begin += wait_for(needed);
+        }
         run(stage, ticket - first, worker);
       }
       if (finished > 0 && first < awaited_) {
@@ -63,7 +83,15 @@ class RegionQueue {
       }
       first += stage.tasks;
     }
+    if (deadline == kNever) {
+      busy_ += (QueueClock::now() - begin).count();
+    }
   }
+
+  [[nodiscard]] bool has_tasks_left() const { return next_ < total_; }
+
+  // Returns the time that the threads without a deadline spent on tasks.
+  [[nodiscard]] QueueClock::duration busy_time() const { return QueueClock::duration(busy_.load()); }
 
   void rethrow() const {
     if (error_) {
@@ -73,8 +101,12 @@ class RegionQueue {
 
  private:
   static constexpr std::chrono::microseconds kLongestSpin{50};  // about the cost of sleeping and waking
+  static constexpr QueueClock::time_point kNever = QueueClock::time_point::max();
 
-  std::int64_t take_ticket() { return next_.fetch_add(1, std::memory_order_relaxed); }
+  std::int64_t take_ticket(QueueClock::time_point deadline) {
+    const bool is_over = deadline != kNever && QueueClock::now() >= deadline;
+    return is_over ? total_ : next_.fetch_add(1, std::memory_order_relaxed);
+  }
 
   void run(const Stage& stage, std::int64_t task, int worker) {
     if (has_failed_) {
@@ -97,21 +129,22 @@ class RegionQueue {
     }
   }
 
-  // Waits for the first `count` tasks. Counting suffices, since no later task can start before they have finished.
-  void wait_for(std::int64_t count) {
+  // Waits for the first `count` tasks, and returns how long. Counting suffices: no later task starts before they have finished.
+  QueueClock::duration wait_for(std::int64_t count) {
     const auto is_ready = [&] { return finished_ >= count; };
     if (is_ready()) {
-      return;
+      return {};
     }
-    for (const auto end = std::chrono::steady_clock::now() + kLongestSpin; std::chrono::steady_clock::now() < end;) {
-      if (is_ready()) {
-        return;
+    const QueueClock::time_point begin = QueueClock::now();
+    while (!is_ready()) {
+      if (QueueClock::now() - begin > kLongestSpin) {
+        std::unique_lock lock(mutex_);
+        ++sleepers_;
+        progress_.wait(lock, is_ready);
+        --sleepers_;
       }
     }
-    std::unique_lock lock(mutex_);
-    ++sleepers_;
-    progress_.wait(lock, is_ready);
-    --sleepers_;
+    return QueueClock::now() - begin;
   }
 
   std::span<const Stage> stages_;
@@ -121,6 +154,7 @@ class RegionQueue {
   std::atomic<bool> has_failed_ = false;
   std::exception_ptr error_;
   alignas(64) std::atomic<std::int64_t> next_ = 0;
+  std::atomic<QueueClock::rep> busy_ = 0;
   alignas(64) std::atomic<std::int64_t> finished_ = 0;
   std::atomic<int> sleepers_ = 0;
   std::mutex mutex_;
@@ -142,9 +176,15 @@ void run_on_team(std::span<const Stage> stages, int threads) {
   [[maybe_unused]] static const int registered = pthread_atfork(nullptr, nullptr, forget_team_after_fork);
   team_state().is_started = true;
   RegionQueue queue(stages, threads);
-  // Always the whole team: libgomp ends the threads that a smaller region leaves out, and has to start them again.
+  TeamGovernor& governor = team_state().governor;
+  queue.work(0, governor.paused_until());
+  if (queue.has_tasks_left()) {
+    const QueueClock::time_point begin = QueueClock::now();
+    // Always the whole team: libgomp ends the threads that a smaller region leaves out, and has to start them again.
 #pragma omp parallel num_threads(threads)
-  queue.work(omp_get_thread_num());
+    queue.work(omp_get_thread_num());
+    governor.record(begin, QueueClock::now(), queue.busy_time());
+  }
   queue.rethrow();
 }
 
@@ -183,6 +223,7 @@ void run_stages(std::span<const Stage> stages) {
   state.is_in_region = true;
   const auto leave = c10::make_scope_exit([&state] { state.is_in_region = false; });
   if (state.runner != nullptr) {
+    const ScopedThreadCount serial_libraries(1);
     (*state.runner)(stages);
   } else {
     run_on_team(stages, threads);
@@ -206,6 +247,16 @@ Stage range_stage(std::int64_t size, std::int64_t grain, RangeFunction run) {
 
 void run_ranges(std::int64_t size, std::int64_t grain, RangeFunction run) {
   run_stages({range_stage(size, grain, std::move(run))});
+}
+
+ScopedThreadCount::ScopedThreadCount(int threads)
+    : previous_(at::get_num_threads()), previous_of_mkl_(exchange_mkl_threads(threads)) {
+  omp_set_num_threads(threads);
+}
+
+ScopedThreadCount::~ScopedThreadCount() {
+  omp_set_num_threads(previous_);
+  exchange_mkl_threads(previous_of_mkl_);
 }
 
 ScopedTaskRunner::ScopedTaskRunner(Runner runner)

@@ -56,6 +56,18 @@ class ScopedTaskRunner {
   const Runner* previous_;
 };
 
+// While it exists, the regions that this thread starts have `threads` threads: the queue's, libtorch's and MKL's.
+class ScopedThreadCount {
+ public:
+  explicit ScopedThreadCount(int threads);
+  ScopedThreadCount(const ScopedThreadCount&) = delete;
+  ScopedThreadCount& operator=(const ScopedThreadCount&) = delete;
+  ~ScopedThreadCount();
+
+ private:
+  int previous_, previous_of_mkl_;
+};
+
 // Runs all tasks in order on this thread, as worker 0.
 void run_inline(std::span<const Stage> stages);
 
