@@ -4,10 +4,11 @@
 #include "rhea/inference/decoding.h"
 #include "rhea/inference/prefix_cache.h"
 #include "rhea/models/model.h"
+#include "rhea/ops/cpu/prepare_cpu.h"
+#include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/device/capabilities.h"
 #include "rhea/ops/device/host_copy.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/core/LegacyTypeDispatch.h>
 #include <ATen/ops/tensor.h>
 #include <c10/core/GradMode.h>
@@ -16,6 +17,7 @@
 #include <bit>
 #include <deque>
 #include <map>
+#include <utility>
 
 namespace rhea {
 namespace {
@@ -109,7 +111,9 @@ class Engine::Scheduler {
     }
     const c10::NoGradGuard no_grad;
     const at::AutoDispatchBelowADInplaceOrView below_autograd;  // its bookkeeping takes as long as a decode step's small ops
-    forward(schedule());
+    const ForwardPass pass = schedule();
+    const ops::cpu::ScopedThreadCount threads(ops::cpu::threads_for(model_.shape().dim, std::ssize(pass.tokens)));
+    forward(pass);
     score_prompts();
     decode();
     retire();
@@ -223,11 +227,11 @@ class Engine::Scheduler {
         slots.push_back(next->first);
       }
       const Logprobs logprobs(logits_at(slots));
-      for (std::int64_t row = 0; row < std::ssize(slots); ++row) {
-        for (const auto& [token, top] : readers[slots[row]]) {
+      ops::cpu::run_tasks(std::ssize(slots), [&](std::int64_t row, int /*worker*/) {
+        for (const auto& [token, top] : std::as_const(readers).at(slots[row])) {
           *token = logprobs.score(row, token->id, top);
         }
-      }
+      });
     }
   }
 
@@ -284,13 +288,11 @@ class Engine::Scheduler {
     const auto logprobs = std::ranges::any_of(ready, wants_logprobs) ? std::make_unique<Logprobs>(logits) : nullptr;
     std::vector<std::optional<ScoredToken>> tokens(ready.size());
     auto* rows = logits.mutable_data_ptr<float>();
-    at::parallel_for(0, std::ssize(ready), 1, [&](std::int64_t begin, std::int64_t end) {
-      for (std::int64_t i = begin; i < end; ++i) {
-        const Request& request = ready[i]->request;
-        const std::span row(rows + i * logits.stride(0), vocab_size_);
-        if (const auto id = next_token(request, ready[i]->output(), row, ready[i]->grammar_state.get())) {
-          tokens[i] = wants_logprobs(ready[i]) ? logprobs->score(i, *id, request.top_logprobs) : ScoredToken{.id = *id};
-        }
+    ops::cpu::run_tasks(std::ssize(ready), [&](std::int64_t i, int /*worker*/) {
+      const Request& request = ready[i]->request;
+      const std::span row(rows + i * logits.stride(0), vocab_size_);
+      if (const auto id = next_token(request, ready[i]->output(), row, ready[i]->grammar_state.get())) {
+        tokens[i] = wants_logprobs(ready[i]) ? logprobs->score(i, *id, request.top_logprobs) : ScoredToken{.id = *id};
       }
     });
     return tokens;

@@ -1,6 +1,7 @@
 #include "rhea/models/paged_kv_cache.h"
 
 #include "rhea/core/error.h"
+#include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/device/host_copy.h"
 
 #include <ATen/ops/empty.h>
@@ -67,12 +68,16 @@ void PagedKvCache::store(at::Tensor& pool, const at::Tensor& rows) const {
     pool.index_copy_(0, written_on_gpu_, rows);
     return;
   }
-  const at::Tensor source = rows.contiguous();  // index_copy_ would take longer than a decode step's attention
-  const std::size_t bytes = source.nbytes() / written_.size();
-  for (std::size_t t = 0; t < written_.size(); ++t) {
-    std::memcpy(static_cast<char*>(pool.mutable_data_ptr()) + written_[t] * bytes,
-                static_cast<const char*>(source.const_data_ptr()) + t * bytes, bytes);
-  }
+  const at::Tensor source = rows.contiguous();     // index_copy_ would take longer than a decode step's attention
+  constexpr std::int64_t kBytesPerTask = 1 << 14;  // new slots take page faults
+  const auto bytes = static_cast<std::int64_t>(source.nbytes() / written_.size());
+  const auto* from = static_cast<const char*>(source.const_data_ptr());
+  auto* to = static_cast<char*>(pool.mutable_data_ptr());
+  ops::cpu::run_ranges(std::ssize(written_), kBytesPerTask / bytes, [&](std::int64_t begin, std::int64_t end) {
+    for (std::int64_t t = begin; t < end; ++t) {
+      std::memcpy(to + written_[t] * bytes, from + t * bytes, bytes);
+    }
+  });
 }
 
 at::Tensor PagedKvCache::attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,

@@ -1,8 +1,8 @@
 #include "rhea/models/parameter.h"
 
 #include "rhea/core/random.h"
+#include "rhea/ops/cpu/task_queue.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/ops/empty.h>
 
 #include <functional>
@@ -14,7 +14,7 @@ namespace {
 
 // The values from element `start` of the parameter on.
 void draw(std::span<float> out, const Initializer& rule, std::uint64_t key, std::int64_t start) {
-  at::parallel_for(0, static_cast<std::int64_t>(out.size()), 1 << 14, [&](std::int64_t begin, std::int64_t end) {
+  ops::cpu::run_ranges(static_cast<std::int64_t>(out.size()), 1 << 14, [&](std::int64_t begin, std::int64_t end) {
     const auto part = out.subspan(static_cast<std::size_t>(begin), static_cast<std::size_t>(end - begin));
     const auto first = static_cast<std::uint64_t>(start + begin);
     if (rule.kind == Initializer::Kind::kUniform) {
@@ -44,7 +44,7 @@ void draw_shard(const Parameter& parameter, std::span<float> out, std::uint64_t 
   if (columns == row_size) {
     return draw(out, parameter.initializer, key, offset[0] * row_size);
   }
-  at::parallel_for(0, rows, 16, [&](std::int64_t begin, std::int64_t end) {
+  ops::cpu::run_ranges(rows, 16, [&](std::int64_t begin, std::int64_t end) {
     for (std::int64_t row = begin; row < end; ++row) {
       draw(out.subspan(row * columns, columns), parameter.initializer, key, (offset[0] + row) * row_size + offset[1]);
     }

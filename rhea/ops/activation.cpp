@@ -3,14 +3,16 @@
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/rowwise_kernels.h"
+#include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/device/fusions/swiglu.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/empty_like.h>
 #include <ATen/ops/gelu.h>
 #include <ATen/ops/gelu_backward.h>
 #include <fmt/ranges.h>
+
+#include <algorithm>
 
 namespace rhea::ops {
 namespace {
@@ -18,8 +20,11 @@ namespace {
 // kernel(n, data...) over n elements, shared out among the threads.
 template <class... T>
 void run(void (*kernel)(std::int64_t, T*...), std::int64_t n, T*... data) {
-  constexpr std::int64_t kGrain = 1 << 14;  // elements a thread should at least have
-  at::parallel_for(0, n, kGrain, [&](std::int64_t begin, std::int64_t end) { kernel(end - begin, (data + begin)...); });
+  constexpr std::int64_t kLine = 32;                          // tasks share no cache line
+  constexpr std::int64_t kGrain = cpu::kElementsPerTask / 2;  // each element takes an exponential
+  cpu::run_ranges((n + kLine - 1) / kLine, kGrain / kLine, [&](std::int64_t begin, std::int64_t end) {
+    kernel(std::min(n, end * kLine) - begin * kLine, (data + begin * kLine)...);
+  });
 }
 
 at::Tensor forward_gelu(const at::Tensor& x) {

@@ -3,13 +3,13 @@
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/attention.h"
 #include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/cpu/token_attention.h"
 #include "rhea/ops/device/attention/batches.h"
 #include "rhea/ops/device/chunked_attention.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/gradient.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>
 #include <ATen/ops/empty.h>
@@ -144,17 +144,18 @@ at::Tensor token_attention(const at::Tensor& query, const at::Tensor& key, const
       }
     };
     const std::int64_t grain = std::max<std::int64_t>(kGrain / (head_dim * std::min(tokens, kTokens) * group), 1);
-    at::parallel_for(0, rows / group * parts, grain, [&](std::int64_t begin, std::int64_t end) {
+    const cpu::Stage attend_parts = cpu::range_stage(rows / group * parts, grain, [&](std::int64_t begin, std::int64_t end) {
       for (std::int64_t i = begin; i < end; ++i) {
         attend(i / parts, i % parts);
       }
     });
-    at::parallel_for(0, rows, std::max<std::int64_t>(kGrain / (parts * head_dim), 1), [&](std::int64_t begin, std::int64_t end) {
+    const cpu::Stage merge = cpu::range_stage(rows, kGrain / (parts * head_dim), [&](std::int64_t begin, std::int64_t end) {
       for (std::int64_t row = begin; row < end; ++row) {
         cpu::merge_parts<T>(parts, weights.data() + row * parts, head_dim, sums.const_data_ptr<float>() + row * parts * head_dim,
                             result.mutable_data_ptr<T>() + row * head_dim);
       }
     });
+    cpu::run_stages({attend_parts, merge});
   });
   return result;
 }

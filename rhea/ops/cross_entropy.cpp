@@ -3,13 +3,13 @@
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/rowwise_kernels.h"
+#include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/device/loss_blocks.h"
 #include "rhea/ops/gradient.h"
 #include "rhea/ops/softcap.h"
 #include "rhea/ops/weight_gemm.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/aminmax.h>
 #include <ATen/ops/empty.h>
@@ -87,7 +87,7 @@ BlockLoss softmax_loss(const at::Tensor& logits, const at::Tensor& labels, at::S
   const std::int64_t rows = logits.size(0), vocab = logits.size(1);
   const at::Tensor losses = at::empty({rows}, logits.options());
   cpu::with_element_type(dtype, [&]<class T>(T) {
-    at::parallel_for(0, rows, 1, [&](std::int64_t begin, std::int64_t end) {
+    cpu::run_ranges(rows, cpu::kElementsPerTask / vocab, [&](std::int64_t begin, std::int64_t end) {
       cpu::rowwise_kernels<T>().softmax_cross_entropy(end - begin, vocab, logits.mutable_data_ptr<float>() + begin * vocab,
                                                       labels.const_data_ptr<std::int64_t>() + begin, wants_gradient,
                                                       losses.mutable_data_ptr<float>() + begin);

@@ -2,11 +2,13 @@
 
 #include "rhea/ops/cpu/dropout_kernel.h"
 #include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/device/fusions/dropout_mask.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/empty_like.h>
+
+#include <algorithm>
 
 namespace rhea::ops {
 namespace {
@@ -21,13 +23,13 @@ at::Tensor apply(const at::Tensor& x, const Dropout& options) {
   cpu::with_element_type(x.scalar_type(), [&]<class T>(T) {
     const T* in = from.const_data_ptr<T>();
     T* out = to.mutable_data_ptr<T>();
-    for (const std::uint64_t key : options.row_keys) {
-      at::parallel_for(0, row_size, 1 << 14, [&](std::int64_t begin, std::int64_t end) {
-        cpu::drop<T>(end - begin, begin, key, options.probability, in + begin, out + begin);
-      });
-      in += row_size;
-      out += row_size;
-    }
+    cpu::run_ranges(x.numel(), cpu::kElementsPerTask, [&](std::int64_t begin, std::int64_t end) {
+      while (begin < end) {
+        const std::int64_t column = begin % row_size, count = std::min(end - begin, row_size - column);
+        cpu::drop<T>(count, column, options.row_keys[begin / row_size], options.probability, in + begin, out + begin);
+        begin += count;
+      }
+    });
   });
   return to;
 }

@@ -2,11 +2,11 @@
 
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/gemm.h"
 #include "rhea/ops/gradient.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/ops/_unique2.h>
 #include <ATen/ops/aminmax.h>
 #include <ATen/ops/embedding_dense_backward.h>
@@ -57,7 +57,7 @@ void sum_rows(const at::Tensor& grad, const at::Tensor& ids, const at::Tensor& t
   const Occurrences tokens = counting_sort(ids, vocab);
   const T* rows = grad.const_data_ptr<T>();
   float* sums = table.mutable_data_ptr<float>();
-  at::parallel_for(0, vocab, 64, [&](std::int64_t begin, std::int64_t end) {
+  cpu::run_ranges(vocab, 64, [&](std::int64_t begin, std::int64_t end) {
     for (std::int64_t id = begin; id < end; ++id) {
       float* sum = sums + id * dim;
       for (std::int64_t at = tokens.first[id]; at < tokens.first[id + 1]; ++at) {

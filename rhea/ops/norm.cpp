@@ -3,11 +3,11 @@
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/rowwise_kernels.h"
+#include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/device/fused_norm.h"
 #include "rhea/ops/gemm.h"
 #include "rhea/ops/reference.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/empty.h>
 #include <ATen/ops/rsqrt.h>
@@ -32,11 +32,9 @@ at::Tensor sum_blocks(const at::Tensor& rows, std::int64_t block_rows, std::int6
   const std::int64_t count = rows.size(0), dim = rows.size(1), blocks = (count + block_rows - 1) / block_rows;
   const at::Tensor partial = at::zeros({blocks, num_sums, dim}, rows.options().dtype(at::kFloat));
   float* sums = partial.mutable_data_ptr<float>();
-  at::parallel_for(0, blocks, 1, [&](std::int64_t begin, std::int64_t end) {
-    for (std::int64_t block = begin; block < end; ++block) {
-      const std::int64_t first = block * block_rows;
-      run(first, std::min(block_rows, count - first), sums + block * num_sums * dim);
-    }
+  cpu::run_tasks(blocks, [&](std::int64_t block, int /*worker*/) {
+    const std::int64_t first = block * block_rows;
+    run(first, std::min(block_rows, count - first), sums + block * num_sums * dim);
   });
   return partial.sum(0);
 }
@@ -51,7 +49,7 @@ at::Tensor forward_rms_norm(const at::Tensor& rows, const at::Tensor& weight, do
   cpu::with_element_type(rows.scalar_type(), [&]<class T>(T) {
     const T* x = rows.const_data_ptr<T>();
     T* out = y.mutable_data_ptr<T>();
-    at::parallel_for(0, rows.size(0), cpu::kElementsPerThread / rows.size(1), [&](std::int64_t begin, std::int64_t end) {
+    cpu::run_ranges(rows.size(0), cpu::kElementsPerTask / dim, [&](std::int64_t begin, std::int64_t end) {
       cpu::rowwise_kernels<T>().rms_norm(end - begin, dim, x + begin * stride, stride, w.const_data_ptr<float>(),
                                          static_cast<float>(eps), out + begin * dim);
     });
@@ -69,24 +67,33 @@ std::vector<at::Tensor> backward_rms_norm_aten(const at::Tensor& grad, const at:
   return {grad_x.to(rows.scalar_type()), (g * x * r).sum(0).to(weight.scalar_type())};
 }
 
-std::vector<at::Tensor> backward_rms_norm(const at::Tensor& grad, const at::Tensor& rows, const at::Tensor& weight, double eps) {
+std::vector<at::Tensor> backward_rms_norm(const at::Tensor& grad, const at::Tensor& rows, const at::Tensor& weight, double eps,
+                                          bool trains_weight) {
   const WorkScope scope(Work::kNorm, [&] { return bytes_of(rows, 3); });
   if (!cpu::has_kernels_for(rows)) {
     return backward_rms_norm_aten(grad, rows, weight, eps);
   }
   const at::Tensor w = in_fp32(weight), grad_x = at::empty(rows.sizes(), rows.options());
   const std::int64_t dim = rows.size(1), stride = rows.stride(0);
-  at::Tensor sums;
+  at::Tensor grad_weight;
   cpu::with_element_type(rows.scalar_type(), [&]<class T>(T) {
     const T *g = grad.const_data_ptr<T>(), *x = rows.const_data_ptr<T>();
     T* to_x = grad_x.mutable_data_ptr<T>();
-    sums = sum_blocks(rows, kRmsBlock, 1, [&](std::int64_t first, std::int64_t count, float* to_weight) {
+    const auto run_rows = [&](std::int64_t first, std::int64_t count, float* to_weight) {
       cpu::rowwise_kernels<T>().rms_norm_backward(count, dim, g + first * dim, x + first * stride, stride,
                                                   w.const_data_ptr<float>(), static_cast<float>(eps), to_x + first * dim,
                                                   to_weight);
+    };
+    if (trains_weight) {
+      grad_weight = sum_blocks(rows, kRmsBlock, 1, run_rows)[0].to(weight.scalar_type());
+      return;
+    }
+    cpu::run_ranges(rows.size(0), cpu::kElementsPerTask / 2 / dim, [&](std::int64_t begin, std::int64_t end) {
+      std::vector<float> discarded(dim);
+      run_rows(begin, end - begin, discarded.data());
     });
   });
-  return {grad_x, sums[0].to(weight.scalar_type())};
+  return {grad_x, grad_weight};
 }
 
 at::Tensor forward_layer_norm(const at::Tensor& rows, const at::Tensor& weight, const at::Tensor& bias, double eps) {
@@ -99,7 +106,7 @@ at::Tensor forward_layer_norm(const at::Tensor& rows, const at::Tensor& weight, 
   cpu::with_element_type(rows.scalar_type(), [&]<class T>(T) {
     const T* x = rows.const_data_ptr<T>();
     T* out = y.mutable_data_ptr<T>();
-    at::parallel_for(0, rows.size(0), kLayerBlock, [&](std::int64_t begin, std::int64_t end) {
+    cpu::run_ranges(rows.size(0), cpu::kElementsPerTask / dim, [&](std::int64_t begin, std::int64_t end) {
       cpu::rowwise_kernels<T>().layer_norm(end - begin, dim, x + begin * dim, w.const_data_ptr<float>(),
                                            b.const_data_ptr<float>(), static_cast<float>(eps), out + begin * dim);
     });
@@ -166,9 +173,10 @@ Recomputable rms_norm(const at::Tensor& x, const at::Tensor& weight, double eps)
     rows = rows.contiguous();
   }
   const at::Tensor w = weight.detach();
+  const bool trains_weight = weight.requires_grad();
   return on_rows(
       "rms_norm", {x, weight}, [=] { return forward_rms_norm(rows, w, eps); },
-      [=](const at::Tensor& grad) { return backward_rms_norm(grad, rows, w, eps); });
+      [=](const at::Tensor& grad) { return backward_rms_norm(grad, rows, w, eps, trains_weight); });
 }
 
 Recomputable layer_norm(const at::Tensor& x, const at::Tensor& weight, const at::Tensor& bias, double eps) {

@@ -1,9 +1,9 @@
 #include "rhea/ops/quantize.h"
 
 #include "rhea/core/error.h"
+#include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/quantization/block_format.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/ops/empty.h>
 
 #include <algorithm>
@@ -94,7 +94,7 @@ at::Tensor quantize(const at::Tensor& rows, GgmlType type) {
       at::empty({rows.size(0), rows.size(1) / block.elements * block.bytes}, rows.options().dtype(at::kByte));
   const float* from = values.const_data_ptr<float>();
   auto* to = result.mutable_data_ptr<std::uint8_t>();
-  at::parallel_for(0, values.numel() / block.elements, 1024, [&](std::int64_t begin, std::int64_t end) {
+  cpu::run_ranges(values.numel() / block.elements, 1024, [&](std::int64_t begin, std::int64_t end) {
     quantize_blocks(type, {from + begin * block.elements, from + end * block.elements}, to + begin * block.bytes);
   });
   return result;

@@ -3,13 +3,13 @@
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/rowwise_kernels.h"
+#include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/device/rotation.h"
 #include "rhea/ops/gemm.h"
 #include "rhea/ops/gradient.h"
 #include "rhea/ops/reference.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>
 #include <ATen/ops/empty.h>
@@ -22,6 +22,7 @@
 #include <algorithm>
 #include <cmath>
 #include <numbers>
+#include <span>
 #include <type_traits>
 
 namespace rhea::ops {
@@ -108,18 +109,18 @@ at::Tensor rotate(const at::Tensor& x, const Rotation& rotation, float direction
     const auto rotate_token = rotation.layout == RopeLayout::kHalves ? kernels.rotate_halves : kernels.rotate_neighbours;
     const T* from = source.const_data_ptr<T>();
     T* to = y.mutable_data_ptr<T>();
-    at::parallel_for(0, x.size(0) * seq, cpu::kElementsPerThread / std::max<std::int64_t>(1, heads * head_dim),
-                     [&](std::int64_t begin, std::int64_t end) {
-                       for (std::int64_t i = begin; i < end; ++i) {
-                         const std::int64_t row = i / seq, t = i % seq;
-                         const std::int64_t position = positions != nullptr
-                                                           ? positions[i]
-                                                           : rotation.first_position + t - (starts != nullptr ? starts[i] : 0);
-                         const std::int64_t at = position * pairs;
-                         rotate_token(heads, head_dim, 2 * pairs, from + row * source.stride(0) + t * source.stride(1),
-                                      source.stride(2), cos + at, sin + at, direction, to + i * heads * head_dim);
-                       }
-                     });
+    cpu::run_ranges(x.size(0) * seq, cpu::kElementsPerTask / std::max<std::int64_t>(1, heads * head_dim),
+                    [&](std::int64_t begin, std::int64_t end) {
+                      for (std::int64_t i = begin; i < end; ++i) {
+                        const std::int64_t row = i / seq, t = i % seq;
+                        const std::int64_t position = positions != nullptr
+                                                          ? positions[i]
+                                                          : rotation.first_position + t - (starts != nullptr ? starts[i] : 0);
+                        const std::int64_t at = position * pairs;
+                        rotate_token(heads, head_dim, 2 * pairs, from + row * source.stride(0) + t * source.stride(1),
+                                     source.stride(2), cos + at, sin + at, direction, to + i * heads * head_dim);
+                      }
+                    });
   });
   return y;
 }
@@ -130,8 +131,8 @@ void check_positions(const at::Tensor& x, const at::Tensor& positions, std::int6
          c10::toString(positions.scalar_type()));
   }
   const at::Tensor host = on_host(positions);
-  for (std::int64_t i = 0; i < host.numel(); ++i) {
-    if (const std::int32_t position = host.const_data_ptr<std::int32_t>()[i]; position < 0 || position >= limit) {
+  for (const std::int32_t position : std::span(host.const_data_ptr<std::int32_t>(), host.numel())) {
+    if (position < 0 || position >= limit) {
       fail("rotary_embedding: position {} is out of range: the tables have {} positions", position, limit);
     }
   }

@@ -1,6 +1,5 @@
 #include "rhea/optim/clip.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/_foreach_mul.h>
 #include <ATen/ops/_foreach_norm.h>
@@ -16,6 +15,9 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/work_meter.h"
+#include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/cpu/task_queue.h"
+#include "rhea/optim/tensor_tasks.h"
 
 namespace rhea {
 
@@ -33,31 +35,51 @@ double square(float x) {
   return static_cast<double>(x) * x;
 }
 
-// Blocks have a fixed size, so that the sum does not depend on the number of threads either.
 template <class T>
-double sum_of_squares(const at::Tensor& gradient) {
-  constexpr std::int64_t kBlock = 1 << 16, kLanes = 16;
-  const at::Tensor values = gradient.contiguous();
-  const T* x = values.const_data_ptr<T>();
-  const std::int64_t count = values.numel(), blocks = (count + kBlock - 1) / kBlock;
-  std::vector<double> sums(static_cast<std::size_t>(blocks));
-  at::parallel_for(0, blocks, 1, [&](std::int64_t begin, std::int64_t end) {
-    for (std::int64_t block = begin; block < end; ++block) {
-      std::array<double, kLanes> lanes{};
-      const std::int64_t last = std::min(count, (block + 1) * kBlock);
-      std::int64_t i = block * kBlock;
-      for (; i + kLanes <= last; i += kLanes) {
-        for (std::int64_t lane = 0; lane < kLanes; ++lane) {
-          lanes[lane] += square(x[i + lane]);
-        }
-      }
-      for (; i < last; ++i) {
-        lanes[0] += square(x[i]);
-      }
-      sums[block] = std::accumulate(lanes.begin(), lanes.end(), 0.0);
+double sum_of_squares(const T* x, std::int64_t count) {
+  constexpr std::int64_t kLanes = 16;
+  std::array<double, kLanes> lanes{};
+  std::int64_t i = 0;
+  for (; i + kLanes <= count; i += kLanes) {
+    for (std::int64_t lane = 0; lane < kLanes; ++lane) {
+      lanes[lane] += square(x[i + lane]);
     }
-  });
-  return std::accumulate(sums.begin(), sums.end(), 0.0);
+  }
+  for (; i < count; ++i) {
+    lanes[0] += square(x[i]);
+  }
+  return std::accumulate(lanes.begin(), lanes.end(), 0.0);
+}
+
+// Returns the tasks that fill `sums`. Blocks have a fixed size, so that their total does not depend on the number of threads.
+ops::cpu::Stage square_blocks(const at::Tensor& gradient, std::vector<double>& sums) {
+  static constexpr std::int64_t kBlock = 1 << 16;
+  if (!ops::cpu::has_kernels_for(gradient)) {
+    sums = {at::linalg_vector_norm(gradient, 2.0, std::nullopt, false, at::kDouble).square().item<double>()};
+    return {.tasks = 0, .run = {}, .waits = false};
+  }
+  sums.resize((gradient.numel() + kBlock - 1) / kBlock);
+  const auto run = [values = gradient.contiguous(), &sums](std::int64_t block, int /*worker*/) {
+    ops::cpu::with_element_type(values.scalar_type(), [&]<class T>(T) {
+      sums[block] =
+          sum_of_squares(values.const_data_ptr<T>() + block * kBlock, std::min(kBlock, values.numel() - block * kBlock));
+    });
+  };
+  return {.tasks = std::ssize(sums), .run = run, .waits = false};
+}
+
+double squared_norm(at::TensorList gradients) {
+  std::vector<std::vector<double>> sums(gradients.size());
+  std::vector<ops::cpu::Stage> stages;
+  for (std::size_t i = 0; i < gradients.size(); ++i) {
+    stages.push_back(square_blocks(gradients[i], sums[i]));
+  }
+  ops::cpu::run_stages(stages);
+  double total = 0;
+  for (const std::vector<double>& of_blocks : sums) {
+    total += std::accumulate(of_blocks.begin(), of_blocks.end(), 0.0);
+  }
+  return total;
 }
 
 // A reduction to fp64 would copy each gradient first, so only the norms of the tensors are combined in fp64.
@@ -100,18 +122,12 @@ at::Tensor part_of_norm(at::TensorList gradients, double p) {
   }
   at::Tensor total =
       at::zeros({}, gradients.empty() ? at::TensorOptions(at::kDouble) : gradients[0].options().dtype(at::kDouble));
+  if (p == 2.0) {
+    return total.fill_(squared_norm(gradients));
+  }
   for (const at::Tensor& gradient : gradients) {
-    if (gradient.numel() == 0) {  // a rank may have no row of a small matrix
-      continue;
-    }
-    if (p != 2.0) {
+    if (gradient.numel() > 0) {  // a rank may have no row of a small matrix
       total = total.maximum(at::linalg_vector_norm(gradient, p).to(at::kDouble));
-    } else if (gradient.is_cpu() && gradient.scalar_type() == at::kFloat) {
-      total += sum_of_squares<float>(gradient);
-    } else if (gradient.is_cpu() && gradient.scalar_type() == at::kBFloat16) {
-      total += sum_of_squares<at::BFloat16>(gradient);
-    } else {
-      total += at::linalg_vector_norm(gradient, 2.0, std::nullopt, false, at::kDouble).square();
     }
   }
   return total;
@@ -137,7 +153,11 @@ void clip_shard_(at::TensorList gradients, double max_norm, double norm) {
   }
   const c10::AutoGradMode no_grad(false);
   const WorkScope scope(Work::kClipping, [&] { return WorkAmount{.bytes = 2 * num_bytes(gradients)}; });
-  at::_foreach_mul_(gradients, at::Scalar(factor));
+  if (gradients[0].is_cpu()) {
+    for_each_tensor(gradients, [&](std::size_t i) { at::_foreach_mul_(gradients.slice(i, 1), at::Scalar(factor)); });
+  } else {
+    at::_foreach_mul_(gradients, at::Scalar(factor));
+  }
 }
 
 }  // namespace rhea

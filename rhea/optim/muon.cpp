@@ -2,6 +2,7 @@
 #include "rhea/ops/gemm.h"
 #include "rhea/optim/clip.h"
 #include "rhea/optim/optimizer.h"
+#include "rhea/optim/tensor_tasks.h"
 
 #include <algorithm>
 #include <cmath>
@@ -43,13 +44,13 @@ class MuonRule final : public UpdateRule {
   bool is_per_parameter(std::string_view /*name*/) const override { return true; }
 
   void apply(const GroupUpdate& update) const override {
-    for (std::size_t i = 0; i < update.parameters.size(); ++i) {
+    for_each_tensor(update.parameters, [&](std::size_t i) {
       const at::Tensor &weight = update.parameters[i], &gradient = update.gradients[i], &momentum = update.state[0][i];
       momentum.lerp_(gradient, 1 - options_.momentum);
       const at::Tensor direction =
           orthogonalize(gradient.lerp(momentum, options_.momentum).to(options_.dtype), options_.ns_steps);
       weight.mul_(1 - update.lr * update.weight_decay).add_(direction, -update.lr * lr_adjustment(weight));
-    }
+    });
   }
 
  private:

@@ -2,14 +2,13 @@
 
 #include "rhea/ops/cpu/attention_kernels.h"
 #include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/cpu/task_queue.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/ops/empty.h>
 
-#include <hwy/aligned_allocator.h>
 #include <algorithm>
-#include <atomic>
-#include <functional>
+#include <utility>
+#include <vector>
 
 namespace rhea::ops::cpu {
 namespace {
@@ -28,114 +27,230 @@ const std::int32_t* starts_of(const at::Tensor& document_starts, std::int64_t ba
   return document_starts.defined() ? document_starts.const_data_ptr<std::int32_t>() + batch * document_starts.size(1) : nullptr;
 }
 
-// run(i, scratch) for each of `count` tasks, with scratch of `floats` floats.
-template <class Run>
-void for_each_task(std::int64_t count, std::int64_t floats, const Run& run) {
-  std::atomic<std::int64_t> next = 0;  // balances threads that start late or are slowed
-  at::parallel_for(0, count, 1, [&](std::int64_t /*begin*/, std::int64_t /*end*/) {
-    const auto scratch = hwy::AllocateAligned<float>(floats);
-    if (!scratch) {
-      throw std::bad_alloc();
-    }
-    for (std::int64_t i = next++; i < count; i = next++) {
-      run(i, scratch.get());
-    }
-  });
+AttentionShape attention_shape(const at::Tensor& query, const at::Tensor& key) {
+  return {.pairs = key.size(0) * key.size(2), .group = query.size(2) / key.size(2), .seq = key.size(1), .head_dim = key.size(3)};
 }
 
-// Into how many parts the work on each of `pairs` (a row and a key-value head) is cut, so that no thread is long without any.
-// Results do not depend on it.
-std::int64_t num_parts(std::int64_t pairs, std::int64_t most) {
-  const std::int64_t wanted = 2 * at::get_num_threads();
-  return pairs >= wanted ? 1 : std::clamp<std::int64_t>((wanted + pairs - 1) / pairs, 1, most);
+std::int64_t attention_blocks(std::int64_t tokens, std::int64_t block) {
+  return padded(tokens, block) / block;
 }
+
+// Returns how many equal tasks leave the threads little idle time in the last round.
+std::int64_t enough_attention_tasks(std::int64_t threads) {
+  return 3 * threads - 2;
+}
+
+class AttentionBuffers {
+ public:
+  struct Size {
+    std::int64_t count, floats;
+  };
+
+  explicit AttentionBuffers(Size size)
+      : memory_(at::empty({size.count * size.floats}, at::kFloat)),
+        data_(memory_.mutable_data_ptr<float>()),
+        floats_(size.floats) {}
+
+  float* operator[](std::int64_t i) const { return data_ + i * floats_; }
+
+ private:
+  at::Tensor memory_;
+  float* data_;
+  std::int64_t floats_;
+};
 
 template <class T>
 void forward(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value, const at::Tensor& document_starts,
              const TreeMask& tree, const AttentionResult& result) {
-  const std::int64_t seq = key.size(1), heads = query.size(2), head_dim = query.size(3), kv_heads = key.size(2),
-                     group = heads / kv_heads, pairs = query.size(0) * kv_heads;
-  // Each part packs keys and values for itself, which eight blocks of queries pay for.
-  constexpr std::int64_t kBlocksThatPay = 8;
-  const std::int64_t parts = num_parts(pairs, std::max<std::int64_t>(1, group * query.size(1) / (kBlock * kBlocksThatPay)));
-  float* log_sum_exp = result.log_sum_exp.data_ptr<float>();
-  for_each_task(pairs * parts, attention_forward_scratch(seq, head_dim), [&](std::int64_t task, float* scratch) {
-    const std::int64_t batch = task / parts / kv_heads, kv_head = task / parts % kv_heads, head = kv_head * group;
-    cpu::attention_forward<T>({.seq = seq,
-                               .head_dim = head_dim,
-                               .group = group,
+  const AttentionShape shape = attention_shape(query, key);
+  const std::int64_t workers = num_workers(), first_query = shape.seq - query.size(1);
+  const bool is_split = shape.pairs < enough_attention_tasks(workers);
+  const AttentionBuffers packed({is_split ? shape.pairs : workers, 2 * attention_head_floats(shape.seq, shape.head_dim)});
+  const AttentionBuffers scratch({workers, attention_forward_scratch(shape.head_dim)});
+  const auto run = [&](std::int64_t pair, const AttentionPart& part, int worker) {
+    const std::int64_t batch = pair / key.size(2), kv_head = pair % key.size(2), head = kv_head * shape.group;
+    cpu::attention_forward<T>({.seq = shape.seq,
+                               .head_dim = shape.head_dim,
+                               .group = shape.group,
                                .query = rows_of_const<T>(query, batch, head),
                                .key = rows_of_const<T>(key, batch, kv_head),
                                .value = rows_of_const<T>(value, batch, kv_head),
                                .output = rows_of<T>(result.output, batch, head),
-                               .log_sum_exp = log_sum_exp + (batch * heads + head) * seq,
+                               .log_sum_exp = result.log_sum_exp.mutable_data_ptr<float>() + pair * shape.group * shape.seq,
                                .document_starts = starts_of(document_starts, batch),
-                               .part = task % parts,
-                               .parts = parts,
+                               .packed = packed[is_split ? pair : worker],
                                .tree = tree,
-                               .first_query = seq - query.size(1)},
-                              scratch);
-  });
+                               .first_query = first_query},
+                              part, scratch[worker]);
+  };
+  if (!is_split) {
+    run_tasks(shape.pairs, [&](std::int64_t pair, int worker) { run(pair, {}, worker); });
+    return;
+  }
+  const std::int64_t chunks = attention_blocks(shape.seq, kChunk), blocks = attention_blocks(query.size(1), kBlock);
+  const auto pack = [&](std::int64_t task, int worker) {
+    run(task / chunks, {.kind = AttentionPart::Kind::kPack, .first = task % chunks * kChunk}, worker);
+  };
+  // Pair by pair, whose keys then stay in the cache. The last queries see the most keys, so they go first.
+  const auto attend = [&](std::int64_t task, int worker) {
+    const std::int64_t first = first_query + (blocks - 1 - task / shape.group % blocks) * kBlock;
+    run(task / shape.group / blocks, {.kind = AttentionPart::Kind::kQueries, .first = first, .head = task % shape.group}, worker);
+  };
+  run_stages({{shape.pairs * chunks, pack}, {shape.pairs * blocks * shape.group, attend}});
 }
 
-// Query heads that share a key-value head are done one after the other by one thread, or, where there are more threads, each as
-// a task of its own, with sums of its own for key and value, which are added up in the same order.
+// How the backward pass is cut into tasks: the coarsest way that has enough of them, since it needs the least memory.
+struct AttentionSplit {
+  enum class By { kPair, kHead, kTokens };
+
+  By by;
+  std::int64_t wave = 0;  // by tokens: so many blocks of each head's keys run at a time, which bounds the saved scores
+  AttentionBuffers::Size scratch, packed, sums, saved;
+};
+
+AttentionSplit split_attention_backward(const AttentionShape& shape, std::int64_t threads) {
+  const std::int64_t heads = shape.pairs * shape.group, enough = enough_attention_tasks(threads);
+  AttentionSplit split{.by = AttentionSplit::By::kHead,
+                       .scratch = {threads, attention_backward_scratch(shape.head_dim)},
+                       .packed = {threads, attention_backward_packed(shape.seq, shape.head_dim)},
+                       .sums = {heads, 2 * attention_head_floats(shape.seq, shape.head_dim)},
+                       .saved = {0, 0}};
+  if (shape.pairs >= enough) {
+    split.by = AttentionSplit::By::kPair;
+    split.sums.count = shape.group > 1 ? 2 * threads : threads;
+  } else if (heads < enough) {
+    split.by = AttentionSplit::By::kTokens;
+    split.wave = std::min(attention_blocks(enough, heads), attention_blocks(shape.seq, kKeyBlock));
+    split.packed.count = heads;
+    split.saved = {heads, split.wave * attention_backward_saved(shape.seq, shape.head_dim)};
+  }
+  return split;
+}
+
+// Each query head has its own sums for keys and values, and those of a group are added in the order of the heads.
+template <class T>
+class AttentionBackwardTasks {
+ public:
+  // `heads` has a problem without buffers for each query head of each sequence.
+  AttentionBackwardTasks(const AttentionShape& shape, std::vector<AttentionBackward<T>> heads,
+                         const std::array<at::Tensor, 3>& grads)
+      : shape_(shape),
+        heads_(std::move(heads)),
+        grads_(grads),
+        key_blocks_(attention_blocks(shape.seq, kKeyBlock)),
+        split_(split_attention_backward(shape, num_workers())),
+        scratch_(split_.scratch),
+        packed_(split_.packed),
+        sums_(split_.sums),
+        saved_(split_.saved) {}
+
+  void run() const {
+    if (split_.by == AttentionSplit::By::kPair) {
+      run_tasks(shape_.pairs, [this](std::int64_t pair, int worker) { run_pair(pair, worker); });
+      return;
+    }
+    std::vector<Stage> stages =
+        split_.by == AttentionSplit::By::kHead ? std::vector{stage_of({}, /*blocks=*/1, /*step=*/0)} : stages_by_tokens();
+    stages.push_back({shape_.pairs * key_blocks_,
+                      [this](std::int64_t task, int /*worker*/) { combine_heads(task / key_blocks_, task % key_blocks_); }});
+    run_stages(stages);
+  }
+
+ private:
+  void run_part(std::int64_t head, const AttentionPart& part, float* sums, int worker) const {
+    AttentionBackward<T> problem = heads_[head];
+    problem.key_value_sums = sums;
+    problem.packed = packed_[split_.by == AttentionSplit::By::kTokens ? head : worker];
+    cpu::attention_backward<T>(problem, part, scratch_[worker]);
+  }
+
+  void run_pair(std::int64_t pair, int worker) const {
+    float* total = sums_[worker];
+    run_part(pair * shape_.group, {}, total, worker);
+    for (std::int64_t i = 1; i < shape_.group; ++i) {
+      float* more = sums_[split_.scratch.count + worker];
+      run_part(pair * shape_.group + i, {}, more, worker);
+      attention_add_sums(more, split_.sums.floats, total);
+    }
+    for (std::int64_t block = 0; block < key_blocks_; ++block) {
+      write_block(pair, block, total);
+    }
+  }
+
+  // Returns a task for each head and each of `blocks` parts, which begin `step` tokens apart.
+  [[nodiscard]] Stage stage_of(const AttentionPart& first_part, std::int64_t blocks, std::int64_t step) const {
+    const auto run_task = [this, first_part, step](std::int64_t task, int worker) {
+      const std::int64_t head = task % std::ssize(heads_);
+      AttentionPart part = first_part;
+      part.first += task / std::ssize(heads_) * step;
+      part.saved = saved_[head];
+      run_part(head, part, sums_[head], worker);
+    };
+    return {.tasks = std::ssize(heads_) * blocks, .run = run_task};
+  }
+
+  [[nodiscard]] std::vector<Stage> stages_by_tokens() const {
+    std::vector<Stage> stages = {stage_of({.kind = AttentionPart::Kind::kPack}, key_blocks_, kKeyBlock)};
+    for (std::int64_t block = 0; block < key_blocks_; block += split_.wave) {
+      const std::int64_t blocks = std::min(split_.wave, key_blocks_ - block), first = block * kKeyBlock;
+      AttentionPart part{
+          .kind = AttentionPart::Kind::kKeys, .first = first, .first_saved = first, .end_saved = first + blocks * kKeyBlock};
+      stages.push_back(stage_of(part, blocks, kKeyBlock));
+      part.kind = AttentionPart::Kind::kQueries;
+      stages.push_back(stage_of(part, attention_blocks(shape_.seq - first, kBlock), kBlock));
+    }
+    return stages;
+  }
+
+  void combine_heads(std::int64_t pair, std::int64_t block) const {
+    const std::int64_t floats = split_.sums.floats / key_blocks_;
+    float* total = sums_[pair * shape_.group];
+    for (std::int64_t i = 1; i < shape_.group; ++i) {
+      attention_add_sums(sums_[pair * shape_.group + i] + block * floats, floats, total + block * floats);
+    }
+    write_block(pair, block, total);
+  }
+
+  void write_block(std::int64_t pair, std::int64_t block, const float* sums) const {
+    const std::int64_t batch = pair / grads_[1].size(2), kv_head = pair % grads_[1].size(2);
+    attention_write_key_values<T>({.seq = shape_.seq,
+                                   .head_dim = shape_.head_dim,
+                                   .first = block * kKeyBlock,
+                                   .sums = sums,
+                                   .grad_key = rows_of<T>(grads_[1], batch, kv_head),
+                                   .grad_value = rows_of<T>(grads_[2], batch, kv_head)});
+  }
+
+  AttentionShape shape_;
+  std::vector<AttentionBackward<T>> heads_;
+  std::array<at::Tensor, 3> grads_;
+  std::int64_t key_blocks_;
+  AttentionSplit split_;
+  AttentionBuffers scratch_, packed_, sums_, saved_;
+};
+
 template <class T>
 void backward(const at::Tensor& grad_output, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
               const AttentionResult& result, const at::Tensor& document_starts, const TreeMask& tree, std::int64_t first_query,
               const std::array<at::Tensor, 3>& grads) {
-  const std::int64_t seq = query.size(1), heads = query.size(2), head_dim = query.size(3), kv_heads = key.size(2),
-                     group = heads / kv_heads, pairs = query.size(0) * kv_heads;
-  const std::int64_t tasks_a_pair = num_parts(pairs, group) == 1 ? 1 : group, heads_a_task = group / tasks_a_pair;
-  const std::int64_t num_sums = attention_key_value_sums(seq, head_dim);
-  const at::Tensor sums = at::empty({tasks_a_pair == 1 ? 0 : pairs * group, num_sums}, query.options().dtype(at::kFloat));
-  const float* log_sum_exp = result.log_sum_exp.const_data_ptr<float>();
-
-  const auto write_key_values = [&](std::int64_t pair, const float* pair_sums) {
-    const std::int64_t batch = pair / kv_heads, kv_head = pair % kv_heads;
-    cpu::attention_write_key_values<T>({.seq = seq,
-                                        .head_dim = head_dim,
-                                        .sums = pair_sums,
-                                        .grad_key = rows_of<T>(grads[1], batch, kv_head),
-                                        .grad_value = rows_of<T>(grads[2], batch, kv_head)});
-  };
-  const std::int64_t scratch_floats = attention_backward_scratch(seq, head_dim, heads_a_task);
-  for_each_task(pairs * tasks_a_pair, scratch_floats + num_sums, [&](std::int64_t task, float* scratch) {
-    const std::int64_t pair = task / tasks_a_pair, batch = pair / kv_heads, kv_head = pair % kv_heads;
-    const std::int64_t head = kv_head * group + task % tasks_a_pair * heads_a_task;
-    float* task_sums = tasks_a_pair == 1 ? scratch + scratch_floats : sums.mutable_data_ptr<float>() + task * num_sums;
-    cpu::attention_backward<T>({.seq = seq,
-                                .head_dim = head_dim,
-                                .group = heads_a_task,
-                                .query = rows_of_const<T>(query, batch, head),
-                                .key = rows_of_const<T>(key, batch, kv_head),
-                                .value = rows_of_const<T>(value, batch, kv_head),
-                                .output = rows_of_const<T>(result.output, batch, head),
-                                .grad_output = rows_of_const<T>(grad_output, batch, head),
-                                .grad_query = rows_of<T>(grads[0], batch, head),
-                                .key_value_sums = task_sums,
-                                .log_sum_exp = log_sum_exp + (batch * heads + head) * seq,
-                                .document_starts = starts_of(document_starts, batch),
-                                .tree = tree,
-                                .first_query = first_query},
-                               scratch);
-    if (tasks_a_pair == 1) {
-      write_key_values(pair, task_sums);
-    }
-  });
-  if (tasks_a_pair == 1) {
-    return;
+  const AttentionShape shape = attention_shape(query, key);
+  std::vector<AttentionBackward<T>> heads;
+  for (std::int64_t i = 0; i < shape.pairs * shape.group; ++i) {
+    const std::int64_t batch = i / query.size(2), head = i % query.size(2);
+    heads.push_back({.seq = shape.seq,
+                     .head_dim = shape.head_dim,
+                     .query = rows_of_const<T>(query, batch, head),
+                     .key = rows_of_const<T>(key, batch, head / shape.group),
+                     .value = rows_of_const<T>(value, batch, head / shape.group),
+                     .output = rows_of_const<T>(result.output, batch, head),
+                     .grad_output = rows_of_const<T>(grad_output, batch, head),
+                     .grad_query = rows_of<T>(grads[0], batch, head),
+                     .log_sum_exp = result.log_sum_exp.const_data_ptr<float>() + i * shape.seq,
+                     .document_starts = starts_of(document_starts, batch),
+                     .tree = tree,
+                     .first_query = first_query});
   }
-  at::parallel_for(0, pairs, 1, [&](std::int64_t begin, std::int64_t end) {
-    for (std::int64_t pair = begin; pair < end; ++pair) {
-      float* total = sums.mutable_data_ptr<float>() + pair * group * num_sums;
-      for (std::int64_t i = 1; i < group; ++i) {
-        const float* more = total + i * num_sums;
-        std::transform(total, total + num_sums, more, total, std::plus<>());
-      }
-      write_key_values(pair, total);
-    }
-  });
+  AttentionBackwardTasks<T>(shape, std::move(heads), grads).run();
 }
 
 }  // namespace
@@ -161,6 +276,15 @@ std::array<at::Tensor, 3> attention_backward(const at::Tensor& grad_output, cons
     });
   }
   return grads;
+}
+
+std::int64_t attention_backward_bytes(const AttentionShape& shape, int threads) {
+  const AttentionSplit split = split_attention_backward(shape, threads);
+  std::int64_t floats = 0;
+  for (const AttentionBuffers::Size& size : {split.scratch, split.packed, split.sums, split.saved}) {
+    floats += size.count * size.floats;
+  }
+  return floats * std::int64_t{sizeof(float)};
 }
 
 }  // namespace rhea::ops::cpu

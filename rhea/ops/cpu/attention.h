@@ -1,7 +1,7 @@
 // Blocked attention on the CPU, fp32 and bf16: the tensors' side of attention_kernels.h.
 //
-// Threads share the work by (row of the batch, key-value head), so results do not depend on their number. Beside the results a
-// thread needs memory for five (forward: two) fp32 copies of one head.
+// A task is a whole head if there are enough heads for the threads, and otherwise a block of its tokens. Results are bitwise
+// identical either way.
 #pragma once
 
 #include "rhea/ops/cpu/attention_kernels.h"
@@ -27,5 +27,14 @@ std::array<at::Tensor, 3> attention_backward(const at::Tensor& grad_output, cons
                                              const at::Tensor& value, const AttentionResult& result,
                                              const at::Tensor& document_starts, const TreeMask& tree = {},
                                              std::int64_t first_query = 0);
+
+struct AttentionShape {
+  std::int64_t pairs;  // of a sequence and a key-value head
+  std::int64_t group;  // query heads per key-value head
+  std::int64_t seq, head_dim;
+};
+
+// Returns the memory that attention_backward() needs beside its results.
+std::int64_t attention_backward_bytes(const AttentionShape& shape, int threads);
 
 }  // namespace rhea::ops::cpu

@@ -10,6 +10,7 @@
 
 #include "rhea/ops/cpu/attention_tiles-inl.h"
 
+#include <array>
 #include <cmath>
 #include <numbers>
 #include <utility>
@@ -33,40 +34,31 @@ class Backward {
         rows_(padded(problem.seq, kKeyBlock)),
         scale_(1.0F / std::sqrt(static_cast<float>(problem.head_dim))) {
     const std::int64_t whole = rows_ * panels_ * kPanel, block = kKeyBlock * panels_ * kPanel;
-    float* next = scratch;
+    float* next = problem.packed;
     const auto take = [&next](std::int64_t count) { return std::exchange(next, next + count); };
     for (Tokens* tokens : {&queries_, &grad_outputs_}) {
       tokens->transposed = take(whole / Words::kElements);
       tokens->by_token = take(whole / Words::kElements);
     }
     grad_queries_ = take(whole);
-    sums_ = problem.key_value_sums;
-    head_sums_ = problem.group == 1 ? sums_ : take(2 * whole);
-    grad_keys_ = head_sums_;
-    grad_values_ = head_sums_ + whole;
+    log_sum_exp_ = take(rows_);
+    deltas_ = take(rows_);
+    next = scratch;
     for (float** matrix : {&work_, &keys_, &values_, &keys_transposed_}) {
       *matrix = take(block / Words::kElements);
     }
-    log_sum_exp_ = take(rows_);
-    deltas_ = take(rows_);
     for (float** matrix : {&probabilities_, &grad_scores_, &grad_scores_by_key_}) {
       *matrix = take(kBlock * kKeyBlock / Words::kElements);
     }
-    if (Words::kElements == 1) {  // one layout serves both
-      grad_scores_by_key_ = grad_scores_;
-    }
+    keep_grad_scores_at(grad_scores_by_key_);
   }
 
-  void run() {
-    const std::int64_t size = 2 * rows_ * panels_ * kPanel;
-    std::fill_n(sums_, size, 0.0F);
-    // Each head's own sums first: so they are the same where heads are shared out among threads.
-    for (std::int64_t head = 0; head < problem_.group; ++head) {
-      std::fill_n(head_sums_, size, 0.0F);
-      run_head(head);
-      if (head_sums_ != sums_) {
-        add(head_sums_, size);
-      }
+  void run(const AttentionPart& part) {
+    switch (part.kind) {
+      case AttentionPart::Kind::kWhole: return run_whole();
+      case AttentionPart::Kind::kPack: return pack_queries(part.first);
+      case AttentionPart::Kind::kKeys: return run_keys(part.first, saved_block(part, part.first));
+      case AttentionPart::Kind::kQueries: return run_queries(part);
     }
   }
 
@@ -77,38 +69,96 @@ class Backward {
     float* by_token = nullptr;    // [panels][words of tokens][16]: summed over tokens
   };
 
-  void add(const float* from, std::int64_t count) {
-    const Lane d;
-    for (std::int64_t i = 0; i < count; i += kLanes) {
-      hn::Store(hn::Add(hn::Load(d, sums_ + i), hn::Load(d, from + i)), d, sums_ + i);
+  // For each panel of a block of queries, the keys that it sees, relative to their block.
+  using Seen = std::array<Visibility::Keys, kBlock / kPanel>;
+
+  void run_whole() {
+    for (std::int64_t t = 0; t < problem_.seq; t += kKeyBlock) {
+      pack_queries(t);
     }
+    for (std::int64_t key = 0; key < problem_.seq; key += kKeyBlock) {
+      run_keys(key, /*saved=*/nullptr);
+    }
+    write_grad_queries(0, problem_.seq);
   }
 
-  void run_head(std::int64_t head) {
-    const AttentionBackward<T>& p = problem_;
-    for (std::int64_t t = 0; t < p.seq; t += kBlock) {
-      pack(p.query, head, t, queries_);
-      pack(p.grad_output, head, t, grad_outputs_);
+  void pack_queries(std::int64_t first) {
+    const std::int64_t end = std::min(first + kKeyBlock, problem_.seq);
+    for (std::int64_t t = first; t < end; t += kBlock) {
+      pack(problem_.query, t, queries_);
+      pack(problem_.grad_output, t, grad_outputs_);
     }
-    prepare_rows(head);
-    std::fill_n(grad_queries_, rows_ * panels_ * kPanel, 0.0F);
-    for (std::int64_t key = 0; key < p.seq; key += kKeyBlock) {
-      prepare_keys(key);
-      for (std::int64_t query = std::max(key, p.first_query / kBlock * kBlock); query < p.seq; query += kBlock) {
-        // Documents only ever start later: the first block of queries beyond this one's ends the column.
-        if (first_key(p.document_starts, query, p.seq) >= key + kKeyBlock) {
-          break;
-        }
-        run_block(query, key);
+    prepare_rows(first, end);
+    std::fill_n(grad_queries_ + first * panels_ * kPanel, block_floats(), 0.0F);
+  }
+
+  // Without `saved`, also adds to the gradients of the queries.
+  void run_keys(std::int64_t key, float* saved) {
+    keys_transposed_ = saved != nullptr ? saved : keys_transposed_;
+    prepare_keys(key);
+    float* sums = problem_.key_value_sums + 2 * key * panels_ * kPanel;
+    std::fill_n(sums, 2 * block_floats(), 0.0F);
+    // Documents only ever start later, so no block of queries sees these keys after one that does not.
+    for (std::int64_t query = first_query_of(key); may_see(query, key); query += kBlock) {
+      if (saved != nullptr) {
+        keep_grad_scores_at(saved_scores(saved, query));
+      }
+      const Seen seen = make_tiles(query, key);
+      add_to_keys_and_values(query, seen, sums);
+      for (std::int64_t row = 0; saved == nullptr && row < kBlock; row += kPanel) {
+        sum_over_keys(query + row, row, seen[row / kPanel]);
       }
     }
-    write_grad_queries(head);
   }
 
-  void pack(const HeadRows<const T>& from, std::int64_t head, std::int64_t t, const Tokens& to) {
+  void run_queries(const AttentionPart& part) {
+    const std::int64_t query = part.first;
+    for (std::int64_t key = part.first_saved; key < part.end_saved; key += kKeyBlock) {
+      keys_transposed_ = saved_block(part, key);
+      keep_grad_scores_at(saved_scores(keys_transposed_, query));
+      for (std::int64_t row = 0; may_see(query, key) && row < kBlock; row += kPanel) {
+        const auto [begin, end] = visibility_from(query + row).among(key, key + kKeyBlock);
+        sum_over_keys(query + row, row, {begin - key, end - key});
+      }
+    }
+    if (query < part.end_saved) {  // it sees no later key
+      write_grad_queries(query, std::min(query + kBlock, problem_.seq));
+    }
+  }
+
+  [[nodiscard]] std::int64_t block_floats() const { return panels_ * kPanel * kKeyBlock; }
+
+  [[nodiscard]] std::int64_t first_query_of(std::int64_t key) const {
+    return std::max(key, problem_.first_query / kBlock * kBlock);
+  }
+
+  // Takes the first tokens of two blocks.
+  [[nodiscard]] bool may_see(std::int64_t query, std::int64_t key) const {
+    return query >= first_query_of(key) && query < problem_.seq &&
+           first_key(problem_.document_starts, query, problem_.seq) < key + kKeyBlock;
+  }
+
+  [[nodiscard]] Visibility visibility_from(std::int64_t t) const {
+    return {problem_.document_starts, problem_.tree, t, problem_.seq};
+  }
+
+  // A saved block holds keys_transposed_, then grad_scores_by_key_ for each block of queries.
+  [[nodiscard]] float* saved_block(const AttentionPart& part, std::int64_t key) const {
+    return part.saved + (key - part.first_saved) / kKeyBlock * attention_backward_saved(problem_.seq, problem_.head_dim);
+  }
+
+  [[nodiscard]] float* saved_scores(float* block, std::int64_t query) const { return block + block_floats() + query * kKeyWords; }
+
+  void keep_grad_scores_at(float* by_key) {
+    grad_scores_by_key_ = by_key;
+    if (Words::kElements == 1) {  // one layout serves both
+      grad_scores_ = by_key;
+    }
+  }
+
+  void pack(const HeadRows<const T>& from, std::int64_t t, const Tokens& to) {
     const std::int64_t count = std::min<std::int64_t>(kBlock, problem_.seq - t);
-    pack_rows<Words>(from.data + t * from.row_stride + head * from.head_stride, from.row_stride, count, kBlock, problem_.head_dim,
-                     work_);
+    pack_rows<Words>(from.data + t * from.row_stride, from.row_stride, count, kBlock, problem_.head_dim, work_);
     for (std::int64_t panel = 0; panel < panels_; ++panel) {
       const float* rows = work_ + panel * kBlock * kWords;
       Words::words_of_columns(rows, kBlock, to.by_token + by_token_at(panel, t));
@@ -121,15 +171,13 @@ class Backward {
   // Where token t, a multiple of 16, begins in a panel of Tokens::by_token.
   [[nodiscard]] std::int64_t by_token_at(std::int64_t panel, std::int64_t t) const { return (panel * rows_ + t) * kWords; }
 
-  void prepare_rows(std::int64_t head) {
+  void prepare_rows(std::int64_t first, std::int64_t end) {
     const AttentionBackward<T>& p = problem_;
-    const float* log_sum_exp = p.log_sum_exp + head * p.seq;
-    std::copy(log_sum_exp, log_sum_exp + p.seq, log_sum_exp_);
-    std::fill(log_sum_exp_ + p.seq, log_sum_exp_ + rows_, kPadding);
-    std::fill(deltas_ + p.seq, deltas_ + rows_, 0.0F);
-    for (std::int64_t t = 0; t < p.seq; ++t) {
-      deltas_[t] = dot(p.output.data + t * p.output.row_stride + head * p.output.head_stride,
-                       p.grad_output.data + t * p.grad_output.row_stride + head * p.grad_output.head_stride);
+    std::copy(p.log_sum_exp + first, p.log_sum_exp + end, log_sum_exp_ + first);
+    std::fill(log_sum_exp_ + end, log_sum_exp_ + first + kKeyBlock, kPadding);
+    std::fill(deltas_ + end, deltas_ + first + kKeyBlock, 0.0F);
+    for (std::int64_t t = first; t < end; ++t) {
+      deltas_[t] = dot(p.output.data + t * p.output.row_stride, p.grad_output.data + t * p.grad_output.row_stride);
     }
   }
 
@@ -161,28 +209,34 @@ class Backward {
     }
   }
 
-  void run_block(std::int64_t query, std::int64_t key) {
-    Visibility::Keys seen[kBlock / kPanel];
+  Seen make_tiles(std::int64_t query, std::int64_t key) {
+    Seen seen{};
     for (std::int64_t row = 0; row < kBlock; row += kPanel) {
-      const Visibility visibility(problem_.document_starts, problem_.tree, query + row, problem_.seq);
+      const Visibility visibility = visibility_from(query + row);
       const auto [begin, end] = visibility.among(key, key + kKeyBlock);
       seen[row / kPanel] = {begin - key, end - key};
       for (std::int64_t at = begin; at < end; at += kTile) {
         make_tile(visibility, query + row, row, at, at - key);
       }
     }
-    if (std::ranges::all_of(seen, [](const Visibility::Keys& keys) { return keys.begin >= keys.end; })) {
-      return;
-    }
-    for (std::int64_t panel = 0; panel < panels_; ++panel) {
-      for (std::int64_t at = 0; at < kKeyBlock; at += kTile) {
-        const std::int64_t target = (panel * rows_ + key + at) * kPanel, source = by_token_at(panel, query);
-        sum_over_queries(probabilities_ + at * kWords, grad_outputs_.by_token + source, at, seen, grad_values_ + target);
-        sum_over_queries(grad_scores_ + at * kWords, queries_.by_token + source, at, seen, grad_keys_ + target);
+    return seen;
+  }
+
+  // `sums` holds the gradients of the block's keys, then of its values, each [panels][keys][16].
+  void add_to_keys_and_values(std::int64_t query, const Seen& seen, float* sums) {
+    Visibility::Keys any{kKeyBlock, 0};
+    for (const Visibility::Keys& keys : seen) {
+      if (keys.begin < keys.end) {
+        any = {std::min(any.begin, keys.begin), std::max(any.end, keys.end)};
       }
     }
-    for (std::int64_t row = 0; row < kBlock; row += kPanel) {
-      sum_over_keys(query + row, row, seen[row / kPanel]);
+    for (std::int64_t panel = 0; panel < panels_; ++panel) {
+      const std::int64_t source = by_token_at(panel, query);
+      for (std::int64_t at = any.begin; at < any.end; at += kTile) {
+        float* target = sums + (panel * kKeyBlock + at) * kPanel;
+        sum_over_queries(probabilities_ + at * kWords, grad_outputs_.by_token + source, at, seen, target + block_floats());
+        sum_over_queries(grad_scores_ + at * kWords, queries_.by_token + source, at, seen, target);
+      }
     }
   }
 
@@ -222,7 +276,7 @@ class Backward {
   }
 
   // to[keys][16] += from[keys][queries] tokens[queries][16], of the panels of queries that see the tile of keys.
-  static void sum_over_queries(const float* from, const float* tokens, std::int64_t at, const Visibility::Keys* seen, float* to) {
+  static void sum_over_queries(const float* from, const float* tokens, std::int64_t at, const Seen& seen, float* to) {
     Tile tile;
     load(tile, to);
     for (std::int64_t i = 0; i < kBlock / kPanel; ++i) {
@@ -236,7 +290,7 @@ class Backward {
   // grad_query^T [head_dim][queries] += K^T [head_dim][keys] dS^T [keys][queries]
   void sum_over_keys(std::int64_t t, std::int64_t row, const Visibility::Keys& seen) {
     const std::int64_t begin = seen.begin / Words::kElements, end = seen.end / Words::kElements;
-    for (std::int64_t column = 0; column < panels_ * kPanel; column += kTile) {
+    for (std::int64_t column = 0; begin < end && column < panels_ * kPanel; column += kTile) {
       float* to = grad_queries_ + (t * panels_ + column) * kPanel;
       Tile tile;
       load(tile, to);
@@ -246,13 +300,13 @@ class Backward {
     }
   }
 
-  void write_grad_queries(std::int64_t head) {
+  void write_grad_queries(std::int64_t first, std::int64_t end) {
     const HeadRows<T>& to = problem_.grad_query;
     HWY_ALIGN float scales[kPanel];
     std::fill_n(scales, kPanel, scale_);
-    for (std::int64_t t = 0; t < problem_.seq; t += kPanel) {
+    for (std::int64_t t = first; t < end; t += kPanel) {
       unpack_columns(grad_queries_ + t * panels_ * kPanel, std::min<std::int64_t>(kPanel, problem_.seq - t), problem_.head_dim,
-                     scales, to.data + t * to.row_stride + head * to.head_stride, to.row_stride);
+                     scales, to.data + t * to.row_stride, to.row_stride);
     }
   }
 
@@ -261,8 +315,6 @@ class Backward {
   const float scale_;                    // of the scores
   Tokens queries_, grad_outputs_;        // of one head
   float* grad_queries_;                  // of one head, [queries / 16][head_dim][16]
-  float *sums_, *head_sums_;             // of the group and of one head: grad_keys_ and grad_values_ side by side
-  float *grad_keys_, *grad_values_;      // of one head, [panels][keys][16]
   float* work_;                          // what is being packed
   float *keys_, *values_;                // of one block, [panels][keys][words of 16 columns]
   float* keys_transposed_;               // of one block, [head_dim][words of keys]
@@ -273,15 +325,17 @@ class Backward {
 
 template <class T>
 void write_key_values(const KeyValueGradients<T>& gradients) {
-  const std::int64_t panels = padded(gradients.head_dim, kPanel) / kPanel, rows = padded(gradients.seq, kKeyBlock);
+  const std::int64_t panels = padded(gradients.head_dim, kPanel) / kPanel, first = gradients.first;
+  const std::int64_t count = std::min<std::int64_t>(kKeyBlock, gradients.seq - first);
   const auto write = [&](const float* sums, float scale, const HeadRows<T>& to) HWY_ATTR {
     for (std::int64_t panel = 0; panel < panels; ++panel) {
-      unpack_panel(sums + panel * rows * kPanel, gradients.seq, gradients.head_dim - panel * kPanel, scale,
-                   to.data + panel * kPanel, to.row_stride);
+      unpack_panel(sums + panel * kKeyBlock * kPanel, count, gradients.head_dim - panel * kPanel, scale,
+                   to.data + first * to.row_stride + panel * kPanel, to.row_stride);
     }
   };
-  write(gradients.sums, 1.0F / std::sqrt(static_cast<float>(gradients.head_dim)), gradients.grad_key);
-  write(gradients.sums + rows * panels * kPanel, 1.0F, gradients.grad_value);
+  const float* block = gradients.sums + 2 * first * panels * kPanel;
+  write(block, 1.0F / std::sqrt(static_cast<float>(gradients.head_dim)), gradients.grad_key);
+  write(block + panels * kPanel * kKeyBlock, 1.0F, gradients.grad_value);
 }
 void write_floats(const KeyValueGradients<float>& gradients) {
   write_key_values(gradients);
@@ -290,17 +344,24 @@ void write_bfloat16s(const KeyValueGradients<at::BFloat16>& gradients) {
   write_key_values(gradients);
 }
 
-void backward_floats(const AttentionBackward<float>& problem, float* scratch) {
-  Backward<float, Floats>(problem, scratch).run();
+void add_sums(const float* from, std::int64_t count, float* to) {
+  const Lane d;
+  for (std::int64_t i = 0; i < count; i += kLanes) {
+    hn::Store(hn::Add(hn::Load(d, to + i), hn::Load(d, from + i)), d, to + i);
+  }
 }
 
-void backward_bfloat16s(const AttentionBackward<at::BFloat16>& problem, float* scratch) {
+void backward_floats(const AttentionBackward<float>& problem, const AttentionPart& part, float* scratch) {
+  Backward<float, Floats>(problem, scratch).run(part);
+}
+
+void backward_bfloat16s(const AttentionBackward<at::BFloat16>& problem, const AttentionPart& part, float* scratch) {
 #ifdef RHEA_OPS_CPU_HAS_PAIRS
   if (multiplies_bfloat16()) {
-    return Backward<at::BFloat16, Pairs>(problem, scratch).run();
+    return Backward<at::BFloat16, Pairs>(problem, scratch).run(part);
   }
 #endif
-  Backward<at::BFloat16, Floats>(problem, scratch).run();
+  Backward<at::BFloat16, Floats>(problem, scratch).run(part);
 }
 
 // NOLINTNEXTLINE(google-readability-namespace-comments)
@@ -315,14 +376,10 @@ HWY_EXPORT(backward_floats);
 HWY_EXPORT(backward_bfloat16s);
 HWY_EXPORT(write_floats);
 HWY_EXPORT(write_bfloat16s);
+HWY_EXPORT(add_sums);
 
-std::int64_t attention_backward_scratch(std::int64_t seq, std::int64_t head_dim, std::int64_t group) {
-  const std::int64_t width = padded(head_dim, kPanel), rows = padded(seq, kKeyBlock);
-  return (group == 1 ? 5 : 7) * rows * width + 4 * kKeyBlock * width + 2 * rows + 3 * kBlock * kKeyBlock;
-}
-
-std::int64_t attention_key_value_sums(std::int64_t seq, std::int64_t head_dim) {
-  return 2 * padded(seq, kKeyBlock) * padded(head_dim, kPanel);
+void attention_add_sums(const float* from, std::int64_t count, float* to) {
+  HWY_DYNAMIC_DISPATCH(add_sums)(from, count, to);
 }
 
 template <>
@@ -336,13 +393,13 @@ void attention_write_key_values(const KeyValueGradients<at::BFloat16>& gradients
 }
 
 template <>
-void attention_backward(const AttentionBackward<float>& problem, float* scratch) {
-  HWY_DYNAMIC_DISPATCH(backward_floats)(problem, scratch);
+void attention_backward(const AttentionBackward<float>& problem, const AttentionPart& part, float* scratch) {
+  HWY_DYNAMIC_DISPATCH(backward_floats)(problem, part, scratch);
 }
 
 template <>
-void attention_backward(const AttentionBackward<at::BFloat16>& problem, float* scratch) {
-  HWY_DYNAMIC_DISPATCH(backward_bfloat16s)(problem, scratch);
+void attention_backward(const AttentionBackward<at::BFloat16>& problem, const AttentionPart& part, float* scratch) {
+  HWY_DYNAMIC_DISPATCH(backward_bfloat16s)(problem, part, scratch);
 }
 
 }  // namespace rhea::ops::cpu

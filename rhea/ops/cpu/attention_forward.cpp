@@ -35,26 +35,42 @@ class Forward {
         rows_(padded(problem.seq, kChunk)),
         factor_(std::numbers::log2e_v<float> / std::sqrt(static_cast<float>(problem.head_dim))) {
     const std::int64_t width = panels_ * kPanel;
-    keys_ = scratch;
+    keys_ = problem.packed;
     values_ = keys_ + rows_ * width / Words::kElements;
-    work_ = values_ + rows_ * width / Words::kElements;
+    work_ = scratch;
     queries_ = work_ + 2 * kChunk * width / Words::kElements;
     outputs_ = queries_ + kBlock * width / Words::kElements;
   }
 
-  void run() {
-    const AttentionForward<T>& p = problem_;
-    pack_rows<Words>(p.key.data, p.key.row_stride, p.seq, rows_, p.head_dim, keys_);
-    for (std::int64_t chunk = 0; chunk < p.seq; chunk += kChunk) {
-      pack_values(chunk);
-    }
-    const std::int64_t blocks = padded(p.seq - p.first_query, kBlock) / kBlock;
-    for (std::int64_t block = p.part; block < p.group * blocks; block += p.parts) {
-      run_block(block / blocks, p.first_query + block % blocks * kBlock);
+  void run(const AttentionPart& part) {
+    if (part.kind == AttentionPart::Kind::kPack) {
+      pack_chunk(part.first);
+    } else if (part.kind == AttentionPart::Kind::kQueries) {
+      run_block(part.head, part.first);
+    } else {
+      run_whole();
     }
   }
 
  private:
+  void run_whole() {
+    for (std::int64_t chunk = 0; chunk < problem_.seq; chunk += kChunk) {
+      pack_chunk(chunk);
+    }
+    for (std::int64_t head = 0; head < problem_.group; ++head) {
+      for (std::int64_t first = problem_.first_query; first < problem_.seq; first += kBlock) {
+        run_block(head, first);
+      }
+    }
+  }
+
+  void pack_chunk(std::int64_t chunk) {
+    const AttentionForward<T>& p = problem_;
+    pack_rows<Words>(p.key.data + chunk * p.key.row_stride, p.key.row_stride, std::min<std::int64_t>(kChunk, p.seq - chunk),
+                     kChunk, p.head_dim, keys_ + chunk * panels_ * kWords);
+    pack_values(chunk);
+  }
+
   // [head_dim][kChunkWords] for each chunk: a word holds one column of consecutive keys.
   void pack_values(std::int64_t chunk) {
     const AttentionForward<T>& p = problem_;
@@ -127,9 +143,11 @@ class Forward {
   // scores [keys][queries], and the largest of each query.
   void make_scores(const Visibility& visibility, std::int64_t row, std::int64_t begin, std::int64_t end, float* scores,
                    Vec (&maxima)[kVectors]) {
+    const std::int64_t chunk = begin / kChunk * kChunk;
+    const float* keys = keys_ + chunk * panels_ * kWords;
     for (std::int64_t key = begin; key < end; key += kTile) {
       Tile tile;
-      dot_tile<Words>(tile, keys_ + key * kWords, rows_ * kWords, queries_ + row * panels_ * kWords, panels_);
+      dot_tile<Words>(tile, keys + (key - chunk) * kWords, kChunk * kWords, queries_ + row * panels_ * kWords, panels_);
       if (!visibility.all(key)) {
         visibility.hide(tile, key, -std::numeric_limits<float>::infinity());
       }
@@ -218,22 +236,22 @@ class Forward {
   const AttentionForward<T>& problem_;
   const std::int64_t panels_, rows_;
   const float factor_;         // of the scores: exponentials are to base 2
-  float *keys_, *values_;      // packed rows; packed columns, a chunk after the other
+  float *keys_, *values_;      // by chunk: packed rows; packed columns
   float* work_;                // what is being packed
   float *queries_, *outputs_;  // of one block, [queries / 16][head_dim][16]
 };
 
-void forward_floats(const AttentionForward<float>& problem, float* scratch) {
-  Forward<float, Floats>(problem, scratch).run();
+void forward_floats(const AttentionForward<float>& problem, const AttentionPart& part, float* scratch) {
+  Forward<float, Floats>(problem, scratch).run(part);
 }
 
-void forward_bfloat16s(const AttentionForward<at::BFloat16>& problem, float* scratch) {
+void forward_bfloat16s(const AttentionForward<at::BFloat16>& problem, const AttentionPart& part, float* scratch) {
 #ifdef RHEA_OPS_CPU_HAS_PAIRS
   if (multiplies_bfloat16()) {
-    return Forward<at::BFloat16, Pairs>(problem, scratch).run();
+    return Forward<at::BFloat16, Pairs>(problem, scratch).run(part);
   }
 #endif
-  Forward<at::BFloat16, Floats>(problem, scratch).run();
+  Forward<at::BFloat16, Floats>(problem, scratch).run(part);
 }
 
 // NOLINTNEXTLINE(google-readability-namespace-comments)
@@ -247,18 +265,14 @@ namespace rhea::ops::cpu {
 HWY_EXPORT(forward_floats);
 HWY_EXPORT(forward_bfloat16s);
 
-std::int64_t attention_forward_scratch(std::int64_t seq, std::int64_t head_dim) {
-  return (2 * padded(seq, kChunk) + 2 * kChunk + 2 * kBlock) * padded(head_dim, kPanel);
+template <>
+void attention_forward(const AttentionForward<float>& problem, const AttentionPart& part, float* scratch) {
+  HWY_DYNAMIC_DISPATCH(forward_floats)(problem, part, scratch);
 }
 
 template <>
-void attention_forward(const AttentionForward<float>& problem, float* scratch) {
-  HWY_DYNAMIC_DISPATCH(forward_floats)(problem, scratch);
-}
-
-template <>
-void attention_forward(const AttentionForward<at::BFloat16>& problem, float* scratch) {
-  HWY_DYNAMIC_DISPATCH(forward_bfloat16s)(problem, scratch);
+void attention_forward(const AttentionForward<at::BFloat16>& problem, const AttentionPart& part, float* scratch) {
+  HWY_DYNAMIC_DISPATCH(forward_bfloat16s)(problem, part, scratch);
 }
 
 }  // namespace rhea::ops::cpu

@@ -41,40 +41,71 @@ struct AttentionForward {
   HeadRows<T> output;
   float* log_sum_exp = nullptr;                   // [group, seq], to base 2: of the scores times log2(e)
   const std::int32_t* document_starts = nullptr;  // [seq] or null
-  std::int64_t part = 0, parts = 1;               // of the blocks of queries this is every parts-th, from block `part` on
+  float* packed = nullptr;                        // [attention_head_floats() * 2]: keys and values
   TreeMask tree = {};
   std::int64_t first_query = 0;  // the token of row 0 of query and output; earlier tokens have only keys and values
 };
 
+// Of one query head.
 template <class T>
 struct AttentionBackward {
-  std::int64_t seq = 0, head_dim = 0, group = 1;
+  std::int64_t seq = 0, head_dim = 0;
   HeadRows<const T> query, key, value, output, grad_output;
   HeadRows<T> grad_query;
-  float* key_value_sums = nullptr;  // out, [attention_key_value_sums()]: of the gradients of key and value
+  float* key_value_sums = nullptr;  // out, [attention_head_floats() * 2]: the gradients of key and value, by block of keys
+  float* packed = nullptr;          // [attention_backward_packed()]
   const float* log_sum_exp = nullptr;
   const std::int32_t* document_starts = nullptr;
   TreeMask tree = {};
   std::int64_t first_query = 0;  // blocks of queries before it are skipped
 };
 
-// Floats that a call needs as working space, aligned to 64 bytes.
-std::int64_t attention_forward_scratch(std::int64_t seq, std::int64_t head_dim);
-std::int64_t attention_backward_scratch(std::int64_t seq, std::int64_t head_dim, std::int64_t group);
+// A pass may run whole or in parts. Every sum has the same order either way, so the results are bitwise identical.
+struct AttentionPart {
+  enum class Kind {
+    kWhole,
+    kPack,     // packs kChunk tokens from `first`; precedes the other parts
+    kKeys,     // backward: the gradients of kKeyBlock keys and values from `first`; saves the gradients of their scores
+    kQueries,  // kBlock queries from `first`. Backward: adds what the saved keys contribute, which must come in ascending order
+  };
+  Kind kind = Kind::kWhole;
+  std::int64_t first = 0;
+  std::int64_t head = 0;   // forward: within the group
+  float* saved = nullptr;  // backward: attention_backward_saved() floats for each block of the keys [first_saved, end_saved)
+  std::int64_t first_saved = 0, end_saved = 0;
+};
+static_assert(kChunk == kKeyBlock);
 
-// Floats of the sums that backward makes for key and value.
-std::int64_t attention_key_value_sums(std::int64_t seq, std::int64_t head_dim);
+// Sizes in floats. All buffers are aligned to 64 bytes.
+constexpr std::int64_t attention_head_floats(std::int64_t seq, std::int64_t head_dim) {
+  return padded(seq, kChunk) * padded(head_dim, kPanel);
+}
+constexpr std::int64_t attention_forward_scratch(std::int64_t head_dim) {
+  return padded(head_dim, kPanel) * 2 * (kChunk + kBlock);
+}
+constexpr std::int64_t attention_backward_scratch(std::int64_t head_dim) {
+  return (4 * padded(head_dim, kPanel) + std::int64_t{3} * kBlock) * kKeyBlock;
+}
+constexpr std::int64_t attention_backward_packed(std::int64_t seq, std::int64_t head_dim) {
+  return 5 * attention_head_floats(seq, head_dim) + 2 * padded(seq, kKeyBlock);
+}
+constexpr std::int64_t attention_backward_saved(std::int64_t seq, std::int64_t head_dim) {
+  return (padded(head_dim, kPanel) + padded(seq, kBlock)) * kKeyBlock;
+}
 
 // T is float or at::BFloat16.
 template <class T>
-void attention_forward(const AttentionForward<T>& problem, float* scratch);
+void attention_forward(const AttentionForward<T>& problem, const AttentionPart& part, float* scratch);
 template <class T>
-void attention_backward(const AttentionBackward<T>& problem, float* scratch);
+void attention_backward(const AttentionBackward<T>& problem, const AttentionPart& part, float* scratch);
 
-// The gradients of key and value from their sums. Sums of more calls, for more query heads, may be added up before.
+// Adds the key_value_sums of another query head; `count` is a multiple of kPanel.
+void attention_add_sums(const float* from, std::int64_t count, float* to);
+
+// The gradients of the kKeyBlock keys and values from `first`, out of the sums of all their query heads.
 template <class T>
 struct KeyValueGradients {
-  std::int64_t seq = 0, head_dim = 0;
+  std::int64_t seq = 0, head_dim = 0, first = 0;
   const float* sums = nullptr;
   HeadRows<T> grad_key, grad_value;
 };

@@ -14,8 +14,8 @@ inline WorkAmount bytes_of(const at::Tensor& tensor, int times) {
 
 namespace cpu {
 
-// One pass over this many elements takes about as long as waking a sleeping thread.
-inline constexpr std::int64_t kElementsPerThread = 1 << 18;
+// One pass over this many elements takes a few microseconds, which pays for handing a task to another thread.
+inline constexpr std::int64_t kElementsPerTask = 1 << 14;
 
 // True if our kernels take this tensor: fp32 or bf16 on the CPU.
 inline bool has_kernels_for(const at::Tensor& x) {

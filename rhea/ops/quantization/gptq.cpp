@@ -1,9 +1,9 @@
 #include "rhea/ops/quantization/gptq.h"
 
 #include "rhea/core/error.h"
+#include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/quantization/block_format.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/addmm.h>
 #include <ATen/ops/empty.h>
@@ -62,7 +62,7 @@ ScaledBlocks fit_all_scales(const at::Tensor& weight, GgmlType type, const at::T
   const at::Tensor bytes = at::empty({weight.size(0), weight.size(1) / block.elements * block.bytes}, at::kByte);
   const at::Tensor scales = at::empty({groups, weight.size(0)}, at::kFloat);
   const at::Tensor offsets = at::empty(scales.sizes(), at::kFloat);
-  at::parallel_for(0, weight.size(0), 16, [&](std::int64_t begin, std::int64_t end) {
+  cpu::run_ranges(weight.size(0), 16, [&](std::int64_t begin, std::int64_t end) {
     std::vector<Grid> grids(groups);
     auto scale_of = scales.accessor<float, 2>();
     auto offset_of = offsets.accessor<float, 2>();

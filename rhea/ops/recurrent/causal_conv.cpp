@@ -2,12 +2,12 @@
 
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/gemm.h"
 #include "rhea/ops/recurrent/recompute.h"
 #include "rhea/ops/recurrent/vector_kernels.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/cat.h>
 #include <ATen/ops/empty_like.h>
@@ -102,8 +102,8 @@ class Convolution {
   template <class Run>
   void for_channel_blocks(const Run& run) const {
     const std::int64_t channels = x_.size(1), blocks = (channels + kChannelBlock - 1) / kChannelBlock;
-    const std::int64_t grain = cpu::kElementsPerThread / (kChannelBlock * num_taps_ * std::max<std::int64_t>(x_.size(0), 1));
-    at::parallel_for(0, blocks, grain, [&](std::int64_t begin, std::int64_t end) {
+    const std::int64_t grain = cpu::kElementsPerTask / (kChannelBlock * std::max<std::int64_t>(x_.size(0), 1));
+    cpu::run_ranges(blocks, grain, [&](std::int64_t begin, std::int64_t end) {
       for (std::int64_t channel = begin * kChannelBlock; channel < end * kChannelBlock; channel += kChannelBlock) {
         run(channel, std::min(kChannelBlock, channels - channel));
       }

@@ -2,11 +2,11 @@
 
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/gemm.h"
 #include "rhea/ops/recurrent/delta_chunk.h"
 #include "rhea/ops/recurrent/recompute.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/cat.h>
 #include <ATen/ops/empty.h>
@@ -54,7 +54,7 @@ struct DeltaTensors {
 // Calls run(scratch, head). The value heads of a key head add to the same gradients, so one thread takes them in turn.
 template <class Run>
 void for_each_head(const DeltaHeads& heads, const Segments& segments, const Run& run) {
-  at::parallel_for(0, heads.key_heads * std::ssize(segments), 1, [&](std::int64_t begin, std::int64_t end) {
+  cpu::run_ranges(heads.key_heads * std::ssize(segments), 1, [&](std::int64_t begin, std::int64_t end) {
     cpu::DeltaChunk chunk(heads.key_dim, heads.value_dim);
     for (std::int64_t task = begin; task < end; ++task) {
       const std::int64_t key_head = task / std::ssize(segments);

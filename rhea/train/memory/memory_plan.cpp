@@ -3,7 +3,10 @@
 #include "rhea/config/train_config.h"
 #include "rhea/models/model.h"
 #include "rhea/ops/adamw/adamw_step.h"
+#include "rhea/ops/cpu/attention.h"
+#include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/optim/parameter_role.h"
+#include "rhea/optim/tensor_tasks.h"
 #include "rhea/parallel/rank_share.h"
 #include "rhea/train/build.h"
 #include "rhea/train/memory/gpu_buffers.h"
@@ -23,6 +26,9 @@ constexpr std::int64_t kFloatBytes = 4;
 // Measured: libtorch's code and tables, the tokenizer, the buffers that its matrix products keep.
 constexpr std::int64_t kProgram = std::int64_t{160} << 20;
 
+// For each thread beyond the two that kProgram was measured with: its stack, and its packed operands of matmuls.
+constexpr std::int64_t kThreadBytes = std::int64_t{1} << 20;
+
 std::int64_t weight_bytes(const MemoryPlanOptions& options) {
   return static_cast<std::int64_t>(c10::elementSize(options.weight_dtype));
 }
@@ -38,6 +44,22 @@ std::int64_t optimizer_bytes(const MemoryPlanOptions& options, std::int64_t para
 // At most so many that their bytes can be counted, which no memory holds.
 std::int64_t num_tokens(std::int64_t rows, std::int64_t seq_len) {
   return std::min(rows * seq_len, std::int64_t{1} << 36);
+}
+
+int planned_threads(const ModelShape& shape, const MemoryPlanOptions& options) {
+  return options.is_on_gpu ? 1 : ops::cpu::threads_for(shape.dim, num_tokens(options.local_batch_size, options.seq_len));
+}
+
+// Bytes that the threads need in attention's backward pass. Fine-tuning may lay out the microbatch as one prefix tree.
+std::int64_t attention_buffers(const ModelShape& shape, const MemoryPlanOptions& options) {
+  const bool is_tree = options.frozen_parameters > 0;
+  const std::int64_t kv_heads = std::max<std::int64_t>(1, shape.kv_heads);
+  const ops::cpu::AttentionShape attention{
+      .pairs = (is_tree ? 1 : options.local_batch_size) * std::max<std::int64_t>(1, kv_heads / options.degrees.tensor),
+      .group = std::max<std::int64_t>(1, shape.heads / kv_heads),
+      .seq = num_tokens(is_tree ? options.local_batch_size : 1, options.seq_len),
+      .head_dim = shape.head_dim};
+  return ops::cpu::attention_backward_bytes(attention, planned_threads(shape, options));
 }
 
 // Projections that the feed-forward part computes side by side.
@@ -149,11 +171,13 @@ std::vector<Moment> plain_backward(const MemoryPlanOptions& options, std::int64_
 
 struct MuonBytes {
   std::int64_t matrices = 0;  // all that Muon updates, unsharded
-  std::int64_t buffers = 0;   // while it updates the largest
+  std::int64_t buffers = 0;   // while it updates the largest, or a small one on each thread
 };
 
 MuonBytes muon_bytes(const Model& model, const MemoryPlanOptions& options) {
   MuonBytes bytes;
+  const int threads = planned_threads(model.shape(), options);
+  int small_matrices = 0;
   for (const Parameter& parameter : model.parameters()) {
     const bool is_trained = options.frozen_parameters == 0 || parameter.is_trained();
     if (!is_trained || role_of(parameter.name, std::ssize(parameter.shape)) != ParameterRole::kHiddenMatrix) {
@@ -163,7 +187,8 @@ MuonBytes muon_bytes(const Model& model, const MemoryPlanOptions& options) {
     // Gram matrix and its polynomial.
     const std::int64_t copies = options.shards > 1 ? 7 : 4, side = std::ranges::min(parameter.shape);
     bytes.matrices += parameter.numel() * kFloatBytes;
-    bytes.buffers = std::max(bytes.buffers, (copies * parameter.numel() + 2 * side * side) * kFloatBytes);
+    const int at_once = parameter.numel() <= kLargestTensorTask ? std::min(++small_matrices, threads) : 1;
+    bytes.buffers = std::max(bytes.buffers, at_once * (copies * parameter.numel() + 2 * side * side) * kFloatBytes);
   }
   return bytes;
 }
@@ -256,7 +281,7 @@ PassBuffers pass_buffers(const Model& model, const ModelShape& shape, const Memo
             .validation = std::max(scored_layer + scored * shape.hidden_dim * value_bytes,
                                    gpu_loss_buffers(model, shape, options, scored, /*trains_head=*/false))};
   }
-  return {.layer = recomputed + tokens * passing_by_layer(shape, value_bytes),
+  return {.layer = recomputed + std::max(tokens * passing_by_layer(shape, value_bytes), attention_buffers(shape, options)),
           .loss = loss_buffers(shape, options, tokens, value_bytes),
           .validation = std::max(scored_layer + scored * widened_factors(shape, value_bytes),
                                  loss_buffers(shape, options, scored, value_bytes))};
@@ -279,7 +304,7 @@ MemoryPlan plan_rank(const Model& model, const RankShare& share, const MemoryPla
   const auto value_bytes = static_cast<std::int64_t>(c10::elementSize(options.compute_dtype));
 
   MemoryPlan plan;
-  plan.program = kProgram;
+  plan.program = kProgram + kThreadBytes * std::max(0, planned_threads(shape, options) - 2);
   const MuonBytes muon = options.uses_muon ? muon_bytes(model, options) : MuonBytes();
   const std::int64_t muon_here = has_adapter ? muon.matrices : muon.matrices / shape.layers * share.layers / degrees.tensor;
   plan.optimizer = optimizer_bytes(options, parameters) - muon_here / options.shards;
