@@ -101,7 +101,7 @@ TEST(AttentionTasks, GiveTheSameBitsHoweverTheyAreSplit) {
   std::vector<std::int32_t> parents(kTokens);
   std::iota(parents.begin(), parents.end(), -1);
   parents[90] = parents[300] = parents[410] = 20;
-  const std::vector<Op> ops = {[](const auto& in) { return causal_attention(in[0], in[1], in[2]); },
+  const std::vector<Op> ops = {[](const auto& in) { return causal_attention(in[0], in[1], in[2], {}); },
                                [](const auto& in) { return causal_attention(in[0], in[1], in[2], {}, 70); },
                                [&](const auto& in) { return tree_attention(in[0], in[1], in[2], parents, 0); }};
   for (const Op& op : ops) {
@@ -116,7 +116,7 @@ TEST(AttentionTasks, GiveTheSameBitsHoweverTheyAreSplit) {
 }
 
 TEST(AttentionTasks, GrowWithTheTokens) {
-  const Op op = [](const auto& in) { return causal_attention(in[0], in[1], in[2]); };
+  const Op op = [](const auto& in) { return causal_attention(in[0], in[1], in[2], {}); };
   EXPECT_EQ(run_attention_tasks(op, 512, 8).fewest_tasks, 2 * run_attention_tasks(op, 256, 8).fewest_tasks);
 }
 
