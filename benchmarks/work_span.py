@@ -27,7 +27,7 @@ from measure import RHEA, ROOT, measure
 
 WORKLOADS = ["lora", "eval", "first_run", "peft"]
 REQUESTS = 32
-QUEUE_FUNCTIONS = re.compile(r"^(run_(stages|tasks|ranges)|parallel_for|invoke_parallel|operator|_Function_handler|with_element_type)$")
+QUEUE_FUNCTIONS = re.compile(r"run_(stages|tasks|ranges)|parallel_for|invoke_parallel|operator|_Function_|with_element_type")
 
 
 @dataclass
