@@ -2,9 +2,10 @@
 
 #include "rhea/core/work_meter.h"
 #include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/cpu/instruction_sets.h"
+#include "rhea/ops/cpu/int16_gemm.h"
 #include "rhea/ops/cpu/lora/skinny_gemm.h"
-#include "rhea/ops/cpu/pack_panel.h"
-#include "rhea/ops/cpu/panel_gemm.h"
+#include "rhea/ops/cpu/matmul/float_tiles.h"
 #include "rhea/ops/device/capabilities.h"
 
 #include <ATen/ops/addmm.h>
@@ -12,123 +13,104 @@
 #include <ATen/ops/mm.h>
 
 #include <algorithm>
-#include <limits>
-
-// Exported by libtorch_cpu where it is built with MKL; null elsewhere. Sizes are 32-bit (MKL's LP64 interface).
-extern "C" __attribute__((weak)) void cblas_gemm_bf16bf16f32(int layout, int transpose_a, int transpose_b, int m, int n, int k,
-                                                             float alpha, const void* a, int lda, const void* b, int ldb,
-                                                             float beta, float* c, int ldc);
+#include <vector>
 
 namespace rhea::ops {
 namespace {
 
-constexpr int kRowMajor = 101, kNoTranspose = 111, kTranspose = 112;
+enum class GemmBackend { kAten, kInt16Tiles, kSkinny, kFloatTiles };
 
-struct Factor {
-  at::Tensor keep_alive;
-  int transpose;
-  int stride;
-};
-
-bool fits_int(std::int64_t n) {
-  return n <= std::numeric_limits<int>::max();
-}
-
-// A matrix as BLAS takes it: rows or columns contiguous.
-Factor as_factor(const at::Tensor& x) {
-  const std::int64_t rows = x.size(0), columns = x.size(1);
-  if (x.stride(1) == 1 && x.stride(0) >= columns && fits_int(x.stride(0))) {
-    return {x, kNoTranspose, static_cast<int>(x.stride(0))};
+// `is_alone`: nothing else is added to the same result.
+GemmBackend choose_backend(const Matmul& matmul, at::ScalarType dtype, bool is_alone) {
+  const at::Tensor& a = matmul.a;
+  const at::Tensor& b = matmul.b.tensor;
+  const bool can_read_b = matmul.b.has_kernels() || cpu::has_kernels_for(b);
+  const bool can_write = dtype == at::kFloat || dtype == at::kBFloat16;
+  if (!cpu::has_kernels_for(a) || !can_read_b || !can_write || a.numel() == 0 || b.numel() == 0) {
+    return GemmBackend::kAten;
   }
-  if (x.stride(0) == 1 && x.stride(1) >= rows && fits_int(x.stride(1))) {
-    return {x, kTranspose, static_cast<int>(x.stride(1))};
+  if (matmul.b.int16_matmuls && a.scalar_type() == at::kFloat && dtype == at::kFloat && cpu::has_int16_gemm()) {
+    return GemmBackend::kInt16Tiles;
   }
-  return {x.contiguous(), kNoTranspose, static_cast<int>(columns)};
-}
-
-bool goes_to_mkl(const at::Tensor& a, const at::Tensor& b) {
-  return a.is_cpu() && a.scalar_type() == at::kBFloat16 && cblas_gemm_bf16bf16f32 != nullptr && fits_int(a.size(0)) &&
-         fits_int(a.size(1)) && fits_int(b.size(1)) && a.numel() > 0 && b.numel() > 0;
-}
-
-void mkl_bfloat16(const at::Tensor& a, const at::Tensor& b, float beta, const at::Tensor& c) {
-  const Factor fa = as_factor(a), fb = as_factor(b);
-  cblas_gemm_bf16bf16f32(kRowMajor, fa.transpose, fb.transpose, static_cast<int>(a.size(0)), static_cast<int>(b.size(1)),
-                         static_cast<int>(a.size(1)), 1.0F, fa.keep_alive.const_data_ptr(), fa.stride,
-                         fb.keep_alive.const_data_ptr(), fb.stride, beta, c.data_ptr<float>(), static_cast<int>(c.stride(0)));
-}
-
-// A block of rows at a time, so that the fp32 sums stay in the cache until they are rounded.
-void mkl_rounded(const at::Tensor& a, const at::Tensor& b, const at::Tensor& result, const LowRankTerm* term) {
-  constexpr std::int64_t kBlockSums = std::int64_t{1} << 20;
-  const bool is_float = result.scalar_type() == at::kFloat;
-  const std::int64_t rows = a.size(0), columns = b.size(1);
-  const std::int64_t step = std::min(rows, std::max<std::int64_t>(256, kBlockSums / columns));
-  const at::Tensor sums = is_float ? result : at::empty({step, columns}, a.options().dtype(at::kFloat));
-  for (std::int64_t row = 0; row < rows; row += step) {
-    const std::int64_t count = std::min(step, rows - row);
-    const at::Tensor target = sums.narrow(0, is_float ? row : 0, count);
-    mkl_bfloat16(a.narrow(0, row, count), b, 0.0F, target);
-    if (term != nullptr) {
-      mkl_bfloat16(term->left.narrow(0, row, count), term->right, 1.0F, target);
-    }
-    if (!is_float) {
-      result.narrow(0, row, count).copy_(target);
-    }
+  if (is_alone && !matmul.term.left.defined() && cpu::is_skinny(a, b, matmul.transposed)) {
+    return GemmBackend::kSkinny;
   }
+  return float_tiles_for(a.scalar_type()) != nullptr ? GemmBackend::kFloatTiles : GemmBackend::kAten;
 }
 
-bool has_unit_stride(const at::Tensor& x) {
-  return (x.stride(1) == 1 && x.stride(0) >= x.size(1)) || (x.stride(0) == 1 && x.stride(1) >= x.size(0));
-}
-
-// Packing in fp32 is a copy, which fewer rows of the first factor do not pay for; bf16 is made of fp32 in any case.
-constexpr std::int64_t kRowsThatPay = 128;
-
-bool can_be_packed(at::ScalarType dtype, const at::Tensor& b, std::int64_t rows) {
-  const bool has_type = dtype == at::kBFloat16 ? b.scalar_type() == at::kBFloat16 || b.scalar_type() == at::kFloat
-                                               : dtype == at::kFloat && b.scalar_type() == at::kFloat && rows >= kRowsThatPay;
-  return has_type && b.is_cpu() && b.numel() > 0 && has_unit_stride(b) && cpu::has_packed_gemm(dtype);
-}
-
-// A few transposed rows, as in LoRA's gradients, are cheap to copy, and the fastest kernel needs contiguous rows.
-at::Tensor with_unit_stride(const at::Tensor& a) {
-  constexpr std::int64_t kFewRows = 64;
-  return has_unit_stride(a) && a.size(0) > kFewRows ? a : cpu::contiguous_rows(a);
-}
-
-// MKL writes wide results slowly, whose rows lie far apart: 256 x 50257 from 768 at 122 GFLOP/s whole and at 177 so.
-void write_by_columns(const at::Tensor& result, const at::Tensor& a, const at::Tensor& b) {
-  constexpr std::int64_t kWideColumns = 1024;
-  const std::int64_t columns = b.size(1);
-  const std::int64_t step = a.scalar_type() == at::kFloat && columns >= 8 * kWideColumns ? kWideColumns : columns;
-  for (std::int64_t column = 0; column < columns; column += step) {
-    const std::int64_t count = std::min(step, columns - column);
-    at::Tensor part = result.narrow(1, column, count);
-    at::mm_out(part, a, b.narrow(1, column, count));
+cpu::MatrixView contiguous_view(cpu::MatmulRegion& region, const at::Tensor& x) {
+  if (!x.is_contiguous()) {
+    region.run();  // x may be one of its results
   }
+  return region.view(x.contiguous());
+}
+
+cpu::GemmOperands operands_of(cpu::MatmulRegion& region, const Matmul& matmul, GemmBackend backend) {
+  cpu::GemmOperands operands{region.view(matmul.a), region.view(matmul.b)};
+  if (backend == GemmBackend::kInt16Tiles && operands.a.is_transposed) {
+    operands.a = contiguous_view(region, matmul.a);
+  }
+  if (matmul.transposed) {
+    operands.b = operands.b.transposed();
+  }
+  TORCH_CHECK(operands.a.columns == operands.b.rows, "matmul: the inner dimensions are ", operands.a.columns, " and ",
+              operands.b.rows);
+  if (matmul.term.left.defined()) {
+    operands.left = contiguous_view(region, matmul.term.left);
+    operands.right = region.view(matmul.term.right);
+    TORCH_CHECK(operands.left.type == operands.a.type && operands.left.rows == operands.a.rows &&
+                    operands.left.columns == operands.right.rows && operands.right.columns == operands.b.columns,
+                "matmul: a low-rank term of ", matmul.term.left.sizes(), " and ", matmul.term.right.sizes(), " does not fit");
+  }
+  return operands;
+}
+
+void add_gemm_tasks(cpu::MatmulRegion& region, GemmBackend backend, std::span<const Matmul> matmuls, const at::Tensor& result,
+                    bool accumulate) {
+  std::vector<cpu::GemmOperands> products;
+  for (const Matmul& matmul : matmuls) {
+    TORCH_INTERNAL_ASSERT(result.size(0) == matmul.a.size(0) && result.size(1) == matmul.columns());
+    products.push_back(operands_of(region, matmul, backend));
+  }
+  if (backend == GemmBackend::kSkinny) {
+    cpu::add_skinny_gemm(region, products[0].a, products[0].b, region.view(result));
+    return;
+  }
+  const cpu::TileKernel& kernel =
+      backend == GemmBackend::kInt16Tiles ? cpu::int16_tiles() : *float_tiles_for(matmuls[0].a.scalar_type());
+  cpu::add_tiled_gemm(region, kernel, products, region.view(result), accumulate);
+}
+
+// Returns false, and does nothing, if the matmul is one for ATen.
+bool run_on_queue(const Matmul& matmul, const at::Tensor& result, bool accumulate) {
+  const GemmBackend backend = choose_backend(matmul, result.scalar_type(), /*is_alone=*/!accumulate);
+  if (backend == GemmBackend::kAten) {
+    return false;
+  }
+  cpu::MatmulRegion region;
+  add_gemm_tasks(region, backend, {&matmul, 1}, result, accumulate);
+  region.run();
+  return true;
 }
 
 // result [m, n] = a b + term on the CPU, rounded once. result has contiguous rows.
 void write_product(const at::Tensor& result, const at::Tensor& a, const at::Tensor& b, const LowRankTerm* term) {
-  const at::ScalarType dtype = result.scalar_type(), from = a.scalar_type();
-  if (term == nullptr && cpu::has_kernels_for(result) && cpu::is_skinny(a, b)) {
-    cpu::skinny_gemm(a, b, result);
-  } else if (can_be_packed(from, b, a.size(0)) && cpu::has_kernels_for(result)) {
-    cpu::packed_gemm(with_unit_stride(a), b, /*accumulate=*/false, result, term);
-  } else if (b.scalar_type() != from) {
+  if (run_on_queue({.a = a, .b = b, .term = term != nullptr ? *term : LowRankTerm()}, result, /*accumulate=*/false)) {
+    return;
+  }
+  const at::ScalarType from = a.scalar_type();
+  if (b.scalar_type() != from) {
     write_product(result, a, b.to(from), term);
-  } else if (goes_to_mkl(a, b)) {
-    mkl_rounded(a, b, result, term);
   } else if (at::isReducedFloatingType(from)) {
     const LowRankTerm wide = term == nullptr ? LowRankTerm() : LowRankTerm{term->left.to(at::kFloat), term->right.to(at::kFloat)};
     write_product(result, a.to(at::kFloat), b.to(at::kFloat), term == nullptr ? nullptr : &wide);
-  } else if (dtype != from) {
+  } else if (result.scalar_type() != from) {
     const at::Tensor sums = at::empty(result.sizes(), a.options());
     write_product(sums, a, b, term);
     result.copy_(sums);
   } else {
-    write_by_columns(result, a, b);
+    at::Tensor out = result;
+    at::mm_out(out, a, b);
     if (term != nullptr) {
       result.addmm_(term->left, term->right);
     }
@@ -175,12 +157,13 @@ void add_to_bfloat16(const at::Tensor& sums, const at::Tensor& a, const at::Tens
 void add_product(const at::Tensor& sums, const at::Tensor& a, const at::Tensor& b) {
   if (sums.scalar_type() == at::kBFloat16 && (sums.is_cpu() || a.scalar_type() != at::kBFloat16)) {
     add_to_bfloat16(sums, a, b);
-  } else if (sums.scalar_type() == at::kFloat && can_be_packed(a.scalar_type(), b, a.size(0))) {
-    cpu::packed_gemm(with_unit_stride(a), b, /*accumulate=*/true, sums);
-  } else if (b.scalar_type() != a.scalar_type()) {
+    return;
+  }
+  if (run_on_queue({a, b}, sums, /*accumulate=*/true)) {
+    return;
+  }
+  if (b.scalar_type() != a.scalar_type()) {
     add_product(sums, a, b.to(a.scalar_type()));
-  } else if (goes_to_mkl(a, b)) {
-    mkl_bfloat16(a, b, 1.0F, sums);
   } else if (a.scalar_type() == sums.scalar_type()) {
     sums.addmm_(a, b);
   } else if (a.is_cuda() && sums.scalar_type() == at::kFloat && has_fp32_output_addmm(a.device(), a.scalar_type())) {
@@ -201,6 +184,42 @@ WorkScope product_scope(const at::Tensor& a, std::int64_t columns, const LowRank
 
 }  // namespace
 
+const cpu::TileKernel* float_tiles_for([[maybe_unused]] at::ScalarType dtype) {
+#if defined(__x86_64__)
+  if (dtype == at::kBFloat16 && cpu::has_amx() && cpu::onednn_multiplies_bfloat16()) {
+    return &cpu::onednn_tiles(at::kBFloat16);
+  }
+  if (cpu::multiplies_bfloat16()) {
+    return &cpu::avx512_tiles(dtype);
+  }
+  if (cpu::has_avx512()) {
+    return &cpu::onednn_tiles(at::kFloat);
+  }
+  if (__builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma")) {
+    return &cpu::avx2_tiles();
+  }
+#endif
+  return nullptr;
+}
+
+double Matmul::flops() const {
+  const std::int64_t per_column = a.numel() + (term.left.defined() ? term.left.numel() : 0);
+  return 2.0 * static_cast<double>(per_column) * static_cast<double>(columns());
+}
+
+bool can_enqueue(std::span<const Matmul> matmuls, at::ScalarType dtype) {
+  const GemmBackend backend = choose_backend(matmuls[0], dtype, /*is_alone=*/matmuls.size() == 1);
+  return backend != GemmBackend::kAten && std::ranges::all_of(matmuls.subspan(1), [&](const Matmul& other) {
+           return other.a.scalar_type() == matmuls[0].a.scalar_type() &&
+                  choose_backend(other, dtype, /*is_alone=*/false) == backend;
+         });
+}
+
+void enqueue(cpu::MatmulRegion& region, std::span<const Matmul> matmuls, const at::Tensor& result) {
+  const GemmBackend backend = choose_backend(matmuls[0], result.scalar_type(), /*is_alone=*/matmuls.size() == 1);
+  add_gemm_tasks(region, backend, matmuls, result, /*accumulate=*/false);
+}
+
 at::ScalarType sum_dtype(at::ScalarType dtype) {
   return dtype == at::kDouble ? at::kDouble : at::kFloat;
 }
@@ -217,26 +236,11 @@ PreparedFactor::PreparedFactor(const at::Tensor& b, at::ScalarType dtype, std::i
     return;
   }
   const WorkScope scope(Work::kMatmul);
-  // In fp32 each product packs for itself: two copies of a large head's weight cost more memory than they save time.
-  // So does panel_gemm(), whose sums must not depend on the number of products.
-  if (dtype == at::kBFloat16 && can_be_packed(dtype, b, 1) && !cpu::has_panel_gemm(dtype)) {
-    packed_ = cpu::pack_factor(b, dtype);
-  } else {
-    b_ = b.to(dtype);
-  }
+  b_ = b.to(dtype);
 }
 
 at::Tensor multiply(const at::Tensor& a, const PreparedFactor& b, at::ScalarType dtype) {
-  if (!b.packed()) {
-    return multiply(a, b.tensor(), dtype, nullptr);
-  }
-  const std::int64_t columns = b.packed()->n;
-  const WorkScope scope = product_scope(a, columns);
-  // Anything but bf16 by way of fp32, which holds the sums as they are.
-  const at::ScalarType written = dtype == at::kBFloat16 ? at::kBFloat16 : at::kFloat;
-  const at::Tensor result = at::empty({a.size(0), columns}, a.options().dtype(written));
-  cpu::packed_gemm(with_unit_stride(a), *b.packed(), /*accumulate=*/false, result);
-  return result.to(dtype);
+  return multiply(a, b.tensor(), dtype, nullptr);
 }
 
 at::Tensor multiply(const at::Tensor& a, const at::Tensor& b, at::ScalarType dtype, const LowRankTerm* term) {

@@ -1,32 +1,55 @@
 // Matrix products: factors in any floating dtype, sums always in fp32 (fp64 for fp64).
 //
-// bf16 on a CPU goes to our own blocks (cpu/packed_gemm.h) where the processor multiplies bf16, else to MKL's bf16 product
-// with fp32 result, which libtorch contains on x86: as fast as fp32, and with the same sums. at::mm in bf16 is seven to fifty
-// times slower where the processor has no bf16 arithmetic. What neither does (fp16, other processors) is widened to fp32. fp32
-// goes to our blocks where there is AVX-512 and the first factor has enough rows, else to at::mm.
+// On x86 CPUs from AVX2 on, fp32 and bf16 run on the task queue (cpu/matmul/), and no result depends on the number of threads.
+// The rest goes to ATen, after widening to fp32 on a CPU: at::mm in 16 bits is many times slower there, and rounds its sums.
 #pragma once
 
-#include "rhea/ops/cpu/packed_gemm.h"
+#include "rhea/ops/weight.h"
 
 #include <ATen/core/Tensor.h>
 
-#include <optional>
+#include <span>
 
 namespace rhea::ops {
+namespace cpu {
+class MatmulRegion;  // cpu/matmul/region.h
+class TileKernel;    // cpu/matmul/tiled_gemm.h
+}  // namespace cpu
 
-using cpu::LowRankTerm;
+// left [m, r] right [r, n], added to a matmul before it is rounded: what LoRA adds. Both have the dtype of the first operand.
+struct LowRankTerm {
+  at::Tensor left = {}, right = {};
+};
 
-// A second factor [k, n], rounded to `dtype` and packed for num_products products; a single product does that itself.
+// a b + term, or a b^T + term.
+struct Matmul {
+  at::Tensor a;
+  Weight b;
+  bool transposed = false;
+  LowRankTerm term = {};  // may be undefined
+
+  std::int64_t columns() const { return transposed ? b.rows() : b.columns(); }
+  double flops() const;
+};
+
+// Returns this CPU's kernel for fp32 or bf16 activations, or null if it has none.
+const cpu::TileKernel* float_tiles_for(at::ScalarType dtype);
+
+// Tells whether enqueue() takes these matmuls, for a result of `dtype`.
+bool can_enqueue(std::span<const Matmul> matmuls, at::ScalarType dtype);
+
+// Adds the tasks that write the sum of the matmuls to `result`, which has contiguous rows.
+void enqueue(cpu::MatmulRegion& region, std::span<const Matmul> matmuls, const at::Tensor& result);
+
+// A second factor [k, n], rounded to `dtype` once for num_products products; a single product does that itself.
 class PreparedFactor {
  public:
   PreparedFactor(const at::Tensor& b) : b_(b) {}  // NOLINT(google-explicit-constructor): for one product
   PreparedFactor(const at::Tensor& b, at::ScalarType dtype, std::int64_t num_products);
 
-  const std::optional<cpu::PackedFactor>& packed() const { return packed_; }  // otherwise it is tensor():
   const at::Tensor& tensor() const { return b_; }
 
  private:
-  std::optional<cpu::PackedFactor> packed_;
   at::Tensor b_;
 };
 

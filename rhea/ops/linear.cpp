@@ -2,20 +2,22 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/work_meter.h"
-#include "rhea/ops/cpu/pack_panel.h"
 #include "rhea/ops/cpu/thin_gemm.h"
 #include "rhea/ops/device/fusions/dropout_mask.h"
 #include "rhea/ops/dora/magnitude.h"
 #include "rhea/ops/fp32_linear.h"
+#include "rhea/ops/fused_linear.h"
 #include "rhea/ops/gradient.h"
 #include "rhea/ops/quantization/straight_through.h"
 #include "rhea/ops/weight_gemm.h"
 
 #include <ATen/TensorOperators.h>
-#include <ATen/ops/empty.h>
-#include <ATen/ops/mul.h>
-#include <ATen/ops/scalar_tensor.h>
 #include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <iterator>
+#include <utility>
 
 namespace rhea::ops {
 namespace {
@@ -30,155 +32,264 @@ void check_shapes(const at::Tensor& x, const Weight& weight, const at::Tensor& b
 }
 
 at::Tensor detached(const at::Tensor& x) {
-  return x.defined() ? x.detach() : x;
+  return x.defined() && x.requires_grad() ? x.detach() : x;
+}
+
+// Returns y [rows, out] in the dtype and with the leading dimensions of x, plus the bias.
+at::Tensor finish_output(const at::Tensor& y, const at::Tensor& bias, const at::Tensor& x) {
+  if (bias.defined()) {
+    y.add_(detached(bias));
+  }
+  at::DimVector shape(x.sizes());
+  shape.back() = y.size(1);
+  return (y.scalar_type() == x.scalar_type() ? y : y.to(x.scalar_type())).view(shape);
 }
 
 // The inference path: see cpu/thin_gemm.h.
-at::Tensor thin_product(const at::Tensor& rows, const Weight& weight, const at::Tensor& bias, const LowRank* addition) {
+std::vector<at::Tensor> thin_linears(const at::Tensor& x, const at::Tensor& rows, std::span<const Projection> projections) {
   const WorkScope scope(Work::kMatmul, [&] {
-    const std::int64_t adapter = addition != nullptr ? addition->down.numel() + addition->up.numel() : 0;
-    return WorkAmount{.flops = 2.0 * static_cast<double>(rows.size(0)) *
-                               static_cast<double>(weight.rows() * weight.columns() + adapter)};
+    std::int64_t weights = 0;
+    for (const auto& [weight, bias, addition] : projections) {
+      weights += (weight.rows() * weight.columns()) + (addition != nullptr ? addition->down.numel() + addition->up.numel() : 0);
+    }
+    return WorkAmount{.flops = 2.0 * static_cast<double>(rows.size(0)) * static_cast<double>(weights)};
   });
-  at::Tensor y = cpu::thin_gemm(rows, weight);
-  if (addition != nullptr) {
-    cpu::add_thin_low_rank(y, cpu::thin_gemm(rows, addition->down), addition->up, addition->scale);
+  std::vector<at::Tensor> outputs = cpu::thin_gemms(rows, projections);
+  for (std::size_t i = 0; i < outputs.size(); ++i) {
+    outputs[i] = finish_output(outputs[i], projections[i].bias, x);
   }
-  return bias.defined() ? y.add_(bias) : y;
+  return outputs;
 }
 
-// Returns scale up^T in `dtype`. cuBLAS takes a transposed view, so a GPU needs one kernel.
-at::Tensor scaled_transpose(const at::Tensor& up, double scale, at::ScalarType dtype) {
-  if (!up.is_cuda()) {
-    return (cpu::contiguous_rows(up.t()) * scale).to(dtype);
+// A projection's inputs of the autograd node: weight, bias, down and up.
+constexpr std::size_t kParametersPerProjection = 4;
+using ProjectionTensors = std::array<at::Tensor, kParametersPerProjection>;
+
+ProjectionTensors parameters_of(const Projection& projection) {
+  if (projection.addition == nullptr) {
+    return {projection.weight.tensor, projection.bias, {}, {}};
   }
-  at::Tensor scaled = at::empty(up.sizes(), up.options().dtype(dtype));
-  return at::mul_out(scaled, up, at::scalar_tensor(scale, up.scalar_type())).t();
+  return {projection.weight.tensor, projection.bias, projection.addition->down, projection.addition->up};
 }
 
-// Returns scale grad^T u.
-at::Tensor gradient_of_up(const at::Tensor& grad, const at::Tensor& u, double scale) {
-  const at::ScalarType wide = sum_dtype(u.scalar_type());
-  if (grad.is_cuda()) {
-    return multiply(grad.t(), u, wide).mul_(scale);
-  }
-  return cpu::contiguous_rows(multiply(u.t(), grad, wide).mul_(scale).t());
-}
-
-// What forward and backward read, without history.
-struct Layer {
-  Weight weight;
-  at::Tensor bias;  // or undefined
-  // Of the addition in the dtype of x, or undefined: [rank, in], and [rank, out] times the scale. MKL is slow where the short
-  // side of a factor lies together in memory.
-  at::Tensor down, up;
-  at::ScalarType dtype;
-  bool is_merged = false;  // `weight` includes the addition already
-  Dropout dropout = {};    // of the addition's input; its factor is part of `up`
-
-  // Applies the mask of dropout to rows [n, in].
-  at::Tensor masked(const at::Tensor& rows) const {
-    if (dropout.probability == 0) {
-      return rows;
+// The matmuls of one projection, and what its backward pass keeps. With an adapter, u = x down^T and v = grad up.
+class ProjectionPass {
+ public:
+  // With `merged`, the matmuls use that in place of the weight and the adapter.
+  ProjectionPass(const at::Tensor& x, const Projection& projection, const Weight* merged)
+      : weight_(merged != nullptr ? *merged : projection.weight),
+        dtype_(x.scalar_type()),
+        weight_gradient_dtype_(gradient_dtype(projection.weight.tensor, dtype_)),
+        bias_dtype_(projection.bias.defined() ? projection.bias.scalar_type() : dtype_),
+        // A CPU adds the bias in fp32, so that the sum is rounded once.
+        output_dtype_(projection.bias.defined() && !x.is_cuda() ? sum_dtype(dtype_) : dtype_),
+        is_merged_(merged != nullptr),
+        wants_weight_(needs_gradient(projection.weight.tensor)),
+        wants_bias_(needs_gradient(projection.bias)) {
+    weight_.tensor = weight_.tensor.detach();
+    if (!is_merged_ && x.is_cuda() && wants_weight_) {
+      weight_.tensor = weight_.tensor.to(dtype_);  // kept for backward, as autocast does
     }
-    return zero_dropped(rows.unflatten(0, {std::ssize(dropout.row_keys), -1}), dropout).flatten(0, 1);
+    if (const LowRank* adapter = projection.addition) {
+      if (!is_merged_ && adapter->dropout.probability > 0) {
+        check_row_keys(x, adapter->dropout);
+        dropout_ = adapter->dropout;
+      }
+      scale_ = adapter->scale / (1 - dropout_.probability);
+      down_ = adapter->down.detach();
+      up_ = adapter->up.detach();
+      wants_down_ = needs_gradient(adapter->down);
+      wants_up_ = needs_gradient(adapter->up);
+    }
   }
 
-  // Of rows x [n, in] and u = x down^T.
-  at::Tensor forward(const at::Tensor& x, const at::Tensor& u) const {
-    const LowRankTerm term{u, up};
-    const LowRankTerm* added = up.defined() && !is_merged ? &term : nullptr;
-    if (!bias.defined()) {
-      return multiply_by_transposed(x, weight, dtype, added);
+  [[nodiscard]] bool needs_input() const { return wants_weight_ || wants_down_; }
+
+  // Returns the output for rows x [n, in], without the bias.
+  at::Tensor forward(MatmulGroup& group, const at::Tensor& x) {
+    Matmul matmul{.a = x, .b = weight_, .transposed = true};
+    if (down_.defined()) {
+      if (down_.scalar_type() != dtype_) {
+        down_ = x.is_cpu() ? group.scaled(down_, 1, dtype_) : down_.to(dtype_);
+      }
+      up_ = group.scaled(up_, scale_, dtype_);
+      u_ = group.multiply({.a = masked(x), .b = down_, .transposed = true}, dtype_);
+      if (!is_merged_) {
+        matmul.term = {u_, up_.t()};
+      }
     }
-    // On a CPU in fp32, so that the sum is rounded once.
-    return multiply_by_transposed(x, weight, x.is_cuda() ? dtype : sum_dtype(dtype), added).add_(bias).to(dtype);
+    return group.multiply(matmul, output_dtype_);
   }
 
-  // The gradient of x from that of y and v = grad up.
-  at::Tensor backward(const at::Tensor& grad, const at::Tensor& v) const {
-    if (dropout.probability > 0) {
-      return multiply_by(grad, weight, dtype).add_(masked(multiply(v, down, dtype)));
-    }
-    const LowRankTerm term{v, down};
-    return multiply_by(grad, weight, dtype, down.defined() && !is_merged ? &term : nullptr);
-  }
-};
+  struct Gradient {
+    at::Tensor of_output = {};  // [n, out]
+    at::Tensor v = {};
+  };
 
-// x: a gradient of x is wanted; and so on.
-struct Wanted {
-  bool x, weight, bias, down, up;
-};
-
-// With `merged`, the matmuls use that in place of the weight and the addition.
-at::Tensor plain_linear(const Recomputable& x, const Weight& weight, const at::Tensor& bias, const LowRank* addition,
-                        const Weight* merged) {
-  check_shapes(x.tensor, weight, bias);
-  const at::ScalarType dtype = x.tensor.scalar_type(), wide = sum_dtype(dtype);
-  const std::int64_t in = weight.columns(), out = weight.rows();
-  const LowRank added = addition != nullptr ? *addition : LowRank();
-  const at::Tensor &down = added.down, &up = added.up;
-  const at::Tensor rows = x.tensor.detach().reshape({-1, in});
-  std::vector<std::int64_t> x_shape = x.tensor.sizes().vec(), y_shape = x_shape;
-  y_shape.back() = out;
-  if (!needs_gradient({x.tensor, weight.tensor, bias, down, up}) && cpu::is_thin(rows, weight)) {
-    return thin_product(rows, weight, bias, addition).to(dtype).view(y_shape);
+  Gradient begin_backward(MatmulGroup& group, const at::Tensor& grad_output) const {
+    const at::Tensor grad = grad_output.reshape({-1, weight_.rows()});
+    return {grad, up_.defined() ? group.multiply({grad, up_}, dtype_) : at::Tensor()};
   }
 
-  Layer layer{.weight = weight.detached(), .bias = detached(bias), .down = {}, .up = {}, .dtype = dtype};
-  if (merged != nullptr) {
-    layer.weight = *merged;
-    layer.is_merged = true;
-  } else if (rows.is_cuda() && needs_gradient({weight.tensor})) {
-    layer.weight.tensor = layer.weight.tensor.to(dtype);  // kept for backward, as autocast does
+  // Returns this projection's part of the gradient of x, except for an adapter with dropout.
+  [[nodiscard]] Matmul input_gradient(const Gradient& grad) const {
+    Matmul matmul{grad.of_output, weight_};
+    if (down_.defined() && !is_merged_ && dropout_.probability == 0) {
+      matmul.term = {grad.v, down_};
+    }
+    return matmul;
   }
-  if (merged == nullptr && added.dropout.probability > 0) {
-    check_row_keys(x.tensor, added.dropout);
-    layer.dropout = added.dropout;
-  }
-  const double scale = added.scale / (1 - layer.dropout.probability);
-  at::Tensor u;
-  if (addition != nullptr) {
-    layer.down = down.detach().to(dtype);
-    layer.up = scaled_transpose(up.detach(), scale, dtype);
-    u = multiply(layer.masked(rows), layer.down.t(), dtype);
-  }
-  const at::Tensor y = layer.forward(rows, u).view(y_shape);
 
-  const Wanted wanted{needs_gradient({x.tensor}), needs_gradient({weight.tensor}), needs_gradient({bias}), needs_gradient({down}),
-                      needs_gradient({up})};
-  std::function<at::Tensor()> saved_x;
-  if (wanted.weight || wanted.down) {
-    saved_x = x.recompute ? x.recompute : [rows] { return rows; };
+  void add_dropout_gradient(MatmulGroup& group, const Gradient& grad, const at::Tensor& grad_x) const {
+    if (dropout_.probability > 0) {
+      group.run();
+      grad_x.add_(masked(multiply(grad.v, down_, dtype_)));
+    }
   }
-  const auto bias_dtype = bias.defined() ? bias.scalar_type() : dtype;
-  const at::ScalarType of_weight = gradient_dtype(weight.tensor, dtype);
-  auto backward = [=](at::TensorList grad_outputs) {
-    std::vector<at::Tensor> grads(5);
-    const at::Tensor grad = grad_outputs[0].reshape({-1, out});
-    const at::Tensor v = layer.up.defined() ? multiply(grad, layer.up.t(), dtype) : at::Tensor();
-    if (wanted.x) {
-      grads[0] = layer.backward(grad, v).view(x_shape);
+
+  ProjectionTensors parameter_gradients(MatmulGroup& group, const Gradient& grad, const at::Tensor& x) const {
+    const at::ScalarType wide = sum_dtype(dtype_);
+    ProjectionTensors grads;
+    if (wants_weight_) {
+      grads[0] = group.multiply({grad.of_output.t(), x}, weight_gradient_dtype_);
     }
-    const at::Tensor x_rows = saved_x ? saved_x().reshape({-1, in}) : at::Tensor();
-    if (wanted.weight) {
-      grads[1] = multiply(grad.t(), x_rows, of_weight);
+    if (wants_bias_) {
+      grads[1] = grad.of_output.sum(0, false, wide).to(bias_dtype_);
     }
-    if (wanted.bias) {
-      grads[2] = grad.sum(0, false, wide).to(bias_dtype);
+    if (wants_down_) {
+      grads[2] = group.multiply({grad.v.t(), masked(x)}, wide);
     }
-    if (wanted.down) {
-      grads[3] = multiply(v.t(), layer.masked(x_rows), wide);
-    }
-    if (wanted.up) {
-      grads[4] = gradient_of_up(grad, u, scale);
+    if (wants_up_ && u_.is_cuda()) {
+      grads[3] = multiply(grad.of_output.t(), u_, wide).mul_(scale_);
+    } else if (wants_up_) {  // transposes the small matrices instead of the large one
+      grads[3] = group.scaled(group.multiply({u_.t(), grad.of_output}, wide).t(), scale_, wide);
     }
     return grads;
-  };
-  return with_gradient("linear", {x.tensor, weight.tensor, bias, down, up}, {y}, std::move(backward))[0];
+  }
+
+ private:
+  // Applies the mask of dropout to rows [n, in].
+  [[nodiscard]] at::Tensor masked(const at::Tensor& rows) const {
+    if (dropout_.probability == 0) {
+      return rows;
+    }
+    return zero_dropped(rows.unflatten(0, {std::ssize(dropout_.row_keys), -1}), dropout_).flatten(0, 1);
+  }
+
+  Weight weight_;
+  at::ScalarType dtype_, weight_gradient_dtype_, bias_dtype_, output_dtype_;
+  bool is_merged_, wants_weight_, wants_bias_;
+  bool wants_down_ = false, wants_up_ = false;
+  at::Tensor down_, up_, u_;  // after forward() in dtype_, and up_ times the scale
+  Dropout dropout_ = {};
+  double scale_ = 1;  // includes dropout's factor
+};
+
+// Returns the gradient of x, then those of each projection's parameters.
+struct ProjectionsBackward {
+  std::vector<ProjectionPass> passes = {};
+  at::DimVector x_shape;
+  at::ScalarType dtype;
+  bool wants_x;
+  std::function<at::Tensor()> saved_x = {};
+
+  std::vector<at::Tensor> operator()(at::TensorList grad_outputs) const {
+    MatmulGroup group;
+    std::vector<std::pair<std::size_t, ProjectionPass::Gradient>> used;
+    std::vector<Matmul> to_x;
+    for (std::size_t i = passes.size(); i-- > 0;) {  // the order in which autograd sums those of separate layers
+      if (grad_outputs[i].defined()) {
+        used.emplace_back(i, passes[i].begin_backward(group, grad_outputs[i]));
+        to_x.push_back(passes[i].input_gradient(used.back().second));
+      }
+    }
+    std::vector<at::Tensor> grads(1 + (passes.size() * kParametersPerProjection));
+    if (wants_x) {
+      const at::Tensor grad_x = group.sum(to_x, dtype);
+      for (const auto& [i, grad] : used) {
+        passes[i].add_dropout_gradient(group, grad, grad_x);
+      }
+      grads[0] = grad_x.view(x_shape);
+    }
+    const at::Tensor x = saved_x ? saved_x().reshape({-1, x_shape.back()}) : at::Tensor();
+    for (const auto& [i, grad] : used) {
+      std::ranges::move(passes[i].parameter_gradients(group, grad, x), &grads[1 + (i * kParametersPerProjection)]);
+    }
+    group.run();
+    return grads;
+  }
+};
+
+std::vector<at::Tensor> tiled_linears(const Recomputable& x, const at::Tensor& rows, std::span<const Projection> projections,
+                                      const Weight* merged) {
+  ProjectionsBackward backward{
+      .x_shape = at::DimVector(x.tensor.sizes()), .dtype = rows.scalar_type(), .wants_x = needs_gradient(x.tensor)};
+  backward.passes.reserve(projections.size());
+  std::vector<at::Tensor> inputs = {x.tensor};
+  std::vector<at::Tensor> outputs;
+  MatmulGroup group;
+  for (const Projection& projection : projections) {
+    outputs.push_back(backward.passes.emplace_back(x.tensor, projection, merged).forward(group, rows));
+    std::ranges::move(parameters_of(projection), std::back_inserter(inputs));
+  }
+  group.run();
+  for (std::size_t i = 0; i < outputs.size(); ++i) {
+    outputs[i] = finish_output(outputs[i], projections[i].bias, x.tensor);
+  }
+  if (std::ranges::any_of(backward.passes, &ProjectionPass::needs_input)) {
+    backward.saved_x = x.recompute ? x.recompute : [rows] { return rows; };
+  }
+  return with_gradient("linear", inputs, std::move(outputs), std::move(backward));
+}
+
+enum class LinearPath { kThin, kTiled, kTiledWithGradient };
+
+LinearPath path_of(const at::Tensor& x, const at::Tensor& rows, const Projection& projection) {
+  if (needs_gradient(x) || needs_gradient(parameters_of(projection))) {
+    return LinearPath::kTiledWithGradient;
+  }
+  return cpu::is_thin(rows, projection.weight) ? LinearPath::kThin : LinearPath::kTiled;
+}
+
+std::vector<at::Tensor> separate_linears(const Recomputable& x, std::span<const Projection> projections) {
+  std::vector<at::Tensor> outputs;
+  for (const auto& [weight, bias, addition] : projections) {
+    outputs.push_back(linear(x, weight, bias, addition));
+  }
+  return outputs;
+}
+
+std::vector<at::Tensor> plain_linears(const Recomputable& x, std::span<const Projection> projections, const Weight* merged) {
+  for (const Projection& projection : projections) {
+    check_shapes(x.tensor, projection.weight, projection.bias);
+  }
+  const at::Tensor rows = detached(x.tensor).reshape({-1, x.tensor.size(-1)});
+  const LinearPath path = path_of(x.tensor, rows, projections[0]);
+  for (const Projection& other : projections.subspan(1)) {
+    if (path_of(x.tensor, rows, other) != path) {
+      return separate_linears(x, projections);
+    }
+  }
+  return path == LinearPath::kThin ? thin_linears(x.tensor, rows, projections) : tiled_linears(x, rows, projections, merged);
+}
+
+at::Tensor plain_linear(const Recomputable& x, const Projection& projection, const Weight* merged) {
+  return plain_linears(x, {&projection, 1}, merged).front();
+}
+
+bool has_dora_or_dropout(const Projection& projection) {
+  const LowRank* adapter = projection.addition;
+  return adapter != nullptr && (adapter->magnitude != nullptr || adapter->dropout.probability > 0);
 }
 
 }  // namespace
+
+std::vector<at::Tensor> fused_linear(const Recomputable& x, std::span<const Projection> projections) {
+  if (projections.empty() || !x.tensor.is_cpu() || std::ranges::any_of(projections, has_dora_or_dropout)) {
+    return separate_linears(x, projections);
+  }
+  return plain_linears(x, projections, /*merged=*/nullptr);
+}
 
 at::Tensor linear(const Recomputable& x, const Weight& weight, const at::Tensor& bias, const LowRank* addition) {
   if (addition != nullptr && addition->magnitude != nullptr) {
@@ -188,7 +299,7 @@ at::Tensor linear(const Recomputable& x, const Weight& weight, const at::Tensor&
     return linear(x, weight, bias) +
            addition->scale * linear(linear(dropout(x, addition->dropout), addition->down), addition->up);
   }
-  return plain_linear(x, weight, bias, addition, /*merged=*/nullptr);
+  return plain_linear(x, {weight, bias, addition}, /*merged=*/nullptr);
 }
 
 at::Tensor straight_through_linear(const Recomputable& x, const Weight& quantized, const Weight& weight, const at::Tensor& bias,
@@ -197,7 +308,7 @@ at::Tensor straight_through_linear(const Recomputable& x, const Weight& quantize
   if (!needs_gradient({x.tensor, weight.tensor, bias, added.down, added.up})) {
     return linear(x, quantized, bias);
   }
-  return plain_linear(x, weight, bias, addition, &quantized);
+  return plain_linear(x, {weight, bias, addition}, &quantized);
 }
 
 at::Tensor fp32_linear(const at::Tensor& x, const Weight& weight) {

@@ -1,8 +1,7 @@
 #include "rhea/ops/peak_speed.h"
 
 #include "rhea/core/clock.h"
-#include "rhea/ops/cpu/int16_gemm.h"
-#include "rhea/ops/gemm.h"
+#include "rhea/ops/weight_gemm.h"
 
 #include <ATen/Parallel.h>
 #include <ATen/ops/full.h>
@@ -86,8 +85,10 @@ double measure_gemm_peak(c10::Device device, c10::ScalarType dtype) {
 
 double measure_int16_gemm_peak() {
   constexpr std::int64_t kRows = 1536, kSize = 512;  // enough rows to amortize quantizing the weight
-  const at::Tensor a = at::full({kRows, kSize}, 0.5F, at::kFloat), weight = at::full({kSize, kSize}, 0.25F, at::kFloat);
-  return cpu_peak(matmul_flops(kRows, kSize), [&] { cpu::int16_gemm(a, weight, /*transposed=*/true); });
+  const at::Tensor a = at::full({kRows, kSize}, 0.5F, at::kFloat);
+  Weight weight(at::full({kSize, kSize}, 0.25F, at::kFloat));
+  weight.int16_matmuls = true;
+  return cpu_peak(matmul_flops(kRows, kSize), [&] { multiply_by_transposed(a, weight, at::kFloat); });
 }
 
 double measure_memory_bandwidth(c10::Device device) {

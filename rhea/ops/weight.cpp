@@ -1,9 +1,9 @@
 #include "rhea/ops/weight.h"
 
 #include "rhea/core/error.h"
+#include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/device/fusions/dequantize.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/ops/empty.h>
 #include <ATen/ops/index_select.h>
 
@@ -48,12 +48,12 @@ void Weight::unpack(std::int64_t row, std::int64_t column, const at::Tensor& to)
   const cpu::WeightRows from = cpu_rows();
   const cpu::WeightKernels& kernels = cpu::weight_kernels(type());
   const auto unpack_rows = [&](auto unpack_row, auto* out) {
-    at::parallel_for(0, to.size(0), std::max<std::int64_t>(1, kGrain / std::max<std::int64_t>(1, count)),
-                     [&](std::int64_t begin, std::int64_t end) {
-                       for (std::int64_t i = begin; i < end; ++i) {
-                         unpack_row(from.data + (row + i) * from.stride, column, count, out + i * count);
-                       }
-                     });
+    cpu::run_ranges(to.size(0), std::max<std::int64_t>(1, kGrain / std::max<std::int64_t>(1, count)),
+                    [&](std::int64_t begin, std::int64_t end) {
+                      for (std::int64_t i = begin; i < end; ++i) {
+                        unpack_row(from.data + (row + i) * from.stride, column, count, out + i * count);
+                      }
+                    });
   };
   if (to.scalar_type() == at::kFloat) {
     unpack_rows(kernels.unpack_floats, to.mutable_data_ptr<float>());

@@ -1,11 +1,16 @@
 #include "rhea/ops/weight_gemm.h"
 
-#include "rhea/ops/cpu/int16_gemm.h"
+#include "rhea/core/work_meter.h"
+#include "rhea/ops/cpu/elements.h"
 
+#include <ATen/EmptyTensor.h>
 #include <ATen/ops/empty.h>
+#include <ATen/ops/mul.h>
+#include <ATen/ops/scalar_tensor.h>
 #include <ATen/ops/zeros.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace rhea::ops {
 namespace {
@@ -65,11 +70,9 @@ at::Tensor multiply_dequantized(const at::Tensor& a, const Weight& weight, bool 
   return sums.to(dtype);
 }
 
-at::Tensor multiply_weight(const at::Tensor& a, const Weight& weight, bool transposed, at::ScalarType dtype,
-                           const LowRankTerm* term) {
-  if (weight.int16_matmuls && a.scalar_type() == at::kFloat && weight.has_kernels() && cpu::has_int16_gemm()) {
-    return cpu::int16_gemm(a, weight, transposed, term).to(dtype);
-  }
+at::Tensor multiply_without_queue(const Matmul& matmul, at::ScalarType dtype) {
+  const auto& [a, weight, transposed, low_rank] = matmul;
+  const LowRankTerm* term = low_rank.left.defined() ? &low_rank : nullptr;
   if (is_read_whole(a, weight)) {
     return multiply(a, transposed ? weight.tensor.t() : weight.tensor, dtype, term);
   }
@@ -84,7 +87,58 @@ at::Tensor multiply_weight(const at::Tensor& a, const Weight& weight, bool trans
   return multiply_panels(a.to(at::kFloat), weight, transposed, dtype, term == nullptr ? nullptr : &wide);
 }
 
+at::Tensor multiply_weight(const at::Tensor& a, const Weight& weight, bool transposed, at::ScalarType dtype,
+                           const LowRankTerm* term) {
+  MatmulGroup group;
+  at::Tensor result = group.multiply({a, weight, transposed, term != nullptr ? *term : LowRankTerm()}, dtype);
+  group.run();
+  return result;
+}
+
 }  // namespace
+
+at::Tensor MatmulGroup::sum(std::span<const Matmul> matmuls, at::ScalarType dtype) {
+  if (can_enqueue(matmuls, dtype)) {
+    const WorkScope scope(Work::kMatmul, [&] {
+      WorkAmount amount;
+      for (const Matmul& matmul : matmuls) {
+        amount.flops += matmul.flops();
+      }
+      return amount;
+    });
+    at::Tensor result = at::detail::empty_cpu({matmuls[0].a.size(0), matmuls[0].columns()}, dtype);  // skips the dispatcher
+    enqueue(region_, matmuls, result);
+    has_tasks_ = true;
+    return result;
+  }
+  if (matmuls.size() == 1) {
+    run();
+    return multiply_without_queue(matmuls[0], dtype);
+  }
+  const at::Tensor others = sum(matmuls.first(matmuls.size() - 1), dtype);
+  const at::Tensor last = multiply(matmuls.back(), dtype);
+  run();
+  return others.add_(last);
+}
+
+at::Tensor MatmulGroup::scaled(const at::Tensor& x, double scale, at::ScalarType dtype) {
+  if (cpu::has_kernels_for(x) && x.numel() > 0 && (dtype == at::kFloat || dtype == at::kBFloat16)) {
+    at::Tensor result = at::detail::empty_cpu(x.sizes(), dtype);
+    cpu::add_scaled_copy(region_, region_.view(x), static_cast<float>(scale), region_.view(result));
+    has_tasks_ = true;
+    return result;
+  }
+  run();
+  at::Tensor result = at::empty(x.sizes(), x.options().dtype(dtype));
+  return at::mul_out(result, x, at::scalar_tensor(scale, x.scalar_type()));
+}
+
+void MatmulGroup::run() {
+  if (std::exchange(has_tasks_, false)) {
+    const WorkScope scope(Work::kMatmul);
+    region_.run();
+  }
+}
 
 at::Tensor multiply_by_transposed(const at::Tensor& x, const Weight& weight, at::ScalarType dtype, const LowRankTerm* term) {
   return multiply_weight(x, weight, /*transposed=*/true, dtype, term);

@@ -1,12 +1,30 @@
 // Products of activations with the matrix W [out, in] of a layer, as forward and backward need them. A frozen weight is read as
-// it is stored: what has another dtype than the activations, or is quantised, is unpacked a panel at a time into a buffer of some
-// MB.
+// it is stored: what has another dtype than the activations, or is quantised, is unpacked a panel at a time.
 #pragma once
 
+#include "rhea/ops/cpu/matmul/region.h"
 #include "rhea/ops/gemm.h"
 #include "rhea/ops/weight.h"
 
 namespace rhea::ops {
+
+// Matmuls that share one parallel region on a CPU. A result has its values only after run(), but may be an operand of the same
+// group before. What the task queue does not take, as on a GPU, is computed at once.
+class MatmulGroup {
+ public:
+  // Returns the sum of one or more matmuls in `dtype`.
+  at::Tensor sum(std::span<const Matmul> matmuls, at::ScalarType dtype);
+  at::Tensor multiply(const Matmul& matmul, at::ScalarType dtype) { return sum({&matmul, 1}, dtype); }
+
+  // Returns scale x for a matrix x, contiguous and in `dtype`.
+  at::Tensor scaled(const at::Tensor& x, double scale, at::ScalarType dtype);
+
+  void run();
+
+ private:
+  cpu::MatmulRegion region_;
+  bool has_tasks_ = false;
+};
 
 // x [m, in] W^T + term, rounded once to `dtype`: [m, out].
 at::Tensor multiply_by_transposed(const at::Tensor& x, const Weight& weight, at::ScalarType dtype,

@@ -53,14 +53,16 @@ class AttentionBlock {
   }
 
   at::Tensor operator()(const ops::Recomputable& x, const Model::Context& context) const {
-    at::Tensor query = (*wq_)(x), gate;
+    std::vector<at::Tensor> projected = apply_linears(x, {wq_, wk_, wv_});
+    at::Tensor query = std::move(projected[0]), gate;
     if (args_->attention_gate) {
       const auto halves = query.unflatten(-1, {-1, 2, head_dim_}).unbind(-2);
       query = halves[0].flatten(2);
       gate = halves[1].sigmoid().flatten(2);
     }
     query = encode(query, q_norm_, context);
-    const std::vector<at::Tensor> kv = keys_and_values(x, context);
+    const std::vector<at::Tensor> kv = keys_and_values(projected, context);
+    projected.clear();
     // A layer that shares keys and values also shares their cache.
     const at::Tensor attended = Model::attend(kv_source_, scaled(query, context), kv[0], kv[1], context, kind_->window);
     return (*wo_)(gate.defined() ? attended * gate : attended);
@@ -83,13 +85,14 @@ class AttentionBlock {
                                  args_->rope_layout, gathered);
   }
 
-  [[nodiscard]] std::vector<at::Tensor> keys_and_values(const ops::Recomputable& x, const Model::Context& context) const {
+  // `projected` has the outputs of those of wq, wk and wv that exist.
+  [[nodiscard]] std::vector<at::Tensor> keys_and_values(at::TensorList projected, const Model::Context& context) const {
     const Handover::Key shared{Handover::Kind::kKeysAndValues, kv_source_};
     if (kind_->shares_kv) {
       return context.handover->read(shared);
     }
-    const at::Tensor projected = (*wk_)(x), key = encode(projected, k_norm_, context);
-    at::Tensor value = in_heads(wv_ != nullptr ? (*wv_)(x) : projected);
+    const at::Tensor key = encode(projected[1], k_norm_, context);
+    at::Tensor value = in_heads(projected.back());
     if (args_->value_norm) {
       value = ops::rms_norm(value, at::ones({head_dim_}, value.options().dtype(at::kFloat)), args_->norm_eps).tensor;
     }

@@ -1,10 +1,12 @@
 #include "rhea/models/blocks/block.h"
 
+#include "rhea/ops/fused_linear.h"
 #include "rhea/ops/norm.h"
 
 #include <ATen/TensorOperators.h>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cmath>
 #include <utility>
 
@@ -56,6 +58,28 @@ RmsNorm LayerBuilder::norm(const std::string& name, std::int64_t size, bool exis
   return {.weight = exists ? &parameter(name + ".weight", {size}, Initializer::ones()) : nullptr,
           .offset = args().norm_offset,
           .eps = args().norm_eps};
+}
+
+std::vector<at::Tensor> apply_linears(const ops::Recomputable& x, std::initializer_list<const Linear*> layers) {
+  std::vector<const Linear*> present(layers);
+  std::erase(present, nullptr);
+  const auto runs_alone = [](const Linear* layer) {
+    return layer->replacement || layer->slices > 1 || layer->weight->parametrization;
+  };
+  if (std::ranges::any_of(present, runs_alone)) {
+    std::vector<at::Tensor> outputs;
+    for (const Linear* layer : present) {
+      outputs.push_back((*layer)(x));
+    }
+    return outputs;
+  }
+  std::vector<ops::Projection> projections;
+  projections.reserve(present.size());
+  for (const Linear* layer : present) {
+    projections.push_back(
+        {layer->weight->weight(), layer->bias != nullptr ? layer->bias->tensor : at::Tensor(), layer->addition.get()});
+  }
+  return ops::fused_linear(x, projections);
 }
 
 ops::Segments segments_of(const Model::Context& context, std::int64_t key) {

@@ -4,7 +4,9 @@
 #include "rhea/models/decoder.h"
 #include "rhea/ops/recurrent/segments.h"
 
+#include <initializer_list>
 #include <string>
+#include <vector>
 
 namespace rhea {
 
@@ -43,6 +45,9 @@ class LayerBuilder {
   std::int64_t layer_;
   std::string prefix_;
 };
+
+// Applies layers to the same input, fused where they allow it. Skips null pointers.
+std::vector<at::Tensor> apply_linears(const ops::Recomputable& x, std::initializer_list<const Linear*> layers);
 
 using DecoderBlock = std::function<at::Tensor(const ops::Recomputable& x, const Model::Context& context)>;
 

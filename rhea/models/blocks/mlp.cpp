@@ -15,7 +15,9 @@ DecoderBlock build_mlp(const LayerBuilder& builder) {
   const Linear& w2 = builder.linear("feed_forward.w2", TensorSplit::kRowwise, dim, hidden, builder.residual_init(), has_bias);
   const Linear& w3 = builder.linear("feed_forward.w3", TensorSplit::kColumnwise, hidden, dim, builder.residual_init(), has_bias);
   return [&w1, &w2, &w3, activation = args.gate](const ops::Recomputable& x, const Model::Context& /*context*/) {
-    const at::Tensor gate = w1(x), up = w3(x);
+    const std::vector<at::Tensor> projected = apply_linears(x, {&w1, &w3});
+    const at::Tensor& gate = projected[0];
+    const at::Tensor& up = projected[1];
     return w2(activation == Gate::kSilu ? ops::swiglu(gate, up) : ops::Recomputable(ops::gelu_tanh(gate).tensor * up));
   };
 }

@@ -193,11 +193,19 @@ HWY_INLINE void start_panel(const TileTerm& term, std::int64_t rows, std::int64_
   for (Floats& sum : own) {
     sum = hn::Zero(d);
   }
+  const float* left[kRows];
+#pragma GCC unroll 12
+  for (std::int64_t i = 0; i < kRows; ++i) {
+    left[i] = term.left + (i < rows ? i : rows - 1) * term.rank;
+  }
   for (std::int64_t r = 0; r < term.rank; ++r) {
-#pragma GCC unroll 24
-    for (std::int64_t i = 0; i < kSums; ++i) {
-      const Floats right = hn::LoadU(d, term.right + r * kChunk + column + i % 2 * kLanes);
-      own[i] = hn::MulAdd(hn::Set(d, term.left[std::min(i / 2, rows - 1) * term.rank + r]), right, own[i]);
+    const Floats low = hn::LoadU(d, term.right + r * kChunk + column);
+    const Floats high = hn::LoadU(d, term.right + r * kChunk + column + kLanes);
+#pragma GCC unroll 12
+    for (std::int64_t i = 0; i < kRows; ++i) {
+      const Floats x = hn::Set(d, left[i][r]);
+      own[2 * i] = hn::MulAdd(x, low, own[2 * i]);
+      own[2 * i + 1] = hn::MulAdd(x, high, own[2 * i + 1]);
     }
   }
 #pragma GCC unroll 24

@@ -2,9 +2,10 @@
 
 #include "rhea/ops/cpu/instruction_sets.h"
 #include "rhea/ops/cpu/lora/low_rank_kernel.h"
-#include "rhea/ops/cpu/panel_gemm.h"
+#include "rhea/ops/cpu/matmul/tiled_gemm.h"
 #include "rhea/ops/cpu/quantized_kernels.h"
 #include "rhea/ops/cpu/weight_kernels.h"
+#include "rhea/ops/gemm.h"
 #include "rhea/ops/gradient.h"
 
 #include <ATen/EmptyTensor.h>
@@ -14,12 +15,12 @@
 #include <algorithm>
 #include <limits>
 #include <memory>
+#include <optional>
 
 namespace rhea::ops::cpu {
 namespace {
 
 constexpr std::int64_t kGroup = 32;
-constexpr std::int64_t kGrainProducts = 1 << 16;  // worth starting a thread for
 
 // The packed GEMM overtakes these kernels where it multiplies in bf16 or int16, and for plain weights once packing is amortized.
 std::int64_t max_rows(const at::Tensor& x, const Weight& weight) {
@@ -45,95 +46,175 @@ at::Tensor padded(const at::Tensor& x) {
   return result;
 }
 
-// Calls multiply(begin, end) in parallel for ranges of the weight's rows.
-template <class Multiply>
-void split_weight(const at::Tensor& x, std::int64_t out, const Multiply& multiply) {
-  constexpr std::int64_t kRows = QuantizedKernels::kRowMultiple;
-  const std::int64_t grain = at::divup(kGrainProducts, std::max<std::int64_t>(1, kRows * x.numel()));
-  at::parallel_for(0, at::divup(out, kRows), grain,
-                   [&](std::int64_t begin, std::int64_t end) { multiply(begin * kRows, std::min(end * kRows, out)); });
+void add_adapter_to_block(LowRankUpdate update, const MatrixBlock& block) {
+  update.u += block.row * update.rank;
+  update.y += block.row * update.columns;
+  update.rows = block.rows;
+  for (std::int64_t column = 0; column < block.columns; column += LowRankUpdate::kBlockColumns) {
+    add_low_rank_block(update, block.column + column);
+  }
 }
 
-void multiply_int16(const QuantizedKernels& kernels, const at::Tensor& x, const Weight& weight, float* y) {
-  constexpr std::int64_t kGrainRows = 32;
-  const std::int64_t count = x.size(0), columns = x.size(1), out = weight.rows();
-  const auto groups = std::make_unique_for_overwrite<ActivationGroup[]>(static_cast<std::size_t>(x.numel() / kGroup));
-  const float* from = x.const_data_ptr<float>();
-  at::parallel_for(0, count, kGrainRows, [&](std::int64_t begin, std::int64_t end) {
-    for (std::int64_t i = begin; i < end; ++i) {
-      kernels.quantize(from + i * columns, columns, groups.get() + i, count);
+// The matmuls of one input. Phase 0 quantizes it and applies the adapters' down projections. In phase 1, each task multiplies a
+// block by the weight and adds the adapter's up projection.
+class ThinMatmuls {
+ public:
+  explicit ThinMatmuls(at::Tensor x) : x_(std::move(x)) {}
+
+  at::Tensor add(const Weight& weight, const LowRank* adapter, int phase) {
+    at::Tensor result = at::detail::empty_cpu({x_.size(0), weight.rows()}, at::kFloat);  // skips the dispatcher
+    if (result.numel() == 0) {
+      return result;
     }
-  });
-  const WeightRows rows = weight.cpu_rows();
-  split_weight(x, out,
-               [&](std::int64_t begin, std::int64_t end) { kernels.multiply(rows, begin, end, groups.get(), count, y, out); });
-}
+    Output output{.y = region_.view(result), .phase = phase};
+    if (adapter != nullptr) {
+      add_down_projection(*adapter, output);
+    }
+    if (const QuantizedKernels* kernels = quantized_kernels(weight.type())) {
+      add_quantized(*kernels, weight.cpu_rows(), output);
+    } else if (has_bfloat16_kernel(x_, weight)) {
+      add_bfloat16(weight, output);
+    } else {
+      add_float(weight, output);
+    }
+    return result;
+  }
 
-void multiply_float(const at::Tensor& x, const Weight& weight, float* y) {
-  constexpr std::int64_t kBlockFloats = 1 << 16, kMinBlockRows = 32;  // a block of x stays in the L2 cache
-  const std::int64_t count = x.size(0), stride = x.size(1), out = weight.rows();
-  const std::int64_t block_rows = std::max(kMinBlockRows, kBlockFloats / std::max(kGroup, stride));
-  const std::int64_t step = at::divup(count, at::divup(count, block_rows));
-  const auto multiply = weight_kernels(weight.type()).multiply;
-  const WeightRows rows = weight.cpu_rows();
-  const float* from = x.const_data_ptr<float>();
-  if (out <= QuantizedKernels::kRowMultiple) {  // a LoRA adapter's few rows cannot be split
-    at::parallel_for(0, count, kMinBlockRows, [&](std::int64_t begin, std::int64_t end) {
-      for (std::int64_t i = begin; i < end; i += kMinBlockRows) {
-        multiply(rows, 0, out, from + i * stride, stride, std::min(kMinBlockRows, end - i), y + i * out, out);
+  void run() { region_.run(); }
+
+ private:
+  static constexpr std::int64_t kColumns = QuantizedKernels::kRowMultiple;
+  static_assert(kColumns % LowRankUpdate::kBlockColumns == 0);
+
+  struct Output {
+    MatrixView y;
+    int phase = 0;
+    std::optional<LowRankUpdate> update = {};
+  };
+
+  void add_down_projection(const LowRank& adapter, Output& output) {
+    const MatrixView u = view_of(add(adapter.down, nullptr, 0));
+    const at::Tensor up = adapter.up.scalar_type() == at::kFloat ? adapter.up : adapter.up.to(at::kFloat);
+    output.phase = std::max(output.phase, region_.ready(u));
+    output.update = {.u = u.at<float>(0, 0),
+                     .up = region_.view(up.contiguous()).at<float>(0, 0),
+                     .y = output.y.at<float>(0, 0),
+                     .rows = u.rows,
+                     .columns = output.y.columns,
+                     .rank = u.columns,
+                     .scale = static_cast<float>(adapter.scale)};
+  }
+
+  const MatrixView& floats() {
+    if (!floats_) {
+      floats_ = region_.view(padded(x_));
+    }
+    return *floats_;
+  }
+
+  template <class Multiply>
+  void add_tasks(const Output& output, const TileShape& shape, const Multiply& multiply) {
+    const MatrixView& y = output.y;
+    Tiling tiling(0, y.rows, y.columns, shape, num_workers());
+    const std::int64_t tasks = tiling.runs() + tiling.tiles();
+    region_.add(output.phase, tasks, (y.rows + kPackingWork) * x_.size(1) * y.columns,
+                [tiling = std::move(tiling), multiply, update = output.update](std::int64_t task, int /*worker*/) {
+                  const MatrixBlock block = task < tiling.runs() ? tiling.run(task) : tiling.tile(task - tiling.runs());
+                  multiply(block);
+                  if (update) {
+                    add_adapter_to_block(*update, block);
+                  }
+                });
+  }
+
+  void add_float(const Weight& weight, const Output& output) {
+    constexpr std::int64_t kBlockFloats = 1 << 16;  // a block of x stays in the L2 cache
+    constexpr std::int64_t kRows = 6;               // a multiple of every register tile's
+    const MatrixView x = floats();
+    const std::int64_t block_rows = std::max<std::int64_t>(32, kBlockFloats / std::max(kGroup, x.columns));
+    const auto multiply = weight_kernels(weight.type()).multiply;
+    const TileShape shape{kColumns, kRows, weight.rows() <= kColumns ? kRows : 2 * kRows};
+    add_tasks(output, shape, [=, y = output.y, rows = weight.cpu_rows()](const MatrixBlock& block) {
+      const std::int64_t step = even_part(block.rows, block_rows, kRows);
+      for (std::int64_t i = 0; i < block.rows; i += step) {
+        multiply(rows, block.column, block.column + block.columns, x.at<float>(block.row + i, 0), x.columns,
+                 std::min(step, block.rows - i), y.at<float>(block.row + i, 0), y.columns);
       }
     });
-    return;
   }
-  split_weight(x, out, [&](std::int64_t begin, std::int64_t end) {
-    for (std::int64_t i = 0; i < count; i += step) {
-      multiply(rows, begin, end, from + i * stride, stride, std::min(step, count - i), y + i * out, out);
+
+  // Quantizes x in batches of rows. Each batch widens the weight again, so they are small only if threads would idle.
+  void add_quantization(const QuantizedKernels& kernels, std::int64_t outputs) {
+    constexpr std::int64_t kRowsPerTask = 4;
+    const MatrixView x = floats();
+    const bool has_few_panels = outputs < 2 * kColumns * (num_workers() - 1);
+    batch_rows_ = has_few_panels ? std::clamp<std::int64_t>(at::divup(x.rows, 32) * 16, 16, 64) : 128;
+    groups_ = std::make_unique_for_overwrite<ActivationGroup[]>(x.rows * x.columns / kGroup);
+    region_.add(0, at::divup(x.rows, kRowsPerTask), x.rows * x.columns * kPackingWork,
+                [this, x, &kernels](std::int64_t task, int /*worker*/) {
+                  for (std::int64_t row = task * kRowsPerTask; row < std::min(x.rows, (task + 1) * kRowsPerTask); ++row) {
+                    const std::int64_t first = row / batch_rows_ * batch_rows_;
+                    kernels.quantize(x.at<float>(row, 0), x.columns, batch_at(first) + (row - first),
+                                     std::min(batch_rows_, x.rows - first));
+                  }
+                });
+  }
+
+  [[nodiscard]] ActivationGroup* batch_at(std::int64_t row) const { return groups_.get() + (row * floats_->columns / kGroup); }
+
+  void add_quantized(const QuantizedKernels& kernels, const WeightRows& weight, const Output& output) {
+    if (!groups_) {
+      add_quantization(kernels, output.y.columns);
     }
-  });
-}
+    add_tasks(output, {kColumns, batch_rows_, batch_rows_}, [this, &kernels, weight, y = output.y](const MatrixBlock& block) {
+      for (std::int64_t row = block.row; row < block.row + block.rows; row += batch_rows_) {
+        kernels.multiply(weight, block.column, block.column + block.columns, batch_at(row), std::min(batch_rows_, y.rows - row),
+                         y.at<float>(row, 0), y.columns);
+      }
+    });
+  }
+
+  // The adapter follows in a phase of its own.
+  void add_bfloat16(const Weight& weight, Output output) {
+    const GemmOperands operands{region_.view(x_), region_.view(weight).transposed()};
+    add_tiled_gemm(region_, *float_tiles_for(at::kBFloat16), {&operands, 1}, output.y, /*accumulate=*/false);
+    if (output.update) {
+      output.phase = std::max(output.phase, region_.ready(output.y));
+      add_tasks(output, {kColumns, output.y.rows, output.y.rows}, [](const MatrixBlock& /*block*/) {});
+    }
+  }
+
+  at::Tensor x_;
+  MatmulRegion region_;
+  std::optional<MatrixView> floats_;
+  std::unique_ptr<ActivationGroup[]> groups_;
+  std::int64_t batch_rows_ = 0;
+};
 
 }  // namespace
 
 bool has_bfloat16_kernel(const at::Tensor& x, const Weight& weight) {
   return x.is_cpu() && x.scalar_type() == at::kBFloat16 && weight.tensor.scalar_type() == at::kBFloat16 && x.numel() > 0 &&
-         has_panel_gemm(at::kBFloat16);
+         multiplies_bfloat16() && !has_amx();
 }
 
 bool is_thin(const at::Tensor& x, const Weight& weight) {
   return x.size(0) <= max_rows(x, weight) && x.is_cpu() && x.scalar_type() != at::kDouble && weight.has_kernels();
 }
 
-void add_thin_low_rank(const at::Tensor& y, const at::Tensor& u, const at::Tensor& up, double scale) {
-  constexpr std::int64_t kUpdateColumns = LowRankUpdate::kBlockColumns;
-  const at::Tensor factor = (up.scalar_type() == at::kFloat ? up : up.to(at::kFloat)).contiguous();
-  const LowRankUpdate update{.u = u.const_data_ptr<float>(),
-                             .up = factor.const_data_ptr<float>(),
-                             .y = y.mutable_data_ptr<float>(),
-                             .rows = y.size(0),
-                             .columns = y.size(1),
-                             .rank = u.size(1),
-                             .scale = static_cast<float>(scale)};
-  const std::int64_t grain = at::divup(kGrainProducts, std::max<std::int64_t>(1, kUpdateColumns * u.numel()));
-  at::parallel_for(0, at::divup(update.columns, kUpdateColumns), grain, [&update](std::int64_t begin, std::int64_t end) {
-    for (std::int64_t block = begin; block < end; ++block) {
-      add_low_rank_block(update, block * kUpdateColumns);
-    }
-  });
+std::vector<at::Tensor> thin_gemms(const at::Tensor& x, std::span<const Projection> projections) {
+  ThinMatmuls matmuls(x);
+  std::vector<at::Tensor> results;
+  for (const Projection& projection : projections) {
+    results.push_back(matmuls.add(projection.weight, projection.addition, /*phase=*/1));
+  }
+  matmuls.run();
+  return results;
 }
 
 at::Tensor thin_gemm(const at::Tensor& x, const Weight& weight) {
-  at::Tensor y = at::detail::empty_cpu({x.size(0), weight.rows()}, at::kFloat);  // skips the dispatcher
-  if (y.numel() == 0) {
-    return y;
-  }
-  if (const QuantizedKernels* kernels = quantized_kernels(weight.type())) {
-    multiply_int16(*kernels, padded(x), weight, y.mutable_data_ptr<float>());
-  } else if (has_bfloat16_kernel(x, weight)) {
-    panel_gemm(x.contiguous(), weight.tensor.t(), /*accumulate=*/false, y, nullptr);
-  } else {
-    multiply_float(padded(x), weight, y.mutable_data_ptr<float>());
-  }
-  return y;
+  const Projection projection{weight};
+  return thin_gemms(x, {&projection, 1}).front();
 }
 
 }  // namespace rhea::ops::cpu

@@ -2,7 +2,7 @@
 // packing. Activations stay fp32 for plain weights, and are rounded to int16 for quantized ones (relative error 2e-5).
 #pragma once
 
-#include "rhea/ops/weight.h"
+#include "rhea/ops/fused_linear.h"
 
 #include <ATen/core/Tensor.h>
 
@@ -12,13 +12,13 @@ namespace rhea::ops::cpu {
 // Outside is_inference() the limit is 16 rows.
 bool is_thin(const at::Tensor& x, const Weight& weight);
 
-// Whether both are bf16 and go to panel_gemm() instead, which is twice as fast and as independent of the batch.
+// Whether both are bf16 and go to avx512_tiles() instead, which is twice as fast and as independent of the batch.
 bool has_bfloat16_kernel(const at::Tensor& x, const Weight& weight);
 
 // x W^T in fp32, [m, out]. Each row is bitwise independent of the other rows, of m and of the number of threads.
 at::Tensor thin_gemm(const at::Tensor& x, const Weight& weight);
 
-// y [m, out] += scale u up^T, for results of thin_gemm() and up [out, rank]. Its rows are independent in the same way.
-void add_thin_low_rank(const at::Tensor& y, const at::Tensor& u, const at::Tensor& up, double scale);
+// The same for several projections and their adapters, in one parallel region. Biases are not added.
+std::vector<at::Tensor> thin_gemms(const at::Tensor& x, std::span<const Projection> projections);
 
 }  // namespace rhea::ops::cpu

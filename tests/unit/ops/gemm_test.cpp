@@ -19,7 +19,7 @@ struct GemmCase {
 
 constexpr GemmCase kCases[] = {{1, 2, 1},        {3, 5, 7},        {16, 16, 16},    {130, 66, 17},   {257, 1026, 129},
                                {31, 2050, 1030}, {64, 33, 64},     {70, 1, 33},     {140, 2049, 40}, {5, 24, 8200},
-                               {515, 1027, 133}, {300, 1601, 530}, {260, 6149, 137}};  // 128 rows and more are packed in fp32
+                               {515, 1027, 133}, {300, 1601, 530}, {260, 6149, 137}};
 
 at::Tensor random(std::int64_t rows, std::int64_t columns, bool transposed, at::ScalarType dtype) {
   const at::Tensor x = transposed ? at::randn({columns, rows}).t() : at::randn({rows, columns});
@@ -80,10 +80,10 @@ TEST_P(Gemm, RoundsASecondFactorOfAnotherType) {
   }
 }
 
-// With few threads a second factor is packed a panel at a time, with many in whole; long sums are cut.
+// With few threads a second factor is packed a panel at a time, with many in whole.
 TEST_P(Gemm, GivesTheSameBitsWithAnyNumberOfThreads) {
-  // Elsewhere the products are MKL's, whose sums may depend on it.
-  const bool is_ours = cpu::has_packed_gemm(GetParam() == at::kBFloat16 ? at::kBFloat16 : at::kFloat);
+  // Elsewhere the products are ATen's, whose sums may depend on it.
+  const bool is_ours = float_tiles_for(at::kFloat) != nullptr;
   const double tolerance = is_ours ? 0.0 : 1e-5;
   const int threads = at::get_num_threads();
   for (const GemmCase& size : {GemmCase{130, 771, 1030}, GemmCase{1100, 771, 1030}, GemmCase{140, 6150, 65}}) {

@@ -5,6 +5,7 @@
 #include "rhea/ops/embedding.h"
 #include "rhea/ops/linear.h"
 #include "rhea/ops/reference.h"
+#include "rhea/ops/weight_gemm.h"
 
 #include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
@@ -40,15 +41,19 @@ Weight int16_weight(const at::Tensor& matrix) {
   return {matrix, {}, {}, /*int16=*/true};
 }
 
+at::Tensor int16_gemm(const at::Tensor& a, const at::Tensor& b, bool transposed, const LowRankTerm* term = nullptr) {
+  return (transposed ? multiply_by_transposed : multiply_by)(a, int16_weight(b), at::kFloat, term);
+}
+
 // Partial tiles, chunks and blocks, and more than one range of the inner dimension.
 TEST(Int16Gemm, MatchesFloat64InBothDirections) {
   for (const auto& [m, k, n] : {std::array<std::int64_t, 3>{1, 5, 3}, {25, 333, 130}, {13, 4200, 70}}) {
     const at::Tensor a = random_tensor({k, m}, 1).t(), b = random_tensor({k, n}, 2).to(at::kBFloat16);
-    const cpu::LowRankTerm term{random_tensor({m, 3}, 3), random_tensor({n, 3}, 4).t()};
+    const LowRankTerm term{random_tensor({m, 3}, 3), random_tensor({n, 3}, 4).t()};
     const at::Tensor expected = exact_product(a, b) + exact_product(term.left, term.right);
     on_each_int16_kernel([&] {
-      EXPECT_LE(relative_error(cpu::int16_gemm(a, b, /*transposed=*/false, &term), expected), kInt16Tolerance);
-      EXPECT_LE(relative_error(cpu::int16_gemm(a, b.t().contiguous(), /*transposed=*/true, &term), expected), kInt16Tolerance);
+      EXPECT_LE(relative_error(int16_gemm(a, b, /*transposed=*/false, &term), expected), kInt16Tolerance);
+      EXPECT_LE(relative_error(int16_gemm(a, b.t().contiguous(), /*transposed=*/true, &term), expected), kInt16Tolerance);
     });
   }
 }
@@ -60,7 +65,7 @@ TEST(Int16Gemm, DoesNotOverflow) {
       const at::Tensor a = at::full({2, k}, size), b = at::full({k, k}, -3.0F);
       on_each_int16_kernel([&] {
         for (const bool transposed : {false, true}) {
-          EXPECT_LE(relative_error(cpu::int16_gemm(a, b, transposed), exact_product(a, b)), kInt16Tolerance) << size << " " << k;
+          EXPECT_LE(relative_error(int16_gemm(a, b, transposed), exact_product(a, b)), kInt16Tolerance) << size << " " << k;
         }
       });
     }
@@ -73,10 +78,10 @@ TEST(Int16Gemm, KeepsZerosAndNonFiniteRowsApart) {
   a[1][40] = std::numeric_limits<float>::infinity();
   a[2][40] = std::numeric_limits<float>::quiet_NaN();
   on_each_int16_kernel([&] {
-    const at::Tensor c = cpu::int16_gemm(a, b, /*transposed=*/true);
+    const at::Tensor c = int16_gemm(a, b, /*transposed=*/true);
     EXPECT_TRUE(c[0].equal(at::zeros({70})));
     EXPECT_FALSE(c.narrow(0, 1, 2).isfinite().any().item<bool>());
-    EXPECT_TRUE(c[3].equal(cpu::int16_gemm(a.narrow(0, 3, 1), b, /*transposed=*/true)[0]));
+    EXPECT_TRUE(c[3].equal(int16_gemm(a.narrow(0, 3, 1), b, /*transposed=*/true)[0]));
   });
 }
 
@@ -84,9 +89,9 @@ TEST(Int16Gemm, DoesNotDependOnTheNumberOfThreads) {
   const auto restore = c10::make_scope_exit([threads = at::get_num_threads()] { at::set_num_threads(threads); });
   const at::Tensor a = random_tensor({300, 200}, 1), b = random_tensor({200, 200}, 2);
   at::set_num_threads(1);
-  const at::Tensor alone = cpu::int16_gemm(a, b, /*transposed=*/false);
+  const at::Tensor alone = int16_gemm(a, b, /*transposed=*/false);
   at::set_num_threads(3);
-  EXPECT_TRUE(cpu::int16_gemm(a, b, /*transposed=*/false).equal(alone));
+  EXPECT_TRUE(int16_gemm(a, b, /*transposed=*/false).equal(alone));
 }
 
 TEST(Int16Gemm, LoraGradientsMatchFloat64) {
@@ -102,7 +107,7 @@ TEST(Int16Gemm, LoraGradientsMatchFloat64) {
   const at::Tensor x = random_tensor({50, 96}, 1).set_requires_grad(true);
   expect_matches(op, plain, {x.detach(), random_tensor({8, 96}, 3), random_tensor({130, 8}, 4), random_tensor({130}, 5)},
                  kInt16Tolerance);
-  EXPECT_TRUE(linear(x, int16_weight(matrix)).equal(cpu::int16_gemm(x.detach(), matrix, /*transposed=*/true)));
+  EXPECT_TRUE(linear(x, int16_weight(matrix)).equal(int16_gemm(x.detach(), matrix, /*transposed=*/true)));
 }
 
 TEST(Int16Gemm, TiedHeadGradientMatchesFloat64) {

@@ -23,7 +23,9 @@ at::Tensor embedded(std::int64_t rows, std::int64_t columns, bool by_columns, at
 
 at::Tensor product(const at::Tensor& a, const at::Tensor& b, at::ScalarType dtype) {
   const at::Tensor result = at::full({a.size(0), b.size(1)}, NAN, dtype);
-  skinny_gemm(a, b, result);
+  MatmulRegion region;
+  add_skinny_gemm(region, view_of(a), view_of(b), view_of(result));
+  region.run();
   return result;
 }
 

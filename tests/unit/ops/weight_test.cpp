@@ -96,11 +96,13 @@ TEST_P(FrozenWeight, InferenceRowsAreBitwiseIndependentOfTheBatch) {
 
 // Covers full and partial blocks of the outputs and of the rank.
 TEST(ThinGemm, AddsAnAdapterAsFloat64Does) {
-  const at::Tensor u = random_tensor({5, 37}, 1), up = random_tensor({150, 37}, 2), before = random_tensor({5, 150}, 3);
-  const at::Tensor expected = before.to(at::kDouble).addmm(u.to(at::kDouble), up.to(at::kDouble).t(), 1, 0.25);
+  const at::Tensor x = random_tensor({5, 40}, 1), weight = random_tensor({150, 40}, 2);
+  const LowRank adapter{.down = random_tensor({37, 40}, 3), .up = random_tensor({150, 37}, 4), .scale = 0.25};
+  const at::Tensor merged = weight.to(at::kDouble).addmm(adapter.up.to(at::kDouble), adapter.down.to(at::kDouble), 1, 0.25);
+  const at::Tensor expected = x.to(at::kDouble).mm(merged.t());
+  const Projection projection{.weight = weight, .addition = &adapter};
   on_each_instruction_set([&] {
-    const at::Tensor y = before.clone();
-    cpu::add_thin_low_rank(y, u, up, 0.25);
+    const at::Tensor y = cpu::thin_gemms(x, {&projection, 1}).front();
     EXPECT_LE(relative_error(y, expected), kFloatTolerance);
   });
 }
@@ -204,18 +206,6 @@ TEST_F(LowRankAddition, OfZerosChangesNoBit) {
     in[0].set_requires_grad(true);
     in[4] = at::zeros_like(in[4]);
     EXPECT_TRUE(op(in).equal(linear(in[0], in[1])));
-  }
-}
-
-// oneDNN's kernel has a stand-in where the processor lacks AVX-512, so the blocks themselves are tested everywhere.
-TEST_F(LowRankAddition, IsPartOfThePackedProduct) {
-  for (const auto& [m, k, n] : {std::array<std::int64_t, 3>{130, 70, 300}, {1100, 70, 300}, {130, 4200, 90}}) {
-    const at::Tensor a = random_tensor({m, k}, 1), b = random_tensor({n, k}, 2).t(), c = at::zeros({m, n});
-    const LowRankTerm term{random_tensor({m, 8}, 3), random_tensor({n, 8}, 4).t()};
-    cpu::packed_gemm(a, b, /*accumulate=*/false, c, &term);
-    const at::Tensor expected = reference::linear(a.to(at::kDouble), b.t().to(at::kDouble), {}) +
-                                reference::linear(term.left.to(at::kDouble), term.right.t().to(at::kDouble), {});
-    EXPECT_LE(relative_error(c, expected), kFloatTolerance);
   }
 }
 

@@ -8,7 +8,7 @@ namespace rhea::ops::cpu {
 
 // All matrices are contiguous.
 struct LowRankUpdate {
-  static constexpr std::int64_t kBlockColumns = 64;
+  static constexpr std::int64_t kBlockColumns = 32;
   const float* u = nullptr;   // [rows, rank]
   const float* up = nullptr;  // [columns, rank]
   float* y = nullptr;         // [rows, columns]

@@ -1,5 +1,7 @@
-// The register tiles of panel_gemm.h. T is float or at::BFloat16.
+// The microkernels of float_tiles.h. T is float or at::BFloat16.
 #pragma once
+
+#include "rhea/ops/cpu/matmul/lookahead.h"
 
 #include <c10/util/BFloat16.h>
 
@@ -9,6 +11,8 @@ namespace rhea::ops::cpu {
 
 inline constexpr std::int64_t kPanelColumns = 64;
 inline constexpr std::int64_t kPanelRowMultiple = 12;  // of every tile's height
+inline constexpr std::int64_t kOneDnnColumns = 128;
+inline constexpr std::int64_t kOneDnnFloatRows = 64;
 
 // a [rows, depth] times a panel [depth, width], packed as in pack_kernels.h.
 template <class T>
@@ -19,15 +23,7 @@ struct PanelProduct {
   std::int64_t depth = 0;
 };
 
-// Memory that is packed next: `count` runs of `bytes`, `stride` bytes apart.
-struct Lookahead {
-  const char* first = nullptr;
-  std::int64_t count = 0;
-  std::int64_t bytes = 0;
-  std::int64_t stride = 0;
-};
-
-// result = initial + product + term, each [rows, width], for a width of at most kPanelColumns.
+// result = initial + product + term, each [rows, width], for a width of at most kPanelColumns, or kOneDnnColumns.
 template <class T>
 struct PanelTask {
   std::int64_t rows = 0;
@@ -42,7 +38,18 @@ struct PanelTask {
   Lookahead lookahead = {};         // prefetched meanwhile
 };
 
+// Needs AVX512-BF16, which it also rounds with.
 template <class T>
 void multiply_panel(const PanelTask<T>& task);
+
+// Needs AVX2. It may read as much of a panel's memory as a width of kPanelColumns would take.
+void multiply_panel_avx2(const PanelTask<float>& task);
+
+// Calls oneDNN's microkernel, which libtorch exports and which uses AMX. In fp32 it runs on any CPU.
+template <class T>
+void multiply_panel_onednn(const PanelTask<T>& task);
+
+// Tells whether it runs in bf16: oneDNN can be switched off, or left out of a build.
+bool onednn_multiplies_bfloat16();
 
 }  // namespace rhea::ops::cpu

@@ -1,4 +1,4 @@
-#include "rhea/ops/cpu/panel_kernels.h"
+#include "rhea/ops/cpu/matmul/panel_kernels.h"
 
 #if defined(__x86_64__)
 #include <immintrin.h>
@@ -14,36 +14,11 @@ namespace rhea::ops::cpu {
 namespace {
 
 constexpr int kLanes = 16;
-constexpr std::int64_t kCacheLine = 64;
 constexpr std::int64_t kStepsPerPrefetch = 32;
 
 // A step multiplies 32 bits of a row of a: one float or a pair of bf16.
 template <class T>
 constexpr std::int64_t kPerStep = sizeof(std::uint32_t) / sizeof(T);
-
-// Spreads the prefetches of a Lookahead over a number of calls.
-class Prefetcher {
- public:
-  Prefetcher(const Lookahead& lookahead, std::int64_t calls)
-      : left_(lookahead), lines_per_call_(1 + (lookahead.count * (1 + ((lookahead.bytes - 1) / kCacheLine)) / calls)) {}
-
-  [[gnu::always_inline]] void advance() {
-    for (std::int64_t line = 0; line < lines_per_call_ && left_.count > 0; ++line) {
-      _mm_prefetch(left_.first + offset_, _MM_HINT_T1);
-      offset_ += kCacheLine;
-      if (offset_ >= left_.bytes) {
-        offset_ = 0;
-        left_.first += left_.stride;
-        --left_.count;
-      }
-    }
-  }
-
- private:
-  Lookahead left_;
-  std::int64_t lines_per_call_;
-  std::int64_t offset_ = 0;
-};
 
 // The sums of kRows rows and kVectors * 16 columns. Rows beyond the last repeat it.
 template <class T, int kVectors>
