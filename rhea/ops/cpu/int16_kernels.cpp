@@ -49,10 +49,30 @@ HWY_INLINE Floats reciprocal_or_zero(Floats step) {
   return hn::IfThenElseZero(hn::Gt(step, hn::Set(Lanes(), 1e-37F)), hn::Div(hn::Set(Lanes(), 1.0F), step));
 }
 
+// Rounds values that are within int16's range. Highway would spend three more instructions on saturation.
+HWY_INLINE hn::Vec<IntLanes> nearest_step(Floats x) {
+#if HWY_TARGET == HWY_AVX2
+  return {_mm256_cvtps_epi32(x.raw)};
+#else
+  return hn::NearestInt(x);
+#endif
+}
+
+HWY_INLINE void store_steps(Floats low, Floats high, std::int16_t* out) {
+#if HWY_TARGET == HWY_AVX2
+  const __m256i interleaved = _mm256_packs_epi32(nearest_step(low).raw, nearest_step(high).raw);
+  hn::StoreU(Pairs{_mm256_permute4x64_epi64(interleaved, _MM_SHUFFLE(3, 1, 2, 0))}, PairLanes(), out);
+#else
+  const hn::Rebind<std::int16_t, Lanes> narrow;
+  hn::StoreU(hn::DemoteTo(narrow, nearest_step(low)), narrow, out);
+  hn::StoreU(hn::DemoteTo(narrow, nearest_step(high)), narrow, out + kLanes);
+#endif
+}
+
 // Quantizes `depth` values into groups of 32 that lie group_stride apart, and returns their step.
 HWY_INLINE float quantize_block(const float* x, std::int64_t depth, std::int16_t* out, std::int64_t group_stride) {
   const Lanes d;
-  const hn::Rebind<std::int16_t, Lanes> narrow;
+  constexpr std::int64_t kAhead = 1024;
   Magnitudes even, odd;
   for (std::int64_t k = 0; k < depth; k += 2 * kLanes) {
     even.add(hn::LoadU(d, x + k));
@@ -63,8 +83,9 @@ HWY_INLINE float quantize_block(const float* x, std::int64_t depth, std::int16_t
   const Floats step = even.step(), factor = reciprocal_or_zero(step);
   for (std::int64_t k = 0; k < depth; k += kGroup, out += group_stride) {
 #pragma GCC unroll 8
-    for (std::int64_t i = 0; i < kGroup; i += kLanes) {
-      hn::StoreU(hn::DemoteTo(narrow, hn::NearestInt(hn::Mul(hn::LoadU(d, x + k + i), factor))), narrow, out + i);
+    for (std::int64_t i = 0; i < kGroup; i += 2 * kLanes) {
+      hwy::Prefetch(x + k + i + kAhead);
+      store_steps(hn::Mul(hn::LoadU(d, x + k + i), factor), hn::Mul(hn::LoadU(d, x + k + i + kLanes), factor), out + i);
     }
   }
   return hn::GetLane(step);
@@ -74,18 +95,24 @@ std::int64_t values_in_block(const InnerRange& range, std::int64_t block) {
   return std::clamp<std::int64_t>(range.size - block * range.depth, 0, range.depth);
 }
 
+// The last block may be short. Its groups of zeros are neither packed nor multiplied.
+std::int64_t depth_of_block(const InnerRange& range, std::int64_t block) {
+  return (values_in_block(range, block) + kGroup - 1) / kGroup * kGroup;
+}
+
 void pack_tile(const float* x, std::int64_t stride, std::int64_t count, const InnerRange& range, Int16Operand out) {
   alignas(64) float padded[kMaxDepth];
   for (std::int64_t row = 0; row < kRows; ++row) {
     for (std::int64_t block = 0; block < range.blocks; ++block) {
       const std::int64_t size = row < count ? values_in_block(range, block) : 0;
       const float* from = size > 0 ? x + row * stride + range.first + block * range.depth : x;
-      if (size < range.depth) {
-        std::fill(std::copy_n(from, size, padded), padded + range.depth, 0.0F);
+      const std::int64_t depth = depth_of_block(range, block);
+      if (size < depth) {
+        std::fill(std::copy_n(from, size, padded), padded + depth, 0.0F);
         from = padded;
       }
       out.scales[block * kRows + row] =
-          quantize_block(from, range.depth, out.steps + block * range.depth * kRows + row * kGroup, kRows * kGroup);
+          quantize_block(from, depth, out.steps + block * range.depth * kRows + row * kGroup, kRows * kGroup);
     }
   }
 }
@@ -114,20 +141,21 @@ void pack_weight_rows(const WeightRows& weight, const WeightKernels& reader, std
   alignas(64) std::int16_t steps[kLanes][kMaxDepth];
   for (std::int64_t column = 0; column < in_whole_panels(count); column += kLanes) {
     for (std::int64_t block = 0; block < range.blocks; ++block) {
+      const std::int64_t depth = depth_of_block(range, block);
       for (std::int64_t i = 0; i < kLanes; ++i) {
         const std::int64_t size = column + i < count ? values_in_block(range, block) : 0;
         if (size > 0) {
           reader.unpack_floats(weight.data + (first + column + i) * weight.stride, range.first + block * range.depth, size,
                                values[i]);
         }
-        std::fill(values[i] + size, values[i] + range.depth, 0.0F);
+        std::fill(values[i] + size, values[i] + depth, 0.0F);
       }
       for (std::int64_t i = 0; i < kLanes; ++i) {
-        prefetch_row(weight, first + column + kLanes + i, range.first + block * range.depth, range.depth);
-        out.scales[block * kChunk + column + i] = quantize_block(values[i], range.depth, steps[i], kGroup);
+        prefetch_row(weight, first + column + kLanes + i, range.first + block * range.depth, depth);
+        out.scales[block * kChunk + column + i] = quantize_block(values[i], depth, steps[i], kGroup);
       }
       std::int16_t* to = column_start(out, range, column, block);
-      for (std::int64_t k = 0; k < range.depth; k += 8) {
+      for (std::int64_t k = 0; k < depth; k += 8) {
         Words pairs[4];
         load_transposed(reinterpret_cast<const std::uint8_t*>(steps[0] + k), sizeof(steps[0]), pairs);
 #pragma GCC unroll 4
@@ -151,8 +179,8 @@ HWY_INLINE Floats quantize_columns(const float* values, std::int64_t depth, std:
   even.squares = hn::Add(even.squares, odd.squares);
   const Floats step = even.step(), factor = reciprocal_or_zero(step);
   for (std::int64_t k = 0; k < depth; k += 2) {
-    const auto low = hn::NearestInt(hn::Mul(hn::Load(d, values + k * kChunk), factor));
-    const auto high = hn::NearestInt(hn::Mul(hn::Load(d, values + (k + 1) * kChunk), factor));
+    const auto low = nearest_step(hn::Mul(hn::Load(d, values + k * kChunk), factor));
+    const auto high = nearest_step(hn::Mul(hn::Load(d, values + (k + 1) * kChunk), factor));
     const auto both = hn::Or(hn::And(low, hn::Set(IntLanes(), 0xFFFF)), hn::ShiftLeft<16>(high));
     hn::StoreU(hn::BitCast(PairLanes(), both), PairLanes(), to + k * kPanel);
   }
@@ -167,18 +195,19 @@ void pack_weight_columns(const WeightRows& weight, const WeightKernels& reader, 
   alignas(64) float values[kMaxDepth][kChunk];
   for (std::int64_t block = 0; block < range.blocks; ++block) {
     const std::int64_t size = values_in_block(range, block);
+    const std::int64_t depth = depth_of_block(range, block);
     for (std::int64_t k = 0; k < size; ++k) {
       const std::uint8_t* row = weight.data + (range.first + block * range.depth + k) * weight.stride;
       for (std::int64_t i = 0; i <= bytes; i += 64) {
-        hwy::Prefetch(row + ahead + i);
+        __builtin_prefetch(row + ahead + i, 0, 2);  // to L2: rows a power of two apart share a few sets of L1
       }
       reader.unpack_floats(row, first, count, values[k]);
     }
-    for (std::int64_t k = 0; k < range.depth; ++k) {
+    for (std::int64_t k = 0; k < depth; ++k) {
       std::fill(values[k] + (k < size ? count : 0), values[k] + kChunk, 0.0F);
     }
     for (std::int64_t column = 0; column < in_whole_panels(count); column += kLanes) {
-      const Floats step = quantize_columns(values[0] + column, range.depth, column_start(out, range, column, block));
+      const Floats step = quantize_columns(values[0] + column, depth, column_start(out, range, column, block));
       hn::StoreU(step, Lanes(), out.scales + block * kChunk + column);
     }
   }
@@ -245,6 +274,7 @@ HWY_NOINLINE void add_block(Int16Operand tile, Int16Operand panel, std::int64_t 
 HWY_INLINE void store_row(const float* sums, std::int64_t count, bool accumulate, float* to) {
   const Lanes d;
   std::int64_t i = 0;
+#pragma GCC unroll 4
   for (; i + kLanes <= count; i += kLanes) {
     hn::StoreU(accumulate ? hn::Add(hn::Load(d, sums + i), hn::LoadU(d, to + i)) : hn::Load(d, sums + i), d, to + i);
   }
@@ -264,8 +294,8 @@ void multiply_chunk(Int16Operand tile, Int16Operand chunk, const InnerRange& ran
     start_panel(term, target.rows, column, sums[0]);
     for (std::int64_t block = 0; block < range.blocks; ++block) {
       add_block<vnni>({tile.steps + block * range.depth * kRows, tile.scales + block * kRows},
-                      {column_start(chunk, range, column, block), chunk.scales + block * kChunk + column}, range.depth,
-                      sums[0] + column);
+                      {column_start(chunk, range, column, block), chunk.scales + block * kChunk + column},
+                      depth_of_block(range, block), sums[0] + column);
     }
   }
   for (std::int64_t row = 0; row < target.rows; ++row) {

@@ -7,6 +7,8 @@
 #include "rhea/ops/cpu/convert-inl.h"
 #include "rhea/ops/cpu/pack_kernels.h"
 #include "rhea/ops/cpu/transpose-inl.h"
+// After transpose-inl.h, whose local names it would shadow.
+#include "rhea/ops/cpu/int16_pairs-inl.h"
 
 #include <algorithm>
 #include <cstring>
@@ -149,8 +151,39 @@ void pairs_of_columns(const T* from, std::int64_t stride, std::int64_t k, std::i
   transpose(line, n, k / 2, pairs, n);
 }
 
+#if HWY_TARGET == HWY_AVX2
+// Transposes kTile columns in registers, for a k of whole tiles. Prefetches later columns, which may be too short for the
+// hardware to do so.
+HWY_INLINE void transpose_in_registers(const float* from, std::int64_t stride, std::int64_t k, float* out,
+                                       std::int64_t out_stride) {
+  for (std::int64_t first = 0; first < k; first += kTile) {
+    for (std::int64_t column = 0; column < kTile; column += kLanes) {
+      const float* source = from + column * stride + first;
+#pragma GCC unroll 8
+      for (std::int64_t i = 0; i < kLanes; ++i) {
+        __builtin_prefetch(source + (kTile + i) * stride, 0, 2);
+      }
+#pragma GCC unroll 4
+      for (std::int64_t row = 0; row < kTile; row += 4) {
+        Words words[4];
+        load_transposed(reinterpret_cast<const std::uint8_t*>(source + row), 4 * stride, words);
+#pragma GCC unroll 4
+        for (std::int64_t i = 0; i < 4; ++i) {
+          hn::StoreU(hn::BitCast(Lanes(), words[i]), Lanes(), out + (first + row + i) * out_stride + column);
+        }
+      }
+    }
+  }
+}
+#endif
+
 void transpose_columns(const float* from, std::int64_t stride, std::int64_t k, std::int64_t n, float* out,
                        std::int64_t out_stride) {
+#if HWY_TARGET == HWY_AVX2
+  for (; k % kTile == 0 && n >= kTile; n -= kTile, from += kTile * stride, out += kTile) {
+    transpose_in_registers(from, stride, k, out, out_stride);
+  }
+#endif
   const auto line = [&](std::int64_t column, std::int64_t first, std::int64_t count, std::uint32_t* words) HWY_ATTR {
     std::memcpy(words, from + column * stride + first, static_cast<std::size_t>(count) * sizeof(float));
   };

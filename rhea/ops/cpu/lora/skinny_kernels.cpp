@@ -21,15 +21,22 @@ constexpr std::int64_t kVectors = kSkinnyPanel / kLanes;
 constexpr std::int64_t kTileRows = std::max<std::int64_t>(1, 12 / kVectors);  // 12 accumulators
 static_assert(kSkinnyBlock % kTileRows == 0);
 
-// Converts a part of x to fp32 rows of kWidth, and pads them with zeros. `ahead` is the offset of the part that is copied next.
+// Converts a part of x to fp32 rows of kWidth, and pads them with zeros. `ahead` is the offset of a part to prefetch, or 0.
 template <std::int64_t kWidth, class T>
 HWY_INLINE void copy_part(const MatrixPart<T>& x, std::int64_t ahead, float* to) {
   constexpr std::int64_t kLine = 64 / sizeof(T);
   const PanelLanes d;
   for (std::int64_t row = 0; row < x.rows; ++row, to += kWidth) {
     const T* from = x.data + (row * x.stride);
-    for (std::int64_t column = 0; column < kWidth; column += kLine) {
+    for (std::int64_t column = 0; ahead != 0 && column < kWidth; column += kLine) {
       hwy::Prefetch(from + ahead + column);
+    }
+    if (x.columns == kWidth) {
+#pragma GCC unroll 8
+      for (std::int64_t column = 0; column < kWidth; column += kLanes) {
+        hn::Store(load_floats(d, from + column), d, to + column);
+      }
+      continue;
     }
     std::int64_t column = 0;
     for (; column + kLanes <= x.columns; column += kLanes) {
@@ -42,8 +49,10 @@ HWY_INLINE void copy_part(const MatrixPart<T>& x, std::int64_t ahead, float* to)
 }
 
 // sums[i][:] += a[i * kRowStride + k * kStepStride] * panel[k][:], for kTileRows values of i and k < steps.
-template <std::int64_t kRowStride, std::int64_t kStepStride>
-HWY_INLINE void add_tile(const float* a, const float* panel, std::int64_t steps, float* sums) {
+// Step k prefetches from row k of `next`, if there is one: in a burst, prefetches would wait for each other.
+template <std::int64_t kRowStride, std::int64_t kStepStride, class T = float>
+HWY_INLINE void add_tile(const float* a, const float* panel, std::int64_t steps, float* sums,
+                         const MatrixPart<T>* next = nullptr) {
   const PanelLanes d;
   constexpr std::int64_t kSums = kTileRows * kVectors;
   hn::Vec<PanelLanes> own[kSums];
@@ -51,7 +60,11 @@ HWY_INLINE void add_tile(const float* a, const float* panel, std::int64_t steps,
   for (std::int64_t i = 0; i < kSums; ++i) {
     own[i] = hn::LoadU(d, sums + (i * kLanes));
   }
+#pragma GCC unroll 2
   for (std::int64_t k = 0; k < steps; ++k) {
+    if (next != nullptr) {
+      __builtin_prefetch(next->data + (k * next->stride), 0, 2);
+    }
 #pragma GCC unroll 16
     for (std::int64_t i = 0; i < kSums; ++i) {
       const auto factor = hn::Set(d, a[(i / kVectors * kRowStride) + (k * kStepStride)]);
@@ -79,6 +92,30 @@ void by_panel(const MatrixPart<T>& x, const float* panel, float* sums) {
   }
 }
 
+// sums = kTileRows rows of x, read in place, times the panel. Prefetches the next rows.
+HWY_INLINE void multiply_tile(const float* x, std::int64_t stride, const float* panel, std::int64_t steps, float* sums) {
+  const PanelLanes d;
+  constexpr std::int64_t kSums = kTileRows * kVectors;
+  hn::Vec<PanelLanes> own[kSums];
+#pragma GCC unroll 16
+  for (auto& sum : own) {
+    sum = hn::Zero(d);
+  }
+#pragma GCC unroll 4
+  for (std::int64_t k = 0; k < steps; ++k) {
+    hwy::Prefetch(x + (kTileRows * (stride + k)));
+#pragma GCC unroll 16
+    for (std::int64_t i = 0; i < kSums; ++i) {
+      const auto factor = hn::Set(d, x[(i / kVectors * stride) + k]);
+      own[i] = hn::MulAdd(factor, hn::LoadU(d, panel + (k * kSkinnyPanel) + (i % kVectors * kLanes)), own[i]);
+    }
+  }
+#pragma GCC unroll 16
+  for (std::int64_t i = 0; i < kSums; ++i) {
+    hn::StoreU(own[i], d, sums + (i * kLanes));
+  }
+}
+
 template <class T>
 void transposed_by_panel(const MatrixPart<T>& x, const float* panel, float* sums) {
   constexpr std::int64_t kDepth = 32;
@@ -86,15 +123,23 @@ void transposed_by_panel(const MatrixPart<T>& x, const float* panel, float* sums
   std::fill_n(sums, kSkinnyBlock * kSkinnyPanel, 0.0F);
   for (std::int64_t first = 0; first < x.rows; first += kDepth) {
     const std::int64_t depth = std::min(kDepth, x.rows - first);
-    copy_part<kSkinnyBlock, T>({x.data + (first * x.stride), depth, x.columns, x.stride}, kDepth * x.stride, part);
+    copy_part<kSkinnyBlock, T>({x.data + (first * x.stride), depth, x.columns, x.stride}, /*ahead=*/0, part);
     for (std::int64_t column = 0; column < x.columns; column += kTileRows) {
-      add_tile<1, kSkinnyBlock>(part + column, panel + (first * kSkinnyPanel), depth, sums + (column * kSkinnyPanel));
+      const MatrixPart<T> next{.data = x.data + ((first + kDepth) * x.stride) + column, .stride = x.stride};
+      add_tile<1, kSkinnyBlock>(part + column, panel + (first * kSkinnyPanel), depth, sums + (column * kSkinnyPanel), &next);
     }
   }
 }
 
 void floats_by_panel(const MatrixPart<float>& x, const float* panel, float* sums) {
-  by_panel(x, panel, sums);
+  constexpr std::int64_t kCacheWays = 8;  // more rows than this may evict each other from the L1 cache
+  if (kTileRows > kCacheWays || x.rows % kTileRows != 0) {
+    by_panel(x, panel, sums);
+    return;
+  }
+  for (std::int64_t row = 0; row < x.rows; row += kTileRows) {
+    multiply_tile(x.data + (row * x.stride), x.stride, panel, x.columns, sums + (row * kSkinnyPanel));
+  }
 }
 
 void bfloat16s_by_panel(const MatrixPart<at::BFloat16>& x, const float* panel, float* sums) {
