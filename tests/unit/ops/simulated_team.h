@@ -4,6 +4,8 @@
 
 #include <ATen/Parallel.h>
 
+#include <memory>
+
 namespace rhea::ops::cpu {
 
 // While it exists, work is split for `threads`, and this thread runs the tasks of each phase backwards, which exposes a missing

@@ -6,6 +6,7 @@
 
 #include "rhea/ops/cpu/convert-inl.h"
 #include "rhea/ops/cpu/lora/low_rank_kernel.h"
+#include "rhea/ops/cpu/pack_kernels.h"
 
 #include <algorithm>
 
@@ -39,15 +40,16 @@ HWY_INLINE void add_row(const float* u, const float* factors, std::int64_t rank,
 
 void add_low_rank_columns(const LowRankUpdate& update, std::int64_t first) {
   constexpr std::int64_t kRankStep = 16;
+  const hn::CappedTag<float, 16> d;
+  const auto transpose = pack_kernels<float>().transpose_columns;
   const std::int64_t width = std::min(kBlockColumns, update.columns - first);
   HWY_ALIGN float factors[kRankStep * kBlockColumns] = {};
   HWY_ALIGN float narrow_row[kBlockColumns] = {};
   for (std::int64_t begin = 0; begin < update.rank; begin += kRankStep) {
     const std::int64_t rank = std::min(kRankStep, update.rank - begin);
-    for (std::int64_t column = 0; column < width; ++column) {
-      for (std::int64_t r = 0; r < rank; ++r) {
-        factors[(r * kBlockColumns) + column] = update.scale * update.up[((first + column) * update.rank) + begin + r];
-      }
+    transpose(update.up + (first * update.rank) + begin, update.rank, rank, width, factors, kBlockColumns);
+    for (float* factor = factors; factor < factors + (rank * kBlockColumns); factor += hn::Lanes(d)) {
+      hn::Store(hn::Mul(hn::Load(d, factor), hn::Set(d, update.scale)), d, factor);
     }
     for (std::int64_t row = 0; row < update.rows; ++row) {
       const float* u = update.u + (row * update.rank) + begin;

@@ -108,7 +108,8 @@ template class FloatTiles<at::BFloat16>;
 
 // Each depth lets a panel and the source of the next one fit the L2 cache.
 const TileKernel& onednn_tiles(at::ScalarType dtype) {
-  static const FloatTiles<float> floats(multiply_panel_onednn<float>, {kPanelColumns, kOneDnnFloatRows, kOneDnnFloatRows}, 1024);
+  static const FloatTiles<float> floats(multiply_panel_onednn<float>,
+                                        {kPanelColumns, kOneDnnFloatRows, kOneDnnFloatRows, /*may_narrow=*/false}, 1024);
   static const FloatTiles<at::BFloat16> bfloat16s(multiply_panel_onednn<at::BFloat16>, {kOneDnnColumns, 32, 32}, 1024);
   if (dtype == at::kFloat) {
     return floats;

@@ -1,5 +1,6 @@
 #include "rhea/ops/cpu/matmul/matrix_view.h"
 
+#include "rhea/ops/cpu/matmul/lookahead.h"
 #include "rhea/ops/cpu/pack_kernels.h"
 
 #include <algorithm>
@@ -70,7 +71,12 @@ void convert_block(const MatrixView& x, const MatrixBlock& block, bool rounds, f
   } else if (x.stride == x.bytes(block.columns) && out_stride == block.columns) {
     reader.read(block.row, 0, block.rows * block.columns, out);
   } else {
+    constexpr std::int64_t kRowsAhead = 8;  // the pieces are too short for the hardware prefetcher
+    const std::int64_t ahead = std::min(kRowsAhead, block.rows - 1);
+    Prefetcher prefetcher({x.at<char>(block.row + ahead, block.column), block.rows - ahead, x.bytes(block.columns), x.stride},
+                          block.rows);
     for (std::int64_t row = 0; row < block.rows; ++row) {
+      prefetcher.advance();
       reader.read(block.row + row, block.column, block.columns, out + (row * out_stride));
     }
   }

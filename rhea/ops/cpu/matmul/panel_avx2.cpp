@@ -32,17 +32,19 @@ class Avx2Tile {
       rows[r] = product.a + ((tile.row + (r < tile.rows ? r : tile.rows - 1)) * product.stride);
     }
     const float* panel = product.panel + tile.column;
-    const std::int64_t depth = product.depth;
-#pragma GCC unroll 4
-    for (std::int64_t k = 0; k < depth; ++k, panel += width) {
-      const __m256 low = _mm256_loadu_ps(panel);
-      const __m256 high = _mm256_loadu_ps(panel + 8);
-#pragma GCC unroll 6
-      for (std::int64_t r = 0; r < kRows; ++r) {
-        const __m256 left = _mm256_set1_ps(rows[r][k]);
-        sums_[2 * r] = _mm256_fmadd_ps(left, low, sums_[2 * r]);
-        sums_[(2 * r) + 1] = _mm256_fmadd_ps(left, high, sums_[(2 * r) + 1]);
+    // Each of the first three tiles of these rows prefetches two of the next rows.
+    const float* next = rows[0] + ((kRows + (tile.column / kColumns % 3 * 2)) * product.stride);
+    std::int64_t k = 0;
+    for (; k + kCacheLine <= product.depth; k += kCacheLine) {
+      __builtin_prefetch(next + k);
+      __builtin_prefetch(next + product.stride + k);
+#pragma GCC unroll 16
+      for (std::int64_t i = 0; i < kCacheLine; ++i, panel += width) {
+        add_step(rows, k + i, panel);
       }
+    }
+    for (; k < product.depth; ++k, panel += width) {
+      add_step(rows, k, panel);
     }
   }
 
@@ -55,6 +57,19 @@ class Avx2Tile {
   }
 
  private:
+  static constexpr std::int64_t kCacheLine = 16;  // in floats
+
+  RHEA_AVX2 [[gnu::always_inline]] void add_step(const float* const (&rows)[kRows], std::int64_t k, const float* panel) {
+    const __m256 low = _mm256_loadu_ps(panel);
+    const __m256 high = _mm256_loadu_ps(panel + 8);
+#pragma GCC unroll 6
+    for (std::int64_t r = 0; r < kRows; ++r) {
+      const __m256 left = _mm256_set1_ps(rows[r][k]);
+      sums_[2 * r] = _mm256_fmadd_ps(left, low, sums_[2 * r]);
+      sums_[(2 * r) + 1] = _mm256_fmadd_ps(left, high, sums_[(2 * r) + 1]);
+    }
+  }
+
   __m256 sums_[2 * kRows];
 };
 
@@ -68,7 +83,11 @@ RHEA_AVX2 void multiply_rows_avx2(const PanelTask<float>& task, std::int64_t row
       __builtin_prefetch(sums + (r * stride) + column);
     }
     Avx2Tile tile;
-    tile.add(task.product, block, task.width);
+    if (task.width == kPanelColumns) {  // a constant saves an instruction per step
+      tile.add(task.product, block, kPanelColumns);
+    } else {
+      tile.add(task.product, block, task.width);
+    }
     if (task.term.depth > 0) {
       tile.add(task.term, block, task.width);
     }

@@ -12,7 +12,7 @@
 namespace rhea::ops::cpu {
 namespace {
 
-// libtorch may hand fp32 to MKL, whose sums depend on the number of rows. So these are the same for any tiling.
+// libtorch may hand fp32 to MKL, whose sums depend on the shape. So its calls are the same for any tiling.
 template <class T>
 constexpr std::int64_t kRowsPerCall = std::is_same_v<T, float> ? kOneDnnFloatRows : 128;
 

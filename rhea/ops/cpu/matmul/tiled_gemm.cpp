@@ -215,15 +215,18 @@ std::int64_t rows_per_pass(const TileKernel& kernel, std::span<const GemmPart> p
   return even_part(result.rows, std::clamp(packing_budget() / row_bytes, kMinRows, kMaxRows), kernel.shape().row_multiple);
 }
 
-// With few rows, packing is most of the work and sharing a panel gains nothing. Narrower panels then make more tasks.
+// With few rows, packing is most of the work and sharing a panel gains nothing. Panels are half as wide if there
+// would be too few for the threads to pack.
 Tiling tiling_of_pass(const TileKernel& kernel, const MatrixBlock& rows, std::int64_t workers) {
   constexpr std::int64_t kFewRows = 64;
   TileShape shape = kernel.shape();
-  if (rows.rows <= kFewRows) {
+  const bool has_few_rows = rows.rows <= kFewRows;
+  if (has_few_rows) {
     shape.min_rows = kFewRows;
-    if (workers > 1 && rows.columns < 2 * workers * shape.columns) {
-      shape.columns /= 2;
-    }
+  }
+  const std::int64_t enough_panels = has_few_rows ? 2 * (workers - 1) : workers / 2;
+  if (shape.may_narrow && at::divup(rows.columns, shape.columns) < enough_panels) {
+    shape.columns /= 2;
   }
   return {rows.row, rows.rows, rows.columns, shape, workers};
 }

@@ -1,7 +1,7 @@
 // The driver of all matmuls that pack their operands: it decides who packs and multiplies what, and a TileKernel does it.
 //
-// The inner dimension is cut into parts by its length alone, and one task adds the parts of a tile in order. So a result depends
-// neither on the number of threads nor on the other rows.
+// The inner dimension is cut into parts by its length alone, and one task adds the parts of a tile in order. So a result does
+// not depend on the number of threads.
 #pragma once
 
 #include "rhea/ops/cpu/matmul/lookahead.h"
