@@ -165,7 +165,7 @@ Sums run(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels,
   if (weight_gradient == at::kBFloat16) {
     sums.grad_weight = at::zeros({vocab, dim}, options.dtype(at::kBFloat16));
   }
-  // An fp32 head, or its FSDP copy, is packed once for all blocks. Of a compact one there is no copy.
+  // An fp32 head, or its FSDP copy, is rounded once for all blocks. Of a compact one there is no copy.
   std::optional<PreparedFactor> to_logits, to_hidden;
   if (!is_compact) {
     to_logits.emplace(weight.tensor.t(), dtype, num_blocks);

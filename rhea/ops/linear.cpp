@@ -12,6 +12,7 @@
 #include "rhea/ops/weight_gemm.h"
 
 #include <ATen/TensorOperators.h>
+#include <ATen/core/LegacyTypeDispatch.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
@@ -31,14 +32,18 @@ void check_shapes(const at::Tensor& x, const Weight& weight, const at::Tensor& b
   }
 }
 
-at::Tensor detached(const at::Tensor& x) {
-  return x.defined() && x.requires_grad() ? x.detach() : x;
+// Makes views and detached tensors without autograd's bookkeeping, which would be much of a step's serial work.
+using WithoutAutograd = at::AutoDispatchBelowADInplaceOrView;
+
+at::Tensor as_rows(const at::Tensor& x) {
+  const WithoutAutograd guard;
+  return x.reshape({-1, x.size(-1)});
 }
 
 // Returns y [rows, out] in the dtype and with the leading dimensions of x, plus the bias.
 at::Tensor finish_output(const at::Tensor& y, const at::Tensor& bias, const at::Tensor& x) {
   if (bias.defined()) {
-    y.add_(detached(bias));
+    y.add_(bias);
   }
   at::DimVector shape(x.sizes());
   shape.back() = y.size(1);
@@ -54,6 +59,7 @@ std::vector<at::Tensor> thin_linears(const at::Tensor& x, const at::Tensor& rows
     }
     return WorkAmount{.flops = 2.0 * static_cast<double>(rows.size(0)) * static_cast<double>(weights)};
   });
+  const WithoutAutograd guard;
   std::vector<at::Tensor> outputs = cpu::thin_gemms(rows, projections);
   for (std::size_t i = 0; i < outputs.size(); ++i) {
     outputs[i] = finish_output(outputs[i], projections[i].bias, x);
@@ -194,6 +200,7 @@ struct ProjectionsBackward {
   std::function<at::Tensor()> saved_x = {};
 
   std::vector<at::Tensor> operator()(at::TensorList grad_outputs) const {
+    const WithoutAutograd guard;
     MatmulGroup group;
     std::vector<std::pair<std::size_t, ProjectionPass::Gradient>> used;
     std::vector<Matmul> to_x;
@@ -220,21 +227,32 @@ struct ProjectionsBackward {
   }
 };
 
+// Returns the outputs without history, and appends to `passes`.
+std::vector<at::Tensor> forward_projections(const at::Tensor& x, const at::Tensor& rows, std::span<const Projection> projections,
+                                            const Weight* merged, std::vector<ProjectionPass>& passes) {
+  const WithoutAutograd guard;
+  MatmulGroup group;
+  std::vector<at::Tensor> outputs;
+  passes.reserve(projections.size());
+  for (const Projection& projection : projections) {
+    outputs.push_back(passes.emplace_back(x, projection, merged).forward(group, rows));
+  }
+  group.run();
+  for (std::size_t i = 0; i < outputs.size(); ++i) {
+    outputs[i] = finish_output(outputs[i], projections[i].bias, x);
+  }
+  return outputs;
+}
+
 std::vector<at::Tensor> tiled_linears(const Recomputable& x, const at::Tensor& rows, std::span<const Projection> projections,
                                       const Weight* merged) {
   ProjectionsBackward backward{
       .x_shape = at::DimVector(x.tensor.sizes()), .dtype = rows.scalar_type(), .wants_x = needs_gradient(x.tensor)};
-  backward.passes.reserve(projections.size());
+  std::vector<at::Tensor> outputs = forward_projections(x.tensor, rows, projections, merged, backward.passes);
   std::vector<at::Tensor> inputs = {x.tensor};
-  std::vector<at::Tensor> outputs;
-  MatmulGroup group;
+  inputs.reserve(1 + (projections.size() * kParametersPerProjection));
   for (const Projection& projection : projections) {
-    outputs.push_back(backward.passes.emplace_back(x.tensor, projection, merged).forward(group, rows));
     std::ranges::move(parameters_of(projection), std::back_inserter(inputs));
-  }
-  group.run();
-  for (std::size_t i = 0; i < outputs.size(); ++i) {
-    outputs[i] = finish_output(outputs[i], projections[i].bias, x.tensor);
   }
   if (std::ranges::any_of(backward.passes, &ProjectionPass::needs_input)) {
     backward.saved_x = x.recompute ? x.recompute : [rows] { return rows; };
@@ -263,7 +281,7 @@ std::vector<at::Tensor> plain_linears(const Recomputable& x, std::span<const Pro
   for (const Projection& projection : projections) {
     check_shapes(x.tensor, projection.weight, projection.bias);
   }
-  const at::Tensor rows = detached(x.tensor).reshape({-1, x.tensor.size(-1)});
+  const at::Tensor rows = as_rows(x.tensor);
   const LinearPath path = path_of(x.tensor, rows, projections[0]);
   for (const Projection& other : projections.subspan(1)) {
     if (path_of(x.tensor, rows, other) != path) {

@@ -91,12 +91,12 @@ HWY_INLINE float quantize_block(const float* x, std::int64_t depth, std::int16_t
   return hn::GetLane(step);
 }
 
-std::int64_t values_in_block(const InnerRange& range, std::int64_t block) {
+HWY_INLINE std::int64_t values_in_block(const InnerRange& range, std::int64_t block) {
   return std::clamp<std::int64_t>(range.size - block * range.depth, 0, range.depth);
 }
 
 // The last block may be short. Its groups of zeros are neither packed nor multiplied.
-std::int64_t depth_of_block(const InnerRange& range, std::int64_t block) {
+HWY_INLINE std::int64_t depth_of_block(const InnerRange& range, std::int64_t block) {
   return (values_in_block(range, block) + kGroup - 1) / kGroup * kGroup;
 }
 
@@ -122,7 +122,7 @@ HWY_INLINE std::int16_t* column_start(Int16Operand chunk, const InnerRange& rang
   return chunk.steps + (column / kPanel * range.blocks + block) * range.depth * kPanel + column % kPanel * 2;
 }
 
-std::int64_t in_whole_panels(std::int64_t columns) {
+HWY_INLINE std::int64_t in_whole_panels(std::int64_t columns) {
   return (columns + kPanel - 1) / kPanel * kPanel;
 }
 

@@ -133,7 +133,7 @@ class ThinMatmuls {
     const MatrixView x = floats();
     const std::int64_t block_rows = std::max<std::int64_t>(32, kBlockFloats / std::max(kGroup, x.columns));
     const auto multiply = weight_kernels(weight.type()).multiply;
-    const TileShape shape{kColumns, kRows, weight.rows() <= kColumns ? kRows : 2 * kRows};
+    const TileShape shape{kColumns, kRows, kRows};
     add_tasks(output, shape, [=, y = output.y, rows = weight.cpu_rows()](const MatrixBlock& block) {
       const std::int64_t step = even_part(block.rows, block_rows, kRows);
       for (std::int64_t i = 0; i < block.rows; i += step) {

@@ -204,7 +204,7 @@ TEST(TiledGemm, PacksEachWeightOnceForSeveralTasksPerThread) {
       CountingKernel::Counts counts;
       run_tiled_gemm(CountingKernel(*tiled.kernel, counts),
                      {at::empty({kTokens, in}, tiled.dtype), at::empty({out, in}, at::kBFloat16), true},
-                     at::empty({kTokens, out}, tiled.dtype));
+                     at::empty({kTokens, out}));
       EXPECT_EQ(counts.packed_weights, in * out);
       EXPECT_EQ(counts.products, kTokens * in * out);
       EXPECT_GE(team.tasks_in_last_phase(), least);

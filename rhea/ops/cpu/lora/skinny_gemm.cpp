@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::int64_t kMaxShortSide = 2 * kSkinnyPanel;
 constexpr std::int64_t kMinLongSide = 128;
+constexpr std::int64_t kSkinnyRowBytes = kSkinnyPanel * sizeof(float);
 
 bool is_skinny_with(const at::Tensor& large, std::int64_t short_side) {
   return short_side > 0 && short_side <= kMaxShortSide && large.size(0) >= kMinLongSide && large.size(1) >= kMinLongSide &&
@@ -23,17 +24,17 @@ bool is_skinny_with(const at::Tensor& large, std::int64_t short_side) {
 // Returns the columns of factor from `first` on as fp32 [rows, kSkinnyPanel], padded with zeros.
 PackedOperand pack_short_side(MatmulRegion& region, const MatrixView& factor, std::int64_t first) {
   constexpr std::int64_t kRowsPerTask = 256;
-  constexpr std::int64_t kRowBytes = kSkinnyPanel * sizeof(float);
   const int phase = region.ready(factor);
-  if (factor.type == GgmlType::kF32 && !factor.is_transposed && factor.columns == kSkinnyPanel && factor.stride == kRowBytes) {
+  if (factor.type == GgmlType::kF32 && !factor.is_transposed && factor.columns == kSkinnyPanel &&
+      factor.stride == kSkinnyRowBytes) {
     return {factor.at<std::byte>(0, 0), phase};
   }
-  std::byte* panel = region.allocate(factor.rows * kRowBytes);
+  std::byte* panel = region.allocate(factor.rows * kSkinnyRowBytes);
   const auto pack = [=](std::int64_t task, int /*worker*/) {
     const std::int64_t row = task * kRowsPerTask;
     const MatrixBlock block{row, std::min(kRowsPerTask, factor.rows - row), first,
                             std::min(kSkinnyPanel, factor.columns - first)};
-    auto* out = reinterpret_cast<float*>(panel + (row * kRowBytes));
+    auto* out = reinterpret_cast<float*>(panel + (row * kSkinnyRowBytes));
     if (block.columns < kSkinnyPanel) {
       std::fill_n(out, block.rows * kSkinnyPanel, 0.0F);
     }
@@ -53,15 +54,21 @@ void multiply_skinny_block(const MatrixView& large, const MatrixBlock& block, co
   }
 }
 
-template <class T>
-void store_skinny_block(const float* sums, const MatrixBlock& block, const MatrixView& result) {
-  T* to = result.at<T>(block.row, block.column);
-  const std::int64_t row_stride = result.is_transposed ? 1 : result.stride_in<T>();
-  const std::int64_t column_stride = result.is_transposed ? result.stride_in<T>() : 1;
-  for (std::int64_t column = 0; column < block.columns; ++column) {
-    for (std::int64_t row = 0; row < block.rows; ++row) {
-      to[(row * row_stride) + (column * column_stride)] = static_cast<T>(sums[(row * kSkinnyPanel) + column]);
-    }
+// Writes sums [block.rows, kSkinnyPanel] to a block of the result.
+void store_skinny_block(float* sums, const MatrixBlock& block, const MatrixView& result) {
+  const MatrixView from{
+      .data = reinterpret_cast<std::uint8_t*>(sums), .stride = kSkinnyRowBytes, .is_transposed = result.is_transposed};
+  const MatrixBlock all{0, block.rows, 0, block.columns};
+  const MatrixBlock stored = result.is_transposed ? all.transposed() : all;
+  if (result.type == GgmlType::kF32) {
+    copy_block(from, stored, result.at<float>(block.row, block.column), result.stride_in<float>());
+    return;
+  }
+  std::array<float, kSkinnyBlock * kSkinnyPanel> ordered;
+  copy_block(from, stored, ordered.data(), stored.columns);
+  auto* to = result.at<at::BFloat16>(block.row, block.column);
+  for (std::int64_t row = 0; row < stored.rows; ++row) {
+    round_to_bfloat16(ordered.data() + (row * stored.columns), stored.columns, to + (row * result.stride_in<at::BFloat16>()));
   }
 }
 
@@ -70,7 +77,6 @@ void add_skinny_panel(MatmulRegion& region, const MatrixView& large, const Matri
                       const MatrixView& result) {
   const PackedOperand panel = pack_short_side(region, factor, column);
   const auto multiply = large.type == GgmlType::kF32 ? multiply_skinny_block<float> : multiply_skinny_block<at::BFloat16>;
-  const auto store = result.type == GgmlType::kF32 ? store_skinny_block<float> : store_skinny_block<at::BFloat16>;
   const bool has_few_blocks = !large.is_transposed && large.rows < kSkinnyBlock * num_workers();
   const std::int64_t step = has_few_blocks ? kSkinnyBlock / 2 : kSkinnyBlock;
   const int phase = std::max(panel.ready, region.ready(large));
@@ -80,7 +86,7 @@ void add_skinny_panel(MatmulRegion& region, const MatrixView& large, const Matri
         const MatrixBlock block{row, std::min(step, large.rows - row), column, std::min(kSkinnyPanel, result.columns - column)};
         alignas(64) std::array<float, kSkinnyBlock * kSkinnyPanel> sums;
         multiply(large, block, reinterpret_cast<const float*>(panel.data), sums.data());
-        store(sums.data(), block, result);
+        store_skinny_block(sums.data(), block, result);
       });
   region.set_written(result, phase);
 }

@@ -10,6 +10,8 @@
 namespace rhea::ops::cpu {
 namespace {
 
+constexpr std::size_t kUsualRegionEntries = 32;  // growing the lists would be serial work
+
 void copy_scaled_rows(const MatrixView& x, const MatrixBlock& rows, float scale, float* out) {
   const std::int64_t count = rows.rows * rows.columns;
   copy_block(x, rows, out, rows.columns);
@@ -31,18 +33,21 @@ MatrixView MatmulRegion::view(const Weight& matrix) {
     run();  // it may be a result
     return view({matrix.tensor.contiguous(), matrix.blocks});
   }
+  operands_.reserve(kUsualRegionEntries);
   operands_.push_back(matrix.tensor);
   return view_of(matrix);
 }
 
 void MatmulRegion::add(int phase, std::int64_t tasks, std::int64_t work, TaskFunction task) {
   if (tasks > 0) {
+    stages_.reserve(kUsualRegionEntries);
     stages_.push_back({phase, work / tasks, {.tasks = tasks, .run = std::move(task)}});
     work_ += work;
   }
 }
 
 void MatmulRegion::set_written(const MatrixView& result, int phase) {
+  results_.reserve(kUsualRegionEntries);
   results_.push_back({result.data, result.at<std::uint8_t>(result.rows - 1, result.columns - 1) + 1, phase});
 }
 

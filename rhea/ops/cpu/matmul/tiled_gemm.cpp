@@ -1,6 +1,7 @@
 #include "rhea/ops/cpu/matmul/tiled_gemm.h"
 
 #include <ATen/Parallel.h>
+#include <ATen/ops/empty.h>
 
 #include <algorithm>
 #include <memory>
@@ -56,7 +57,9 @@ class GemmPass : public std::enable_shared_from_this<GemmPass> {
     }
     enqueue_shared_panels(phase - 1);
     const std::int64_t sums = rounds() && parts_.size() > 1 ? rows_.rows * tiling_.panel_columns() : 0;
-    region_->reserve_scratch(panel_bytes_ + (sums * std::int64_t{sizeof(float)}));
+    if (tiling_.runs() > 0 || sums > 0) {
+      region_->reserve_scratch(panel_bytes_ + (sums * std::int64_t{sizeof(float)}));
+    }
     const auto self = shared_from_this();
     region_->add(phase, tiling_.runs(), (rows_.rows + kPackingWork) * depth_ * tiling_.columns_in_runs(),
                  [self](std::int64_t task, int worker) { self->multiply_run(task, worker); });
@@ -231,6 +234,21 @@ Tiling tiling_of_pass(const TileKernel& kernel, const MatrixBlock& rows, std::in
   return {rows.row, rows.rows, rows.columns, shape, workers};
 }
 
+// A bf16 result needs all parts packed at once. Tells whether an fp32 copy of it would take less memory.
+bool pays_to_round_afterwards(const TileKernel& kernel, std::span<const GemmPart> parts, const MatrixView& result,
+                              std::int64_t workers) {
+  if (result.type != GgmlType::kBF16 || parts.size() == 1 || result.stride != result.bytes(result.columns)) {
+    return false;
+  }
+  const std::int64_t rows = std::min(result.rows, rows_per_pass(kernel, parts, result));
+  const std::int64_t panels = tiling_of_pass(kernel, {0, rows, 0, result.columns}, workers).shared_panels();
+  std::int64_t packed = 0;
+  for (const GemmPart& part : parts) {
+    packed += (rows * kernel.row_bytes(part)) + (panels * kernel.panel_bytes(part));
+  }
+  return packed > packing_budget() + (2 * result.rows * result.stride);
+}
+
 }  // namespace
 
 std::int64_t even_part(std::int64_t size, std::int64_t limit, std::int64_t multiple) {
@@ -246,6 +264,12 @@ void add_tiled_gemm(MatmulRegion& region, const TileKernel& kernel, std::span<co
   }
   const std::int64_t workers = workers_for((result.rows + kPackingWork) * inner * result.columns);
   const std::vector<GemmPart> parts = split_inner_dimension(kernel, products);
+  if (pays_to_round_afterwards(kernel, parts, result, workers)) {
+    const MatrixView sums = region.view(at::empty({result.rows, result.columns}, at::kFloat));
+    add_tiled_gemm(region, kernel, products, sums, /*accumulate=*/false);
+    add_scaled_copy(region, sums, 1, result);
+    return;
+  }
   const std::int64_t step = rows_per_pass(kernel, parts, result);
   for (std::int64_t row = 0; row < result.rows; row += step) {
     const MatrixBlock rows{row, std::min(step, result.rows - row), 0, result.columns};
