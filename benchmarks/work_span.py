@@ -3,7 +3,9 @@
 
 Rhea splits each step for N threads, and ops/work_span_probe.cpp times the tasks. Work is the step's CPU time, span its critical
 path, and the bound work / span. Inflation is the work relative to one thread's; it includes any drift of the machine's speed.
-The bound ignores memory bandwidth, cache coherence, NUMA and the cost of starting a region, so real speedups are lower.
+The speedup over one thread is at most bound / inflation. Waiting for the slowest task at a barrier counts, but synchronization
+itself is free, and memory bandwidth, cache coherence and NUMA are ignored, so real speedups are lower. Barriers include the
+end of each region. lora and peft measure one step, after one to warm up.
 
 DATA is a JSONL file of prompt and completion, such as the Snips queries of docs/performance.md.
 """
@@ -36,6 +38,7 @@ class Region:
     work: int
     span: int
     tasks: int  # 0 in a region of libtorch
+    barriers: int
     callers: list[int]
 
 
@@ -53,8 +56,8 @@ def read_steps(traces: list[str]) -> list[Step]:
     for lines in zip(*(trace.splitlines() for trace in traces), strict=True):
         numbers = [min(map(int, column)) for column in zip(*(line.split()[1:] for line in lines), strict=True)]
         if lines[0].startswith("region"):
-            serial, work, span, tasks, *callers = numbers
-            regions.append(Region(serial, work, span, tasks, callers))
+            serial, work, span, tasks, barriers, *callers = numbers
+            regions.append(Region(serial, work, span, tasks, barriers, callers))
         else:
             steps.append(Step(regions, *numbers))
             regions = []
@@ -163,8 +166,9 @@ def print_row(name: str, threads: int, steps: list[Step], work_of_one: dict[str,
     if threads == 1:
         work_of_one[name] = work
     inflation = f"{work / work_of_one[name]:.2f}" if name in work_of_one else "-"
+    counts = f"{len(regions) / len(steps):8.0f} {sum(region.barriers for region in regions) / len(steps):9.0f}"
     times = f"{work:8.1f} {span:8.1f} {serial:10.1f}"
-    print(f"{name:10} {threads:7} {len(regions) / len(steps):8.0f} {times} {inflation:>10} {work / span:6.1f}", flush=True)
+    print(f"{name:10} {threads:7} {counts} {times} {inflation:>10} {work / span:6.1f}", flush=True)
 
 
 def main() -> None:
@@ -184,7 +188,7 @@ def main() -> None:
         return
     measure([ROOT / "tools/build.sh", "release", "work_span_probe"])
     os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
-    print("step       threads  regions  work ms  span ms  serial ms  inflation  bound")
+    print("step       threads  regions  barriers  work ms  span ms  serial ms  inflation  bound")
     work_of_one: dict[str, float] = {}
     with tempfile.TemporaryDirectory() as folder:
         cache = arguments.cache or Path(folder)

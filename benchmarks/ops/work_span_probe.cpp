@@ -1,7 +1,7 @@
 // The probe of benchmarks/work_span.py, loaded with LD_PRELOAD. It times the tasks of Rhea's queue, and each thread's share of
 // all other OpenMP regions, in thread CPU time. It writes these lines to $WORK_SPAN_TRACE, with times in nanoseconds:
-//   region SERIAL WORK SPAN TASKS CALLER...   SERIAL is the time since the last line; callers are offsets in librhea.so
-//   step SERIAL TOKENS                        ends a step; TOKENS is 0 in training
+//   region SERIAL WORK SPAN TASKS BARRIERS CALLER...  SERIAL is the time since the last line; callers are offsets in librhea.so
+//   step SERIAL TOKENS                                ends a step; TOKENS is 0 in training
 // Rhea's symbols are bound lazily, so that Python can load the probe too. Interposed functions can only share global state.
 #include "rhea/inference/engine.h"
 #include "rhea/ops/cpu/task_queue.h"
@@ -72,6 +72,7 @@ thread_local std::ofstream* trace = nullptr;  // on the thread that runs the ste
 struct RegionCost {
   Nanoseconds serial = 0, work = 0, span = 0;
   std::int64_t tasks = 0;
+  std::int64_t barriers = 1;  // including the region's end
 };
 
 void write_callers() {
@@ -92,7 +93,7 @@ void write_callers() {
 
 void write_region(const RegionCost& cost) {
   static const bool wants_callers = std::getenv("WORK_SPAN_CALLERS") != nullptr;
-  *trace << "region " << cost.serial << ' ' << cost.work << ' ' << cost.span << ' ' << cost.tasks;
+  *trace << "region " << cost.serial << ' ' << cost.work << ' ' << cost.span << ' ' << cost.tasks << ' ' << cost.barriers;
   if (wants_callers) {
     write_callers();
   }
@@ -112,7 +113,8 @@ void time_stages(std::span<const rhea::ops::cpu::Stage> stages, int threads) {
   Share alone;
   current_share = &alone;
   for (const rhea::ops::cpu::Stage& stage : stages) {
-    if (stage.waits) {
+    if (stage.waits && cost.tasks > 0) {
+      ++cost.barriers;
       std::ranges::fill(busy_until, cost.span);
     }
     for (std::int64_t task = 0; task < stage.tasks; ++task, ++cost.tasks) {
@@ -170,6 +172,7 @@ std::vector<Share> time_shares(RegionBody body, void* data, unsigned threads) {
 void time_region(RegionBody body, void* data, unsigned threads) {
   RegionCost cost{.serial = lap()};
   const std::vector<Share> shares = time_shares(body, data, threads);
+  cost.barriers = std::ssize(shares[0].phases);
   for (std::size_t phase = 0; phase < shares[0].phases.size(); ++phase) {
     Nanoseconds longest = 0;
     for (const Share& share : shares) {
