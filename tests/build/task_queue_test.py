@@ -1,6 +1,7 @@
 """The CPU task queue under the thread sanitizer, built alone with task_queue_stress.cpp."""
 
 import os
+import re
 import subprocess
 
 import pytest
@@ -13,7 +14,11 @@ def stress(tmp_path_factory):
     headers = next(BIN.parent.glob("torch-*-include"))
     sources = [ROOT / "rhea/ops/cpu/task_queue.cpp", ROOT / "tests/build/task_queue_stress.cpp"]
     flags = ["-std=c++20", "-g1", "-fsanitize=thread", "-fopenmp", "-I", ROOT, "-isystem", headers]
-    subprocess.run([os.environ.get("CXX", "c++"), *flags, *sources, "-o", program], check=True)
+    command = [os.environ.get("CXX", "c++"), *flags, *sources, "-o", program]
+    built = subprocess.run(command, capture_output=True, text=True, check=False)
+    if re.search("cannot find .*tsan", built.stderr):
+        pytest.skip("the compiler has no thread sanitizer library")
+    assert built.returncode == 0, built.stderr
 
     def run(*arguments):
         result = subprocess.run([program, *arguments], capture_output=True, text=True, timeout=120, check=False)

@@ -1,5 +1,6 @@
 """The thread count changes no weight, and the log and the memory plan know it."""
 
+import platform
 import re
 
 import pytest
@@ -15,6 +16,8 @@ def with_threads(count):
 
 def assert_same_weights(folder, *command):
     """Returns the planned peak memory at 1, 2 and 64 threads."""
+    if platform.machine() != "x86_64":
+        pytest.skip("here the matmuls are libtorch's, whose sums may depend on the thread count")
     weights, plans = [], []
     for count in (1, 2, 64):
         run = folder / f"run-{count}"
