@@ -112,7 +112,7 @@ class Engine::Scheduler {
     const c10::NoGradGuard no_grad;
     const at::AutoDispatchBelowADInplaceOrView below_autograd;  // its bookkeeping takes as long as a decode step's small ops
     const ForwardPass pass = schedule();
-    const ops::cpu::ScopedThreadCount threads(ops::cpu::threads_for(model_.shape().dim, std::ssize(pass.tokens)));
+    const ops::cpu::ScopedThreadCount threads(choose_threads(std::ssize(pass.tokens)));
     forward(pass);
     score_prompts();
     decode();
@@ -136,6 +136,16 @@ class Engine::Scheduler {
   }
 
  private:
+  // Resizing the team ends and starts threads, so it follows the largest recent step.
+  int choose_threads(std::int64_t tokens) {
+    constexpr std::size_t kRecentSteps = 64;
+    recent_tokens_.push_back(tokens);
+    if (recent_tokens_.size() > kRecentSteps) {
+      recent_tokens_.pop_front();
+    }
+    return ops::cpu::threads_for(model_.shape().dim, std::ranges::max(recent_tokens_));
+  }
+
   // Older requests go first, so the oldest always advances.
   ForwardPass schedule() {
     ForwardPass pass;
@@ -332,6 +342,7 @@ class Engine::Scheduler {
   at::Tensor hidden_states_;  // [slots, dim], so that a cached token never runs through the model again for its logits
   std::deque<Sequence> waiting_;
   std::vector<Sequence> running_;  // oldest first
+  std::deque<std::int64_t> recent_tokens_;
   RequestId last_id_ = 0;
   std::int64_t computed_tokens_ = 0, preemptions_ = 0, unshared_paths_ = 0;
 };

@@ -92,6 +92,9 @@ Recomputable swiglu(const at::Tensor& gate, const at::Tensor& up) {
     fail("swiglu: expected gate and up with the same shape and dtype; got {} {} and {} {}", gate.sizes(),
          c10::toString(gate.scalar_type()), up.sizes(), c10::toString(up.scalar_type()));
   }
+  if (!needs_gradient({gate, up})) {
+    return forward_swiglu(gate.contiguous(), up.contiguous());
+  }
   const at::Tensor g = gate.detach().contiguous(), u = up.detach().contiguous();
   return recomputable(
       "swiglu", {gate, up}, [=] { return forward_swiglu(g, u); },

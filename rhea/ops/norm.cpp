@@ -168,6 +168,9 @@ Recomputable rms_norm(const at::Tensor& x, const at::Tensor& weight, double eps)
     return fused_rms_norm(x, weight, eps);
   }
   const std::int64_t dim = weight.size(0);
+  if (x.is_contiguous() && !needs_gradient({x, weight})) {  // in decoding, the bookkeeping below takes as long as the kernel
+    return forward_rms_norm(x.view({-1, dim}), weight, eps).view(x.sizes());
+  }
   at::Tensor rows = x.detach().reshape({-1, dim});
   if (dim > 1 && rows.stride(1) != 1) {
     rows = rows.contiguous();

@@ -196,6 +196,9 @@ at::Tensor apply_rotation(const at::Tensor& x, const Rotation& rotation, at::Ten
     return rotate_on_gpu(x, rotation, gathered != nullptr ? *gathered : own);
   }
   check_inputs(x, rotation);
+  if (!needs_gradient({x})) {
+    return rotate(x, rotation, 1);
+  }
   // The transpose of a rotation is the rotation by the opposite angle.
   return with_gradient("rotary_embedding", {x}, {rotate(x.detach(), rotation, 1)},
                        [rotation](at::TensorList grad) { return std::vector{rotate(grad[0], rotation, -1)}; })[0];

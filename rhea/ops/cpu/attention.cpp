@@ -118,7 +118,7 @@ AttentionSplit split_attention_backward(const AttentionShape& shape, std::int64_
   if (shape.pairs >= enough) {
     split.by = AttentionSplit::By::kPair;
     split.sums.count = shape.group > 1 ? 2 * threads : threads;
-  } else if (heads < enough) {
+  } else if (heads < enough && heads % threads != 0) {
     split.by = AttentionSplit::By::kTokens;
     split.wave = std::min(attention_blocks(enough, heads), attention_blocks(shape.seq, kKeyBlock));
     split.packed.count = heads;

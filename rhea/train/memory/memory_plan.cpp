@@ -27,7 +27,7 @@ constexpr std::int64_t kFloatBytes = 4;
 constexpr std::int64_t kProgram = std::int64_t{160} << 20;
 
 // For each thread beyond the two that kProgram was measured with: its stack, and its packed operands of matmuls.
-constexpr std::int64_t kThreadBytes = std::int64_t{1} << 20;
+constexpr std::int64_t kThreadBytes = std::int64_t{1536} << 10;
 
 std::int64_t weight_bytes(const MemoryPlanOptions& options) {
   return static_cast<std::int64_t>(c10::elementSize(options.weight_dtype));
