@@ -229,6 +229,9 @@ void check_layers(CheckReport& report, at::Device gpu, at::ScalarType dtype) {
       {"head_dim 256", {.head_dim = 256}},
       {"shared prefixes", {.shares_prefixes = true}},
       {"shared prefixes, window", {.window = 7, .shares_prefixes = true}},
+      {"long shared prefixes", {.seq_len = 150, .shares_prefixes = true, .branch_len = 141}},
+      {"gradient accumulation", {.microbatches = 2}},
+      {"accumulation in bf16", {.microbatches = 2, .has_bfloat16_weights = true}},
       {"LoRA", {.has_lora = true}},
       {"dropout", {.dropout = 0.25, .has_lora = true}},
       {"Q4_0 weights", {.quantized = GgmlType::kQ4_0}},
@@ -242,7 +245,7 @@ void check_layers(CheckReport& report, at::Device gpu, at::ScalarType dtype) {
 }
 
 void check_fusions(CheckReport& report, at::Device gpu, at::ScalarType dtype) {
-  for (const ops::Fusion* fusion : {&ops::kSwigluFusion, &ops::kDropoutFusion, &ops::kDequantizeFusion}) {
+  for (const ops::Fusion* fusion : {&ops::kSwigluFusion, &ops::kDropoutFusion, &ops::kDequantizeFusion, &ops::kDecodeFusion}) {
     report.check(fmt::format("{}, fused {}", c10::getDtypeNames(dtype).first, fusion->name),
                  [&] { return ops::check_fusion(*fusion, at::TensorOptions(dtype).device(gpu)); });
   }
@@ -256,6 +259,15 @@ void check_caches(CheckReport& report, at::Device gpu, at::ScalarType dtype) {
     };
     report.check(name("cached"), [&] { return ops::compare_cached_attention(gpu, cache); });
     report.check(name("paged"), [&] { return ops::compare_paged_attention(gpu, cache); });
+  }
+}
+
+// Weights may be bf16 even on a GPU without bf16 matmuls.
+void check_optimizer(CheckReport& report, at::Device gpu) {
+  report.check("bfloat16, stochastic rounding", [&] { return ops::compare_stochastic_rounding(gpu); });
+  for (const at::ScalarType dtype : {at::kFloat, at::kBFloat16}) {
+    report.check(fmt::format("{}, fused AdamW8bit", c10::getDtypeNames(dtype).first),
+                 [&] { return ops::check_fusion(ops::kAdamWFusion, at::TensorOptions(dtype).device(gpu)); });
   }
 }
 
@@ -326,6 +338,7 @@ void report_gpu() {
     check_layers(report, gpu, dtype);
     check_caches(report, gpu, dtype);
   }
+  check_optimizer(report, gpu);
   report.print("20 steps with AdamW");
   check_training(report, gpu);
   world.wait_for_all();

@@ -1,6 +1,7 @@
 // AdamW for matrices in bf16, or with 8-bit moments (after Dettmers et al., "8-bit optimizers via block-wise quantization",
 // 2022). rhea/ops/adamw/adamw_step.h describes the format and the rounding.
 #include "rhea/core/random.h"
+#include "rhea/ops/adamw/adamw_steps.h"
 #include "rhea/optim/optimizer.h"
 
 #include <ATen/ops/zeros.h>
@@ -49,17 +50,19 @@ class CompactAdamW final : public UpdateRule {
                         .step_size = static_cast<float>(update.lr / (1 - std::pow(options_.beta1, count))),
                         .root_correction = static_cast<float>(1 / std::sqrt(1 - std::pow(options_.beta2, count)))};
     const at::Tensor none;
+    std::vector<ops::AdamWUpdate> updates;
     for (std::size_t i = 0; i < update.parameters.size(); ++i) {
       step.key = stream_key(static_cast<std::uint64_t>(count), update.names[i]);
       step.index = update.indices.at(i);
-      ops::adamw_step({.weight = update.parameters[i],
-                       .gradient = update.gradients[i],
-                       .first = update.state[0][i],
-                       .second = update.state[1][i],
-                       .first_scales = is_8bit_ ? update.state[2][i] : none,
-                       .second_scales = is_8bit_ ? update.state[3][i] : none},
-                      step);
+      const ops::AdamWTensors tensors{.weight = update.parameters[i],
+                                      .gradient = update.gradients[i],
+                                      .first = update.state[0][i],
+                                      .second = update.state[1][i],
+                                      .first_scales = is_8bit_ ? update.state[2][i] : none,
+                                      .second_scales = is_8bit_ ? update.state[3][i] : none};
+      updates.push_back({.tensors = tensors, .step = step});
     }
+    ops::adamw_steps(updates);
   }
 
  private:

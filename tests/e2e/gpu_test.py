@@ -142,7 +142,7 @@ def six_bytes_per_parameter_match_the_cpu(folder):
     for precision, capability in ("bfloat16", 89), ("auto", 75):
         arguments = pretraining(folder, *compact, f"training.mixed_precision_param={precision}")
         (gpu,), (cpu,) = launch(folder, *arguments, capability=capability), launch(folder, *arguments, "job.device=cpu")
-        require(gpu.events, "it did not run on the GPU")
+        require("adamw_8bit" in gpu.events and "self-check" not in gpu.output, "the fused AdamW did not run")
         require_close(gpu, cpu, TOLERANCE["bfloat16"])
 
 
@@ -260,6 +260,15 @@ def failed_fusions_fall_back(folder):
         require("its result differs" in gpu.output and "NVRTC cannot compile it" in gpu.output, gpu.output)
 
 
+def test_wrong_random_bits_are_noticed(folder):
+    arguments = pretraining(folder, "training.dtype=bfloat16", "optimizer.name=AdamW8bit")
+    (gpu,), (cpu,) = launch(folder, *arguments, wrong="adamw_8bit"), launch(folder, *arguments, "job.device=cpu")
+    assert "fused AdamW failed the self-check in bfloat16: its result differs" in gpu.output
+    require_close(gpu, cpu, TOLERANCE["bfloat16"])
+    (stopped,) = launch(folder, *arguments, "job.device=cuda", wrong="aten::bitwise_xor", check=False)
+    assert stopped.status == 1 and "the stochastic rounding differs from the CPU's" in stopped.output
+
+
 def a_failed_self_check_stops_or_falls_back(folder):
     (stopped,) = launch(folder, *pretraining(folder, "job.device=cuda"), wrong="aten::embedding_dense_backward", check=False)
     require(stopped.status == 1 and "the gradient of embedding differs from the CPU's" in stopped.output, stopped.output)
@@ -313,6 +322,8 @@ def doctor_reports(folder):
     report = launch(folder, "doctor", "--gpu", ranks=2)[0].output
     require("all checks passed" in report and re.search("ok +send and receive", report) and "FAILED" not in report, report)
     for line in "LoRA", "cached attention", "paged attention", "fused SwiGLU", "fused dropout", "fused dequantization":
+        require(re.search(f"ok +bfloat16, {line}", report), report)
+    for line in "fused AdamW8bit", "fused decode attention", "stochastic rounding", "gradient accumulation", "long shared":
         require(re.search(f"ok +bfloat16, {line}", report), report)
     require(re.search(r"[1-9]\d* tokens/s", report), report)
     if LONG:

@@ -7,7 +7,8 @@
 //   MOCK_CUDA_GPUS=N           visible GPUs (1)
 //   MOCK_CUDA_CAPABILITY=N     below 80: no FlashAttention, no bf16 attention and no bf16 matmul with an fp32 result (90)
 //   MOCK_CUDA_MEMORY=BYTES     of a GPU (16 GiB)
-//   MOCK_CUDA_WRONG=OP         the results of this op or fused kernel, such as aten::silu or swiglu_forward, are doubled
+//   MOCK_CUDA_WRONG=OP         the results of this op or fused kernel, such as aten::silu or swiglu_forward, are doubled;
+//                              adamw_8bit draws other random bits
 //   MOCK_CUDA_MISSING=OP       this op throws as if the build had no kernel for the GPU
 //   MOCK_CUDA_LOG=FILE         gets a line for each synchronization, context, and op of interest
 #pragma once
@@ -30,6 +31,7 @@ bool is_pinned(const at::Tensor& host);
 
 // Returns a CPU tensor on the memory of a "cuda" tensor.
 at::Tensor host_view(const at::Tensor& device);
+void* host_address(const void* device);
 
 at::Tensor upload_as(const at::Tensor& host, const at::TensorOptions& options);
 

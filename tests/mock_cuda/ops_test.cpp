@@ -1,5 +1,6 @@
 // Compares each op's GPU code, run on the mock, with the CPU kernels in fp32: outputs and all gradients.
 #include "rhea/ops/activation.h"
+#include "rhea/ops/adamw/adamw_step.h"
 #include "rhea/ops/attention.h"
 #include "rhea/ops/cross_entropy.h"
 #include "rhea/ops/device/fusions/fusion.h"
@@ -8,6 +9,7 @@
 #include "rhea/ops/fp32_linear.h"
 #include "rhea/ops/linear.h"
 #include "rhea/ops/norm.h"
+#include "rhea/ops/paged_attention.h"
 #include "rhea/ops/recurrent/causal_conv.h"
 #include "rhea/ops/recurrent/delta_rule.h"
 #include "rhea/ops/rotary_embedding.h"
@@ -19,6 +21,8 @@
 #include <ATen/ops/cat.h>
 #include <ATen/ops/randint.h>
 #include <ATen/ops/randn.h>
+#include <ATen/ops/tensor.h>
+#include <ATen/ops/zeros.h>
 #include <gtest/gtest.h>
 
 namespace rhea::ops {
@@ -187,6 +191,44 @@ TEST_P(GpuOps, AttentionInSeveralCalls) {
   expect_like_cpu(shapes, {}, [](const Tensors& x) { return causal_attention(x[0], x[1], x[2], starts_every(2, x[0])); });
 }
 
+// The definition, in fp64.
+at::Tensor plain_paged_attention(const Tensors& x, std::span<const PagedSegment> segments, std::int64_t window) {
+  const at::Tensor output = at::zeros(x[0].sizes(), at::kDouble);
+  for (const PagedSegment& segment : segments) {
+    const at::Tensor slots = at::tensor(at::ArrayRef(segment.slots.data(), segment.slots.size()), at::kInt);
+    for (std::int64_t i = 0; i < segment.queries; ++i) {
+      const at::Tensor seen = slots.slice(0, 0, slots.size(0) - segment.queries + i + 1).slice(0, -window);
+      const auto by_head = [&](const at::Tensor& cache) { return cache.index_select(0, seen).to(at::kDouble).transpose(0, 1); };
+      const at::Tensor query = x[0][segment.first_query + i].to(at::kDouble).unflatten(0, {x[1].size(1), -1});
+      const at::Tensor weights = (query.bmm(by_head(x[1]).mT()) / std::sqrt(query.size(2))).softmax(-1);
+      output[segment.first_query + i].copy_(weights.bmm(by_head(x[2])).flatten(0, 1));
+    }
+  }
+  return output;
+}
+
+// Scores of 100 and more overflow a softmax that does not subtract the largest. Slot 0 is unused, and NaN.
+TEST_P(GpuOps, DecodesFromScatteredSlots) {
+  ASSERT_TRUE(is_fused(kDecodeFusion));
+  const at::Tensor slots = at::randint(1, 900, {1500}, at::kInt);
+  const std::span all(slots.const_data_ptr<std::int32_t>(), 1500);
+  const std::vector<PagedSegment> segments = {{0, 1, all},           {1, 1, all.last(1)},  {2, 1, all.first(1024)},
+                                              {3, 1, all.last(129)}, {4, 3, all.last(40)}, {7, 1, all.first(9)}};
+  for (const auto& [heads, head_dim, window, range] : {std::array{2, 48, 0, 1}, {6, 16, 1000, 1}, {20, 16, 0, 40}}) {
+    const Tensors x = {(at::randn({8, heads, head_dim}) * range).to(GetParam()), at::randn({900, 2, head_dim}).to(GetParam()),
+                       at::randn({900, 2, head_dim}).to(GetParam())};
+    x[1][0].fill_(NAN);
+    x[2][0].fill_(NAN);
+    const at::Tensor found = paged_attention(x[0].to(kGpu), x[1].to(kGpu), x[2].to(kGpu), segments, window);
+    const at::Tensor expected = plain_paged_attention(x, segments, window);
+    for (std::int64_t query = 0; query < expected.size(0); ++query) {
+      const double of_scores = 1e-6 * range;  // their rounding in fp32
+      EXPECT_LE(relative_difference(found[query], expected[query]), tolerance() + of_scores)
+          << heads << " heads, query " << query;
+    }
+  }
+}
+
 TEST_P(GpuOps, RecurrentLayers) {
   const DeltaHeads heads{.key_heads = 1, .value_heads = 2, .key_dim = 16, .value_dim = 16};
   const Segments segments = {{.first = 0, .tokens = 70}, {.first = 70, .tokens = 10}};
@@ -194,6 +236,87 @@ TEST_P(GpuOps, RecurrentLayers) {
     return gated_delta_rule(causal_conv(x[0], x[1], segments, ConvActivation::kSilu), -x[2].sigmoid(), x[3].sigmoid(), heads,
                             segments);
   });
+}
+
+constexpr AdamWStep kStep{.beta1 = 0.9F,
+                          .beta2 = 0.99F,
+                          .first_gain = 0.1F,
+                          .second_gain = 0.01F,
+                          .eps = 1e-8F,
+                          .shrink = 0.99F,
+                          .step_size = 0.02F,
+                          .root_correction = 3,
+                          .key = 0xFEDCBA9876543210,
+                          .index = {.first = std::int64_t{7} << 30, .row_stride = 1000}};
+
+// Returns the members of AdamWTensors, as in the middle of a run.
+Tensors random_adamw_tensors(std::int64_t columns, at::ScalarType dtype, bool is_8bit) {
+  const std::array<std::int64_t, 2> shape = {37, columns};
+  const auto scales = [&](double size) { return at::randn({37, (columns + 63) / 64}).exp() * size; };
+  if (!is_8bit) {
+    return {at::randn(shape).to(dtype), at::randn(shape).to(dtype), at::randn(shape), at::randn(shape).exp()};
+  }
+  return {at::randn(shape).to(dtype),
+          at::randn(shape).to(dtype),
+          at::randint(-127, 128, shape, at::kChar),
+          at::randint(1, 256, shape, at::kByte),
+          scales(1e-4),
+          scales(1e-9)};
+}
+
+// Updates all rows but the first and the last, which show writes out of bounds.
+Tensors after_adamw_step(Tensors x, at::Device device) {
+  Tensors inner(6);
+  for (std::size_t i = 0; i < x.size(); ++i) {
+    x[i] = x[i].clone().to(device);
+    inner[i] = x[i].slice(0, 1, -1);
+  }
+  adamw_step({inner[0], inner[1], inner[2], inner[3], inner[4], inner[5]}, kStep);
+  std::ranges::transform(x, x.begin(), &at::Tensor::cpu);
+  return x;
+}
+
+TEST(GpuAdamW, IsBitwiseLikeTheCpu) {
+  for (const auto& [dtype, is_8bit] : {std::pair(at::kBFloat16, false), {at::kBFloat16, true}, {at::kFloat, true}}) {
+    ASSERT_TRUE(can_fuse(kAdamWFusion, at::TensorOptions(dtype).device(kGpu)));
+    for (const std::int64_t columns : {1, 16, 67, 256}) {
+      const Tensors before = random_adamw_tensors(columns, dtype, is_8bit);
+      const Tensors found = after_adamw_step(before, kGpu);
+      const Tensors expected = after_adamw_step(before, at::kCPU);
+      for (std::size_t i = 0; i < found.size(); ++i) {
+        EXPECT_TRUE(found[i].equal(expected[i])) << dtype << ", " << columns << " columns, tensor " << i;
+      }
+    }
+  }
+}
+
+// Each stored number must be a neighbor of the exact one, without bias. The mean of 2,240 errors deviates by about 0.009.
+TEST(GpuAdamW, RoundsTheFp64Update) {
+  const auto in_fp64 = [](Tensors x) {
+    std::ranges::transform(x, x.begin(), [](const at::Tensor& each) { return each.slice(0, 1, -1).to(at::kDouble); });
+    return x;
+  };
+  const Tensors stored = random_adamw_tensors(kMomentBlock, at::kBFloat16, /*is_8bit=*/true);
+  const Tensors x = in_fp64(stored);
+  const Tensors found = in_fp64(after_adamw_step(stored, kGpu));
+  const at::Tensor first = 0.9 * x[2] * x[2].abs() * x[4] + 0.1 * x[1];
+  const at::Tensor second = 0.99 * x[3].pow(4) * x[5] + 0.01 * x[1].square();
+  const at::Tensor weight = 0.99 * x[0] - 0.02 * first / (3 * second.sqrt() + 1e-8);
+  EXPECT_LE(relative_difference(found[4], first.abs().amax(1, true) / std::pow(127, 2)), 1e-6);
+  EXPECT_LE(relative_difference(found[5], second.amax(1, true) / std::pow(255, 4)), 1e-6);
+  const at::Tensor last_place = (weight.abs().clamp_min(0.01).log2().floor() - 7).exp2();
+  for (const at::Tensor& error :
+       {(found[0] - weight) * weight.sign() / last_place, found[2] * first.sign() - (first.abs() / found[4]).sqrt(),
+        found[3] - (second / found[5]).pow(0.25)}) {
+    EXPECT_LE(error.abs().max().item<double>(), 1.01);
+    EXPECT_NEAR(error.mean().item<double>(), 0, 0.05);
+  }
+}
+
+TEST(GpuAdamW, KeepsNaN) {
+  const Tensors x = random_adamw_tensors(kMomentBlock, at::kBFloat16, /*is_8bit=*/true);
+  x[1][5].fill_(NAN);
+  EXPECT_TRUE(after_adamw_step(x, kGpu)[0].isnan().equal(x[1].isnan()));
 }
 
 TEST(GpuNorm, MatchesFp64AndKeepsNaN) {

@@ -117,6 +117,7 @@ struct MockGuard final : c10::impl::DeviceGuardImplInterface {
   c10::Stream getStream(at::Device gpu) const override { return c10::Stream(c10::Stream::DEFAULT, gpu); }
   c10::Stream getDefaultStream(at::Device gpu) const override { return getStream(gpu); }
   c10::Stream exchangeStream(c10::Stream stream) const override { return stream; }
+  void* getStreamNativeHandle(c10::Stream /*stream*/) const override { return nullptr; }
   void block(void* /*event*/, const c10::Stream& /*stream*/) const override {}
   void record(void** event, const c10::Stream& /*stream*/, c10::DeviceIndex /*gpu*/, c10::EventFlag /*flag*/) const override {
     *event = reinterpret_cast<void*>(runtime().synchronizations.load());
@@ -156,6 +157,10 @@ c10::Allocator* device_allocator() {
 
 bool is_pinned(const at::Tensor& host) {
   return host.storage().data_ptr().get_deleter() == PinnedAllocator::release;
+}
+
+void* host_address(const void* device) {
+  return flip_address(device);
 }
 
 at::Tensor host_view(const at::Tensor& device) {

@@ -1,13 +1,17 @@
 #include "rhea/ops/adamw/adamw_step.h"
 
 #include "rhea/ops/adamw/adamw_kernels.h"
+#include "rhea/ops/adamw/adamw_steps.h"
+#include "rhea/ops/cpu/task_queue.h"
+#include "rhea/ops/device/fusions/fusion.h"
+#include "rhea/ops/device/kernels/fused_adamw.h"
 #include "rhea/ops/stochastic_rounding.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/ops/arange.h>
 #include <ATen/ops/constant_pad_nd.h>
 
 #include <algorithm>
+#include <vector>
 
 namespace rhea::ops {
 namespace {
@@ -104,6 +108,21 @@ float* scales_or_null(const at::Tensor& scales) {
   return scales.defined() ? scales.mutable_data_ptr<float>() : nullptr;
 }
 
+cpu::Stage adamw_stage(const AdamWTensors& tensors, const AdamWStep& step) {
+  const cpu::AdamWMatrix matrix{.weight = tensors.weight.mutable_data_ptr(),
+                                .gradient = tensors.gradient.const_data_ptr(),
+                                .first = tensors.first.mutable_data_ptr(),
+                                .second = tensors.second.mutable_data_ptr(),
+                                .first_scales = scales_or_null(tensors.first_scales),
+                                .second_scales = scales_or_null(tensors.second_scales),
+                                .columns = tensors.weight.size(-1),
+                                .is_bfloat16 = tensors.weight.scalar_type() == at::kBFloat16};
+  const auto update_rows = [matrix, step](std::int64_t begin, std::int64_t end) { cpu::adamw_rows(matrix, step, begin, end); };
+  cpu::Stage stage = cpu::range_stage(tensors.weight.numel() / matrix.columns, kAdamWTaskElements / matrix.columns, update_rows);
+  stage.waits = false;
+  return stage;
+}
+
 }  // namespace
 
 void adamw_step_by_aten(const AdamWTensors& tensors, const AdamWStep& step) {
@@ -115,23 +134,27 @@ void adamw_step_by_aten(const AdamWTensors& tensors, const AdamWStep& step) {
   }
 }
 
-void adamw_step(const AdamWTensors& tensors, const AdamWStep& step) {
-  if (!tensors.weight.is_cpu() || tensors.weight.numel() == 0) {
-    adamw_step_by_aten(tensors, step);
-    return;
+void adamw_steps(std::span<const AdamWUpdate> updates) {
+  std::vector<cpu::Stage> stages;
+  for (const auto& [tensors, step] : updates) {
+    if (tensors.weight.numel() == 0) {
+      continue;
+    }
+    if (tensors.weight.is_cpu()) {
+      stages.push_back(adamw_stage(tensors, step));
+    } else if (can_fuse(kAdamWFusion, tensors.weight.options())) {
+      fused_adamw_step(tensors, step);
+    } else {
+      adamw_step_by_aten(tensors, step);
+    }
+    tensors.weight.unsafeGetTensorImpl()->bump_version();  // as an ATen op would
   }
-  const cpu::AdamWMatrix matrix{.weight = tensors.weight.mutable_data_ptr(),
-                                .gradient = tensors.gradient.const_data_ptr(),
-                                .first = tensors.first.mutable_data_ptr(),
-                                .second = tensors.second.mutable_data_ptr(),
-                                .first_scales = scales_or_null(tensors.first_scales),
-                                .second_scales = scales_or_null(tensors.second_scales),
-                                .columns = tensors.weight.size(-1),
-                                .is_bfloat16 = tensors.weight.scalar_type() == at::kBFloat16};
-  constexpr std::int64_t kElementsWorthAThread = 1 << 15;
-  at::parallel_for(0, tensors.weight.numel() / matrix.columns, std::max<std::int64_t>(1, kElementsWorthAThread / matrix.columns),
-                   [&](std::int64_t begin, std::int64_t end) { cpu::adamw_rows(matrix, step, begin, end); });
-  tensors.weight.unsafeGetTensorImpl()->bump_version();  // as an ATen op would
+  cpu::run_stages(stages);
+}
+
+void adamw_step(const AdamWTensors& tensors, const AdamWStep& step) {
+  const AdamWUpdate update{.tensors = tensors, .step = step};
+  adamw_steps({&update, 1});
 }
 
 }  // namespace rhea::ops

@@ -4,6 +4,7 @@
 #include "rhea/ops/attention.h"
 #include "rhea/ops/cross_entropy.h"
 #include "rhea/ops/device/capabilities.h"
+#include "rhea/ops/device/fusions/fusion.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/embedding.h"
 #include "rhea/ops/linear.h"
@@ -11,13 +12,16 @@
 #include "rhea/ops/paged_attention.h"
 #include "rhea/ops/quantize.h"
 #include "rhea/ops/rotary_embedding.h"
+#include "rhea/ops/stochastic_rounding.h"
 #include "rhea/ops/tree_attention.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>
+#include <ATen/ops/empty_like.h>
 #include <c10/core/GradMode.h>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cmath>
 #include <numeric>
 #include <utility>
@@ -39,13 +43,9 @@ class CheckedLayer {
   // Returns the outputs of the ops, then the gradients, in the order in which they are computed.
   NamedResults run() && {
     const at::AutoGradMode with_gradients(true);
-    const at::Tensor index = at::arange(kRows * check_.seq_len, at::kLong).view({kRows, -1});
-    const at::Tensor tokens = (index * index).remainder(kVocab), labels = (index * 7).remainder(kVocab);
-    at::Tensor x = keep("embedding", embedding(to_device(tokens, device_), weight("embedding", {kVocab, dim_}), check_.dtype));
-    x = x + attention(keep("rms_norm", rms_norm(x, weight("norm", {dim_}), 1e-5)));
-    x = x + feed_forward(x);
-    const at::Tensor targets = to_device(labels.masked_fill(labels.remainder(5) == 0, -100).flatten(), device_);
-    keep("cross entropy", linear_cross_entropy(x.flatten(0, 1), matrix("head", kVocab), targets)).backward();
+    for (int microbatch = 0; microbatch < check_.microbatches; ++microbatch) {
+      forward_and_backward(microbatch);
+    }
     for (; !weights_.empty(); weights_.pop_back()) {
       keep("gradient of " + weights_.back().first, weights_.back().second.grad());
     }
@@ -54,6 +54,16 @@ class CheckedLayer {
 
  private:
   static constexpr std::int64_t kRows = 2, kVocab = 101, kRank = 8;
+
+  void forward_and_backward(int microbatch) {
+    const at::Tensor index = at::arange(kRows * check_.seq_len, at::kLong).view({kRows, -1}) * (microbatch + 1);
+    const at::Tensor tokens = (index * index).remainder(kVocab), labels = (index * 7).remainder(kVocab);
+    at::Tensor x = keep("embedding", embedding(to_device(tokens, device_), weight("embedding", {kVocab, dim_}), check_.dtype));
+    x = x + attention(keep("rms_norm", rms_norm(x, weight("norm", {dim_}), 1e-5)));
+    x = x + feed_forward(x);
+    const at::Tensor targets = to_device(labels.masked_fill(labels.remainder(5) == 0, -100).flatten(), device_);
+    keep("cross entropy", linear_cross_entropy(x.flatten(0, 1), matrix("head", kVocab), targets)).backward();
+  }
 
   at::Tensor attention(const at::Tensor& x) {
     const at::Tensor starts = check_.has_documents ? to_device(document_starts(), device_) : at::Tensor();
@@ -93,11 +103,11 @@ class CheckedLayer {
 
   // Each document but the first continues the first few tokens of the one before it.
   at::Tensor attend_in_tree(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value) const {
-    constexpr std::int32_t kDocument = 19;
-    constexpr std::int32_t kShared = 5;
+    const std::int32_t length = check_.branch_len;
+    const std::int32_t shared = (length / 4) + 1;
     std::vector<std::int32_t> parents = {-1};
     for (std::int32_t token = 1; token < kRows * check_.seq_len; ++token) {
-      parents.push_back(token % kDocument == 0 ? token - kDocument + kShared : token - 1);
+      parents.push_back(token % length == 0 ? token - length + shared : token - 1);
     }
     const auto in_one_sequence = [](const at::Tensor& x) { return x.flatten(0, 1).unsqueeze(0); };
     return tree_attention(in_one_sequence(query), in_one_sequence(key), in_one_sequence(value), parents, check_.window)
@@ -105,7 +115,15 @@ class CheckedLayer {
   }
 
   at::Tensor weight(const char* name, at::IntArrayRef shape, double scale = 1) {
-    return weights_.emplace_back(name, (check_values(name, shape) * scale).to(device_).requires_grad_()).second;
+    const auto known = std::ranges::find_if(weights_, [name](const auto& named) { return named.first == name; });
+    if (known != weights_.end()) {
+      return known->second;
+    }
+    at::Tensor values = check_values(name, shape) * scale;
+    if (check_.has_bfloat16_weights && shape.size() > 1) {
+      values = values.to(at::kBFloat16).to(device_.is_cpu() ? at::kFloat : at::kBFloat16);
+    }
+    return weights_.emplace_back(name, values.to(device_).requires_grad_()).second;
   }
 
   at::Tensor matrix(const char* name, std::int64_t rows) { return weight(name, {rows, dim_}, 1 / std::sqrt(dim_)); }
@@ -181,16 +199,38 @@ Difference compare_results(NamedResults (*run)(at::Device, const LayerCheck&), a
   return worst;
 }
 
+// Returns the rounding errors, which other random bits would change entirely.
+at::Tensor errors_of_loaded_weights(at::Device device) {
+  const at::Tensor values = check_values("weights", {2, 500}).to(device);
+  const at::Tensor rounded = at::empty_like(values, at::kBFloat16);
+  copy_weights(rounded, values);
+  return values - rounded;
+}
+
+std::string problem_in(at::ScalarType dtype, const Difference& worst) {
+  if (worst.is_tolerable()) {
+    return "";
+  }
+  return fmt::format("in {}, the {} differs from the CPU's by {:.2g} (tolerance {:.2g})", c10::getDtypeNames(dtype).first,
+                     worst.tensor, worst.error, worst.tolerance);
+}
+
 std::string self_check_in(at::Device gpu, at::ScalarType dtype) {
-  const LayerCheck plain{.dtype = dtype};
-  const LayerCheck qlora{
-      .dtype = dtype, .dropout = 0.25, .quantized = GgmlType::kQ4_0, .has_lora = true, .shares_prefixes = true};
+  const LayerCheck plain{.dtype = dtype, .microbatches = 2};
+  // Its branches are longer than the attention kernels' tiles of 128 tokens.
+  const LayerCheck qlora{.dtype = dtype,
+                         .seq_len = 144,
+                         .head_dim = 32,
+                         .dropout = 0.25,
+                         .quantized = GgmlType::kQ4_0,
+                         .has_lora = true,
+                         .shares_prefixes = true,
+                         .branch_len = 135};
   const LayerCheck long_cache{.dtype = dtype, .seq_len = 600};  // FlashAttention splits its keys
   for (const Difference& worst : {compare_with_cpu(gpu, plain), compare_with_cpu(gpu, qlora),
                                   compare_cached_attention(gpu, long_cache), compare_paged_attention(gpu, long_cache)}) {
     if (!worst.is_tolerable()) {
-      return fmt::format("in {}, the {} differs from the CPU's by {:.2g} (tolerance {:.2g})", c10::getDtypeNames(dtype).first,
-                         worst.tensor, worst.error, worst.tolerance);
+      return problem_in(dtype, worst);
     }
   }
   return "";
@@ -210,11 +250,27 @@ Difference compare_paged_attention(at::Device gpu, const LayerCheck& check) {
   return compare_results(run_paged_attention, gpu, check);
 }
 
+Difference compare_stochastic_rounding(at::Device gpu) {
+  const double error = relative_difference(errors_of_loaded_weights(gpu), errors_of_loaded_weights(at::kCPU));
+  if (error != 0) {
+    return {.tensor = "stochastic rounding", .error = error, .tolerance = 0};
+  }
+  const auto update_on = [](at::Device device) {
+    return kAdamWFusion.run_example(at::TensorOptions(at::kBFloat16).device(device), /*is_fused=*/false);
+  };
+  return {.tensor = "update of AdamW8bit",
+          .error = relative_difference(update_on(gpu), update_on(at::kCPU)),
+          .tolerance = kAdamWFusion.tolerance};
+}
+
 std::string self_check(at::Device gpu) {
   try {
-    const std::string problem = self_check_in(gpu, at::kFloat);
+    std::string problem = self_check_in(gpu, at::kFloat);
     const at::ScalarType reduced = has_fp32_output_matmul(gpu, at::kBFloat16) ? at::kBFloat16 : at::kHalf;
-    return problem.empty() ? self_check_in(gpu, reduced) : problem;
+    if (problem.empty()) {
+      problem = self_check_in(gpu, reduced);
+    }
+    return problem.empty() ? problem_in(at::kBFloat16, compare_stochastic_rounding(gpu)) : problem;
   } catch (const c10::Error& error) {
     const std::string reason = error.what_without_backtrace();
     return reason.substr(0, reason.find('\n'));

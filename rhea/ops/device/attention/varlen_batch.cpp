@@ -1,6 +1,7 @@
 #include "rhea/ops/device/attention/varlen_batch.h"
 
 #include "rhea/ops/device/capabilities.h"
+#include "rhea/ops/device/kernels/decode_attention.h"
 #include "rhea/ops/gradient.h"
 
 #include <ATen/ops/cat.h>
@@ -181,6 +182,51 @@ const std::vector<VarlenBatch::Call>& VarlenBatch::calls_for(AttentionKernel ker
   return calls_[std::move(counts)] = std::move(calls);
 }
 
+struct VarlenBatch::DecodeSplit {
+  std::int64_t queries;
+  std::int64_t most_keys;  // of a span
+  DecodeBatch decoding;
+  VarlenBatch rest;
+};
+
+std::shared_ptr<VarlenBatch::DecodeSplit> VarlenBatch::split_off_decoding(const AttentionInputs& inputs) const {
+  // Copying a shorter cache costs little beside the weights, and it has too few parts to fill a GPU.
+  constexpr std::int64_t kLeastLongestKeys = 256;
+  constexpr std::int64_t kLeastTotalKeys = 2048;
+  std::int64_t budget = attention_workspace_bytes(inputs.query.numel());
+  CallExtent extent;
+  for (const AttentionSpan& span : spans_) {
+    budget -= DecodeBatch::temporary_bytes(span.keys, inputs.query);
+    if (span.queries != 1 || budget < 0) {
+      break;
+    }
+    extent = extent.with(span);
+  }
+  if (extent.longest.keys < kLeastLongestKeys || extent.total.keys < kLeastTotalKeys) {
+    return nullptr;
+  }
+  return std::make_shared<DecodeSplit>(DecodeSplit{
+      .queries = extent.spans,
+      .most_keys = extent.longest.keys,
+      .decoding = DecodeBatch(std::span(spans_).first(extent.spans), key_rows_),
+      .rest = VarlenBatch(std::vector(spans_.begin() + extent.spans, spans_.end()), key_rows_.slice(0, extent.total.keys))});
+}
+
+at::Tensor VarlenBatch::attend_decoding_in_place(const AttentionInputs& inputs, std::int64_t window) {
+  if (!decode_split_) {
+    decode_split_ = split_off_decoding(inputs);
+  }
+  DecodeSplit* const split = decode_split_->get();
+  if (split == nullptr || (window > 0 && window < split->most_keys) || !DecodeBatch::supports(inputs)) {
+    return {};
+  }
+  std::vector outputs = {split->decoding.attend(inputs)};
+  if (!split->rest.spans_.empty()) {
+    outputs.push_back(split->rest.attend(inputs.query.slice(0, split->queries), inputs.key, inputs.value, window));
+  }
+  return joined(outputs);
+}
+
 at::Tensor VarlenBatch::attend(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value, std::int64_t window) {
   if (query.numel() == 0) {
     return query;
@@ -188,6 +234,11 @@ at::Tensor VarlenBatch::attend(const at::Tensor& query, const at::Tensor& key, c
   const AttentionKernel kernel = kernel_for(query, window);
   const AttentionInputs inputs{.query = as_tokens(query), .key = as_tokens(key), .value = as_tokens(value)};
   const AttentionOptions options{.window = window < most_keys_ ? window : 0, .has_backward = needs_gradient({query, key, value})};
+  if (key_rows_.defined() && !options.has_backward) {
+    if (const at::Tensor output = attend_decoding_in_place(inputs, window); output.defined()) {
+      return output.view(query.sizes());
+    }
+  }
   const VarlenPass pass(kernel, inputs, key_rows_, calls_for(kernel, inputs, options.has_backward), options);
   auto backward = [pass, key_shape = key.sizes().vec()](at::TensorList grad) {
     const AttentionInputs grads = pass.backward(as_tokens(grad[0]));

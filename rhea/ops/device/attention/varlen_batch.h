@@ -5,6 +5,8 @@
 #include "rhea/ops/device/attention/kernels.h"
 
 #include <map>
+#include <memory>
+#include <optional>
 #include <vector>
 
 namespace rhea::ops {
@@ -23,7 +25,7 @@ class VarlenBatch {
   [[nodiscard]] bool has_fused_kernel(const at::Tensor& query, std::int64_t window) const;
 
   // query [..., heads, head_dim]; key, value [..., kv_heads, head_dim]; the leading dimensions are flattened. Returns query's
-  // shape, with gradients. Backward gathers the keys again.
+  // shape, with gradients. Backward gathers the keys again. Leading spans that decode from a long cache gather nothing.
   at::Tensor attend(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value, std::int64_t window);
 
   // Consecutive spans that one kernel call computes.
@@ -33,6 +35,12 @@ class VarlenBatch {
   };
 
  private:
+  struct DecodeSplit;
+
+  // Separates the leading spans that have one query. Returns null unless they are worth reading in place.
+  [[nodiscard]] std::shared_ptr<DecodeSplit> split_off_decoding(const AttentionInputs& inputs) const;
+  // Returns an undefined tensor if there is no such split.
+  at::Tensor attend_decoding_in_place(const AttentionInputs& inputs, std::int64_t window);
   [[nodiscard]] AttentionKernel kernel_for(const at::Tensor& query, std::int64_t window) const;
   const std::vector<Call>& calls_for(AttentionKernel kernel, const AttentionInputs& inputs, bool has_backward);
 
@@ -40,6 +48,7 @@ class VarlenBatch {
   at::Tensor key_rows_;
   std::int64_t most_keys_ = 0;                                   // of a span
   std::map<std::vector<std::size_t>, std::vector<Call>> calls_;  // by their numbers of spans
+  std::optional<std::shared_ptr<DecodeSplit>> decode_split_;     // set by the first layer
 };
 
 }  // namespace rhea::ops

@@ -19,6 +19,9 @@ struct Fusion {
 extern const Fusion kSwigluFusion;
 extern const Fusion kDropoutFusion;
 extern const Fusion kDequantizeFusion;
+// These are kernels of kernels/launch.h, checked in the same way.
+extern const Fusion kAdamWFusion;  // fp32 and bf16 only
+extern const Fusion kDecodeFusion;
 
 // Compares the fusion on a GPU with its fallback on the CPU. Throws if it does not compile or launch.
 Difference check_fusion(const Fusion& fusion, const at::TensorOptions& options);
