@@ -4,10 +4,10 @@
 #include "rhea/ops/attention.h"
 #include "rhea/ops/cpu/attention.h"
 #include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/cpu/token_attention.h"
 #include "rhea/ops/device/attention/batches.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>
 #include <ATen/ops/empty.h>
@@ -84,13 +84,10 @@ void attend_heads(const PagedTensors& all, const PagedQuery& query, std::int64_t
 
 void attend_in_place(const PagedTensors& all, std::span<const PagedQuery> queries) {
   const std::int64_t count = std::ssize(queries), heads = all.query.size(1), kv_heads = all.keys.size(1);
-  const std::int64_t heads_per_task = count * kv_heads >= std::int64_t{2} * at::get_num_threads() ? heads / kv_heads : 1;
+  const std::int64_t heads_per_task = count * kv_heads >= std::int64_t{2} * cpu::num_workers() ? heads / kv_heads : 1;
   cpu::with_element_type(all.query.scalar_type(), [&]<class T>(T) {
-    // Heads vary slowest, so that every thread gets long and short sequences.
-    at::parallel_for(0, count * heads / heads_per_task, 1, [&](std::int64_t begin, std::int64_t end) {
-      for (std::int64_t task = begin; task < end; ++task) {
-        attend_heads<T>(all, queries[task % count], task / count * heads_per_task, heads_per_task);
-      }
+    cpu::run_tasks(count * heads / heads_per_task, [&](std::int64_t task, int /*worker*/) {
+      attend_heads<T>(all, queries[task % count], task / count * heads_per_task, heads_per_task);
     });
   });
 }

@@ -1,8 +1,11 @@
 #include "rhea/core/error.h"
 #include "rhea/core/random.h"
+#include "rhea/ops/cpu/task_queue.h"
 #include "rhea/optim/optimizer.h"
 
+#include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
+#include <ATen/ops/cat.h>
 #include <ATen/ops/full.h>
 #include <ATen/ops/logspace.h>
 #include <ATen/ops/zeros.h>
@@ -101,6 +104,38 @@ TEST(CompactAdamW, AtenOpsMatchTheKernel) {
       const at::Tensor is_same = by_aten[i].to(at::kFloat).isclose(fused[i].to(at::kFloat), 1e-4, 0);
       EXPECT_GT(is_same.to(at::kFloat).mean().item<double>(), 0.995) << i;
     }
+  }
+}
+
+at::Tensor after_a_step_on_threads(const char* name, int threads) {
+  std::vector<NamedTensor> parameters;
+  for (const std::int64_t rows : {1001, 3, 0, 700}) {
+    const at::Tensor weight = gaussian("weight", {rows, 333}).set_requires_grad(true);
+    weight.mutable_grad() = gaussian("gradient", weight.sizes());
+    parameters.push_back({"weight" + std::to_string(rows), weight});
+  }
+  const auto optimizer = build_optimizer({.name = name}, parameters);
+  const int before = at::get_num_threads();
+  at::set_num_threads(threads);
+  optimizer->step(0.1);
+  at::set_num_threads(before);
+  return at::cat({parameters[0].tensor, parameters[1].tensor, parameters[3].tensor});
+}
+
+TEST(CompactAdamW, TensorsShareOneRegionAndKeepTheirBits) {
+  for (const char* name : {"AdamW", "AdamW8bit"}) {
+    EXPECT_TRUE(after_a_step_on_threads(name, 4).equal(after_a_step_on_threads(name, 1))) << name;
+    std::vector<std::int64_t> tasks_by_region;
+    const ops::cpu::ScopedTaskRunner counter([&](std::span<const ops::cpu::Stage> stages) {
+      tasks_by_region.push_back(0);
+      for (const ops::cpu::Stage& stage : stages) {
+        tasks_by_region.back() += stage.tasks;
+      }
+      ops::cpu::run_inline(stages);
+    });
+    after_a_step_on_threads(name, 4);
+    ASSERT_EQ(tasks_by_region.size(), 1U) << name;
+    EXPECT_GE(tasks_by_region[0], 8) << name;
   }
 }
 
