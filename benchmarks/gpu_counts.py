@@ -42,6 +42,15 @@ def count_decoding(folder: str, name: str) -> None:
     for label, step in zip(["generate", "serve, 1 request", "serve, 32 requests"], steps, strict=True):
         moved = f"{step.all_bytes() / 1e9:.1f} GB ({step.all_bytes() / workloads.weight_bytes(name):.2f} of the weights)"
         print(f"{name} decode step, {label}: {step.launches:,} launches, {step.synchronizations} synchronizations, {moved}")
+    step, least = workloads.long_decode_step(folder, name, requests=32)
+    moved = f"{step.all_bytes() / 1e9:.1f} GB ({step.all_bytes() / least:.2f} of the weights and cache)"
+    print(f"{name} decode step, 32 requests of {workloads.LONG_CONTEXT:,} tokens: {step.launches:,} launches, {moved}")
+
+
+def compare_optimizers(folder: str) -> None:
+    for kind in "none", "lora":
+        for label, step in zip(["AdamW", "AdamW8bit"], workloads.steps_by_optimizer(folder, kind), strict=True):
+            print(f"1B, adapter.kind={kind}, {label}: {step.launches:,} launches, {step.all_bytes() / 1e9:.1f} GB", flush=True)
 
 
 def main() -> None:
@@ -49,6 +58,7 @@ def main() -> None:
         compare_training(folder, "1B", "lora", recomputes=False)
         compare_training(folder, "8B", "lora", recomputes=True)
         compare_training(folder, "1B", "full", recomputes=False)
+        compare_optimizers(folder)
         count_decoding(folder, "8B")
         compare_options(folder, "1B")
         compare_options(folder, "8B", "activation_checkpoint.mode=full")

@@ -18,7 +18,9 @@ from workloads import (
     first_steps,
     generation,
     layers_of,
+    long_decode_step,
     model,
+    steps_by_optimizer,
     training,
     weight_bytes,
 )
@@ -64,7 +66,7 @@ def doctor_compiles_and_launches_everything(folder):
     for capability in ATTENTION:
         cache = {"PYTORCH_KERNEL_CACHE_PATH": tempfile.mkdtemp(dir=folder)}
         report = Process(folder, [program(folder, "doctor"), "--gpu"], cache, capability=capability).finish().output()
-        require(len(re.findall(r"ok +\w+, fused", report)) == (6 if capability == 75 else 9), report)
+        require(len(re.findall(r"ok +\w+, fused", report)) == (10 if capability == 75 else 14), report)
         require("random Llama 1B" in report and "tokens/s" in report, report)
 
 
@@ -94,6 +96,13 @@ def qlora_and_dropout_are_cheap(folder):
         step = require_plan_holds(folder, option, finetuning(folder, "1B", option)).counts().training_step()
         require_at_most("modelled cost", step.modelled_cost() / plain.modelled_cost(), 1.3)
         require_at_most("synchronizations", step.synchronizations, 1)
+
+
+@pytest.mark.parametrize("kind", ["none", "lora"])
+def test_adamw8bit_adds_few_launches(folder, kind):
+    plain, compact = steps_by_optimizer(folder, kind)
+    require_at_most(f"{compact.launches} launches over {plain.launches}", compact.launches / plain.launches, 1.5)
+    require_at_most(f"{compact.all_bytes() / 1e9:.1f} GB over AdamW's step", compact.all_bytes() / plain.all_bytes(), 1)
 
 
 def shared_prefixes_save_matmuls(folder):
@@ -254,6 +263,14 @@ def a_token_reads_the_weights_once(folder):
         require_at_most("bytes over weights", max(passes[-1].all_bytes(), one.all_bytes()) / weight_bytes(name), 1.15)
         require(max(many.gemms)[0] == 32 * max(one.gemms)[0], "the step does not decode 32 requests")
         require_at_most("change in launches", abs(many.launches / one.launches - 1), 0.1)
+
+
+@pytest.mark.parametrize(("name", "requests", "capability"), [("8B", 32, 89), ("1B", 32, 75), ("1B", 1, 90)])
+def test_a_token_reads_a_long_cache_once(folder, name, requests, capability):
+    step, least = long_decode_step(folder, name, requests, capability=capability)
+    require_at_most(f"{step.all_bytes() / 1e9:.1f} GB over weights and cache", step.all_bytes() / least, 1.2)
+    assert step.attention_calls() == {"decode_merge": layers_of(name)}
+    assert step.synchronizations <= 2
 
 
 def other_inference_uses_tensor_cores(folder):

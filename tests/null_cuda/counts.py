@@ -2,7 +2,7 @@
 
 kernel NAME                      a launch, copy or memset
 gemm FLOPS BYTES ELEMENT_BYTES   a launch through cuBLAS
-op NAME LAUNCHES BYTES           the ATen op that made the launches before it, and the size of its inputs and outputs
+op NAME LAUNCHES BYTES           the ATen op or fused kernel that made the launches before it, and the size of its inputs and outputs
 nccl NAME, sync                  a collective; the host waits for the device
 communicator                     NCCL has made one
 reserved BYTES GPU, full         after cudaMalloc() or cuMemCreate(); one of them has failed
@@ -14,7 +14,8 @@ import collections
 MATMULS = {"mm", "bmm", "addmm", "addmm_", "baddbmm"}
 UPDATE = "_fused_adamw_"
 # Clipping belongs to the optimizer step. PyTorch always rescales; Rhea does so above max_norm, which no norm here reaches.
-OPTIMIZER_STEP = {"_foreach_norm", "_foreach_mul_", "_foreach_add_", UPDATE}
+OPTIMIZER_STEP = {"_foreach_norm", "_foreach_mul_", "_foreach_add_", UPDATE, "adamw_ranges", "adamw_8bit", "adamw_32bit"}
+ATTENTION_CALLS = ("attention_forward", "decode_merge")
 # The cost model: rates that are assumed for an RTX 4090.
 FLOPS_BY_ELEMENT_BYTES = {2: 150e12, 4: 50e12}
 BYTES_PER_SECOND = 900e9
@@ -53,7 +54,7 @@ class Counts:
         return self.other_bytes_by_op().total()
 
     def attention_calls(self):
-        return {name: count for name, count in self.calls.items() if name.endswith("attention_forward")}
+        return {name: count for name, count in self.calls.items() if name.endswith(ATTENTION_CALLS)}
 
     def modelled_cost(self):
         """Gives each launch the time of its FLOPs, of its bytes or of a launch, whichever is longest. Only for ratios."""
@@ -76,9 +77,13 @@ class Counts:
         """Returns the second step. The first one also tries kernels."""
         return self.between("op", UPDATE)[0]
 
+    def third_step(self):
+        """Also for AdamW8bit, whose first update checks its kernels."""
+        return self.between("op", UPDATE if UPDATE in self.calls else "adamw_8bit")[1]
+
     def forward_passes(self, layers):
         """Splits inference at the attention call of the last layer."""
-        calls = [index for index, event in enumerate(self.events) if event[0] == "op" and event[1].endswith("attention_forward")]
+        calls = [index for index, event in enumerate(self.events) if event[0] == "op" and event[1].endswith(ATTENTION_CALLS)]
         ends = calls[::-layers][::-1]
         return [Counts(self.events[begin:end]) for begin, end in zip(ends, ends[1:], strict=False)]
 

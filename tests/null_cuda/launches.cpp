@@ -1,4 +1,5 @@
 // A launch checks its grid and shared memory, and logs the kernel's name.
+#include "rhea/ops/device/kernels/arguments.h"
 #include "tests/null_cuda/null_cuda.h"
 
 #include <cstring>
@@ -44,6 +45,37 @@ int launch(std::string_view name, const LaunchConfig& config) {
     return this_thread().last_error = kInvalidConfiguration;
   }
   return 0;
+}
+
+namespace kernels = rhea::ops::kernels;
+
+// What Rhea's own kernels read and write, each operand once, as for ATen ops. The arguments do not tell the dtype, so weights
+// and the KV cache count as 16-bit.
+constexpr std::int64_t kElementBytes = 2;
+
+std::int64_t bytes_moved(std::string_view kernel, const kernels::AdamWArguments& x) {
+  const std::int64_t elements = std::int64_t{x.rows} * x.columns;
+  const std::int64_t of_blocks = std::int64_t{x.rows} * x.blocks_per_row * (sizeof(kernels::BlockRanges) + 8);
+  if (kernel == "adamw_32bit") {
+    return elements * (3 * kElementBytes + 16);
+  }
+  return of_blocks + elements * (kernel == "adamw_ranges" ? kElementBytes + 2 : 3 * kElementBytes + 4);
+}
+
+// Every part counts as full.
+std::int64_t bytes_moved(std::string_view kernel, const kernels::DecodeArguments& x) {
+  const std::int64_t queries = std::int64_t{4} * x.queries * x.heads * x.head_dim;
+  const std::int64_t sums = std::int64_t{4} * x.num_parts * x.heads * (x.head_dim + 2);
+  if (kernel == "decode_merge") {
+    return sums + queries;
+  }
+  const std::int64_t per_key = kElementBytes * x.head_dim * (x.heads / x.heads_per_thread) + std::int64_t{4} * x.heads + 8;
+  return per_key * x.num_parts * kernels::kKeysPerPart + (kernel == "decode_scores" ? queries : sums);
+}
+
+template <class Arguments>
+void log_own_kernel(const std::string& kernel, const void* arguments) {
+  log_event("op " + kernel + " 1 " + std::to_string(bytes_moved(kernel, *static_cast<const Arguments*>(arguments))));
 }
 
 }  // namespace
@@ -119,8 +151,15 @@ int cuModuleGetFunction(const char** function, void* /*module*/, const char* nam
 }
 
 int cuLaunchKernel(const char* function, unsigned x, unsigned y, unsigned z, unsigned block_x, unsigned block_y, unsigned block_z,
-                   unsigned shared_bytes) {
-  return launch(function, {{x, y, z}, {block_x, block_y, block_z}, shared_bytes});
+                   unsigned shared_bytes, void* /*stream*/, void** arguments) {
+  const std::string name = function;
+  const int status = launch(name, {{x, y, z}, {block_x, block_y, block_z}, shared_bytes});
+  if (name.starts_with("adamw_")) {
+    log_own_kernel<kernels::AdamWArguments>(name, arguments[0]);
+  } else if (name.starts_with("decode_")) {
+    log_own_kernel<kernels::DecodeArguments>(name, arguments[0]);
+  }
+  return status;
 }
 
 }  // extern "C"

@@ -36,6 +36,7 @@ MODELS = {
     "delta": ("qwen3_5_text", sizes(8, 2048, 6144, 8, 2, 248320, linear_num_value_heads=16)),
 }
 TOKENS = 1024
+LONG_CONTEXT = 4096
 
 
 def layers_of(name):
@@ -156,15 +157,24 @@ def compared_steps(folder, name, kind, recomputes):
     return ours.counts(), theirs.counts()
 
 
+def steps_by_optimizer(folder, kind):
+    """Returns a step of 1B with AdamW and one with AdamW8bit, which has bf16 weights if all are trained."""
+    common, compact = [f"adapter.kind={kind}"], ["optimizer.name=AdamW8bit"]
+    if kind == "none":
+        compact.append("training.dtype=bfloat16")
+    runs = [first_steps(folder, finetuning(folder, "1B", *common, *overrides))[0] for overrides in ([], compact)]
+    return [run.counts().third_step() for run in runs]
+
+
 def generation(folder, path, **device):
     """Continues a prompt of 1,000 tokens with the defaults."""
     command = [program(folder, "generate"), f"generate.model={path}", f"generate.prompt={'a' * 1000}"]
     return Process(folder, [*command, "generate.max_new_tokens=4", "generate.seed=1"], **device)
 
 
-def complete(port, requests, tokens):
+def complete(port, requests, tokens, prefix=""):
     generator = random.Random(requests)
-    body = {"prompt": [letters(generator, 200) for _ in range(requests)], "max_tokens": tokens, "logit_bias": {"100": 100}}
+    body = {"prompt": [prefix + letters(generator, 200) for _ in range(requests)], "max_tokens": tokens, "logit_bias": {"100": 100}}
     url = f"http://127.0.0.1:{port}/v1/completions"
     request = urllib.request.Request(url, json.dumps(body).encode(), {"Content-Type": "application/json"})
     with urllib.request.urlopen(request, timeout=600) as response:
@@ -180,3 +190,19 @@ def decode_steps(folder, name, **device):
             complete(port, requests, tokens)
             steps.append(server.counts().forward_passes(layers_of(name))[3 - tokens])  # all are prefilled, and none has ended
     return steps
+
+
+def long_decode_step(folder, name, requests, **device):
+    """Returns a decode step at about LONG_CONTEXT tokens, and the bytes of the weights and of the cache that its requests see.
+
+    The prompts share a prefix to shorten the prefill. That does not change the count: each request reads all of its keys.
+    """
+    port, tokens, options = free_port(), 24, MODELS[name][1]
+    with Process(folder, [program(folder, "serve"), f"serve.models={model(name)}", f"serve.port={port}"], **device) as server:
+        server.wait_for(f":{port}")
+        complete(port, requests, tokens, prefix="a" * (LONG_CONTEXT - 200))
+        counts = server.counts()
+    head_flops = 2 * requests * options["hidden_size"] * options["vocab_size"]
+    step = counts.between("gemm", str(head_flops))[1]  # all are prefilled, and none has ended
+    kv_width = options["hidden_size"] // options["num_attention_heads"] * options["num_key_value_heads"]
+    return step, weight_bytes(name) + requests * LONG_CONTEXT * layers_of(name) * 2 * kv_width * 2
