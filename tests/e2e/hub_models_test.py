@@ -6,12 +6,14 @@ import os
 
 import pytest
 from program import require, rhea
+from server import serve
 
 import llama_cpp
 
 pytestmark = [pytest.mark.long, pytest.mark.network]
 
 CHAT, TEXT = "HuggingFaceTB/SmolLM2-135M-Instruct", "openai-community/gpt2"
+LARGE = "HuggingFaceTB/SmolLM2-1.7B-Instruct"
 TOKENS = 40
 
 
@@ -56,6 +58,30 @@ def says_what_transformers_says():
     ours = rhea("generate", TEXT, prompt, "generate.temperature=0", f"generate.max_new_tokens={TOKENS}").stdout
     theirs = answer_of_transformers(TEXT, prompt)
     require(ours.removeprefix(prompt).strip() == theirs, f"{TEXT}: {ours!r}, but transformers: {theirs!r}")
+
+
+@pytest.mark.parametrize("name", [CHAT, LARGE], ids=["135M", "1.7B"])
+def test_logits_match_transformers(name):
+    """Compares the log-softmax of each prompt token and of the 20 likeliest tokens at its position. 1.7B takes 7 GiB."""
+    download(name)
+    prompt = "The rhea is a large flightless bird of South America. It runs fast, and the male hatches the eggs."
+    with serve(name, "serve.dtype=float32") as server:
+        response = server.call("/v1/completions", {"prompt": prompt, "max_tokens": 0, "echo": True, "logprobs": 20})
+    ours = response["choices"][0]["logprobs"]
+
+    import torch
+    from transformers import AutoModelForCausalLM, AutoTokenizer
+
+    ids = AutoTokenizer.from_pretrained(name, local_files_only=True)(prompt, return_tensors="pt").input_ids
+    model = AutoModelForCausalLM.from_pretrained(name, dtype=torch.float32, local_files_only=True)
+    with torch.no_grad():
+        theirs = model(ids).logits[0, :-1].log_softmax(-1)
+    expected = torch.cat([theirs.gather(1, ids[:, 1:].T), theirs.topk(20).values], 1)
+    positions = zip(ours["token_logprobs"][1:], ours["top_logprobs"][1:], strict=True)
+    found = torch.tensor([[own, *sorted(top.values(), reverse=True)[:20]] for own, top in positions])
+    error = (found - expected).abs().max().item()
+    print(f"{name}: {found.numel()} log-probabilities within {error:.1e}")
+    assert error < 5e-4  # logits reach 30, and the order of fp32 sums explains about 1e-5 of that
 
 
 def learns_to_chat(folder):
