@@ -2,7 +2,7 @@
 
 kernel NAME                      a launch, copy or memset
 gemm FLOPS BYTES ELEMENT_BYTES   a launch through cuBLAS
-op NAME LAUNCHES BYTES           the ATen op or fused kernel that made the launches before it, and the size of its inputs and outputs
+op NAME LAUNCHES BYTES           the op or fused kernel that made the launches before it, and the size of its inputs and outputs
 nccl NAME, sync                  a collective; the host waits for the device
 communicator                     NCCL has made one
 reserved BYTES GPU, full         after cudaMalloc() or cuMemCreate(); one of them has failed

@@ -174,7 +174,8 @@ def generation(folder, path, **device):
 
 def complete(port, requests, tokens, prefix=""):
     generator = random.Random(requests)
-    body = {"prompt": [prefix + letters(generator, 200) for _ in range(requests)], "max_tokens": tokens, "logit_bias": {"100": 100}}
+    prompts = [prefix + letters(generator, 200) for _ in range(requests)]
+    body = {"prompt": prompts, "max_tokens": tokens, "logit_bias": {"100": 100}}
     url = f"http://127.0.0.1:{port}/v1/completions"
     request = urllib.request.Request(url, json.dumps(body).encode(), {"Content-Type": "application/json"})
     with urllib.request.urlopen(request, timeout=600) as response:
