@@ -21,6 +21,7 @@ endfunction()
 
 add_subdirectory(unit)
 add_subdirectory(compat)
+add_subdirectory(docs)
 add_subdirectory(mock_cuda)
 
 rhea_program_group(torch_runners LEVEL 0 PRECOMPILED torch_tests LINK rhea GTest::gtest)
@@ -49,13 +50,13 @@ if(NOT RHEA_SANITIZE) # a sanitizer's runtime must be the first library
   target_link_libraries(fork_server PRIVATE rhea_options ${CMAKE_DL_LIBS})
 endif()
 
-# The example of docs/new_family.md. A program's own table of families takes the place of librhea.so's.
-set(example ${CMAKE_CURRENT_BINARY_DIR}/new_family)
-set(example_inputs ${CMAKE_SOURCE_DIR}/docs/new_family.md ${CMAKE_SOURCE_DIR}/rhea/pretrained/families/families.cpp)
-add_custom_command(OUTPUT ${example}/example.cpp ${example}/families.cpp
-  COMMAND ${CMAKE_SOURCE_DIR}/.venv/bin/python ${CMAKE_CURRENT_SOURCE_DIR}/docs/extract_family.py ${example_inputs} ${example}
-  DEPENDS docs/extract_family.py ${example_inputs})
-add_library(new_family OBJECT ${example}/example.cpp ${example}/families.cpp)
+# The family of examples/seed_oss.cpp. A program's own table of families takes the place of librhea.so's.
+set(table ${CMAKE_SOURCE_DIR}/rhea/pretrained/families/families.cpp)
+set(new_table ${CMAKE_CURRENT_BINARY_DIR}/new_family/families.cpp)
+add_custom_command(OUTPUT ${new_table}
+  COMMAND ${CMAKE_SOURCE_DIR}/.venv/bin/python ${CMAKE_CURRENT_SOURCE_DIR}/docs/add_family.py ${table} ${new_table}
+  DEPENDS docs/add_family.py ${table})
+add_library(new_family OBJECT ${CMAKE_SOURCE_DIR}/examples/seed_oss.cpp ${new_table})
 rhea_test_target(new_family torch_tests rhea)
 foreach(runner pretrained_runner gguf_runner)
   rhea_grouped_program(torch_runners new_family_${runner} parity/${runner}.cpp)

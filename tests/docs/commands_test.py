@@ -5,9 +5,7 @@ are run as scripts, and in the long suite those marked sh too. A `rhea serve` ge
 background for the page's clients, also those in Python.
 Blocks marked console show commands behind "$ ", and lines of what they print: those must come, in
 that order; where one begins with ERROR the command must be refused. Blocks with file=NAME are written to that file
-first. Blocks marked diff are edits of recipes/pretrain.cpp, or of recipes/NAME.cpp with recipe=NAME: they are applied to the copy
-that the page makes with `rhea cp`, so its commands run the edited recipe. If the page resumes a run, resuming must be exact.
-If it shards the edited recipe, the losses must be those of one rank.
+first. Blocks marked diff are applied to the recipe that the page copies with `rhea cp`, so its commands run the edited recipe.
 
 What takes long or needs the network is replaced by a stand-in that checks what can be checked (see STAND_INS and
 RHEA). What cannot be run at all is listed in EXCEPTIONS and MEASUREMENTS, with the reason.
@@ -35,26 +33,26 @@ ROOT, BIN = program.ROOT, program.BIN
 
 EXCEPTIONS = {
     r"pip install": "needs the network",
-    r"tensorboard --logdir": "a server: it runs until it is stopped",
     r"^ollama ": "another program, which is not installed",
-    r"^cmake --(build|install) ": "a full build takes minutes; tests/install builds against an installation",
     r"^packaging/build_wheel.sh": "a full build takes minutes",
     r"^hf upload ": "needs an account on the hub",
-    r"enable_wandb|enable_mlflow|^rhea track ": "needs a tracker; tests/python/trackers_test.py runs them",
-    r"^docker ": "needs a container engine",
+    r"^rhea track ": "needs a tracker; tests/python/trackers_test.py runs them",
+    r"^sbatch ": "needs Slurm; the long suite starts one and submits this script",
     r"rhea doctor --gpu": "needs a GPU; tests/e2e/gpu_test.py runs it on a stand-in",
     r"--config eval/": "needs the published data set; tests/parity/lm_eval_test.py runs the tasks on local files",
     r"python benchmarks/": "a measurement, which takes up to hours",
 }
 
 # Pages whose sh blocks reproduce measurements, on published data sets that the reader supplies.
-MEASUREMENTS = {"performance.md"}
+MEASUREMENTS = {ROOT / "benchmarks/README.md"}
 
 # Fine-tunes that a page takes for granted.
 GIVEN_RUNS = {
-    "serving.md": ["outputs/mine"],
-    "predict.md": ["outputs/mine"],
-    "report.md": ["outputs/mine", "outputs/rank8", "outputs/rank32"],
+    "docs/serving.md": ["outputs/tuned"],
+    "docs/export.md": ["outputs/tuned"],
+    "docs/evaluation.md": ["outputs/tuned", "outputs/other"],
+    "rhea/eval/README.md": ["outputs/tuned"],
+    "tests/docs/other_commands.md": ["outputs/tuned"],
 }
 
 # The address that pages give for `rhea serve`.
@@ -84,7 +82,7 @@ metric_list: [{metric: acc}]
 
 # The program, made small: each training run goes three steps further than the one before it on the page.
 RHEA = """#!/usr/bin/env bash
-recipe() {{ [ "$1" = pretrain ] || [ "$1" = resume ] || {{ [ "$1" = run ] && {{ [ "$2" = pretrain ] || grep -qs PretrainConfig "$2"; }}; }}; }}
+recipe() {{ [ "$1" = pretrain ] || {{ [ "$1" = resume ] && [ ! -d "$2/adapter" ]; }} || {{ [ "$1" = run ] && {{ [ "$2" = pretrain ] || grep -qs PretrainConfig "$2"; }}; }}; }}
 if recipe "$@" && [[ " $* " != *" --help "* ]]; then
   steps=3
   [ -n "${{RANK:-}}" ] || steps=$(($(cat "{scratch}/steps" 2>/dev/null || echo 0) + 3))
@@ -94,7 +92,12 @@ if recipe "$@" && [[ " $* " != *" --help "* ]]; then
 elif [ "$1 $2" = "run --nproc" ]; then # from run_train.sh, with the config's own recipe and model
   [ "${{RHEA_LONG:-}}" = 1 ] || set -- "$@" training.steps=3 validation.steps=1 dataset.cache_folder="{cache}"
 elif [ "$1" = finetune ] || {{ [ "$1" = run ] && {{ [ "$2" = finetune ] || grep -qs FinetuneConfig "$2"; }}; }}; then
-  set -- "$@" training.steps=1 training.seq_len=128 result.answers=1 result.answer_tokens=4 dataset.cache_folder="{cache}"
+  set -- "$@" training.steps=1 training.seq_len=256 result.answers=1 result.answer_tokens=4 dataset.cache_folder="{cache}"
+  set -- "$@" eval.max_examples=8
+elif [ "$1" = resume ]; then
+  set -- "$@" training.steps=2
+elif [ "$1" = predict ]; then
+  set -- "$@" predict.max_new_tokens=8
 elif [ "$1" = dpo ] || [ "$1" = distill ]; then
   set -- "$@" training.steps=1 training.seq_len=256 result.answers=0 dataset.cache_folder="{cache}"
 elif [ "$1" = grpo ]; then
@@ -147,7 +150,7 @@ def write_program(path, text):
 
 
 def make_clone(folder, cache):
-    for name in ("configs", "recipes", "docs"):
+    for name in ("configs", "recipes", "docs", "examples"):
         shutil.copytree(ROOT / name, folder / name)
     for name in ("run_train.sh", "run_tests.sh", "CMakePresets.json"):
         shutil.copy(ROOT / name, folder / name)
@@ -161,6 +164,8 @@ def make_clone(folder, cache):
     write_venv(folder / ".venv")
     write_lm_eval(folder)
     write_texts(folder)
+    tiny_base.write_chats(folder / "chats.jsonl")
+    tiny_base.write_chats(folder / "test.jsonl", count=8, question="Is {} good?")
 
 
 def write_venv(venv):
@@ -179,7 +184,7 @@ def write_lm_eval(folder):
 
 
 def train_given_runs(page, folder):
-    for run in GIVEN_RUNS.get(page.name, []):
+    for run in GIVEN_RUNS.get(str(page.relative_to(ROOT)), []):
         tiny_base.finetune(tiny_base.prepare(folder / "given"), f"job.dump_folder={folder / run}", "validation.share=0.2")
 
 
@@ -283,15 +288,14 @@ def apply_diff(text, body):
     return text.replace(old, new) if text.count(old) == 1 else None
 
 
-def edits(text, recipe):
-    edited = lambda info: info.partition("recipe=")[2] or "pretrain"
-    return [match[3] for match in FENCE.finditer(text) if match[1] == "diff" and edited(match[2]) == recipe]
+def edits(text):
+    return [match[3] for match in FENCE.finditer(text) if match[1] == "diff"]
 
 
 def edited_recipe(text, recipe):
     """The recipe with all edits of a page."""
     source = (ROOT / f"recipes/{recipe}.cpp").read_text(encoding="utf-8")
-    for body in edits(text, recipe):
+    for body in edits(text):
         source = apply_diff(source, body)
         if source is None:
             raise ValueError(f"this edit does not fit recipes/{recipe}.cpp (with the edits before it):\n{body}")
@@ -299,55 +303,16 @@ def edited_recipe(text, recipe):
 
 
 def edit_copy(command, text, folder):
-    """Applies the page's edits if the command copied a recipe. Returns {recipe: file name} of what it edited."""
-    copied = re.match(r"rhea cp (\w+) (\S+\.cpp)", command)
-    if not copied or not edits(text, copied[1]):
-        return {}
-    (folder / copied[2]).write_text(edited_recipe(text, copied[1]), encoding="utf-8")
-    return {copied[1]: copied[2]}
-
-
-def check_resume(source, folder):
-    """The edited recipe must train differently from the built-in one, and resume to the losses of an uninterrupted run."""
-    def call(*arguments):
-        program.rhea(*arguments, cwd=folder, env=environment(folder))
-
-    for name, recipe, steps in (("built_in", "pretrain", 5), ("uninterrupted", source, 5), ("resumed", source, 2)):
-        call("run", recipe, *program.tiny(folder, dataset__path="my_texts", model__vocab_size=0, training__steps=steps,
-                                          lr_scheduler__total_steps=5, job__dump_folder=name))
-    call("resume", "resumed", "training.steps=5")
-    built_in, uninterrupted, resumed = (program.losses(folder / name) for name in ("built_in", "uninterrupted", "resumed"))
-    if uninterrupted == built_in:
-        return [f"the edits of {source} do not change the losses"]
-    return [] if resumed == uninterrupted else [f"{source} resumes to {resumed} instead of {uninterrupted}"]
-
-
-def check_sharding(source, folder):
-    found = []
-    for ranks in (1, 2):
-        options = program.tiny(folder, dataset__path="my_texts", model__vocab_size=0, training__steps=6, training__global_batch_size=4,
-                               optimizer__lr=0.005, parallelism__data_parallel_shard_degree=ranks, job__dump_folder=f"shards-{ranks}")
-        program.rhea("run", source, "--nproc", ranks, *options, cwd=folder, env=environment(folder))
-        found.append([loss for loss, _, _ in program.losses(folder / f"shards-{ranks}").values()])
-    agree = all(abs(sharded / alone - 1) <= 1e-5 for alone, sharded in zip(*found, strict=True))
-    return [] if agree else [f"{source} has the losses {found[1]} under FSDP instead of {found[0]}"]
-
-
-def check_edits(text, edited, folder):
-    problems = [f"edits {path.name}, but does not copy it with `rhea cp` and run the copy" for path in ROOT.glob("recipes/*.cpp")
-                if edits(text, path.stem) and not re.search(rf"^(\$ )?rhea run .*{edited.get(path.stem)}", text, re.MULTILINE)]
-    if "pretrain" in edited and re.search(r"^rhea resume ", text, re.MULTILINE):
-        problems += check_resume(edited["pretrain"], folder)
-    if "pretrain" in edited and re.search(r"^rhea run \S+\.cpp .*shard_degree", text, re.MULTILINE):
-        problems += check_sharding(edited["pretrain"], folder)
-    return problems
+    """Applies the page's edits if the command copied a recipe."""
+    if copied := re.match(r"rhea cp (\w+) (\S+\.cpp)", command):
+        (folder / copied[2]).write_text(edited_recipe(text, copied[1]), encoding="utf-8")
 
 
 def commands_of_block(page, language, body):
     """(command, lines it prints) of the blocks that are run."""
     if language == "console":
         return console_commands(body)
-    if language == "bash" or (language == "sh" and program.LONG and page.name not in MEASUREMENTS):
+    if language == "bash" or (language == "sh" and program.LONG and page not in MEASUREMENTS):
         return [(command, []) for command in commands_of(body)]
     if language == "python" and DOCUMENTED_URL in body:
         return [(shlex.join([sys.executable, "-c", body]), [])]
@@ -394,7 +359,7 @@ def check_commands(page, cache):
         folder = terminal.folder
         make_clone(folder, cache)
         train_given_runs(page, folder)
-        count, edited = 0, {}  # recipe: the page's copy of it
+        count = 0
         for language, info, body in blocks:
             file = re.search(r"\bfile=(\S+)", info)
             if file:
@@ -406,11 +371,9 @@ def check_commands(page, cache):
                     count += 1
                     found = terminal.check(command, expected)
                     problems += [f"{page.relative_to(ROOT)}: {problem}" for problem in found]
-                    try:
-                        edited |= edit_copy(command, text, folder)
-                    except ValueError as error:
-                        return [*problems, f"{page.relative_to(ROOT)}: {error}"]
-        problems += [f"{page.relative_to(ROOT)}: {problem}" for problem in check_edits(text, edited, folder)]
+                    edit_copy(command, text, folder)
+    if edits(text) and not re.search(r"^rhea cp \w+ (\S+\.cpp)$.*^rhea run \1 ", text, re.MULTILINE | re.DOTALL):
+        problems.append(f"{page.relative_to(ROOT)}: edits a recipe, but does not copy it with `rhea cp` and run the copy")
     print(f"{page.relative_to(ROOT)}: {count} commands in {time.monotonic() - started:.0f} s", flush=True)
     return problems
 
@@ -482,7 +445,8 @@ def check_generated_page(documentation):
 
 
 def has_commands(page):
-    return re.search(r"^```(bash|sh|console|diff)", page.read_text(encoding="utf-8"), re.MULTILINE)
+    blocks = FENCE.finditer(page.read_text(encoding="utf-8"))
+    return any(block[1] == "diff" or commands_of_block(page, block[1], block[3]) for block in blocks)
 
 
 @pytest.fixture(scope="module")

@@ -1,6 +1,6 @@
-"""The example of docs/new_family.md against transformers and llama.cpp.
+"""The family of examples/seed_oss.cpp against transformers and llama.cpp.
 
-Both runners are linked with the page's file and row, and with no other change.
+Both runners are linked with that file and its row, and with no other change.
 """
 
 import json
