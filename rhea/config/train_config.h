@@ -53,7 +53,6 @@ struct DatasetConfig {
   std::string cache_folder = "outputs/cache";
   std::string subset = {};
   std::int64_t small_dataset_epochs = 2;
-  std::int64_t reader_version = 2;
   std::string thinking = "auto";
   std::string system_prompt = {};
   std::string chat_template_kwargs = {};
@@ -62,6 +61,7 @@ struct DatasetConfig {
   std::string weight_column = {};
   bool streaming = false;
   std::int64_t streaming_window_mb = 256;
+  std::int64_t reader_version = 2;
   std::vector<std::string> inputs = {};
   std::vector<std::string> outputs = {};
   std::string table_schema = {};  // has no key: a trained model's, as JSON; empty: derived from the data
