@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Prepares and scores a fine-tuning task, BANKING77 intents with SmolLM2-135M-Instruct, and trains its TRL baseline.
 
-BANKING77 is by PolyAI (Casanueva et al. 2020, CC BY 4.0). docs/performance.md has the commands.
+BANKING77 is by PolyAI (Casanueva et al. 2020, CC BY 4.0). benchmarks/README.md has the commands.
 QVAC fabric is not among the baselines: up to 0.53.0, it cannot fine-tune the Llama architecture.
 """
 import argparse

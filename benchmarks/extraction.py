@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs one epoch of LoRA on an extraction task in Rhea and in TRL, at each precision.
 
-DATA is a JSONL file of prompt and completion, such as the Snips queries of docs/performance.md. TRL groups examples by length and
+DATA is a JSONL file of prompt and completion, such as Snips (benchmarks/README.md). TRL groups examples by length and
 has no activation checkpointing, its fastest setting found. Rhea's time is that of the whole command, and TRL's that of
 trainer.train().
 

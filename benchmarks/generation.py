@@ -46,7 +46,7 @@ def main():
     args = parser.parse_args()
     question = QUESTION
     if args.long:
-        question += " It has read this: " + " ".join((ROOT / "README.md").read_text().split())[:6000]
+        question += " It has read this: " + " ".join((ROOT / "CONTRIBUTING.md").read_text().split())[:6000]
     server = llama_cpp.start(args.model, exact=False)
     rows = {"Rhea": [], "llama.cpp": []}
     for _ in range(args.rounds):

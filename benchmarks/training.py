@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Training speed and peak memory of Rhea beside PyTorch on this machine, in one run: the table of docs/performance.md.
+"""Training speed and peak memory of Rhea beside PyTorch on this machine, in one run: the table of benchmarks/README.md.
 
   benchmarks/training.py                         all works
   benchmarks/training.py debugmodel-fp32 134M-fp32 --rounds 3

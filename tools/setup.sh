@@ -13,6 +13,12 @@
 #   RHEA_TORCH_DIR   a libtorch that is there already: the folder with include/ and lib/. Only --tests then installs torch.
 #   RHEA_PYTHON      or a Python whose torch package is to be used (a CUDA wheel, for example). The same.
 #   RHEA_PIP_ARGS    more arguments for pip. If they or pip's configuration name an index, torch comes from there.
+#                    Otherwise it is PyPI's CUDA build with an NVIDIA driver, and else the CPU build if its index answers.
+#
+# A checkout keeps its toolchain and its torch. To choose again, or after moving it, remove .toolchain, .venv and build.
+# To call the conda toolchain's cmake or ninja yourself, source tools/toolchain.sh.
+# Without Debian's dict-wn, WordNet is in .venv/wordnet.txt.gz. run_train.sh finds it; give it to `rhea` as dataset.path.
+# Packages are installed without bytecode, so with PYTHONDONTWRITEBYTECODE every import compiles again.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 trap 'exit 130' INT # pip reports Ctrl-C as an ordinary failure, which would start a fallback

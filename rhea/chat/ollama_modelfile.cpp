@@ -1,3 +1,8 @@
+// A Modelfile sets every sampling parameter, because Ollama's default repetition penalty changes even greedy responses.
+//
+// The Go template covers system, user and assistant text in the fine-tune's thinking mode. A chat that starts with a response
+// gets an empty user turn first. If the Jinja template has no system role, a system message joins the first user message. Ollama
+// 0.24 ignores repetition penalties for Qwen3, Qwen3.5, Gemma 3 and 4, LFM2 and Ministral 3.
 #include "rhea/chat/ollama_modelfile.h"
 
 #include "rhea/chat/chat_template.h"

@@ -54,7 +54,7 @@ struct UnshardedModels {
 struct FinetuneDefaults {
   double lora_lr = 5e-4;
   double full_lr = 2e-5;    // LoRA's rate would ruin a full fine-tune
-  bool tunes_lora = false;  // a new LoRA run with AdamW takes the settings of docs/performance.md
+  bool tunes_lora = false;  // a new LoRA run with AdamW takes the settings of benchmarks/README.md
   // Reads the base model's hidden size, on which the tuned learning rate depends. Empty: the rate is not resolved yet.
   std::function<std::int64_t()> hidden_size = {};
   // A new run holds out a tenth of the data, up to a cap, and one with the tuned settings takes eval.find_length. For recipes

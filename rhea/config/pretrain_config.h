@@ -20,7 +20,7 @@ struct ModelConfig {
   bool depth_init = true;
   bool qk_norm = false;
   std::string tie_embeddings = "default";
-  // Not a key: builds a model of your own, whose name you give in `name` (docs/new_model.md).
+  // Not a key: builds a model of your own, whose name you give in `name` (docs/library.md).
   std::function<std::unique_ptr<Model>(const PretrainConfig&)> custom = {};
   bool document_mask = true;  // deprecated copy of dataset.document_mask; check() synchronizes them
   void declare(KeyTable& keys);

@@ -142,7 +142,8 @@ void TrainingConfig::declare(KeyTable& keys) {
            between(1, 1 << 24));
   keys.add("steps", &steps, "optimizer steps; the learning-rate schedule has the same length", at_least(1));
   keys.add("max_tokens", &max_tokens, "tokens on all ranks together", at_least(0));
-  keys.add("max_seconds", &max_seconds, "seconds of training, including earlier parts of a resumed run", at_least(0));
+  keys.add("max_seconds", &max_seconds, "seconds of training from the first step, including earlier parts of a resumed run",
+           at_least(0));
   keys.add("max_flops", &max_flops, "floating-point operations on all ranks together", at_least(0));
   keys.add("target_loss", &target_loss, "stop when the logged loss is this low", at_least(0));
   keys.add("max_norm", &max_norm,
@@ -167,7 +168,7 @@ void TrainingConfig::declare(KeyTable& keys) {
   keys.add(
       "share_prefixes", &share_prefixes,
       "compute common prefixes of a microbatch's examples, such as a system prompt, only once, and skip padding; the loss and "
-      "gradients stay the same. docs/packing.md lists where it is not applied");
+      "gradients stay the same. docs/data_formats.md lists where it is not applied");
   keys.set_affects(Affects::kLength, {"steps", "max_tokens", "max_seconds", "max_flops", "target_loss"});
   keys.set_affects(Affects::kNothing, {"check_memory", "merge_microbatches"});
 }
@@ -203,7 +204,8 @@ void OptimizerConfig::declare(KeyTable& keys) {
   keys.add("muon_lr_ratio", &muon_lr_ratio,
            "Muon: multiplies lr for its matrices, so that they can differ from AdamW's parameters", greater_than(0));
   keys.add("muon_momentum", &muon_momentum, "Muon: Nesterov momentum; closer to 1 is smoother but reacts later", below_one());
-  keys.add("muon_ns_steps", &muon_ns_steps, "Muon: Newton-Schulz iterations; fewer are faster and orthogonalize less",
+  keys.add("muon_ns_steps", &muon_ns_steps,
+           "Muon: Newton-Schulz iterations; fewer are faster and orthogonalize less. Their cost does not shrink with the batch",
            between(1, 99));
   keys.add("muon_adjust_lr", &muon_adjust_lr,
            "Muon: how a matrix's shape scales its update; match_rms_adamw suits AdamW's lr, original needs a higher one",
@@ -288,9 +290,11 @@ void CheckpointConfig::declare(KeyTable& keys) {
            "also save once this many minutes of training have passed since the last checkpoint; 0: only by steps", at_least(0));
   keys.add("keep_latest_k", &keep_latest_k,
            "how many checkpoints to keep; 0: all. Each is as large as the model and optimizer together", at_least(0));
-  keys.add("load_step", &load_step, "go back to the checkpoint of this step and set later ones aside; -1: resume from the latest",
-           at_least(-1), Saved::kNever);
-  keys.add("async_mode", &async_mode, "async: write checkpoints while training continues", one_of({"async", "disabled"}));
+  keys.add("load_step", &load_step,
+           "go back to the checkpoint of this step and set later ones aside, once; -1: resume from the latest", at_least(-1),
+           Saved::kNever);
+  keys.add("async_mode", &async_mode, "async: write checkpoints while training continues, from a copy that takes memory",
+           one_of({"async", "disabled"}));
   keys.add("initial_load_path", &initial_load_path, "a run or checkpoint to start from if this run has no checkpoint yet", {},
            Saved::kAbsolutePath);
   keys.add("initial_load_model_only", &initial_load_model_only, "load only the weights from initial_load_path");
@@ -345,8 +349,8 @@ void MetricsConfig::declare(KeyTable& keys) {
   keys.add("log_freq", &log_freq, "steps between log lines; the files get every step of a run of up to 200 steps", at_least(1));
   keys.add("enable_tensorboard", &enable_tensorboard, "write TensorBoard files");
   keys.add("save_tb_folder", &save_tb_folder, "folder for TensorBoard files, inside job.dump_folder");
-  keys.add("enable_wandb", &enable_wandb, "send the config, metrics and scores to Weights & Biases (docs/trackers.md)");
-  keys.add("enable_mlflow", &enable_mlflow, "send the config, metrics and scores to MLflow (docs/trackers.md)");
+  keys.add("enable_wandb", &enable_wandb, "send the config, metrics and scores to Weights & Biases (docs/evaluation.md)");
+  keys.add("enable_mlflow", &enable_mlflow, "send the config, metrics and scores to MLflow (docs/evaluation.md)");
   keys.add("disable_color_printing", &disable_color_printing, "do not use colours on the console");
   keys.add("progress_bar", &progress_bar, "show a progress bar; auto: on a terminal", one_of({"auto", "on", "off"}));
   keys.add("final_plot", &final_plot, "draw the loss in the terminal at the end");

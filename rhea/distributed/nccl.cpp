@@ -17,7 +17,7 @@ using MakeNcclBackend = c10d::Backend*(c10d::Store* store, const char* name, int
 MakeNcclBackend* load_nccl() {
   void* const module = load_module("nccl");
   if (module == nullptr) {
-    fail("this Rhea was built against a libtorch without NCCL (docs/gpu.md says how to build it with one)");
+    fail("this Rhea was built against a libtorch without NCCL (docs/installation.md says how to build it with one)");
   }
   void* const function = ::dlsym(module, "rhea_make_nccl_backend");
   if (function == nullptr) {

@@ -1,3 +1,5 @@
+// MODEL means MODEL:latest. USER/MODEL:TAG and hf.co/ORG/NAME:TAG use Ollama's copy if there is one, and the hub otherwise.
+// Without a tag, they always mean the hub.
 #include "rhea/hub/ollama_store.h"
 
 #include "rhea/core/error.h"

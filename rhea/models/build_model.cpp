@@ -175,7 +175,7 @@ ModelArgs model_args(const ModelOptions& options) {
   }
   fail_usage(
       "model.name: there is no model family \"{}\"{} (a model of your own works only in the program that defines it: "
-      "docs/new_model.md)",
+      "docs/library.md)",
       options.family, did_you_mean(options.family, model_families()));
 }
 

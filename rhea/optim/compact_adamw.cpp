@@ -1,5 +1,9 @@
 // AdamW for matrices in bf16, or with 8-bit moments (after Dettmers et al., "8-bit optimizers via block-wise quantization",
 // 2022). rhea/ops/adamw/adamw_step.h describes the format and the rounding.
+//
+// With bf16 gradients, each microbatch's gradient and each partial sum is rounded, so batch splits and layouts agree less
+// closely. The tests allow 0.5 % in the loss and the gradient norm; 64 microbatches differed from one by 0.1 %. Norms and biases
+// stay fp32, and a bf16 model/ rounds their small updates away unless result.dtype is float32.
 #include "rhea/core/random.h"
 #include "rhea/ops/adamw/adamw_steps.h"
 #include "rhea/optim/optimizer.h"

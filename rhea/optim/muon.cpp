@@ -1,4 +1,7 @@
 // Jordan et al., "Muon: An optimizer for hidden layers in neural networks", 2024, with the arithmetic of torch.optim.Muon.
+//
+// A Newton-Schulz iteration costs 4 m^2 n + 2 m^3 FLOPs for sides m <= n. With five iterations, a square matrix and T tokens per
+// step, that adds 5 m / T to the matrix's forward and backward passes. Stacked experts are left to AdamW.
 #include "rhea/ops/gemm.h"
 #include "rhea/optim/clip.h"
 #include "rhea/optim/optimizer.h"

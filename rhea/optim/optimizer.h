@@ -6,7 +6,7 @@
 //   optimizer->zero_grad();
 //
 // An Optimizer updates groups of parameters, each by its own rule: adamw(), sgd(), muon(), or one that you write
-// (docs/new_optimizer.md).
+// (docs/library.md).
 //
 // Parameters are contiguous leaves, all on one device: fp32, or bf16 if their rule rounds stochastically. Gradients have their
 // dtype. State lives on that device and is allocated at construction.

@@ -1,5 +1,5 @@
 // A model family: how the files of transformers and llama.cpp describe its models. Each family is one file in families/ and one
-// row in families/families.cpp; no other code names a family. docs/new_family.md shows how to add one.
+// row in families/families.cpp; no other code names a family. rhea/pretrained/README.md shows how to add one.
 //
 // A reader throws Error for whatever it does not understand. A writer need not check anything, because what it writes is read
 // back and compared with the model.

@@ -1,3 +1,6 @@
+// A run without rope_factors in rhea.json goes by its training.seq_len. An export that was trained with the short factors keeps
+// both lists, and editing rope_factors in its folder switches them. In one that was trained with the long factors, they replace
+// the short ones, so that every program agrees.
 #include "rhea/pretrained/long_rope.h"
 
 #include "rhea/config/finetune_config.h"

@@ -1,3 +1,5 @@
+// If the template rejects a system message that is not the first message, all system messages are merged into one at the start. A
+// template without tool support ignores tools, with a warning, and rejects a history that contains calls.
 #include "rhea/serve/chat_format.h"
 
 #include "rhea/chat/normalize/message_fields.h"

@@ -18,7 +18,7 @@ BOTH = [BF16, EIGHT_BITS]
 FSDP = "parallelism.data_parallel_shard_degree=-1"
 EVERY_STEP = ["checkpoint.interval=1", "checkpoint.keep_latest_k=0"]
 RUN_NUMBERS = itertools.count()
-# Relative, of the loss and the gradient norm. docs/optimizers.md states the first.
+# Relative, of the loss and the gradient norm. rhea/optim/compact_adamw.cpp states the first.
 BF16_TOLERANCE, FP32_TOLERANCE = 5e-3, 2e-4
 
 

@@ -56,7 +56,7 @@ def test_projects_and_recipes_build_on_an_installation():
                   cwd=folder, env=environment)
         if "step: 1" not in out.replace("  ", " "):
             sys.exit(f"the copied recipe logged no step:\n{out}")
-        changed = edited_recipe((ROOT / "docs/new_loss.md").read_text(encoding="utf-8"), "finetune")
+        changed = edited_recipe((ROOT / "docs/recipes.md").read_text(encoding="utf-8"), "finetune")
         (pathlib.Path(folder) / "loss.cpp").write_text(changed, encoding="utf-8")
         out = run(rhea, "run", "loss.cpp", "model.path=outputs", f"dataset.path={text}", "dataset.format=text", "job.dump_folder=tuned",
                   "training.seq_len=16", "training.steps=2", "training.mixed_precision_param=float32", "validation.enable=false",

@@ -1,4 +1,4 @@
-// Deprecated header. docs/upgrading.md names its replacement.
+// Deprecated header. compat/README.md names its replacement.
 #pragma once
 
 #include "rhea/tokenizers/training/train_bpe.h"

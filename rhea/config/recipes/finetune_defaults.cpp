@@ -1,4 +1,4 @@
-// The defaults of the fine-tuning recipes that depend on other settings. docs/performance.md has the reasons for the tuned ones.
+// The defaults of the fine-tuning recipes that depend on other settings. benchmarks/README.md explains the tuned ones.
 #include "rhea/config/finetune_config.h"
 
 #include <fmt/format.h>

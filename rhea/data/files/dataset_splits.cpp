@@ -1,3 +1,6 @@
+// A repository's splits differ from those of the datasets library in two ways: a file belongs to one split only (train/test/1.csv
+// to test), and test.csv is found beside a folder train/. A local folder may mix formats. It is read in full unless a split is
+// asked for or its names clearly form splits.
 #include "rhea/data/files/dataset_splits.h"
 
 #include "rhea/core/error.h"

@@ -16,6 +16,9 @@
 // A place is (epoch, index of the window's first document or piece in the epoch's order, row in the window, rows of the epoch
 // served in pieces): to go there costs the packing of one window. In the middle of an epoch without rows served in pieces, the
 // place is from an old checkpoint, from before there were pieces: that epoch continues by documents.
+//
+// Neighboring pieces of a split document share one token, so every target occurs once. A piece does not see those before it, and
+// pieces without targets are left out.
 #include "rhea/core/error.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/random.h"

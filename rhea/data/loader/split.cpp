@@ -1,3 +1,6 @@
+// With split_by=prompt_hash, the examples with the lowest hashes are held out, so those with one prompt stay together. The prompt
+// of a plain text is its first 1,024 bytes. A system prompt counts unless more than nine in ten records share it. A prompt that
+// more than a tenth of the examples share, and more than eight, is split by the chat's later turns, or else by the response.
 #include "rhea/data/loader/split.h"
 
 #include "rhea/core/error.h"

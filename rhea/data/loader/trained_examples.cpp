@@ -1,3 +1,4 @@
+// Beyond a million examples or 100 million tokens, an example is recognized only by its place in the same dataset.
 #include "rhea/data/loader/trained_examples.h"
 
 #include "rhea/core/files.h"

@@ -1,4 +1,7 @@
 // Documents of a text file: the whole file, or what lies between the matches of dataset.document_start.
+//
+// A long document is read in parts, split before a space between two ASCII words, where common tokenizers split too. Without such
+// a place, as in Chinese, it is split before a line or a character, and one token there may differ.
 #include "rhea/core/error.h"
 #include "rhea/core/utf8.h"
 #include "rhea/data/files/text_encoding.h"

@@ -1,3 +1,11 @@
+// The layouts that need no column map, with their prompts and responses:
+//
+//   OpenAI          input.messages                  preferred_output, non_preferred_output
+//   ms-swift        messages or query               the last message or response; rejected_response or rejected_messages
+//   LLaMA-Factory   conversations or instruction    chosen, rejected; or output as a list of two
+//   Gemini          contents                        two completions, ranked by their score
+//   Axolotl         instruction                     chosen_response, rejected_response
+//   HH-RLHF         a Human: / Assistant: text      chosen, rejected
 #include "rhea/data/sample_formats/pair_record.h"
 
 #include "rhea/chat/messages.h"

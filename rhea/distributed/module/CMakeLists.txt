@@ -12,7 +12,7 @@ foreach(header nccl.h cuda_runtime.h cublas_v2.h cusparse.h cusolverDn.h crt/hos
   unset(found)
   find_path(found ${header} NO_CACHE HINTS ${wheel_headers} $ENV{CUDA_HOME}/include PATHS /usr/local/cuda/include PATH_SUFFIXES cccl)
   if(NOT found)
-    message(WARNING "NCCL: none, because ${header} is missing. Ranks on GPUs will use Gloo through host memory; see docs/gpu.md")
+    message(WARNING "NCCL: none, because ${header} is missing. Ranks on GPUs will use Gloo through host memory; see docs/installation.md")
     return()
   endif()
   list(APPEND include_dirs ${found})

@@ -1,4 +1,4 @@
-// The results of several models on one task, as a table and as files. docs/evaluation.md describes the formats.
+// The results of several models on one task, as a table and as files. docs/checkpoint_format.md describes those.
 #pragma once
 
 #include "rhea/eval/scores/statistics.h"

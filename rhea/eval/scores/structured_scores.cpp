@@ -1,3 +1,7 @@
+// json_match needs the whole response to be JSON. Types and the order of arrays matter, and a code fence is valid only if the
+// reference has one. tool_call_match needs the same calls with equal arguments in any order, and right_tool the same names. If
+// the reference calls nothing, so must the response, whose text is not compared. Precision and recall count the fields of all
+// examples.
 #include "rhea/eval/scores/structured_scores.h"
 
 #include "rhea/chat/tool_calls.h"

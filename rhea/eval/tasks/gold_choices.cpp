@@ -1,3 +1,4 @@
+// With the columns option1, option2, ..., an answer may also be a column's number. Empty choices are left out.
 #include "rhea/eval/tasks/gold_choices.h"
 
 #include "rhea/core/error.h"

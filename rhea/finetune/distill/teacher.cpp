@@ -1,3 +1,7 @@
+// The loss is the KL divergence per target token, without a cross entropy term or a factor of the temperature squared. It equals
+// generalized_jsd_loss of TRL's GKDTrainer with beta=0 (forward_kl) or beta=1 (reverse_kl). Both models see the student's chat
+// template. If their embeddings are padded differently, the distributions are over the smaller size. Evaluation uses temperature
+// 1.
 #include "rhea/finetune/distill/teacher.h"
 
 #include "rhea/core/error.h"

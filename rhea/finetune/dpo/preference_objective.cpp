@@ -1,3 +1,13 @@
+// c and r are the summed log-probs of the chosen and the rejected response, minus the reference's in sigmoid and ipo. c' and r'
+// are their means per token. A response includes its end-of-turn token and a newline after it. The loss of a pair is:
+//
+//   sigmoid   -log sigmoid(beta (c - r))                 TRL's DPOTrainer
+//   ipo       (c' - r' - 1 / (2 beta))^2                 the same with loss_type="ipo"
+//   simpo     -log sigmoid(beta (c' - r') - gamma)       CPOTrainer with loss_type="simpo" and cpo_alpha=0
+//   orpo      NLL - beta log sigmoid(o(c') - o(r'))      ORPOTrainer; o(x) = x - log(1 - exp(x))
+//
+// NLL is the cross entropy of the prompt and the chosen response. In evaluation, ties count half toward reward_accuracy, and
+// reward_margin has no beta. accuracy and accuracy_norm tell whether the chosen response is likelier, in all and per token.
 #include "rhea/finetune/dpo/preference_objective.h"
 
 #include "rhea/core/error.h"

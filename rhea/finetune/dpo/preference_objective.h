@@ -1,4 +1,4 @@
-// The preference losses as an Objective whose items are pairs. docs/dpo.md has the formulas, which are TRL's.
+// The preference losses as an Objective whose items are pairs. The .cpp file has the formulas, which are TRL's.
 //
 // Its metrics are the fraction of pairs whose chosen reward is the larger one, the reward margin, and both rewards.
 #pragma once

@@ -1,4 +1,11 @@
 // Scores a quantized export beside the model that it was made from, on the run's held-out examples.
+//
+// The check compares the task's first metric, or a GRPO run's reward, and the loss.
+//
+//   failed        one is worse beyond noise; a loss or reward must also be worse by 2 % and 0.005
+//   not checked   there are fewer than 6 examples, one is worse by 25 % and 0.1 yet within noise, the data is gone,
+//                 or prompts without answers earn no reward or need a reward program
+//   passed        otherwise
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/distributed/world.h"

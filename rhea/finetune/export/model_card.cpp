@@ -1,3 +1,4 @@
+// When a run writes its results again, a card that the user has edited is moved into the run folder.
 #include "rhea/finetune/export/model_card.h"
 
 #include "rhea/config/finetune_config.h"

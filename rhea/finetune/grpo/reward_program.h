@@ -4,6 +4,10 @@
 //    "columns": {}, "batch_size": 64}
 //
 // and answers each with one line, in order: a number, or an object with the member "reward".
+//
+// Each rank starts its own. "prompt" is the last user message, or the whole prompt if the template's turn markers are not special
+// tokens. "response" is the completion without reasoning and surrounding white space. A reference that is not a string comes as
+// JSON text. "columns" has those of dataset.columns, and "batch_size" counts the lines that come together.
 #pragma once
 
 #include "rhea/core/descriptor.h"

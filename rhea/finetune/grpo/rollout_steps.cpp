@@ -1,3 +1,9 @@
+// A prompt is prefilled once per group, unless the model is recurrent. The KV cache uses the memory that is planned for a
+// microbatch's activations. Under FSDP, each rank gathers all weights while it samples. The reference for grpo.beta is never
+// sharded, and shares a LoRA run's frozen weights if those are neither sharded nor rounded by model.qat.
+//
+// The logged tps counts all tokens of the rollouts, and mfu only the update. Budgets of tokens and FLOPs end a run, but do not
+// shorten its schedule.
 #include "rhea/finetune/grpo/rollout_steps.h"
 
 #include "rhea/core/error.h"

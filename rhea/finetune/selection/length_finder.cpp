@@ -1,3 +1,8 @@
+// The decay starts in time for the cap on the epochs (train/builders/loaders.cpp) and for training.steps. When a run resumes,
+// dataset.epochs ends the search, while steps and budgets only add limits.
+//
+// If the held-out data has plain text, or chats with several responses, the loss on all of it decides. Without checkpoints, the
+// results come from the final weights instead of the best.
 #include "rhea/finetune/selection/length_finder.h"
 
 #include "rhea/core/log_details.h"

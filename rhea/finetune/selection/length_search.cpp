@@ -1,3 +1,11 @@
+// The schedule is warmup-stable-decay. The held-out examples are checked about every half epoch, and later whenever the run has
+// grown by a quarter. A check counts as a gain in either of two cases:
+//
+//   - The lowest loss so far is at most kLossAfterDoubling times what it was at half as many steps.
+//   - reference_probability has reached kOftenRight, and exceeds its earlier best by kProbabilityGain.
+//
+// reference_probability is the mean probability of a whole reference, which follows exact match with less noise. The decay starts
+// at the first check without a gain, or at the second in a row if the scores are noisy. By default it takes as many steps again.
 #include "rhea/finetune/selection/length_search.h"
 
 #include "rhea/train/validate.h"

@@ -1,4 +1,12 @@
 // Takes up the history and the best weights of a run that resumes.
+//
+// A resumed run ends with the best weights on disk under its current settings. Those in best/ compete with the evaluated
+// checkpoints, and after a change of settings with the restored weights. Losers stay as best/step-N.earlier, and a rollback
+// renames later ones to .abandoned.
+//
+// If the examples, the length limit or the reward have changed, the weights are scored again, and patience counts from the new
+// scores. A reward program or a recipe's metric can change without any key, so its leading weights are scored at each resume, and
+// a difference above 1 % counts as a change. A finished run does this only once eval/results.json has been deleted.
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"

@@ -1,4 +1,4 @@
-// Where the evaluator keeps its files in the run folder. docs/evaluation.md describes them.
+// Where the evaluator keeps its files in the run folder. docs/checkpoint_format.md describes them.
 #pragma once
 
 namespace rhea {

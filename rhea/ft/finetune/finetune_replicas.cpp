@@ -1,3 +1,6 @@
+// Each replica selects the best step from its own scores, so a near tie can go different ways on different hardware. A replica
+// that sends its state holds a copy of it and of the best weights, which the memory plan does not count. The metrics.jsonl of one
+// that rejoins lacks the steps that it missed.
 #include "rhea/ft/finetune/finetune_replicas.h"
 
 #include "rhea/checkpoint/step_folders.h"

@@ -1,5 +1,5 @@
 // Which replica groups train the next step together: the rules of torchft's lighthouse, as functions of who is there and of the
-// time. docs/fault_tolerance.md explains them.
+// time. rhea/ft/README.md explains them.
 #pragma once
 
 #include <chrono>

@@ -63,7 +63,7 @@ void require_responsive(const std::shared_future<std::weak_ptr<PeerWatch>>& publ
     if (Clock::now() > deadline) {
       fail(
           "the replica that hosts the store does not respond. If it is running, its DNS lookups may be slow: see RES_OPTIONS in "
-          "docs/fault_tolerance.md");
+          "rhea/ft/README.md");
     }
     return;
   }

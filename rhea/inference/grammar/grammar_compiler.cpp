@@ -29,7 +29,7 @@ constexpr int kCompileSeconds = 2;  // of CPU time
 OpenGrammarBackend load_grammar_backend() {
   void* module = load_module("xgrammar");
   if (module == nullptr) {
-    fail_usage("this build of Rhea has no constrained decoding, because XGrammar could not be downloaded (docs/installation.md)");
+    fail_usage("this build of Rhea has no constrained decoding, because XGrammar could not be downloaded (packaging/README.md)");
   }
   return reinterpret_cast<OpenGrammarBackend>(dlsym(module, kOpenGrammarBackend));
 }

@@ -1,3 +1,6 @@
+// In an object with an optional property, the model chooses the order of the keys, with these exceptions. More than five required
+// properties keep their order among themselves. In Qwen's XML and Gemma's tool calls, objects of more than five properties keep
+// the schema's order, and Python-style arguments always do.
 #include "rhea/inference/grammar/structural_tag.h"
 
 #include "rhea/core/error.h"

@@ -1,4 +1,8 @@
 // A dropless mixture of experts: each token goes to the top_k experts that a softmax router ranks highest.
+//
+// The load-balancing loss is per sequence, whereas transformers pools it over the microbatch and the layers. Its coefficient is
+// 0.01 in pre-training. In SFT it is router_aux_loss_coef if config.json sets output_router_logits, and otherwise 0. DPO,
+// distillation and GRPO apply none.
 #include "rhea/models/blocks/block.h"
 
 #include <ATen/TensorOperators.h>

@@ -1,3 +1,4 @@
+// The scaling may be linear, llama3, yarn or longrope. YaRN's attn_factor is ignored, as in transformers.
 #include "rhea/pretrained/hf/rope_json.h"
 
 #include "rhea/pretrained/hf/config_keys.h"

@@ -1,3 +1,7 @@
+// The base that a run compares with, and the reference of DPO and GRPO, are rounded to the same type. An F32 export holds the
+// rounded values, and another quantized type would round them again. Continuing an adapter takes a tenth of the default learning
+// rate, because the full rate would undo the first run's decay. On a GPU, the weights would be quantized on the CPU in every
+// step; that has not been run.
 #include "rhea/pretrained/quantization/fake_quantization.h"
 
 #include "rhea/core/error.h"

@@ -1,3 +1,5 @@
+// A strict tool whose schema cannot be enforced is rejected, and any other falls back to its parameter names. With a
+// response_format, the model sees a fine-tune's default tools but does not call them.
 #include "rhea/serve/structured/request_shape.h"
 
 #include "rhea/chat/tool_formats/text_parameters.h"

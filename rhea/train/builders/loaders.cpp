@@ -47,7 +47,7 @@ DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& datas
   return options;
 }
 
-// Labels and other short answers gain accuracy in epochs that would overfit free text. docs/performance.md has the measurements.
+// Labels and other short answers gain accuracy in epochs that would overfit free text. benchmarks/README.md has the figures.
 // Saved runs store the 0 and resume by this rule, so another rule needs another value.
 std::int64_t small_dataset_epochs(const DatasetConfig& dataset, const Corpora& corpora) {
   if (dataset.small_dataset_epochs > 0) {

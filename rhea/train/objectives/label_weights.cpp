@@ -1,3 +1,5 @@
+// Validation and scores stay unweighted, and text files in a mixture have the weight 1. An example with the weight 0 is left out
+// of the held-out split too. Clipping gives all clipped steps the same norm, which undoes the weights between small steps.
 #include "rhea/train/objectives/label_weights.h"
 
 #include "rhea/core/error.h"
@@ -32,7 +34,7 @@ std::optional<double> dataset_mean_weight(std::span<const Microbatch> microbatch
 
 void require_weights_read(const Microbatch& microbatch) {
   if (microbatch.weights != nullptr && !microbatch.weights->is_read) {
-    fail_usage("dataset.weight_column is set, but this recipe's loss does not apply label_weights(). See docs/recipes.md");
+    fail_usage("dataset.weight_column is set, but this recipe's loss does not apply label_weights(). See rhea/train/README.md");
   }
 }
 
