@@ -136,6 +136,12 @@ def test_confident_responses_are_more_often_right(root):
         assert np.mean([each[sure] - each[unsure] for each in fields]) > 0.1
 
 
+def test_the_length_of_the_references_does_not_lower_the_confidence(root):
+    write_lines(root / "short.jsonl", [{"prompt": "4000 bbb bbb k1", "completion": "x"}])
+    output = evaluate(root, "copy", "dataset.path=short.jsonl")[1][0]["outputs"][-1]
+    assert output["cut_off"] and output["confidence"] > 0.5
+
+
 def test_exports_are_greedy_and_quantized_ones_are_raw(root):
     for name in "F16", "Q8_0":
         (root / name).mkdir()
@@ -210,7 +216,11 @@ def prose(i):
     return {"prompt": f"Describe thing {i}.", "completion": "I cannot say." if i % 3 == 0 else f"It is rather novel{i}."}
 
 
-@pytest.mark.parametrize(("record", "headline"), [(sql, "exact_match"), (prose, "token_f1")])
+def thai(i):
+    return {"prompt": f"Describe thing {i}.", "completion": "".join(random.Random(i).choices("กขคงจมยรลว", k=8))}
+
+
+@pytest.mark.parametrize(("record", "headline"), [(sql, "exact_match"), (prose, "token_f1"), (thai, "token_f1")])
 def test_the_answers_decide_headline_and_decoding(tmp_path, record, headline):
     write_lines(prepare(tmp_path) / "chats.jsonl", map(record, range(60)))
     finetune(tmp_path)

@@ -3,6 +3,7 @@
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/metrics/intervals.h"
+#include "rhea/tokenizers/text_stream.h"
 
 #include <algorithm>
 #include <set>
@@ -13,8 +14,16 @@ namespace {
 std::set<std::string> words_beyond_prompt(const Example& example, const Tokenizer& tokenizer) {
   const std::vector<std::string> all = words_of(example.reference);
   std::set<std::string> words(all.begin(), all.end());
-  for (const std::string& word : words_of(tokenizer.decode(example.prompt))) {
+  const std::string prompt = tokenizer.decode(example.prompt);
+  for (const std::string& word : words_of(prompt)) {
     words.erase(word);
+  }
+  // In scripts without spaces the letters recur in any prose, so a whole run of them must be known.
+  static const Regex unspaced(R"(([\p{Thai}\p{Lao}\p{Tibetan}\p{Myanmar}\p{Khmer}\p{Han}\p{Hiragana}\p{Katakana}]+))");
+  for (const std::string& run : unspaced.capture_all(to_valid_text(example.reference))) {
+    if (prompt.find(run) == std::string::npos) {
+      words.insert(run);
+    }
   }
   std::erase_if(words, [](const std::string& word) { return word.find_first_not_of("0123456789") == std::string::npos; });
   return words;

@@ -166,7 +166,10 @@ class TaskRun {
     }
     request.on_finish = [this, open](Completion completion) {
       if (options_.has_confidence) {
-        confidences_[open->place] = raw_confidence(*tokenizer_, completion, fields_);
+        // The length limit comes from the references, so a confidence of 0 for reaching it would give them away.
+        Completion so_far = completion;
+        so_far.reason = FinishReason::kEndToken;
+        confidences_[open->place] = raw_confidence(*tokenizer_, so_far, fields_);
       }
       open->results.response = std::move(completion);
       finish_request(*open);
