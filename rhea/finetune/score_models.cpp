@@ -40,6 +40,7 @@ ReportedConfidence confidence_of_model(const EvalConfig& config, const std::stri
                                        const TaskResponses& responses) {
   const DatasetConfig& data = config.dataset;
   const bool has_other_prompts = has_task_templates(config) ||
+                                 (has_prompt_template(data) && data.prompt_template != trained.dataset.prompt_template) ||
                                  (!data.system_prompt.empty() && data.system_prompt != trained.dataset.system_prompt) ||
                                  (!data.chat_template.empty() && data.chat_template != trained.dataset.chat_template);
   const bool holds = config.eval.schema.empty() && !has_other_prompts;
