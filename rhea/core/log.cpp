@@ -2,6 +2,7 @@
 
 #include "rhea/core/descriptor.h"
 #include "rhea/core/log_details.h"
+#include "rhea/core/log_filter.h"
 #include "rhea/core/log_interruptions.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/progress_bar.h"
@@ -211,6 +212,9 @@ void remove_log_interruption(const void* context) {
 }
 
 void log_line(LogLevel level, std::string_view message) {
+  if (!LogFilter::passes(level, message)) {
+    return;
+  }
   LogState& s = state();
   const std::lock_guard lock(s.mutex);
   if (s.rank != 0 && level == LogLevel::kInfo) {

@@ -43,7 +43,11 @@ ReportedConfidence confidence_of_model(const EvalConfig& config, const std::stri
                                  (has_prompt_template(data) && data.prompt_template != trained.dataset.prompt_template) ||
                                  (!data.system_prompt.empty() && data.system_prompt != trained.dataset.system_prompt) ||
                                  (!data.chat_template.empty() && data.chat_template != trained.dataset.chat_template);
-  const bool holds = config.eval.schema.empty() && !has_other_prompts;
+  const auto differ = [](const std::vector<std::string>& given, const std::vector<std::string>& own) {
+    return !given.empty() && given != own;
+  };
+  const bool has_other_columns = differ(data.inputs, trained.dataset.inputs) || differ(data.outputs, trained.dataset.outputs);
+  const bool holds = config.eval.schema.empty() && !has_other_prompts && !has_other_columns;
   const std::set<std::uint64_t> fitted = calibration_examples(trained);
   return report_confidence(holds ? Calibration::from_json(trained.calibration, name) : Calibration(), responses,
                            [&fitted](std::uint64_t example) { return fitted.empty() || fitted.contains(example); });

@@ -1,6 +1,7 @@
 #include "rhea/train/run/bookkeeping.h"
 
 #include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
@@ -30,7 +31,7 @@ const RunParts& with_fitted_threads(const RunParts& parts) {
   if (parts.world.device().is_cpu()) {
     const TrainingConfig& training = parts.config.training;
     const std::int64_t sequences = std::max(training.local_batch_size, training.global_batch_size / parts.world.size());
-    log_info("threads: {}", ops::cpu::fit_threads_to(parts.state.model.shape().dim, sequences * training.seq_len));
+    log_detail("threads: {}", ops::cpu::fit_threads_to(parts.state.model.shape().dim, sequences * training.seq_len));
   }
   return parts;
 }
