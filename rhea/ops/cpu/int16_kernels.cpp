@@ -20,7 +20,7 @@ const Int16Kernels* int16_kernels_of() {
 
 #else
 
-// A tile is stored as [groups of 32, kRows, 32], and a chunk as [panels, pairs, kPanel, 2].
+// A tile is stored as [groups of 32, kRows, 32], and a chunk as [blocks, panels, pairs, kPanel, 2].
 constexpr int kRows = HWY_TARGET == HWY_AVX3 ? 12 : 6;
 constexpr std::int64_t kPanel = 2 * kLanes, kChunk = Int16Kernels::kChunkColumns, kMaxDepth = InnerRange::kMaxDepth;
 
@@ -119,7 +119,7 @@ void pack_tile(const float* x, std::int64_t stride, std::int64_t count, const In
 
 // Returns where the first pair of a column's block is stored. Its next pairs follow 2 * kPanel apart.
 HWY_INLINE std::int16_t* column_start(Int16Operand chunk, const InnerRange& range, std::int64_t column, std::int64_t block) {
-  return chunk.steps + (column / kPanel * range.blocks + block) * range.depth * kPanel + column % kPanel * 2;
+  return chunk.steps + (block * (kChunk / kPanel) + column / kPanel) * range.depth * kPanel + column % kPanel * 2;
 }
 
 HWY_INLINE std::int64_t in_whole_panels(std::int64_t columns) {
@@ -292,7 +292,10 @@ void multiply_chunk(Int16Operand tile, Int16Operand chunk, const InnerRange& ran
       prefetch<kPanel * sizeof(float)>(reinterpret_cast<const std::uint8_t*>(target.data + row * target.stride + column));
     }
     start_panel(term, target.rows, column, sums[0]);
-    for (std::int64_t block = 0; block < range.blocks; ++block) {
+  }
+  // A block of the tile stays in the L1 cache for all panels.
+  for (std::int64_t block = 0; block < range.blocks; ++block) {
+    for (std::int64_t column = 0; column < target.columns; column += kPanel) {
       add_block<vnni>({tile.steps + block * range.depth * kRows, tile.scales + block * kRows},
                       {column_start(chunk, range, column, block), chunk.scales + block * kChunk + column},
                       depth_of_block(range, block), sums[0] + column);

@@ -12,7 +12,7 @@ namespace rhea::ops::cpu {
 namespace {
 
 std::int64_t packing_budget() {
-  return (std::int64_t{6} << 20) + (std::int64_t{num_workers()} << 19);
+  return (std::int64_t{num_workers()} + 1) * (768 << 10);
 }
 
 Lookahead source_of_panel(const GemmPart& part, std::int64_t column, std::int64_t columns) {
@@ -44,7 +44,8 @@ class GemmPass : public std::enable_shared_from_this<GemmPass> {
       depth_ += part.source.depth;
       panel_bytes_ = std::max(panel_bytes_, part.panel_bytes);
     }
-    if (bytes > 0 && region_->allocated() + bytes > packing_budget()) {
+    const bool shares_rows = region_->find(key_of(parts_.front().source)).has_value();
+    if (!shares_rows && region_->allocated() > std::max(packing_budget() / 2, packing_budget() - bytes)) {
       region_->run();
     }
     return parts;
@@ -211,11 +212,12 @@ std::vector<GemmPart> split_inner_dimension(const TileKernel& kernel, std::span<
 std::int64_t rows_per_pass(const TileKernel& kernel, std::span<const GemmPart> parts, const MatrixView& result) {
   constexpr std::int64_t kMinRows = 384;
   constexpr std::int64_t kMaxRows = 2112;
+  constexpr std::int64_t kCachedBytes = 8 << 20;
   std::int64_t row_bytes = 1;
   for (const GemmPart& part : result.type == GgmlType::kBF16 ? parts : parts.first(1)) {
     row_bytes += kernel.row_bytes(part);
   }
-  return even_part(result.rows, std::clamp(packing_budget() / row_bytes, kMinRows, kMaxRows), kernel.shape().row_multiple);
+  return even_part(result.rows, std::clamp(kCachedBytes / row_bytes, kMinRows, kMaxRows), kernel.shape().row_multiple);
 }
 
 // With few rows, packing is most of the work and sharing a panel gains nothing. Panels are half as wide if there

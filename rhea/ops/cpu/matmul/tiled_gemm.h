@@ -62,7 +62,7 @@ std::int64_t even_part(std::int64_t size, std::int64_t limit, std::int64_t multi
 
 // Adds the tasks of result = the sum of the products, or += with `accumulate`. No matrix is empty. The result has contiguous rows
 // and is fp32, or without `accumulate` also bf16, rounded once. Runs the region early if packed operands would take more than
-// 6 MiB plus 0.5 MiB per thread. A bf16 result may take the memory of an fp32 copy besides.
+// about 0.75 MiB per thread, but always packs at least one part. A bf16 result may take the memory of an fp32 copy besides.
 void add_tiled_gemm(MatmulRegion& region, const TileKernel& kernel, std::span<const GemmOperands> products,
                     const MatrixView& result, bool accumulate);
 
