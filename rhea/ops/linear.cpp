@@ -78,7 +78,7 @@ ProjectionTensors parameters_of(const Projection& projection) {
   return {projection.weight.tensor, projection.bias, projection.addition->down, projection.addition->up};
 }
 
-// The matmuls of one projection, and what its backward pass keeps. With an adapter, u = x down^T and v = grad up.
+// The matmuls of one projection, and what its backward pass keeps. With an adapter, u = x down^T and v = scale grad up.
 class ProjectionPass {
  public:
   // With `merged`, the matmuls use that in place of the weight and the adapter.
@@ -118,10 +118,13 @@ class ProjectionPass {
       if (down_.scalar_type() != dtype_) {
         down_ = x.is_cpu() ? group.scaled(down_, 1, dtype_) : down_.to(dtype_);
       }
-      up_ = group.scaled(up_, scale_, dtype_);
+      const at::Tensor up = group.scaled(up_, scale_, dtype_);
+      if (!x.is_cpu()) {  // a GPU saves a launch in backward, and a CPU the memory
+        scaled_up_ = up;
+      }
       u_ = group.multiply({.a = masked(x), .b = down_, .transposed = true}, dtype_);
       if (!is_merged_) {
-        matmul.term = {u_, up_.t()};
+        matmul.term = {u_, up.t()};
       }
     }
     return group.multiply(matmul, output_dtype_);
@@ -134,7 +137,11 @@ class ProjectionPass {
 
   Gradient begin_backward(MatmulGroup& group, const at::Tensor& grad_output) const {
     const at::Tensor grad = grad_output.reshape({-1, weight_.rows()});
-    return {grad, up_.defined() ? group.multiply({grad, up_}, dtype_) : at::Tensor()};
+    if (!up_.defined()) {
+      return {grad};
+    }
+    const at::Tensor up = scaled_up_.defined() ? scaled_up_ : group.scaled(up_, scale_, dtype_);
+    return {grad, group.multiply({grad, up}, dtype_)};
   }
 
   // Returns this projection's part of the gradient of x, except for an adapter with dropout.
@@ -186,7 +193,8 @@ class ProjectionPass {
   at::ScalarType dtype_, weight_gradient_dtype_, bias_dtype_, output_dtype_;
   bool is_merged_, wants_weight_, wants_bias_;
   bool wants_down_ = false, wants_up_ = false;
-  at::Tensor down_, up_, u_;  // after forward() in dtype_, and up_ times the scale
+  at::Tensor up_;
+  at::Tensor down_, scaled_up_, u_;  // after forward() in dtype_
   Dropout dropout_ = {};
   double scale_ = 1;  // includes dropout's factor
 };

@@ -12,7 +12,7 @@ namespace rhea::ops::cpu {
 namespace {
 
 std::int64_t packing_budget() {
-  return (std::int64_t{num_workers()} + 1) * (768 << 10);
+  return (std::int64_t{num_workers()} + 1) * (std::int64_t{768} << 10);
 }
 
 Lookahead source_of_panel(const GemmPart& part, std::int64_t column, std::int64_t columns) {
