@@ -4,7 +4,6 @@
 
 #include <ATen/Parallel.h>
 #include <c10/util/ScopeExit.h>
-#include <omp.h>
 #include <pthread.h>
 
 #include <algorithm>
@@ -14,6 +13,14 @@
 #include <exception>
 #include <mutex>
 #include <utility>
+
+#if __has_include(<omp.h>)
+#include <omp.h>
+#else  // as in clang-tidy
+extern "C" int omp_get_thread_num();
+extern "C" int omp_in_parallel();
+extern "C" void omp_set_num_threads(int threads);
+#endif
 
 // Exported by libtorch_cpu where it is built with MKL; null elsewhere.
 extern "C" __attribute__((weak)) int MKL_Set_Num_Threads_Local(int threads);

@@ -33,7 +33,7 @@ const RunParts& with_fitted_threads(const RunParts& parts) {
     const std::int64_t sequences = std::max(training.local_batch_size, training.global_batch_size / parts.world.size());
     log_detail("threads: {}", ops::cpu::fit_threads_to(parts.state.model.shape().dim, sequences * training.seq_len));
   }
-  return parts;
+  return parts;  // NOLINT(bugprone-return-const-ref-from-parameter): the caller's own argument
 }
 
 bool is_validation_step(const RunContext& run) {

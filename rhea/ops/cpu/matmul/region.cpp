@@ -1,6 +1,7 @@
 #include "rhea/ops/cpu/matmul/region.h"
 
 #include <ATen/Parallel.h>
+#include <ATen/record_function.h>
 #include <c10/core/CPUAllocator.h>
 
 #include <algorithm>
@@ -97,6 +98,7 @@ std::vector<Stage> MatmulRegion::take_stages() {
 }
 
 void MatmulRegion::run() {
+  RECORD_FUNCTION("rhea::gemm", c10::ArrayRef<const c10::IValue>());  // for traces
   const std::int64_t workers = workers_for(work_);
   scratch_ = allocate(workers * scratch_bytes_);
   if (workers == 1) {
