@@ -48,6 +48,7 @@ th, td { padding: 7px 14px; text-align: left; vertical-align: top; }
 th { color: var(--muted); font-size: 13px; font-weight: 600; }
 td { border-top: 1px solid var(--line); }
 .numbers td + td { white-space: nowrap; }
+.runs td + td:last-child { white-space: normal; }
 @media (max-width: 640px) {
   #scores th, #scores td { padding: 6px 5px; font-size: 12px; }
   #scores td + td { white-space: normal; }

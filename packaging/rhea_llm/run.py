@@ -71,19 +71,20 @@ class Run(os.PathLike[str]):
         is_table = "column" not in keys and (self.config["dataset"].get("outputs") or keys.get("confidence") is True)
         pandas = importlib.import_module("pandas") if is_table else None
         column = None if is_table else keys.setdefault("column", RESPONSE_COLUMN)
+        index = data.index if pandas and isinstance(data, pandas.Series) else None
         if (isinstance(data, Sequence) and not isinstance(data, str)) or getattr(data, "ndim", 0) == 1:
             data = [entry if isinstance(entry, Mapping) else {"prompt": entry} for entry in data]  # type: ignore[union-attr]
             if not data:
                 return pandas.DataFrame() if pandas else []
         with tempfile.TemporaryDirectory(prefix="rhea-") as scratch:
             output = Path(scratch, "responses.jsonl")
-            own = {"predict__model": self, "predict__output": output}
+            own = {"predict__model": self, "predict__output": output, "dataset__inputs": keys.pop("inputs", None)}
             given = flatten({"predict": keys, "dataset": dataset}, dataset__path=paths_of(data, Path(scratch)), **own)
             rhea("run", "predict", *overrides(given), quiet=True)
             records = run_files.read_lines(output)
         if pandas is None:
             return [record[str(column)] for record in records]
-        table = pandas.DataFrame(records, dtype=object).convert_dtypes()  # integers stay so beside a None
+        table = pandas.DataFrame(records, index=index, dtype=object).convert_dtypes()  # integers stay so beside a None
         if isinstance(data, pandas.DataFrame):  # which keeps its index and dtypes
             added = table.drop(columns=[*map(str, data.columns), *data.index.names], errors="ignore")
             return pandas.concat([data, added.set_axis(data.index)], axis=1)
@@ -91,6 +92,8 @@ class Run(os.PathLike[str]):
 
     def chat(self, messages: str | Sequence[Mapping[str, Any]], **keys: Any) -> str:
         """Returns the response to a user message or a conversation. Each call loads the model; predict() batches."""
+        if isinstance(messages, Mapping):
+            raise TypeError("expected a text or a list of messages. For a row of a table, call predict([row])")
         if isinstance(messages, str):
             messages = [{"role": "user", "content": messages}]
         if not messages or messages[-1].get("role") == "assistant":

@@ -55,7 +55,7 @@ def as_keywords(settings: str) -> str:
     keywords: dict[str, Any] = {}
     for key, text in (word.split("=", 1) for word in shlex.split(settings)):
         section, name = key.split(".")
-        is_columns = name in ("inputs", "outputs") and "dataset.outputs=" in settings  # predict() has no such parameter
+        is_columns = name in ("inputs", "outputs")
         target = keywords if key in PARAMETERS or is_columns or section == "predict" else keywords.setdefault(section, {})
         is_literal = re.fullmatch(r"true|false|-?(0|[1-9]\d*)(\.\d+)?(e-?\d+)?", text)
         target[PARAMETERS.get(key, name)] = json.loads(text) if is_literal else text

@@ -119,8 +119,9 @@ std::vector<Candidate> build_candidates(const EvalConfig& config) {
     if (detected.held_out && candidates.size() > 1) {
       require_same_split(candidates.front(), candidate);
     }
-    if (detected.dataset.column_map != configs.front().dataset.column_map ||
-        detected.dataset.outputs != configs.front().dataset.outputs) {
+    if (detected.dataset.outputs != configs.front().dataset.outputs) {
+      require_same_references(candidates.front(), candidate, "on different columns of this data, so");
+    } else if (detected.dataset.column_map != configs.front().dataset.column_map) {
       require_same_references(candidates.front(), candidate, "on different columns of this data. Set dataset.column_map, or");
     } else if (detected.dataset.reader_version != configs.front().dataset.reader_version) {
       require_same_references(candidates.front(), candidate, "on different responses, because of dataset.reader_version, so");

@@ -48,6 +48,15 @@ void adopt_prompt_format(const std::string& run, DatasetConfig adopted, EvalConf
   log_info("reading the data as prompts with reference answers, as {} did", run);
 }
 
+bool has_known_layout(const DatasetConfig& dataset) {
+  try {
+    resolve_format(dataset);
+    return true;
+  } catch (const Error&) {
+    return has_preference_pairs(dataset);
+  }
+}
+
 // Data without the run's columns is another task, and is detected as usual. If only some are missing, reading fails.
 bool is_table_of(const DatasetConfig& trained, const DatasetConfig& given) {
   if (!is_table(trained) || is_table(given)) {
@@ -55,14 +64,16 @@ bool is_table_of(const DatasetConfig& trained, const DatasetConfig& given) {
   }
   constexpr int kSampledRecords = 100;
   const auto outputs = trained.table_schema.empty() ? trained.outputs : parse_table_schema(trained.table_schema).output_names();
+  bool has_inputs = false;
   bool has_both = false;
   int seen = 0;
   visit_records(dataset_files(given, given.path), trained.inputs, [&](const JsonView& record) {
     const auto is_there = [&](const std::string& column) { return find_field(record, column).has_value(); };
-    has_both = std::ranges::any_of(trained.inputs, is_there) && std::ranges::any_of(outputs, is_there);
+    has_inputs = std::ranges::any_of(trained.inputs, is_there);
+    has_both = has_inputs && std::ranges::any_of(outputs, is_there);
     return !has_both && ++seen < kSampledRecords;
   });
-  return has_both;
+  return has_both || (has_inputs && !has_known_layout(given));
 }
 
 // Reads the data as a fine-tuning run did, unless the user says how or the columns differ.

@@ -66,9 +66,10 @@ def test_lists_of_data_are_json(work):
 def test_advice_makes_a_list_of_texts_the_response(work, prompt, response):
     lists = [["Oslo", "Bergen"], []]
     records = [{prompt: ["We", "left"] if prompt == "tokens" else "?", response: value} for value in lists]
-    (setting,) = shlex.split(re.search(r"add (\S*column_map\S*)", inspect(work, records, check=False).stderr)[1])
-    assert targets(inspect(work, records, setting)) == as_json(lists)
-    examples = scores(work, "dataset.path=a.jsonl", setting, "eval.max_new_tokens=1")
+    advice = re.search(r"add (\S*column_map\S*|dataset.inputs=\S+ \S+)", inspect(work, records, check=False).stderr)
+    settings = shlex.split(advice[1])
+    assert targets(inspect(work, records, *settings)) == as_json(lists)
+    examples = scores(work, "dataset.path=a.jsonl", *settings, "eval.max_new_tokens=1")
     assert sorted(example["reference"] for example in examples) == as_json(lists)
 
 

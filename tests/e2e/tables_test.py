@@ -264,3 +264,23 @@ def test_python_returns_the_users_frame(root, tmp_path, monkeypatch):
     lists = {"column_map": {"prompt": ["s", "b"], "response": "team"}}
     short = {"training": {"steps": 1, "seq_len": 128}, "validation": {"enable": False}, "result": {"answers": 0}}
     assert rhea_llm.finetune(root / "base", frame, "lists", dataset=lists, **short).config["dataset"]["inputs"] == ["s", "b"]
+    single = rhea_llm.Run("lists")
+    assert "confidence" in single.predict(frame.rename(columns={"s": "t"}), inputs=["t", "b"])
+    prompts = pd.Series([{"s": "a", "b": "m"}, {"s": "b", "b": "m"}], index=[7, 3])
+    assert list(single.predict(prompts).index) == [7, 3]
+
+
+def test_a_response_to_another_schema_is_kept(root, tmp_path):
+    table = write_csv(tmp_path / "t.csv", [["s", "b"], ["a", "m"]])
+    predict(root / "run", table, tmp_path / "o.jsonl", 'predict.schema={"const": {"other": 7}}')
+    assert json.loads(read_lines(tmp_path / "o.jsonl")[0]["response"]) == {"other": 7}
+
+
+def test_eval_names_the_missing_output(root, tmp_path):
+    table = write_csv(tmp_path / "t.csv", [["s", "b"], ["a", "m"]])
+    assert 'no column "team"' in rhea("eval", root / "run", f"dataset.path={table}", check=False).stderr
+
+
+def test_a_nested_single_turn_is_a_prompt(root, tmp_path):
+    (tmp_path / "t.jsonl").write_text(json.dumps({"question": [[{"role": "user", "content": "Tide?"}]]}))
+    assert r"user\nTide?<|im_end|>" in predict(root / "base", tmp_path / "t.jsonl", tmp_path / "o.csv", SEVEN).stderr

@@ -43,8 +43,15 @@ std::string next_commands(const std::string& folder, const DatasetConfig& datase
                      folder);
 }
 
-std::string length_advice(const HeldOutScorer& scorer, const std::vector<EvalEntry>& history, bool has_searched,
-                          const std::string& folder) {
+// Returns 0 if it is unknown.
+double standard_error_of_loss(const Results& results) {
+  const std::vector<Metric>& metrics = results.models().back().metrics;
+  const auto loss = std::ranges::find(metrics, "loss", &Metric::name);
+  return loss == metrics.end() || loss->deviations.size() < 2 ? 0 : loss->standard_error();
+}
+
+std::string length_advice(const HeldOutScorer& scorer, const Results& results, const std::vector<EvalEntry>& history,
+                          bool has_searched, const std::string& folder) {
   constexpr double kStillFalling = 0.95;
   constexpr double kFallingAfterPlateau = 0.85;  // the decay alone lowers the loss
   constexpr double kNothingToLearn = 0.005;
@@ -66,7 +73,8 @@ std::string length_advice(const HeldOutScorer& scorer, const std::vector<EvalEnt
   const double before = earlier.values.at(loss);
   const double after = last.values.at(loss);
   const std::string change = fmt::format("from {:.3f} at step {} to {:.3f} at step {}", before, earlier.step, after, last_step);
-  if (after > std::max(kRising * before, before + kNothingToLearn) && !has_searched) {
+  const double noise = std::max(kNothingToLearn, standard_error_of_loss(results));
+  if (after > std::max(kRising * before, before + noise) && !has_searched) {
     return fmt::format(
         "The held-out loss rose {}: the model may be overfitting. Try fewer epochs, or eval.freq with eval.keep_best.", change);
   }
@@ -90,8 +98,8 @@ std::string overall_verdict(const HeldOutScorer& scorer, const Results& results)
                      results.verdict());
 }
 
-std::vector<std::string> final_advice(const HeldOutScorer& scorer, const BestWeights& best, bool has_searched,
-                                      const std::string& folder) {
+std::vector<std::string> final_advice(const HeldOutScorer& scorer, const Results& results, const BestWeights& best,
+                                      bool has_searched, const std::string& folder) {
   constexpr std::int64_t kFewExamples = 30;
   const Task& task = *scorer.task();
   std::vector<std::string> advice;
@@ -100,7 +108,7 @@ std::vector<std::string> final_advice(const HeldOutScorer& scorer, const BestWei
         "So few examples show only large differences. For more, run rhea eval on a test file, or raise "
         "validation.share in a new run.");
   }
-  if (std::string length = length_advice(scorer, best.history(), has_searched, folder); !length.empty()) {
+  if (std::string length = length_advice(scorer, results, best.history(), has_searched, folder); !length.empty()) {
     advice.push_back(std::move(length));
   }
   return advice;
@@ -145,14 +153,14 @@ std::string final_comparison(const HeldOutScorer& scorer, BestWeights& best, con
   }
   ResultDetails details = details_of_run(scorer, answers);
   results.set_details(details);
-  details.verdict = overall_verdict(scorer, results);                // which weighs the baselines
-  details.advice = final_advice(scorer, best, has_searched, "RUN");  // the folder may move
+  details.verdict = overall_verdict(scorer, results);                         // which weighs the baselines
+  details.advice = final_advice(scorer, results, best, has_searched, "RUN");  // the folder may move
   results.set_details(details);
   if (scorer.parts().world.rank() == 0) {
     results.write(folder / "eval", scorer.latest().step);
   }
   std::string text = results.table() + "\n";
-  for (const std::string& advice : final_advice(scorer, best, has_searched, folder)) {
+  for (const std::string& advice : final_advice(scorer, results, best, has_searched, folder)) {
     text += advice + "\n";
   }
   return text + fmt::format("Verdict: {}.\n", details.verdict) + next_commands(folder, scorer.training().dataset);

@@ -43,7 +43,8 @@ std::string prediction_note(const Prediction& prediction, const std::string& abo
 
 AddedColumns::AddedColumns(const PredictConfig& config, const PromptRows& rows) : rows_(&rows) {
   const TrainedTask& task = rows.reader().task();
-  has_response_ = !rows.reader().fills_table() || config.column != PredictConfig().column;
+  const bool may_have_other_fields = !config.schema.empty() && !task.fields.empty();
+  has_response_ = !rows.reader().fills_table() || may_have_other_fields || config.column != PredictConfig().column;
   has_outputs_ = rows.reader().fills_table() && (!has_response_ || !task.fields.empty());
   if (has_response_ && is_taken(config.column)) {
     fail_usage("the rows have a column {:?} already. Name another, as in predict.column=prediction", config.column);

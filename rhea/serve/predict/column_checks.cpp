@@ -28,7 +28,8 @@ void reject_nested_messages(const JsonView& record, std::string_view field) {
   for (const std::string_view name : record.names()) {
     for (const std::string_view inner : {"messages", "0"}) {
       const std::string path = fmt::format("{}.{}", name, inner);
-      if ((!field.empty() && name != field) || field_text(record, path + ".0.role").empty()) {
+      const bool is_single_turn = name == field && inner == "0" && !find_field(record, fmt::format("{}.1", name));  // as in BFCL
+      if (is_single_turn || (!field.empty() && name != field) || field_text(record, path + ".0.role").empty()) {
         continue;
       }
       std::string map = "messages=" + path;

@@ -116,6 +116,9 @@ std::vector<std::string> find_table_inputs(const PredictConfig& config, std::vec
   }
   if (inputs.size() == 1 && config.column_map.empty() && !find_field(header, inputs.front())) {
     const auto only = header.names().size() == 1 ? header.names().front() : match_field(header, "prompt");
+    if (only && *only != "prompt") {
+      log_warning("the rows lack the column {:?}, so the model reads {:?} instead", inputs.front(), *only);
+    }
     return {std::string(only.value_or(inputs.front()))};
   }
   const ColumnMap renamed(config.column_map, inputs);
