@@ -36,7 +36,7 @@ def error_of(status: int, output: str, cause: Exception | None) -> RheaError:
 
 
 @contextlib.contextmanager
-def signals_passed_to(process: subprocess.Popen[bytes]) -> Iterator[list[int]]:
+def interrupts_passed_to(process: subprocess.Popen[bytes]) -> Iterator[list[int]]:
     """Rhea saves at the first interrupt and stops at the second. Only that one breaks into a reward function."""
     received: list[int] = []
 
@@ -48,14 +48,23 @@ def signals_passed_to(process: subprocess.Popen[bytes]) -> Iterator[list[int]]:
                 process.wait(0.2)  # it ignores a repetition within a second
                 raise KeyboardInterrupt
 
+    is_main = threading.current_thread() is threading.main_thread()
+    before = signal.signal(signal.SIGINT, pass_on) if is_main else None
+    try:
+        yield received
+    finally:
+        if before is not None:
+            signal.signal(signal.SIGINT, before)
+
+
+@contextlib.contextmanager
+def sigusr1_passed_to(process: subprocess.Popen[bytes]) -> Iterator[None]:
+    """A scheduler's warning would kill the interpreter, and so end the job before the save. A handler of the caller's stays."""
     with contextlib.ExitStack() as stack:
-        is_main = threading.current_thread() is threading.main_thread()
-        if is_main and (before := signal.signal(signal.SIGINT, pass_on)) is not None:
-            stack.callback(signal.signal, signal.SIGINT, before)
-        if is_main and signal.getsignal(signal.SIGUSR1) == signal.SIG_DFL:  # a scheduler's warning must not kill Python
+        if threading.current_thread() is threading.main_thread() and signal.getsignal(signal.SIGUSR1) == signal.SIG_DFL:
             signal.signal(signal.SIGUSR1, lambda number, _: process.send_signal(number))
             stack.callback(signal.signal, signal.SIGUSR1, signal.SIG_DFL)
-        yield received
+        yield
 
 
 def start(arguments: Sequence[str], variables: dict[str, str]) -> subprocess.Popen[bytes]:
@@ -72,17 +81,19 @@ def watch(process: subprocess.Popen[bytes], selector: selectors.BaseSelector, vi
     assert process.stdout
     output = process.stdout.fileno()
     decoder = codecs.getincrementaldecoder("utf-8")("replace")
-    selector.register(output, selectors.EVENT_READ)
+
+    def read_output() -> None:
+        if chunk := os.read(output, 1 << 16):
+            view.feed(decoder.decode(chunk))
+        else:
+            selector.unregister(output)
+
+    selector.register(output, selectors.EVENT_READ, read_output)
     while True:
         has_exited = process.poll() is not None
         events = selector.select(0 if has_exited else 0.2)
         for key, _ in events:
-            if key.fd != output:
-                key.data()
-            elif chunk := os.read(output, 1 << 16):
-                view.feed(decoder.decode(chunk))
-            else:
-                selector.unregister(output)
+            key.data()
         view.refresh(is_running=True)
         if output not in selector.get_map() or (has_exited and not events):
             process.wait()
@@ -109,7 +120,8 @@ def rhea(*arguments: str, run: Path | None = None, quiet: bool = False, reward: 
         stack.callback(view.refresh, is_running=False)
         stack.callback(stop, process)
         stack.callback(server.hang_up)
-        interrupts = stack.enter_context(signals_passed_to(process))
+        interrupts = stack.enter_context(interrupts_passed_to(process))
+        stack.enter_context(sigusr1_passed_to(process))
         watch(process, selector, view)
     if interrupts:
         raise KeyboardInterrupt

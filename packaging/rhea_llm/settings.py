@@ -10,6 +10,11 @@ PARAMETERS = {"model.path": "model", "dataset.path": "data", "job.dump_folder": 
 SETTING = r"""(?<![^\s(])(?:"\w+\.\w+=[^"\\]+"|'\w+\.\w+=(?:'\\''|[^'])+'|\w+\.\w+=(?:'[^']*'|\\'|[^\s'"\\])+(?<![.,;:)?]))"""
 
 
+def quoted(element: object) -> str:
+    text = value_text(element)
+    return f"'{text}'" if '"' in text else f'"{text}"'
+
+
 def value_text(value: object) -> str:
     if isinstance(value, type) and hasattr(value, "model_json_schema"):  # a pydantic class
         value = value.model_json_schema()
@@ -20,7 +25,7 @@ def value_text(value: object) -> str:
     if isinstance(value, list | tuple):
         if any(isinstance(element, Mapping) for element in value):
             return json.dumps(value)
-        return "[" + ", ".join(f"'{text}'" if '"' in text else f'"{text}"' for text in map(value_text, value)) + "]"
+        return f"[{', '.join(map(quoted, value))}]"
     return os.fspath(value) if isinstance(value, os.PathLike) else str(value)
 
 
@@ -46,7 +51,10 @@ def overrides(keys: Mapping[str, object]) -> list[str]:
         if key == "dataset.column_map" and isinstance(value, Mapping):
             value = [f"{field}={column}" for field, column in value.items()]
         dashes = "--" if key in ("config", "nproc", "restarts") else ""
-        arguments += ["--verbose"] * bool(value) if key == "verbose" else [f"{dashes}{key}={value_text(value)}"]
+        if key != "verbose":
+            arguments.append(f"{dashes}{key}={value_text(value)}")
+        elif value:
+            arguments.append("--verbose")
     return arguments
 
 
