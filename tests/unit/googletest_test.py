@@ -2,6 +2,8 @@
 
 import os
 import subprocess
+import tempfile
+from xml.etree import ElementTree
 
 import pytest
 from program import BIN, ROOT
@@ -12,8 +14,13 @@ MODULES = sorted({path.parent.name for path in ROOT.glob("tests/unit/*/*_test.cp
 def run(program, **variables):
     environment = {name: value for name, value in os.environ.items() if name != "OMP_NUM_THREADS"} | variables
     environment["OMP_WAIT_POLICY"] = "passive"  # other tests need the cores
-    status = subprocess.call([BIN / program, "--gtest_brief=1"], cwd=ROOT, env=environment)
-    assert status == 0
+    with tempfile.NamedTemporaryFile(suffix=".xml") as report:
+        command = [BIN / program, "--gtest_brief=1", f"--gtest_output=xml:{report.name}"]
+        assert subprocess.call(command, cwd=ROOT, env=environment) == 0
+        skipped = ElementTree.parse(report.name).findall(".//testcase[@result='skipped']")
+    if skipped:  # or the summary would not show them
+        names = ", ".join(f"{case.get('classname')}.{case.get('name')}" for case in skipped)
+        pytest.skip(f"{program} passed, but skipped {names}")
 
 
 @pytest.mark.parametrize("module", [pytest.param(name, marks=pytest.mark.named(f"unit.{name}")) for name in MODULES])
