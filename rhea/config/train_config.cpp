@@ -120,7 +120,8 @@ void DatasetConfig::declare(KeyTable& keys) {
            between(1, 1 << 20));
   keys.add("reader_version", &reader_version,
            "how files and values are read; a run keeps its version. 2: class labels as names, lists as responses, merged cells "
-           "filled, tool calls converted, stray files skipped; 1: none of these, as in runs of earlier releases",
+           "filled, tool calls converted, stray files skipped; 1: none of these, as in runs of earlier releases. "
+           "With dataset.outputs, it is always 2",
            between(1, 2));
   keys.add("prefetch", &prefetch, "steps of data to prepare in advance; a larger number hides a slow disk but takes memory",
            between(1, 1024));

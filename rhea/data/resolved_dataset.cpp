@@ -161,7 +161,8 @@ std::vector<SourceFile> dataset_files(const DatasetConfig& dataset, const std::v
 }
 
 ReaderVersion reader_version(const DatasetConfig& dataset) {
-  return static_cast<ReaderVersion>(dataset.reader_version);
+  // No earlier release read tables, and a schema has the values of the current version.
+  return is_table(dataset) ? ReaderVersion::kCurrent : static_cast<ReaderVersion>(dataset.reader_version);
 }
 
 }  // namespace rhea

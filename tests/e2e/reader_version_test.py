@@ -44,3 +44,9 @@ def test_the_first_command_keeps_the_version_and_the_length(earlier):
 def test_a_run_on_its_parents_data_inherits_the_version(earlier, start, version):
     earlier.rhea(*expected_of(earlier, "command"), f"model.path={start}", "training.steps=1", "job.dump_folder=child")
     assert f"reader_version = {version}" in (earlier.folder / "child/config.toml").read_text()
+
+
+def test_a_table_is_trained_on_the_values_of_its_schema(earlier):
+    table = ["dataset.path=labels.parquet", "dataset.inputs=prompt", "dataset.outputs=response", "dataset.reader_version=1"]
+    earlier.rhea("finetune", "model.path=base", *table, "training.steps=1", "validation.enable=false", "job.dump_folder=table")
+    assert set(references(earlier, "table", "dataset.path=labels.parquet")) == {"bad", "good"}

@@ -21,7 +21,7 @@ TrainedTask::TrainedTask(const PredictConfig& config, const Pretrained& source) 
 }
 
 bool TrainedTask::is_of_earlier_release() const {
-  return description.is_finetune() && !is_table() && reader_version(description.dataset) == ReaderVersion::kVersion1;
+  return description.is_finetune() && reader_version(description.dataset) == ReaderVersion::kVersion1;
 }
 
 }  // namespace rhea
