@@ -25,6 +25,19 @@ inline bool is_thought_token(std::string_view token) {
   });
 }
 
+// Returns the length of the response's reasoning, up to and with the first closing mark; 0 if there is no such mark.
+inline std::size_t reasoning_length(std::string_view response) {
+  const auto position = [response](const ThoughtMarks& marks) { return response.find(marks.close); };
+  const ThoughtMarks first = std::ranges::min(kThoughtMarks, {}, position);
+  return position(first) == std::string_view::npos ? 0 : position(first) + first.close.size();
+}
+
+// Tells whether the response opens a thought and never closes it.
+inline bool has_unfinished_reasoning(std::string_view response) {
+  const auto opens = [response](const ThoughtMarks& marks) { return trimmed(response).starts_with(marks.open); };
+  return std::ranges::any_of(kThoughtMarks, opens) && reasoning_length(response) == 0;
+}
+
 // Tells whether the response to this prompt begins inside a thought.
 inline bool response_begins_in_thought(std::string_view prompt) {
   return std::ranges::any_of(kThoughtMarks,

@@ -1,5 +1,6 @@
 #include "rhea/eval/confidence/confidence.h"
 
+#include "rhea/chat/thought_marks.h"
 #include "rhea/core/json_string.h"
 #include "rhea/inference/engine.h"
 #include "rhea/tokenizers/token_decoder.h"
@@ -40,7 +41,6 @@ struct DecodedResponse {
 };
 
 DecodedResponse decode_after_reasoning(const Tokenizer& tokenizer, std::span<const ScoredToken> tokens) {
-  constexpr std::string_view kReasoningEnd = "</think>";
   DecodedResponse response;
   TokenDecoder decoder(tokenizer);
   for (const ScoredToken& token : tokens) {
@@ -54,11 +54,9 @@ DecodedResponse decode_after_reasoning(const Tokenizer& tokenizer, std::span<con
     decoded.span.end = response.text.size();
     response.tokens.push_back(std::move(decoded));
   }
-  if (const std::size_t found = response.text.find(kReasoningEnd); found != std::string::npos) {
-    const std::size_t end = found + kReasoningEnd.size();
-    std::erase_if(response.tokens, [end](const DecodedToken& token) { return token.span.begin < end; });
-    response.text.replace(0, end, end, ' ');
-  }
+  const std::size_t end = reasoning_length(response.text);
+  std::erase_if(response.tokens, [end](const DecodedToken& token) { return token.span.begin < end; });
+  response.text.replace(0, end, end, ' ');
   return response;
 }
 

@@ -1,5 +1,6 @@
 #include "rhea/eval/matching/reference.h"
 
+#include "rhea/chat/thought_marks.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/printable.h"
@@ -75,8 +76,8 @@ std::vector<std::string> accepted_answers(std::string_view reference) {
 }
 
 bool matches_number(std::string_view response, std::string_view reference) {
-  if (trimmed(response).starts_with("<think>") && response.find("</think>") == std::string_view::npos) {
-    return false;  // the reasoning never came to an answer
+  if (has_unfinished_reasoning(response)) {
+    return false;
   }
   return std::ranges::any_of(reference_numbers(reference), [response](const FinalNumber& expected) {
     const std::optional<FinalNumber> given = final_number(response, expected.value.mark == DecimalMark::kComma);

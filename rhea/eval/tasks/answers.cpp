@@ -1,5 +1,6 @@
 #include "rhea/eval/tasks/answers.h"
 
+#include "rhea/chat/thought_marks.h"
 #include "rhea/core/text.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/tokenizers/text/unicode.h"
@@ -95,12 +96,9 @@ std::string last_user_message(const Tokenizer& tokenizer, std::span<const std::i
 
 std::string response_text(const Tokenizer& tokenizer, std::span<const std::int32_t> tokens,
                           std::span<const std::int32_t> end_tokens) {
-  constexpr std::string_view kReasoningEnd = "</think>";
   const bool has_end = !tokens.empty() && std::ranges::count(end_tokens, tokens.back()) > 0;
   const std::string text = to_valid_text(tokenizer.decode(tokens.first(tokens.size() - (has_end ? 1 : 0))));
-  const std::size_t reasoning = text.find(kReasoningEnd);
-  return std::string(
-      trimmed(std::string_view(text).substr(reasoning == std::string::npos ? 0 : reasoning + kReasoningEnd.size())));
+  return std::string(trimmed(std::string_view(text).substr(reasoning_length(text))));
 }
 
 std::vector<std::string> words_of(std::string_view text) {

@@ -15,7 +15,7 @@ namespace rhea {
 // Returns the last user message of a rendered prompt, without the chat template around it.
 std::string last_user_message(const Tokenizer& tokenizer, std::span<const std::int32_t> prompt);
 
-// Decodes a response as valid UTF-8: without its end token, its reasoning (up to </think>) and surrounding white space.
+// Decodes a response as valid UTF-8: without its end token, its reasoning and surrounding white space.
 std::string response_text(const Tokenizer& tokenizer, std::span<const std::int32_t> tokens,
                           std::span<const std::int32_t> end_tokens);
 

@@ -20,7 +20,7 @@ struct Rollout {
   std::string reference = {};             // the dataset's answer; empty: it has none
   std::vector<std::int32_t> tokens = {};  // of the completion, with its EOS
   std::string completion = {};            // their text, without the EOS
-  std::string response = {};              // the same without reasoning (up to </think>) and surrounding white space
+  std::string response = {};              // the same without reasoning and surrounding white space
   bool is_truncated = false;
   double reward = 0;
   double advantage = 0;

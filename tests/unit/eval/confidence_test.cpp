@@ -1,5 +1,6 @@
 #include "rhea/eval/confidence/calibration.h"
 #include "rhea/eval/scores/exact_answers.h"
+#include "rhea/eval/tasks/answers.h"
 #include "rhea/inference/engine.h"
 #include "tests/unit/tokenizers/fixtures.h"
 
@@ -60,6 +61,13 @@ TEST(RawConfidence, SkipsReasoningAndDistrustsBrokenResponses) {
   expect_confidences(confidences_of({{{"{hm", 0.1}}, {{"</think>", 0.5}}, {{"{}", 0.8}}}, {"a"}), {0.8, 0.8});
   expect_confidences(confidences_of({{{"{\"a\":}", 0.8}}}, {"a"}), {0.8, 0});
   expect_confidences(confidences_of({{{"{}", 0.8}}}, {"a"}, FinishReason::kLength), {0, 0});
+}
+
+TEST(RawConfidence, SkipsGemmasReasoningAsScoringDoes) {
+  expect_confidences(confidences_of({{{"{hm", 0.1}}, {{"<channel|>", 0.5}}, {{"{}", 0.8}}}, {"a"}), {0.8, 0.8});
+  const auto tokenizer = test::Folder().load(
+      R"({"model": {"type": "BPE", "vocab": {"hm": 0, "<channel|>": 1, "yes": 2}, "merges": []}, "decoder": {"type": "Fuse"}})");
+  EXPECT_EQ(response_text(*tokenizer, std::vector<std::int32_t>{0, 1, 2}, {}), "yes");
 }
 
 TEST(ConfidenceCalibration, PromisesNoCertaintyAndNeedsEnoughExamples) {

@@ -91,6 +91,7 @@ TEST(MatchesNumber, ReadsANumberWhole) {
 
 TEST(MatchesNumber, UnfinishedReasoningHasNoAnswer) {
   EXPECT_FALSE(matches_number("<think>It is 42", "42"));
+  EXPECT_FALSE(matches_number("<|channel>thought\nIt is 42", "42"));
   EXPECT_TRUE(matches_number("<think>Or 41?</think>42", "42"));
 }
 
