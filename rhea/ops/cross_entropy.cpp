@@ -132,6 +132,19 @@ std::optional<at::ScalarType> wanted_gradient(const at::Tensor& head, const at::
   return needs_gradient({head}) ? std::optional(gradient_dtype(head, hidden.scalar_type())) : std::nullopt;
 }
 
+// Adds a block's product to the head's gradient, which the first block creates. ATen would round to bf16 from an fp32 tensor of
+// the head's size.
+void add_head_gradient(const Matmul& product, at::ScalarType dtype, at::Tensor& gradient) {
+  if (!gradient.defined() && dtype == at::kBFloat16 && !can_enqueue({&product, 1}, dtype)) {
+    gradient = at::zeros({product.a.size(0), product.columns()}, product.a.options().dtype(dtype));
+  }
+  if (gradient.defined()) {
+    multiply_add(gradient, product.a, product.b.tensor);
+  } else {
+    gradient = multiply(product.a, product.b.tensor, dtype);
+  }
+}
+
 // token_weights [tokens] scale each token's gradient; undefined: 1.
 Sums run(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels, std::int64_t ignore_index, bool wants_hidden,
          std::optional<at::ScalarType> weight_gradient, const VocabularySlice& slice, const at::Tensor& token_weights = {}) {
@@ -162,21 +175,12 @@ Sums run(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels,
   }
   check_labels(host_labels.index_select(0, host_valid), slice.total);
   const std::int64_t num_blocks = (count + step - 1) / step;
-  if (weight_gradient == at::kBFloat16) {
-    sums.grad_weight = at::zeros({vocab, dim}, options.dtype(at::kBFloat16));
-  }
   // An fp32 head, or its FSDP copy, is rounded once for all blocks. Of a compact one there is no copy.
-  std::optional<PreparedFactor> to_logits, to_hidden;
-  if (!is_compact) {
-    to_logits.emplace(weight.tensor.t(), dtype, num_blocks);
-    if (wants_hidden) {
-      to_hidden.emplace(weight.tensor, dtype, num_blocks);
-    }
-  }
+  const Weight factor = is_compact ? weight : Weight(PreparedFactor(weight.tensor, dtype, num_blocks).tensor());
   for (std::int64_t begin = 0; begin < count; begin += step) {
     const at::Tensor index = valid.narrow(0, begin, std::min(step, count - begin));
     const at::Tensor rows = hidden.index_select(0, index);
-    const at::Tensor logits = to_logits ? multiply(rows, *to_logits, wide) : multiply_by_transposed(rows, weight, wide);
+    const at::Tensor logits = multiply_by_transposed(rows, factor, wide);
     if (replaced != nullptr) {
       logits.index_copy_(1, replaced->ids, rows.to(at::kFloat).mm(replaced->values.detach().t()));
     }
@@ -198,13 +202,10 @@ Sums run(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels,
       backward_token_rows(*replaced, block.grad_logits, rows, index, sums);
     }
     if (wants_hidden) {
-      const at::Tensor& to_each = block.grad_logits;
-      sums.grad_hidden.index_add_(0, index, to_hidden ? multiply(to_each, *to_hidden, wide) : multiply_by(to_each, weight, wide));
+      sums.grad_hidden.index_add_(0, index, multiply_by(block.grad_logits, factor, wide));
     }
-    if (wants_weight && !sums.grad_weight.defined()) {
-      sums.grad_weight = multiply(block.grad_logits.t(), rows, wide);
-    } else if (wants_weight) {
-      multiply_add(sums.grad_weight, block.grad_logits.t(), rows);
+    if (wants_weight) {
+      add_head_gradient({block.grad_logits.t(), rows}, *weight_gradient, sums.grad_weight);
     }
   }
   return sums;

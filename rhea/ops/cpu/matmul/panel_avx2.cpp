@@ -102,6 +102,11 @@ void multiply_buffered_rows_avx2(const PanelTask<float>& task, std::int64_t row,
   for (std::int64_t r = 0; task.initial != nullptr && r < rows; ++r) {
     std::copy_n(task.initial + ((row + r) * task.initial_stride), task.width, sums + (r * kPanelColumns));
   }
+  for (std::int64_t r = 0; task.rounds_to_bfloat16 && r < rows; ++r) {
+    const at::BFloat16* result = static_cast<at::BFloat16*>(task.result) + ((row + r) * task.result_stride);
+    __builtin_prefetch(result);
+    __builtin_prefetch(result + task.width - 1);
+  }
   multiply_rows_avx2(task, row, sums, kPanelColumns, prefetcher);
   for (std::int64_t r = 0; r < rows; ++r) {
     const std::int64_t offset = (row + r) * task.result_stride;
