@@ -81,7 +81,7 @@ std::vector<at::Tensor> backward_swiglu(const at::Tensor& grad, const at::Tensor
 }  // namespace
 
 Recomputable gelu_tanh(const at::Tensor& x) {
-  const at::Tensor saved = x.detach().contiguous();
+  const at::Tensor saved = kernel_input(x);
   return recomputable(
       "gelu_tanh", {x}, [=] { return forward_gelu(saved); },
       [=](at::TensorList grad) { return std::vector{backward_gelu(grad[0], saved)}; });
@@ -95,7 +95,7 @@ Recomputable swiglu(const at::Tensor& gate, const at::Tensor& up) {
   if (!needs_gradient({gate, up})) {
     return forward_swiglu(gate.contiguous(), up.contiguous());
   }
-  const at::Tensor g = gate.detach().contiguous(), u = up.detach().contiguous();
+  const at::Tensor g = kernel_input(gate), u = kernel_input(up);
   return recomputable(
       "swiglu", {gate, up}, [=] { return forward_swiglu(g, u); },
       [=](at::TensorList grad) { return backward_swiglu(grad[0], g, u); });

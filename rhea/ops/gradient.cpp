@@ -83,6 +83,7 @@ std::vector<at::Tensor> with_gradient(const char* name, at::TensorList inputs, s
     return outputs;
   }
   const NodePointer node = make_node(name, std::move(backward));
+  node->next_edges().reserve(inputs.size());
   for (const at::Tensor& input : inputs) {
     node->add_next_edge(input.defined() ? torch::autograd::impl::gradient_edge(input) : torch::autograd::Edge());
   }

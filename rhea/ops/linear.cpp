@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/work_meter.h"
+#include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/thin_gemm.h"
 #include "rhea/ops/device/fusions/dropout_mask.h"
 #include "rhea/ops/dora/magnitude.h"
@@ -12,7 +13,6 @@
 #include "rhea/ops/weight_gemm.h"
 
 #include <ATen/TensorOperators.h>
-#include <ATen/core/LegacyTypeDispatch.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
@@ -31,9 +31,6 @@ void check_shapes(const at::Tensor& x, const Weight& weight, const at::Tensor& b
          weight.tensor.sizes(), bias.defined() ? fmt::to_string(bias.sizes()) : "none");
   }
 }
-
-// Makes views and detached tensors without autograd's bookkeeping, which would be much of a step's serial work.
-using WithoutAutograd = at::AutoDispatchBelowADInplaceOrView;
 
 at::Tensor as_rows(const at::Tensor& x) {
   const WithoutAutograd guard;

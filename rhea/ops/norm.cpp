@@ -145,13 +145,25 @@ std::vector<at::Tensor> backward_layer_norm(const at::Tensor& grad, const at::Te
   return {grad_x, sums[0], sums[1]};
 }
 
+// Returns [n, dim], with a unit stride in each row.
+at::Tensor detached_rows(const at::Tensor& x) {
+  const WithoutAutograd guard;
+  const at::Tensor rows = x.reshape({-1, x.size(-1)});
+  return rows.size(1) > 1 && rows.stride(1) != 1 ? rows.contiguous() : rows;
+}
+
 // An op on the rows [n, dim] of x, the first input. backward takes the gradients of its rows.
 Recomputable on_rows(const char* name, at::TensorList inputs, const std::function<at::Tensor()>& forward,
                      const std::function<std::vector<at::Tensor>(const at::Tensor&)>& backward) {
   const std::vector<std::int64_t> shape = inputs[0].sizes().vec();
   return recomputable(
-      name, inputs, [=] { return forward().view(shape); },
+      name, inputs,
+      [=] {
+        const WithoutAutograd guard;
+        return forward().view(shape);
+      },
       [=](at::TensorList grad) {
+        const WithoutAutograd guard;
         auto grads = backward(grad[0].reshape({-1, shape.back()}).contiguous());
         grads[0] = grads[0].view(shape);
         return grads;
@@ -171,11 +183,8 @@ Recomputable rms_norm(const at::Tensor& x, const at::Tensor& weight, double eps)
   if (x.is_contiguous() && !needs_gradient({x, weight})) {  // in decoding, the bookkeeping below takes as long as the kernel
     return forward_rms_norm(x.view({-1, dim}), weight, eps).view(x.sizes());
   }
-  at::Tensor rows = x.detach().reshape({-1, dim});
-  if (dim > 1 && rows.stride(1) != 1) {
-    rows = rows.contiguous();
-  }
-  const at::Tensor w = weight.detach();
+  const at::Tensor rows = detached_rows(x);
+  const at::Tensor w = kernel_input(weight);
   const bool trains_weight = weight.requires_grad();
   return on_rows(
       "rms_norm", {x, weight}, [=] { return forward_rms_norm(rows, w, eps); },

@@ -88,6 +88,7 @@ struct Rotation {
 };
 
 at::Tensor rotate(const at::Tensor& x, const Rotation& rotation, float direction) {
+  const WithoutAutograd guard;
   const WorkScope scope(Work::kRotary, [&] { return bytes_of(x, 2); });
   if (!cpu::has_kernels_for(x)) {
     const at::Tensor wide = x.to(sum_dtype(x.scalar_type())), sin = direction > 0 ? rotation.sin : -rotation.sin;
@@ -200,7 +201,7 @@ at::Tensor apply_rotation(const at::Tensor& x, const Rotation& rotation, at::Ten
     return rotate(x, rotation, 1);
   }
   // The transpose of a rotation is the rotation by the opposite angle.
-  return with_gradient("rotary_embedding", {x}, {rotate(x.detach(), rotation, 1)},
+  return with_gradient("rotary_embedding", {x}, {rotate(x, rotation, 1)},
                        [rotation](at::TensorList grad) { return std::vector{rotate(grad[0], rotation, -1)}; })[0];
 }
 

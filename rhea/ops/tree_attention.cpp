@@ -99,9 +99,9 @@ at::Tensor tree_attention(const at::Tensor& query, const at::Tensor& key, const 
     // Neither backward pass opens a WorkScope.
     return when_backward(output, [matmul_flops] { count_flops(4 * matmul_flops); });
   }
-  const at::Tensor q = query.detach().contiguous(), k = key.detach().contiguous(), v = value.detach().contiguous();
+  const at::Tensor q = kernel_input(query), k = kernel_input(key), v = kernel_input(value);
   const cpu::AttentionResult result = cpu::attention_forward(q, k, v, mask->lower_bounds, mask->view());
-  const cpu::AttentionResult saved{.output = result.output.detach(), .log_sum_exp = result.log_sum_exp};
+  const cpu::AttentionResult saved{.output = kernel_input(result.output), .log_sum_exp = result.log_sum_exp};
   auto backward = [=](at::TensorList grad) {
     const WorkScope backward_scope(Work::kAttention,
                                    [&] { return WorkAmount{.flops = 5 * matmul_flops, .recomputed_flops = matmul_flops}; });

@@ -3,9 +3,19 @@
 
 #include "rhea/core/work_meter.h"
 
+#include <ATen/core/LegacyTypeDispatch.h>
 #include <ATen/core/Tensor.h>
 
 namespace rhea::ops {
+
+// Makes views and detached tensors without autograd's bookkeeping, which would be much of a step's serial work.
+using WithoutAutograd = at::AutoDispatchBelowADInplaceOrView;
+
+// Returns x detached and contiguous, as a kernel reads it and a backward pass keeps it.
+inline at::Tensor kernel_input(const at::Tensor& x) {
+  const WithoutAutograd guard;
+  return x.detach().contiguous();
+}
 
 // Reading or writing as many tensors of this size, each once.
 inline WorkAmount bytes_of(const at::Tensor& tensor, int times) {
