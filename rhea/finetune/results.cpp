@@ -85,12 +85,10 @@ void compare_with_base(const FinetuneConfig& config, const Pretrained& base, con
     return;
   }
   write_model_cards(config, base, parts);  // now with scores
-  const Task& task = *evaluator.task();
-  if (task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels) {
-    const DetailScope details(!asks_for_answers(config));
-    print_answers(config.result, task, parts.tokenizer, {*untuned, evaluator.base_outcomes()}, {tuned, evaluator.outcomes()});
+  if (const DetailScope details(!asks_for_answers(config)); has_responses(*evaluator.task())) {
+    print_answers(config.result, *evaluator.task(), parts.tokenizer, {*untuned, evaluator.base_outcomes()},
+                  {tuned, evaluator.outcomes()});
   } else {
-    const DetailScope details(!asks_for_answers(config));
     untuned.reset();
     print_answers(config.result, tuned, base, parts.tokenizer, parts.validation);
   }

@@ -37,6 +37,9 @@ class Results {
   // Returns the scores with their uncertainty, the paired differences, confusions, and what may distort them.
   [[nodiscard]] std::string table() const;
 
+  // Returns the same with only the primary metric and the loss, and without the differences.
+  [[nodiscard]] std::string brief_table() const;
+
   // Compares the last model with the first: "accuracy is better (71.0 % against 2.0 %)".
   [[nodiscard]] std::string verdict() const;
 
@@ -56,6 +59,7 @@ class Results {
   [[nodiscard]] std::optional<Metric> nearest_metric() const;
   [[nodiscard]] std::string baseline_lines() const;
   [[nodiscard]] std::string error_lines() const;
+  [[nodiscard]] std::string table_with(const std::string& scores, const std::string& comparisons) const;
 
   std::shared_ptr<const ResultDetails> details_;
   TaskKind kind_ = TaskKind::kText;

@@ -87,10 +87,11 @@ std::string with_uncertainty(const std::string& value, const std::string& uncert
 }
 
 // Intervals go below their values, which keeps the table narrow.
-void add_model_rows(const ModelResults& model, TableRows& rows) {
+void add_model_rows(const ModelResults& model, std::span<const std::size_t> metrics, TableRows& rows) {
   std::vector<std::string> values = {model.name};
   std::vector<std::string> intervals = {""};
-  for (const Metric& metric : model.metrics) {
+  for (const std::size_t i : metrics) {
+    const Metric& metric = model.metrics.at(i);
     const bool has_interval = metric.interval().has_value();
     values.push_back(has_interval ? value_text(metric) : metric_text(metric));
     intervals.push_back(has_interval ? uncertainty_text(metric) : "");
@@ -99,6 +100,22 @@ void add_model_rows(const ModelResults& model, TableRows& rows) {
   if (std::ranges::count(intervals, "") < std::ssize(intervals)) {
     rows.push_back(intervals);
   }
+}
+
+std::string score_lines(const std::vector<ModelResults>& models, bool is_brief) {
+  TableRows rows = {{"model"}};
+  std::vector<std::size_t> shown;
+  for (std::size_t i = 0; i < models.at(0).metrics.size(); ++i) {
+    const std::string& name = models.front().metrics[i].name;
+    if (!is_brief || i == 0 || name == "loss") {
+      rows.front().push_back(name);
+      shown.push_back(i);
+    }
+  }
+  for (const ModelResults& model : models) {
+    add_model_rows(model, shown, rows);
+  }
+  return aligned_in_blocks(rows);
 }
 
 std::string majority_line(std::span<const Outcome> outcomes) {
@@ -291,13 +308,21 @@ std::string Results::error_lines() const {
 }
 
 std::string Results::table() const {
-  TableRows rows = {{"model"}};
-  std::ranges::transform(models_.at(0).metrics, std::back_inserter(rows.front()), &Metric::name);
-  std::string comparisons, caveats;
-  for (std::size_t i = 0; i < models_.size(); ++i) {
-    add_model_rows(models_[i], rows);
-    comparisons += i > 0 ? comparison_lines(i) : "";
-    caveats += caveat_lines(models_[i]);
+  std::string comparisons;
+  for (std::size_t i = 1; i < models_.size(); ++i) {
+    comparisons += comparison_lines(i);
+  }
+  return table_with(score_lines(models_, /*is_brief=*/false), comparisons);
+}
+
+std::string Results::brief_table() const {
+  return table_with(score_lines(models_, /*is_brief=*/true), "");
+}
+
+std::string Results::table_with(const std::string& scores, const std::string& comparisons) const {
+  std::string caveats;
+  for (const ModelResults& model : models_) {
+    caveats += caveat_lines(model);
   }
   if (kind_ == TaskKind::kGeneration || kind_ == TaskKind::kLabels) {
     caveats += reference_lines(models_.front(), has_literal_references_);
@@ -306,8 +331,8 @@ std::string Results::table() const {
   const std::int64_t examples = std::ssize(models_.front().outcomes);
   return terminal_text(fmt::format("\n{}: {} example{}, scored as {} ([95 % interval], ± one standard error)\n{}{}{}{}{}",
                                    dataset_, with_thousands(examples), examples == 1 ? "" : "s", name_of(kind_),
-                                   aligned_in_blocks(rows) + baseline_lines(), comparisons, error_lines(),
-                                   caveats.empty() ? "" : "\n", caveats + best));
+                                   scores + baseline_lines(), comparisons, error_lines(), caveats.empty() ? "" : "\n",
+                                   caveats + best));
 }
 
 }  // namespace rhea

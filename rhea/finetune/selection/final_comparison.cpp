@@ -1,5 +1,6 @@
 #include "rhea/finetune/selection/final_comparison.h"
 
+#include "rhea/core/log_details.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/distributed/world.h"
@@ -13,6 +14,8 @@
 
 #include <algorithm>
 #include <cmath>
+
+#include <unistd.h>
 
 namespace rhea {
 namespace {
@@ -130,6 +133,15 @@ ResultDetails details_of_run(const HeldOutScorer& scorer, const ShippedAnswers& 
   return details;
 }
 
+// A quiet terminal gets the brief table, and the log file the whole one.
+std::string table_to_show(const Results& results) {
+  if (!hides_details() || !is_watched(STDOUT_FILENO)) {
+    return results.table();
+  }
+  log_detail("all scores:{}", results.table());
+  return results.brief_table();
+}
+
 }  // namespace
 
 std::string final_comparison(const HeldOutScorer& scorer, BestWeights& best, const ShippedAnswers& answers, bool has_searched) {
@@ -159,7 +171,7 @@ std::string final_comparison(const HeldOutScorer& scorer, BestWeights& best, con
   if (scorer.parts().world.rank() == 0) {
     results.write(folder / "eval", scorer.latest().step);
   }
-  std::string text = results.table() + "\n";
+  std::string text = table_to_show(results) + "\n";
   for (const std::string& advice : final_advice(scorer, results, best, has_searched, folder)) {
     text += advice + "\n";
   }
