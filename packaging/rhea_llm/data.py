@@ -6,6 +6,7 @@ import json
 import math
 import os
 import tempfile
+import warnings
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any, TypeAlias
@@ -18,14 +19,19 @@ TEXT_TYPES = {"date", "time", "timedelta", "Decimal", "Fraction", "UUID", "PureP
 
 def plain(value: Any) -> Any:
     """Returns the value in JSON's types. Missing values and binary data become None."""
+    if isinstance(value, bytes):
+        warnings.warn("Rhea reads bytes as missing values. If they hold text, decode them first", stacklevel=1)
     if isinstance(value, bytes) or type(value).__name__ in ("NAType", "NaTType"):
         return None
     if hasattr(value, "model_dump"):
         return value.model_dump(mode="json", by_alias=True)
     if dataclasses.is_dataclass(value) or isinstance(value, enum.Enum):
         return plain(value.value if isinstance(value, enum.Enum) else dataclasses.asdict(value))  # type: ignore[arg-type]
+    dtype = str(getattr(value, "dtype", ""))
+    if dtype in ("float16", "float32"):  # whose 0.7 would be written as 0.699999988
+        value = value.astype(str).astype(float)
     if hasattr(value, "tolist"):  # which would turn nanosecond timestamps into integers
-        value = (value.astype("M8[us]") if str(getattr(value, "dtype", "")) == "datetime64[ns]" else value).tolist()
+        value = (value.astype("M8[us]") if dtype == "datetime64[ns]" else value).tolist()
     if isinstance(value, Mapping):
         return {str(key): plain(entry) for key, entry in value.items()}
     if isinstance(value, list | tuple | set | frozenset):
@@ -36,9 +42,9 @@ def plain(value: Any) -> Any:
 
 
 def as_typed(column: Any) -> Any:
-    """pandas turns integers into floats beside a NaN, and a float32 0.7 would be written as 0.699999988."""
+    """pandas turns integers into floats beside a NaN, and widens a float32 before plain() sees it."""
     if column.dtype.kind == "f" and column.dtype.itemsize < 8:
-        column = column.map(lambda x: float(f"{x:.7g}"), na_action="ignore").astype("float64")
+        column = type(column)(plain(column.to_numpy(f"f{column.dtype.itemsize}", na_value=math.nan)), column.index, float)
     return column.convert_dtypes() if column.dtype.kind == "f" and column.hasnans else column
 
 
