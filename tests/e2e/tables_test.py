@@ -55,6 +55,13 @@ def test_the_schema_is_logged(root):
     assert "s, b -> team (one of =pay | post); n (integer, or empty); ok (boolean)" in (root / "log").read_text()
 
 
+def test_an_input_that_is_always_empty_is_named(root, tmp_path):
+    table = write_csv(tmp_path / "t.csv", [["s", "b", "rare", "team"], ["x", "", "", "pay"], ["y", "", "z", "post"]])
+    settings = ["dataset.inputs=s,b,rare", "dataset.outputs=team", "training.steps=1", "validation.enable=false"]
+    log = train(root, table, tmp_path / "run", *settings).stderr
+    assert 'the input column "b" is empty in every row' in log and log.count("is empty in every row") == 1
+
+
 def test_a_row_becomes_one_exchange(root, tmp_path):
     rows = [["q", "r", "zip", "to", "from"], ["Rome to Oslo", "x", "02138", "Oslo", "Rome"], ["Hi", "", "10115", "", ""]]
     table = write_csv(tmp_path / "t.csv", [*rows, ["unlabelled", "", "", "", ""]])

@@ -193,6 +193,15 @@ TableSchema derive_table_schema(std::span<const SourceFile> files, const ColumnN
   return survey.schema();
 }
 
+ColumnNames empty_inputs(std::span<const SourceFile> files, const TableSchema& schema) {
+  ColumnNames empty = schema.inputs;
+  visit_records(files, joined_names(schema.inputs, schema.output_names()), [&empty](const JsonView& record) {
+    std::erase_if(empty, [&record](const std::string& name) { return !table_cells(record, ColumnNames{name}).front().empty(); });
+    return !empty.empty();
+  });
+  return empty;
+}
+
 void require_table_columns(std::span<const SourceFile> files, const TableSchema& schema) {
   const ColumnNames header = joined_names(schema.inputs, schema.output_names());
   for (const SourceFile& file : files) {

@@ -18,4 +18,7 @@ TableSchema derive_table_schema(std::span<const SourceFile> files, const std::ve
 // Throws UsageError if a file lacks a column. JSON records may leave out their empty outputs.
 void require_table_columns(std::span<const SourceFile> files, const TableSchema& schema);
 
+// Returns the input columns that have no value in any row.
+std::vector<std::string> empty_inputs(std::span<const SourceFile> files, const TableSchema& schema);
+
 }  // namespace rhea

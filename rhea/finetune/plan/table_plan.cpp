@@ -22,6 +22,9 @@ void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dat
     require_table_columns(dataset_files(validation, validation.path), schema);
   }
   log_info("table schema: {}", printable(describe_table(schema)));
+  for (const std::string& name : empty_inputs(dataset_files(config.dataset, config.dataset.path), schema)) {
+    log_warning("the input column {:?} is empty in every row, so the model will not learn to read it", name);
+  }
   if (folder.is_writer()) {
     std::filesystem::create_directories(config.job.dump_folder);
     write_file_atomically(std::filesystem::path(config.job.dump_folder) / kTableSchemaName, table_schema_json(schema));
