@@ -1,5 +1,6 @@
 #include "rhea/eval/scores/judge.h"
 
+#include "rhea/chat/thought_marks.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
 #include "rhea/eval/matching/reference.h"
@@ -61,7 +62,8 @@ void Judge::judge_response(const Completion& response, Outcome& outcome) const {
   std::ranges::transform(response.tokens, ids.begin(), &ScoredToken::id);
   if (has_stopped(ids)) {
     const std::string text = to_valid_text(tokenizer_->decode(ids));
-    outcome.text = trimmed(std::string_view(text).substr(0, matcher_.find_stop(text)));
+    const std::string_view kept = std::string_view(text).substr(0, matcher_.find_stop(text));
+    outcome.text = trimmed(kept.substr(reasoning_length(kept)));
   } else {
     outcome.text = response_text(*tokenizer_, ids, task_->end_tokens);
   }

@@ -1,5 +1,6 @@
 #include "rhea/eval/confidence/calibration.h"
 #include "rhea/eval/scores/exact_answers.h"
+#include "rhea/eval/scores/judge.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/inference/engine.h"
 #include "tests/unit/tokenizers/fixtures.h"
@@ -68,6 +69,13 @@ TEST(RawConfidence, SkipsGemmasReasoningAsScoringDoes) {
   const auto tokenizer = test::Folder().load(
       R"({"model": {"type": "BPE", "vocab": {"hm": 0, "<channel|>": 1, "yes": 2}, "merges": []}, "decoder": {"type": "Fuse"}})");
   EXPECT_EQ(response_text(*tokenizer, std::vector<std::int32_t>{0, 1, 2}, {}), "yes");
+
+  Task task;
+  task.kind = TaskKind::kGeneration;
+  task.matching.stop = {"s"};
+  ExampleResults results;
+  results.response.emplace().tokens = {{.id = 0}, {.id = 1}, {.id = 2}};
+  EXPECT_EQ(Judge(task, *tokenizer).outcome(Example(), results).text, "ye");
 }
 
 TEST(ConfidenceCalibration, PromisesNoCertaintyAndNeedsEnoughExamples) {
