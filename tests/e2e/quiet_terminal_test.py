@@ -55,6 +55,11 @@ def test_what_is_asked_for_is_shown(root):
     assert found(DETAILS, screen) == ["grad_norm", "  before  ", "┤"] and screen.count("\n  before") == 2
 
 
+def test_the_metric_that_selects_is_shown(root):
+    screen = shown(root, "finetune", *SETTINGS, "eval.freq=2", "eval.keep_best=true", "eval.metric=token_f1")
+    assert re.search(r"model +exact_match +token_f1 +loss", screen), screen
+
+
 def test_a_caveat_about_the_result_is_shown(root):
     assert "no adapter.gguf" in shown(root, "finetune", *SETTINGS, "adapter.train_tokens=<|im_end|>")
 

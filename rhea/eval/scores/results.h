@@ -37,8 +37,8 @@ class Results {
   // Returns the scores with their uncertainty, the paired differences, confusions, and what may distort them.
   [[nodiscard]] std::string table() const;
 
-  // Returns the same with only the primary metric and the loss, and without the differences.
-  [[nodiscard]] std::string brief_table() const;
+  // Returns the same without the differences, and with only a recipe's metrics, the task's first, `wanted` and the loss.
+  [[nodiscard]] std::string brief_table(std::string_view wanted) const;
 
   // Compares the last model with the first: "accuracy is better (71.0 % against 2.0 %)".
   [[nodiscard]] std::string verdict() const;

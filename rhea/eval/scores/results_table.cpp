@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
 
 namespace rhea {
 namespace {
@@ -102,13 +103,12 @@ void add_model_rows(const ModelResults& model, std::span<const std::size_t> metr
   }
 }
 
-std::string score_lines(const std::vector<ModelResults>& models, bool is_brief) {
+std::string score_lines(const std::vector<ModelResults>& models, const std::function<bool(const Metric&)>& is_shown) {
   TableRows rows = {{"model"}};
   std::vector<std::size_t> shown;
   for (std::size_t i = 0; i < models.at(0).metrics.size(); ++i) {
-    const std::string& name = models.front().metrics[i].name;
-    if (!is_brief || i == 0 || name == "loss") {
-      rows.front().push_back(name);
+    if (const Metric& metric = models.front().metrics[i]; is_shown(metric)) {
+      rows.front().push_back(metric.name);
       shown.push_back(i);
     }
   }
@@ -312,11 +312,16 @@ std::string Results::table() const {
   for (std::size_t i = 1; i < models_.size(); ++i) {
     comparisons += comparison_lines(i);
   }
-  return table_with(score_lines(models_, /*is_brief=*/false), comparisons);
+  return table_with(score_lines(models_, [](const Metric& /*metric*/) { return true; }), comparisons);
 }
 
-std::string Results::brief_table() const {
-  return table_with(score_lines(models_, /*is_brief=*/true), "");
+std::string Results::brief_table(std::string_view wanted) const {
+  const std::vector<Metric>& metrics = models_.at(0).metrics;
+  const auto of_task = std::ranges::find(metrics, false, [](const Metric& metric) { return metric.direction.has_value(); });
+  const auto is_shown = [&](const Metric& metric) {
+    return metric.direction || metric.name == of_task->name || metric.name == wanted || metric.name.ends_with("loss");
+  };
+  return table_with(score_lines(models_, is_shown), "");
 }
 
 std::string Results::table_with(const std::string& scores, const std::string& comparisons) const {

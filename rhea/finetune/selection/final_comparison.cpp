@@ -134,12 +134,12 @@ ResultDetails details_of_run(const HeldOutScorer& scorer, const ShippedAnswers& 
 }
 
 // A quiet terminal gets the brief table, and the log file the whole one.
-std::string table_to_show(const Results& results) {
+std::string table_to_show(const Results& results, std::string_view selection_metric) {
   if (!hides_details() || !is_watched(STDOUT_FILENO)) {
     return results.table();
   }
   log_detail("all scores:{}", results.table());
-  return results.brief_table();
+  return results.brief_table(selection_metric);
 }
 
 }  // namespace
@@ -171,7 +171,7 @@ std::string final_comparison(const HeldOutScorer& scorer, BestWeights& best, con
   if (scorer.parts().world.rank() == 0) {
     results.write(folder / "eval", scorer.latest().step);
   }
-  std::string text = table_to_show(results) + "\n";
+  std::string text = table_to_show(results, scorer.config().metric) + "\n";
   for (const std::string& advice : final_advice(scorer, results, best, has_searched, folder)) {
     text += advice + "\n";
   }
