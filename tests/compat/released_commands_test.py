@@ -47,5 +47,5 @@ PAGES = json.loads((ROOT / "tests/compat/e799f44/commands.json").read_text(encod
 
 @pytest.mark.parametrize("name", PAGES)
 def test_page(tmp_path, session_folder, name):
-    failures = run_page(PAGES[name], str(tmp_path), str(session_folder / "released_tokens"))
+    failures = list(run_page(PAGES[name], str(tmp_path), str(session_folder / "released_tokens")))
     assert not failures, "\n".join(failures)
