@@ -73,5 +73,5 @@ def as_keywords(settings: str) -> str:
 def in_python_terms(message: str) -> str:
     """Rewrites the settings in an error as arguments. Whole commands, which follow a colon, stay valid for a shell."""
     pattern = rf"(: rhea \w+ .*)|({SETTING}(?: {SETTING})*)|(?<![\w/])(?:{'|'.join(map(re.escape, PARAMETERS))})\b"
-    message = message.removeprefix("command line: ").replace(".key=value (--help", "={'key': value} (docs/config.md")
+    message = message.removeprefix("command line: ").replace(".key=value (--help-all", "={'key': value} (docs/config.md")
     return re.sub(pattern, lambda found: found[1] or as_keywords(found[2] or "") or f"`{PARAMETERS[found[0]]}`", message)

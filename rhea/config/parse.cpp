@@ -104,7 +104,7 @@ std::string advice(const KeyTable& keys, const Override& given) {
   if (!given.value && keys.has_key("dataset.path") && std::filesystem::exists(given.name)) {
     return suggestion(std::vector{fmt::format("dataset.path={}", given.name)});
   }
-  return "; write section.key=value (--help lists the keys)";
+  return "; write section.key=value (--help-all lists the keys)";
 }
 
 bool has_section(std::string_view name) {
