@@ -13,10 +13,12 @@
 #include <rhea/config/generate_config.h>
 #include <rhea/config/parse.h>
 #include <rhea/core/error.h>
+#include <rhea/data/table/table_dataset.h>
 #include <rhea/distributed/world.h>
 #include <rhea/inference/generate.h>
 #include <rhea/inference/grammar/grammar_compiler.h>
 #include <rhea/inference/program.h>
+#include <rhea/pretrained/description.h>
 #include <rhea/pretrained/pretrained.h>
 #include <rhea/pretrained/writer.h>
 #include <rhea/tokenizers/token_decoder.h>
@@ -53,8 +55,10 @@ bool obey(const std::string& command, Conversation& conversation, const ChatTerm
 
 void chat(const ChatConfig& config) {
   const World world({.device = config.device});
-  const std::string schema = read_schema_setting(config.schema, "chat.schema");
+  const std::string given_schema = read_schema_setting(config.schema, "chat.schema");
   const Pretrained source = open_pretrained(config.model);
+  const DatasetConfig trained = describe_model(source).dataset;
+  const std::string schema = given_schema.empty() ? response_schema_of(trained.table_schema) : given_schema;
   const auto tokenizer = load_tokenizer(source.tokenizer);
   const auto model = load_writer(config, source, world.device(), config.context);
   const std::int64_t context = model->shape().max_seq_len;
@@ -110,6 +114,9 @@ void chat(const ChatConfig& config) {
                                std::ssize(tokens) < config.max_new_tokens ? "the context is full" : "chat.max_new_tokens"));
     }
     conversation.add_answer(answer.answer());
+    if (is_table(trained)) {
+      conversation.reset();  // it was trained on single rows, and would copy from earlier ones
+    }
     ++options.sampling.seed;
   }
 }
