@@ -4,6 +4,8 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
+#include "rhea/data/resolved_dataset.h"
+#include "rhea/data/table/derive_schema.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/scores/teacher_kl.h"
@@ -110,6 +112,9 @@ std::vector<Candidate> build_candidates(const EvalConfig& config) {
     Candidate& candidate = candidates.emplace_back(Candidate{.name = name, .source = source});
     candidate.tokenizer = load_tokenizer(candidate.source.tokenizer);
     candidate.task = build_task(detected, candidate.source, *candidate.tokenizer);
+    if (const DatasetConfig& data = detected.dataset; !data.table_schema.empty()) {
+      warn_of_values_outside_sets(dataset_files(data, data.path), parse_table_schema(data.table_schema));
+    }
     const Task& first = candidates.front().task;
     if (candidate.task.size != first.size || candidate.task.kind != first.kind) {
       fail_usage(

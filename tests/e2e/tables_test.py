@@ -291,3 +291,35 @@ def test_eval_names_the_missing_output(root, tmp_path):
 def test_a_nested_single_turn_is_a_prompt(root, tmp_path):
     (tmp_path / "t.jsonl").write_text(json.dumps({"question": [[{"role": "user", "content": "Tide?"}]]}))
     assert r"user\nTide?<|im_end|>" in predict(root / "base", tmp_path / "t.jsonl", tmp_path / "o.csv", SEVEN).stderr
+
+
+def test_chat_answers_each_row_on_its_own(root):
+    rows = ["s: bbbbbb\\\nb: m3\n", "s: aaaaaa\\\nb: m4\n"] * 3
+    together = rhea("chat", root / "run", input="".join(rows))
+    assert together.stdout.split() == rhea("chat", root / "run", input="/reset\n".join(rows)).stdout.split()
+    assert "forgotten" not in together.stderr
+
+
+def test_chat_keeps_to_the_schema(root):
+    response = rhea("chat", root / "run", "chat.temperature=2", "chat.max_new_tokens=9", input="Hello\n" * 20).stdout
+    assert {line[0] for line in response.splitlines() if line} == {"{"}
+
+
+def test_a_renamed_input_does_not_displace_another(root, tmp_path):
+    source = write_csv(tmp_path / "t.csv", [["text", "s"], ["m1", "aaaaaa"]])
+    result = predict(root / "run", source, tmp_path / "out.csv", "dataset.inputs=text,s", check=False)
+    assert result.returncode == 2 and '"s" would be read as "b"' in result.stderr
+
+
+def test_a_table_saved_as_text_is_not_read_as_prompts(root, tmp_path):
+    settings = ["dataset.inputs=b", "dataset.outputs=team", "training.steps=1", "validation.enable=false"]
+    train(root, root / "t.csv", tmp_path / "run", *settings)
+    (tmp_path / "sheet.txt").write_text("id\tB\r\n1\tm1\r\n", encoding="utf-16")
+    result = predict(tmp_path / "run", tmp_path / "sheet.txt", tmp_path / "out.csv", check=False)
+    assert result.returncode == 2 and ".tsv" in result.stderr
+
+
+def test_eval_warns_of_labels_that_the_model_cannot_write(root, tmp_path):
+    table = write_csv(tmp_path / "t.csv", [HEADER, ROWS[0], [1, "bbbbbb", "m1", "Post", "", "false"]])
+    log = rhea("eval", root / "run", f"dataset.path={table}", "eval.max_new_tokens=1", cwd=tmp_path).stderr
+    assert log.count("cannot write") == 1 and '"team" has values that the model cannot write, such as "Post"' in log

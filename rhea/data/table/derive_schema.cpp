@@ -2,6 +2,7 @@
 
 #include "rhea/chat/normalize/content_checks.h"
 #include "rhea/core/did_you_mean.h"
+#include "rhea/core/log.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/tables/table_reader.h"
 #include "rhea/data/sample_formats/detect_format.h"
@@ -200,6 +201,23 @@ ColumnNames empty_inputs(std::span<const SourceFile> files, const TableSchema& s
     return !empty.empty();
   });
   return empty;
+}
+
+void warn_of_values_outside_sets(std::span<const SourceFile> files, const TableSchema& schema) {
+  std::vector<OutputColumn> closed = schema.outputs;
+  std::erase_if(closed, [](const OutputColumn& column) { return column.type != CellType::kText || column.values.empty(); });
+  visit_records(files, joined_names(schema.inputs, schema.output_names()), [&closed](const JsonView& record) {
+    std::erase_if(closed, [&record](const OutputColumn& column) {
+      const std::string cell = table_cells(record, ColumnNames{column.name}).front();
+      if (cell.empty() || is_spreadsheet_error(cell) || std::ranges::count(column.values, cell) > 0) {
+        return false;
+      }
+      log_warning("{}: the column {:?} has values that the model cannot write, such as {:?}, because no training row had them",
+                  record.file(), column.name, cell);
+      return true;
+    });
+    return !closed.empty();
+  });
 }
 
 void require_table_columns(std::span<const SourceFile> files, const TableSchema& schema) {

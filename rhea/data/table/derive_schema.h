@@ -21,4 +21,7 @@ void require_table_columns(std::span<const SourceFile> files, const TableSchema&
 // Returns the input columns that have no value in any row.
 std::vector<std::string> empty_inputs(std::span<const SourceFile> files, const TableSchema& schema);
 
+// Warns of the first value in each output that is outside the column's closed set.
+void warn_of_values_outside_sets(std::span<const SourceFile> files, const TableSchema& schema);
+
 }  // namespace rhea

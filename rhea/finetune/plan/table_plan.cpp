@@ -19,7 +19,9 @@ void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dat
   const TableSchema schema = trained_table_schema(config.dataset, dataset.corpora, training);
   if (config.validation.enable && !holds_out_examples(config.validation)) {
     const DatasetConfig validation = validation_dataset(config.dataset, config.validation);
-    require_table_columns(dataset_files(validation, validation.path), schema);
+    const std::vector<SourceFile> files = dataset_files(validation, validation.path);
+    require_table_columns(files, schema);
+    warn_of_values_outside_sets(files, schema);
   }
   log_info("table schema: {}", printable(describe_table(schema)));
   for (const std::string& name : empty_inputs(dataset_files(config.dataset, config.dataset.path), schema)) {

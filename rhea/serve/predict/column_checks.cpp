@@ -11,6 +11,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <ranges>
 
 namespace rhea {
 
@@ -20,6 +21,18 @@ void require_prompt_columns(const JsonView& header, std::span<const std::string>
       const std::string guess = suggestion(nearest_names(column, other_columns(header, columns)));
       fail_usage("{}: the column {:?} is missing; the rows have {}{} {}", header.file(), column, list_fields(header),
                  guess.empty() ? "." : guess, advice);
+    }
+  }
+}
+
+void reject_header_as_prompt(const JsonView& first, std::span<const std::string> inputs) {
+  const std::string line(field_text(first, "prompt"));
+  if (first.names().size() > 1 || line.find('\t') == std::string::npos) {
+    return;
+  }
+  for (const auto cell : std::views::split(line, '\t')) {
+    if (std::ranges::count(inputs, canonical_field_name(std::string(cell.begin(), cell.end())), canonical_field_name) > 0) {
+      fail_usage("{}: this line seems to be the header of a table. Rename the file to .tsv", first.file());
     }
   }
 }

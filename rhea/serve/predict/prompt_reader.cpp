@@ -103,13 +103,29 @@ ChatRecord apply_prompt_template(const SampleFormat& format, const JsonView& rec
   return {.messages = {make_message("user", samples.front().text)}, .unused_fields = samples.front().unused_fields};
 }
 
+std::vector<std::string> renamed_inputs(const std::vector<std::string>& given, const std::vector<std::string>& trained) {
+  if (given.size() != trained.size()) {
+    fail_usage("dataset.inputs: the model reads {:?}. Name a column for each, in this order", fmt::join(trained, ", "));
+  }
+  if (std::ranges::is_permutation(given, trained)) {
+    return trained;
+  }
+  for (std::size_t i = 0; i < given.size(); ++i) {
+    const auto namesake = std::ranges::find(trained, canonical_field_name(given[i]), canonical_field_name);
+    if (namesake != trained.end() && *namesake != trained[i]) {
+      fail_usage(
+          "dataset.inputs: {:?} would be read as {:?}. List the columns in the order of {:?}, or pair them in "
+          "dataset.column_map=INPUT=COLUMN,... instead",
+          given[i], trained[i], fmt::join(trained, ", "));
+    }
+  }
+  return given;
+}
+
 // Returns the columns in which the rows have the trained inputs.
 std::vector<std::string> find_table_inputs(const PredictConfig& config, std::vector<std::string> inputs, const JsonView& header) {
   if (!config.inputs.empty()) {
-    if (config.inputs.size() != inputs.size()) {
-      fail_usage("dataset.inputs: the model reads {:?}. Name a column for each, in this order", fmt::join(inputs, ", "));
-    }
-    return std::ranges::is_permutation(config.inputs, inputs) ? inputs : config.inputs;
+    return renamed_inputs(config.inputs, inputs);
   }
   if (inputs.size() == 1 && config.column_map.size() == 1 && mapped_name(config.column_map.front()) == "prompt") {
     return mapped_columns(config.column_map);
@@ -158,6 +174,7 @@ PromptReader::PromptReader(const PredictConfig& config, TrainedTask task, const 
   if (has_prompt_template(task_.description.dataset)) {
     choose_template(config, first);
   } else if (!config.inputs.empty() || (task_.is_table() && !holds_chats_instead(config, task_.table.inputs, header))) {
+    reject_header_as_prompt(first, task_.table.inputs);
     choose_inputs(config, header);
   } else {
     choose_chat(config, first, header);
