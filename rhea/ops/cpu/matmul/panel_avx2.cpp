@@ -40,6 +40,7 @@ class Avx2Tile {
       __builtin_prefetch(next + product.stride + k);
 #pragma GCC unroll 16
       for (std::int64_t i = 0; i < kCacheLine; ++i, panel += width) {
+        __builtin_prefetch(panel + (kStepsAhead * width));
         add_step(rows, k + i, panel);
       }
     }
@@ -58,6 +59,7 @@ class Avx2Tile {
 
  private:
   static constexpr std::int64_t kCacheLine = 16;  // in floats
+  static constexpr std::int64_t kStepsAhead = 8;  // the panel comes from the L2 cache
 
   RHEA_AVX2 [[gnu::always_inline]] void add_step(const float* const (&rows)[kRows], std::int64_t k, const float* panel) {
     const __m256 low = _mm256_loadu_ps(panel);

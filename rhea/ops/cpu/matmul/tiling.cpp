@@ -16,7 +16,7 @@ Tiling::Tiling(std::int64_t first_row, std::int64_t rows, std::int64_t columns, 
     return;
   }
   if (rows > shape.min_rows) {
-    shared_panels_ = count < 2 * workers ? count : workers;
+    shared_panels_ = count < 2 * workers ? count : workers - 1;  // enough for those that the last run leaves idle
     tiles_per_panel_ = std::min(at::divup(kTilesPerWorker * workers, shared_panels_), at::divup(rows, shape.min_rows));
   }
   const std::int64_t in_runs = count - shared_panels_;
