@@ -55,6 +55,18 @@ void add_adapter_to_block(LowRankUpdate update, const MatrixBlock& block) {
   }
 }
 
+// With very few rows a task only streams weights from memory, and begins with cache misses. Short tasks then do not pay.
+std::int64_t panels_per_task(const MatrixView& y, std::int64_t inner, std::int64_t panel_columns) {
+  constexpr std::int64_t kStreamingRows = 4;
+  constexpr std::int64_t kWeightsPerTask = 1 << 19;
+  if (y.rows > kStreamingRows) {
+    return 1;
+  }
+  const std::int64_t workers = num_workers();
+  const std::int64_t tasks = workers * at::divup(1 + (inner * y.columns), workers * kWeightsPerTask);
+  return at::divup(y.columns, tasks * panel_columns);
+}
+
 // The matmuls of one input. Phase 0 quantizes it and applies the adapters' down projections. In phase 1, each task multiplies a
 // block by the weight and adds the adapter's up projection.
 class ThinMatmuls {
@@ -113,8 +125,9 @@ class ThinMatmuls {
   }
 
   template <class Multiply>
-  void add_tasks(const Output& output, const TileShape& shape, const Multiply& multiply) {
+  void add_tasks(const Output& output, TileShape shape, const Multiply& multiply) {
     const MatrixView& y = output.y;
+    shape.columns *= panels_per_task(y, x_.size(1), shape.columns);
     Tiling tiling(0, y.rows, y.columns, shape, num_workers());
     const std::int64_t tasks = tiling.runs() + tiling.tiles();
     region_.add(output.phase, tasks, (y.rows + kPackingWork) * x_.size(1) * y.columns,
@@ -150,14 +163,17 @@ class ThinMatmuls {
     const bool has_few_panels = outputs < 2 * kColumns * (num_workers() - 1);
     batch_rows_ = has_few_panels ? std::clamp<std::int64_t>(at::divup(x.rows, 32) * 16, 16, 64) : 128;
     groups_ = std::make_unique_for_overwrite<ActivationGroup[]>(x.rows * x.columns / kGroup);
-    region_.add(0, at::divup(x.rows, kRowsPerTask), x.rows * x.columns * kPackingWork,
-                [this, x, &kernels](std::int64_t task, int /*worker*/) {
-                  for (std::int64_t row = task * kRowsPerTask; row < std::min(x.rows, (task + 1) * kRowsPerTask); ++row) {
-                    const std::int64_t first = row / batch_rows_ * batch_rows_;
-                    kernels.quantize(x.at<float>(row, 0), x.columns, batch_at(first) + (row - first),
-                                     std::min(batch_rows_, x.rows - first));
-                  }
-                });
+    const auto quantize = [this, x, &kernels](std::int64_t task, int /*worker*/) {
+      for (std::int64_t row = task * kRowsPerTask; row < std::min(x.rows, (task + 1) * kRowsPerTask); ++row) {
+        const std::int64_t first = row / batch_rows_ * batch_rows_;
+        kernels.quantize(x.at<float>(row, 0), x.columns, batch_at(first) + (row - first), std::min(batch_rows_, x.rows - first));
+      }
+    };
+    if (x.rows <= kRowsPerTask) {
+      quantize(0, 0);  // spares the threads a barrier
+    } else {
+      region_.add(0, at::divup(x.rows, kRowsPerTask), x.rows * x.columns * kPackingWork, quantize);
+    }
   }
 
   [[nodiscard]] ActivationGroup* batch_at(std::int64_t row) const { return groups_.get() + (row * floats_->columns / kGroup); }
