@@ -301,8 +301,8 @@ def test_chat_answers_each_row_on_its_own(root):
 
 
 def test_chat_keeps_to_the_schema(root):
-    response = rhea("chat", root / "run", "chat.temperature=2", "chat.max_new_tokens=9", input="Hello\n" * 20).stdout
-    assert {line[0] for line in response.splitlines() if line} == {"{"}
+    responses = rhea("chat", root / "run", "chat.temperature=50", "chat.max_new_tokens=1", input="Hello\n" * 60).stdout
+    assert set(responses.split()) == {"{"}
 
 
 def test_a_renamed_input_does_not_displace_another(root, tmp_path):
