@@ -1,6 +1,7 @@
 #include "rhea/finetune/plan/table_plan.h"
 
 #include "rhea/config/finetune_config.h"
+#include "rhea/config/run_config.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
