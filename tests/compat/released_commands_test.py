@@ -10,6 +10,9 @@ from program import BIN, ROOT
 
 pytestmark = [pytest.mark.named("compat.commands"), pytest.mark.long]
 
+# The release called these settings valid, though their run would stop: the default folder holds another run by then.
+NOW_REJECTED = {"rhea validate mine.toml dataset.path=my_texts/": b"choose another job.dump_folder"}
+
 
 def texts():
     """Returns files with enough distinct words for a vocabulary of 2,048 tokens."""
@@ -20,6 +23,8 @@ def texts():
 
 def shortened(command, number, cache):
     """Later commands train for more steps, so that one that resumes a run has work left."""
+    if command == "rhea validate llama3/first_run":  # it reads the folder of that config's shortened run
+        command += " model.flavor=debugmodel_tiny training.seq_len=64"
     if "rhea validate" in command:  # the result must not depend on this machine's memory
         return f"{command} training.check_memory=false"
     if not command.startswith("rhea run pretrain"):
@@ -38,7 +43,8 @@ def run_page(page, folder, cache):
     for number, command in enumerate(page["commands"]):
         arguments = ["bash", "-c", shortened(command, number, cache)]
         result = subprocess.run(arguments, cwd=folder, env=environment, capture_output=True, timeout=600, check=False)
-        if result.returncode != 0:
+        status = 2 if command in NOW_REJECTED else 0
+        if result.returncode != status or NOW_REJECTED.get(command, b"") not in result.stderr:
             yield f"{command}\nexited with {result.returncode}:\n{result.stderr.decode(errors='replace')[-1000:]}"
 
 
