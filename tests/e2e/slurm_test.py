@@ -70,7 +70,7 @@ def slurm(folder):
         install = "tools/setup.sh --system munge slurm-client slurmctld slurmd"
         if pathlib.Path("/run/systemd/system").exists():
             pytest.skip(f"installing Slurm would start its services on this machine. If that is fine: {install}")
-        subprocess.run(install.split(), cwd=ROOT, check=True)
+        subprocess.run(["env", "-u", "RES_OPTIONS", *install.split()], cwd=ROOT, check=True)  # conftest.py turns DNS off
     with subprocess.Popen([ROOT / "tests/e2e/start_slurm.sh", folder], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         assert process.stdout.readline() == b"ready\n"
         yield Slurm(pathlib.Path(folder), *psutil.Process(process.pid).children())
