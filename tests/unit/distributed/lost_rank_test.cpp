@@ -15,6 +15,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdlib>
+#include <filesystem>
 #include <string>
 #include <thread>
 
@@ -155,7 +156,12 @@ void expect_stopped_one_is_named(int stopped) {
       raise(SIGSTOP);
     }
     expect_loss(stopped, [&] { world.group().all_gather({at::ones({3})}).wait(); }, "hangs: ");
-    kill(static_cast<pid_t>(process), SIGKILL);
+    // Only the second survivor kills it. Otherwise that one could find it dead instead of stopped.
+    const auto marker = std::filesystem::temp_directory_path() / ("rhea-stopped-" + std::to_string(process));
+    if (!std::filesystem::create_directory(marker)) {
+      std::filesystem::remove(marker);
+      kill(static_cast<pid_t>(process), SIGKILL);
+    }
   });
   std::vector<int> expected(3, 0);
   expected[static_cast<std::size_t>(stopped)] = kKilled;
