@@ -63,6 +63,13 @@ std::optional<T> convert(const Value& value) {
   return std::nullopt;
 }
 
+// Builds no string, because declaring a table compares each key with all earlier ones.
+bool has_full_name(const Key& key, std::string_view full_name) {
+  const std::size_t dot = key.section.size();
+  return full_name.size() == dot + 1 + key.name.size() && full_name[dot] == '.' && full_name.starts_with(key.section) &&
+         full_name.ends_with(key.name);
+}
+
 std::string quoted(std::string_view text) {
   return quote_toml(shortened(std::string(text), kShown));
 }
@@ -124,7 +131,7 @@ void KeyTable::set_affects(Affects affects, std::initializer_list<std::string_vi
 }
 
 bool KeyTable::is_given(std::string_view full_name) const {
-  return std::ranges::any_of(keys_, [&](const Key& key) { return key.is_given && key.full_name() == full_name; });
+  return std::ranges::any_of(keys_, [&](const Key& key) { return key.is_given && has_full_name(key, full_name); });
 }
 
 bool KeyTable::ignores(std::string_view section, std::string_view name) const {
@@ -136,7 +143,7 @@ bool KeyTable::has_section(std::string_view name) const {
 }
 
 bool KeyTable::has_key(std::string_view full_name) const {
-  return std::any_of(keys_.begin(), keys_.end(), [&](const Key& key) { return key.full_name() == full_name; });
+  return std::any_of(keys_.begin(), keys_.end(), [&](const Key& key) { return has_full_name(key, full_name); });
 }
 
 std::vector<std::string> KeyTable::keys_named(std::string_view name) const {

@@ -223,6 +223,16 @@ TEST(Refusal, OfAYamlBombIsQuick) {
             "run.yaml:1: training.steps: expected an integer of at least 1, got a nested list or map");
 }
 
+TEST(Refusal, OfNamesThatResembleAKey) {
+  PretrainConfig config;
+  const KeyTable table = key_table_of(config);
+  EXPECT_TRUE(table.has_key("training.steps"));
+  for (const char* name :
+       {"", "training", "training.", "training_steps", "training..steps", "draining.steps", "training.stops"}) {
+    EXPECT_FALSE(table.has_key(name)) << name;
+  }
+}
+
 TEST(Refusal, KnowsTheNamesOfOtherTrainers) {
   PretrainConfig pretrain;
   GenerateConfig generate;
