@@ -55,9 +55,13 @@ void fill_normal(std::span<float> out, std::uint64_t key, std::uint64_t first) {
 }
 
 void fill_truncated_normal(std::span<float> out, std::uint64_t key, std::uint64_t first, double bound) {
+  std::array<double, 2> pair{};
   for (std::size_t j = 0; j < out.size(); ++j) {
     const std::uint64_t element = first + j;
-    double x = normal_pair(key, element / 2, 0)[element % 2];
+    if (j == 0 || element % 2 == 0) {
+      pair = normal_pair(key, element / 2, 0);
+    }
+    double x = pair[element % 2];
     for (std::uint64_t attempt = 1; std::abs(x) > bound; ++attempt) {
       x = normal_pair(key, element, attempt)[0];
     }
