@@ -17,7 +17,10 @@
 #include <torch/csrc/distributed/c10d/ProcessGroupGloo.hpp>
 #include <torch/csrc/distributed/c10d/TCPStore.hpp>
 
+#include <sched.h>
+
 #include <cstdlib>
+#include <future>
 #include <optional>
 #include <string_view>
 #include <thread>
@@ -42,6 +45,19 @@ constexpr int kCollectiveTags = 1 << 24;  // those of send() and recv() follow
   throw Error(fmt::format("rank {} ended or was killed during the {} of \"{}\" ({} ranks); the last lines of its log say why. {}",
                           loss.rank, what, group, size, kGoOn),
               kExitPeerLost);
+}
+
+// The device's event loop spins while another thread holds a connection's mutex. If its wakeup preempts that thread, it spins for
+// its whole time slice. A SCHED_BATCH thread has the same share of the CPU, but its wakeups preempt nothing.
+auto make_gloo_device(const std::string& address) {
+  const auto create = [&address] {
+    if (sched_getscheduler(0) == SCHED_OTHER) {
+      const sched_param priority{};
+      sched_setscheduler(0, SCHED_BATCH, &priority);  // the loop's thread inherits it; a failure only costs speed
+    }
+    return c10d::ProcessGroupGloo::createDeviceForHostname(address);
+  };
+  return std::async(std::launch::async, create).get();
 }
 
 class GlooGroup : public ProcessGroup {
@@ -397,7 +413,7 @@ c10::intrusive_ptr<c10d::Backend> make_gloo_backend(const std::shared_ptr<c10d::
   auto backend_options =
       c10d::ProcessGroupGloo::Options::create(watch != nullptr ? watch->startup_timeout(options.timeout) : options.timeout);
   for (const std::string& address : options.addresses) {
-    backend_options->devices.push_back(c10d::ProcessGroupGloo::createDeviceForHostname(address));
+    backend_options->devices.push_back(make_gloo_device(address));
   }
   backend_options->threads = 2 * static_cast<int>(options.addresses.size());
   auto prefixed = c10::make_intrusive<c10d::PrefixStore>(name, shared);

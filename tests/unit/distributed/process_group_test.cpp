@@ -15,9 +15,15 @@
 #include <ATen/ops/full.h>
 #include <gtest/gtest.h>
 
+#include <sched.h>
+
 #include <cmath>
 #include <cstdlib>
+#include <filesystem>
+#include <fstream>
 #include <functional>
+#include <set>
+#include <string>
 #include <thread>
 #include <vector>
 
@@ -49,6 +55,28 @@ TEST(ProcessGroup, CollectivesOverThreeRanks) {
     at::Tensor tensor = at::full({2}, group.rank(), at::kFloat);
     group.broadcast(tensor, 1);
     EXPECT_TRUE(at::equal(tensor, at::full({2}, 1, at::kFloat)));
+    group.barrier();
+  });
+}
+
+std::set<std::string> names_of_batch_threads() {
+  std::set<std::string> names;
+  for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
+    std::string name;
+    if (sched_getscheduler(std::stoi(task.path().filename())) == SCHED_BATCH && std::ifstream(task.path() / "comm") >> name) {
+      names.insert(name);
+    }
+  }
+  return names;
+}
+
+TEST(ProcessGroup, OnlyTheEventLoopIsScheduledAsBatch) {
+  if (sched_getscheduler(0) != SCHED_OTHER) {
+    GTEST_SKIP() << "the tests run under another scheduling policy";
+  }
+  on_ranks(2, [](ProcessGroup& group) {
+    group.barrier();
+    EXPECT_EQ(names_of_batch_threads(), std::set<std::string>{"gloo_tcp_loop"});
     group.barrier();
   });
 }
