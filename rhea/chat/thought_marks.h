@@ -34,14 +34,23 @@ inline std::size_t reasoning_length(std::string_view response) {
 
 // Tells whether the response opens a thought and never closes it.
 inline bool has_unfinished_reasoning(std::string_view response) {
-  const auto opens = [response](const ThoughtMarks& marks) { return trimmed(response).starts_with(marks.open); };
+  const auto opens = [response](const ThoughtMarks& marks) { return trimmed(response).starts_with(trimmed(marks.open)); };
   return std::ranges::any_of(kThoughtMarks, opens) && reasoning_length(response) == 0;
+}
+
+// Returns the mark with which the prompt's end opens a thought, or an empty string.
+inline std::string_view thought_opened_by(std::string_view prompt) {
+  for (const ThoughtMarks& marks : kThoughtMarks) {
+    if (trimmed(prompt).ends_with(trimmed(marks.open))) {
+      return marks.open;
+    }
+  }
+  return {};
 }
 
 // Tells whether the response to this prompt begins inside a thought.
 inline bool response_begins_in_thought(std::string_view prompt) {
-  return std::ranges::any_of(kThoughtMarks,
-                             [prompt](const ThoughtMarks& marks) { return trimmed(prompt).ends_with(trimmed(marks.open)); });
+  return !thought_opened_by(prompt).empty();
 }
 
 }  // namespace rhea

@@ -155,7 +155,7 @@ void TaskConfig::declare(KeyTable& keys) {
   keys.add("sampler", &sampler,
            "random: the examples that lm-eval draws; first_n: the same first ones each time, which is faster",
            one_of({"random", "first_n"}));
-  keys.add("stop", &stop, "strings that end a response");
+  keys.add("stop", &stop, "strings that end a response, except inside its reasoning");
   keys.add("extract", &extract,
            "a regular expression: the answer is its first match in the response, or that match's capture group");
   keys.add("extract_last", &extract_last, "the same with the last match; with both keys, it gives the metric exact_match_last");

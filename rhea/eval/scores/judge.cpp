@@ -53,19 +53,24 @@ Judge::Judge(const Task& task, const Tokenizer& tokenizer) : task_(&task), token
   }
 }
 
-bool Judge::has_stopped(std::span<const std::int32_t> response) const {
-  return !task_->matching.stop.empty() && matcher_.find_stop(tokenizer_->decode(response)) != std::string::npos;
+std::string_view Judge::thought_opening(const Example& example) const {
+  return task_->constrain ? "" : thought_opened_by(tokenizer_->decode(example.prompt));  // a constrained response is a label
 }
 
-void Judge::judge_response(const Completion& response, Outcome& outcome) const {
+bool Judge::has_stopped(std::string_view opening, std::span<const std::int32_t> response) const {
+  return !task_->matching.stop.empty() &&
+         matcher_.find_stop(std::string(opening) + tokenizer_->decode(response)) != std::string::npos;
+}
+
+void Judge::judge_response(std::string_view opening, const Completion& response, Outcome& outcome) const {
   std::vector<std::int32_t> ids(response.tokens.size());
   std::ranges::transform(response.tokens, ids.begin(), &ScoredToken::id);
-  if (has_stopped(ids)) {
+  if (has_stopped(opening, ids)) {
     const std::string text = to_valid_text(tokenizer_->decode(ids));
     const std::string_view kept = std::string_view(text).substr(0, matcher_.find_stop(text));
     outcome.text = trimmed(kept.substr(reasoning_length(kept)));
   } else {
-    outcome.text = response_text(*tokenizer_, ids, task_->end_tokens);
+    outcome.text = response_text(*tokenizer_, ids, task_->end_tokens, opening);
   }
   outcome.is_cut_off = response.reason == FinishReason::kLength;
   outcome.generated = std::move(ids);
@@ -88,7 +93,7 @@ void Judge::judge_response(const Completion& response, Outcome& outcome) const {
     outcome.scores["exact_match_last"] = matches(answers.back()) ? 1 : 0;
   }
   if (!extracts) {
-    outcome.scores["token_f1"] = matcher_.best_token_f1(outcome.text, reference);
+    outcome.scores["token_f1"] = has_unfinished_reasoning(outcome.text) ? 0 : matcher_.best_token_f1(outcome.text, reference);
   }
 }
 
@@ -121,7 +126,7 @@ Outcome Judge::outcome(const Example& example, const ExampleResults& results) co
     outcome.correct = results.is_greedy;
     outcome.scores["acc"] = outcome.correct ? 1 : 0;
   } else if (results.response) {
-    judge_response(*results.response, outcome);
+    judge_response(thought_opening(example), *results.response, outcome);
   }
   return outcome;
 }

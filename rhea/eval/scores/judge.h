@@ -21,13 +21,16 @@ class Judge {
   // Both must outlive the judge.
   Judge(const Task& task, const Tokenizer& tokenizer);
 
-  // Returns whether the response so far contains a stop string.
-  [[nodiscard]] bool has_stopped(std::span<const std::int32_t> response) const;
+  // Returns the mark of the thought in which the example's response begins, or an empty string.
+  [[nodiscard]] std::string_view thought_opening(const Example& example) const;
+
+  // Returns whether the response so far contains a stop string after its reasoning.
+  [[nodiscard]] bool has_stopped(std::string_view opening, std::span<const std::int32_t> response) const;
 
   [[nodiscard]] Outcome outcome(const Example& example, const ExampleResults& results) const;
 
  private:
-  void judge_response(const Completion& response, Outcome& outcome) const;
+  void judge_response(std::string_view opening, const Completion& response, Outcome& outcome) const;
   void judge_label(Outcome& outcome) const;
 
   const Task* task_;

@@ -158,9 +158,10 @@ class TaskRun {
     const std::int64_t reserved =
         task_->keeps_prompts || reference_fits ? 1 : std::min(request.max_new_tokens, engine_.context() / 2);
     keep_last(request.prompt, engine_.context() - reserved, open->results);
-    request.on_token = [this, response = std::vector<std::int32_t>()](const ScoredToken& token) mutable {
+    const std::string_view opening = judge_.thought_opening(open->example);
+    request.on_token = [this, opening, response = std::vector<std::int32_t>()](const ScoredToken& token) mutable {
       response.push_back(token.id);
-      return !judge_.has_stopped(response);
+      return !judge_.has_stopped(opening, response);
     };
     if (options_.has_confidence) {
       request_confidence(request, fields_);

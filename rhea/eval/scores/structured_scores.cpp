@@ -4,6 +4,7 @@
 // examples.
 #include "rhea/eval/scores/structured_scores.h"
 
+#include "rhea/chat/thought_marks.h"
 #include "rhea/chat/tool_calls.h"
 #include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/matching/reference.h"
@@ -78,7 +79,8 @@ std::vector<FieldOutcome> compare_fields(const JsonFields& expected, JsonFields 
 
 void score_tool_calls(AnswerStructure structure, Outcome& outcome) {
   const std::vector<CalledTool> expected = called_tools(outcome.reference).value_or(std::vector<CalledTool>());
-  const std::optional<std::vector<CalledTool>> parsed = called_tools(outcome.text);
+  const std::optional<std::vector<CalledTool>> parsed =
+      has_unfinished_reasoning(outcome.text) ? std::nullopt : called_tools(outcome.text);
   const std::vector<CalledTool> predicted = parsed.value_or(std::vector<CalledTool>());
   const auto arguments = [](const CalledTool& tool) { return tool.arguments.canonical; };
   const bool has_right_tools = parsed && std::ranges::equal(expected, predicted, {}, &CalledTool::name, &CalledTool::name);

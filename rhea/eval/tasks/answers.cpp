@@ -54,6 +54,9 @@ std::optional<Regex> optional_regex(const std::string& pattern) {
 }
 
 std::optional<std::string> captured(const Regex& regex, const std::string& text, bool takes_last) {
+  if (has_unfinished_reasoning(text)) {
+    return std::nullopt;
+  }
   const std::vector<std::string> captures = regex.capture_all(text);
   return captures.empty() ? std::nullopt : std::optional<std::string>(trimmed(takes_last ? captures.back() : captures.front()));
 }
@@ -95,9 +98,10 @@ std::string last_user_message(const Tokenizer& tokenizer, std::span<const std::i
 }
 
 std::string response_text(const Tokenizer& tokenizer, std::span<const std::int32_t> tokens,
-                          std::span<const std::int32_t> end_tokens) {
+                          std::span<const std::int32_t> end_tokens, std::string_view opening) {
   const bool has_end = !tokens.empty() && std::ranges::count(end_tokens, tokens.back()) > 0;
-  const std::string text = to_valid_text(tokenizer.decode(tokens.first(tokens.size() - (has_end ? 1 : 0))));
+  const std::string text =
+      std::string(opening) + to_valid_text(tokenizer.decode(tokens.first(tokens.size() - (has_end ? 1 : 0))));
   return std::string(trimmed(std::string_view(text).substr(reasoning_length(text))));
 }
 
@@ -134,9 +138,14 @@ AnswerMatcher::AnswerMatcher(const TaskConfig& config)
       ignores_case_(config.ignore_case) {}
 
 std::size_t AnswerMatcher::find_stop(std::string_view response) const {
+  if (has_unfinished_reasoning(response)) {
+    return std::string_view::npos;
+  }
+  const std::size_t reasoning = reasoning_length(response);
+  const std::size_t answer = reasoning == 0 ? 0 : response.find_first_not_of(" \t\r\n", reasoning);
   std::size_t first = std::string_view::npos;
   for (const std::string& stop : stop_) {
-    first = stop.empty() ? first : std::min(first, response.find(stop));
+    first = stop.empty() ? first : std::min(first, response.find(stop, answer));
   }
   return first;
 }

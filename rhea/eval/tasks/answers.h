@@ -15,9 +15,10 @@ namespace rhea {
 // Returns the last user message of a rendered prompt, without the chat template around it.
 std::string last_user_message(const Tokenizer& tokenizer, std::span<const std::int32_t> prompt);
 
-// Decodes a response as valid UTF-8: without its end token, its reasoning and surrounding white space.
+// Decodes a response as valid UTF-8: without its end token, its reasoning and surrounding white space. An unfinished thought
+// stays, behind its opening mark. `opening` is that mark if the prompt has written it (thought_opened_by).
 std::string response_text(const Tokenizer& tokenizer, std::span<const std::int32_t> tokens,
-                          std::span<const std::int32_t> end_tokens);
+                          std::span<const std::int32_t> end_tokens, std::string_view opening = {});
 
 // Returns SQuAD's F1 over words, ignoring case, English articles, and punctuation that is not part of a number. In scripts
 // without spaces, each character counts as a word.
@@ -31,7 +32,7 @@ class AnswerMatcher {
  public:
   explicit AnswerMatcher(const TaskConfig& config);  // throws UsageError for a bad regular expression
 
-  // Returns where the first stop string begins, or npos.
+  // Returns where the first stop string begins, or npos. Reasoning, and the white space after it, is not searched.
   [[nodiscard]] std::size_t find_stop(std::string_view response) const;
 
   // Returns the answer by extract, then that by extract_last, as far as they are set; else the response itself. Nothing stands

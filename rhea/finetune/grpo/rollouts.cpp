@@ -1,5 +1,6 @@
 #include "rhea/finetune/grpo/rollouts.h"
 
+#include "rhea/chat/thought_marks.h"
 #include "rhea/core/random.h"
 #include "rhea/data/loader/batch.h"
 #include "rhea/eval/tasks/answers.h"
@@ -25,7 +26,7 @@ void finish_rollout(Rollout& rollout, const Completion& completion, const Tokeni
 void decode_completion(Rollout& rollout, const Tokenizer& tokenizer, std::span<const std::int32_t> end_tokens) {
   const std::span<const std::int32_t> tokens = rollout.tokens;
   rollout.completion = to_valid_text(tokenizer.decode(tokens.first(tokens.size() - (rollout.is_truncated ? 0 : 1))));
-  rollout.response = response_text(tokenizer, tokens, end_tokens);
+  rollout.response = response_text(tokenizer, tokens, end_tokens, thought_opened_by(tokenizer.decode(rollout.prompt_tokens)));
 }
 
 std::vector<Rollout> read_prompts(const Microbatch& sequences, std::int64_t first_group, const Tokenizer& tokenizer,

@@ -35,7 +35,8 @@ struct RolloutOptions {
   EngineOptions engine = {};
 };
 
-// Sets `completion` and `response` from `tokens` and `is_truncated`.
+// Sets `completion` and `response` from `tokens` and `is_truncated`. If a thought is never closed, `response` is that thought
+// behind its opening mark, also where `prompt_tokens` opened it.
 void decode_completion(Rollout& rollout, const Tokenizer& tokenizer, std::span<const std::int32_t> end_tokens);
 
 // Returns one Rollout without a completion for each sequence that is not padding. A sequence holds one document, whose last
