@@ -41,8 +41,7 @@ def train(recipe: str, data: Data | None, output: StrPath, sections: dict[str, A
             raise ValueError("validation_data takes one path, which may be a folder or a pattern")
         keys = {"validation.enable": True} | flatten(keys, validation__path=path)
     if reward is not None:
-        defaults: dict[str, object] = {"grpo.rewards": "program", "grpo.reward_timeout_seconds": 3600, "dataset.columns": "*"}
-        keys = defaults | keys
+        keys = {"grpo.rewards": "program", "grpo.reward_timeout_seconds": 3600, "dataset.columns": "*"} | keys
     with changes.reward_command(folder, reward) as command:
         keys = flatten(with_table(keys), grpo__reward_command=command)
         restored = changes.defaults_of_removed_keys(recipe, folder, keys)

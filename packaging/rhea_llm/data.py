@@ -29,7 +29,9 @@ def plain(value: Any) -> Any:
         return plain(value.value if isinstance(value, enum.Enum) else dataclasses.asdict(value))  # type: ignore[arg-type]
     dtype = str(getattr(value, "dtype", ""))
     if dtype in ("float16", "float32"):  # whose 0.7 would be written as 0.699999988
-        value = value.astype(str).astype(float)
+        if value.ndim:
+            return [plain(entry) for entry in getattr(value, "values", value)]
+        value = float(value if float(value).is_integer() else str(value))
     if hasattr(value, "tolist"):  # which would turn nanosecond timestamps into integers
         value = (value.astype("M8[us]") if dtype == "datetime64[ns]" else value).tolist()
     if isinstance(value, Mapping):
@@ -43,8 +45,8 @@ def plain(value: Any) -> Any:
 
 def as_typed(column: Any) -> Any:
     """pandas turns integers into floats beside a NaN, and widens a float32 before plain() sees it."""
-    if column.dtype.kind == "f" and column.dtype.itemsize < 8:
-        column = type(column)(plain(column.to_numpy(f"f{column.dtype.itemsize}", na_value=math.nan)), column.index, float)
+    if (stored := getattr(column.dtype, "numpy_dtype", column.iloc[:0].to_numpy().dtype)) in ("float16", "float32"):
+        column = type(column)(plain(column.to_numpy(stored, na_value=math.nan)), column.index, float)
     return column.convert_dtypes() if column.dtype.kind == "f" and column.hasnans else column
 
 
@@ -69,8 +71,7 @@ def write_jsonl(data: Any, path: Path) -> None:
 
 def paths_of(data: Data, folder: Path) -> list[str]:
     """Writes records into `folder`, under a hash of their content: equal data then resumes a run and finds its cached tokens."""
-    if isinstance(data, str | os.PathLike):
-        return [os.path.expanduser(data)]
+    data = [data] if isinstance(data, str | os.PathLike) else data
     if isinstance(data, list | tuple) and data and all(isinstance(entry, str | os.PathLike) for entry in data):
         return [os.path.expanduser(entry) for entry in data]
     folder.mkdir(parents=True, exist_ok=True)

@@ -15,6 +15,19 @@ def test_a_narrow_float_keeps_its_digits(tmp_path, dtype, value):
     assert read_lines(tmp_path / path) == [{"x": value, "nested": [[value]]}, {"x": None, "nested": [value]}]
 
 
+@pytest.mark.parametrize(("dtype", "value"), [("float16", 4112), ("float16", 32768), ("float32", 2**30)])
+def test_an_integer_in_a_narrow_float_is_exact(tmp_path, dtype, value):
+    array = np.array([value, 0.7], dtype)
+    (path,) = paths_of(pd.DataFrame({"x": array, "nested": [array, array[0]]}), tmp_path)
+    assert read_lines(tmp_path / path) == [{"x": value, "nested": [value, 0.7]}, {"x": 0.7, "nested": value}]
+
+
+@pytest.mark.parametrize("dtype", ["Sparse[float32]", "category", "float32[pyarrow]"])
+def test_a_wrapped_float32_keeps_its_digits(tmp_path, dtype):
+    (path,) = paths_of(pd.DataFrame({"x": [0.7, None]}, dtype="float32").astype(dtype), tmp_path)
+    assert read_lines(tmp_path / path) == [{"x": 0.7}, {"x": None}]
+
+
 def test_bytes_are_not_dropped_silently(tmp_path):
     with pytest.warns(UserWarning, match="bytes"):
         paths_of([{"instruction": "Translate", "input": b"Hello", "output": "Hallo"}], tmp_path)
