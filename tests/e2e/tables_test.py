@@ -314,9 +314,12 @@ def test_a_renamed_input_does_not_displace_another(root, tmp_path):
 def test_a_table_saved_as_text_is_not_read_as_prompts(root, tmp_path):
     settings = ["dataset.inputs=b", "dataset.outputs=team", "training.steps=1", "validation.enable=false"]
     train(root, root / "t.csv", tmp_path / "run", *settings)
-    (tmp_path / "sheet.txt").write_text("id\tB\r\n1\tm1\r\n", encoding="utf-16")
-    result = predict(tmp_path / "run", tmp_path / "sheet.txt", tmp_path / "out.csv", check=False)
-    assert result.returncode == 2 and ".tsv" in result.stderr
+    for text, suffix in ("id\tB\r\n1\tm1", ".tsv"), ("b\nm1", ".tsv"), ("id,b\n1,m1", ".csv"), ("b;id\nm1;1", ".csv"):
+        (tmp_path / "sheet.txt").write_text(text, encoding="utf-16")
+        result = predict(tmp_path / "run", tmp_path / "sheet.txt", tmp_path / "out.csv", check=False)
+        assert result.returncode == 2 and f"rename the file to {suffix}" in result.stderr
+    (tmp_path / "lines.txt").write_text("plan b, please\nb\n")
+    predict(tmp_path / "run", tmp_path / "lines.txt", tmp_path / "out.csv")
 
 
 def test_eval_warns_of_labels_that_the_model_cannot_write(root, tmp_path):

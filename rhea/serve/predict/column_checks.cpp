@@ -26,13 +26,17 @@ void require_prompt_columns(const JsonView& header, std::span<const std::string>
 }
 
 void reject_header_as_prompt(const JsonView& first, std::span<const std::string> inputs) {
-  const std::string line(field_text(first, "prompt"));
-  if (first.names().size() > 1 || line.find('\t') == std::string::npos) {
+  if (first.names().size() > 1) {
     return;
   }
-  for (const auto cell : std::views::split(line, '\t')) {
-    if (std::ranges::count(inputs, canonical_field_name(std::string(cell.begin(), cell.end())), canonical_field_name) > 0) {
-      fail_usage("{}: this line seems to be the header of a table. Rename the file to .tsv", first.file());
+  const std::string line(field_text(first, "prompt"));
+  for (const char separator : {'\t', ',', ';'}) {
+    for (const auto cell : std::views::split(line, separator)) {
+      if (std::ranges::count(inputs, canonical_field_name(std::string(cell.begin(), cell.end())), canonical_field_name) > 0) {
+        fail_usage(
+            "{}: this line seems to be the header of a table. If so, rename the file to {}. If not, put another line first",
+            first.file(), separator == '\t' ? ".tsv" : ".csv");
+      }
     }
   }
 }

@@ -20,8 +20,7 @@ std::vector<std::string> columns_of_prompt(const ChatSchema& schema);
 // Logs the columns that the model sees, and those that it does not.
 void log_prompt_columns(const JsonView& header, std::span<const std::string> used);
 
-// Throws UsageError if the first line of a text file is a tab-separated header with one of `inputs`, as in Excel's "Unicode
-// Text".
+// Throws UsageError if the first line of a text file is a header with one of `inputs`, as in Excel's "Unicode Text".
 void reject_header_as_prompt(const JsonView& first, std::span<const std::string> inputs);
 
 }  // namespace rhea
