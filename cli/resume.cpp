@@ -8,6 +8,8 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <filesystem>
 #include "cli/recipes.h"
@@ -90,7 +92,7 @@ int resume(Arguments& arguments) {
   if (!holds_checkpoint(folder / checkpoint.folder)) {
     const bool has_command = command.front() == "pretrain" || find_finetune_recipe(command.front()) != nullptr;
     fail_usage("{}: the run has no checkpoint to resume from; start it again: rhea {}{} --config {}", folder.string(),
-               has_command ? "" : "run ", command.front(), file.string());
+               has_command ? "" : "run ", fmt::join(command, " "), file.string());
   }
   command.insert(command.end(), {"--config", file.string(), "job.dump_folder=" + folder.string(), "checkpoint.enable=true"});
   command.insert(command.end(), arguments.begin() + 1, arguments.end());  // of an option given twice, the last counts

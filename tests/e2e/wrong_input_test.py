@@ -116,6 +116,8 @@ def commands(folder):
     yield Case("a configuration as recipe", USAGE, r'not a recipe; did you mean "rhea pretrain --config llama3/small"', ["run", "llama3/small"])
     yield Case("to resume nothing", USAGE, r"nothing: there is no such run; usage: rhea resume RUN", ["resume", f"{folder}/nothing"])
     yield Case("to resume what is no run", USAGE, r"no config\.toml in it; usage: rhea resume RUN", ["resume", folder])
+    write(f"{folder}/unsaved_ranks/config.toml", "# rhea run pretrain --nproc 2\n")
+    yield Case("to resume ranks that saved nothing", USAGE, r"rhea pretrain --nproc 2 --config", ["resume", f"{folder}/unsaved_ranks"])
     write(f"{folder}/unsaved/config.toml", "[training]\nsteps = 5\n")
     yield Case("to resume a run that saved nothing", USAGE, r"no checkpoint to resume from; start it again: rhea pretrain --config .*unsaved/config\.toml",
                ["resume", f"{folder}/unsaved"])
