@@ -71,9 +71,11 @@ std::set<std::string> names_of_batch_threads() {
 }
 
 TEST(ProcessGroup, OnlyTheEventLoopIsScheduledAsBatch) {
-  if (sched_getscheduler(0) != SCHED_OTHER) {
-    GTEST_SKIP() << "the tests run under another scheduling policy";
+  const sched_param priority{};
+  if (sched_getscheduler(0) != SCHED_OTHER || sched_setscheduler(0, SCHED_BATCH, &priority) != 0) {
+    GTEST_SKIP() << "the tests run under another scheduling policy, or a sandbox has no SCHED_BATCH";
   }
+  ASSERT_EQ(sched_setscheduler(0, SCHED_OTHER, &priority), 0);
   on_ranks(2, [](ProcessGroup& group) {
     group.barrier();
     EXPECT_EQ(names_of_batch_threads(), std::set<std::string>{"gloo_tcp_loop"});
