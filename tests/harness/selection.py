@@ -4,6 +4,7 @@ tests/AREA/FILE_test.py has the name AREA.FILE, unless a marker `named` gives an
 suite instead of the short one, and names begin with "long.". The labels are fast (tests/fast.txt), slow and long.
 """
 
+import argparse
 import re
 
 from program import LONG, ROOT
@@ -11,9 +12,16 @@ from program import LONG, ROOT
 FAST = (ROOT / "tests/fast.txt").read_text().splitlines()
 
 
+def regex(text):
+    try:
+        return re.compile(text)
+    except re.error as error:
+        raise argparse.ArgumentTypeError(f"{text!r} is no regular expression: {error}") from error
+
+
 def pytest_addoption(parser):
-    parser.addoption("-R", "--tests-regex", type=re.compile, help="run the tests whose name matches, such as e2e.resume")
-    parser.addoption("-E", "--exclude-regex", type=re.compile, help="leave out the tests whose name matches")
+    parser.addoption("-R", "--tests-regex", type=regex, help="run the tests whose name matches, such as e2e.resume")
+    parser.addoption("-E", "--exclude-regex", type=regex, help="leave out the tests whose name matches")
     parser.addoption("-L", "--label", choices=["fast", "slow", "long"], help="run the tests with this label")
 
 
