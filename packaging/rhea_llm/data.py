@@ -29,9 +29,11 @@ def plain(value: Any) -> Any:
         return plain(value.value if isinstance(value, enum.Enum) else dataclasses.asdict(value))  # type: ignore[arg-type]
     dtype = str(getattr(value, "dtype", ""))
     if dtype in ("float16", "float32"):  # whose 0.7 would be written as 0.699999988
-        if value.ndim:
-            return [plain(entry) for entry in getattr(value, "values", value)]
-        value = float(value if float(value).is_integer() else str(value))
+        if value.ndim:  # a Series would widen its entries, and a matrix's row is a matrix
+            return [plain(entry) for entry in getattr(value, "values", getattr(value, "A", value))]
+        exact, short = float(value), float(str(value))
+        was_rounded = dtype == "float32" and (short == float(f"{short:.6g}") or abs(short) > 2**53)  # 3e10, unlike 2**30
+        value = exact if exact.is_integer() and not was_rounded else short
     if hasattr(value, "tolist"):  # which would turn nanosecond timestamps into integers
         value = (value.astype("M8[us]") if dtype == "datetime64[ns]" else value).tolist()
     if isinstance(value, Mapping):
@@ -53,12 +55,10 @@ def as_typed(column: Any) -> Any:
 def records_of(data: Any) -> Iterable[Any]:
     if isinstance(data, Mapping):
         raise TypeError(f"expected records, got a {type(data).__name__} with the keys {list(data)[:8]}. Of splits, pass one")
-    if hasattr(data, "to_dicts"):
-        return list(data.to_dicts())
     if hasattr(data, "itertuples"):
         frame = data.reset_index() if any(data.index.names) and not set(data.index.names) & set(data.columns) else data
         return list(frame.apply(as_typed).to_dict("records"))
-    return list(data)
+    return list(data.to_dicts() if hasattr(data, "to_dicts") else data)
 
 
 def write_jsonl(data: Any, path: Path) -> None:

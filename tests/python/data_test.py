@@ -22,6 +22,19 @@ def test_an_integer_in_a_narrow_float_is_exact(tmp_path, dtype, value):
     assert read_lines(tmp_path / path) == [{"x": value, "nested": [value, 0.7]}, {"x": 0.7, "nested": value}]
 
 
+@pytest.mark.parametrize("value", [3e10, 1e11, 6.022e23, 1.234567e20])
+def test_a_large_float32_gains_no_digits(tmp_path, value):
+    (path,) = paths_of(pd.DataFrame({"x": [value]}, dtype="float32"), tmp_path)
+    assert read_lines(tmp_path / path) == [{"x": value}]
+
+
+def test_array_subclasses_keep_their_shape_and_mask(tmp_path):
+    array = np.array([0.7, 2], "float32")
+    record = {"matrix": array.view(np.matrix), "masked": np.ma.array(array, mask=[0, 1]), "series": pd.Series(array, ["A", "B"])}
+    (path,) = paths_of([record], tmp_path)
+    assert read_lines(tmp_path / path) == [{"matrix": [[0.7, 2]], "masked": [0.7, None], "series": [0.7, 2]}]
+
+
 @pytest.mark.parametrize("dtype", ["Sparse[float32]", "category", "float32[pyarrow]"])
 def test_a_wrapped_float32_keeps_its_digits(tmp_path, dtype):
     (path,) = paths_of(pd.DataFrame({"x": [0.7, None]}, dtype="float32").astype(dtype), tmp_path)
