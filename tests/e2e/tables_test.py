@@ -320,6 +320,8 @@ def test_a_table_saved_as_text_is_not_read_as_prompts(root, tmp_path):
         assert result.returncode == 2 and f"rename the file to {suffix}" in result.stderr
     (tmp_path / "lines.txt").write_text("plan b, please\nb\n")
     predict(tmp_path / "run", tmp_path / "lines.txt", tmp_path / "out.csv")
+    (tmp_path / "prose.jsonl").write_text('{"prompt": "a, b, and c"}\n')
+    predict(tmp_path / "run", tmp_path / "prose.jsonl", tmp_path / "prose.csv")
 
 
 def test_eval_warns_of_labels_that_the_model_cannot_write(root, tmp_path):

@@ -26,9 +26,6 @@ void require_prompt_columns(const JsonView& header, std::span<const std::string>
 }
 
 void reject_header_as_prompt(const JsonView& first, std::span<const std::string> inputs) {
-  if (first.names().size() > 1) {
-    return;
-  }
   const std::string line(field_text(first, "prompt"));
   for (const char separator : {'\t', ',', ';'}) {
     for (const auto cell : std::views::split(line, separator)) {

@@ -174,7 +174,6 @@ PromptReader::PromptReader(const PredictConfig& config, TrainedTask task, const 
   if (has_prompt_template(task_.description.dataset)) {
     choose_template(config, first);
   } else if (!config.inputs.empty() || (task_.is_table() && !holds_chats_instead(config, task_.table.inputs, header))) {
-    reject_header_as_prompt(first, task_.table.inputs);
     choose_inputs(config, header);
   } else {
     choose_chat(config, first, header);

@@ -8,6 +8,7 @@
 #include "rhea/data/files/text_encoding.h"
 #include "rhea/data/readers/record_formats.h"
 #include "rhea/serve/predict/added_columns.h"
+#include "rhea/serve/predict/column_checks.h"
 #include "rhea/serve/predict/prompt_reader.h"
 #include "rhea/serve/predict/unfinished_output.h"
 #include "rhea/serve/predict/xlsx_writer.h"
@@ -149,6 +150,9 @@ PromptRows::PromptRows(const PredictConfig& config) : per_file_(config.per_file)
   visit_rows(count, /*warns=*/true);
   if (size_ == 0) {
     fail_usage("{} has no rows", config.paths.front());
+  }
+  if (files_.front().kind == SourceKind::kText && !per_file_) {
+    reject_header_as_prompt(JsonParser().parse(place, first), task.table.inputs);
   }
   std::string header = "{}";
   for (const std::string& column : columns_) {
