@@ -4,6 +4,7 @@
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/scores/run_task.h"
+#include "rhea/eval/tasks/answers.h"
 #include "rhea/finetune/grpo/rollout_steps.h"
 
 #include <ATen/ops/zeros.h>
@@ -45,6 +46,9 @@ Rollout rollout_of(const Task& task, std::int64_t i, const Outcome& outcome, con
                   .is_truncated = outcome.is_cut_off,
                   .record = {.document = example.index, .columns = std::move(example.columns)}};
   decode_completion(rollout, tokenizer, task.end_tokens);
+  if (task.constrain) {  // a label, even where the prompt opens a thought
+    rollout.response = response_text(tokenizer, rollout.tokens, task.end_tokens);
+  }
   return rollout;
 }
 

@@ -1,6 +1,7 @@
 // What a model writes inside a thought is neither an answer nor a stop string.
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/structured_scores.h"
+#include "rhea/finetune/grpo/reward_metric.h"
 #include "rhea/finetune/grpo/rewards.h"
 #include "tests/unit/tokenizers/fixtures.h"
 
@@ -69,7 +70,11 @@ TEST_F(Reasoning, AnUnfinishedThoughtCallsNoTool) {
 
 TEST_F(Reasoning, AConstrainedLabelIsNoThought) {
   task.constrain = true;
-  EXPECT_TRUE(judged({kOpen}, {kSeven}).correct);
+  task.end_tokens = {kNewline};
+  task.example = [](std::int64_t /*i*/, std::int64_t /*context*/) { return Example{.prompt = {kOpen}}; };
+  const Outcome outcome = judged({kOpen}, {kSeven, kNewline});
+  EXPECT_TRUE(outcome.correct);
+  EXPECT_EQ(rollout_of(task, 0, outcome, *tokenizer, /*context=*/8).response, "7");
 }
 
 TEST_F(Reasoning, AnUnfinishedThoughtGetsNoReward) {
