@@ -6,6 +6,7 @@
 // shorten its schedule.
 #include "rhea/finetune/grpo/rollout_steps.h"
 
+#include "rhea/chat/thought_marks.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
@@ -49,6 +50,17 @@ std::optional<ReferenceProblem> find_reference_problem(std::span<const std::stri
     }
   }
   return reward.check_dataset ? reward.check_dataset(references) : std::nullopt;
+}
+
+void warn_of_unclosed_thoughts(std::span<const Rollout> rollouts) {
+  const auto is_unclosed = [](const Rollout& rollout) {
+    return !rollout.is_truncated && has_unfinished_reasoning(rollout.response);
+  };
+  if (2 * std::ranges::count_if(rollouts, is_unclosed) > std::ssize(rollouts)) {
+    log_warning(
+        "most completions end without closing their thought, so they have no answer. If the model was fine-tuned without "
+        "reasoning, start a new run with dataset.thinking=false");
+  }
 }
 
 }  // namespace
@@ -152,7 +164,11 @@ void RolloutLog::add(std::span<const Rollout> rollouts, StepTotals& totals) {
                    all_reduce(ranks, static_cast<std::int64_t>(rollouts.size()), ReduceOp::kSum), ranks);
   totals.metrics.insert(totals.metrics.begin(), means.begin(), means.end());
   steps_without_signal_ = means[1].second == 1 ? steps_without_signal_ + 1 : 0;
-  if (steps_without_signal_ % kWarningInterval == kFirstWarning) {
+  const bool is_stuck = steps_without_signal_ % kWarningInterval == kFirstWarning;
+  if (is_stuck || run_->state.progress.step == 0) {
+    warn_of_unclosed_thoughts(rollouts);
+  }
+  if (is_stuck) {
     log_warning(
         "for {} steps, all completions of each prompt got the same reward (mean {:.3g}), so there is nothing to learn from. If "
         "the task is not solved yet, check that grpo.rewards fits the answers; then use easier prompts or a partial reward, or "
