@@ -299,14 +299,10 @@ void PeerWatch::watch() {
       if (state_->ends) {
         return;
       }
-      const Question question = state_->question.value_or(Question::kWhoHangs);
+      const std::optional<Question> question = state_->question;
       lock.unlock();
-      if (rank_ == 0) {
-        ask_all(question);
-      } else if (peers_.front().has_left) {
-        answer_asker();  // nobody else would
-      } else {
-        tell_others({.kind = question == Question::kWhoHangs ? Kind::kWhoHangs : Kind::kWhoIsSilent});
+      if (question) {  // else the answer to another rank's question has settled it
+        ask(*question);
       }
     }
     for (std::size_t i = 0; i < peers_.size(); ++i) {
@@ -360,6 +356,16 @@ bool PeerWatch::take(Peer& peer, Message message) {
     case Kind::kNobodyHangs: answer_asker(); return true;
   }
   return true;
+}
+
+void PeerWatch::ask(Question question) {
+  if (rank_ == 0) {
+    ask_all(question);
+  } else if (peers_.front().has_left) {
+    answer_asker();  // nobody else would
+  } else {
+    tell_others({.kind = question == Question::kWhoHangs ? Kind::kWhoHangs : Kind::kWhoIsSilent});
+  }
 }
 
 void PeerWatch::ask_all(Question question) {

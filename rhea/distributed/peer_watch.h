@@ -111,6 +111,7 @@ class PeerWatch {
   void watch();
   bool take(Peer& peer, Message message);
   std::optional<Loss> find(Question question) const;
+  void ask(Question question);
   void ask_all(Question question);
   bool end_asking();
   void answer_asker();
