@@ -8,8 +8,11 @@ import pathlib
 import shlex
 
 from advice import Advice, messages_with_settings
+from common import finetune
+from tiny_base import read_lines
 from program import logged_step, require, rhea, tiny, write_texts
 from record_files import assistant, run, scores, user, write
+from stand_ins import conversation, published, write_stand_in
 from tiny_base import CHATML, make_base, require_error
 from user_data_test import write_workbook
 
@@ -275,6 +278,18 @@ def advice_on_evaluation(folder):
     require(scores(folder, *short, *task)[0]["prompt"] == "Q: Tea? A:", task)
     for setting in "dataset.chat_template=chatml", "dataset.system_prompt=Be brief.":
         follow(folder, [*short, *task, setting], {"would have no effect": "exact_match"}, "eval")
+
+
+def test_advice_on_unclosed_thoughts(tmp_path):
+    base, tuned = tmp_path / "base", tmp_path / "tuned"
+    write_stand_in(published("deepseek_r1_distill"), base)
+    finetune(base, [conversation()], tuned, "dataset.thinking=verbatim", "training.seq_len=64", steps=40)
+    settings = [f"model.path={tuned}", f"dataset.path={tuned}.jsonl", "dataset.epochs=100", "training.steps=1"]
+    settings += ["grpo.max_new_tokens=30", "grpo.temperature=0.1", "grpo.rewards=exact_match"]
+    advice = advised(run(tmp_path, "grpo", *settings, "job.dump_folder=thinking"), "closing their thought")
+    assert "closing their thought" not in run(tmp_path, "grpo", *settings, "job.dump_folder=plain", *advice).stderr
+    rewards = [read_lines(tmp_path / name / "metrics.jsonl")[0]["train_reward"] for name in ("thinking", "plain")]
+    assert rewards == [0, 1]
 
 
 def test_all_advice_is_followed(whole_file):

@@ -170,19 +170,6 @@ def grpo_keeps_the_mode_of_its_base(folder):
         require_equal(stand_ins.chat_prompt_length(run), len(expected), "rhea chat")
 
 
-def test_grpo_warns_of_a_model_that_never_closes_its_thought(tmp_path):
-    base, _ = stand_in(published("deepseek_r1_distill"), tmp_path)
-    tuned = tmp_path / "tuned"
-    finetune(base, [conversation()], tuned, "dataset.thinking=verbatim", "training.seq_len=64", steps=40)
-    settings = [f"model.path={tuned}", f"dataset.path={tuned}.jsonl", "validation.enable=false", "dataset.epochs=100"]
-    settings += ["training.steps=1", "grpo.max_new_tokens=30", "grpo.temperature=0.1", "training.seq_len=96"]
-    for thinking in "auto", "false":
-        log = rhea(
-            "grpo", *settings, f"dataset.thinking={thinking}", f"job.dump_folder={tmp_path / thinking}", env=ONE_THREAD
-        ).stderr
-        assert ("without closing their thought" in log) == (thinking == "auto")
-
-
 def mismatches_are_warned_of(folder):
     turns = chat(QUESTION, ANSWER, QUESTION, ANSWER)
     marked = "{% for m in messages %}{% generation %}{{ m.content }}{% endgeneration %}{% endfor %}"
