@@ -9,11 +9,10 @@ import shlex
 
 from advice import Advice, messages_with_settings
 from common import finetune
-from tiny_base import read_lines
 from program import logged_step, require, rhea, tiny, write_texts
 from record_files import assistant, run, scores, user, write
 from stand_ins import conversation, published, write_stand_in
-from tiny_base import CHATML, make_base, require_error
+from tiny_base import CHATML, make_base, read_lines, require_error
 from user_data_test import write_workbook
 
 CHAT = [user("Tea?"), assistant("Yes.")]
