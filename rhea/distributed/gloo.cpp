@@ -390,13 +390,18 @@ std::shared_ptr<c10d::Store> open_store(const std::string& address, int port, in
   const bool serves = rank == 0 && variable("TORCHELASTIC_USE_AGENT_STORE", "") != "True";  // else torchrun does
   // A job that torchrun restarts must not see the keys of the one before.
   const std::string prefix = "rhea/" + variable("TORCHELASTIC_RESTART_COUNT", "0");
+  std::shared_ptr<c10d::Store> store;
   try {
-    auto store = make_store(address, port, prefix, serves, timeout);
+    store = make_store(address, port, prefix, serves, timeout);
     meet(*store, "world", size, timeout);
     return store;
   } catch (const std::exception& error) {
-    fail("rank {} of {}: not all ranks connected to {}:{} within {} s (comm.init_timeout_seconds): {}", rank, size, address, port,
-         timeout.count(), reason_of(error));
+    if (serves && store == nullptr) {
+      fail("cannot host the rendezvous at {}:{}; MASTER_ADDR must name this host, and MASTER_PORT a free port: {}", address, port,
+           reason_of(error));
+    }
+    fail("not all ranks connected to {}:{} within {} s (comm.init_timeout_seconds; the world size is {}): {}", address, port,
+         timeout.count(), size, reason_of(error));
   }
 }
 
