@@ -12,7 +12,6 @@ import concurrent.futures
 import contextlib
 import json
 import pathlib
-import socket
 import statistics
 import subprocess
 import sys
@@ -24,6 +23,7 @@ from typing import NamedTuple
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT / "tests" / "parity"), str(ROOT / "tests" / "e2e")]
 import llama_cpp  # noqa: E402
+from program import reserve_port  # noqa: E402
 from server import CHAT, serve, wait_for  # noqa: E402
 
 THREADS = 2
@@ -54,8 +54,7 @@ def llama_server(args: argparse.Namespace) -> Iterator[str]:
         server = llama_cpp.start(args.model, threads=THREADS, parallel=args.chats, context=context, exact=False)
         yield server.listening_address
         return
-    with socket.create_server(("127.0.0.1", 0)) as unused:
-        port = unused.getsockname()[1]
+    port = reserve_port()
     command = [args.llama_server, "-m", args.model, "-t", THREADS, "-np", args.chats, "-c", context, "--port", port]
     with subprocess.Popen(list(map(str, command)), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
         try:

@@ -41,14 +41,6 @@ struct Rank {
   std::uint64_t written = 0;  // bytes, when last checked
 };
 
-int free_port() {
-  try {
-    return port_of(listen_at("127.0.0.1"));
-  } catch (const Error&) {
-    fail("cannot open a port on 127.0.0.1 for the ranks to connect to");
-  }
-}
-
 void set_environment(const LaunchOptions& options, int rank, int port) {
   const auto set = [](const char* name, const std::string& value) { setenv(name, value.c_str(), 1); };
   set("RANK", std::to_string(rank));
@@ -253,7 +245,8 @@ int launch(const LaunchOptions& options) {
   reserve_descriptors(options.ranks, /*per_rank=*/1);
   count_stop_requests();
   hold_stop_signals();  // the ranks inherit this
-  const int port = free_port();
+  const Socket reservation = reserve_port();
+  const int port = port_of(reservation);
   const pid_t launcher = getpid();
   std::fflush(stdout);
   std::vector<Rank> ranks;

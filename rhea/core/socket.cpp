@@ -55,6 +55,24 @@ Socket listen_at(const std::string& address) {
   return socket;
 }
 
+Socket reserve_port() {
+  for (const char* address : {"::", "0.0.0.0"}) {  // the second is for hosts without IPv6
+    const auto place = numeric(address, 0);
+    Socket socket(::socket(place->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    if (!socket) {
+      continue;
+    }
+    if (place->ai_family == AF_INET6) {
+      set_option(socket, IPPROTO_IPV6, IPV6_V6ONLY, 0);
+    }
+    set_option(socket, SOL_SOCKET, SO_REUSEADDR, 1);
+    if (bind(socket.get(), place->ai_addr, place->ai_addrlen) == 0) {
+      return socket;
+    }
+  }
+  fail("cannot reserve a TCP port: {}", std::strerror(errno));
+}
+
 int port_of(const Socket& socket) {
   sockaddr_storage place{};
   socklen_t length = sizeof place;

@@ -10,7 +10,6 @@ import os
 import pathlib
 import re
 import shutil
-import socket
 import subprocess
 import unittest.mock
 
@@ -18,7 +17,7 @@ import dpo_distill_test
 import grpo_setup
 import pytest
 import tiny_base
-from program import BIN, LONG, losses, require, rhea, tiny
+from program import BIN, LONG, losses, require, reserve_port, rhea, tiny
 
 pytestmark = [pytest.mark.scalable, pytest.mark.usefixtures("mock_cuda")]
 
@@ -58,8 +57,7 @@ def launch(folder, program, *arguments, ranks=1, has_nccl=True, check=True, env=
     command = [installed(folder, program, has_nccl), *arguments]
     if program not in ("doctor", "generate"):
         command.append(f"job.dump_folder={run}")
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        port = free.getsockname()[1]
+    port = reserve_port()
     processes = []
     for rank in range(ranks):
         variables = {

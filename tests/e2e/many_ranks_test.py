@@ -4,13 +4,12 @@ import json
 import os
 import re
 import shutil
-import socket
 import subprocess
 
 import pytest
 import tiny_base
 import xxhash
-from program import BIN, losses, rhea, tiny, write_texts
+from program import BIN, losses, reserve_port, rhea, tiny, write_texts
 from sharded_test import require_close
 
 FSDP = "parallelism.data_parallel_shard_degree=-1"
@@ -26,8 +25,7 @@ def pretrain(root, run, steps, *overrides, batch=6):
 
 def trace_ranks(root, ranks, arguments):
     """Runs a job, and returns each rank's system calls on the files below `root`."""
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        port = free.getsockname()[1]
+    port = reserve_port()
     shared = {"WORLD_SIZE": str(ranks), "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": str(port), "OMP_NUM_THREADS": "1"}
     traces = [root / f"trace-{rank}" for rank in range(ranks)]
     processes = []

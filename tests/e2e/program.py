@@ -1,4 +1,5 @@
 """What the end-to-end tests share: running the built programs in a scratch folder, and reading what they leave."""
+import atexit
 import contextlib
 import functools
 import json
@@ -143,10 +144,18 @@ def logged_step(run):
     return json.loads(lines[-1])["step"] if lines else 0
 
 
-def free_port():
-    with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
-        return listener.getsockname()[1]
+def reserve_port():
+    """Returns a port that stays reserved until this process exits; see reserve_port() in rhea/core/socket.h."""
+    if socket.has_dualstack_ipv6():
+        reservation = socket.socket(socket.AF_INET6)
+        reservation.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0)
+    else:
+        reservation = socket.socket()
+    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)  # cpp-httplib's servers set only this one
+    reservation.bind(("", 0))
+    atexit.register(reservation.close)
+    return reservation.getsockname()[1]
 
 
 def wait_until(condition, explain=str, timeout=120, pause=0.05):

@@ -10,7 +10,7 @@ import sys
 import time
 
 import pytest
-from program import BIN, LONG, ROOT, free_port, losses, metrics, repeats, require, rhea, small, tiny
+from program import BIN, LONG, ROOT, losses, metrics, repeats, require, reserve_port, rhea, small, tiny
 
 pytestmark = pytest.mark.scalable
 
@@ -152,7 +152,7 @@ def killed_jobs_start_again(folder):
 
 def start_ranks(count, overrides, master="127.0.0.1", prefixes=None):
     """As srun, mpirun and torchrun do: by the environment, with nobody who ends the others when one fails."""
-    environment = dict(os.environ, WORLD_SIZE=str(count), MASTER_ADDR=master, MASTER_PORT=str(free_port()))
+    environment = dict(os.environ, WORLD_SIZE=str(count), MASTER_ADDR=master, MASTER_PORT=str(reserve_port()))
     environment.pop("OMP_NUM_THREADS", None)
     return [subprocess.Popen([*(prefixes[rank] if prefixes else []), BIN / "rhea", "run", "pretrain", *overrides], stdout=subprocess.DEVNULL,
                              stderr=subprocess.PIPE, text=True, env=dict(environment, RANK=str(rank), LOCAL_RANK=str(rank)))
@@ -162,7 +162,7 @@ def start_ranks(count, overrides, master="127.0.0.1", prefixes=None):
 def all_launchers_give_the_same_losses(folder):
     """torchrun and Open MPI's mpirun themselves; srun and MPICH's mpirun by what they put into the environment."""
     tools, ranks = ROOT / ".venv" / "bin", 2
-    address = dict(MASTER_ADDR="127.0.0.1", MASTER_PORT=str(free_port()))
+    address = dict(MASTER_ADDR="127.0.0.1", MASTER_PORT=str(reserve_port()))
 
     def train(name, launcher, environments):
         run = f"{folder}/{name}"

@@ -7,13 +7,12 @@ import json
 import os
 import pathlib
 import signal
-import socket
 import subprocess
 import time
 import tomllib
 
 import pytest
-from program import BIN, metrics, require, rhea, scratch, tensors, write_texts
+from program import BIN, metrics, require, reserve_port, rhea, scratch, tensors, write_texts
 from replica_job import start_lighthouse
 from tiny_base import CHATML, make_base
 
@@ -355,8 +354,7 @@ def check_train_timeout(recipe):
 
 
 def check_rendezvous_timeout(recipe):
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        port = str(free.getsockname()[1])
+    port = str(reserve_port())
     alone = {"RANK": "0", "LOCAL_RANK": "0", "WORLD_SIZE": "2", "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": port}
     result, _ = recipe.start("comm.init_timeout_seconds=1", env=alone)
     require(result.returncode != 0 and "comm.init_timeout_seconds" in result.stderr, result.stderr)

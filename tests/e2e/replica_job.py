@@ -10,7 +10,7 @@ import subprocess
 import time
 import urllib.request
 
-from program import BIN, free_port, require, tensors, tiny
+from program import BIN, require, reserve_port, tensors, tiny
 
 LIMIT = 120
 LONG = os.environ.get("RHEA_LONG") == "1"  # repeat every failure many times
@@ -31,7 +31,7 @@ def start_lighthouse(log, *options, prefix=()):
 
 def rank_environments(ranks):
     """Returns the variables of each rank of one replica that starts without a launcher."""
-    shared = {"WORLD_SIZE": str(ranks), "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": str(free_port())}
+    shared = {"WORLD_SIZE": str(ranks), "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": str(reserve_port())}
     return [{"RANK": str(rank), "LOCAL_RANK": str(rank), **shared} for rank in range(ranks)]
 
 
@@ -64,6 +64,7 @@ class Job:
 
     def start_lighthouse(self):
         """At the port that it had before."""
+        self.port = self.port or reserve_port()
         self.lighthouse, self.port = start_lighthouse(f"{self.folder}-lighthouse.log", f"--min_replicas={self.min_replicas}", f"--bind={self.host}:{self.port}", *self.lighthouse_options, prefix=self.prefixes.get(None, []))
 
     def page(self):

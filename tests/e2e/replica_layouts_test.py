@@ -5,7 +5,7 @@ import signal
 import subprocess
 
 import pytest
-from program import BIN, LONG, free_port, losses, repeats, rhea, tiny
+from program import BIN, LONG, losses, repeats, reserve_port, rhea, tiny
 from replica_job import LIMIT, Job, rank_environments
 
 pytestmark = pytest.mark.scalable
@@ -56,7 +56,7 @@ def test_one_suspended_rank_does_not_end_the_other_replica(folder):
 
 
 def test_the_default_mesh_holds_all_ranks_in_replica_order():
-    port = str(free_port())
+    port = str(reserve_port())
     ranks = [
         subprocess.Popen([BIN / "replica_mesh_runner", replica, port], env=os.environ | own, stdout=subprocess.PIPE, text=True)
         for replica in "01"

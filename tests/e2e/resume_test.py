@@ -3,10 +3,9 @@
 import os
 import pathlib
 import shutil
-import socket
 import subprocess
 
-from program import BIN, losses, require, rhea, small, tensors, write_texts
+from program import BIN, losses, require, reserve_port, rhea, small, tensors, write_texts
 from tiny_base import require_error
 
 
@@ -25,8 +24,7 @@ def any_corrupt_file_falls_back(folder):
 
 
 def ranks_must_share_the_folder(folder):
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        port = free.getsockname()[1]
+    port = reserve_port()
     ranks = []
     for rank in "01":
         env = dict(os.environ, RANK=rank, LOCAL_RANK=rank, WORLD_SIZE="2", MASTER_ADDR="127.0.0.1", MASTER_PORT=str(port))

@@ -4,10 +4,9 @@ import atexit
 import os
 import pathlib
 import shutil
-import socket
 import subprocess
 
-from program import BIN, ROOT, losses, require, rhea, tiny
+from program import BIN, ROOT, losses, require, reserve_port, rhea, tiny
 from replica_job import start_lighthouse
 from server import wait_for
 
@@ -56,8 +55,7 @@ def the_config_names_the_recipe(folder):
 
 def torchtitans_command_trains_two_replicas(folder):
     script = copy_script(folder)
-    with socket.create_server(("127.0.0.1", 0)) as unused:
-        address = f"127.0.0.1:{unused.getsockname()[1]}"
+    address = f"127.0.0.1:{reserve_port()}"
 
     def start(number):
         flags = ["--fault_tolerance.enable", f"--fault_tolerance.replica_id={number}", "--fault_tolerance.group_size=2"]

@@ -7,18 +7,34 @@ import re
 import resource
 import shutil
 import signal
+import socket
 import subprocess
+import sys
 import time
 
 import pytest
-from program import BIN, free_port, logged_step, rhea, tiny, wait_until, wait_until_step
+from program import BIN, logged_step, reserve_port, rhea, tiny, wait_until, wait_until_step
 
 FSDP = "parallelism.data_parallel_shard_degree=2"
+
+# Rank 0 first tries to take the job's port, as another program could.
+PORT_THIEF = """
+import os, socket, sys
+if os.environ["RANK"] == "0":
+    thief = socket.socket()
+    thief.set_inheritable(True)
+    try:
+        thief.bind(("127.0.0.2", int(os.environ["MASTER_PORT"])))
+    except OSError as error:
+        print(error, flush=True)
+os.execv(os.environ["RECIPE"], [os.environ["RECIPE"], *sys.argv[1:]])
+"""
 
 
 def start_ranks(folder, arguments_by_rank):
     """Returns the processes, and a function that reads their common log."""
-    world = os.environ | {"WORLD_SIZE": str(len(arguments_by_rank)), "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": str(free_port())}
+    port = str(reserve_port())
+    world = os.environ | {"WORLD_SIZE": str(len(arguments_by_rank)), "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": port}
     log = pathlib.Path(folder, "log")
     with open(log, "a") as output:
         ranks = [
@@ -28,9 +44,28 @@ def start_ranks(folder, arguments_by_rank):
     return ranks, log.read_text
 
 
+def test_the_launcher_reserves_its_port(folder):
+    program = pathlib.Path(folder, "thief")
+    program.write_text(f"#!{sys.executable}{PORT_THIEF}")
+    program.chmod(0o755)
+    result = rhea("run", program, "--nproc=2", *tiny(folder, training__steps=1), env={"RECIPE": str(BIN / "rhea-pretrain")})
+    assert "Address already in use" in result.stdout
+    assert logged_step(f"{folder}/run") == 1
+
+
+def test_a_port_in_use_is_not_reported_as_a_timeout(folder):
+    port = reserve_port()
+    world = {"WORLD_SIZE": "2", "RANK": "0", "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": str(port)}
+    with socket.create_server(("127.0.0.1", port)):
+        result = rhea("pretrain", *tiny(folder), env=world, check=False)
+    assert result.returncode == 1
+    assert f"127.0.0.1:{port}" in result.stderr and "MASTER_PORT" in result.stderr
+    assert "timeout" not in result.stderr
+
+
 @pytest.mark.parametrize("nodes", ["127.0.0.1,127.0.0.[2-3]", "127.0.[0-1].[1,5-7],localhost"])
 def test_the_rendezvous_is_on_the_first_node_of_a_slurm_step(folder, nodes):
-    port = str(free_port())
+    port = str(reserve_port())
     step = {"SLURM_STEP_NUM_TASKS": "2", "SLURM_PROCID": "0", "SLURM_STEP_NODELIST": nodes, "MASTER_PORT": port}
     settings = tiny(folder, comm__init_timeout_seconds=2, comm__train_timeout_seconds=1)
     result = rhea("pretrain", *settings, env=step | {"SLURM_JOB_ID": "7", "SLURM_STEP_ID": "0", "RHEA_FORK": "0"}, check=False)

@@ -15,8 +15,7 @@ import subprocess
 import typing
 
 import pytest
-from program import BIN, rhea, small, with_fork_server
-from ranks_test import free_port
+from program import BIN, reserve_port, rhea, small, with_fork_server
 
 FAILED, USAGE = 1, 2
 CRASHES = re.compile(r"AddressSanitizer|runtime error:|terminate called|Segmentation fault|Assertion|core dumped|c10::Error|std::\w+")
@@ -426,7 +425,7 @@ def places(folder):
 
 
 def environments(folder):
-    port = free_port()
+    port = reserve_port()
     two = {"WORLD_SIZE": "2", "RANK": "0", "LOCAL_RANK": "0", "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": str(port)}
     for name, message, env in [
         ("a world of no number", r"WORLD_SIZE=many", {"WORLD_SIZE": "many"}),

@@ -2,19 +2,18 @@
 
 import os
 import shutil
-import socket
 import subprocess
 import time
 
 from common import ROOT, post, require
+from program import reserve_port
 
 
 class Ollama:
     def __init__(self, folder):
         self.program = shutil.which("ollama", path=f"{ROOT}/.venv/ollama/bin:{os.environ['PATH']}")
         require(self.program, "Ollama is not installed: run tools/install_ollama.sh")
-        with socket.create_server(("127.0.0.1", 0)) as probe:
-            self.address = probe.getsockname()
+        self.address = ("127.0.0.1", reserve_port())
         self.url = f"http://127.0.0.1:{self.address[1]}"
         self.log = folder / "ollama.log"
         self.environment = {

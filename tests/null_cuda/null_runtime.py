@@ -9,7 +9,6 @@ import os
 import pathlib
 import re
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
@@ -17,7 +16,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 from counts import read_counts  # noqa: E402
-from program import BIN, ROOT, require  # noqa: E402
+from program import BIN, ROOT, require, reserve_port  # noqa: E402
 
 BUILD = ROOT / "build-cuda/null"
 GIB = 1 << 30
@@ -69,11 +68,6 @@ def program(folder, name):
     if not module.exists():
         module.symlink_to(libraries() / module.name)
     return copy
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return server.getsockname()[1]
 
 
 class Process(contextlib.AbstractContextManager):
@@ -129,7 +123,7 @@ class Process(contextlib.AbstractContextManager):
 
 @contextlib.contextmanager
 def start_ranks(folder, command, ranks, **device):
-    rendezvous = {"WORLD_SIZE": ranks, "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": free_port()}
+    rendezvous = {"WORLD_SIZE": ranks, "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": reserve_port()}
     with contextlib.ExitStack() as stack:
         environments = [{"RANK": rank, "LOCAL_RANK": rank, **rendezvous} for rank in range(ranks)]
         yield [stack.enter_context(Process(folder, command, env, gpus=ranks, **device)) for env in environments]

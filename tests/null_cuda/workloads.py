@@ -9,7 +9,8 @@ import sys
 import tempfile
 import urllib.request
 
-from null_runtime import BUILD, Process, free_port, program, start_ranks
+from null_runtime import BUILD, Process, program, start_ranks
+from program import reserve_port
 from tiny_base import write_tokenizer
 
 
@@ -184,7 +185,7 @@ def complete(port, requests, tokens, prefix=""):
 
 def decode_steps(folder, name, **device):
     """Returns a decode step of the server for 1 request and one for 32, each with about 200 cached tokens."""
-    port, tokens, steps = free_port(), 24, []
+    port, tokens, steps = reserve_port(), 24, []
     with Process(folder, [program(folder, "serve"), f"serve.models={model(name)}", f"serve.port={port}"], **device) as server:
         server.wait_for(f":{port}")
         for requests in 1, 32:
@@ -198,7 +199,7 @@ def long_decode_step(folder, name, requests, **device):
 
     The prompts share a prefix to shorten the prefill. That does not change the count: each request reads all of its keys.
     """
-    port, tokens, options = free_port(), 24, MODELS[name][1]
+    port, tokens, options = reserve_port(), 24, MODELS[name][1]
     with Process(folder, [program(folder, "serve"), f"serve.models={model(name)}", f"serve.port={port}"], **device) as server:
         server.wait_for(f":{port}")
         complete(port, requests, tokens, prefix="a" * (LONG_CONTEXT - 200))

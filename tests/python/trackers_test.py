@@ -15,7 +15,7 @@ import urllib.error
 import urllib.request
 
 import pytest
-from program import BIN, ROOT, logged_step, metrics, require, rhea, scratch, tiny, wait_until_step
+from program import BIN, ROOT, logged_step, metrics, require, reserve_port, rhea, scratch, tiny, wait_until_step
 from rhea_llm import Run, run_files
 from tiny_base import finetune, prepare, require_error, settings, write_chats
 
@@ -34,8 +34,7 @@ def eventually(condition, what, seconds=180):
 
 class Server(contextlib.AbstractContextManager):
     def __init__(self, folder):
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            port = free.getsockname()[1]
+        port = reserve_port()
         self.url = f"http://127.0.0.1:{port}"
         command = [PYTHON, "-m", "mlflow", "server", f"--port={port}", "--workers=1", "--backend-store-uri=sqlite:///mlflow.db"]
         environment = dict(os.environ, MLFLOW_SERVER_ENABLE_JOB_EXECUTION="false")

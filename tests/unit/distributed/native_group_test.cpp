@@ -2,9 +2,9 @@
 #include "rhea/distributed/native_group.h"
 
 #include "rhea/core/row_range.h"
+#include "rhea/core/socket.h"
 #include "rhea/distributed/gloo.h"
 #include "rhea/distributed/ranks.h"
-#include "tests/unit/distributed/free_port.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>
@@ -20,7 +20,8 @@ namespace {
 constexpr int kRanks = 3;
 
 void on_native_ranks(const std::function<void(ProcessGroup&)>& body) {
-  const int port = free_port();
+  const Socket reservation = reserve_port();
+  const int port = port_of(reservation);
   constexpr std::chrono::seconds kTimeout(60);
   std::vector<std::jthread> threads;
   threads.reserve(kRanks);

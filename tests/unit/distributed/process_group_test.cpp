@@ -2,6 +2,7 @@
 #include "rhea/distributed/process_group.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/socket.h"
 #include "rhea/distributed/gloo.h"
 #include "rhea/distributed/mesh.h"
 #include "rhea/distributed/world.h"
@@ -31,7 +32,8 @@ namespace rhea {
 namespace {
 
 void on_ranks(int size, const std::function<void(ProcessGroup&)>& body) {
-  const int port = free_port();
+  const Socket reservation = reserve_port();
+  const int port = port_of(reservation);
   std::vector<std::thread> threads;
   for (int rank = 0; rank < size; ++rank) {
     threads.emplace_back([&, rank] {
@@ -154,7 +156,8 @@ TEST(World, RanksOfOneHostShareItsCores) {
 }
 
 TEST(World, PeersThatDoNotComeAreNamed) {
-  const std::string port = std::to_string(free_port());
+  const Socket reservation = reserve_port();
+  const std::string port = std::to_string(port_of(reservation));
   const Environment environment(
       {{"WORLD_SIZE", "2"}, {"RANK", "0"}, {"MASTER_ADDR", "127.0.0.1"}, {"MASTER_PORT", port.c_str()}});
   try {

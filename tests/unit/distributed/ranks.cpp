@@ -1,5 +1,7 @@
 #include "ranks.h"
 
+#include "rhea/core/socket.h"
+
 #include <gtest/gtest.h>
 
 #include <sys/prctl.h>
@@ -52,7 +54,8 @@ std::vector<int> run_ranks(int size, const std::function<void()>& body) {
   }
   const testing::TestInfo& test = *testing::UnitTest::GetInstance()->current_test_info();
   const std::string name = std::string(test.test_suite_name()) + "." + test.name();
-  const int port = free_port();
+  const Socket reservation = reserve_port();
+  const int port = port_of(reservation);
   // Loading libtorch again takes longer than most tests, but a fork has none of its parent's thread pools.
   const bool fork_suffices = is_single_threaded();
   std::fflush(stdout);

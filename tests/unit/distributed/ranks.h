@@ -1,8 +1,6 @@
 // Real ranks for a test: processes that meet as those of `rhea run --nproc N` do.
 #pragma once
 
-#include "tests/unit/distributed/free_port.h"
-
 #include <functional>
 #include <vector>
 

@@ -41,12 +41,9 @@ TEST(PortWatch, ConnectsAgainToAServerThatHangsUp) {
 }
 
 TEST(PortWatch, SaysNothingOfWhatItNeverReached) {
-  int port = 0;
-  {
-    port = port_of(listen_at("127.0.0.1"));
-  }
+  const Socket closed = reserve_port();
   PortWatch watch([](const std::string& name) { FAIL() << name << " was never there"; });
-  watch.watch("closed", "http://127.0.0.1:" + std::to_string(port));
+  watch.watch("closed", address_of(closed));
   watch.watch("nonsense", "nonsense");
   std::this_thread::sleep_for(milliseconds(50));
 }

@@ -1,6 +1,7 @@
 // The same global batch, however it is cut, gives the same loss, norm and gradients.
 #include "rhea/train/gradients.h"
 
+#include "rhea/core/socket.h"
 #include "rhea/data/loader/batch.h"
 #include "rhea/distributed/gloo.h"
 #include "rhea/distributed/process_group.h"
@@ -10,7 +11,6 @@
 #include "rhea/train/memory/memory_plan.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/step.h"
-#include "tests/unit/distributed/free_port.h"
 
 #include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
@@ -129,7 +129,8 @@ TEST(ComputeGradients, DoNotDependOnHowTheBatchIsCutIntoRanks) {
   const auto alone = single_rank_group();
   const Microbatch batch = whole_batch();
   const Result whole = step(batch, 0, kRows, 8, *alone);
-  const int port = free_port();
+  const Socket reservation = reserve_port();
+  const int port = port_of(reservation);
   std::vector<Result> results(2);
   std::vector<std::thread> ranks;
   for (int rank = 0; rank < 2; ++rank) {
