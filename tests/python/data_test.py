@@ -3,6 +3,7 @@
 import numpy as np
 import pandas as pd
 import pytest
+import scipy.sparse
 from rhea_llm.data import paths_of
 from tiny_base import read_lines
 
@@ -22,10 +23,15 @@ def test_an_integer_in_a_narrow_float_is_exact(tmp_path, dtype, value):
     assert read_lines(tmp_path / path) == [{"x": value, "nested": [value, 0.7]}, {"x": 0.7, "nested": value}]
 
 
-@pytest.mark.parametrize("value", [3e10, 1e11, 6.022e23, 1.234567e20])
+@pytest.mark.parametrize("value", [3e10, 1e11, 6.022e23, 1.234567e10, 1.234567e20])
 def test_a_large_float32_gains_no_digits(tmp_path, value):
     (path,) = paths_of(pd.DataFrame({"x": [value]}, dtype="float32"), tmp_path)
     assert read_lines(tmp_path / path) == [{"x": value}]
+
+
+def test_a_sparse_matrix_is_rejected(tmp_path):
+    with pytest.raises(TypeError, match="csr_matrix"):
+        paths_of([{"x": scipy.sparse.csr_matrix(np.eye(2, dtype="float32"))}], tmp_path)
 
 
 def test_array_subclasses_keep_their_shape_and_mask(tmp_path):
