@@ -289,6 +289,10 @@ def test_advice_on_unclosed_thoughts(tmp_path):
     assert "closing their thought" not in run(tmp_path, "grpo", *settings, "job.dump_folder=plain", *advice).stderr
     rewards = [read_lines(tmp_path / name / "metrics.jsonl")[0]["train_reward"] for name in ("thinking", "plain")]
     assert rewards == [0, 1]
+    truncated = run(tmp_path, "grpo", *settings, "job.dump_folder=truncated", "grpo.max_new_tokens=1")
+    assert "closing their thought" not in truncated.stderr
+    run(tmp_path, "grpo", *settings, "job.dump_folder=ranks", "--nproc=2", "training.steps=3")
+    assert (tmp_path / "ranks/rhea.log").read_text().count("closing their thought") == 2  # at the start, and once it is stuck
 
 
 def test_all_advice_is_followed(whole_file):

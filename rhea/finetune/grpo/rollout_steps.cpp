@@ -52,11 +52,12 @@ std::optional<ReferenceProblem> find_reference_problem(std::span<const std::stri
   return reward.check_dataset ? reward.check_dataset(references) : std::nullopt;
 }
 
-void warn_of_unclosed_thoughts(std::span<const Rollout> rollouts) {
+void warn_of_unclosed_thoughts(std::span<const Rollout> rollouts, std::int64_t global_count, ProcessGroup& ranks) {
   const auto is_unclosed = [](const Rollout& rollout) {
     return !rollout.is_truncated && has_unfinished_reasoning(rollout.response);
   };
-  if (2 * std::ranges::count_if(rollouts, is_unclosed) > std::ssize(rollouts)) {
+  const std::int64_t unclosed = all_reduce(ranks, std::int64_t{std::ranges::count_if(rollouts, is_unclosed)}, ReduceOp::kSum);
+  if (ranks.rank() == 0 && 2 * unclosed > global_count) {
     log_warning(
         "most completions end without closing their thought, so they have no answer. If the model was fine-tuned without "
         "reasoning, start a new run with dataset.thinking=false");
@@ -159,14 +160,14 @@ void RolloutLog::add(std::span<const Rollout> rollouts, StepTotals& totals) {
     }
   }
   ProcessGroup& ranks = *run_->layout.ranks;
-  const NamedMetrics means =
-      mean_metrics({{"reward", rewards}, {"no_signal", without_signal}, {"length", tokens}, {"truncated", truncated}},
-                   all_reduce(ranks, static_cast<std::int64_t>(rollouts.size()), ReduceOp::kSum), ranks);
+  const std::int64_t global_count = all_reduce(ranks, static_cast<std::int64_t>(rollouts.size()), ReduceOp::kSum);
+  const NamedMetrics means = mean_metrics(
+      {{"reward", rewards}, {"no_signal", without_signal}, {"length", tokens}, {"truncated", truncated}}, global_count, ranks);
   totals.metrics.insert(totals.metrics.begin(), means.begin(), means.end());
   steps_without_signal_ = means[1].second == 1 ? steps_without_signal_ + 1 : 0;
   const bool is_stuck = steps_without_signal_ % kWarningInterval == kFirstWarning;
   if (is_stuck || run_->state.progress.step == 0) {
-    warn_of_unclosed_thoughts(rollouts);
+    warn_of_unclosed_thoughts(rollouts, global_count, ranks);
   }
   if (is_stuck) {
     log_warning(
