@@ -65,12 +65,17 @@ Socket reserve_port() {
     if (place->ai_family == AF_INET6) {
       set_option(socket, IPPROTO_IPV6, IPV6_V6ONLY, 0);
     }
-    set_option(socket, SOL_SOCKET, SO_REUSEADDR, 1);
+    reuse_address(socket.get());
     if (bind(socket.get(), place->ai_addr, place->ai_addrlen) == 0) {
       return socket;
     }
   }
   fail("cannot reserve a TCP port: {}", std::strerror(errno));
+}
+
+void reuse_address(int socket) {
+  const int enabled = 1;
+  setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &enabled, sizeof enabled);
 }
 
 int port_of(const Socket& socket) {

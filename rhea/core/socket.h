@@ -16,6 +16,8 @@ Socket listen_at(const std::string& address);
 // Binds a port on all addresses without listening, for a server that starts later. While the socket is open, the kernel assigns
 // the port to nobody else, but a server with SO_REUSEADDR, such as c10d's store, can listen on it.
 Socket reserve_port();
+// Sets SO_REUSEADDR. HTTP servers use it instead of cpp-httplib's SO_REUSEPORT, which lets two of them share a port unnoticed.
+void reuse_address(int socket);
 int port_of(const Socket& socket);
 // Throws Error when nobody answers within `timeout`.
 Socket connect_to(const std::string& address, int port, std::chrono::milliseconds timeout);

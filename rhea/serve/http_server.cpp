@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/socket.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/text.h"
 #include "rhea/serve/http/connection_threads.h"
@@ -45,10 +46,7 @@ class HttpServer::Listener : private httplib::Server {
                      [this](Connection& connection) { answer(connection); }) {
     new_task_queue = [] { return new InlineTaskQueue(); };
     set_tcp_nodelay(true);
-    set_socket_options([](int socket) {  // the default, SO_REUSEPORT, would let two servers share a port unnoticed
-      const int enabled = 1;
-      setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &enabled, sizeof(enabled));
-    });
+    set_socket_options(reuse_address);
     routes_.install(*this);
   }
   Listener(const Listener&) = delete;

@@ -1,11 +1,14 @@
 #include "rhea/ft/wire/http_server.h"
 
+#include "rhea/core/socket.h"
+
 #include <chrono>
 
 namespace rhea::ft {
 
 HttpServer::HttpServer(std::size_t threads) {
   server_.set_keep_alive_max_count(1);  // else the server's end waits for its clients
+  server_.set_socket_options(reuse_address);
   server_.new_task_queue = [threads] { return new httplib::ThreadPool(threads); };
 }
 
