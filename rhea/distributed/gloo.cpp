@@ -384,6 +384,20 @@ std::shared_ptr<c10d::Store> make_store(const std::string& address, int port, co
   return {plain, [keep = std::move(store)](c10d::Store*) {}};
 }
 
+// c10d waits forever for a server that accepts the connection but does not answer. Its thread is then left behind.
+std::shared_ptr<c10d::Store> join_store(const std::string& address, int port, const std::string& prefix,
+                                        std::chrono::seconds timeout) {
+  std::packaged_task<std::shared_ptr<c10d::Store>()> task([=] { return connect_store(address, port, prefix, timeout); });
+  auto store = task.get_future();
+  std::jthread thread(std::move(task));
+  const auto limit = 2 * timeout;  // c10d backs off, so it finds a store some time after that has opened
+  if (store.wait_for(limit) == std::future_status::timeout) {
+    thread.detach();
+    fail("no answer from rank 0 after {} s; check that it runs, and that no other program uses the port", limit.count());
+  }
+  return store.get();
+}
+
 }  // namespace
 
 std::shared_ptr<c10d::Store> open_store(const std::string& address, int port, int rank, int size, std::chrono::seconds timeout) {
@@ -392,7 +406,7 @@ std::shared_ptr<c10d::Store> open_store(const std::string& address, int port, in
   const std::string prefix = "rhea/" + variable("TORCHELASTIC_RESTART_COUNT", "0");
   std::shared_ptr<c10d::Store> store;
   try {
-    store = make_store(address, port, prefix, serves, timeout);
+    store = serves ? make_store(address, port, prefix, /*serves=*/true, timeout) : join_store(address, port, prefix, timeout);
     meet(*store, "world", size, timeout);
     return store;
   } catch (const std::exception& error) {

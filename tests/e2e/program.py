@@ -152,7 +152,7 @@ def reserve_port():
     else:
         reservation = socket.socket()
     reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)  # cpp-httplib's servers set only this one
+    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)  # llama-server may set only this one
     reservation.bind(("", 0))
     atexit.register(reservation.close)
     return reservation.getsockname()[1]

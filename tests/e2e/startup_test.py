@@ -14,6 +14,7 @@ import time
 
 import pytest
 from program import BIN, logged_step, reserve_port, rhea, tiny, wait_until, wait_until_step
+from replica_job import start_lighthouse
 
 FSDP = "parallelism.data_parallel_shard_degree=2"
 
@@ -61,6 +62,23 @@ def test_a_port_in_use_is_not_reported_as_a_timeout(folder):
     assert result.returncode == 1
     assert f"127.0.0.1:{port}" in result.stderr and "MASTER_PORT" in result.stderr
     assert "timeout" not in result.stderr
+
+
+def test_a_rank_gives_up_on_a_server_that_never_answers(folder):
+    port = reserve_port()
+    world = {"WORLD_SIZE": "2", "RANK": "1", "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": str(port)}
+    with socket.create_server(("127.0.0.1", port)):
+        result = rhea("pretrain", *tiny(folder, comm__init_timeout_seconds=1), env=world, check=False, timeout=30)
+    assert result.returncode == 1 and "no answer from rank 0 after 2 s" in result.stderr
+
+
+def test_lighthouses_do_not_share_a_status_port(tmp_path):
+    log = tmp_path / "log"
+    options = ["--min_replicas=1", "--bind=127.0.0.1:0"]
+    start_lighthouse(log, *options)
+    port = re.search(r"status page: \S+:(\d+)/", log.read_text())[1]
+    result = rhea("lighthouse", *options, f"--status_port={port}", check=False, timeout=30)
+    assert result.returncode == 2 and "the port is taken" in result.stderr
 
 
 @pytest.mark.parametrize("nodes", ["127.0.0.1,127.0.0.[2-3]", "127.0.[0-1].[1,5-7],localhost"])
