@@ -32,7 +32,7 @@ def plain(value: Any) -> Any:
         if value.ndim:  # a Series would widen its entries, and a matrix's row is a matrix
             return [plain(entry) for entry in getattr(value, "values", getattr(value, "A", value))]
         exact, short = float(value), float(str(value))
-        was_rounded = dtype == "float32" and (short == float(f"{short:.7g}") or abs(short) > 2**53)  # 3e10, unlike 2**30
+        was_rounded = dtype == "float32" and (short == float(f"{short:.6g}") or abs(short) > 2**53)  # 3e10, unlike 2**30
         value = exact if exact.is_integer() and not was_rounded else short
     if hasattr(value, "tolist"):  # which would turn nanosecond timestamps into integers
         value = (value.astype("M8[us]") if dtype == "datetime64[ns]" else value).tolist()
