@@ -49,7 +49,7 @@ def require_plan_holds(folder, label, command, ranks=1, **device):
     require(allocated <= planned <= 1.15 * allocated, f"{label}: the plan is {planned / allocated:.2f} times the peak")
     if reserved > planned:
         again = [*command, "training.check_memory=false", f"job.dump_folder={tempfile.mkdtemp(dir=folder)}/run"]
-        first_steps(folder, again, ranks, steps=8, mib=int(planned) >> 20, **device)
+        first_steps(folder, again, ranks, steps=8, **(device | {"mib": int(planned) >> 20}))
     return processes[0]
 
 
