@@ -393,7 +393,7 @@ std::shared_ptr<c10d::Store> join_store(const std::string& address, int port, co
   const auto limit = 2 * timeout;  // c10d backs off, so it finds a store some time after that has opened
   if (store.wait_for(limit) == std::future_status::timeout) {
     thread.detach();
-    fail("no answer from rank 0 after {} s; check that it runs, and that no other program uses the port", limit.count());
+    fail("the rendezvous server does not answer; check that it runs, and that no other program uses the port");
   }
   return store.get();
 }

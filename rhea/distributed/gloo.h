@@ -17,7 +17,7 @@ class Store;
 namespace rhea {
 
 // Rank 0 serves the store, unless torchrun already does. Returns when all ranks have connected.
-// A rank waits at most twice the timeout for the store to answer.
+// Connecting to the store may take twice the timeout.
 std::shared_ptr<c10d::Store> open_store(const std::string& address, int port, int rank, int size, std::chrono::seconds timeout);
 
 // One that somebody else serves; `prefix` goes before all keys. Throws c10d's errors.

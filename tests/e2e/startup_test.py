@@ -69,7 +69,7 @@ def test_a_rank_gives_up_on_a_server_that_never_answers(folder):
     world = {"WORLD_SIZE": "2", "RANK": "1", "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": str(port)}
     with socket.create_server(("127.0.0.1", port)):
         result = rhea("pretrain", *tiny(folder, comm__init_timeout_seconds=1), env=world, check=False, timeout=30)
-    assert result.returncode == 1 and "no answer from rank 0 after 2 s" in result.stderr
+    assert result.returncode == 1 and "the rendezvous server does not answer" in result.stderr
 
 
 def test_lighthouses_do_not_share_a_status_port(tmp_path):
