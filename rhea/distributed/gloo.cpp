@@ -6,6 +6,7 @@
 #include "rhea/core/row_range.h"
 #include "rhea/core/work_meter.h"
 #include "rhea/distributed/rendezvous.h"
+#include "rhea/distributed/store.h"
 #include "rhea/distributed/torch_error.h"
 
 #include <ATen/core/Tensor.h>
@@ -379,9 +380,7 @@ std::shared_ptr<c10d::Store> make_store(const std::string& address, int port, co
   options.isServer = serves;
   options.waitWorkers = false;
   options.timeout = timeout;
-  auto store = c10::make_intrusive<c10d::PrefixStore>(prefix, c10::make_intrusive<c10d::TCPStore>(address, options));
-  c10d::Store* plain = store.get();
-  return {plain, [keep = std::move(store)](c10d::Store*) {}};
+  return with_prefix(prefix, *c10::make_intrusive<c10d::TCPStore>(address, options));
 }
 
 // c10d waits forever for a server that accepts the connection but does not answer. Its thread is then left behind.

@@ -1,22 +1,18 @@
 #include "rhea/train/profiler.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/files.h"
 #include "rhea/core/log_details.h"
 #include "rhea/metrics/work_table.h"
+#include "rhea/ops/kineto.h"
 #include "rhea/ops/peak_speed.h"
 
 #include <c10/core/impl/VirtualGuardImpl.h>
-#include <torch/csrc/autograd/profiler_kineto.h>
 
 #include <cstdlib>
-#include <set>
 #include <utility>
 
 namespace rhea {
 namespace {
-
-namespace profiler = torch::autograd::profiler;
 
 std::function<void()> waiting_for(c10::Device device) {
   if (device.is_cpu()) {
@@ -41,16 +37,12 @@ Profiler::Profiler(ProfilerOptions options, int rank, c10::Device device)
 
 Profiler::~Profiler() {
   if (running_) {
-    profiler::disableProfiler();
+    ops::discard_kineto_trace();
   }
 }
 
 void Profiler::start_trace() {
-  const profiler::ProfilerConfig config(profiler::ProfilerState::KINETO, /*report_input_shapes=*/true, /*profile_memory=*/false,
-                                        /*with_stack=*/false, /*with_flops=*/true, /*with_modules=*/false);
-  const std::set activities = {profiler::ActivityType::CPU, profiler::ActivityType::CUDA};
-  profiler::prepareProfiler(config, activities);
-  profiler::enableProfiler(config, activities);
+  ops::start_kineto_trace();
   running_ = true;
 }
 
@@ -94,7 +86,7 @@ void Profiler::begin_trace(std::int64_t step) {
   // How many steps, this one included, are left to the end of the stretch.
   const std::int64_t left = options_.every - (step - 1) % options_.every;
   if (left == options_.active && running_) {
-    profiler::disableProfiler();  // the warm-up's events are thrown away
+    ops::discard_kineto_trace();  // the warm-up's events are thrown away
     running_ = false;
   }
   if (!running_ && left <= options_.active + options_.warmup) {
@@ -106,12 +98,10 @@ void Profiler::end_trace(std::int64_t step) {
   if (!running_ || step % options_.every != 0) {
     return;
   }
-  const auto result = profiler::disableProfiler();
   running_ = false;
   const auto folder = options_.folder / fmt::format("iteration_{}", step);
-  make_folder(folder);
   const auto path = folder / fmt::format("rank{}_trace.json", rank_);
-  result->save(path.string());
+  ops::save_kineto_trace(path);
   log_info("profiler trace of the last {} steps: {}", options_.active, path.string());
 }
 

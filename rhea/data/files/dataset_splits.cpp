@@ -11,6 +11,7 @@
 #include "rhea/data/files/data_formats.h"
 #include "rhea/data/files/unsupported_files.h"
 #include "rhea/hub/hub.h"
+#include "rhea/hub/split_names.h"
 
 #include <fmt/ranges.h>
 
@@ -18,7 +19,6 @@
 #include <functional>
 #include <map>
 #include <ranges>
-#include <regex>
 #include <set>
 
 namespace rhea {
@@ -26,14 +26,6 @@ namespace {
 
 namespace fs = std::filesystem;
 using Paths = std::vector<fs::path>;
-
-// The split that one of the name's words says. Words end at "-._ " and digits.
-std::string keyword_in(const std::string& name) {
-  static const std::regex keyword(
-      R"((?:^|[-._ 0-9])(?:(train|training)|(validation|valid|dev|val)|(?:test|testing|eval|evaluation))(?![^-._ 0-9]))");
-  std::smatch match;
-  return !std::regex_search(name, match, keyword) ? "" : match[1].matched ? "train" : match[2].matched ? "validation" : "test";
-}
 
 // About the data, or rows that are there twice: datasets keeps what Dataset.map() returned beside the files of its cache.
 bool is_not_data(const fs::path& path) {
@@ -83,17 +75,9 @@ Paths saved_split(const fs::path& folder, const std::string& split) {
   return saved_files(folder / wanted);
 }
 
-// "data/SPLIT-00000-of-00003.parquet" is what push_to_hub() writes; SPLIT is any word. Older versions append a hash.
-std::string sharded_split(const fs::path& path) {
-  static const std::regex sharded(R"((\w+(\.\w+)*)-\d{5}-of-\d{5}.*\..*)");
-  const std::string name = path.filename().string();
-  std::smatch match;
-  return path.parent_path() == "data" && std::regex_match(name, match, sharded) ? match[1].str() : std::string();
-}
-
 std::string split_of_folders(const fs::path& path) {
   for (fs::path parent = path.parent_path(); !parent.empty(); parent = parent.parent_path()) {
-    if (std::string split = keyword_in(parent.filename().string()); !split.empty()) {
+    if (std::string split = split_keyword(parent.filename().string()); !split.empty()) {
       return split;
     }
   }
@@ -234,7 +218,7 @@ std::string split_of(const fs::path& path) {
       return split;
     }
   }
-  return keyword_in(path.filename().string());
+  return split_keyword(path.filename().string());
 }
 
 bool is_repository_metadata(const fs::path& path) {

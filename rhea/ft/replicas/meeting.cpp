@@ -2,10 +2,9 @@
 
 #include "rhea/core/error.h"
 #include "rhea/distributed/pulse.h"
+#include "rhea/distributed/store.h"
 #include "rhea/ft/replicas/run_while_living.h"
 #include "rhea/parallel/layout.h"
-
-#include <torch/csrc/distributed/c10d/PrefixStore.hpp>
 
 #include <chrono>
 #include <future>
@@ -15,11 +14,6 @@ namespace rhea {
 namespace {
 
 using Clock = std::chrono::steady_clock;
-
-std::shared_ptr<c10d::Store> with_prefix(const std::string& prefix, c10d::Store& store) {
-  const auto prefixed = c10::make_intrusive<c10d::PrefixStore>(prefix, c10::intrusive_ptr<c10d::Store>::reclaim_copy(&store));
-  return {prefixed.get(), [prefixed](c10d::Store* /*store*/) {}};
-}
 
 Mesh connect_mesh(const Ranks& ranks, const MeetingPlace& place) {
   if (ranks.size() < place.size) {

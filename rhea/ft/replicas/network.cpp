@@ -4,8 +4,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/socket.h"
 #include "rhea/distributed/addresses.h"
-
-#include <torch/csrc/distributed/c10d/TCPStore.hpp>
+#include "rhea/distributed/store.h"
 
 #include <chrono>
 #include <random>
@@ -39,11 +38,7 @@ Network::Network(std::string lighthouse, const std::filesystem::path& folder, bo
       host_(find_route(parse_address(lighthouse_address_).host).from),
       server_(ft::serve_checkpoints(host_, folder)) {
   if (speaks) {
-    c10d::TCPStoreOptions serve;
-    serve.port = 0;
-    serve.isServer = true;
-    serve.waitWorkers = false;
-    store_ = c10::make_intrusive<c10d::TCPStore>(host_, serve);
+    store_ = std::make_unique<StoreServer>(serve_store(host_));
     lighthouse_ = ft::connect_lighthouse(lighthouse_address_);
   }
 }
@@ -55,7 +50,7 @@ std::string Network::address() const {
 }
 
 std::string Network::store_address() const {
-  return fmt::format("{}:{}", host_, store_->getPort());
+  return fmt::format("{}:{}", host_, store_->port);
 }
 
 std::optional<ft::Quorum> Network::ask(const ft::Member& member, const std::function<bool()>& gives_up) const {

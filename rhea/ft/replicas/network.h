@@ -4,8 +4,6 @@
 #include "rhea/core/host_port.h"
 #include "rhea/ft/wire/wire.h"
 
-#include <c10/util/intrusive_ptr.h>
-
 #include <cstdint>
 #include <filesystem>
 #include <functional>
@@ -14,11 +12,9 @@
 #include <string>
 #include <vector>
 
-namespace c10d {
-class TCPStore;
-}
-
 namespace rhea {
+
+struct StoreServer;
 
 // Of one that a group has told.
 HostPort parse_address(const std::string& address);
@@ -51,7 +47,7 @@ class Network {
  private:
   std::string lighthouse_address_, host_;
   std::unique_ptr<ft::CheckpointServer> server_;
-  c10::intrusive_ptr<c10d::TCPStore> store_;
+  std::unique_ptr<StoreServer> store_;
   std::unique_ptr<ft::LighthouseClient> lighthouse_;
 };
 

@@ -1,0 +1,28 @@
+#include "rhea/distributed/store.h"
+
+#include <torch/csrc/distributed/c10d/PrefixStore.hpp>
+#include <torch/csrc/distributed/c10d/TCPStore.hpp>
+
+namespace rhea {
+namespace {
+
+std::shared_ptr<c10d::Store> to_shared(const c10::intrusive_ptr<c10d::Store>& store) {
+  return {store.get(), [store](c10d::Store* /*pointer*/) {}};
+}
+
+}  // namespace
+
+std::shared_ptr<c10d::Store> with_prefix(const std::string& prefix, c10d::Store& store) {
+  return to_shared(c10::make_intrusive<c10d::PrefixStore>(prefix, c10::intrusive_ptr<c10d::Store>::reclaim_copy(&store)));
+}
+
+StoreServer serve_store(const std::string& host) {
+  c10d::TCPStoreOptions options;
+  options.port = 0;
+  options.isServer = true;
+  options.waitWorkers = false;
+  const auto store = c10::make_intrusive<c10d::TCPStore>(host, options);
+  return {.store = to_shared(store), .port = store->getPort()};
+}
+
+}  // namespace rhea

@@ -1,0 +1,24 @@
+// c10d's stores for other modules. Their headers cost each unit that includes them several seconds.
+#pragma once
+
+#include <memory>
+#include <string>
+
+namespace c10d {
+class Store;
+}
+
+namespace rhea {
+
+// A view of `store` that puts `prefix` before all keys, and keeps the store alive.
+std::shared_ptr<c10d::Store> with_prefix(const std::string& prefix, c10d::Store& store);
+
+struct StoreServer {
+  std::shared_ptr<c10d::Store> store;
+  int port = 0;
+};
+
+// Serves a TCP store on a free port. Throws c10d's errors.
+StoreServer serve_store(const std::string& host);
+
+}  // namespace rhea
