@@ -103,7 +103,9 @@ target_include_directories(xgrammar SYSTEM PUBLIC ${xgrammar_dir}/include ${xgra
                                            PRIVATE ${cpp} ${xgrammar_dir}/3rdparty/picojson)
 
 # Rhea's part of the library: a target of its own, so that it has warnings and clang-tidy finds its flags.
-add_library(xgrammar_rules OBJECT EXCLUDE_FROM_ALL rhea/inference/module/pattern_rules.cpp rhea/inference/module/property_rules.cpp)
+rhea_unit(xgrammar_rules rhea/inference/module/pattern_rules.cpp rhea/inference/module/property_rules.cpp)
+add_library(xgrammar_rules OBJECT EXCLUDE_FROM_ALL ${unit})
+target_include_directories(xgrammar_rules PRIVATE ${CMAKE_SOURCE_DIR})
 set_target_properties(xgrammar_rules PROPERTIES CXX_STANDARD 17)
 target_compile_options(xgrammar_rules PRIVATE -Og -Wall -Wextra -Wshadow -fsigned-char -fvisibility=hidden)
 target_compile_definitions(xgrammar_rules PRIVATE $<TARGET_PROPERTY:xgrammar,COMPILE_DEFINITIONS>)

@@ -14,12 +14,13 @@ rhea_write_unit(wire_messages "#include <torchft.pb.cc>\n#include <torchft.grpc.
 add_library(rhea_wire_messages STATIC ${unit} ${generated}.pb.h ${generated}.grpc.pb.h)
 target_include_directories(rhea_wire_messages SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_DIR})
 target_link_libraries(rhea_wire_messages PUBLIC grpc::grpc)
-target_compile_options(rhea_wire_messages PRIVATE $<$<CONFIG:Release>:-O${RHEA_DEFAULT_LEVEL}>)
+target_compile_options(rhea_wire_messages PRIVATE $<$<CONFIG:Release>:-O${RHEA_COLD_LEVEL}>)
 
 file(GLOB sources CONFIGURE_DEPENDS *.cpp module/*.cpp)
 rhea_unit(wire ${sources})
 add_library(rhea_wire OBJECT ${unit})
 target_link_libraries(rhea_wire PUBLIC rhea_lighthouse PRIVATE rhea_wire_messages PkgConfig::httplib)
+set_target_properties(rhea_wire PROPERTIES RHEA_LEVEL ${RHEA_COLD_LEVEL})
 target_compile_options(rhea_wire PRIVATE -fvisibility=hidden)
 
 # librhea_wire.so (wire.h). It shares nothing with its host but interfaces.
