@@ -1,6 +1,7 @@
 #include "rhea/deprecated/safetensors.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/json_text.h"
 
 #include <nlohmann/json.hpp>
 
@@ -30,9 +31,9 @@ WrittenFile write_safetensors(const std::filesystem::path& path, std::span<const
   std::memcpy(&length, first_pass.bytes().data(), sizeof length);
   const auto data = first_pass.bytes().subspan(sizeof length + length);
   const char* text = reinterpret_cast<const char*>(first_pass.bytes().data()) + sizeof length;
-  auto entries = nlohmann::json::parse(text, text + length);
+  auto entries = parse_json(std::string_view(text, length));
   entries["__metadata__"] = metadata;
-  std::string header = entries.dump();
+  std::string header = dump_json(entries);
   length = (header.size() + 7) / 8 * 8;  // keeps the tensors aligned
   header.resize(length, ' ');
   write_file_atomically(path, [&](FileWriter& file) {

@@ -1,1 +1,1 @@
-rhea_module(core HOT LINK PkgConfig::simdjson PkgConfig::utf8proc ${CMAKE_DL_LIBS})
+rhea_module(core HOT LINK PkgConfig::simdjson PkgConfig::utf8proc nlohmann_json::nlohmann_json ${CMAKE_DL_LIBS})

@@ -13,6 +13,7 @@
 #include <cmath>
 #include <set>
 #include <string_view>
+#include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
 #include "rhea/peft/trainable_tokens.h"
 #include "rhea/tokenizers/text/regex.h"
@@ -387,7 +388,7 @@ void save_adapter(const fs::path& folder, const Model& model, const ModuleNames&
   append_token_rows(model, names, tensors, settings);
   write_folder(folder, [&](const fs::path& unfinished) {
     write_safetensors(unfinished / kWeightsName, tensors);
-    write_file(unfinished / kConfigName, settings.dump(2) + "\n");
+    write_file(unfinished / kConfigName, dump_json(settings, 2) + "\n");
     if (write_more) {
       write_more(unfinished);
     }

@@ -7,6 +7,7 @@
 #include "rhea/config/run_config.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
+#include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/data/table/table_dataset.h"
@@ -211,7 +212,7 @@ std::string description_json(Description description, const Pretrained& source) 
     json[kExactAnswersKey] = true;
   }
   if (!description.calibration.empty()) {
-    json[kCalibrationKey] = nlohmann::ordered_json::parse(description.calibration);
+    json[kCalibrationKey] = parse_ordered_json(description.calibration);
   }
   for (const Key& key : shared_keys(description)) {
     if (is_table_key(key) && !is_table(description.dataset)) {
@@ -221,18 +222,18 @@ std::string description_json(Description description, const Pretrained& source) 
       std::visit([&](const auto* value) { json[key.full_name()] = *value; }, key.field);
     }
   }
-  return json.dump(-1, ' ', /*ensure_ascii=*/false, nlohmann::ordered_json::error_handler_t::replace);
+  return dump_json(json, kNoIndent, InvalidUtf8::kReplace);
 }
 
 std::string result_provenance_json(Provenance base, const Pretrained& source, const std::string& description) {
   copy_prompt_settings(source, base);
   base.rope_factors = source.rope_factors;
   base.qat_type = source.qat_type;
-  auto json = nlohmann::ordered_json::parse(provenance_json(base));
+  auto json = parse_ordered_json(provenance_json(base));
   if (!description.empty()) {
-    json["description"] = nlohmann::ordered_json::parse(description);
+    json["description"] = parse_ordered_json(description);
   }
-  return json.dump(2) + "\n";
+  return dump_json(json, 2) + "\n";
 }
 
 }  // namespace rhea

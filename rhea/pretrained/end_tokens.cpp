@@ -1,6 +1,7 @@
 #include "rhea/pretrained/end_tokens.h"
 
 #include "rhea/core/files.h"
+#include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
 
 #include <nlohmann/json.hpp>
@@ -99,7 +100,7 @@ void read_end_tokens(const fs::path& folder, Pretrained& source) {
 
 std::string write_generation_config(const Pretrained& source) {
   using Json = nlohmann::ordered_json;
-  Json config = source.generation_config.empty() ? Json::object() : Json::parse(read_file(source.generation_config));
+  Json config = source.generation_config.empty() ? Json::object() : parse_ordered_json(read_file(source.generation_config));
   config.erase("eos_token_id");
   if (!source.end_tokens.empty()) {
     config["eos_token_id"] = source.end_tokens;
@@ -110,14 +111,14 @@ std::string write_generation_config(const Pretrained& source) {
       config.erase(key);
     }
   } else if (!source.generation_config.empty()) {
-    return config.dump(2) + "\n";
+    return dump_json(config, 2) + "\n";
   }
   if (generation.repetition_penalty) {
     config["repetition_penalty"] = *generation.repetition_penalty;
   }
   if (generation.temperature == 0) {
     config["do_sample"] = false;
-    return config.dump(2) + "\n";
+    return dump_json(config, 2) + "\n";
   }
   if (generation.temperature || generation.top_p || generation.top_k) {
     config["do_sample"] = true;
@@ -134,7 +135,7 @@ std::string write_generation_config(const Pretrained& source) {
   if (generation.top_k) {
     config["top_k"] = *generation.top_k;
   }
-  return config.dump(2) + "\n";
+  return dump_json(config, 2) + "\n";
 }
 
 }  // namespace rhea

@@ -4,6 +4,7 @@
 #include "rhea/checkpoint/index.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
+#include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
 #include "rhea/hub/hub.h"
 #include "rhea/pretrained/quantize_on_load.h"
@@ -74,7 +75,7 @@ std::string provenance_json(const Provenance& provenance) {
   if (provenance.rope_factors != RopeFactors::kByContext) {
     json["rope_factors"] = provenance.rope_factors == RopeFactors::kLong ? "long" : "short";
   }
-  return json.dump(2) + "\n";
+  return dump_json(json, 2) + "\n";
 }
 
 std::optional<Provenance> read_provenance(const fs::path& folder) {

@@ -7,6 +7,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
+#include "rhea/core/json_text.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/sample_format.h"
@@ -124,9 +125,13 @@ void remove_json_templates(const fs::path& folder) {
   if (!fs::exists(path)) {
     return;
   }
-  auto config = nlohmann::ordered_json::parse(read_file(path), nullptr, /*allow_exceptions=*/false);
+  const std::string text = read_file(path);
+  if (!is_valid_json(text)) {
+    return;
+  }
+  auto config = parse_ordered_json(text);
   if (config.is_object() && config.erase("chat_template") > 0) {
-    write_file(path, config.dump(2) + "\n");
+    write_file(path, dump_json(config, 2) + "\n");
   }
 }
 

@@ -1,6 +1,7 @@
 #include "rhea/pretrained/result_step.h"
 
 #include "rhea/core/files.h"
+#include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
 
 #include <nlohmann/json.hpp>
@@ -25,7 +26,7 @@ void write_result_record(const std::filesystem::path& run, const ResultRecord& r
   }
   json["files"] = record.files;
   json["settings"] = record.settings;
-  write_file_atomically(run / kResultName, json.dump(2) + "\n");
+  write_file_atomically(run / kResultName, dump_json(json, 2) + "\n");
 }
 
 std::optional<ResultRecord> read_result_record(const std::filesystem::path& run) {

@@ -3,6 +3,7 @@
 #include "rhea/chat/find_template.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
+#include "rhea/core/json_text.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -24,12 +25,12 @@ std::string name_in_run(const fs::path& file) {
 // A checkpoint has no subfolders, so named templates go into tokenizer_config.json, where transformers reads them too.
 void add_named_templates(const fs::path& folder, std::map<std::string, std::string>& files) {
   std::string& text = files["tokenizer_config.json"];
-  auto config = nlohmann::ordered_json::parse(text.empty() ? "{}" : text);
+  auto config = parse_ordered_json(text.empty() ? "{}" : text);
   config["chat_template"] = nlohmann::ordered_json::array();
   for (const auto& [name, source] : read_chat_templates(folder)) {
     config["chat_template"].push_back({{"name", name}, {"template", source}});
   }
-  text = config.dump(2, ' ', /*ensure_ascii=*/false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
+  text = dump_json(config, 2, InvalidUtf8::kReplace) + "\n";
   files.erase("chat_template.jinja");
   files.erase("chat_template.json");
 }

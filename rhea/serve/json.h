@@ -1,6 +1,8 @@
 // JSON for responses. Requests are read with core/json_view.h, whose errors name the field.
 #pragma once
 
+#include "rhea/core/json_text.h"
+
 #include <nlohmann/json.hpp>
 
 #include <string>
@@ -11,7 +13,7 @@ using Json = nlohmann::ordered_json;
 
 // Replaces invalid UTF-8 instead of throwing.
 inline std::string serialize(const Json& json) {
-  return json.dump(-1, ' ', /*ensure_ascii=*/false, Json::error_handler_t::replace);
+  return dump_json(json, kNoIndent, InvalidUtf8::kReplace);
 }
 
 }  // namespace rhea::serve

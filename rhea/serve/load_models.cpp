@@ -2,6 +2,7 @@
 
 #include "rhea/chat/find_template.h"
 #include "rhea/core/error.h"
+#include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/description.h"
@@ -79,7 +80,7 @@ void load_chat_format(const ServeConfig& config, const Pretrained& source, Serve
 // cannot be enforced would fail requests that never named it.
 std::string in_openai_form(const std::string& tools) {
   Json functions = Json::array();
-  for (const Json& tool : tools.empty() ? Json::array() : Json::parse(tools)) {
+  for (const Json& tool : tools.empty() ? Json::array() : parse_ordered_json(tools)) {
     Json function = tool.contains("function") ? tool["function"] : tool;
     if (function.contains("name") && function["name"].is_string()) {
       function.erase("strict");

@@ -1,5 +1,6 @@
 #include "rhea/serve/routes.h"
 
+#include "rhea/core/json_text.h"
 #include "rhea/core/utf8.h"
 #include "rhea/serve/api_error.h"
 #include "rhea/serve/json.h"
@@ -99,7 +100,7 @@ Json model_json(const ServedModel& model, std::int64_t created) {
           {"max_model_len", model.context},
           {"has_chat_template", model.chat.has_value()},
           {"system_prompt", model.system_prompt},
-          {"tools", model.tools.empty() ? Json::array() : Json::parse(model.tools)}};
+          {"tools", model.tools.empty() ? Json::array() : parse_ordered_json(model.tools)}};
 }
 
 const ServedModel& find_tokenizer_owner(std::span<const ServedModel> models, std::string_view name) {

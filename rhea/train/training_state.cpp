@@ -3,6 +3,7 @@
 #include "rhea/checkpoint/reader.h"
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
+#include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/models/model.h"
@@ -61,7 +62,7 @@ Progress progress_from(const json& values) {
 template <class Use>
 auto with_values(const std::string& values_json, const Use& use) {
   try {
-    return use(json::parse(values_json));
+    return use(parse_json(values_json));
   } catch (const json::exception& error) {
     fail("cannot read the training state from index.json: {}", error.what());
   }
@@ -83,7 +84,7 @@ void restore_values(const TrainingState& state, const json& values, const std::v
     state.progress.schedule_step = 0;
   }
   if (!excluded("data")) {
-    state.loader.seek(data_position_from_json(values.at("data").dump()));
+    state.loader.seek(data_position_from_json(dump_json(values.at("data"))));
     report_other_batch(values, state.loader.global_batch_size());
   }
   if (values.contains("loss_scale")) {
@@ -162,7 +163,7 @@ Snapshot gather(const TrainingState& state, const std::string& request, bool mod
     }
   }
   json values = {{"progress", to_json(state.progress)},
-                 {"data", json::parse(to_json(state.loader.position()))},
+                 {"data", parse_json(to_json(state.loader.position()))},
                  {"global_batch_size", state.loader.global_batch_size()}};
   if (const auto scale = state.precision.state()) {
     values["loss_scale"] = {{"scale", scale->scale}, {"steps_since_change", scale->steps_since_change}};
@@ -176,7 +177,7 @@ Snapshot gather(const TrainingState& state, const std::string& request, bool mod
   if (!state.base.empty()) {
     values["base"] = state.base;
   }
-  snapshot.values_json = values.dump();
+  snapshot.values_json = dump_json(values);
   return snapshot;
 }
 

@@ -2,6 +2,7 @@
 
 #include "rhea/chat/thought_marks.h"
 #include "rhea/core/json_string.h"
+#include "rhea/core/json_text.h"
 #include "rhea/inference/engine.h"
 #include "rhea/tokenizers/token_decoder.h"
 #include "rhea/tokenizers/tokenizer.h"
@@ -98,7 +99,7 @@ std::size_t member_delimiter(std::string_view json, std::size_t at) {
 std::optional<LocatedObject> locate_object(std::string_view text) {
   const std::size_t first = text.find_first_of("{[");
   const std::size_t last = text.rfind('}');
-  if (last == std::string_view::npos || first > last || !nlohmann::json::accept(text.substr(first, last + 1 - first)) ||
+  if (last == std::string_view::npos || first > last || !is_valid_json(text.substr(first, last + 1 - first)) ||
       text.find('\0') < last) {
     return std::nullopt;
   }
@@ -107,7 +108,7 @@ std::optional<LocatedObject> locate_object(std::string_view text) {
     LocatedMember member{.begin = at};
     member.key.begin = text.find('"', at);
     member.key.end = closing_quote(text, member.key.begin) + 1;
-    member.name = nlohmann::json::parse(text.substr(member.key.begin, member.key.end - member.key.begin)).get<std::string>();
+    member.name = parse_json(text.substr(member.key.begin, member.key.end - member.key.begin)).get<std::string>();
     at = member_delimiter(text, member.key.end);
     member.end = text.find_last_not_of(" \t\r\n", at - 1) + 1;
     object.members.push_back(std::move(member));

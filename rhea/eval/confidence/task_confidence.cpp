@@ -1,6 +1,7 @@
 #include "rhea/eval/confidence/task_confidence.h"
 
 #include "rhea/core/hash.h"
+#include "rhea/core/json_text.h"
 #include "rhea/eval/matching/json_answer.h"
 
 #include <fmt/format.h>
@@ -11,7 +12,7 @@ namespace {
 
 nlohmann::json members_of_answer(std::string_view text) {
   const std::optional<JsonAnswer> answer = read_json_answer(without_code_fence(text));
-  return answer && !answer->keys.empty() ? nlohmann::json::parse(answer->canonical) : nlohmann::json::object();
+  return answer && !answer->keys.empty() ? parse_json(answer->canonical) : nlohmann::json::object();
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "rhea/eval/matching/json_answer.h"
 
+#include "rhea/core/json_text.h"
 #include "rhea/eval/matching/reference.h"
 
 #include <nlohmann/json.hpp>
@@ -48,7 +49,7 @@ void normalize_scalar(AnswerJson& value) {
 void normalize_and_list(AnswerJson& value, const std::string& path, JsonFields& fields) {
   if (!value.is_structured() || (value.empty() && !path.empty())) {
     normalize_scalar(value);
-    fields.emplace(path, value.dump());
+    fields.emplace(path, dump_json(value));
     return;
   }
   const std::string prefix = path.empty() ? "" : path + ".";
@@ -66,7 +67,7 @@ std::optional<JsonAnswer> read_json_answer(std::string_view text) {
   }
   JsonAnswer answer;
   normalize_and_list(*json, "", answer.fields);
-  answer.canonical = json->dump();
+  answer.canonical = dump_json(*json);
   if (json->is_object()) {
     for (const auto& member : json->items()) {
       answer.keys.push_back(member.key());

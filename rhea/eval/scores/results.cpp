@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/json_text.h"
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/structured_scores.h"
@@ -17,7 +18,7 @@ namespace {
 using ResultJson = nlohmann::ordered_json;
 
 std::string json_text(const ResultJson& json, int indent = -1) {
-  return json.dump(indent, ' ', false, ResultJson::error_handler_t::replace) + "\n";
+  return dump_json(json, indent, InvalidUtf8::kReplace) + "\n";
 }
 
 ResultJson interval_json(const std::optional<Interval>& interval) {
@@ -230,8 +231,8 @@ std::string Results::example_line(std::size_t example) const {
   for (const auto& [model, reported] : details().confidence) {
     add_confidence_json(reported.confidences.at(example), json["outputs"][model]);
   }
-  if (example < details().records.size() && ResultJson::accept(details().records[example])) {
-    json["columns"] = ResultJson::parse(details().records[example]);
+  if (example < details().records.size() && is_valid_json(details().records[example])) {
+    json["columns"] = parse_ordered_json(details().records[example]);
   }
   return json_text(json);
 }

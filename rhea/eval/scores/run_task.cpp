@@ -1,6 +1,7 @@
 #include "rhea/eval/scores/run_task.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/json_text.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/eval/confidence/task_confidence.h"
@@ -234,8 +235,8 @@ std::optional<TaskResponses> gather_responses(const nlohmann::json& own, std::in
   ranks.barrier();  // has no timeout, and a rank's share may take much longer than another's
   TaskResponses responses{.outcomes = std::vector<Outcome>(size)};
   std::int64_t rank = 0;
-  for (const std::string& text : all_gather(ranks, own.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace))) {
-    const auto message = nlohmann::json::parse(text);
+  for (const std::string& text : all_gather(ranks, dump_json(own, kNoIndent, InvalidUtf8::kReplace))) {
+    const auto message = parse_json(text);
     if (message.is_string()) {
       fail("{}", message.get<std::string>());
     }

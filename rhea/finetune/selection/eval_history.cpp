@@ -1,6 +1,7 @@
 #include "rhea/finetune/selection/eval_history.h"
 
 #include "rhea/core/files.h"
+#include "rhea/core/json_text.h"
 #include "rhea/eval/scores/results.h"
 
 #include <nlohmann/json.hpp>
@@ -13,7 +14,7 @@ namespace rhea {
 EvalEntry make_eval_entry(std::int64_t step, const ScorerId& id, std::span<const Metric> metrics) {
   const nlohmann::ordered_json json = {
       {"step", step}, {"examples", id.examples}, {"scorer", id.scorer}, {"metrics", metrics_json(metrics)}};
-  EvalEntry entry{.line = json.dump(), .step = step, .examples = id.examples, .scorer = id.scorer};
+  EvalEntry entry{.line = dump_json(json), .step = step, .examples = id.examples, .scorer = id.scorer};
   for (const Metric& metric : metrics) {
     if (std::isfinite(metric.value)) {
       entry.values[metric.name] = metric.value;
@@ -24,7 +25,7 @@ EvalEntry make_eval_entry(std::int64_t step, const ScorerId& id, std::span<const
 
 std::optional<EvalEntry> parse_eval_entry(const std::string& line) {
   try {
-    const auto json = nlohmann::ordered_json::parse(line);
+    const auto json = parse_ordered_json(line);
     EvalEntry entry{.line = line, .step = json.at("step"), .examples = json.at("examples"), .scorer = json.value("scorer", "")};
     for (const auto& [name, metric] : json.at("metrics").items()) {
       if (metric.at("value").is_number()) {

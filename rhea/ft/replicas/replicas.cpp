@@ -2,6 +2,7 @@
 
 #include "rhea/checkpoint/manager.h"
 #include "rhea/core/error.h"
+#include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/data_loader.h"
@@ -51,11 +52,11 @@ std::string to_text(const Quorum& quorum) {
   for (const Member& member : quorum.members) {
     members.push_back({member.replica_id, member.address, member.store_address, member.step, member.ranks, member.settings});
   }
-  return nlohmann::json({quorum.id, members}).dump();
+  return dump_json(nlohmann::json({quorum.id, members}));
 }
 
 Quorum to_quorum(const std::string& text) {
-  const auto values = nlohmann::json::parse(text);
+  const auto values = parse_json(text);
   Quorum quorum{.id = values[0]};
   for (const auto& member : values[1]) {
     quorum.members.push_back({.replica_id = member[0],

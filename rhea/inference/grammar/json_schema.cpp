@@ -1,6 +1,7 @@
 #include "rhea/inference/grammar/json_schema.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/json_text.h"
 #include "rhea/inference/grammar/schema_dialects.h"
 #include "rhea/inference/grammar/string_patterns.h"
 
@@ -69,10 +70,10 @@ void check_exclusive_keyword(const SchemaJson& schema, const std::string& keywor
   }
   for (const SchemaJson& value : keyword == "enum" ? schema[keyword] : SchemaJson::array({schema[keyword]})) {
     if (value.is_number() && std::abs(value.get<double>()) >= kLargestInteger) {
-      fail_usage("{}: the value {} of {:?} is beyond 64-bit integers", place, value.dump(), keyword);
+      fail_usage("{}: the value {} of {:?} is beyond 64-bit integers", place, dump_json(value), keyword);
     }
     if (schema.contains("type") && !has_allowed_type(value, schema)) {
-      fail_usage("{}: the value {} of {:?} is not of the type {}", place, value.dump(), keyword, schema["type"].dump());
+      fail_usage("{}: the value {} of {:?} is not of the type {}", place, dump_json(value), keyword, dump_json(schema["type"]));
     }
   }
 }
@@ -161,7 +162,7 @@ void check_typed_keywords(const SchemaJson& schema, const std::string& place) {
   check_number_range(schema, place);
   for (const SchemaJson& name : schema.value("required", SchemaJson::array())) {
     if (!schema.contains("properties") || !schema["properties"].contains(name.get<std::string>())) {
-      fail_usage(R"({}: "required" names {}, which is not among its "properties")", place, name.dump());
+      fail_usage(R"({}: "required" names {}, which is not among its "properties")", place, dump_json(name));
     }
   }
 }
@@ -191,7 +192,7 @@ SchemaJson enforceable_keyword(const std::string& keyword, const SchemaJson& val
   const bool has_named = keyword == "properties" || is_definitions(keyword);
   const bool has_list = keyword == "prefixItems" || keyword.ends_with("Of");
   if (keyword == "multipleOf" || (!has_named && !has_list)) {
-    walk.bytes += value.dump().size();
+    walk.bytes += dump_json(value).size();
     return value;
   }
   if (has_named ? !value.is_object() : !value.is_array()) {
@@ -305,7 +306,7 @@ nlohmann::ordered_json enforceable_schema(std::string_view text) {
 }
 
 std::string loosened_schema(std::string_view text) {
-  return with_parsed_schema(text, loosened).dump();
+  return dump_json(with_parsed_schema(text, loosened));
 }
 
 }  // namespace rhea

@@ -1,6 +1,7 @@
 #include "rhea/inference/grammar/schema_dialects.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/json_text.h"
 #include "rhea/inference/grammar/json_schema.h"
 
 #include <nlohmann/json.hpp>
@@ -86,11 +87,11 @@ void rewrite_record(SchemaNode& schema, const SchemaNode& root) {
     return;
   }
   const SchemaNode values = schema.value("additionalProperties", SchemaNode(true));
-  if (keys.size() * values.dump().size() > kMaxSchemaBytes) {
+  if (keys.size() * dump_json(values).size() > kMaxSchemaBytes) {
     fail_usage(R"("propertyNames" lists too many keys for the limit of {} bytes)", kMaxSchemaBytes);
   }
   for (const SchemaNode& key : keys) {
-    schema["properties"][key.is_string() ? key.get<std::string>() : key.dump()] = values;
+    schema["properties"][key.is_string() ? key.get<std::string>() : dump_json(key)] = values;
   }
   schema.erase("propertyNames");
   schema["additionalProperties"] = false;

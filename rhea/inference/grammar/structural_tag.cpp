@@ -5,6 +5,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/json_string.h"
+#include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
 #include "rhea/inference/grammar/json_schema.h"
 #include "rhea/inference/module/property_rules.h"
@@ -94,9 +95,9 @@ void check_keyword_arguments(const std::vector<ToolSchema>& tools) {
   std::size_t bytes = 0;
   for (const ToolSchema& tool : tools) {
     const Format schema = enforceable_schema(tool.parameters);
-    const std::string text = schema.dump();
+    const std::string text = dump_json(schema);
     const Format properties = schema.value("properties", Format::object());
-    const std::size_t outside_properties = text.size() - std::min(text.size(), properties.dump().size());
+    const std::size_t outside_properties = text.size() - std::min(text.size(), dump_json(properties).size());
     const std::size_t starts =
         1 + properties.size() - std::min(properties.size(), schema.value("required", Format::array()).size());
     bytes += starts * (text.size() + (properties.size() * (outside_properties + kBytesPerArgument)));
@@ -226,7 +227,7 @@ std::string structural_tag(const ResponseShape& shape) {
   }
   parts.push_back(some_whitespace());
   parts.push_back(answer(shape));
-  return Format({{"type", "structural_tag"}, {"format", sequence(parts)}}).dump();
+  return dump_json(Format({{"type", "structural_tag"}, {"format", sequence(parts)}}));
 }
 
 }  // namespace rhea

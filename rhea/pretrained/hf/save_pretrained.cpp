@@ -20,6 +20,7 @@
 #include <algorithm>
 #include <array>
 #include <utility>
+#include "rhea/core/json_text.h"
 #include "rhea/pretrained/recorded_prompt.h"
 
 namespace rhea {
@@ -71,7 +72,7 @@ std::string config_text(const Pretrained& source, std::string_view dtype) {
   if (source.config.empty()) {
     return write_config(with_exported_rope_factors(source.args, source), dtype, source.end_tokens, source.family);
   }
-  Json config = Json::parse(read_file(source.config, kMaxTextBytes));
+  Json config = parse_ordered_json(read_file(source.config, kMaxTextBytes));
   config[config.contains("dtype") ? "dtype" : "torch_dtype"] = dtype;
   if (source.rope_factors == RopeFactors::kLong) {
     replace_short_factors(config);
@@ -81,7 +82,7 @@ std::string config_text(const Pretrained& source, std::string_view dtype) {
   if (const auto* decoder = std::get_if<DecoderArgs>(&source.args)) {
     config["tie_word_embeddings"] = decoder->tied;
   }
-  return config.dump(2) + "\n";
+  return dump_json(config, 2) + "\n";
 }
 
 // A tensor of the folder: the parameters whose rows it holds, one below the other.
@@ -177,7 +178,7 @@ void write_weights(const fs::path& folder, const std::vector<Target>& targets, c
     write_safetensors(folder / name, std::move(tensors));
   }
   if (shards.size() > 1) {
-    write_file(folder / "model.safetensors.index.json", index.dump(2) + "\n");
+    write_file(folder / "model.safetensors.index.json", dump_json(index, 2) + "\n");
   }
 }
 
@@ -197,7 +198,7 @@ void refuse_other_files(const fs::path& folder) {
 void say_how_texts_begin(const fs::path& folder, const Pretrained& source) {
   const auto tokenizer = load_tokenizer(source.tokenizer);
   const fs::path path = folder / "tokenizer_config.json";
-  Json config = fs::exists(path) ? Json::parse(read_file(path, kMaxTextBytes)) : Json::object();
+  Json config = fs::exists(path) ? parse_ordered_json(read_file(path, kMaxTextBytes)) : Json::object();
   const auto add = [&config](const char* key, const Json& value) {
     if (!config.contains(key)) {
       config[key] = value;
@@ -210,7 +211,7 @@ void say_how_texts_begin(const fs::path& folder, const Pretrained& source) {
     add("eos_token", std::string(tokenizer->token(*eos)));
   }
   config["add_bos_token"] = begins_with_bos(source, *tokenizer);
-  write_file(path, config.dump(2) + "\n");
+  write_file(path, dump_json(config, 2) + "\n");
 }
 
 }  // namespace

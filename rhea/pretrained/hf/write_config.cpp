@@ -1,5 +1,6 @@
 // ModelArgs -> config.json. Keys are those of transformers 4, which 5 reads as well; where 4 has none, both are written.
 #include "rhea/core/error.h"
+#include "rhea/core/json_text.h"
 #include "rhea/pretrained/hf/config_json.h"
 #include "rhea/pretrained/hf/config_keys.h"
 #include "rhea/pretrained/layer_kinds.h"
@@ -50,7 +51,7 @@ bool describes(const Family& family, const ModelArgs& args) {
   }
   try {
     const std::string name(kTrialConfigName);
-    std::string text = config_of(args, family).dump();
+    std::string text = dump_json(config_of(args, family));
     JsonParser parser;
     const ModelArgs read = family.hf.read(parser.parse(name, text));
     return with_rounded_magnitudes(read) == with_rounded_magnitudes(as_published(args, family));
@@ -83,7 +84,7 @@ std::string write_config(const ModelArgs& args, std::string_view dtype, const st
   if (!end_tokens.empty()) {
     config["eos_token_id"] = end_tokens.size() == 1 ? Json(end_tokens.front()) : Json(end_tokens);
   }
-  return config.dump(2) + "\n";
+  return dump_json(config, 2) + "\n";
 }
 
 }  // namespace rhea

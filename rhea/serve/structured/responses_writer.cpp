@@ -1,5 +1,6 @@
 #include "rhea/serve/structured/responses_writer.h"
 
+#include "rhea/core/json_text.h"
 #include "rhea/core/text.h"
 
 #include <ctime>
@@ -20,7 +21,7 @@ ResponsesWriter::ResponsesWriter(const std::string& model, const std::string& ec
                  {"error", nullptr},
                  {"incomplete_details", nullptr},
                  {"output", Json::array()}}) {
-  response_.update(Json::parse(echo));
+  response_.update(parse_ordered_json(echo));
   emit("response.created", {{"response", response_}});
   emit("response.in_progress", {{"response", response_}});
 }

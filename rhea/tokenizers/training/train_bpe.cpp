@@ -1,6 +1,7 @@
 #include "rhea/tokenizers/training/train_bpe.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
 #include "rhea/core/process/cpus.h"
 #include "rhea/core/utf8.h"
@@ -121,10 +122,10 @@ constexpr const char* kTemplate = R"({
 })";
 
 std::string to_json(const BpeTrainOptions& options, const BpeLearner& learner) {
-  Json file = Json::parse(kTemplate);
+  Json file = parse_ordered_json(kTemplate);
   file["pre_tokenizer"]["pretokenizers"][0]["pattern"]["Regex"] = options.pattern;
   Json added =
-      Json::parse(R"({"id": 0, "content": "", "single_word": false, "lstrip": false, "rstrip": false, "normalized": false,
+      parse_ordered_json(R"({"id": 0, "content": "", "single_word": false, "lstrip": false, "rstrip": false, "normalized": false,
                                "special": true})");
   for (const std::string& token : options.special_tokens) {
     added["id"] = file["added_tokens"].size();
@@ -139,7 +140,7 @@ std::string to_json(const BpeTrainOptions& options, const BpeLearner& learner) {
   for (const auto [left, right] : learner.merges()) {
     file["model"]["merges"].push_back({learner.tokens()[left], learner.tokens()[right]});
   }
-  return file.dump(1) + "\n";
+  return dump_json(file, 1) + "\n";
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "rhea/train/run/identity.h"
 
 #include "rhea/core/hash.h"
+#include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/token_hash.h"
@@ -77,7 +78,7 @@ bool RunIdentity::has_other_data_than(const std::filesystem::path& checkpoint) c
 }
 
 std::string RunIdentity::json() const {
-  return nlohmann::json(parts_).dump(2) + "\n";
+  return dump_json(nlohmann::json(parts_), 2) + "\n";
 }
 
 }  // namespace rhea

@@ -6,6 +6,7 @@
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/unfinished_status.h"
@@ -324,8 +325,8 @@ std::vector<std::string> RunFolder::seek(DataLoader& loader) const {
     return start_.exclude;
   }
   try {
-    const auto values = nlohmann::json::parse(index_of(start_.checkpoints.front())->values_json);
-    loader.seek(data_position_from_json(values.at("data").dump()));
+    const auto values = parse_json(index_of(start_.checkpoints.front())->values_json);
+    loader.seek(data_position_from_json(dump_json(values.at("data"))));
   } catch (const UsageError&) {
     throw;
   } catch (const Error&) {
