@@ -5,7 +5,7 @@ set(CMAKE_UNITY_BUILD OFF)
 set(RHEA_SPLIT "" CACHE STRING "Modules to compile file by file, for quicker edits: data;ops")
 
 # Headers that change often. The sources that include one get a unit of their own, so that an edit spares the rest of the module.
-set(unit_header_config rhea/config/train_config.h)
+set(unit_header_config rhea/config/dataset_config.h) # train_config.h includes it
 set(unit_header_model rhea/models/model.h)
 set(smallest_unit_bytes 40000) # fewer bytes of source compile faster than the headers of another unit
 

@@ -3,6 +3,7 @@
 #include "rhea/config/parse.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/schema_help.h"
+#include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 
 #include <algorithm>

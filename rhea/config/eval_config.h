@@ -1,8 +1,8 @@
 // The keys of recipes/eval.cpp, and of evaluation during fine-tuning.
 #pragma once
 
+#include "rhea/config/dataset_config.h"
 #include "rhea/config/task_config.h"
-#include "rhea/config/train_config.h"
 
 #include <cstdint>
 #include <optional>
@@ -10,6 +10,8 @@
 #include <vector>
 
 namespace rhea {
+
+struct TrainConfig;
 
 struct EvaluatorConfig : ScoringConfig {
   EvaluatorConfig() { max_examples = 200; }
@@ -48,3 +50,7 @@ void check(const EvalConfig& config);
 void check(const EvaluatorConfig& config, const TrainConfig& training);
 
 }  // namespace rhea
+
+#if __has_include(<rhea/deprecated/eval_config.h>)  // see compat/README.md
+#include <rhea/deprecated/eval_config.h>
+#endif

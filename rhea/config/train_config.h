@@ -1,6 +1,7 @@
 // The sections that every training recipe has. Names and defaults are torchtitan's where it has the key.
 #pragma once
 
+#include "rhea/config/dataset_config.h"
 #include "rhea/config/key_table.h"
 
 #include <cstdint>
@@ -27,44 +28,6 @@ struct JobConfig {
 struct TokenizerConfig {
   std::string path;
   std::int64_t vocab_size = 0;
-  void declare(KeyTable& keys);
-};
-
-struct DatasetConfig {
-  std::vector<std::string> path;
-  std::vector<double> weights;
-  std::string split;
-  std::string format = "text";
-  std::string text_key = "text";
-  std::string document_start;
-  std::vector<std::string> column_map;
-  std::string prompt_template = "alpaca";
-  std::string chat_template;
-  std::string chat_date = "2024-07-26";
-  std::string train_on = "assistant";
-  std::string packing = "concat";
-  std::string overlong = "split";
-  bool document_mask = true;  // its key is model.document_mask, as in torchtitan
-  std::string add_bos = "auto";
-  bool add_eos = true;
-  bool shuffle = true;
-  std::int64_t epochs = 0;
-  std::int64_t prefetch = 4;
-  std::string cache_folder = "outputs/cache";
-  std::string subset = {};
-  std::int64_t small_dataset_epochs = 2;
-  std::string thinking = "auto";
-  std::string system_prompt = {};
-  std::string chat_template_kwargs = {};
-  std::string tools = {};
-  std::vector<std::string> columns = {};
-  std::string weight_column = {};
-  bool streaming = false;
-  std::int64_t streaming_window_mb = 256;
-  std::int64_t reader_version = 2;
-  std::vector<std::string> inputs = {};
-  std::vector<std::string> outputs = {};
-  std::string table_schema = {};  // has no key: a trained model's, as JSON; empty: derived from the data
   void declare(KeyTable& keys);
 };
 
@@ -166,20 +129,6 @@ struct ActivationCheckpointConfig {
   void declare(KeyTable& keys);
 };
 
-struct ValidationConfig {
-  bool enable = false;
-  std::string path;
-  std::string split;
-  double share = 0.01;
-  std::int64_t freq = 100;
-  std::int64_t steps = -1;
-  std::int64_t local_batch_size = 8;
-  std::string split_by = "position";
-  std::int64_t max_examples = 0;
-  double max_overhead = 0.0;
-  void declare(KeyTable& keys);
-};
-
 struct MetricsConfig {
   std::int64_t log_freq = 10;
   bool enable_tensorboard = false;
@@ -243,9 +192,5 @@ struct TrainConfig {
 
 // Checks that the values fit together. Throws UsageError naming the keys and numbers. has_tokenizer: the model brings one.
 void check_training(const TrainConfig& config, bool has_tokenizer);
-// The same, for a run that needs data.
-void check_dataset(const DatasetConfig& config);
-// For recipes that cannot compare two answers: refuses preference data.
-void refuse_pairs(const DatasetConfig& config);
 
 }  // namespace rhea

@@ -1,7 +1,7 @@
 // Resolves dataset.format=auto: the format of the records, and which paths of a mixture are read in another way.
 #pragma once
 
-#include "rhea/config/train_config.h"
+#include "rhea/config/dataset_config.h"
 #include "rhea/data/files/reader_version.h"
 #include "rhea/data/sample_formats/detect_format.h"
 

@@ -1,7 +1,7 @@
 // Gives the examples of a chat dataset all the answers that their records list. The tokenized chats have only the first.
 #pragma once
 
-#include "rhea/config/train_config.h"
+#include "rhea/config/dataset_config.h"
 #include "rhea/eval/tasks/task.h"
 
 namespace rhea {

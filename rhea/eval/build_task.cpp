@@ -11,7 +11,7 @@
 #include "rhea/eval/tasks/template_task.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/recorded_prompt.h"
-#include "rhea/train/build.h"
+#include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
 
 #include <algorithm>

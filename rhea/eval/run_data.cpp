@@ -11,7 +11,7 @@
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/eval/matching/reference.h"
-#include "rhea/train/build.h"
+#include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run/held_out.h"
 

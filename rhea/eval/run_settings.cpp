@@ -6,7 +6,7 @@
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/tasks/detect_choices.h"
 #include "rhea/pretrained/recorded_prompt.h"
-#include "rhea/train/build.h"
+#include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
 
 #include <algorithm>

@@ -14,6 +14,7 @@
 #include "rhea/pretrained/run_checkpoint.h"
 #include "rhea/tokenizers/tokenizer.h"
 #include "rhea/train/budget.h"
+#include "rhea/train/build_dataset.h"
 #include "rhea/train/profiler.h"
 #include "rhea/train/progress.h"
 
@@ -24,8 +25,6 @@
 #include <vector>
 
 namespace rhea {
-
-class SampleFormat;
 
 WorldOptions world_options(const TrainConfig& config);
 
@@ -59,29 +58,6 @@ std::string describe_batch(const TrainingConfig& config, int batch_dim_size);
 // refused. Else tokenizer.path, or a new tokenizer with as many entries as the model, trained on the data set once and cached.
 std::unique_ptr<Tokenizer> build_tokenizer(const PretrainConfig& config, const std::filesystem::path& of_model = {});
 std::unique_ptr<Tokenizer> build_tokenizer(const TokenizerConfig& config, const std::filesystem::path& of_model);
-
-// Documents as tokens, and what stands around each.
-struct Dataset {
-  Corpora corpora;  // what is trained on, documents held out for validation included
-  FramingOptions framing;
-  std::shared_ptr<const SampleFormat> format;                   // null: text
-  std::vector<std::shared_ptr<const FileStream>> streams = {};  // with dataset.streaming, in place of the corpora
-};
-// Tokenised once, then mapped from a cache. With dataset.streaming, the tokenizer must outlive the dataset and its loader.
-Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer);
-
-// Returns the config with dataset.format=auto replaced by the detected format. Throws UsageError for unknown columns, and for
-// settings that the detected format does not use.
-DatasetConfig resolve_format(const DatasetConfig& config);
-
-// For a config whose format is resolved.
-bool uses_chat_template(const DatasetConfig& config);
-
-// Tells whether the first record has a chosen and a rejected response.
-bool has_preference_pairs(const DatasetConfig& config);
-
-// Returns the system prompt that all examples have in common. Stops reading at the first example without it.
-std::optional<std::string> common_system_prompt(const DatasetConfig& config);
 
 // A published tokenizer may have entries for which the model has no embedding. Throws UsageError if the data use one.
 void require_embeddings(const Dataset& dataset, const Tokenizer& tokenizer, const Model& model);

@@ -1,7 +1,7 @@
 // The [dataset] section of a table run.
 #pragma once
 
-#include "rhea/config/train_config.h"
+#include "rhea/config/dataset_config.h"
 #include "rhea/data/loader/data_loader_options.h"
 #include "rhea/data/table/table_schema.h"
 

@@ -8,6 +8,7 @@
 #include "rhea/distributed/choose_device.h"
 #include "rhea/distributed/launched_ranks.h"
 #include "rhea/finetune/base_model.h"
+#include "rhea/train/build.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/memory/memory_plan.h"
 #include "rhea/train/mixed_precision.h"

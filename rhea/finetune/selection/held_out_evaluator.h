@@ -7,6 +7,7 @@
 #pragma once
 
 #include "rhea/config/eval_config.h"
+#include "rhea/config/train_config.h"
 #include "rhea/finetune/finetune_parts.h"
 #include "rhea/finetune/selection/length_search.h"
 #include "rhea/finetune/selection/model_selection.h"

@@ -15,6 +15,7 @@
 #include "rhea/data/token_files/mixed_corpus.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/pretrained/recorded_prompt.h"
+#include "rhea/train/build.h"
 
 #include <fmt/ranges.h>
 

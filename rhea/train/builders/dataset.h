@@ -2,7 +2,7 @@
 #pragma once
 
 #include "rhea/data/resolved_dataset.h"
-#include "rhea/train/build.h"
+#include "rhea/train/build_dataset.h"
 
 namespace rhea {
 

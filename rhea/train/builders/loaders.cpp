@@ -4,6 +4,7 @@
 #include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/token_files/token_cache.h"
+#include "rhea/train/build.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/builders/log_data.h"
 

@@ -1,6 +1,7 @@
 // Opens or trains the tokenizer of a run.
 #include "rhea/core/error.h"
 #include "rhea/data/token_files/token_cache.h"
+#include "rhea/train/build.h"
 #include "rhea/train/builders/dataset.h"
 
 namespace rhea {
