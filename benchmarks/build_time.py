@@ -23,7 +23,10 @@ SECTION = "struct OptimizerConfig {\n"
 
 def build(clone: Path) -> Measurement:
     with tempfile.TemporaryDirectory() as cache:
-        return measure(["env", f"CCACHE_DIR={cache}", f"{clone}/tools/build.sh", "release", "programs"])
+        run = measure(["env", f"CCACHE_DIR={cache}", f"{clone}/tools/build.sh", "release", "programs"])
+    if "Cannot download" in run.output:
+        sys.exit(f"{clone} was built without a dependency:\n{run.output}")
+    return run
 
 
 def first_build(clone: Path) -> Measurement:
@@ -59,7 +62,7 @@ def run_together(step: Callable[[Path], Measurement], clones: list[Path]) -> lis
 
 
 def mean_cpu_seconds(runs: list[Measurement], shared_seconds: float) -> float:
-    """Weights each run by the part of it during which all clones were building."""
+    """Weights each run by the part of it during which all clones were building. The rest of a last run has less load."""
     weights = []
     for run in runs:
         overlap = min(run.seconds, shared_seconds)
