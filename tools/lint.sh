@@ -11,7 +11,7 @@ source tools/toolchain.sh
 # Lists the files that match the patterns, committed or not. tests/compat holds frozen copies of released code, one folder per commit.
 files() {
   git ls-files --cached --others --exclude-standard "$@" | grep -vxFf <(git ls-files --deleted) |
-    grep -vE '^tests/compat/(.*/)?[0-9a-f]{7}/'
+    grep -vE '^tests/compat/(.*/)?[0-9a-f]{7,8}/'
 }
 
 checked_files() {

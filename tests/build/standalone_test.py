@@ -25,7 +25,12 @@ def first_error(command, text):
     return subprocess.run(command, input=source, cwd=BIN.parent, capture_output=True, text=True, check=False).stderr
 
 
-@pytest.mark.parametrize("recipe", DISTINCT_RECIPES)
+def in_its_suite(recipe):
+    """The recipes of 3d9d9048 include the same headers as today's, which the short suite compiles."""
+    return pytest.param(recipe, marks=[pytest.mark.long] if "/3d9d9048/" in recipe else [])
+
+
+@pytest.mark.parametrize("recipe", [in_its_suite(recipe) for recipe in DISTINCT_RECIPES])
 def test_a_recipe_compiles_alone(command, recipe):
     assert END in first_error(command, f'#include "{recipe}"')
 

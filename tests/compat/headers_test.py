@@ -14,7 +14,7 @@ from program import BIN, ROOT, require
 LIBRARY_HEADERS = ["ATen/core/Tensor.h", "filesystem", "fmt/format.h", "functional", "map", "span", "variant"]
 
 
-@pytest.fixture(params=["35987b3", "ead3562"])
+@pytest.fixture(params=["35987b3", "ead3562", "3d9d9048"])
 def api(request):
     return ROOT / "tests/compat" / request.param / "api"
 
@@ -56,8 +56,9 @@ def each_header_provides_its_declarations(folder, api):
     libraries = pathlib.Path(folder, "libraries.h")
     libraries.write_text("".join(f"#include <{name}>\n" for name in LIBRARY_HEADERS))
     subprocess.run([*command, "-x", "c++-header", libraries], check=True)
-    sections = re.findall(r"SECTION == (\d+).*\n#include <(.+)>", "".join(part.read_text() for part in api.glob("*.inc")))
-    require(len(sections) >= 127, f"found only {len(sections)} sections in {source}")
+    text = "".join(part.read_text() for part in api.glob("*.inc"))
+    sections = re.findall(r"SECTION == (\d+).*\n#include <(.+)>", text)
+    require(len(sections) + text.count(".h: as in ") >= 127, f"found only {len(sections)} sections in {source}")
     failures = []
     for number, header in sections:
         arguments = ["-include", libraries, f"-DSECTION={number}", "-fsyntax-only", "-fmax-errors=3", source]

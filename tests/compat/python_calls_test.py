@@ -9,7 +9,7 @@ import tiny_base
 from program import BIN, ROOT, write_texts
 
 
-@pytest.mark.parametrize("release", ["ead3562"])
+@pytest.mark.parametrize("release", ["ead3562", pytest.param("3d9d9048", marks=pytest.mark.long)])
 def test_documented_calls(tmp_path, release):
     tiny_base.prepare(tmp_path)
     tiny_base.make_base(tmp_path / "teacher", seed=1)

@@ -16,7 +16,7 @@ import tiny_base
 from program import BIN, ROOT, losses, require, rhea, tensors
 from server import CHAT, Server, user
 
-LATER_RELEASES = ["ead3562"]
+LATER_RELEASES = ["ead3562", "3d9d9048"]
 SELECTION = ["validation.enable=true", "eval.freq=2", "eval.keep_best=true", "eval.patience=2", "training.steps=12"]
 
 
@@ -60,8 +60,8 @@ def pretrain_matches(folder, release):
     compare(f"{folder}/run", release, "pretrain", [*keys(release, "pretrain"), *tiny(folder), *VALIDATION])
 
 
-# These three recipes are the same files in both releases, so the second differs only in its keys.
-@pytest.mark.parametrize("release", ["35987b3", pytest.param("ead3562", marks=pytest.mark.long)])
+# These three recipes are the same files in 35987b3 and ead3562, so the second differs only in its keys.
+@pytest.mark.parametrize("release", ["35987b3", *(pytest.param(each, marks=pytest.mark.long) for each in LATER_RELEASES)])
 def replica_recipes_match(folder, release):
     configs = {
         "pretrain_fault_tolerant": keys(release, "pretrain_fault_tolerant"),
@@ -147,6 +147,7 @@ def require_falling_loss(name, dump):
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("release", ["35987b3", "ead3562"])
 def documented_programs_train(folder, release):
     result = run_documented(folder, release, "counting")
     values = [float(value) for value in re.findall(r"loss (\S+)", result.stdout + result.stderr)]
@@ -192,3 +193,24 @@ def test_documented_loss_reads_columns(tmp_path, release):
     run_documented(str(tmp_path), release, "column_loss", *tiny_base.settings(tmp_path, "dataset.columns=source,votes"))
     tiny_base.finetune(tmp_path, f"job.dump_folder={tmp_path}/plain")
     assert losses(tmp_path / "run")[1][0] == pytest.approx(losses(tmp_path / "plain")[1][0] / 2, rel=1e-5)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", ["z_loss", "muon", "parallel_block", "sam"])
+def test_example_of_3d9d9048_trains(folder, name):
+    run_documented(folder, "3d9d9048", name, *tiny(folder), "model.vocab_size=0", "tokenizer.vocab_size=300")
+    require_falling_loss(name, f"{folder}/run")
+
+
+@pytest.mark.long
+def test_library_tutorial_of_3d9d9048_counts(folder):
+    printed = re.findall(r"loss (\S+)", run_documented(folder, "3d9d9048", "counting").stdout)
+    assert [float(loss) for loss in printed] == pytest.approx([4.7, 4.0, 3.2, 2.3, 1.4], abs=0.11)  # it prints one decimal
+
+
+@pytest.mark.long
+def test_recipe_tutorial_of_3d9d9048_ships_its_average(folder):
+    run_documented(folder, "3d9d9048", "my_finetune", *tiny_base.settings(tiny_base.prepare(folder), "training.steps=20"))
+    require_falling_loss("my_finetune", f"{folder}/run")
+    averages = {data for name, data in tensors(f"{folder}/run/checkpoint/step-20").items() if "recipe:ema" in name}
+    assert averages & set(tensors(f"{folder}/run/adapter").values())

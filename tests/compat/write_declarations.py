@@ -6,6 +6,7 @@
 HEADER is a public header, such as core/log.h. The checkout must be built, and this script needs `pip install libclang`.
 The program has one section per header. It names what the header declares, and the types of internal headers that those
 declarations mention, such as the sections of a config. Private members are left out, and templates are checked only by name.
+A section that another release beside COMMIT already has becomes a comment, so that it is compiled once.
 """
 import pathlib
 import re
@@ -264,10 +265,20 @@ def section_text(number, header, declarations):
     return "\n".join([*lines, "#endif\n"])
 
 
+def frozen_sections(folder):
+    """Maps the sections of the other releases, without their numbered first line, to the release."""
+    parts = [part for part in sorted(folder.parents[1].glob("*/api/*.inc")) if part.parent != folder]
+    section = re.compile(r"^#include .*?^#endif\n", re.MULTILINE | re.DOTALL)
+    return {text: part.parents[1].name for part in parts for text in section.findall(part.read_text())}
+
+
 def main(checkout, folder, headers):
-    modules = {}
+    modules, frozen = {}, frozen_sections(folder.resolve())
     for number, (header, declarations) in enumerate(sections(parse(checkout, headers), headers).items()):
-        modules.setdefault(header.split("/")[0].removesuffix(".h"), []).append(section_text(number, header, declarations))
+        text = section_text(number, header, declarations)
+        if release := frozen.get(text.partition("\n")[2]):
+            text = f"// rhea/{header}: as in {release}\n"
+        modules.setdefault(header.split("/")[0].removesuffix(".h"), []).append(text)
     for module, texts in modules.items():
         (folder / f"{module}.inc").write_text("\n".join(texts))
     (folder / "declarations.cpp").write_text(PREAMBLE + "\n" + "".join(f'#include "{module}.inc"\n' for module in modules))
