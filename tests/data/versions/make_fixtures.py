@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Writes the archive that tests/e2e/versions_test.py reads, using the programs of a release.
+"""Writes the archive that tests/e2e/versions*_test.py read, using the programs of a release.
 
     RHEA_BIN=RELEASE/build/bin make_fixtures.py COMMIT
 
 It goes to tests/data/versions/COMMIT/runs.tar.xz. FIXTURES says which runs each release contributes.
+3d9d9048 also needs the program 3d9d9048-own_state of tests/compat, built in the release's checkout.
 
 The archive holds the data, tiny base models, and runs that stopped after step 4. Its expected.json has what the release
 generated from each run, and the losses it reached when it resumed them to step 8. Those in FINISHERS end in their own way.
@@ -11,6 +12,8 @@ generated from each run, and the losses it reached when it resumed them to step 
 The runs record absolute paths, some of them in checksummed files. So they are written, and later tested, in a scratch folder
 mounted at the same place in a private mount namespace.
 """
+import csv
+import datetime
 import json
 import os
 import pathlib
@@ -20,13 +23,17 @@ import sys
 import tarfile
 
 import numpy as np
+import openpyxl
 import xxhash
 from safetensors.numpy import load_file, save_file
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "e2e"))
+import tiny_base
+import versions_3d9d9048_test
 import versions_test
-from program import BIN, WORDS, logged_step, require, rhea, scratch, write_texts
+from program import BIN, ROOT, WORDS, logged_step, require, rhea, scratch, write_texts
 from server import wait_for
+from versions_3d9d9048_test import FILL_WORKBOOK, TABLE, TRAIN_TABLE, install_own_recipe, predict_table
 from versions_test import MOUNT_POINT, PREDICT, VERSIONS, Workspace, lighthouse
 
 DIM, VOCAB, EXPERTS = 16, 300, 8
@@ -218,14 +225,100 @@ def train_ead3562(workspace):
     start_length_search(workspace)
     start_predictions(workspace)
     start_python_run(workspace)
-    return [*runs, "streaming", "replicas", *FINISHERS]
+    return [*runs, "streaming", "replicas", "search", "predict", "python"]
 
 
-FIXTURES = {"b81f442": train_b81f442, "35987b3": train_35987b3, "ead3562": train_ead3562}
+def requests(count, seed, intents=("book", "rain", "play")):
+    """Yields a header and rows. The verb mostly decides the label, and the other two outputs are quoted from the request."""
+    random = np.random.default_rng(seed)
+    yield ["id", "request", "intent", "place", "time"]
+    for number in range(count):
+        verb = random.integers(3)
+        place = str(random.choice(["", "", "Oslo", "Rome", "Lima", "Bern", "Kyiv", "Doha", "New York", "Apia"]))
+        time = str(random.choice(["", "", "today", "at 9", "soon", "by noon"]))
+        details = [part for part in random.permutation([place and f"in {place}", time]) if part]
+        request = " ".join([["get", "wet", "jam"][verb], random.choice(WORDS), *details])
+        yield [number, request, intents[verb if random.random() < 0.85 else random.integers(3)], place, time]
+
+
+def write_csv(path, rows):
+    with path.open("w", newline="") as file:
+        csv.writer(file).writerows(rows)
+
+
+def write_table_base(workspace):
+    """Trains a base on the task with other labels. LoRA then has little to learn, so rounding errors stay small."""
+    cache = workspace.folder / "cache"
+    base = tiny_base.make_base(cache / "random")
+    config = json.loads((base / "config.json").read_text()) | {"max_position_embeddings": 2048}
+    (base / "config.json").write_text(json.dumps(config))
+    write_csv(cache / "rows.csv", requests(2000, seed=0, intents=("rain", "book", "play")))
+    workspace.rhea("finetune", *TABLE, "model.path=cache/random", "dataset.path=cache/rows.csv", "job.dump_folder=cache/trained",
+                   "adapter.kind=none", "optimizer.lr=0.01", "training.steps=700", "validation.enable=false")
+    shutil.copy(cache / "trained/model/model.safetensors", base)
+    base.rename(workspace.folder / "table_base")
+
+
+def start_tables(workspace):
+    write_table_base(workspace)
+    write_csv(workspace.folder / "requests.csv", requests(160, seed=1))
+    write_csv(workspace.folder / "new.csv", (row[:2] for row in requests(12, seed=2)))
+    workspace.rhea(*TRAIN_TABLE, "job.dump_folder=table")
+    predict_table(workspace, "table", "filled.csv")
+    run = workspace.folder / "stopped_table"
+    last = logged_step(workspace.folder / "table")
+    interrupt(workspace, [*TRAIN_TABLE, "job.dump_folder=stopped_table"], lambda: logged_step(run) >= last // 2)
+    index = json.loads((run / f"checkpoint/step-{logged_step(run)}/index.json").read_text())
+    require(not index["values"]["progress"].get("found_last_step"), "the search stopped too late; try again")
+
+
+def start_workbook(workspace):
+    book = openpyxl.Workbook()
+    book.active.append(["id", "request", "received"])
+    for number, request, *_ in list(requests(40, seed=3))[1:]:
+        book.active.append([number, request, datetime.date(2024, 1, 1) + datetime.timedelta(number)])
+    book.save(workspace.folder / "new.xlsx")
+    for path in [workspace.folder / "new.xlsx", *workspace.folder.glob("table/**/*.safetensors")]:
+        os.utime(path, (0, 0))  # as in the archive: predict compares modification times
+    progress = workspace.folder / "filled.xlsx.unfinished/.progress.json"
+    interrupt(workspace, FILL_WORKBOOK, progress.exists)
+    require(progress.exists(), "predict finished before it was stopped; try again")
+
+
+def start_sliced_stream(workspace):
+    """Each file is larger than a window. An unread column fills them, so that a window lasts only a few steps."""
+    random = np.random.default_rng(0)
+    (workspace.folder / "stream").mkdir()
+    for number in range(2):
+        records = [{"text": " ".join(random.choice(WORDS, 5)), "padding": "-" * 100_000} for _ in range(30)]
+        write_records(workspace.folder / f"stream/{number}.jsonl", records)
+    stream = ["pretrain", *PRETRAIN, "model.flavor=debugmodel_tiny", "tokenizer.path=base", "dataset.path=stream",
+              "dataset.streaming=true", "dataset.streaming_window_mb=1"]
+    workspace.rhea(*stream, "checkpoint.last_save_model_only=true", "job.dump_folder=initial")
+    prune(workspace.folder / "initial/checkpoint/step-4")
+    workspace.rhea(*stream, f"checkpoint.initial_load_path={MOUNT_POINT}/initial/checkpoint/step-4", "job.dump_folder=sliced")
+
+
+def train_3d9d9048(workspace):
+    install_own_recipe(workspace)
+    workspace.rhea("run", "./own_state", *FINETUNE, "adapter.rank=2", "optimizer.lr=0.05", "result.answers=0",
+                   "job.dump_folder=state")
+    workspace.rhea("finetune", "--nproc=2", *FINETUNE, "adapter.kind=none", "result.answers=0",
+                   "parallelism.data_parallel_shard_degree=2", "job.dump_folder=sharded")
+    start_sliced_stream(workspace)
+    start_tables(workspace)
+    start_workbook(workspace)
+    return ["state", "sharded", "sliced", "workbook", "table"]
+
+
+FIXTURES = {"b81f442": train_b81f442, "35987b3": train_35987b3, "ead3562": train_ead3562, "3d9d9048": train_3d9d9048}
 FINISHERS = {
     "search": versions_test.finish_length_search,
     "predict": versions_test.finish_predictions,
     "python": versions_test.finish_python_run,
+    "state": versions_3d9d9048_test.finish_own_state,
+    "workbook": versions_3d9d9048_test.finish_workbook,
+    "table": versions_3d9d9048_test.evaluate_table,
 }
 
 
@@ -243,6 +336,11 @@ def anonymous(entry):
     return entry
 
 
+def require_no_paths(folder, paths):
+    for file in filter(pathlib.Path.is_file, folder.rglob("*")):
+        require(not any(os.fsencode(path) in file.read_bytes() for path in paths), f"{file} names a path of this machine")
+
+
 def main(release):
     archive = VERSIONS / release / "runs.tar.xz"
     with scratch() as name:
@@ -251,9 +349,11 @@ def main(release):
         write_base(workspace.folder / "base", write_texts(workspace.folder, documents=40))
         write_chats(workspace.folder / "chats.jsonl")
         runs = FIXTURES[release](workspace)
-        shutil.copytree(workspace.folder, saved, ignore=shutil.ignore_patterns("cache", "*.lock"))  # locks name the host
+        left_out = shutil.ignore_patterns("cache", "own_state", "*.lock")  # locks name the host
+        shutil.copytree(workspace.folder, saved, ignore=left_out)
+        require_no_paths(saved, [ROOT, BIN.parents[1], name])
         expected = {run: finish(workspace, run) for run in runs}
-        adapted = expected["lora" if "lora" in runs else "weighted"]
+        adapted = next(expected[run] for run in ("lora", "weighted", "state") if run in runs)
         require(workspace.generate("base") != adapted["text"], "the text would not show that the adapter is applied")
         (saved / "expected.json").write_text(json.dumps(expected))
         archive.parent.mkdir(exist_ok=True)
