@@ -5,6 +5,8 @@
 #include "rhea/data/loader/data_loader_options.h"
 #include "rhea/data/table/table_schema.h"
 
+#include <filesystem>
+
 namespace rhea {
 
 inline bool is_table(const DatasetConfig& dataset) {
