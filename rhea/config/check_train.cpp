@@ -151,7 +151,7 @@ void check_rows(const DatasetConfig& dataset) {
   }
   if (!whole_documents && dataset.overlong != "split" && dataset.overlong != "auto") {
     fail_usage(
-        "dataset.overlong = \"{}\" needs dataset.packing=first_fit or best_fit: dataset.packing=concat always splits documents "
+        "dataset.overlong = \"{}\" needs dataset.packing=greedy or none: dataset.packing=concat always splits documents "
         "where a sequence ends",
         dataset.overlong);
   }

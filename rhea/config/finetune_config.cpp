@@ -60,7 +60,7 @@ void ResultConfig::declare(KeyTable& keys) {
 
 FinetuneConfig::FinetuneConfig() {
   dataset.format = "auto";
-  dataset.packing = "best_fit";
+  dataset.packing = "greedy";
   dataset.overlong = "auto";
   dataset.epochs = -1;
   training.local_batch_size = 1;

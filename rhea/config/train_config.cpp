@@ -90,11 +90,12 @@ void DatasetConfig::declare(KeyTable& keys) {
            "message; all: the whole text",
            one_of({"assistant", "last", "all"}));
   keys.add("packing", &packing,
-           "how documents fill sequences. concat: one after the other, split where a sequence ends; first_fit and best_fit: "
-           "whole documents and some padding (less with best_fit); none: one document per sequence",
-           one_of({"concat", "first_fit", "best_fit", "none"}));
+           "how documents fill sequences. concat: one after the other, split where a sequence ends; greedy: whole "
+           "documents in their shuffled order, so that a step is a random sample; first_fit and best_fit: less padding, but "
+           "best_fit groups documents by length, which harms small batches; none: one document per sequence",
+           one_of({"concat", "greedy", "first_fit", "best_fit", "none"}));
   keys.add("overlong", &overlong,
-           "first_fit and best_fit: what to do with documents of more than seq_len + 1 tokens. split: train on the pieces "
+           "unless packing is concat: what to do with documents of more than seq_len + 1 tokens. split: train on the pieces "
            "separately; truncate: keep the beginning; drop: leave them out; auto: split texts, truncate prompts and chats",
            one_of({"auto", "split", "truncate", "drop"}));
   keys.add("add_bos", &add_bos,

@@ -356,7 +356,7 @@ void RunLog::finish(const Progress& progress, const Budget& budget, const std::s
   if (!trained && progress.step > 0) {
     log_warning(
         "nothing was trained: all {} steps were skipped. If they had no targets, try a larger training.seq_len, "
-        "dataset.packing=best_fit, more steps, or another dataset.train_on",
+        "dataset.packing=greedy, more steps, or another dataset.train_on",
         progress.step);
   }
   if (validation_loss_) {

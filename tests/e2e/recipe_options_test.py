@@ -25,6 +25,7 @@ dataset.path=other/texts.jsonl
 dataset.path=texts.jsonl,other/texts.jsonl dataset.weights=1,9
 dataset.path=book.txt dataset.document_start=fox
 dataset.packing=best_fit
+dataset.packing=greedy
 dataset.packing=none
 dataset.packing=best_fit dataset.overlong=truncate
 dataset.add_bos=false

@@ -154,6 +154,32 @@ std::optional<FinetuneConfig> parent_on_same_data(const FinetuneConfig& config) 
   return std::nullopt;
 }
 
+// Returns the packing of the run or checkpoint whose data position a new run loads; empty if it loads none.
+std::string packing_of_initial_position(const CheckpointConfig& checkpoint) {
+  const bool loads_position = !checkpoint.initial_load_path.empty() && !checkpoint.initial_load_model_only &&
+                              std::ranges::count(checkpoint.exclude_from_loading, "data") == 0;
+  if (!loads_position) {
+    return {};
+  }
+  for (const char* name : {"config.toml", "../config.toml"}) {
+    const auto file = std::filesystem::path(checkpoint.initial_load_path) / name;
+    if (std::filesystem::exists(file)) {
+      DatasetConfig dataset;
+      read_saved_config(dataset, file);
+      return dataset.packing;
+    }
+  }
+  return {};
+}
+
+// A data position holds only under its own packing, and earlier releases defaulted to best_fit.
+void resolve_packing(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
+  const std::string earlier = saved ? saved->dataset.packing : packing_of_initial_position(config.checkpoint);
+  if (earlier == "best_fit" && config.dataset.packing == "greedy") {
+    set_default(keys, "dataset.packing", config.dataset.packing, earlier);
+  }
+}
+
 ValidationConfig with_new_validation_defaults(const FinetuneConfig& config, const KeyTable& keys) {
   ValidationConfig validation = config.validation;
   validation.split_by = parent_on_same_data(config).value_or(config).validation.split_by;
@@ -237,6 +263,7 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
     set_default(keys, "dataset.reader_version", config.dataset.reader_version, parent->dataset.reader_version);
   }
   adopt_prompt_settings(config, keys, saved);
+  resolve_packing(config, keys, saved);
   resolve_validation(config, keys, saved);
   resolve_epochs(config, keys, saved);
   resolve_find_length(config, keys, saved);

@@ -72,4 +72,28 @@ PackedItems pack_best_fit(std::span<const std::int64_t> lengths, std::int64_t ca
   return rows;
 }
 
+PackedItems pack_greedy(std::span<const std::int64_t> lengths, std::int64_t capacity) {
+  constexpr std::size_t kMostWaiting = 8;  // saved data positions depend on it
+  PackedItems sequences;
+  std::vector<std::int32_t> waiting;
+  std::int32_t next = 0;
+  while (next < std::ssize(lengths) || !waiting.empty()) {
+    std::vector<std::int32_t>& sequence = sequences.emplace_back();
+    std::int64_t space = capacity;
+    const auto offer = [&](std::int32_t item) {
+      if (lengths[item] > space) {
+        waiting.push_back(item);
+        return;
+      }
+      sequence.push_back(item);
+      space -= lengths[item];
+    };
+    std::ranges::for_each(std::exchange(waiting, {}), offer);
+    while (next < std::ssize(lengths) && waiting.size() < kMostWaiting) {
+      offer(next++);
+    }
+  }
+  return sequences;
+}
+
 }  // namespace rhea

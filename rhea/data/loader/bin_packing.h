@@ -18,4 +18,9 @@ PackedItems pack_first_fit(std::span<const std::int64_t> lengths, std::int64_t c
 // first. At most 11/9 of the fewest rows possible and 6/9 of a row more (best-fit decreasing).
 PackedItems pack_best_fit(std::span<const std::int64_t> lengths, std::int64_t capacity);
 
+// Fills one sequence after the other with the next items. A few that do not fit wait for a later sequence, so the items stay
+// close to their order, and shuffled items give random samples. First fit would gather the short items in the first sequences.
+// O(n).
+PackedItems pack_greedy(std::span<const std::int64_t> lengths, std::int64_t capacity);
+
 }  // namespace rhea

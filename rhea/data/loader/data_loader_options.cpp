@@ -10,6 +10,14 @@
 namespace rhea {
 namespace {
 
+std::string_view name_of_fit(Packing packing) {
+  switch (packing) {
+    case Packing::kFirstFit: return "first";
+    case Packing::kGreedy: return "greedy";
+    default: return "best";
+  }
+}
+
 std::string describe_packing(const DataLoaderOptions& options) {
   if (options.packing == Packing::kConcat) {
     return "";
@@ -18,8 +26,8 @@ std::string describe_packing(const DataLoaderOptions& options) {
     return fmt::format(", one per row of {}, over-long ones {}", options.seq_len, fate_of_overlong(options.overlong));
   }
   return fmt::format(", packed {} by {} fit into rows of {} in windows of {}, over-long ones {}",
-                     options.pairs ? "in pairs" : "whole", options.packing == Packing::kFirstFit ? "first" : "best",
-                     options.seq_len, options.packing_window, fate_of_overlong(options.overlong));
+                     options.pairs ? "in pairs" : "whole", name_of_fit(options.packing), options.seq_len, options.packing_window,
+                     fate_of_overlong(options.overlong));
 }
 
 std::string describe_rows(const TokenCorpus& corpus, const DataLoaderOptions& options) {
@@ -70,13 +78,15 @@ void check(const DataLoaderOptions& options, std::size_t num_corpora) {
   require("prefetch", options.prefetch, 1, 1024);
   require("packing_window", options.packing_window, 1, std::int64_t{1} << 20);
   if (options.packing != Packing::kConcat && !options.document_mask) {
-    fail_usage("data loader: packing=first_fit and packing=best_fit need document_mask=true; without it, use packing=concat");
+    fail_usage(
+        "data loader: packing=greedy, packing=first_fit and packing=best_fit need document_mask=true; without it, use "
+        "packing=concat");
   }
   if (options.packing == Packing::kConcat && options.overlong != Overlong::kSplit) {
     fail_usage("data loader: packing=concat needs overlong=split, because it splits documents where a sequence ends");
   }
   if (options.pairs && options.overlong == Overlong::kSplit) {
-    fail_usage("data loader: preference pairs need first_fit or best_fit packing, with overlong=truncate or drop");
+    fail_usage("data loader: preference pairs need greedy, first_fit or best_fit packing, with overlong=truncate or drop");
   }
   check_weights(options.weights, num_corpora);
   if (num_corpora > 1 && options.weights.empty() && options.epochs == 0) {

@@ -20,8 +20,9 @@ using Corpora = std::vector<std::shared_ptr<const TokenCorpus>>;
 // Which documents: a document is held out when a hash of its number or prompt says so, independent of seed and ranks.
 enum class Split { kAll, kTraining, kHeldOut };
 
-// How documents become rows: one after the other and cut where a row ends, or whole, by first fit, best fit or one per row.
-enum class Packing { kConcat, kFirstFit, kBestFit, kNone };
+// How documents become rows: one after the other and cut where a row ends, or whole, by first fit, best fit, one per row,
+// or greedily in their order.
+enum class Packing { kConcat, kFirstFit, kBestFit, kNone, kGreedy };
 
 // What a packing of whole documents does with one of more than seq_len + 1 tokens: cut it into pieces that share one token,
 // so that every target is served once; keep the first seq_len + 1 tokens; leave it out.

@@ -39,6 +39,14 @@ namespace {
 constexpr std::size_t kMostPiecesOfWindow = std::size_t{1} << 18;
 constexpr std::int64_t kMostPiecesOfDocument = std::int64_t{1} << 22;
 
+PackedItems pack_lengths(std::span<const std::int64_t> lengths, const DataLoaderOptions& options) {
+  switch (options.packing) {
+    case Packing::kBestFit: return pack_best_fit(lengths, options.seq_len);
+    case Packing::kGreedy: return pack_greedy(lengths, options.seq_len);
+    default: return pack_first_fit(lengths, options.seq_len);
+  }
+}
+
 class PackedRows : public RowSource {
  public:
   PackedRows(FramedDocuments documents, const DataLoaderOptions& options)
@@ -106,6 +114,24 @@ class PackedRows : public RowSource {
   }
 
   std::int64_t rows_per_epoch() const override { return rows_per_epoch_; }
+
+  // The epochs of a small dataset differ by a large fraction of their sequences, so they are counted. Saved runs with the other
+  // packings have schedules that follow the estimate.
+  std::int64_t rows_in(std::int64_t epochs) const override {
+    constexpr std::int64_t kMostCountedTargets = 4'000'000;
+    constexpr std::int64_t kMostCountedEpochs = 1000;
+    const std::int64_t counted = std::min({epochs, kMostCountedEpochs, kMostCountedTargets / counts_.targets});
+    if (options_.packing != Packing::kGreedy || counted == 0) {
+      return RowSource::rows_in(epochs);
+    }
+    PackedRows from_start(documents_, options_);
+    std::int64_t rows = 0;
+    while (from_start.window_.epoch < counted && !from_start.ended()) {
+      from_start.skip_row();
+      ++rows;
+    }
+    return rows * epochs / counted;
+  }
 
   // How many documents are over-long and what becomes of them, and the share of padding in the next window.
   std::string summary() const override {
@@ -277,8 +303,7 @@ class PackedRows : public RowSource {
     if (options_.packing == Packing::kNone) {
       std::ranges::fill(lengths, seq_len_);  // each piece then takes a row
     }
-    PackedItems rows =
-        options_.packing == Packing::kBestFit ? pack_best_fit(lengths, seq_len_) : pack_first_fit(lengths, seq_len_);
+    PackedItems rows = pack_lengths(lengths, options_);
     const std::uint64_t key = stream_key(key_, fmt::format("{} {}", window_.epoch, window_.first));
     const Permutation order = options_.shuffle ? Permutation(key, std::ssize(rows)) : Permutation();
     for (std::int64_t i = 0; i < std::ssize(rows); ++i) {

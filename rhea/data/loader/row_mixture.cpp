@@ -48,7 +48,7 @@ std::int64_t RowMixture::num_rows(std::int64_t epochs) const {
   std::int64_t all = 0;
   double first = std::numeric_limits<double>::infinity();
   for (std::size_t i = 0; i < corpora_.size(); ++i) {
-    const std::int64_t rows = epochs * corpora_[i]->rows_per_epoch();
+    const std::int64_t rows = corpora_[i]->rows_in(epochs);
     all += rows;
     first = std::min(first, weights_.empty() ? first : static_cast<double>(rows) / weights_[i]);
   }

@@ -30,6 +30,8 @@ class RowSource {
 
   // How many rows a whole epoch has; of packed rows, about.
   virtual std::int64_t rows_per_epoch() const = 0;
+  // Returns the sequences of the first `epochs` epochs, which the learning-rate schedule follows.
+  virtual std::int64_t rows_in(std::int64_t epochs) const { return epochs * rows_per_epoch(); }
 
   // What packing costs, a line for people; empty where it costs nothing.
   virtual std::string summary() const { return {}; }

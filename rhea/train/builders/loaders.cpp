@@ -14,6 +14,9 @@ namespace rhea {
 namespace {
 
 Packing packing(const DatasetConfig& dataset) {
+  if (dataset.packing == "greedy") {
+    return Packing::kGreedy;
+  }
   return dataset.packing == "first_fit"  ? Packing::kFirstFit
          : dataset.packing == "best_fit" ? Packing::kBestFit
          : dataset.packing == "none"     ? Packing::kNone

@@ -295,7 +295,7 @@ TEST(Check, NamesKeysAndNumbers) {
       {{"dataset.path=a,b", "dataset.weights=1"},
        "dataset.weights has 1 numbers, but dataset.path has 2 paths: give each path one weight"},
       {{"dataset.overlong=drop"},
-       "dataset.overlong = \"drop\" needs dataset.packing=first_fit or best_fit: dataset.packing=concat always splits documents "
+       "dataset.overlong = \"drop\" needs dataset.packing=greedy or none: dataset.packing=concat always splits documents "
        "where a sequence ends"},
       {{"dataset.format=chat"}, "dataset.format=chat needs tokenizer.path: a tokenizer can only be trained on plain text"},
       {{"dataset.format=chat", "tokenizer.path=t", "dataset.text_key=body"},

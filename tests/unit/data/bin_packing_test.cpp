@@ -37,6 +37,13 @@ PackedItems plainly(const Lengths& lengths, std::int64_t capacity, bool best) {
   return rows;
 }
 
+TEST(BinPacking, GreedyLooksOnlyPastAFewItems) {
+  EXPECT_EQ(pack_greedy({}, 10), PackedItems());
+  EXPECT_EQ(pack_greedy(std::vector<std::int64_t>{6, 7, 4, 10, 3}, 10), (PackedItems{{0, 2}, {1, 4}, {3}}));
+  const std::vector<std::int64_t> short_last = {6, 6, 6, 6, 6, 6, 6, 6, 6, 6, 1};
+  EXPECT_EQ(pack_greedy(short_last, 10), (PackedItems{{0}, {1}, {2, 10}, {3}, {4}, {5}, {6}, {7}, {8}, {9}}));
+}
+
 TEST(Pack, IsTheDefinition) {
   std::mt19937 random(1);
   for (int trial = 0; trial < 300; ++trial) {

@@ -39,6 +39,25 @@ TEST(PackedRows, DocumentsAreWholeAndPredictOnlyThemselves) {
   EXPECT_EQ(rows[1], (Row{{20, 21, 22, 23, 24, 25}, {21, 22, 23, 24, 25, 26}, {0, 0, 0, 0, 0, 0}}));
 }
 
+TEST(PackedRows, GreedyPackingKnowsItsStepsThoughEpochsDiffer) {
+  const Folder folder;
+  Documents documents;
+  for (int i = 0; i < 40; ++i) {
+    documents.emplace_back(5 + (i * 7 % 23), 10 + i);
+  }
+  const auto corpus = test::make_corpus(folder, documents, kVocab);
+  DataLoaderOptions options = packed(Packing::kGreedy, 32);
+  options.shuffle = true;
+  options.epochs = 7;
+  bool epochs_differ = false;
+  for (options.seed = 0; options.seed < 5; ++options.seed) {
+    const std::int64_t steps = std::ssize(global_rows(corpus, options, kAllSteps));
+    EXPECT_EQ(DataLoader(corpus, options).steps_left(), steps);
+    epochs_differ = epochs_differ || steps % options.epochs != 0;
+  }
+  EXPECT_TRUE(epochs_differ);
+}
+
 TEST(PackedRows, FramingAndMasksHold) {
   const Folder folder;
   const auto corpus = test::make_corpus(folder, {{10, 11}, {20, 21}}, kVocab, {{0, 1}, {1, 0}});

@@ -216,7 +216,8 @@ TEST_P(Mixtures, WhatDoesNotFitIsRefused) {
   EXPECT_SAYS(data_position_from_json(flat + R"([{"epoch": 0}]})"), "corpora[0]: \"document\" is missing");
 }
 
-INSTANTIATE_TEST_SUITE_P(All, Mixtures, testing::Values(Packing::kConcat, Packing::kFirstFit, Packing::kBestFit));
+INSTANTIATE_TEST_SUITE_P(All, Mixtures,
+                         testing::Values(Packing::kConcat, Packing::kFirstFit, Packing::kBestFit, Packing::kGreedy));
 
 }  // namespace
 }  // namespace rhea

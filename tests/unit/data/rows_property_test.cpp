@@ -48,7 +48,8 @@ void draw_batch(Draw& draw, DataLoaderOptions& options) {
 Case draw_case(Draw& draw) {
   Case drawn;
   DataLoaderOptions& options = drawn.options;
-  options.packing = static_cast<Packing>(draw(0, 2));
+  const std::vector packings = {Packing::kConcat, Packing::kFirstFit, Packing::kBestFit, Packing::kGreedy};
+  options.packing = packings[draw(0, 3)];
   options.overlong = options.packing == Packing::kConcat ? Overlong::kSplit : static_cast<Overlong>(draw(0, 2));
   options.document_mask = options.packing != Packing::kConcat || draw.coin();
   options.packing_window = draw(1, 12);
@@ -342,7 +343,7 @@ TEST(Rows, LongDocumentsAreSpreadOverTheEpoch) {
   options.document_mask = true;
   options.packing_window = 10;
   options.local_batch_size = 1;
-  for (const Packing packing : {Packing::kConcat, Packing::kFirstFit, Packing::kBestFit}) {
+  for (const Packing packing : {Packing::kConcat, Packing::kFirstFit, Packing::kBestFit, Packing::kGreedy}) {
     options.packing = packing;
     const auto rows = global_rows(corpus, options, kRowsOfEach);  // a quarter of an epoch
     std::map<std::int64_t, std::int64_t> of_document;

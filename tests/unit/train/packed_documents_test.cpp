@@ -135,8 +135,9 @@ TEST(Microbatch, LeavesOutWhatComesAfterTheLastTarget) {
   EXPECT_EQ(to_microbatch(batch, at::kCPU).num_computed(), 2 * 64);  // other ranks may need this one to compute with them
 }
 
-INSTANTIATE_TEST_SUITE_P(All, Packings, ::testing::Values(Packing::kConcat, Packing::kFirstFit, Packing::kBestFit));
-INSTANTIATE_TEST_SUITE_P(All, WholePackings, ::testing::Values(Packing::kFirstFit, Packing::kBestFit));
+INSTANTIATE_TEST_SUITE_P(All, Packings,
+                         ::testing::Values(Packing::kConcat, Packing::kFirstFit, Packing::kBestFit, Packing::kGreedy));
+INSTANTIATE_TEST_SUITE_P(All, WholePackings, ::testing::Values(Packing::kFirstFit, Packing::kBestFit, Packing::kGreedy));
 
 }  // namespace
 }  // namespace rhea
