@@ -39,7 +39,7 @@ def likeliest_span(log_odds: list[float], offsets: list[list[int]]) -> slice:
     return best
 
 
-class Tagger(torch.nn.Module):
+class Tagger(torch.nn.Module):  # type: ignore[misc]  # mypy does not read torch
     def __init__(self, task: Task) -> None:
         super().__init__()
         self.inputs = task.inputs

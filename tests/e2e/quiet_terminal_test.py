@@ -9,8 +9,8 @@ from tiny_base import make_base, write_chats
 
 SETTINGS = ["model.path=base", "dataset.path=chats.jsonl", "job.dump_folder=run", "training.seq_len=128", "training.steps=4"]
 SETTINGS += ["lr_scheduler.warmup_steps=1"]
-DETAILS = ["grad_norm", "FLOPs per token", "planned memory", "packing greedy", "eval step", "the adapter is in", "  before  ", "┤"]
-DETAILS += ["token_f1", "paired"]
+DETAILS = ["grad_norm", "FLOPs per token", "planned memory", "packing greedy", "eval step", "the adapter is in", "  before  "]
+DETAILS += ["┤", "token_f1", "paired"]
 
 
 @pytest.fixture
