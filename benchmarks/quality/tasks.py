@@ -1,13 +1,22 @@
-"""The tasks of score_for_time.py, as tables. benchmarks/README.md gives the source of each folder."""
+"""The tasks of score_for_time.py, as tables.
+
+The folders of DATA come from these GitHub repositories:
+
+    requests, snips          samples of sonos/nlu-benchmark (Coucke et al. 2018)
+    banking77, restaurant8k  PolyAI-LDN/task-specific-datasets: banking_data/ and span_extraction/restaurant8k/
+    sroie                    zzzDavid/ICDAR-2019-SROIE: data/
+    politeness               the preference data of rasbt/LLMs-from-scratch
+"""
 
 import csv
 import json
 import random
-from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+
+from banking_task import read_intents
 
 Row = dict[str, str]
 TUTORIAL = Path(__file__).resolve().parents[2] / "examples/requests/train.csv"
@@ -67,10 +76,8 @@ def banking(data: Path) -> Task:
     rng = random.Random(0)
 
     def rows(split: str, per_intent: int) -> list[Row]:
-        intents = defaultdict(list)
-        for row in read_csv(data / f"banking77/{split}.csv"):
-            intents[row["category"]].append(row)
-        return [row for examples in intents.values() for row in rng.sample(examples, per_intent)]
+        intents = read_intents(data / f"banking77/{split}.csv")
+        return [{"text": text, "category": name} for name, texts in intents.items() for text in rng.sample(texts, per_intent)]
 
     return Task(["text"], rows("train", 8), rows("test", 5))
 
