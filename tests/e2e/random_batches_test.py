@@ -2,6 +2,7 @@
 
 import json
 import re
+import shutil
 import statistics
 
 import pytest
@@ -49,7 +50,7 @@ def test_batches_differ_between_epochs(root, tmp_path, recipe):
     assert len(set(norms)) > 0.8 * len(norms)
 
 
-@pytest.mark.parametrize("start", ["", "run", "run/checkpoint", "run/checkpoint/step-3"])
+@pytest.mark.parametrize("start", ["", "run", "run/checkpoint", "run/checkpoint/step-3", "copied"])
 def test_a_data_position_under_best_fit_keeps_its_order(root, tmp_path, start):
     data = write_examples(tmp_path / "d.jsonl", range(1, 31))
 
@@ -60,6 +61,7 @@ def test_a_data_position_under_best_fit_keeps_its_order(root, tmp_path, start):
 
     expected = train("whole", 8, "dataset.packing=best_fit")
     train("run", 3, "dataset.packing=best_fit")
+    shutil.copytree(tmp_path / "run/checkpoint", tmp_path / "copied")
     if start:
         found = train("fork", 8, f"checkpoint.initial_load_path={tmp_path / start}", "checkpoint.initial_load_model_only=false")
     else:

@@ -11,6 +11,7 @@
 #include "rhea/config/rules/rules.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
+#include "rhea/core/files.h"
 #include "rhea/core/json_view.h"
 
 namespace rhea {
@@ -154,6 +155,14 @@ std::optional<FinetuneConfig> parent_on_same_data(const FinetuneConfig& config) 
   return std::nullopt;
 }
 
+// Returns the newest step-N, or `folder` if it has none. resolve_checkpoint() is in a higher layer.
+std::filesystem::path newest_step_in(const std::filesystem::path& folder) {
+  std::vector<std::string> names = names_in(folder);
+  std::erase_if(names, [](const std::string& name) { return !name.starts_with("step-") || name.find('.') != std::string::npos; });
+  const auto by_number = [](const std::string& name) { return std::pair(name.size(), name); };
+  return names.empty() ? folder : folder / std::ranges::max(names, {}, by_number);
+}
+
 // Returns the packing of the run or checkpoint whose data position a new run loads; empty if it loads none.
 std::string packing_of_initial_position(const CheckpointConfig& checkpoint) {
   const bool loads_position = !checkpoint.initial_load_path.empty() && !checkpoint.initial_load_model_only &&
@@ -161,11 +170,11 @@ std::string packing_of_initial_position(const CheckpointConfig& checkpoint) {
   if (!loads_position) {
     return {};
   }
-  for (const char* name : {"config.toml", "../config.toml"}) {
-    const auto file = std::filesystem::path(checkpoint.initial_load_path) / name;
-    if (std::filesystem::exists(file)) {
+  const std::filesystem::path start = checkpoint.initial_load_path;
+  for (const auto& folder : {start, newest_step_in(start), newest_step_in(start / checkpoint.folder)}) {
+    if (std::filesystem::exists(folder / "config.toml")) {
       DatasetConfig dataset;
-      read_saved_config(dataset, file);
+      read_saved_config(dataset, folder / "config.toml");
       return dataset.packing;
     }
   }
