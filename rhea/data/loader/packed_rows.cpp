@@ -116,7 +116,7 @@ class PackedRows : public RowSource {
   std::int64_t rows_per_epoch() const override { return rows_per_epoch_; }
 
   // The epochs of a small dataset differ by a large fraction of their sequences, so they are counted. Saved runs with the other
-  // packings have schedules that follow the estimate.
+  // packings have schedules that follow the estimate, and those of saved greedy runs depend on both limits.
   std::int64_t rows_in(std::int64_t epochs) const override {
     constexpr std::int64_t kMostCountedTargets = 4'000'000;
     constexpr std::int64_t kMostCountedEpochs = 1000;
