@@ -287,7 +287,7 @@ def the_best_weights_are_kept_and_training_stops_early(folder):
 def a_run_that_was_still_improving_says_how_to_continue(folder):
     make_base(f"{folder}/base")
     data = f"dataset.path={write_labels(f'{folder}/labels.csv')}"
-    output = finetune(folder, data, "validation.share=0.2", "training.steps=99", "dataset.epochs=1", "optimizer.lr=2e-2").stdout
+    output = finetune(folder, data, "validation.share=0.2", "training.steps=99", "dataset.epochs=1", "optimizer.lr=5e-3").stdout
     command = f"rhea resume {folder}/run dataset.epochs=2"
     require(command in output, output)
     before = results_in(f"{folder}/run/eval")[0]
