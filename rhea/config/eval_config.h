@@ -20,6 +20,7 @@ struct EvaluatorConfig : ScoringConfig {
   std::string metric = "auto";
   bool keep_best = false;
   std::int64_t patience = 0;
+  std::int64_t reliable_examples = 0;
   void declare(KeyTable& keys);
 };
 

@@ -92,7 +92,11 @@ void FinetuneConfig::declare(KeyTable& keys) {
   keys.add("find_length", &training.find_length,
            "hold the learning rate while the held-out examples improve, then decay it, and keep the best weights; a new LoRA run "
            "of finetune does so unless epochs, steps, a budget, the schedule or eval.keep_best are given");
-  keys.set_affects(Affects::kLength, {"find_length"});
+  keys.add("reliable_examples", &eval.reliable_examples,
+           "find_length: with fewer held-out examples, noisy scores of short answers neither end the run nor replace its last "
+           "weights",
+           at_least(0));
+  keys.set_affects(Affects::kLength, {"find_length", "reliable_examples"});
   result.declare(keys);
   keys.set_dependent_defaults(
       {.resolve = [this](KeyTable& table) { resolve_defaults(*this, table, resumed_config(job.dump_folder)); },

@@ -4,6 +4,7 @@
 #include "rhea/core/log_details.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/scores/results.h"
+#include "rhea/finetune/selection/few_examples.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/progress.h"
@@ -126,7 +127,13 @@ bool BestWeights::restore() {
   }
   warn_of_lost_best();
   // The step alone does not tell: best/ may be from before a resume that changed the training.
-  if (const EvalEntry* last = find_entry(history_, parts_.state.progress.step); last != nullptr && last->line == best_->line) {
+  const EvalEntry* last = find_entry(history_, parts_.state.progress.step);
+  if (last != nullptr && last->line == best_->line) {
+    return false;
+  }
+  const std::int64_t examples = scorer_->task()->size;
+  const bool has_few_examples = ranks_as_search_ && !scorer_->omitted().any() && examples < scorer_->config().reliable_examples;
+  if (last != nullptr && has_few_examples && is_within_noise_of_best(*last, *best_, examples)) {
     return false;
   }
   log_info("step {} had the best {}: the results are written from its weights", best_->step,

@@ -8,6 +8,7 @@
 #include "rhea/core/log_details.h"
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/data_loader.h"
+#include "rhea/finetune/selection/few_examples.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run_log.h"
 #include "rhea/train/training_state.h"
@@ -61,6 +62,9 @@ void LengthFinder::begin_length_search() {
              .step_tokens = loader.global_batch_size() * training_->training.seq_len,
              .warmup_steps = training_->lr_scheduler.warmup_steps,
              .decay_ratio = training_->lr_scheduler.decay_ratio};
+  if (examples < scorer_->config().reliable_examples) {
+    log_detail("so few held-out examples cannot end a run with short answers early (eval.reliable_examples)");
+  }
   log_info("training while the {} held-out examples improve, for at most {} epochs (eval.find_length)", examples, epochs);
 }
 
@@ -73,9 +77,14 @@ bool LengthFinder::is_check_due() const {
   return search_->last_step(progress.step) < std::min(last_step_of_data(parts_.state), training_->training.steps);
 }
 
+bool LengthFinder::can_end_run(const EvalEntry& check) const {
+  return scorer_->task()->size + scorer_->omitted().texts >= scorer_->config().reliable_examples || !has_noisy_scores(check);
+}
+
 void LengthFinder::update_length(std::span<const EvalEntry> history) {
   Progress& progress = parts_.state.progress;
-  if (is_check_due() && find_entry(history, progress.step) != nullptr && search_->is_plateau(history, progress.step)) {
+  const EvalEntry* check = find_entry(history, progress.step);
+  if (is_check_due() && check != nullptr && can_end_run(*check) && search_->is_plateau(history, progress.step)) {
     progress.found_last_step = search_->last_step(progress.step);
     log_detail("the held-out examples improve too slowly to go on: the learning rate decays, and the run ends after step {}",
                with_thousands(progress.found_last_step));

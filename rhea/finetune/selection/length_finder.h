@@ -18,6 +18,7 @@ class LengthFinder {
   [[nodiscard]] ScoringCost expected_scoring() const;
 
  private:
+  [[nodiscard]] bool can_end_run(const EvalEntry& check) const;
   void begin_length_search();
   void fall_back_on_fixed_length(const std::string& reason);
 

@@ -8,6 +8,7 @@
 // at the first check without a gain, or at the second in a row if the scores are noisy. By default it takes as many steps again.
 #include "rhea/finetune/selection/length_search.h"
 
+#include "rhea/finetune/selection/few_examples.h"
 #include "rhea/train/validate.h"
 
 #include <algorithm>
@@ -29,6 +30,8 @@ struct CheckScores {
   std::int64_t step = 0;
   double loss = std::numeric_limits<double>::infinity();
   double probability = 0;
+
+  [[nodiscard]] bool is_noisy() const { return loss < kFewHardTokens || probability >= kOftenRight; }
 };
 
 CheckScores scores_of(const EvalEntry& entry) {
@@ -51,6 +54,16 @@ bool loss_still_falls(std::span<const CheckScores> best) {
 }
 
 }  // namespace
+
+bool has_noisy_scores(const EvalEntry& entry) {
+  return scores_of(entry).is_noisy();
+}
+
+bool is_within_noise_of_best(const EvalEntry& last, const EvalEntry& best, std::int64_t examples) {
+  const double highest = scores_of(best).probability;
+  const double standard_error = std::sqrt(highest * (1 - highest) / static_cast<double>(examples));
+  return scores_of(last).probability >= std::max(kOftenRight, highest - standard_error);
+}
 
 SelectionRule length_search_rule() {
   return {
@@ -86,8 +99,7 @@ bool LengthSearch::is_plateau(std::span<const EvalEntry> history, std::int64_t s
     bests.push_back(best);
     checks_without_gain = has_better_answers || loss_still_falls(bests) ? 0 : checks_without_gain + 1;
   }
-  const bool is_noisy = best.loss < kFewHardTokens || best.probability >= kOftenRight;
-  return checks_without_gain >= (is_noisy ? 2 : 1);
+  return checks_without_gain >= (best.is_noisy() ? 2 : 1);
 }
 
 std::int64_t LengthSearch::last_step(std::int64_t step) const {
