@@ -5,6 +5,8 @@
 #include "rhea/core/module.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/process/spawn.h"
+#include "rhea/core/text.h"
+#include "rhea/inference/grammar/copy_grammar.h"
 #include "rhea/inference/grammar/grammar_backend.h"
 #include "rhea/inference/grammar/json_schema.h"
 #include "rhea/inference/grammar/structural_tag.h"
@@ -90,6 +92,16 @@ struct GrammarCompiler::State {
   std::mutex mutex;  // guards the members below
   CompileGrammar compile;
   std::list<Entry> recent;  // the latest first
+  std::shared_ptr<const CopyVocabulary> vocabulary;
+
+  std::shared_ptr<const CopyVocabulary> copy_vocabulary() {
+    const std::scoped_lock lock(mutex);
+    if (vocabulary == nullptr) {
+      vocabulary =
+          std::make_shared<const CopyVocabulary>(CopyVocabulary{.texts = writable_tokens(*tokenizer), .end_tokens = end_tokens});
+    }
+    return vocabulary;
+  }
 
   std::shared_ptr<const Grammar> find(const std::string& tag) {
     const std::scoped_lock lock(mutex);
@@ -149,6 +161,18 @@ std::shared_ptr<const Grammar> GrammarCompiler::compile(const ResponseShape& sha
     tool.parameters = tool.is_strict ? tool.parameters : loosened_schema(tool.parameters);
   }
   return state_->find_or_add(structural_tag(loose));
+}
+
+std::shared_ptr<const Grammar> GrammarCompiler::compile_with_copies(const ResponseShape& shape,
+                                                                    std::span<const std::string> copied, std::string_view input) {
+  std::shared_ptr<const Grammar> grammar = shape.json_schema.empty() ? nullptr : compile(shape);
+  if (copied.empty()) {
+    return grammar;
+  }
+  const Tokenizer& tokenizer = *state_->tokenizer;
+  const std::string normalized = tokenizer.decode(tokenizer.encode(input));  // as the model sees it
+  CopySource source(trimmed(normalized), grammar != nullptr ? copied : copied.first(0), shape.thought);
+  return with_copies(std::move(grammar), std::move(source), state_->copy_vocabulary());
 }
 
 }  // namespace rhea

@@ -26,6 +26,11 @@ class GrammarCompiler {
   // cached.
   std::shared_ptr<const Grammar> compile(const ResponseShape& shape);
 
+  // Does the same, and restricts the values of the keys in `copied` to text of `input`. Without a schema, any key restricts the
+  // whole response. Returns null if there are neither a schema nor keys.
+  std::shared_ptr<const Grammar> compile_with_copies(const ResponseShape& shape, std::span<const std::string> copied,
+                                                     std::string_view input);
+
  private:
   struct State;
   std::unique_ptr<State> state_;
