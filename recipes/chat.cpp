@@ -59,6 +59,7 @@ void chat(const ChatConfig& config) {
   const Pretrained source = open_pretrained(config.model);
   const DatasetConfig trained = describe_model(source).dataset;
   const std::string schema = given_schema.empty() ? response_schema_of(trained.table_schema) : given_schema;
+  const auto copied = given_schema.empty() ? constrained_copies(trained) : std::vector<std::string>();
   const auto tokenizer = load_tokenizer(source.tokenizer);
   const auto model = load_writer(config, source, world.device(), config.context);
   const std::int64_t context = model->shape().max_seq_len;
@@ -96,10 +97,8 @@ void chat(const ChatConfig& config) {
       terminal.say(fmt::format("(the context is full: the model has forgotten the oldest {})",
                                prompt.forgotten == 1 ? "question" : fmt::format("{} questions", prompt.forgotten)));
     }
-    if (!schema.empty()) {
-      const ThoughtShape thought = thought_shape(prompt.text, conversation.chat_template().source());
-      options.grammar = grammars.compile({.json_schema = schema, .thought = thought});
-    }
+    const ThoughtShape thought = thought_shape(prompt.text, conversation.chat_template().source());
+    options.grammar = grammars.compile_with_copies({.json_schema = schema, .thought = thought}, copied, *message);
     AnswerStream answer(prompt.in_thought, conversation.answer_end().text,
                         [&](std::string_view text, bool is_thought) { terminal.show(text, is_thought); });
     options.max_new_tokens = std::min(config.max_new_tokens, context - std::ssize(prompt.tokens));

@@ -48,8 +48,8 @@ void distill(DistillConfig config) {
 int main(int argc, char** argv) {
   run_program([&] {
     DistillConfig config;
-    if (parse_config(config, {"distill", "train a model to imitate a teacher model (knowledge distillation)"}, argc, argv)) {
-      check(config);
+    if (parse_config_for_data(config, {"distill", "train a model to imitate a teacher model (knowledge distillation)"}, argc,
+                              argv)) {
       distill(config);
     }
   });

@@ -9,6 +9,7 @@
 #include <rhea/data/loader/inspect.h>
 #include <rhea/data/streaming/window_cache.h>
 #include <rhea/finetune/plan/sequence_length.h>
+#include <rhea/finetune/tuned_defaults.h>
 #include <rhea/train/builders/dataset.h>
 #include <rhea/train/program.h>
 
@@ -96,10 +97,10 @@ void print_pairs(const Data& data, std::int64_t count, const ShowOptions& option
 
 template <class Config>
 void inspect(Config& config, std::int64_t count, const ShowOptions& options) {
-  // One row at a time through one epoch. Batches and ranks do not change the rows.
+  // One row at a time through one epoch, or those given. Batches and ranks do not change the rows.
   config.training.local_batch_size = 1;
   config.training.global_batch_size = -1;
-  config.dataset.epochs = 1;
+  config.dataset.epochs = std::max<std::int64_t>(1, config.dataset.epochs);
   config.training.find_length = false;
   config.parallelism = {};
   const World world = cli::world_of_one();
@@ -140,8 +141,9 @@ int main(int argc, char** argv) {
     }
     const ShowOptions options{.colour = wants_colour(STDOUT_FILENO), .most_tokens = std::stoll(argv[2])};
     cli::with_training_config({"inspect", "show a dataset as the model will see it"}, {argv + 3, argv + argc},
-                              [&]<class Config>(Config& config, [[maybe_unused]] const KeyTable& keys) {
+                              [&]<class Config>(Config& config, [[maybe_unused]] KeyTable& keys) {
                                 if constexpr (std::is_base_of_v<FinetuneConfig, Config>) {
+                                  resolve_model_defaults(config, keys);
                                   fit_sequence_length(config, keys);
                                 }
                                 inspect(config, std::stoll(argv[1]), options);

@@ -103,6 +103,9 @@ void check_table_keys(const DatasetConfig& dataset) {
   if (dataset.inputs.empty()) {
     return;
   }
+  if (dataset.swap_values > 0 && dataset.packing == "concat") {
+    fail_usage("dataset.swap_values needs whole examples: set dataset.packing=greedy or dataset.swap_values=0");
+  }
   if (!dataset.column_map.empty() || dataset.prompt_template != DatasetConfig().prompt_template) {
     fail_usage("dataset.inputs and dataset.outputs replace dataset.column_map and dataset.prompt_template: leave those out");
   }
@@ -178,6 +181,9 @@ void check_training(const TrainConfig& config, bool has_tokenizer) {
   check_choices(config);
   check_format(config.dataset, has_tokenizer || !config.tokenizer.path.empty());
   check_rows(config.dataset);
+  if (config.dataset.inputs.empty() && (config.dataset.swap_values > 0 || !config.dataset.constrain_copies)) {
+    fail_usage("dataset.swap_values and dataset.constrain_copies are for tables: they need dataset.inputs and dataset.outputs");
+  }
 }
 
 void refuse_pairs(const DatasetConfig& config) {

@@ -44,6 +44,10 @@ struct DatasetConfig {
   std::vector<std::string> inputs = {};
   std::vector<std::string> outputs = {};
   std::string table_schema = {};  // has no key: a trained model's, as JSON; empty: derived from the data
+  double swap_values = 0;
+  bool constrain_copies = true;
+  std::string earlier_table_schema = {};  // has no key: that of the run or model that training continues, which only widens
+  bool writes_null_slots = false;         // has no key: the layout of a new schema, in recipes that save it
   void declare(KeyTable& keys);
 };
 

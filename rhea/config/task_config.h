@@ -33,6 +33,10 @@ struct TaskConfig {
   std::string extract, extract_last;
   bool ignore_case = false;
   std::string response_schema = {};  // has no key: the JSON schema under which a table run decodes
+  // Nor have these: the outputs that it can only copy from a row, and what the chat template writes around the row.
+  std::vector<std::string> copied_columns = {};
+  std::string text_before_row = {};
+  std::string text_after_row = {};
   void declare(KeyTable& keys);
 };
 

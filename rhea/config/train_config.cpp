@@ -1,4 +1,5 @@
 #include "rhea/config/train_config.h"
+#include "rhea/config/schema_help.h"
 
 namespace rhea {
 namespace {
@@ -59,6 +60,11 @@ void DatasetConfig::declare(KeyTable& keys) {
            "a regular expression: a new document starts at each match in a text file; empty: each file is one document");
   keys.add("inputs", &inputs, "the columns of a table that the model reads, as in subject,body; they become one user message");
   keys.add("outputs", &outputs, "the columns of a table that the model learns to fill in, as in team,priority; *: all others");
+  keys.add("swap_values", &swap_values,
+           "tables: after the first epoch, the probability that the value of an optional, copied output is replaced by another "
+           "row's, in the input too; a new run of finetune on a table has 0.8",
+           between(0, 1));
+  keys.add("constrain_copies", &constrain_copies, std::string(kConstrainCopiesHelp));
   keys.add("column_map", &column_map,
            "FIELD=COLUMN pairs, as in prompt=text,response=category. Fields of auto and chat: messages, prompt, input, response, "
            "system, history, tools; of instruct: output and the variables of prompt_template; of preference: prompt, chosen, "
@@ -129,6 +135,7 @@ void DatasetConfig::declare(KeyTable& keys) {
   keys.add("cache_folder", &cache_folder, "folder for trained tokenizers and tokenized data, shared by all runs", {},
            Saved::kAbsolutePath);
   keys.set_affects(Affects::kLength, {"epochs"});
+  keys.set_affects(Affects::kResults, {"constrain_copies"});
   keys.set_affects(Affects::kNothing, {"cache_folder", "prefetch"});
 }
 

@@ -8,6 +8,7 @@
 #include "rhea/eval/candidates.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
+#include "rhea/eval/table_decoding.h"
 #include "rhea/eval/tasks/template_task.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/recorded_prompt.h"
@@ -101,7 +102,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   }
   std::vector<std::int32_t> end_tokens = source.end_tokens;
   TaskConfig matching = config.task;
-  matching.response_schema = response_schema_of(config.dataset.table_schema);
+  set_table_decoding(matching, config.dataset, tokenizer);
   if (format == "chat" || format == "prompt") {
     const ChatTemplate chat = find_chat_template(config.dataset.chat_template, tokenizer.file(), "dataset.chat_template");
     add_answer_end(find_answer_end(chat, tokenizer, special_token_variables(tokenizer, tokenizer.file())), end_tokens, matching);

@@ -42,7 +42,9 @@ EvalConfig on_validation_set(EvalConfig config, const Description& data) {
                data.run.string());
   }
   const std::string cache_folder = config.dataset.cache_folder;
+  const bool constrains_copies = config.dataset.constrain_copies && data.dataset.constrain_copies;
   config.dataset = validation_dataset(data.dataset, data.validation);
+  config.dataset.constrain_copies = constrains_copies;
   config.dataset.cache_folder = cache_folder;
   if (holds_out_examples(data.validation)) {
     config.held_out = data.validation;

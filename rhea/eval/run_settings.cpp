@@ -88,6 +88,7 @@ void adopt_run_settings(const std::string& run, const DatasetConfig& trained, Ev
     config.dataset.inputs = trained.inputs;
     config.dataset.outputs = trained.outputs;
     config.dataset.table_schema = trained.table_schema;
+    config.dataset.constrain_copies = config.dataset.constrain_copies && trained.constrain_copies;
   }
   if (is_table(config.dataset)) {
     return;

@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log_filter.h"
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
@@ -47,7 +48,8 @@ ReportedConfidence confidence_of_model(const EvalConfig& config, const std::stri
     return !given.empty() && given != own;
   };
   const bool has_other_columns = differ(data.inputs, trained.dataset.inputs) || differ(data.outputs, trained.dataset.outputs);
-  const bool holds = config.eval.schema.empty() && !has_other_prompts && !has_other_columns;
+  const bool frees_copies = !data.constrain_copies && !constrained_copies(trained.dataset).empty();
+  const bool holds = config.eval.schema.empty() && !frees_copies && !has_other_prompts && !has_other_columns;
   const std::set<std::uint64_t> fitted = calibration_examples(trained);
   return report_confidence(holds ? Calibration::from_json(trained.calibration, name) : Calibration(), responses,
                            [&fitted](std::uint64_t example) { return fitted.empty() || fitted.contains(example); });

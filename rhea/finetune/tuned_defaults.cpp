@@ -1,11 +1,26 @@
 #include "rhea/finetune/tuned_defaults.h"
 
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/finetune/plan/sequence_length.h"
+#include "rhea/pretrained/description.h"
 #include "rhea/pretrained/pretrained.h"
 
 #include <algorithm>
 
 namespace rhea {
+namespace {
+
+// A model goes on in the layout that it has learned, and a student in that of its teacher.
+void inherit_table_schema(FinetuneConfig& config) {
+  std::string& schema = config.dataset.earlier_table_schema;
+  for (const std::string& model : {config.teacher(), config.model.path}) {
+    if (is_table(config.dataset) && schema.empty() && std::filesystem::exists(model)) {
+      schema = describe_model(open_pretrained(model)).dataset.table_schema;
+    }
+  }
+}
+
+}  // namespace
 
 void resolve_model_defaults(FinetuneConfig& config, KeyTable& keys) {
   config.dependent_defaults.hidden_size = [path = config.model.path] {
@@ -15,6 +30,7 @@ void resolve_model_defaults(FinetuneConfig& config, KeyTable& keys) {
     return std::filesystem::exists(path) && !open_pretrained(path).adapter.empty();
   };
   resolve_defaults(config, keys, resumed_config(config.job.dump_folder));
+  inherit_table_schema(config);
 }
 
 bool parse_finetune_config(FinetuneConfig& config, const Program& program, int argc, char** argv) {

@@ -36,7 +36,8 @@ constexpr const char* kExactAnswersKey = "result.exact_answers";
 constexpr const char* kCalibrationKey = "result.calibration";
 
 // A table run has these too. Its schema holds the values of closed sets.
-constexpr auto kSharedTableKeys = std::to_array<std::string_view>({"dataset.inputs", "dataset.outputs", "result.table_schema"});
+constexpr auto kSharedTableKeys =
+    std::to_array<std::string_view>({"dataset.inputs", "dataset.outputs", "dataset.constrain_copies", "result.table_schema"});
 
 bool is_table_key(const Key& key) {
   return std::ranges::count(kSharedTableKeys, key.full_name()) > 0;

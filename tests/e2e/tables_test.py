@@ -66,8 +66,8 @@ def test_a_row_becomes_one_exchange(root, tmp_path):
     rows = [["q", "r", "zip", "to", "from"], ["Rome to Oslo", "x", "02138", "Oslo", "Rome"], ["Hi", "", "10115", "", ""]]
     table = write_csv(tmp_path / "t.csv", [*rows, ["unlabelled", "", "", "", ""]])
     result = inspect(root, table, "dataset.inputs=q,r", "dataset.outputs=*")
-    assert '{"zip": "02138", "from": "Rome", "to": "Oslo"}' in result.stdout
-    assert '{"zip": "10115"}' in result.stdout
+    assert '{"zip": "02138", "to": "Oslo", "from": "Rome"}' in result.stdout
+    assert '{"zip": "10115", "to": null, "from": null}' in result.stdout
     assert "q: Hi<|im_end|>" in result.stdout
     assert warnings_of(result, "the row has no output")
     assert '"zip"' not in inspect(root, table, "dataset.inputs=q,r", "dataset.outputs=zip").stdout, "stale tokens"
@@ -76,8 +76,8 @@ def test_a_row_becomes_one_exchange(root, tmp_path):
 def test_rows_without_any_slot_are_examples(root, tmp_path):
     rows = [["q", "day", "city"], ["Oslo 2025-02-03", "2025-02-03 00:00:00", "Oslo"], ["Hi", "", ""]]
     result = inspect(root, write_csv(tmp_path / "t.csv", rows), "dataset.inputs=q", "dataset.outputs=*")
-    assert '{"city": "Oslo", "day": "2025-02-03"}' in result.stdout
-    assert "{}<|im_end|>" in result.stdout
+    assert '{"day": "2025-02-03", "city": "Oslo"}' in result.stdout
+    assert '{"day": null, "city": null}<|im_end|>' in result.stdout
     assert warnings_of(result, "not labelled yet")
 
 

@@ -19,7 +19,8 @@ constexpr KeyNote kSeqLenNote = {"training.seq_len", "sequence length in tokens"
 constexpr KeyNote kFittedLengthMeaning = {
     "training.seq_len",
     "sequence length in tokens; longer sequences take more memory and time. In rhea finetune and rhea dpo on one rank, the "
-    "default grows until the examples fit, within the model's context and the free memory"};
+    "default grows until the examples fit, within the model's context and the free memory. For LoRA on a small table, rhea "
+    "finetune lowers it to about five rows, and the learning rate with it"};
 constexpr KeyNote kStepsNote = {"training.steps", "steps to train for"};
 constexpr KeyNote kEpochsNote = {"dataset.epochs", "passes over the data; -1: the run chooses"};
 constexpr KeyNote kFixedEpochsMeaning = {
@@ -130,7 +131,8 @@ RecipeGuide dpo_guide() {
                             "preference_v1, preference_text_v1: as earlier releases read them, to resume their runs"});
   add_rejected(guide, {"dataset.format=text", "dataset.format=instruct", "dataset.format=chat", "dataset.format=prompt",
                        "dataset.format=auto", "dataset.packing=concat", "dataset.overlong=split", "dataset.text_key",
-                       "dataset.document_start", "dataset.prompt_template", "dataset.inputs", "dataset.outputs"});
+                       "dataset.document_start", "dataset.prompt_template", "dataset.inputs", "dataset.outputs",
+                       "dataset.swap_values", "dataset.constrain_copies"});
   return guide;
 }
 
@@ -164,9 +166,10 @@ RecipeGuide grpo_guide() {
       {{"dataset.epochs", "stop after this many passes over the prompts; 0: no limit"},
        {"training.global_batch_size", "prompts per step on all ranks together, each with grpo.group_size completions"},
        {"eval.max_new_tokens", "generate at most this many tokens per example; 0: grpo.max_new_tokens"}});
-  add_rejected(guide, {"dataset.format", "dataset.packing", "dataset.overlong", "dataset.train_on=all", "dataset.text_key",
-                       "dataset.document_start", "dataset.prompt_template", "dataset.inputs", "dataset.outputs",
-                       "dataset.small_dataset_epochs", "validation.max_overhead"});
+  add_rejected(guide,
+               {"dataset.format", "dataset.packing", "dataset.overlong", "dataset.train_on=all", "dataset.text_key",
+                "dataset.document_start", "dataset.prompt_template", "dataset.inputs", "dataset.outputs", "dataset.swap_values",
+                "dataset.constrain_copies", "dataset.small_dataset_epochs", "validation.max_overhead"});
   return guide;
 }
 

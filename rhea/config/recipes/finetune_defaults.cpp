@@ -8,6 +8,7 @@
 #include <cmath>
 #include <map>
 
+#include "rhea/config/recipes/earlier_run.h"
 #include "rhea/config/rules/rules.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
@@ -18,6 +19,7 @@ namespace rhea {
 namespace {
 
 constexpr double kTunedDecayRatio = 0.5;
+constexpr std::int64_t kReliableExamples = 100;  // at which the noise of a check is about the gain that the search looks for
 
 template <class T>
 void set_default(const KeyTable& keys, std::string_view name, T& field, const T& value) {
@@ -155,37 +157,23 @@ std::optional<FinetuneConfig> parent_on_same_data(const FinetuneConfig& config) 
   return std::nullopt;
 }
 
-// Returns the newest step-N, or `folder` if it has none. resolve_checkpoint() is in a higher layer.
-std::filesystem::path newest_step_in(const std::filesystem::path& folder) {
-  std::vector<std::string> names = names_in(folder);
-  std::erase_if(names, [](const std::string& name) { return !name.starts_with("step-") || name.find('.') != std::string::npos; });
-  const auto by_number = [](const std::string& name) { return std::pair(name.size(), name); };
-  return names.empty() ? folder : folder / std::ranges::max(names, {}, by_number);
+// Earlier releases defaulted to best_fit, and swapped no values.
+void resolve_data_order(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
+  constexpr double kSwappedValues = 0.8;
+  DatasetConfig& dataset = config.dataset;
+  const std::optional<PositionSettings> earlier = settings_of_loaded_position(config, saved);
+  if (earlier && earlier->dataset.packing == "best_fit" && dataset.packing == "greedy") {
+    set_default(keys, "dataset.packing", dataset.packing, earlier->dataset.packing);
+  }
+  if (config.dependent_defaults.finds_length && !dataset.outputs.empty() && dataset.packing != "concat") {
+    set_default(keys, "dataset.swap_values", dataset.swap_values, earlier ? earlier->dataset.swap_values : kSwappedValues);
+  }
 }
 
-// Returns the packing of the run or checkpoint whose data position a new run loads; empty if it loads none.
-std::string packing_of_initial_position(const CheckpointConfig& checkpoint) {
-  const bool loads_position = !checkpoint.initial_load_path.empty() && !checkpoint.initial_load_model_only &&
-                              std::ranges::count(checkpoint.exclude_from_loading, "data") == 0;
-  if (!loads_position) {
-    return {};
-  }
-  const std::filesystem::path start = checkpoint.initial_load_path;
-  for (const auto& folder : {start, newest_step_in(start), newest_step_in(start / checkpoint.folder)}) {
-    if (std::filesystem::exists(folder / "config.toml")) {
-      DatasetConfig dataset;
-      read_saved_config(dataset, folder / "config.toml");
-      return dataset.packing;
-    }
-  }
-  return {};
-}
-
-// A data position holds only under its own packing, and earlier releases defaulted to best_fit.
-void resolve_packing(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
-  const std::string earlier = saved ? saved->dataset.packing : packing_of_initial_position(config.checkpoint);
-  if (earlier == "best_fit" && config.dataset.packing == "greedy") {
-    set_default(keys, "dataset.packing", config.dataset.packing, earlier);
+void resolve_table_layout(FinetuneConfig& config, const std::optional<FinetuneConfig>& saved) {
+  if (!config.dataset.outputs.empty()) {
+    config.dataset.writes_null_slots = true;
+    config.dataset.earlier_table_schema = table_schema_of_loaded_weights(config, saved);
   }
 }
 
@@ -272,10 +260,15 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
     set_default(keys, "dataset.reader_version", config.dataset.reader_version, parent->dataset.reader_version);
   }
   adopt_prompt_settings(config, keys, saved);
-  resolve_packing(config, keys, saved);
+  resolve_data_order(config, keys, saved);
+  resolve_table_layout(config, saved);
   resolve_validation(config, keys, saved);
   resolve_epochs(config, keys, saved);
   resolve_find_length(config, keys, saved);
+  if (defaults.finds_length) {
+    set_default(keys, "eval.reliable_examples", config.eval.reliable_examples,
+                saved ? saved->eval.reliable_examples : kReliableExamples);
+  }
   const bool selects = config.eval.keep_best || config.eval.patience > 0;
   if (saved && !selects && config.eval.metric == saved->eval.metric) {
     config.eval.metric = EvaluatorConfig().metric;  // selection is turned off, and its saved metric with it

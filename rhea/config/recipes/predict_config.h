@@ -33,6 +33,8 @@ struct PredictConfig {
   std::string confidence = "auto";
   bool per_file = false;
 
+  bool constrain_copies = true;  // [dataset]
+
   void declare(KeyTable& keys);
 };
 

@@ -22,6 +22,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/random.h"
+#include "rhea/data/loader/augmentation.h"
 #include "rhea/data/loader/bin_packing.h"
 #include "rhea/data/loader/data_report.h"
 #include "rhea/data/loader/preference_pairs.h"
@@ -49,9 +50,10 @@ PackedItems pack_lengths(std::span<const std::int64_t> lengths, const DataLoader
 
 class PackedRows : public RowSource {
  public:
-  PackedRows(FramedDocuments documents, const DataLoaderOptions& options)
+  PackedRows(FramedDocuments documents, const DataLoaderOptions& options, std::shared_ptr<const Augmentation> augmentation)
       : documents_(std::move(documents)),
         options_(options),
+        augmentation_(std::move(augmentation)),
         seq_len_(options.seq_len),
         key_(stream_key(options.seed, "order of packed rows")) {
     options.pairs ? survey_pairs() : survey();
@@ -124,7 +126,7 @@ class PackedRows : public RowSource {
     if (options_.packing != Packing::kGreedy || counted == 0) {
       return RowSource::rows_in(epochs);
     }
-    PackedRows from_start(documents_, options_);
+    PackedRows from_start(documents_, options_, augmentation_);
     std::int64_t rows = 0;
     while (from_start.window_.epoch < counted && !from_start.ended()) {
       from_start.skip_row();
@@ -164,6 +166,7 @@ class PackedRows : public RowSource {
   // Targets [first + 1, first + targets] of a framed document, and the tokens before each of them.
   struct Piece {
     std::int64_t number = 0, first = 0, targets = 0;
+    std::shared_ptr<const AugmentedDocument> augmented = nullptr;  // in place of the document
   };
   struct Window {
     std::int64_t epoch = 0, first = 0, end = 0;  // documents or pieces [first, end) in the epoch's order
@@ -275,7 +278,21 @@ class PackedRows : public RowSource {
     }
   }
 
+  // Returns null unless the document fits a sequence in both forms.
+  std::shared_ptr<const AugmentedDocument> augment(std::int64_t number) const {
+    if (augmentation_ == nullptr || documents_.length(number) - 1 > seq_len_) {
+      return nullptr;
+    }
+    const auto augmented = augmentation_->apply(documents_.split().corpus(), number, window_.epoch);
+    return augmented != nullptr && std::ssize(augmented->tokens) - 1 <= seq_len_ ? augmented : nullptr;
+  }
+
   void add_piece(std::int64_t number, std::int64_t piece) {
+    if (const auto augmented = augment(number)) {
+      window_.pieces.push_back({number, 0, std::ssize(augmented->tokens) - 1, augmented});
+      window_.targets += window_.pieces.back().targets;
+      return;
+    }
     const std::int64_t first = piece * seq_len_;
     const std::int64_t targets = std::min(seq_len_, served_targets(number) - first);
     // A piece without a target would be computed for nothing.
@@ -311,15 +328,28 @@ class PackedRows : public RowSource {
     }
   }
 
-  std::int64_t write_piece(const Piece& piece, std::int64_t at, Batch& batch, std::int64_t row) {
-    const std::int64_t first = row * seq_len_ + at;
+  // Returns the number of valid labels.
+  std::int64_t copy_piece(const Piece& piece, std::span<std::int64_t> tokens, std::span<std::int64_t> labels) {
+    if (const AugmentedDocument* augmented = piece.augmented.get()) {
+      for (std::size_t i = 0; i < tokens.size(); ++i) {
+        tokens[i] = augmented->tokens[i];
+        labels[i] = augmented->is_target[i + 1] != 0 ? augmented->tokens[i + 1] : kIgnoredLabel;
+      }
+      return piece.targets - std::ranges::count(labels, kIgnoredLabel);
+    }
     tokens_.resize(static_cast<std::size_t>(piece.targets) + 1);
     documents_.copy(piece.number, piece.first, tokens_);
-    std::copy(tokens_.begin(), tokens_.end() - 1, batch.tokens.begin() + first);
-    const auto labels = std::span(batch.labels).subspan(first, piece.targets);
+    std::copy(tokens_.begin(), tokens_.end() - 1, tokens.begin());
     std::copy(tokens_.begin() + 1, tokens_.end(), labels.begin());
+    return piece.targets - documents_.ignore_non_targets(piece.number, piece.first + 1, labels);
+  }
+
+  std::int64_t write_piece(const Piece& piece, std::int64_t at, Batch& batch, std::int64_t row) {
+    const std::int64_t first = row * seq_len_ + at;
+    const auto tokens = std::span(batch.tokens).subspan(first, piece.targets);
+    const auto labels = std::span(batch.labels).subspan(first, piece.targets);
     std::fill_n(batch.document_starts.begin() + first, piece.targets, static_cast<std::int32_t>(at));
-    batch.valid_labels += piece.targets - documents_.ignore_non_targets(piece.number, piece.first + 1, labels);
+    batch.valid_labels += copy_piece(piece, tokens, labels);
     documents_.add_example(piece.number, batch, first, piece.targets);
     return at + piece.targets;
   }
@@ -332,6 +362,7 @@ class PackedRows : public RowSource {
 
   FramedDocuments documents_;
   DataLoaderOptions options_;
+  std::shared_ptr<const Augmentation> augmentation_;  // or null
   std::int64_t seq_len_;
   std::uint64_t key_;
   std::int64_t rows_per_epoch_ = 0;  // if all windows are packed like the first
@@ -346,8 +377,9 @@ class PackedRows : public RowSource {
 
 }  // namespace
 
-std::unique_ptr<RowSource> build_packed_rows(FramedDocuments documents, const DataLoaderOptions& options) {
-  return std::make_unique<PackedRows>(std::move(documents), options);
+std::unique_ptr<RowSource> build_packed_rows(FramedDocuments documents, const DataLoaderOptions& options,
+                                             std::shared_ptr<const Augmentation> augmentation) {
+  return std::make_unique<PackedRows>(std::move(documents), options, std::move(augmentation));
 }
 
 }  // namespace rhea

@@ -11,6 +11,8 @@
 
 namespace rhea {
 
+class Augmentation;
+
 class RowSource {
  public:
   virtual ~RowSource() = default;
@@ -41,7 +43,8 @@ class RowSource {
 std::unique_ptr<RowSource> build_concatenated_rows(FramedDocuments documents, const DataLoaderOptions& options);
 
 // Whole documents: packed_rows.cpp. Throws UsageError if no document has a target in a row, or one is too long to split.
-std::unique_ptr<RowSource> build_packed_rows(FramedDocuments documents, const DataLoaderOptions& options);
+std::unique_ptr<RowSource> build_packed_rows(FramedDocuments documents, const DataLoaderOptions& options,
+                                             std::shared_ptr<const Augmentation> augmentation = nullptr);
 
 // Returns the one of these two that options.packing names.
 inline std::unique_ptr<RowSource> build_rows(FramedDocuments documents, const DataLoaderOptions& options) {

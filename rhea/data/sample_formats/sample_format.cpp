@@ -3,7 +3,7 @@
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/core/error.h"
 #include "rhea/data/sample_formats/values/versioned_formats.h"
-#include "rhea/data/table/table_example.h"
+#include "rhea/data/table/table_format.h"
 
 namespace rhea {
 
@@ -22,7 +22,7 @@ std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& opt
                          options.system_prompt, options.chat_template_kwargs, options.tools},
                         tokenizer, tokenizer_path);
   if (options.name == "table") {
-    return build_table_format(parse_table_schema(options.prompt_template), std::move(renderer));
+    return std::make_shared<TableFormat>(parse_table_spec(options.prompt_template), std::move(renderer));
   }
   if (options.name == "chat" || options.name == "prompt") {
     return build_chat_format(options, std::move(renderer), version);

@@ -1,19 +1,24 @@
 // Derives the schema of a table from its rows.
 #pragma once
 
+#include "rhea/config/dataset_config.h"
 #include "rhea/data/files/find_sources.h"
-#include "rhea/data/table/table_schema.h"
+#include "rhea/data/loader/data_loader_options.h"
+#include "rhea/data/table/table_spec.h"
 
 #include <set>
 #include <span>
 
 namespace rhea {
 
-// An output "*" stands for all other columns. Types, and so the tokens, depend on all rows. Closed sets and required columns,
-// which constrain decoding, do not depend on the rows whose PromptHashes::prompt is in `held_out`.
+// An output "*" stands for all other columns. Types and nulls, and so the tokens, depend on all rows. Closed sets, required and
+// copied columns, which constrain decoding, do not depend on the rows whose PromptHashes::prompt is in `held_out`.
 // Throws UsageError for a column that is missing or named twice.
-TableSchema derive_table_schema(std::span<const SourceFile> files, const std::vector<std::string>& inputs,
-                                const std::vector<std::string>& outputs, const std::set<std::uint64_t>& held_out = {});
+TableSpec derive_table_spec(const DatasetConfig& dataset, const std::set<std::uint64_t>& held_out = {});
+
+// As table_schema_of() and trained_table_schema() in table_dataset.h.
+TableSpec table_spec_of(const DatasetConfig& dataset);
+TableSpec trained_table_spec(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& training);
 
 // Throws UsageError if a file lacks a column. JSON records may leave out their empty outputs.
 void require_table_columns(std::span<const SourceFile> files, const TableSchema& schema);

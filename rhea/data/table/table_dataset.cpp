@@ -9,15 +9,14 @@
 
 namespace rhea {
 
-TableSchema table_schema_of(const DatasetConfig& dataset) {
+TableSpec table_spec_of(const DatasetConfig& dataset) {
   const std::vector<SourceFile> files = dataset_files(dataset, dataset.path);
-  TableSchema schema = dataset.table_schema.empty() ? derive_table_schema(files, dataset.inputs, dataset.outputs)
-                                                    : parse_table_schema(dataset.table_schema);
+  TableSpec schema = dataset.table_schema.empty() ? derive_table_spec(dataset) : parse_table_spec(dataset.table_schema);
   require_table_columns(files, schema);
   return schema;
 }
 
-TableSchema trained_table_schema(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& training) {
+TableSpec trained_table_spec(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& training) {
   std::set<std::uint64_t> held_out;
   for (const auto& corpus : corpora) {
     const CorpusSplit split(corpus, training);
@@ -27,7 +26,22 @@ TableSchema trained_table_schema(const DatasetConfig& dataset, const Corpora& co
       }
     }
   }
-  return derive_table_schema(dataset_files(dataset, dataset.path), dataset.inputs, dataset.outputs, held_out);
+  return derive_table_spec(dataset, held_out);
+}
+
+std::vector<std::string> constrained_copies(const DatasetConfig& dataset) {
+  if (dataset.table_schema.empty() || !dataset.constrain_copies) {
+    return {};
+  }
+  return parse_table_spec(dataset.table_schema).copied;
+}
+
+TableSchema table_schema_of(const DatasetConfig& dataset) {
+  return table_spec_of(dataset).schema();
+}
+
+TableSchema trained_table_schema(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& training) {
+  return trained_table_spec(dataset, corpora, training).schema();
 }
 
 std::string read_table_schema(const std::filesystem::path& folder) {
@@ -35,7 +49,7 @@ std::string read_table_schema(const std::filesystem::path& folder) {
 }
 
 std::string response_schema_of(const std::string& table_schema) {
-  return table_schema.empty() ? "" : response_schema(parse_table_schema(table_schema));
+  return table_schema.empty() ? "" : table_spec_response_schema(parse_table_spec(table_schema));
 }
 
 std::string table_prompt_layout(const DatasetConfig& dataset) {

@@ -26,6 +26,9 @@ std::string read_table_schema(const std::filesystem::path& folder);
 // Returns the response_schema() of a schema in JSON; empty for an empty one.
 std::string response_schema_of(const std::string& table_schema);
 
+// Returns the outputs of a trained model that decoding restricts to text of the input.
+std::vector<std::string> constrained_copies(const DatasetConfig& dataset);
+
 // Returns what to type in a chat to prompt the model as it was trained; empty if that is the plain input.
 std::string table_prompt_layout(const DatasetConfig& dataset);
 

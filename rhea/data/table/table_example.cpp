@@ -66,20 +66,20 @@ std::string table_prompt(std::span<const std::string> names, std::span<const std
   return fmt::to_string(fmt::join(lines, "\n"));
 }
 
-std::string table_response(const TableSchema& schema, std::string_view prompt, std::span<const std::string> cells) {
+std::string table_response(const TableSpec& schema, std::string_view prompt, std::span<const std::string> cells) {
   if (schema.outputs.size() == 1) {
     return schema.outputs.front().type == CellType::kBoolean ? lower_case(cells.front()) : cells.front();
   }
   std::vector<std::string> members;
-  std::multimap<std::size_t, std::string> slots;  // by their position in the prompt
+  std::multimap<std::size_t, std::string> slots;
   for (std::size_t i = 0; i < cells.size(); ++i) {
-    if (cells[i].empty()) {
+    const OutputColumn& column = schema.outputs[i];
+    if (cells[i].empty() && !schema.writes_null(column.name, cells)) {
       continue;
     }
-    const OutputColumn& column = schema.outputs[i];
-    std::string member = json_string(column.name) + ": " + cell_json(column.type, cells[i]);
+    std::string member = json_string(column.name) + ": " + (cells[i].empty() ? "null" : cell_json(column.type, cells[i]));
     if (column.is_slot) {
-      slots.emplace(find_quotation(prompt, cells[i]), std::move(member));
+      slots.emplace(schema.nulls ? i : find_quotation(prompt, cells[i]), std::move(member));
     } else {
       members.push_back(std::move(member));
     }
@@ -109,12 +109,12 @@ std::optional<std::vector<std::string>> cells_of_response(const TableSchema& sch
   return cells;
 }
 
-std::size_t find_quotation(std::string_view prompt, std::string_view cell) {
+std::size_t find_quotation(std::string_view prompt, std::string_view cell, std::size_t from) {
   const auto is_inside_word = [prompt](std::size_t at) {
     const auto is_letter = [](unsigned char c) { return std::isalnum(c) != 0; };
     return at > 0 && at < prompt.size() && is_letter(prompt[at - 1]) && is_letter(prompt[at]);
   };
-  std::size_t at = prompt.find(cell);
+  std::size_t at = prompt.find(cell, from);
   while (at != std::string_view::npos && (is_inside_word(at) || is_inside_word(at + cell.size()))) {
     at = prompt.find(cell, at + 1);
   }

@@ -2,15 +2,12 @@
 #pragma once
 
 #include "rhea/core/json_view.h"
-#include "rhea/data/table/table_schema.h"
+#include "rhea/data/table/table_spec.h"
 
 #include <optional>
 #include <span>
 
 namespace rhea {
-
-class ChatRenderer;
-class SampleFormat;
 
 // Returns a cell as the same text from every kind of file, without outer spaces. Empty if it is missing or null.
 std::string table_cell(const JsonView& record, std::string_view column);
@@ -19,19 +16,17 @@ std::vector<std::string> table_cells(const JsonView& record, std::span<const std
 // Returns the only input as it is, or a line "name: value" for each of several that is not empty.
 std::string table_prompt(std::span<const std::string> names, std::span<const std::string> cells);
 
-// Returns the only output as it is, or several as a JSON object without the empty cells. Slots come last, in the order in which
-// the prompt has them, so that the model copies from left to right.
-std::string table_response(const TableSchema& schema, std::string_view prompt, std::span<const std::string> cells);
+// Returns the only output as it is, or several as a JSON object. Slots come last, and empty cells are left out, except as
+// TableSpec::nulls says.
+std::string table_response(const TableSpec& schema, std::string_view prompt, std::span<const std::string> cells);
 
 // Returns a cell per output; nothing if the response is not the JSON object that it should be.
 std::optional<std::vector<std::string>> cells_of_response(const TableSchema& schema, std::string response);
 
 // Returns where the prompt has the cell's text, other than inside a word; npos if nowhere.
-std::size_t find_quotation(std::string_view prompt, std::string_view cell);
+std::size_t find_quotation(std::string_view prompt, std::string_view cell, std::size_t from = 0);
 
 // Returns the record's columns in which none of `used` lies.
 std::vector<std::string> other_columns(const JsonView& record, std::span<const std::string> used);
-
-std::shared_ptr<const SampleFormat> build_table_format(TableSchema schema, ChatRenderer renderer);
 
 }  // namespace rhea

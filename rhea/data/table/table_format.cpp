@@ -1,10 +1,9 @@
-// The rows of a table as chats of one exchange, rendered by the tokenizer's chat template.
-#include "rhea/chat/chat_renderer.h"
+#include "rhea/data/table/table_format.h"
+
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/content_checks.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/record_fields.h"
-#include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/table/table_example.h"
 
 #include <algorithm>
@@ -13,72 +12,79 @@ namespace rhea {
 namespace {
 
 // Leaves out what only decoding uses, so that training and evaluation share their cached tokens.
-std::string describe_table_layout(TableSchema schema) {
-  for (OutputColumn& column : schema.outputs) {
+std::string describe_table_layout(TableSpec spec) {
+  for (OutputColumn& column : spec.outputs) {
     column = {.name = column.name, .type = column.type, .is_slot = column.is_slot};
   }
-  return table_schema_json(schema);
+  spec.copied.clear();
+  return table_spec_json(spec);
 }
-
-class TableFormat : public SampleFormat {
- public:
-  TableFormat(TableSchema schema, ChatRenderer renderer)
-      : SampleFormat(fmt::format("table {}, {}", describe_table_layout(schema), renderer.describe())),
-        schema_(std::move(schema)),
-        outputs_(schema_.output_names()),
-        renderer_(std::move(renderer)) {}
-
-  void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
-    const std::string prompt = prompt_of(row);
-    const std::vector<std::string> cells = table_cells(row, outputs_);
-    if (const std::string defect = defect_of(prompt, cells); !defect.empty()) {
-      samples.push_back({.text = "", .warnings = {"skipped, because " + defect}});
-      return;
-    }
-    const std::vector messages = {make_message("user", prompt),
-                                  make_message("assistant", table_response(schema_, prompt, cells))};
-    Sample& sample = samples.emplace_back(renderer_.render(messages, jinja::Value(), row.file()));
-    sample.unused_fields = other_columns(row, named_columns());
-    if (std::ranges::all_of(cells, &std::string::empty)) {
-      sample.warnings.emplace("all outputs are empty, which counts as the right answer. Remove rows that are not labelled yet");
-    }
-  }
-
-  void hash_prompt(const JsonView& row, PromptHashes& hashes) const override {
-    const std::string prompt = prompt_of(row);
-    hashes = hash_exchange(prompt, table_response(schema_, prompt, table_cells(row, outputs_)));
-  }
-
-  [[nodiscard]] std::vector<std::string> named_columns() const override {
-    std::vector<std::string> names = schema_.inputs;
-    names.insert(names.end(), outputs_.begin(), outputs_.end());
-    return names;
-  }
-
- private:
-  [[nodiscard]] std::string prompt_of(const JsonView& row) const {
-    return table_prompt(schema_.inputs, table_cells(row, schema_.inputs));
-  }
-
-  [[nodiscard]] std::string defect_of(const std::string& prompt, const std::vector<std::string>& cells) const {
-    if (const auto error = std::ranges::find_if(cells, is_spreadsheet_error); error != cells.end()) {
-      return cell_defect("output", *error);
-    }
-    if (schema_.skips_empty_rows && std::ranges::all_of(cells, &std::string::empty)) {
-      return "the row has no output. If that is the right answer, write a word such as none, or the model will never give it";
-    }
-    return cell_defect("input", prompt);
-  }
-
-  TableSchema schema_;
-  std::vector<std::string> outputs_;
-  ChatRenderer renderer_;
-};
 
 }  // namespace
 
-std::shared_ptr<const SampleFormat> build_table_format(TableSchema schema, ChatRenderer renderer) {
-  return std::make_shared<TableFormat>(std::move(schema), std::move(renderer));
+TableFormat::TableFormat(TableSpec spec, ChatRenderer renderer)
+    : SampleFormat(fmt::format("table {}, {}", describe_table_layout(spec), renderer.describe())),
+      spec_(std::move(spec)),
+      outputs_(spec_.output_names()),
+      renderer_(std::move(renderer)) {}
+
+void TableFormat::add_samples(const JsonView& record, std::vector<Sample>& samples) const {
+  const TableExample row = read(record);
+  if (const std::string defect = defect_of(row); !defect.empty()) {
+    samples.push_back({.text = "", .warnings = {"skipped, because " + defect}});
+    return;
+  }
+  Sample& sample = samples.emplace_back(render(row, record.file()));
+  sample.unused_fields = other_columns(record, named_columns());
+  if (std::ranges::all_of(row.cells, &std::string::empty)) {
+    sample.warnings.emplace("all outputs are empty, which counts as the right answer. Remove rows that are not labelled yet");
+  }
+}
+
+void TableFormat::hash_prompt(const JsonView& record, PromptHashes& hashes) const {
+  const TableExample row = read(record);
+  hashes = hash_exchange(row.prompt, table_response(spec_, row.prompt, row.cells));
+}
+
+std::vector<std::string> TableFormat::named_columns() const {
+  std::vector<std::string> names = spec_.inputs;
+  names.insert(names.end(), outputs_.begin(), outputs_.end());
+  return names;
+}
+
+TableExample TableFormat::read(const JsonView& record) const {
+  return {.prompt = table_prompt(spec_.inputs, table_cells(record, spec_.inputs)), .cells = table_cells(record, outputs_)};
+}
+
+Sample TableFormat::render(const TableExample& row, const std::string& place) const {
+  return render_exchange(row.prompt, table_response(spec_, row.prompt, row.cells), place);
+}
+
+std::pair<std::string, std::string> TableFormat::text_around_prompt() const {
+  constexpr std::string_view kPrompt = "RheaProbePrompt";
+  constexpr std::string_view kResponse = "RheaProbeResponse";
+  std::string text = render_exchange(kPrompt, kResponse, "a table's row").text;
+  text.resize(std::min(text.size(), text.find(kResponse)));
+  const std::size_t begin = text.find(kPrompt);
+  if (begin == std::string::npos) {
+    return {};
+  }
+  return {text.substr(0, begin), text.substr(begin + kPrompt.size())};
+}
+
+Sample TableFormat::render_exchange(std::string_view prompt, std::string_view response, const std::string& place) const {
+  const std::vector messages = {make_message("user", prompt), make_message("assistant", response)};
+  return renderer_.render(messages, jinja::Value(), place);
+}
+
+std::string TableFormat::defect_of(const TableExample& row) const {
+  if (const auto error = std::ranges::find_if(row.cells, is_spreadsheet_error); error != row.cells.end()) {
+    return cell_defect("output", *error);
+  }
+  if (spec_.skips_empty_rows && std::ranges::all_of(row.cells, &std::string::empty)) {
+    return "the row has no output. If that is the right answer, write a word such as none, or the model will never give it";
+  }
+  return cell_defect("input", row.prompt);
 }
 
 }  // namespace rhea

@@ -4,6 +4,7 @@
 #include "rhea/core/json_view.h"
 #include "rhea/core/lower_case.h"
 #include "rhea/core/text.h"
+#include "rhea/data/table/table_spec.h"
 
 #include <fmt/ranges.h>
 
@@ -45,13 +46,38 @@ OutputColumn parse_output_column(const JsonView& json) {
           .values = texts_of_array(json["values"])};
 }
 
-std::string describe_output_column(const OutputColumn& column) {
+std::string null_slots_json(const NullSlots& nulls) {
+  const auto list = [](const std::set<std::string>& names) { return json_array_of({names.begin(), names.end()}); };
+  std::vector<std::string> members;
+  members.reserve(nulls.by_label.size());
+  for (const auto& [value, slots] : nulls.by_label) {
+    members.push_back(json_string(value) + ": " + list(slots));
+  }
+  return fmt::format(R"({{"label": {}, "by_label": {{{}}}, "otherwise": {}}})", json_string(nulls.label),
+                     fmt::join(members, ", "), list(nulls.otherwise));
+}
+
+NullSlots parse_null_slots(const JsonView& json) {
+  const auto set_of = [](const JsonView& array) {
+    const std::vector<std::string> names = texts_of_array(array);
+    return std::set<std::string>(names.begin(), names.end());
+  };
+  NullSlots nulls{.label = std::string(json["label"].string()), .otherwise = set_of(json["otherwise"])};
+  for (const auto& [value, slots] : json["by_label"].fields()) {
+    nulls.by_label.emplace(value, set_of(slots));
+  }
+  return nulls;
+}
+
+std::string describe_output_column(const OutputColumn& column, bool is_copied) {
   constexpr std::size_t kListedValues = 5;
   std::string kind(cell_type_name(column.type));
   if (column.values.size() > kListedValues) {
     kind = fmt::format("one of {} values", column.values.size());
   } else if (column.type == CellType::kText && !column.values.empty()) {
     kind = fmt::format("one of {}", fmt::join(column.values, " | "));
+  } else if (is_copied) {
+    kind += " from the input";
   }
   return kind + (column.may_be_empty ? ", or empty" : "");
 }
@@ -92,7 +118,21 @@ std::vector<std::string> TableSchema::output_names() const {
   return names;
 }
 
-std::string table_schema_json(const TableSchema& schema) {
+const OutputColumn* TableSpec::find_output(std::string_view name) const {
+  const auto found = std::ranges::find(outputs, name, &OutputColumn::name);
+  return found == outputs.end() ? nullptr : &*found;
+}
+
+bool TableSpec::writes_null(const std::string& slot, std::span<const std::string> cells) const {
+  if (!nulls) {
+    return false;
+  }
+  const OutputColumn* label = find_output(nulls->label);
+  const auto own = label == nullptr ? nulls->by_label.end() : nulls->by_label.find(cells[label - outputs.data()]);
+  return own == nulls->by_label.end() ? nulls->otherwise.contains(slot) : own->second.contains(slot);
+}
+
+std::string table_spec_json(const TableSpec& schema) {
   std::vector<std::string> outputs;
   outputs.reserve(schema.outputs.size());
   for (const OutputColumn& column : schema.outputs) {
@@ -100,27 +140,40 @@ std::string table_schema_json(const TableSchema& schema) {
                                   json_string(column.name), cell_type_name(column.type), column.is_slot, column.may_be_empty,
                                   json_array_of(column.values)));
   }
-  return fmt::format("{{\"inputs\": {}, \"skips_empty_rows\": {}, \"outputs\": [\n{}\n]}}\n", json_array_of(schema.inputs),
-                     schema.skips_empty_rows, fmt::join(outputs, ",\n"));
+  std::string additions;
+  if (schema.nulls) {
+    additions += ",\n\"nulls\": " + null_slots_json(*schema.nulls);
+  }
+  if (!schema.copied.empty()) {
+    additions += ",\n\"copied\": " + json_array_of(schema.copied);
+  }
+  return fmt::format("{{\"inputs\": {}, \"skips_empty_rows\": {}, \"outputs\": [\n{}\n]{}}}\n", json_array_of(schema.inputs),
+                     schema.skips_empty_rows, fmt::join(outputs, ",\n"), additions);
 }
 
-TableSchema parse_table_schema(std::string json) {
+TableSpec parse_table_spec(std::string json) {
   const std::string name = kTableSchemaName;
   JsonParser parser;
   const JsonView top = parser.parse(name, json);
-  TableSchema schema{.inputs = texts_of_array(top["inputs"]), .skips_empty_rows = top["skips_empty_rows"].boolean()};
+  TableSpec schema{{.inputs = texts_of_array(top["inputs"]), .skips_empty_rows = top["skips_empty_rows"].boolean()}};
   std::ranges::transform(top["outputs"].items(), std::back_inserter(schema.outputs), parse_output_column);
   if (schema.inputs.empty() || schema.outputs.empty()) {
     top.refuse("expected at least one input and one output");
   }
+  if (top.has("nulls")) {
+    schema.nulls = parse_null_slots(top["nulls"]);
+  }
+  if (top.has("copied")) {
+    schema.copied = texts_of_array(top["copied"]);
+  }
   return schema;
 }
 
-std::string describe_table(const TableSchema& schema) {
+std::string describe_table_spec(const TableSpec& schema) {
   std::vector<std::string> kinds;
   std::vector<std::string> groups;  // the columns of each kind
   for (const OutputColumn& column : schema.outputs) {
-    const std::string kind = describe_output_column(column);
+    const std::string kind = describe_output_column(column, std::ranges::count(schema.copied, column.name) > 0);
     if (const auto found = std::ranges::find(kinds, kind); found != kinds.end()) {
       groups[found - kinds.begin()] += ", " + column.name;
     } else {
@@ -134,20 +187,40 @@ std::string describe_table(const TableSchema& schema) {
   return fmt::format("{} -> {}", fmt::join(schema.inputs, ", "), fmt::join(groups, "; "));
 }
 
-std::string response_schema(const TableSchema& schema) {
+std::string table_spec_response_schema(const TableSpec& schema) {
   if (schema.outputs.size() == 1) {
     return single_column_schema(schema.outputs.front());
   }
   std::vector<std::string> properties;
   std::vector<std::string> required;
   for (const OutputColumn& column : schema.outputs) {
-    properties.push_back(json_string(column.name) + ": " + column_json_schema(column));
+    std::string value = column_json_schema(column);
+    if (schema.nulls && column.is_slot) {
+      value = fmt::format(R"({{"anyOf": [{}, {{"type": "null"}}]}})", value);
+    }
+    properties.push_back(json_string(column.name) + ": " + value);
     if (!column.may_be_empty) {
       required.push_back(column.name);
     }
   }
   return fmt::format(R"({{"type": "object", "properties": {{{}}}, "required": {}, "additionalProperties": false}})",
                      fmt::join(properties, ", "), json_array_of(required));
+}
+
+std::string table_schema_json(const TableSchema& schema) {
+  return table_spec_json({schema});
+}
+
+TableSchema parse_table_schema(std::string json) {
+  return parse_table_spec(std::move(json)).schema();
+}
+
+std::string describe_table(const TableSchema& schema) {
+  return describe_table_spec({schema});
+}
+
+std::string response_schema(const TableSchema& schema) {
+  return table_spec_response_schema({schema});
 }
 
 CellType type_of_text(std::string_view text) {

@@ -76,6 +76,15 @@ std::optional<JsonAnswer> read_json_answer(std::string_view text) {
   return answer;
 }
 
+std::optional<JsonAnswer> read_json_cells(std::string_view text) {
+  std::optional<AnswerJson> json = parse_strictly(comparable_text(text));
+  if (!json || !json->is_object()) {
+    return read_json_answer(text);
+  }
+  std::erase_if(json->get_ref<AnswerJson::object_t&>(), [](const auto& member) { return member.second.is_null(); });
+  return read_json_answer(dump_json(*json));
+}
+
 std::string_view without_code_fence(std::string_view text) {
   constexpr std::string_view kFence = "```";
   const std::size_t line_end = text.find('\n');

@@ -23,6 +23,9 @@ struct JsonAnswer {
 // Returns nothing for invalid JSON, a scalar, a repeated key, or nesting deeper than 64 levels.
 std::optional<JsonAnswer> read_json_answer(std::string_view text);
 
+// Does the same for the row of a table, in which a null at the top level equals a missing key.
+std::optional<JsonAnswer> read_json_cells(std::string_view text);
+
 // Returns the contents of a text that is one Markdown code block, and any other text as it is.
 std::string_view without_code_fence(std::string_view text);
 

@@ -9,6 +9,7 @@
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/scores/task_progress.h"
 #include "rhea/eval/scores/teacher_kl.h"
+#include "rhea/eval/table_decoding.h"
 #include "rhea/inference/grammar/grammar_compiler.h"
 #include "rhea/models/model.h"
 #include "rhea/tokenizers/tokenizer.h"
@@ -38,7 +39,8 @@ class TaskRun {
       : task_(&task),
         options_(options),
         schema_(options.json_schema.empty() && !task.constrain ? task.matching.response_schema : options.json_schema),
-        takes_drafts_(!model.shape().is_recurrent && !task.constrain && schema_.empty()),
+        copied_(options.json_schema.empty() && !task.constrain ? task.matching.copied_columns : std::vector<std::string>()),
+        takes_drafts_(!model.shape().is_recurrent && !task.constrain && !has_grammar()),
         tokenizer_(&tokenizer),
         grammars_(tokenizer, task.end_tokens),
         judge_(task, tokenizer),
@@ -86,6 +88,8 @@ class TaskRun {
     ExampleResults results = {};
     std::int64_t requests = 0, finished = 0;
   };
+
+  [[nodiscard]] bool has_grammar() const { return !schema_.empty() || !copied_.empty(); }
 
   void submit(std::int64_t place, Example example) {
     const auto open = std::make_shared<OpenExample>(OpenExample{.place = place, .example = std::move(example)});
@@ -149,9 +153,10 @@ class TaskRun {
                     .max_new_tokens = open->example.max_new_tokens,
                     .end_tokens = task_->end_tokens,
                     .choices = label_tokens_};
-    if (!schema_.empty()) {
-      const ThoughtShape thought = thought_shape(tokenizer_->decode(request.prompt), /*template_source=*/"");
-      request.grammar = grammars_.compile({.json_schema = schema_, .thought = thought});
+    if (has_grammar()) {
+      const std::string prompt = tokenizer_->decode(request.prompt);
+      const ResponseShape shape{.json_schema = schema_, .thought = thought_shape(prompt, /*template_source=*/"")};
+      request.grammar = grammars_.compile_with_copies(shape, copied_, row_of_prompt(task_->matching, prompt));
     }
     // A task's limit is that of its longest reference, which must not cost a shorter example its prompt.
     const std::vector<Continuation>& references = open->example.scored;
@@ -202,6 +207,7 @@ class TaskRun {
   const Task* task_;
   TaskRunOptions options_;
   std::string schema_;  // empty: unconstrained
+  std::vector<std::string> copied_;
   bool takes_drafts_;
   const Tokenizer* tokenizer_;
   GrammarCompiler grammars_;

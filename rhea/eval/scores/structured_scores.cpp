@@ -96,16 +96,20 @@ void score_tool_calls(AnswerStructure structure, Outcome& outcome) {
   outcome.fields = compare_fields(arguments_of(expected), arguments_of(predicted));
 }
 
+std::optional<JsonAnswer> json_of_task(const Task& task, std::string_view text) {
+  return task.matching.response_schema.empty() ? read_json_answer(text) : read_json_cells(text);
+}
+
 std::optional<JsonAnswer> json_reference(const Task& task, const std::string& reference) {
   const bool is_any_of = !task.has_literal_references && !listed_answers(reference).empty();
-  return is_any_of ? std::nullopt : read_json_answer(without_code_fence(reference));
+  return is_any_of ? std::nullopt : json_of_task(task, without_code_fence(reference));
 }
 
 // A reference that is not JSON, such as a refusal, keeps its exact match.
 void score_json(const Task& task, Outcome& outcome) {
   const std::optional<JsonAnswer> expected = json_reference(task, outcome.reference);
   const bool allows_fence = without_code_fence(outcome.reference) != outcome.reference;
-  const std::optional<JsonAnswer> predicted = read_json_answer(allows_fence ? without_code_fence(outcome.text) : outcome.text);
+  const std::optional<JsonAnswer> predicted = json_of_task(task, allows_fence ? without_code_fence(outcome.text) : outcome.text);
   if (expected) {
     outcome.correct = predicted && predicted->canonical == expected->canonical;
   }

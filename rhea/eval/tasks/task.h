@@ -44,7 +44,7 @@ struct Task {
   std::map<std::string, std::vector<std::int32_t>> labels = {};  // each with its tokens, up to and including an end token
   bool constrain = false;                                        // decoding to these labels
   std::vector<std::int32_t> end_tokens = {};
-  TaskConfig matching = {};                     // only stop, extract*, ignore* and response_schema are read
+  TaskConfig matching = {};                     // only stop, extract*, ignore* and those without a key are read
   bool keeps_prompts = false;                   // where both do not fit the context, the response is cut instead of the prompt
   std::map<std::string, bool> own_scores = {};  // that a recipe adds to each outcome, and whether higher is better
   bool has_literal_references = false;          // else one that is a JSON array of strings accepts any of them

@@ -8,6 +8,7 @@
 #include "rhea/distributed/choose_device.h"
 #include "rhea/distributed/launched_ranks.h"
 #include "rhea/finetune/base_model.h"
+#include "rhea/finetune/plan/small_steps.h"
 #include "rhea/train/build.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/memory/memory_plan.h"
@@ -101,6 +102,9 @@ std::int64_t length_for_data(const FinetuneConfig& config, const RunPlace* place
 }  // namespace
 
 void fit_sequence_length(FinetuneConfig& config, const KeyTable& keys, const RunPlace* place) {
+  if (shorten_steps_of_table(config, keys)) {
+    return;
+  }
   const bool has_known_memory = typeid(config) == typeid(SftConfig) || typeid(config) == typeid(DpoConfig);
   if (!has_known_memory || keys.is_given("training.seq_len")) {
     return;

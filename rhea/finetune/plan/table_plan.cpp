@@ -17,20 +17,20 @@ namespace rhea {
 void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dataset& dataset, const Tokenizer& tokenizer) {
   const DataLoaderOptions training =
       with_split(DataLoaderOptions(), Split::kTraining, config.dataset, config.validation, dataset.corpora, tokenizer);
-  const TableSchema schema = trained_table_schema(config.dataset, dataset.corpora, training);
+  const TableSpec schema = trained_table_spec(config.dataset, dataset.corpora, training);
   if (config.validation.enable && !holds_out_examples(config.validation)) {
     const DatasetConfig validation = validation_dataset(config.dataset, config.validation);
     const std::vector<SourceFile> files = dataset_files(validation, validation.path);
     require_table_columns(files, schema);
     warn_of_values_outside_sets(files, schema);
   }
-  log_info("table schema: {}", printable(describe_table(schema)));
+  log_info("table schema: {}", printable(describe_table_spec(schema)));
   for (const std::string& name : empty_inputs(dataset_files(config.dataset, config.dataset.path), schema)) {
     log_warning("the input column {:?} is empty in every row, so the model will not learn to read it", name);
   }
   if (folder.is_writer()) {
     std::filesystem::create_directories(config.job.dump_folder);
-    write_file_atomically(std::filesystem::path(config.job.dump_folder) / kTableSchemaName, table_schema_json(schema));
+    write_file_atomically(std::filesystem::path(config.job.dump_folder) / kTableSchemaName, table_spec_json(schema));
   }
 }
 

@@ -3,10 +3,10 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
-#include "rhea/data/table/table_dataset.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/answer_lists.h"
 #include "rhea/eval/run_data.h"
+#include "rhea/eval/table_decoding.h"
 #include "rhea/finetune/frozen_model.h"
 #include "rhea/finetune/plan/table_plan.h"
 #include "rhea/finetune/selection/held_out_scorer.h"
@@ -79,7 +79,9 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
   if (can_evaluate(config, parts)) {
     setup.task = with_answer_lists(held_out_task(setup.config, base, *parts.validation, parts.tokenizer, keeps_prompts),
                                    validation_dataset(config.dataset, config.validation));
-    setup.task->matching.response_schema = response_schema_of(planned_table_schema(config, parts.world));
+    DatasetConfig trained = config.dataset;
+    trained.table_schema = planned_table_schema(config, parts.world);
+    set_table_decoding(setup.task->matching, trained, parts.tokenizer);
   }
   setup.load_base = [&base, &model = parts.state.model] { return load_frozen_model(base, model); };
   if (parts.validation != nullptr) {

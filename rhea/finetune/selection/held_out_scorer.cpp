@@ -32,6 +32,7 @@ ScorerId identify_scorer(const Task& task, const RecipeMetric& metric, const Tra
     }
     scorer += fmt::format(" {} {}", example.prompt.size(), example.max_new_tokens);
   }
+  scorer += fmt::to_string(fmt::join(task.matching.copied_columns, " "));
   for (const Setting& setting : settings_of(training)) {
     if (std::ranges::count(metric.keys, setting.name) > 0) {
       scorer += fmt::format(" {}={}", setting.name, setting.value);

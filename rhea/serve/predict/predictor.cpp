@@ -63,7 +63,8 @@ Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::
   const Pretrained source = open_pretrained(config.model);
   task_ = std::make_shared<const TrainedTask>(config, source);
   if (json_schema_.empty() && task_->is_table()) {
-    json_schema_ = response_schema(task_->table);
+    json_schema_ = table_spec_response_schema(task_->table);
+    copied_ = task_->copied;
   }
   if (task_->has_confidence) {
     log_info("confidence: {}", task_->calibration.text());
@@ -126,9 +127,10 @@ Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
   if (config_.temperature == 0) {
     request.repetition_penalty = 1;  // as in rhea eval
   }
-  if (!json_schema_.empty()) {
-    request.grammar = model_.grammars->compile(
-        {.json_schema = json_schema_, .thought = thought_shape(text, model_.chat ? model_.chat->source() : "")});
+  if (!json_schema_.empty() || !copied_.empty()) {
+    const ResponseShape shape{.json_schema = json_schema_,
+                              .thought = thought_shape(text, model_.chat ? model_.chat->source() : "")};
+    request.grammar = model_.grammars->compile_with_copies(shape, copied_, content_text(row.messages.back()));
   }
   if (task_->has_confidence) {
     request_confidence(request, task_->fields);

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "rhea/config/recipes/predict_config.h"
-#include "rhea/data/table/table_schema.h"
+#include "rhea/data/table/table_spec.h"
 #include "rhea/eval/confidence/calibration.h"
 #include "rhea/pretrained/description.h"
 
@@ -15,7 +15,8 @@ struct TrainedTask {
   [[nodiscard]] bool is_of_earlier_release() const;
 
   Description description;
-  TableSchema table;
+  TableSpec table;
+  std::vector<std::string> copied;  // the outputs that can hold only text of the row
   std::vector<std::string> fields;  // the outputs, if the response is an object of them
   bool has_confidence = false;
   Calibration calibration;  // raw if the settings change what the run's own responses were

@@ -11,6 +11,7 @@
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/sample_formats/values/versioned_formats.h"
 #include "rhea/data/streaming/file_stream.h"
+#include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/data/token_files/mixed_corpus.h"
 #include "rhea/data/token_files/token_cache.h"
@@ -45,7 +46,7 @@ FormatOptions format_options(const DatasetConfig& dataset, const Tokenizer& toke
   options.tools = dataset.tools;
   if (is_table(dataset)) {
     options.name = "table";
-    options.prompt_template = table_schema_json(table_schema_of(dataset));
+    options.prompt_template = table_spec_json(table_spec_of(dataset));
   }
   return options;
 }

@@ -3,6 +3,7 @@
 #include "rhea/core/log_details.h"
 #include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
+#include "rhea/data/table/swap_values.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/train/build.h"
 #include "rhea/train/builders/dataset.h"
@@ -151,7 +152,9 @@ std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Da
   }
   options = with_split(options, Split::kTraining, config.dataset, config.validation, dataset.corpora, tokenizer);
   options.epochs = epochs(config, dataset.corpora, options);
-  auto loader = build_dataloader(dataset.corpora, tokenizer, dataset.framing, options);
+  const auto table = std::dynamic_pointer_cast<const TableFormat>(dataset.format);
+  const auto swaps = build_value_swaps(config.dataset, table, tokenizer, dataset.corpora, options);
+  auto loader = std::make_unique<DataLoader>(dataset.corpora, with_framing(options, tokenizer, dataset.framing), swaps);
   if (const std::string summary = loader->packing_summary(); !summary.empty()) {
     log_detail("packing {}: {}", config.dataset.packing, summary);
   }

@@ -1,0 +1,38 @@
+// The rows of a table as chats of one exchange, rendered by the tokenizer's chat template.
+#pragma once
+
+#include "rhea/chat/chat_renderer.h"
+#include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/table/table_spec.h"
+
+namespace rhea {
+
+struct TableExample {
+  std::string prompt;
+  std::vector<std::string> cells;  // one per output
+};
+
+class TableFormat : public SampleFormat {
+ public:
+  TableFormat(TableSpec spec, ChatRenderer renderer);
+
+  void add_samples(const JsonView& record, std::vector<Sample>& samples) const override;
+  void hash_prompt(const JsonView& record, PromptHashes& hashes) const override;
+  [[nodiscard]] std::vector<std::string> named_columns() const override;
+
+  [[nodiscard]] const TableSpec& spec() const { return spec_; }
+  [[nodiscard]] TableExample read(const JsonView& record) const;
+  [[nodiscard]] Sample render(const TableExample& row, const std::string& place) const;
+  // Returns what the chat template writes before a row's prompt, and between that and the response.
+  [[nodiscard]] std::pair<std::string, std::string> text_around_prompt() const;
+
+ private:
+  [[nodiscard]] Sample render_exchange(std::string_view prompt, std::string_view response, const std::string& place) const;
+  [[nodiscard]] std::string defect_of(const TableExample& row) const;
+
+  TableSpec spec_;
+  std::vector<std::string> outputs_;
+  ChatRenderer renderer_;
+};
+
+}  // namespace rhea

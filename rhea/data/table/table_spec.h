@@ -1,0 +1,38 @@
+// All that a table run knows of its columns: the public TableSchema, the layout of its responses, and what they copy.
+#pragma once
+
+#include "rhea/data/table/table_schema.h"
+
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+
+namespace rhea {
+
+// The slots that a response writes as null if they are empty, so that the model decides about each in turn. They depend on the
+// row's label, which keeps the responses of a wide table short.
+struct NullSlots {
+  std::string label = {};                                      // an output column; empty: none
+  std::map<std::string, std::set<std::string>> by_label = {};  // the names of slots
+  std::set<std::string> otherwise = {};
+};
+
+struct TableSpec : TableSchema {
+  std::optional<NullSlots> nulls = {};   // none, as in earlier releases: slots follow the prompt's order, and no null is written
+  std::vector<std::string> copied = {};  // the outputs whose values the training rows take from their inputs
+
+  [[nodiscard]] const TableSchema& schema() const { return *this; }
+  // Returns null if there is no such output.
+  [[nodiscard]] const OutputColumn* find_output(std::string_view name) const;
+  // Tells whether a row with these output cells writes the slot as null if it is empty.
+  [[nodiscard]] bool writes_null(const std::string& slot, std::span<const std::string> cells) const;
+};
+
+// These do what their namesakes in table_schema.h do, for the same file.
+std::string table_spec_json(const TableSpec& schema);
+TableSpec parse_table_spec(std::string json);
+std::string describe_table_spec(const TableSpec& schema);
+std::string table_spec_response_schema(const TableSpec& schema);
+
+}  // namespace rhea

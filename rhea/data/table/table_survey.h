@@ -1,0 +1,57 @@
+// What one pass over the rows of a table shows about its outputs.
+#pragma once
+
+#include "rhea/core/json_view.h"
+#include "rhea/data/table/slot_survey.h"
+
+#include <unordered_set>
+
+namespace rhea {
+
+class TableSurvey {
+ public:
+  TableSurvey(std::vector<std::string> inputs, std::vector<std::string> outputs);
+
+  // In a file with types, a string is text whatever it spells.
+  void add(const JsonView& record, bool has_types, const std::set<std::uint64_t>& held_out);
+
+  // `earlier` is what the model was trained on before, if anything. Its columns only widen, and if they are the same, its layout
+  // of responses stays. With the same rows, the result is `earlier` again.
+  [[nodiscard]] TableSpec spec(const TableSpec& earlier, bool writes_nulls) const;
+
+ private:
+  // Counts the cells of a column that are not empty.
+  struct CellCounts {
+    std::int64_t filled = 0;
+    std::int64_t quoted = 0;  // from the prompt
+
+    void add(bool is_quoted);
+    [[nodiscard]] bool is_extracted() const { return 10 * quoted >= 8 * filled; }
+  };
+
+  struct Column {
+    std::set<CellType> types;
+    CellCounts all;
+    CellCounts trained;
+    std::map<std::string, std::int64_t> values;  // of the training rows, until they are too many
+    std::size_t value_bytes = 0;
+
+    void add_trained(const std::string& cell, bool is_quoted);
+    [[nodiscard]] bool is_closed() const;
+    [[nodiscard]] bool stays_closed(const OutputColumn& earlier) const;
+    [[nodiscard]] std::vector<std::string> values_with(std::span<const std::string> earlier) const;
+  };
+
+  [[nodiscard]] OutputColumn new_column(std::size_t output) const;
+  [[nodiscard]] OutputColumn widened_column(std::size_t output, const OutputColumn& earlier, bool keeps_layout) const;
+  [[nodiscard]] std::vector<std::string> copied_columns(const TableSpec& spec, const TableSpec& earlier) const;
+
+  std::vector<std::string> inputs_;
+  std::vector<std::string> outputs_;
+  std::vector<Column> columns_;
+  SlotSurvey slots_;
+  std::int64_t rows_ = 0;
+  std::unordered_set<std::uint64_t> trained_rows_;  // a duplicate is no evidence
+};
+
+}  // namespace rhea
