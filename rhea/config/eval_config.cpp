@@ -92,7 +92,7 @@ void check_held_out_evaluation(const EvalConfig& config) {
   const KeyTable default_keys = key_table_of(defaults);
   for (std::size_t i = 0; i < keys.keys().size(); ++i) {
     const Key& key = keys.keys()[i];
-    const bool says_how_to_read = key.section != "eval" && key.name != "cache_folder";
+    const bool says_how_to_read = key.section != "eval" && key.name != "cache_folder" && key.name != "constrain_copies";
     require_no_effect_lost(says_how_to_read && to_toml(key.field) != default_keys.keys()[i].default_value, key.full_name(),
                            "dataset.path");
   }

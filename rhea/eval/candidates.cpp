@@ -6,6 +6,7 @@
 #include "rhea/core/log_filter.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/derive_schema.h"
+#include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/scores/teacher_kl.h"
@@ -62,10 +63,17 @@ void drop_trained_examples(std::vector<Candidate>& candidates, const EvalConfig&
   }
 }
 
-void require_same_references(const Candidate& a, const Candidate& b, std::string_view difference) {
+// Table models may lay out the same cells differently.
+std::string comparable_reference(const Task& task, std::int64_t i) {
   constexpr std::int64_t kContext = 1024;
+  const std::string reference = task.example(i, kContext).reference;
+  const std::optional<JsonAnswer> cells = read_json_cells(reference);
+  return cells ? cells->canonical : reference;
+}
+
+void require_same_references(const Candidate& a, const Candidate& b, std::string_view difference) {
   for (std::int64_t i = 0; i < a.task.size; ++i) {
-    if (a.task.example(i, kContext).reference != b.task.example(i, kContext).reference) {
+    if (comparable_reference(a.task, i) != comparable_reference(b.task, i)) {
       fail_usage("{} and {} were trained {} evaluate them separately", a.name, b.name, difference);
     }
   }

@@ -10,6 +10,7 @@
 #include "rhea/data/loader/split.h"
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/loader/trained_examples.h"
+#include "rhea/data/table/table_schema.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
@@ -34,6 +35,12 @@ bool has_same_files(const DatasetConfig& a, const DatasetConfig& b) {
     return x.sheet == y.sheet && std::ranges::equal(MappedFile(x.path).bytes(), MappedFile(y.path).bytes());
   };
   return std::ranges::equal(dataset_files(a, a.path), dataset_files(b, b.path), is_same);
+}
+
+bool has_same_columns(const DatasetConfig& a, const DatasetConfig& b) {
+  const auto outputs = [](const DatasetConfig& dataset) { return parse_table_schema(dataset.table_schema).output_names(); };
+  return !a.table_schema.empty() && !b.table_schema.empty() && a.inputs == b.inputs &&
+         std::ranges::is_permutation(outputs(a), outputs(b));
 }
 
 EvalConfig on_validation_set(EvalConfig config, const Description& data) {
@@ -216,6 +223,10 @@ std::vector<EvalConfig> on_validation_sets(const EvalConfig& config, const std::
         (trained.dataset.column_map != own.dataset.column_map || trained.dataset.inputs != own.dataset.inputs ||
          trained.dataset.prompt_template != own.dataset.prompt_template)) {
       log_warning("{} gets the prompts of {}, but was trained on others. For its own, set dataset.path", model, *first_run);
+    }
+    if (has_same_columns(trained.dataset, own.dataset)) {
+      own.dataset.table_schema = trained.dataset.table_schema;
+      own.dataset.constrain_copies = config.dataset.constrain_copies && trained.dataset.constrain_copies;
     }
     own.held_out = first.held_out;  // examples that another run was trained on are left out later
   }

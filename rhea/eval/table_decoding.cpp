@@ -36,9 +36,13 @@ void set_table_decoding(TaskConfig& task, const DatasetConfig& dataset, const To
 
 std::string_view row_of_prompt(const TaskConfig& task, std::string_view prompt) {
   const std::string_view before = task.text_before_row;
-  const std::string_view after = task.text_after_row;
+  std::string_view after = task.text_after_row;
   prompt.remove_prefix(length_of_frame(prompt.begin(), prompt.end(), before.begin(), before.end()));
-  prompt.remove_suffix(length_of_frame(prompt.rbegin(), prompt.rend(), after.rbegin(), after.rend()));
+  std::size_t suffix = 0;
+  for (; !after.empty(); after.remove_suffix(1)) {  // its end may belong to the response, as an empty thought does
+    suffix = std::max(suffix, length_of_frame(prompt.rbegin(), prompt.rend(), after.rbegin(), after.rend()));
+  }
+  prompt.remove_suffix(suffix);
   return prompt;
 }
 

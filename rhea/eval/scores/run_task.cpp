@@ -155,7 +155,7 @@ class TaskRun {
                     .choices = label_tokens_};
     if (has_grammar()) {
       const std::string prompt = tokenizer_->decode(request.prompt);
-      const ResponseShape shape{.json_schema = schema_, .thought = thought_shape(prompt, /*template_source=*/"")};
+      const ResponseShape shape{.json_schema = schema_, .thought = thought_shape(prompt, task_->matching.text_after_row)};
       request.grammar = grammars_.compile_with_copies(shape, copied_, row_of_prompt(task_->matching, prompt));
     }
     // A task's limit is that of its longest reference, which must not cost a shorter example its prompt.
