@@ -6,7 +6,7 @@
 #include "rhea/data/loader/split.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
-#include "rhea/data/table/table_example.h"
+#include "rhea/data/table/swappable_rows.h"
 
 #include <fmt/ranges.h>
 
@@ -17,50 +17,6 @@ namespace {
 
 // The rows stay in memory, and a larger table has enough values of its own.
 constexpr std::int64_t kMostSwappedTokens = 2'000'000;
-
-struct Mention {
-  std::size_t output = 0;
-  std::size_t begin = 0;  // in the prompt
-  std::size_t end = 0;
-};
-
-struct SwappableRow {
-  TableExample row;
-  std::vector<Mention> mentions = {};    // that may be replaced, from left to right
-  std::vector<std::string> labels = {};  // the cells that are not copied
-  std::string context = {};              // the prompt, with the copied cells blanked out
-};
-
-using SwappableRows = std::map<std::uint64_t, SwappableRow>;  // by PromptHashes::example
-
-std::vector<Mention> find_mentions(const TableExample& row) {
-  std::vector<Mention> mentions;
-  for (std::size_t i = 0; i < row.cells.size(); ++i) {
-    const std::string& cell = row.cells[i];
-    std::size_t at = cell.empty() ? std::string::npos : find_quotation(row.prompt, cell);
-    for (; at != std::string::npos; at = find_quotation(row.prompt, cell, at + 1)) {
-      mentions.push_back({.output = i, .begin = at, .end = at + cell.size()});
-    }
-  }
-  std::ranges::stable_sort(mentions, {}, &Mention::begin);
-  return mentions;
-}
-
-SwappableRow swappable_row(const TableExample& row, const TableSpec& spec) {
-  SwappableRow result{.row = row, .labels = row.cells, .context = row.prompt};
-  const std::vector<Mention> mentions = find_mentions(row);
-  for (const Mention& mention : mentions) {
-    result.labels[mention.output].clear();
-    result.context.replace(mention.begin, mention.end - mention.begin, mention.end - mention.begin, ' ');
-    const auto conflicts = [&mention](const Mention& other) {
-      return other.output == mention.output || (other.begin < mention.end && mention.begin < other.end);
-    };
-    if (spec.outputs[mention.output].is_slot && std::ranges::count_if(mentions, conflicts) == 1) {
-      result.mentions.push_back(mention);
-    }
-  }
-  return result;
-}
 
 SwappableRows read_swappable_rows(const DatasetConfig& dataset, const TableFormat& format, const Corpora& corpora,
                                   const DataLoaderOptions& training) {
@@ -78,27 +34,12 @@ SwappableRows read_swappable_rows(const DatasetConfig& dataset, const TableForma
     PromptHashes hashes;
     format.hash_prompt(record, hashes);
     if (trained.contains(hashes.example)) {
-      rows.try_emplace(hashes.example, swappable_row(format.read(record), format.spec()));
+      rows.try_emplace(hashes.example, SwappableRow{.row = format.read(record)});
     }
     return true;
   });
+  find_swappable_mentions(format.spec(), rows);
   return rows;
-}
-
-bool is_choice_among_values(const SwappableRows& rows, std::size_t output) {
-  constexpr std::size_t kSampledRows = 200;
-  std::vector<const SwappableRow*> sample;
-  for (const auto& [hash, each] : rows) {
-    if (!each.row.cells[output].empty() && sample.size() < kSampledRows) {
-      sample.push_back(&each);
-    }
-  }
-  const auto lists_another_value = [&](const SwappableRow* own) {
-    return std::ranges::any_of(sample, [&](const SwappableRow* other) {
-      return find_quotation(own->context, other->row.cells[output]) != std::string::npos;
-    });
-  };
-  return 3 * std::ranges::count_if(sample, lists_another_value) > std::ssize(sample);
 }
 
 class ValueSwaps : public Augmentation {
@@ -108,7 +49,7 @@ class ValueSwaps : public Augmentation {
       : rows_(std::move(rows)), format_(std::move(format)), tokenizer_(&tokenizer), probability_(probability), seed_(seed) {
     const std::vector<OutputColumn>& outputs = format_->spec().outputs;
     for (std::size_t i = 0; i < outputs.size(); ++i) {
-      const Pools& pools = pools_.emplace_back(outputs[i].is_slot && !is_choice_among_values(rows_, i) ? pools_of(i) : Pools());
+      const Pools& pools = pools_.emplace_back(pools_of(i));
       if (!pools.empty()) {
         columns_.push_back(outputs[i].name);
       }

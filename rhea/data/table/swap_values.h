@@ -1,10 +1,6 @@
 // dataset.swap_values: after the first epoch, a slot's value is replaced by that of another row, in both the input and the
 // response, so that the model learns where a value stands instead of the value itself (mention replacement; Dai and Adel 2020).
-//
-// A swap must leave the row true:
-//   - Values come only from training rows that agree in all outputs that are not copied, since a label may depend on the value.
-//   - A value stays if its input has it twice, or if it overlaps another cell.
-//   - A column stays if its inputs often list other values of it too, since the task is then to choose among them.
+// swappable_rows.h has the exceptions.
 #pragma once
 
 #include "rhea/config/dataset_config.h"
