@@ -20,6 +20,8 @@ OF_RECIPE = {
     "pretrain_diloco": "fault_tolerance.sync_steps=1",
 }
 PARTS = 8
+# Unless dataset.epochs ends them, the steps reach the second epoch, which swaps values.
+TABLE = "dataset.inputs=q dataset.outputs=a,b dataset.swap_values=0.8 training.steps=5"
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -32,6 +34,8 @@ def workshop(tmp_path_factory):
             text = "the quick brown fox " if name == "texts" else ""
             records = ({key: f"{text}{key[0]}{i}" for key in keys} | {"w": 1 + i % 2} for i in range(48))
             pathlib.Path(f"{name}.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records))
+        rows = "".join(f"a{i} b{i},a{i},{f'b{i}' if i % 3 else ''},{1 + i % 2}\n" for i in range(16))
+        pathlib.Path("table.csv").write_text("q,a,b,w\n" + rows)
         _, settings = command_of({"pretrain"}, "experts")
         rhea("pretrain", *settings, "model.name=qwen3_moe")
         rhea("export", "experts", "exported_experts")  # which have no load-balancing loss
@@ -105,8 +109,10 @@ def test_both_reject_what_the_model_or_the_folder_rules_out(words, settings):
     assert run("finetune", arguments) == (status, message)
 
 
-def problem_of(names, folder):
+def problem_of(names, folder, prefers_table):
     recipe, settings = command_of(names, folder)
+    if prefers_table and recipe.startswith(("finetune", "distill")):
+        settings = [setting.replace("chats.jsonl", "table.csv") for setting in settings] + TABLE.split()
     with contextlib.ExitStack() as stack:
         if has_replicas(recipe):
             lighthouse, port = start_lighthouse("lighthouse.log", "--min_replicas=1", "--bind=localhost:0")
@@ -124,5 +130,5 @@ def problem_of(names, folder):
 @pytest.mark.parametrize("part", range(PARTS))
 def test_every_accepted_pair_trains(part, tmp_path):
     rows = table.covering_array()[part::PARTS]
-    problems = [problem_of(names, tmp_path / str(number)) for number, names in enumerate(rows)]
+    problems = [problem_of(names, tmp_path / str(number), prefers_table=number % 2 == 1) for number, names in enumerate(rows)]
     assert rows and not any(problems), "\n\n".join(filter(None, problems))

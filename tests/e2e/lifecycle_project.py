@@ -50,6 +50,9 @@ class Project:
         self.recipe = self.random.choice(["finetune", "finetune", "finetune", "grpo", FAULT_TOLERANT])
         self.columns = self.random.choice(COLUMNS)
         self.settings = COMMON | self.choose_data_settings() | self.choose_training_settings()
+        self.is_table = seed % 4 == 3 and self.recipe != "grpo"
+        if self.is_table:
+            self.use_table_settings()
         self.examples = {}
         make_base(folder / "base", tied=False)
         self.write_examples("train.jsonl", self.new_examples(range(40), "abcd"))
@@ -73,11 +76,21 @@ class Project:
             return settings | GRPO | self.random.choice(lengths)
         return settings | self.random.choice([*lengths, {"eval.find_length": "true"}])
 
+    def use_table_settings(self):
+        self.settings.pop("dataset.column_map", None)
+        self.settings |= {"dataset.inputs": "q", "dataset.outputs": "k,n", "training.seq_len": 160}
+        if "dataset.epochs" in self.settings:
+            self.settings["dataset.epochs"] = 2  # the second swaps values
+
     def new_examples(self, numbers, alphabet):
         """Returns {prompt: response}. Responses are random, so that the held-out loss has a minimum."""
+        if self.is_table:
+            return {f"Is {n} fine?": json.dumps({"k": alphabet, "n": n if n % 3 else None}) for n in numbers}
         return {f"Is {number} fine?": "".join(self.random.choices(alphabet, k=5)) for number in numbers}
 
     def record(self, prompt, response):
+        if self.is_table:
+            return {"q": prompt} | ({"k": response} if response == TOO_LONG else json.loads(response))
         decoy = {"question": TOO_LONG} if "body" in self.columns else {}
         return decoy | dict(zip(self.columns, (prompt, response), strict=True))
 
