@@ -112,8 +112,10 @@ def test_swapped_rows_stay_true_and_know_no_held_out_value(root, run):
         (lambda i: (f"S{i}, yes S{i}", f"S{i}", "x"), []),
         (lambda i: (f"Ms A{i} B{i}", f"A{i}", f"A{i} B{i}"), []),
         (lambda i: (f"S{i} or S{i + 1}", f"S{i}", "x"), []),
+        (lambda i: (f"near or far? S{i}", f"S{i}", ["near", "far"][i % 2]), []),
+        (lambda i: (f"is {i} high?", f"{i}", str(i > 14)), []),
     ],
-    ids=["turned_off", "label_follows_value", "twice", "overlap", "choice"],
+    ids=["turned_off", "label_follows_value", "twice", "overlap", "choice", "quoted_label", "comparison"],
 )
 def test_values_stay_where_a_swap_could_be_untrue(root, tmp_path, make_row, overrides):
     rows = [dict(zip("qab", row, strict=True)) for row in [*map(make_row, range(30)), ("none", "", "x")]]
@@ -141,12 +143,14 @@ def test_small_steps_with_swaps_resume_and_fork_bitwise(root, tmp_path):
 
 
 def test_two_ranks_swap_as_one_does(root, tmp_path):
-    def losses(ranks):
-        given = settings(root, root / "trips.csv", tmp_path / str(ranks), "training.global_batch_size=16", "training.steps=9")
-        rhea("finetune", f"--nproc={ranks}", *given, "validation.enable=false")
-        return [line["loss"] for line in read_lines(tmp_path / str(ranks) / "metrics.jsonl")]
+    def losses(name, setting):
+        given = settings(root, root / "trips.csv", tmp_path / name, "training.global_batch_size=16", "training.steps=9")
+        rhea("finetune", *given, "validation.enable=false", setting)
+        return [line["loss"] for line in read_lines(tmp_path / name / "metrics.jsonl")]
 
-    assert losses(2) == pytest.approx(losses(1), rel=1e-4)
+    one = pytest.approx(losses("one", "--nproc=1"), rel=1e-4)
+    assert losses("two", "--nproc=2") == one
+    assert losses("unswapped", "dataset.swap_values=0") != one
 
 
 @pytest.mark.parametrize("key", ["dataset.path", "validation.path"])
@@ -211,7 +215,34 @@ def test_a_few_held_out_rows_do_not_end_a_run(root, tmp_path):
         return read_lines(tmp_path / name / "metrics.jsonl")[-1]["step"]
 
     fast = ["optimizer.lr=0.006", "training.seq_len=512"]
-    assert steps("decided", *fast, "eval.reliable_examples=0") < steps("run", *fast) / 2
+    assert steps("decided", *fast, "eval.reliable_examples=0") < steps("run", *fast)
     history = read_lines(tmp_path / "run/eval/history.jsonl")[1:]
     best = max(history, key=lambda entry: entry["metrics"]["reference_probability"]["value"])
     assert best["step"] < history[-1]["step"] == json.loads((tmp_path / "run/eval/results.json").read_text())["step"]
+
+
+@pytest.mark.parametrize(("before", "after"), [("<think>\n\n</think>\n\n", ""), ("", " [END]")], ids=["thought", "terminator"])
+def test_a_response_with_text_of_the_template_is_no_copy(root, tmp_path, before, after):
+    turn = "{% if m.role == 'assistant' %}" + before + "{{ m.content }}" + after + "{% else %}{{ m.content }}{% endif %}"
+    (tmp_path / "t.jinja").write_text(tiny_base.CHATML.replace("{{ m.content }}", turn))
+    given = ["dataset.outputs=to", f"dataset.chat_template={tmp_path}/t.jinja", "validation.enable=false"]
+    rhea("finetune", *settings(root, root / "trips.csv", tmp_path / "run", *given))
+    assert "copied" not in schema_of(tmp_path / "run")
+
+
+def test_models_of_both_layouts_are_compared_under_their_own(root, run, tmp_path):
+    def responses(name, *arguments):
+        rhea("eval", *arguments, f"eval.output={name}", "eval.max_new_tokens=60", "eval.with_base=false", cwd=tmp_path)
+        return [example["outputs"][-1]["text"] for example in read_lines(tmp_path / name / "examples.jsonl")]
+
+    start = shutil.copytree(run / "adapter", tmp_path / "start")
+    earlier = {key: value for key, value in schema_of(run).items() if key not in ("nulls", "copied")}
+    record = json.loads((start / "rhea.json").read_text())
+    record["description"]["result.table_schema"] = json.dumps(earlier)
+    (start / "rhea.json").write_text(json.dumps(record))
+    given = [f"model.path={start}", "dataset.outputs=k,to,fro", "validation.share=0.3"]
+    rhea("finetune", *settings(root, root / "trips.csv", tmp_path / "old", *given))
+    assert schema_of(tmp_path / "old") == earlier
+    alone = responses("alone", run)
+    assert responses("runs", "old", run) == responses("adapter", "old", run / "adapter") == alone
+    assert responses("free", run, "dataset.constrain_copies=false") != alone

@@ -142,6 +142,18 @@ void resolve_find_length(FinetuneConfig& config, const KeyTable& keys, const std
   }
 }
 
+void resolve_reliable_examples(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
+  constexpr const char* kName = "eval.reliable_examples";
+  const bool is_typed = std::ranges::any_of(
+      keys.keys(), [](const Key& key) { return key.full_name() == kName && origin_of(key) == ValueOrigin::kCommandLine; });
+  if (is_typed && !saved && !config.training.find_length) {
+    fail_usage("{} would have no effect: it needs eval.find_length", kName);
+  }
+  if (config.dependent_defaults.finds_length) {
+    set_default(keys, kName, config.eval.reliable_examples, saved ? saved->eval.reliable_examples : kReliableExamples);
+  }
+}
+
 // A run that goes on from another with the same file keeps its split and reader version. With others it would hold out
 // examples that were trained on.
 std::optional<FinetuneConfig> parent_on_same_data(const FinetuneConfig& config) {
@@ -265,10 +277,7 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
   resolve_validation(config, keys, saved);
   resolve_epochs(config, keys, saved);
   resolve_find_length(config, keys, saved);
-  if (defaults.finds_length) {
-    set_default(keys, "eval.reliable_examples", config.eval.reliable_examples,
-                saved ? saved->eval.reliable_examples : kReliableExamples);
-  }
+  resolve_reliable_examples(config, keys, saved);
   const bool selects = config.eval.keep_best || config.eval.patience > 0;
   if (saved && !selects && config.eval.metric == saved->eval.metric) {
     config.eval.metric = EvaluatorConfig().metric;  // selection is turned off, and its saved metric with it

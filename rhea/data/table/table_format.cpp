@@ -2,6 +2,7 @@
 
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/content_checks.h"
+#include "rhea/core/text.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/table_example.h"
@@ -10,6 +11,9 @@
 
 namespace rhea {
 namespace {
+
+constexpr std::string_view kProbedRow = "RheaProbeRow";
+constexpr std::string_view kProbedCells = "RheaProbeCells";
 
 // Leaves out what only decoding uses, so that training and evaluation share their cached tokens.
 std::string describe_table_layout(TableSpec spec) {
@@ -61,15 +65,26 @@ Sample TableFormat::render(const TableExample& row, const std::string& place) co
 }
 
 std::pair<std::string, std::string> TableFormat::text_around_prompt() const {
-  constexpr std::string_view kPrompt = "RheaProbePrompt";
-  constexpr std::string_view kResponse = "RheaProbeResponse";
-  std::string text = render_exchange(kPrompt, kResponse, "a table's row").text;
-  text.resize(std::min(text.size(), text.find(kResponse)));
-  const std::size_t begin = text.find(kPrompt);
+  std::string text = render_exchange(kProbedRow, kProbedCells, "a table's row").text;
+  text.resize(std::min(text.size(), text.find(kProbedCells)));
+  const std::size_t begin = text.find(kProbedRow);
   if (begin == std::string::npos) {
     return {};
   }
-  return {text.substr(0, begin), text.substr(begin + kPrompt.size())};
+  return {text.substr(0, begin), text.substr(begin + kProbedRow.size())};
+}
+
+bool TableFormat::has_bare_responses(const Tokenizer& tokenizer) const {
+  const Sample sample = render_exchange(kProbedRow, kProbedCells, "a table's row");
+  if (!sample.targets || sample.targets->empty()) {
+    return false;
+  }
+  const std::string_view written = trimmed(std::string_view(sample.text).substr(sample.targets->front().begin));
+  if (!written.starts_with(kProbedCells)) {
+    return false;
+  }
+  const std::vector<std::int32_t> end = tokenizer.encode_with_special_tokens(trimmed(written.substr(kProbedCells.size())));
+  return !end.empty() && tokenizer.is_special(end.front());
 }
 
 Sample TableFormat::render_exchange(std::string_view prompt, std::string_view response, const std::string& place) const {

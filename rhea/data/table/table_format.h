@@ -25,6 +25,8 @@ class TableFormat : public SampleFormat {
   [[nodiscard]] Sample render(const TableExample& row, const std::string& place) const;
   // Returns what the chat template writes before a row's prompt, and between that and the response.
   [[nodiscard]] std::pair<std::string, std::string> text_around_prompt() const;
+  // Tells whether the model writes nothing around a response but white space and a special end token.
+  [[nodiscard]] bool has_bare_responses(const Tokenizer& tokenizer) const;
 
  private:
   [[nodiscard]] Sample render_exchange(std::string_view prompt, std::string_view response, const std::string& place) const;

@@ -220,7 +220,7 @@ std::string describe_table(const TableSchema& schema) {
 }
 
 std::string response_schema(const TableSchema& schema) {
-  return table_spec_response_schema({schema});
+  return table_spec_response_schema({schema, NullSlots()});  // which suits both layouts
 }
 
 CellType type_of_text(std::string_view text) {

@@ -15,7 +15,6 @@ namespace {
 constexpr std::int64_t kRowsOfEvidence = 20;     // fewer show neither that a set is closed nor that a column is required
 constexpr std::size_t kClosedSetBytes = 40'000;  // of all columns; the schema of a grammar may have 64 KiB
 constexpr std::size_t kBytesAroundValue = 4;
-constexpr std::int64_t kRowsPerSingleton = 200;
 
 CellType common_cell_type(const std::set<CellType>& types) {
   if (types.size() == 1) {
@@ -60,6 +59,7 @@ void TableSurvey::Column::add_trained(const std::string& cell, bool is_quoted) {
 // amount or date, can always be new.
 bool TableSurvey::Column::is_closed() const {
   constexpr std::int64_t kRowsPerValue = 5;
+  constexpr std::int64_t kRowsPerSingleton = 200;
   const auto singletons = std::ranges::count_if(values, [](const auto& entry) { return entry.second == 1; });
   const auto is_amount = [](const auto& entry) {
     return entry.first.find_first_not_of("0123456789.,:/-%$ ") == std::string::npos;
@@ -69,10 +69,11 @@ bool TableSurvey::Column::is_closed() const {
 }
 
 bool TableSurvey::Column::stays_closed(const OutputColumn& earlier) const {
+  constexpr std::int64_t kRowsPerAddedLabel = 10;  // the earlier rows count too
   const auto is_new_singleton = [&earlier](const auto& entry) {
     return entry.second == 1 && std::ranges::count(earlier.values, entry.first) == 0;
   };
-  return !earlier.values.empty() && trained.filled >= kRowsPerSingleton * std::ranges::count_if(values, is_new_singleton);
+  return !earlier.values.empty() && trained.filled >= kRowsPerAddedLabel * std::ranges::count_if(values, is_new_singleton);
 }
 
 std::vector<std::string> TableSurvey::Column::values_with(std::span<const std::string> earlier) const {

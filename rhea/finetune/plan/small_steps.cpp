@@ -73,10 +73,14 @@ bool may_shorten_steps(const FinetuneConfig& config, const KeyTable& keys) {
 }
 
 std::int64_t length_of_table_run(const FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
-  if (const auto earlier = settings_of_loaded_position(config, saved)) {
+  const auto earlier = settings_of_loaded_position(config, saved);
+  if (earlier && std::ranges::count(config.checkpoint.exclude_from_loading, "data") == 0) {
     return earlier->seq_len;
   }
   try {
+    if (earlier) {
+      return std::max(earlier->seq_len, length_of_small_steps(config));  // its new data may have longer rows
+    }
     return may_shorten_steps(config, keys) ? length_of_small_steps(config) : config.training.seq_len;
   } catch (const Stopped&) {
     throw;

@@ -7,6 +7,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/table_dataset.h"
+#include "rhea/data/table/table_format.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run/first_rank.h"
@@ -17,7 +18,11 @@ namespace rhea {
 void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dataset& dataset, const Tokenizer& tokenizer) {
   const DataLoaderOptions training =
       with_split(DataLoaderOptions(), Split::kTraining, config.dataset, config.validation, dataset.corpora, tokenizer);
-  const TableSpec schema = trained_table_spec(config.dataset, dataset.corpora, training);
+  TableSpec schema = trained_table_spec(config.dataset, dataset.corpora, training);
+  const auto* format = dynamic_cast<const TableFormat*>(dataset.format.get());
+  if (schema.outputs.size() == 1 && (format == nullptr || !format->has_bare_responses(tokenizer))) {
+    schema.copied.clear();  // the whole response would have to be a copy
+  }
   if (config.validation.enable && !holds_out_examples(config.validation)) {
     const DatasetConfig validation = validation_dataset(config.dataset, config.validation);
     const std::vector<SourceFile> files = dataset_files(validation, validation.path);
