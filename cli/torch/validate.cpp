@@ -20,10 +20,13 @@
 
 #include <ATen/Context.h>
 
+#include <rhea/core/log.h>
 #include <rhea/finetune/prepare_model.h>
 #include <rhea/finetune/tuned_defaults.h>
 #include <cstdio>
 #include <string>
+
+#include <unistd.h>
 
 using namespace rhea;
 
@@ -211,6 +214,37 @@ void resolve_for_ranks(Config& config, KeyTable& keys, const RunPlace& place) {
   }
 }
 
+// Creates nothing, unlike require_writable_folder().
+void require_creatable_folder(const std::string& folder) {
+  std::filesystem::path existing = std::filesystem::absolute(folder);
+  for (std::error_code ignored; !std::filesystem::exists(existing, ignored) && existing.has_relative_path();) {
+    existing = existing.parent_path();
+  }
+  if (!std::filesystem::is_directory(existing) || access(existing.c_str(), W_OK | X_OK) != 0) {
+    fail_usage("job.dump_folder: cannot write to {}, because {} is not a writable folder", folder, existing.string());
+  }
+}
+
+// Settings that name no folder are valid whatever run the default one holds.
+template <class Config>
+void validate_in_folder(Config& config, const RunPlace& place, DryRun dry_run, bool names_folder) {
+  const World world = cli::world_of_one();
+  const bool reads_run = dry_run.access == RunFolder::Access::kRead;
+  if (reads_run) {
+    require_creatable_folder(config.job.dump_folder);
+  }
+  try {
+    validate(config, world, place, dry_run);
+  } catch (const UsageError& error) {
+    if (names_folder || !reads_run || !run_folder_of(std::filesystem::path(config.job.dump_folder) / "config.toml")) {
+      throw;
+    }
+    dry_run.access = RunFolder::Access::kIgnore;
+    validate(config, world, place, dry_run);
+    log_warning("the default folder holds another run: {}", error.what());
+  }
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -226,7 +260,7 @@ int main(int argc, char** argv) {
       const DryRun dry_run{.ranks = place.ranks,
                            .reads_data = !config.dataset.path.empty(),
                            .access = reads_run ? RunFolder::Access::kRead : RunFolder::Access::kIgnore};
-      validate(config, cli::world_of_one(), place, dry_run);
+      validate_in_folder(config, place, dry_run, keys.is_given("job.dump_folder"));
       fmt::print("valid\n");
     });
   });

@@ -1,4 +1,5 @@
 """Runs the rhea commands in e799f44's documentation, each page in a scratch folder. Training runs get a tiny model."""
+
 import json
 import os
 import pathlib
@@ -9,9 +10,6 @@ import pytest
 from program import BIN, ROOT
 
 pytestmark = [pytest.mark.named("compat.commands"), pytest.mark.long]
-
-# The release called these settings valid, though their run would stop: the default folder holds another run by then.
-NOW_REJECTED = {"rhea validate mine.toml dataset.path=my_texts/": b"choose another job.dump_folder"}
 
 
 def texts():
@@ -43,8 +41,7 @@ def run_page(page, folder, cache):
     for number, command in enumerate(page["commands"]):
         arguments = ["bash", "-c", shortened(command, number, cache)]
         result = subprocess.run(arguments, cwd=folder, env=environment, capture_output=True, timeout=600, check=False)
-        status = 2 if command in NOW_REJECTED else 0
-        if result.returncode != status or NOW_REJECTED.get(command, b"") not in result.stderr:
+        if result.returncode != 0:
             yield f"{command}\nexited with {result.returncode}:\n{result.stderr.decode(errors='replace')[-1000:]}"
 
 

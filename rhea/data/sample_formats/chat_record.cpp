@@ -5,6 +5,7 @@
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/sample_formats/blank_record.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/gemini_record.h"
 #include "rhea/data/sample_formats/record_fields.h"
@@ -333,6 +334,9 @@ ChatSchema ChatRecordReader::require_schema(const JsonView& record) const {
 }
 
 ChatRecord ChatRecordReader::read(const JsonView& record) const {
+  if (is_blank_record(record)) {
+    return {.defect = "the row is empty"};
+  }
   const ChatSchema schema = require_schema(record);
   ChatRecord chat =
       schema.messages.empty() ? read_exchange(record, schema, columns_, reads_prompts_) : read_whole_chat(record, schema);

@@ -9,6 +9,7 @@
 #include "rhea/data/readers/record_reader.h"
 #include "rhea/data/readers/stored_records.h"
 #include "rhea/data/readers/tables/table_reader.h"
+#include "rhea/data/sample_formats/blank_record.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/pair_record.h"
@@ -116,6 +117,9 @@ DetectedFormat detect_format(std::span<const SourceFile> files, const std::vecto
   const ChatRecordReader reader(column_map, /*reads_prompts=*/false, version);
   DetectedFormat detected{"text", "plain text"};
   visit_each_record(files, mapped_columns(column_map), version, /*as_stored=*/false, [&](const JsonView& record) {
+    if (is_blank_record(record)) {
+      return true;
+    }
     if (!column_map.empty() || !is_plain_text_record(record, files.front().weight_column)) {
       detected = {"chat", describe_schema(reader.require_schema(record)) + ", rendered with the chat template"};
     } else if (record.names().size() > 1) {
