@@ -61,7 +61,7 @@ def compare(name: str, arguments: argparse.Namespace, parent: Path) -> None:
                 continue
             else:
                 scores = run_encoder(task, seed)
-            run = {"task": name, "trainer": trainer, "seed": seed, "settings": arguments.settings}
+            run = {"task": name, "trainer": trainer, "seed": seed, "settings": [] if trainer == "encoder" else arguments.settings}
             print(json.dumps(run | {key: round(value, 4) for key, value in scores.items()}), flush=True)
 
 
