@@ -114,8 +114,9 @@ def test_swapped_rows_stay_true_and_know_no_held_out_value(root, run):
         (lambda i: (f"S{i} or S{i + 1}", f"S{i}", "x"), []),
         (lambda i: (f"near or far? S{i}", f"S{i}", ["near", "far"][i % 2]), []),
         (lambda i: (f"is {i} high?", f"{i}", str(i > 14)), []),
+        (lambda i: (f"Al{i} Bo{i} came. AL{i} pays", f"Al{i} Bo{i}", "x"), []),
     ],
-    ids=["turned_off", "label_follows_value", "twice", "overlap", "choice", "quoted_label", "comparison"],
+    ids=["turned_off", "label_follows_value", "twice", "overlap", "choice", "quoted_label", "comparison", "first_name"],
 )
 def test_values_stay_where_a_swap_could_be_untrue(root, tmp_path, make_row, overrides):
     rows = [dict(zip("qab", row, strict=True)) for row in [*map(make_row, range(30)), ("none", "", "x")]]
@@ -172,7 +173,7 @@ def test_a_copied_column_holds_only_text_of_its_row(root, run, tmp_path, outputs
     rows = predicted(run, table, tmp_path / "kept.jsonl", "predict.column=said")
     cells = [(row.get("predicted_to", row["said"]), row["q"]) for row in rows]
     assert any(cell for cell, _ in cells)
-    assert all(cell in text for cell, text in cells if cell)
+    assert all(cell in text or cell in " ".join(text.split()) for cell, text in cells if cell)
     free = predicted(run, table, tmp_path / "free.jsonl", "predict.column=said", "dataset.constrain_copies=false")
     assert any((row.get("predicted_to", row["said"]) or "") not in row["q"] for row in free)
     for expected, constrains in (rows, "true"), (free, "false"):

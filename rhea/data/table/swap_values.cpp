@@ -131,7 +131,7 @@ std::shared_ptr<const Augmentation> build_value_swaps(const DatasetConfig& datas
   auto swaps = std::make_shared<const ValueSwaps>(read_swappable_rows(dataset, *format, corpora, training), format, tokenizer,
                                                   dataset.swap_values, training.seed);
   if (swaps->columns().empty()) {
-    log_info("no values are swapped, because that could make rows untrue (dataset.swap_values)");
+    log_info("no values are swapped, because other cells or text may depend on them (dataset.swap_values)");
     return nullptr;
   }
   log_info("after the first epoch, training rows swap their values of {} (dataset.swap_values)",

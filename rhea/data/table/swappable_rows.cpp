@@ -1,10 +1,13 @@
 #include "rhea/data/table/swappable_rows.h"
 
+#include "rhea/core/lower_case.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/table/table_example.h"
 
 #include <algorithm>
 #include <bitset>
+#include <cctype>
+#include <sstream>
 
 namespace rhea {
 namespace {
@@ -40,6 +43,24 @@ std::set<std::size_t> find_label_columns(const TableSchema& schema, const Swappa
   return labels;
 }
 
+// Tells whether the context repeats the value in another case, or a part of it that may be a name.
+bool is_mentioned_again(const std::string& value, const std::string& context) {
+  constexpr std::size_t kShortestName = 3;
+  const std::string lowered = lower_case(context);
+  const auto recurs = [&lowered](const std::string& text) {
+    return text.size() >= kShortestName && find_quotation(lowered, lower_case(text)) != std::string::npos;
+  };
+  const bool marks_names = context != lowered || value != lower_case(value);
+  std::istringstream words(value);
+  for (std::string word; words >> word;) {
+    word.erase(word.find_last_not_of(",.") + 1);
+    if (recurs(word) && (!marks_names || std::islower(static_cast<unsigned char>(word.front())) == 0)) {
+      return true;
+    }
+  }
+  return recurs(value);
+}
+
 void mark_mentions(const TableSchema& schema, const std::set<std::size_t>& labels, SwappableRow& each) {
   each.labels = each.row.cells;
   each.context = each.row.prompt;
@@ -57,6 +78,8 @@ void mark_mentions(const TableSchema& schema, const std::set<std::size_t>& label
       each.mentions.push_back(mention);
     }
   }
+  std::erase_if(each.mentions,
+                [&each](const Mention& mention) { return is_mentioned_again(each.row.cells[mention.output], each.context); });
 }
 
 bool is_choice_among_values(const SwappableRows& rows, std::size_t output) {

@@ -1,7 +1,7 @@
 // Finds the values of a table that can be swapped without making their rows untrue, as far as the rows show:
 //   - Nothing is swapped unless the text around the values predicts each label, since a label may follow from the values.
 //   - A column stays if its inputs often list other values of it too, since the task is then to choose among them.
-//   - A value stays if its input has it twice, or if it overlaps another cell.
+//   - A value stays if its input has it or a name in it twice, or if it overlaps another cell.
 //   - Only rows that agree in their labels, and in all cells that are not copied, exchange values.
 // A slot that is chosen by comparing values which no other row has, such as the highest of several amounts, goes unnoticed.
 #pragma once

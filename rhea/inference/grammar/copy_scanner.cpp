@@ -10,6 +10,8 @@
 namespace rhea {
 namespace {
 
+constexpr char kBetweenSpellings = '\xFF';  // no UTF-8 text has it
+
 bool is_blank_byte(unsigned char c) {
   return std::isspace(c) != 0;
 }
@@ -26,6 +28,19 @@ bool is_copy_boundary(std::string_view text, std::size_t at) {
   return !is_in_character && !is_in_word && !is_in_number;
 }
 
+// Appends the text once more with single spaces.
+std::string with_collapsed_spaces(std::string_view text) {
+  std::string collapsed;
+  for (const char c : text) {
+    if (!is_blank_byte(c)) {
+      collapsed += c;
+    } else if (!collapsed.ends_with(' ')) {
+      collapsed += ' ';
+    }
+  }
+  return collapsed == text ? collapsed : std::string(text) + kBetweenSpellings + collapsed;
+}
+
 std::string escaped_for_json(std::string_view text) {
   const std::string quoted = json_string(text);
   return quoted.substr(1, quoted.size() - 2);
@@ -33,9 +48,10 @@ std::string escaped_for_json(std::string_view text) {
 
 }  // namespace
 
-CopySource::CopySource(std::string_view text, std::span<const std::string> keys, ThoughtShape thought)
+CopySource::CopySource(std::string_view input, std::span<const std::string> keys, ThoughtShape thought)
     : thought_(std::move(thought)) {
   std::ranges::transform(keys, std::back_inserter(keys_), escaped_for_json);
+  const std::string text = with_collapsed_spaces(input);
   for (std::size_t at = 0; at < text.size(); ++at) {
     const std::size_t first = text_.size();
     text_ += keys.empty() ? std::string(1, text[at]) : escaped_for_json(text.substr(at, 1));
@@ -65,7 +81,7 @@ CopyScanner::CopyScanner(const CopySource& source) : source_(&source) {
 }
 
 bool CopyScanner::append(std::string_view bytes) {
-  return std::ranges::all_of(bytes, [this](char c) { return append_byte(c); });
+  return std::ranges::all_of(bytes, [this](char c) { return c != kBetweenSpellings && append_byte(c); });
 }
 
 bool CopyScanner::may_end() const {

@@ -1,6 +1,7 @@
 // Follows a response byte by byte, and rejects a copied value that its source does not contain.
 //
 // A copy is not empty, has no outer white space, and begins and ends neither within a word of ASCII letters nor within a number.
+// It may have single spaces where the input has line breaks or several.
 #pragma once
 
 #include "rhea/inference/grammar/response_shape.h"
@@ -12,7 +13,7 @@ namespace rhea {
 // What a response copies. Without keys, all of it is one copy; else it is a JSON object, and the values of these keys are.
 class CopySource {
  public:
-  CopySource(std::string_view text, std::span<const std::string> keys, ThoughtShape thought);
+  CopySource(std::string_view input, std::span<const std::string> keys, ThoughtShape thought);
 
  private:
   friend class CopyScanner;

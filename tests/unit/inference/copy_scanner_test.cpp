@@ -23,6 +23,11 @@ TEST(CopyScanner, TakesWholeWordsOfTheInput) {
   }
 }
 
+TEST(CopyScanner, MayCollapseWhiteSpace) {
+  EXPECT_TRUE(is_copied_from("in New \n York", R"({"a": "New York"})"));
+  EXPECT_FALSE(is_copied_from("in New \n York", "York\xFFin", {}));
+}
+
 TEST(CopyScanner, FollowsEscapes) {
   EXPECT_TRUE(is_copied_from("say \"x\"\ny\\", R"({"a": "\"x\"\ny\\"})"));
   EXPECT_FALSE(is_copied_from("x\ny", R"({"a": "ny"})"));
