@@ -20,7 +20,6 @@
 
 #include <ATen/Context.h>
 
-#include <rhea/core/log.h>
 #include <rhea/finetune/prepare_model.h>
 #include <rhea/finetune/tuned_defaults.h>
 #include <cstdio>

@@ -12,7 +12,7 @@ namespace {
 
 // Returns how many bytes of the text spell the beginning of the frame. Tokenizers add and drop spaces around special tokens.
 template <class Iterator>
-std::size_t length_of_frame(Iterator text, Iterator text_end, Iterator frame, Iterator frame_end) {
+std::size_t length_of_frame(const Iterator& text, const Iterator& text_end, Iterator frame, const Iterator& frame_end) {
   const auto is_visible = [](unsigned char c) { return std::isspace(c) == 0; };
   for (Iterator at = text;; ++at, ++frame) {
     at = std::find_if(at, text_end, is_visible);
