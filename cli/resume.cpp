@@ -4,6 +4,7 @@
 #include "cli/own_recipe/own_recipe.h"
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
@@ -54,11 +55,11 @@ fs::path run_folder(const fs::path& named) {
 }
 
 // The recipe and its --nproc, from the first line: "# rhea run my_pretrain.cpp --nproc 2". Earlier versions did not write it.
-Arguments started_with(const fs::path& config) {
+Arguments started_with(const ConfigFile& config) {
   constexpr std::string_view kStart = "rhea run ";
   const std::string command = saved_command(config);
   if (!command.starts_with(kStart)) {
-    return {recipe_of_config(config)};
+    return {recipe_of_config(config.path)};
   }
   constexpr std::string_view kRanks = " --nproc ";
   const std::string line = command.substr(kStart.size());
@@ -85,10 +86,11 @@ int resume(Arguments& arguments) {
   if (!fs::exists(file)) {
     fail_usage("{}: not a run's folder, because there is no config.toml in it; {}", folder.string(), usage_line(kResumeUsage));
   }
-  Arguments command = started_with(file);
+  const RunSpec saved = read_run_spec(file);
+  Arguments command = started_with(saved.config);
   command.front() = available_recipe(command.front(), folder);
   CheckpointConfig checkpoint;
-  read_saved_config(checkpoint, file);
+  read_saved_config(checkpoint, saved);
   if (!holds_checkpoint(folder / checkpoint.folder)) {
     const bool has_command = command.front() == "pretrain" || find_finetune_recipe(command.front()) != nullptr;
     fail_usage("{}: the run has no checkpoint to resume from; start it again: rhea {}{} --config {}", folder.string(),

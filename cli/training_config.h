@@ -49,7 +49,8 @@ inline KeyTable builtin_keys(TrainConfig& config, std::vector<std::string> argum
   KeyTable keys = key_table_of(config);
   for (const std::string& name : take_values(arguments, "--config")) {
     const std::filesystem::path file = find_config(name);
-    const bool names_a_file = run_folder_of(file) && saved_command(file).find_first_of("./") != std::string::npos;
+    const bool names_a_file =
+        run_folder_of(file) && saved_command(load_config_file(file)).find_first_of("./") != std::string::npos;
     if (names_a_file) {
       keys.allow_other_keys();
     }

@@ -113,7 +113,7 @@ void chat(const ChatConfig& config) {
                                std::ssize(tokens) < config.max_new_tokens ? "the context is full" : "chat.max_new_tokens"));
     }
     conversation.add_answer(answer.answer());
-    if (is_table(trained)) {
+    if (!trained.table_schema.empty()) {
       conversation.reset();  // it was trained on single rows, and would copy from earlier ones
     }
     ++options.sampling.seed;

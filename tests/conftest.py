@@ -26,16 +26,27 @@ sys.dont_write_bytecode = False
 
 
 class ModuleWithCases(pytest.Module):
-    """Also collects cases without the prefix test_: the functions that a file defines and never uses."""
+    """Also collects the cases without the prefix test_, which a file lists. Fails if a function would never run."""
 
     @functools.cached_property
     def cases(self):
+        prefix = f"{self.path.parent.name}/{self.path.name}::"
+        listed = (ROOT / "tests/harness/unprefixed_cases.txt").read_text().splitlines()
+        return {line.removeprefix(prefix) for line in listed if line.startswith(prefix)}
+
+    def lost_functions(self, items):
         tree = ast.parse(self.path.read_bytes())
-        defined = {node.name for node in tree.body if isinstance(node, ast.FunctionDef)}
-        return defined - {node.id for node in ast.walk(tree) if isinstance(node, ast.Name)}
+        functions = [node for node in tree.body if isinstance(node, ast.FunctionDef)]
+        names = [node.name for node in functions if not any("fixture" in ast.unparse(each) for each in node.decorator_list)]
+        used = {node.id for node in ast.walk(tree) if isinstance(node, ast.Name)}
+        expected = self.cases | {name for name in names if name.startswith("test_") or name not in used}
+        shadowed = {name for name in names if names.count(name) > 1}
+        return shadowed | (expected - {getattr(item, "originalname", item.name) for item in items})
 
     def collect(self):
         items = list(super().collect())
+        if lost := self.lost_functions(items):
+            raise self.CollectError(f"{', '.join(sorted(lost))} would never run: give each case its own name test_*")
         if not items:
             raise self.CollectError("this file has no test: name its cases test_*")
         return items

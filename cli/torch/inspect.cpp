@@ -8,7 +8,7 @@
 #include <rhea/data/loader/bos_eos_framing.h>
 #include <rhea/data/loader/inspect.h>
 #include <rhea/data/streaming/window_cache.h>
-#include <rhea/finetune/plan/sequence_length.h>
+#include <rhea/finetune/plan/resolve_run.h>
 #include <rhea/finetune/tuned_defaults.h>
 #include <rhea/train/builders/dataset.h>
 #include <rhea/train/program.h>
@@ -141,11 +141,8 @@ int main(int argc, char** argv) {
     }
     const ShowOptions options{.colour = wants_colour(STDOUT_FILENO), .most_tokens = std::stoll(argv[2])};
     cli::with_training_config({"inspect", "show a dataset as the model will see it"}, {argv + 3, argv + argc},
-                              [&]<class Config>(Config& config, [[maybe_unused]] KeyTable& keys) {
-                                if constexpr (std::is_base_of_v<FinetuneConfig, Config>) {
-                                  resolve_model_defaults(config, keys);
-                                  fit_sequence_length(config, keys);
-                                }
+                              [&](auto& config, KeyTable& keys) {
+                                resolve_run(keys, /*place=*/nullptr);
                                 inspect(config, std::stoll(argv[1]), options);
                               });
   });

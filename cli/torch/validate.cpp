@@ -10,7 +10,7 @@
 #include <rhea/data/readers/document_reader.h>
 #include <rhea/finetune/distill/teacher.h>
 #include <rhea/finetune/finetuned_model.h>
-#include <rhea/finetune/plan/sequence_length.h>
+#include <rhea/finetune/plan/resolve_run.h>
 #include <rhea/pretrained/adapter.h>
 #include <rhea/train/builders/dataset.h>
 #include <rhea/train/memory/layout_plans.h>
@@ -20,8 +20,8 @@
 
 #include <ATen/Context.h>
 
+#include <rhea/finetune/plan/length_facts.h>
 #include <rhea/finetune/prepare_model.h>
-#include <rhea/finetune/tuned_defaults.h>
 #include <cstdio>
 #include <string>
 
@@ -198,10 +198,7 @@ void validate(FinetuneConfig& config, const World& world, const RunPlace& place,
 // Resolves what the recipe does between parsing and planning.
 template <class Config>
 void resolve_for_ranks(Config& config, KeyTable& keys, const RunPlace& place) {
-  if constexpr (std::is_base_of_v<FinetuneConfig, Config>) {
-    resolve_model_defaults(config, keys);
-    fit_sequence_length(config, keys, &place);
-  }
+  resolve_run(keys, &place);
   note_invocation(keys, "rhea validate");
   if constexpr (std::is_same_v<FinetuneReplicaConfig, Config>) {
     config = for_this_replica(config, place.ranks);
@@ -253,7 +250,8 @@ int main(int argc, char** argv) {
     }
     cli::with_training_config({"validate", "check a configuration"}, {argv + 4, argv + argc}, [&](auto& config, KeyTable& keys) {
       const RunPlace place = planned_place(config, std::stoi(argv[1]), std::stoi(argv[2]), std::stod(argv[3]));
-      resolve_for_ranks(config, keys, place);
+      const bool is_here = std::stod(argv[3]) == 0;
+      resolve_for_ranks(config, keys, is_here ? place_for_length(place.ranks, std::stoi(argv[2]), place.device) : place);
       // The keys that a user's recipe has added are unknown here, so its run cannot be compared.
       const bool reads_run = !config.dataset.path.empty() && !keys.ignores("unknown");
       const DryRun dry_run{.ranks = place.ranks,

@@ -1,5 +1,6 @@
 // What recipes called themselves before a plan did it for them.
 #include "rhea/config/recipe_name.h"
+#include "rhea/config/recipes/dpo_config.h"
 #include "rhea/config/rules/rules.h"
 #include "rhea/finetune/base_model.h"
 #include "rhea/finetune/distill/teacher.h"
@@ -48,6 +49,11 @@ void pin_teacher(const Pretrained& teacher, const RunFolder& folder, Checkpointe
 Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, Pretrained& base, const Dataset& dataset,
                          const Tokenizer& tokenizer) {
   return plan_finetune(config, folder, base, dataset, tokenizer, weights_fingerprint(base, /*with_adapter=*/true));
+}
+
+bool parse_config(DpoConfig& config, const Program& program, int argc, char** argv) {
+  config.dependent_defaults.fits_sequence_length = false;
+  return parse_config<DpoConfig>(config, program, argc, argv);
 }
 
 }  // namespace rhea

@@ -2,6 +2,7 @@
 
 #include "rhea/config/file_readers.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
 
 #include <fmt/format.h>
@@ -12,8 +13,7 @@ namespace rhea {
 namespace {
 
 // Reads the values through the config's own keys, which brings those of earlier releases into today's form.
-SavedSettings saved_settings(const std::filesystem::path& path, const TrainConfig& config) {
-  SavedSettings settings = read_toml_values(path);
+SavedSettings saved_settings(SavedSettings settings, const TrainConfig& config) {
   const KeyTable keys = keys_of(config);
   for (const Key& key : keys.keys()) {
     settings.erase(key.full_name());
@@ -54,8 +54,9 @@ ChangedSettings compare_settings(const SavedSettings& saved, std::span<const Set
 
 ChangedSettings changed_settings(const std::filesystem::path& saved, const TrainConfig& now) {
   const auto before = now.with_defaults();
-  read_saved_config(*before, saved);
-  ChangedSettings changes = compare_settings(saved_settings(saved, *before), settings_of(now));
+  const auto spec = saved_run(now.job, saved);
+  read_saved_config(*before, *spec);
+  ChangedSettings changes = compare_settings(saved_settings(spec->settings, *before), settings_of(now));
   std::erase_if(changes, is_same_in_effect);
   const bool changes_split = holds_out_examples(before->validation) != holds_out_examples(now.validation);
   for (ChangedSetting& change : changes) {

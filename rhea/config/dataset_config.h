@@ -4,10 +4,13 @@
 #include "rhea/config/key_table.h"
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
 namespace rhea {
+
+struct DatasetSpec;
 
 struct DatasetConfig {
   std::vector<std::string> path;
@@ -46,8 +49,7 @@ struct DatasetConfig {
   std::string table_schema = {};  // has no key: a trained model's, as JSON; empty: derived from the data
   double swap_values = 0;
   bool constrain_copies = true;
-  std::string earlier_table_schema = {};  // has no key: that of the run or model that training continues, which only widens
-  bool writes_null_slots = false;         // has no key: the layout of a new schema, in recipes that save it
+  std::shared_ptr<const DatasetSpec> spec = {};  // has no key, and is internal: what parsing has decided about the data
   void declare(KeyTable& keys);
 };
 

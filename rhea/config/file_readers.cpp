@@ -38,19 +38,32 @@ bool is_toml(const std::filesystem::path& path) {
 
 }  // namespace
 
-void read_config_file(KeyTable& keys, const std::filesystem::path& path) {
-  if (is_toml(path)) {
-    read_toml(keys, path.string(), read_text(path));
+ConfigFile load_config_file(const std::filesystem::path& path) {
+  is_toml(path);  // rejects other files before they are read
+  return {.path = path, .text = read_text(path)};
+}
+
+void read_config_file(KeyTable& keys, const ConfigFile& file) {
+  if (is_toml(file.path)) {
+    read_toml(keys, file.path.string(), file.text);
   } else {
-    read_yaml(keys, path.string(), read_text(path));
+    read_yaml(keys, file.path.string(), file.text);
   }
 }
 
-std::set<std::string> read_config_names(const std::filesystem::path& path) {
-  if (is_toml(path)) {
-    return read_toml_names(path.string(), read_text(path));
+void read_config_file(KeyTable& keys, const std::filesystem::path& path) {
+  read_config_file(keys, load_config_file(path));
+}
+
+std::set<std::string> read_config_names(const ConfigFile& file) {
+  if (is_toml(file.path)) {
+    return read_toml_names(file.path.string(), file.text);
   }
-  return read_yaml_names(path.string(), read_text(path));
+  return read_yaml_names(file.path.string(), file.text);
+}
+
+std::set<std::string> read_config_names(const std::filesystem::path& path) {
+  return read_config_names(load_config_file(path));
 }
 
 std::map<std::string, std::string> read_toml_values(const std::filesystem::path& path) {

@@ -10,6 +10,16 @@ namespace rhea {
 
 class KeyTable;
 
+// A file that has been read, for callers that look at it several times.
+struct ConfigFile {
+  std::filesystem::path path;
+  std::string text;
+};
+
+ConfigFile load_config_file(const std::filesystem::path& path);
+void read_config_file(KeyTable& keys, const ConfigFile& file);
+std::set<std::string> read_config_names(const ConfigFile& file);
+
 // TOML or YAML, by the file's extension: .toml, .yaml or .yml. Throws UsageError for any other file, one that cannot be read, is
 // over 1 MiB or not UTF-8, a syntax error, and whatever KeyTable refuses.
 void read_config_file(KeyTable& keys, const std::filesystem::path& path);

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <optional>
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/earlier_runs.h"
 #include "rhea/core/files.h"
 
 namespace rhea {
@@ -81,6 +82,7 @@ FinetuneConfig::FinetuneConfig() {
 SftConfig::SftConfig() {
   dependent_defaults.tunes_lora = true;
   dependent_defaults.finds_length = true;
+  dependent_defaults.fits_sequence_length = true;
 }
 
 void FinetuneConfig::declare(KeyTable& keys) {
@@ -98,9 +100,8 @@ void FinetuneConfig::declare(KeyTable& keys) {
            at_least(0));
   keys.set_affects(Affects::kLength, {"find_length", "reliable_examples"});
   result.declare(keys);
-  keys.set_dependent_defaults(
-      {.resolve = [this](KeyTable& table) { resolve_defaults(*this, table, resumed_config(job.dump_folder)); },
-       .describe = [this](KeyTable& table) { describe_defaults(*this, table); }});
+  keys.set_dependent_defaults({.resolve = [this](KeyTable& table) { resolve_settings(*this, table, read_earlier_runs(*this)); },
+                               .describe = [this](KeyTable& table) { describe_defaults(*this, table); }});
 }
 
 double FinetuneConfig::result_bytes(double parameters, double trained_parameters) const {
@@ -120,16 +121,6 @@ double FinetuneConfig::result_bytes(double parameters, double trained_parameters
     bytes += trained_bytes;
   }
   return bytes;
-}
-
-std::optional<FinetuneConfig> resumed_config(const std::filesystem::path& folder) {
-  FinetuneConfig saved;
-  try {
-    read_saved_config(saved, folder / "config.toml");
-  } catch (const UsageError&) {
-    return std::nullopt;  // no fine-tune is there
-  }
-  return names_in(folder / saved.checkpoint.folder).empty() ? std::nullopt : std::optional(saved);
 }
 
 bool configures_finetuning(const std::filesystem::path& config) {

@@ -62,6 +62,7 @@ struct FinetuneDefaults {
   bool finds_length = false;
   // Tells whether the base model has an adapter already. Empty: it has none.
   std::function<bool()> has_adapter = {};
+  bool fits_sequence_length = false;  // the default training.seq_len follows the data
 };
 
 struct FinetuneConfig : TrainConfig {

@@ -1,5 +1,6 @@
 #include "rhea/config/finetune_recipes.h"
 
+#include "rhea/config/file_readers.h"
 #include "rhea/config/recipe_name.h"
 #include "rhea/config/recipes/distill_config.h"
 #include "rhea/config/recipes/dpo_config.h"
@@ -39,15 +40,20 @@ const FinetuneRecipe* find_finetune_recipe(std::string_view name) {
 }
 
 const FinetuneRecipe* finetune_recipe_of(const std::filesystem::path& config) {
+  return finetune_recipe_of(load_config_file(config));
+}
+
+const FinetuneRecipe* finetune_recipe_of(const ConfigFile& config) {
   if (const std::string declared = declared_recipe(config); !declared.empty()) {
     return find_finetune_recipe(declared);
   }
+  const std::set<std::string> names = read_config_names(config);
   for (const FinetuneRecipe& recipe : finetune_recipes().subspan(1)) {
-    if (config_sets(config, std::string(recipe.name))) {
+    if (names.contains(std::string(recipe.name))) {
       return &recipe;
     }
   }
-  return config_sets(config, "adapter") || config_sets(config, "model.path") ? &finetune_recipes().front() : nullptr;
+  return names.contains("adapter") || names.contains("model.path") ? &finetune_recipes().front() : nullptr;
 }
 
 }  // namespace rhea

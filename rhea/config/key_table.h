@@ -112,6 +112,8 @@ struct Invocation {
   std::string source = {};                                    // the text of a recipe that `rhea run` compiled
 };
 
+struct TrainConfig;
+
 class KeyTable {
  public:
   // The keys added from now on belong to this section.
@@ -136,6 +138,9 @@ class KeyTable {
   Invocation* invocation() const { return invocation_; }
   void record_origins(ValueOrigins* origins) { origins_ = origins; }  // likewise
   ValueOrigins* origins() const { return origins_; }
+  // Lets parse_config() find a training config inside a recipe's own struct.
+  void record_train_config(TrainConfig* config) { train_config_ = config; }
+  TrainConfig* train_config() const { return train_config_; }
 
   const std::vector<SectionHelp>& sections() const { return sections_; }
   const std::vector<Key>& keys() const { return keys_; }
@@ -171,6 +176,7 @@ class KeyTable {
   std::vector<Key> keys_;
   Invocation* invocation_ = nullptr;
   ValueOrigins* origins_ = nullptr;
+  TrainConfig* train_config_ = nullptr;
   bool allows_other_sections_ = false;
   bool allows_other_keys_ = false;
   DependentDefaults dependent_defaults_;

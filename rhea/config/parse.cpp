@@ -18,6 +18,8 @@
 #include <optional>
 #include <variant>
 #include "rhea/config/recipe_name.h"
+#include "rhea/config/spec/earlier_runs.h"
+#include "rhea/config/spec/resolve.h"
 
 namespace rhea {
 namespace {
@@ -186,14 +188,21 @@ bool parse_arguments(KeyTable& keys, const Program& program, std::span<const std
   if (std::erase(rest, "--verbose") > 0) {
     set_verbose();
   }
+  TrainConfig* training = keys.train_config();
+  if (training != nullptr) {
+    training->job.saved_runs = std::make_shared<SavedRuns>();
+  }
   for (const std::string& path : take_values(rest, "--config")) {
     const std::string file = std::filesystem::exists(path) ? path : find_config(path).string();
-    read_config_file(keys, file);
+    const bool is_saved = training != nullptr && run_folder_of(file);
+    read_config_file(keys, is_saved ? saved_run(training->job, file)->config : load_config_file(file));
     adopt_run_folder(keys, file);
   }
   apply_overrides(keys, rest);
   settle_recipe(keys, program.name);
-  keep_verbatim_chats(keys);
+  if (training != nullptr) {
+    adopt_loaded_run(*training, keys, find_loaded_run(*training));
+  }
   keys.resolve_defaults();
   return true;
 }

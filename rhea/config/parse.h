@@ -51,12 +51,17 @@ KeyTable key_table_of(Config& config) {
 // Notes in the table's Invocation how the program was started: by `rhea run`, or else as `program`.
 void note_invocation(const KeyTable& keys, const std::string& program);
 
+// Resolves the defaults of a training config that depend on its model and its data. It is defined in finetune/, the layer that
+// can read both.
+void resolve_run(KeyTable& keys);
+
 template <class Config>
 bool parse_config(Config& config, const Program& program, int argc, char** argv) {
   KeyTable keys = key_table_of(config);
   if (!parse_arguments(keys, program, std::vector<std::string>(argv + std::min(argc, 1), argv + argc))) {
     return false;
   }
+  resolve_run(keys);
   note_invocation(keys, argc > 0 ? argv[0] : program.name);
   return true;
 }

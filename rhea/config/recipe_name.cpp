@@ -25,9 +25,16 @@ void require_known_recipe(const std::string& name) {
 }  // namespace
 
 std::string declared_recipe(const std::filesystem::path& config) {
+  return std::filesystem::is_regular_file(config) ? declared_recipe(load_config_file(config)) : "";
+}
+
+std::string declared_recipe(const ConfigFile& config) {
   JobConfig job;
+  KeyTable keys;
+  job.declare(keys);
+  keys.allow_other_keys();
   try {
-    read_saved_config(job, config);
+    read_config_file(keys, config);
   } catch (const UsageError&) {
     return {};  // the recipe reports it, with all of its keys to suggest from
   }

@@ -7,9 +7,15 @@
 namespace rhea {
 
 class KeyTable;
+struct ConfigFile;
+struct FinetuneRecipe;
 
 // Returns the file's job.recipe, or an empty string.
 std::string declared_recipe(const std::filesystem::path& config);
+std::string declared_recipe(const ConfigFile& config);
+
+// As in finetune_recipes.h.
+const FinetuneRecipe* finetune_recipe_of(const ConfigFile& config);
 
 // Returns whether the file has this "section" or "section.key". The recipe of a file without job.recipe is inferred from these.
 // Throws UsageError for a syntax error.

@@ -2,6 +2,7 @@
 
 #include "rhea/config/file_readers.h"
 #include "rhea/config/parse.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -68,39 +69,6 @@ std::string text_of(const std::vector<Setting>& settings) {
   return text;
 }
 
-constexpr const char* kVerbatimChats = "verbatim";
-
-// Releases without dataset.thinking trained on chats verbatim. A saved config has every key of its release.
-bool has_verbatim_chats(const fs::path& config) {
-  if (config.filename() != "config.toml" || !fs::exists(config)) {
-    return false;
-  }
-  auto values = read_toml_values(config);
-  if (values.contains("dataset.thinking")) {
-    return values["dataset.thinking"] == to_toml(Value(std::string(kVerbatimChats)));
-  }
-  constexpr std::array<std::string_view, 4> kChatFormats = {R"("auto")", R"("chat")", R"("preference")", R"("prompt")"};
-  return values.contains("dataset.prefetch") && std::ranges::count(kChatFormats, values["dataset.format"]) > 0;
-}
-
-void set_verbatim_chats(KeyTable& keys, const fs::path& config) {
-  if (keys.has_key("dataset.thinking") && !keys.is_given("dataset.thinking") && has_verbatim_chats(config)) {
-    keys.require_key("dataset", "thinking", config.string()).set(std::string(kVerbatimChats), config.string());
-  }
-}
-
-// Releases without the key had only version 1.
-void set_reader_version(KeyTable& keys, const fs::path& config) {
-  constexpr const char* kName = "dataset.reader_version";
-  if (!keys.has_key(kName) || keys.is_given(kName) || !fs::exists(config)) {
-    return;
-  }
-  const auto values = read_toml_values(config);
-  if (!values.contains(kName) || values.at(kName) == "1") {
-    keys.require_key("dataset", "reader_version", config.string()).set_from_text("1", config.string());
-  }
-}
-
 }  // namespace
 
 std::string to_toml(const KeyTable& keys) {
@@ -112,39 +80,20 @@ std::string to_toml(const KeyTable& keys) {
 }
 
 void read_saved_keys(KeyTable& keys, const fs::path& path) {
-  if (keys.has_key("validation.split_by")) {  // earlier releases had only this split, and no key for it
-    *std::get<std::string*>(keys.require_key("validation", "split_by", "").field) = "position";
-  }
-  if (keys.has_key("dataset.reader_version")) {
-    *std::get<std::int64_t*>(keys.require_key("dataset", "reader_version", "").field) = 1;
-  }
+  read_saved_keys(keys, read_run_spec(path));
+}
+
+void read_saved_keys(KeyTable& keys, const RunSpec& saved) {
+  const fs::path& path = saved.config.path;
+  apply_settings(keys, saved.implied);
   keys.allow_other_keys();
-  read_config_file(keys, path);
-  for (const std::string& name : read_config_names(path)) {
+  read_config_file(keys, saved.config);
+  for (const std::string& name : read_config_names(saved.config)) {
     const std::string_view section = section_of(name);
     const auto was_read = [section](const Key& key) { return key.section == section && key.is_given; };
     if (name != section && keys.has_section(section) && std::ranges::none_of(keys.keys(), was_read)) {
       keys.require_key(section, name.substr(section.size() + 1), path.string());  // throws
     }
-  }
-  set_verbatim_chats(keys, path);
-}
-
-void keep_verbatim_chats(KeyTable& keys) {
-  if (!keys.has_key("job.dump_folder") || !keys.has_key("checkpoint.folder")) {
-    return;
-  }
-  const fs::path run = *std::get<std::string*>(keys.require_key("job", "dump_folder", "").field);
-  const fs::path checkpoints = run / *std::get<std::string*>(keys.require_key("checkpoint", "folder", "").field);
-  try {
-    const std::vector<std::string> names = names_in(checkpoints);
-    if (!names.empty()) {  // replicas have their configs elsewhere
-      const fs::path saved = (fs::exists(run / "config.toml") ? run : checkpoints / names.front()) / "config.toml";
-      set_verbatim_chats(keys, saved);
-      set_reader_version(keys, saved);
-    }
-  } catch (const Error&) {
-    return;  // whoever opens the run reports what is wrong with it
   }
 }
 
@@ -171,9 +120,9 @@ std::vector<Setting> settings_of(const TrainConfig& config) {
   return settings;
 }
 
-std::string saved_command(const fs::path& config) {
+std::string saved_command(const ConfigFile& config) {
   constexpr std::string_view kComment = "# ";
-  const std::string text = read_file(config);
+  const std::string& text = config.text;
   if (!text.starts_with(kComment)) {
     return {};
   }

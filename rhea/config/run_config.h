@@ -11,6 +11,8 @@
 
 namespace rhea {
 
+struct ConfigFile;
+struct RunSpec;
 struct TrainConfig;
 struct ValidationConfig;
 
@@ -22,13 +24,14 @@ std::string run_config_text(const TrainConfig& config);
 
 // Reads the keys that the table has from a saved config, whichever recipe or release wrote it. Throws UsageError for a bad value,
 // and for a section that shares only its name with the table's, as the [model] sections of pretrain and finetune do.
+void read_saved_keys(KeyTable& keys, const RunSpec& saved);
 void read_saved_keys(KeyTable& keys, const std::filesystem::path& path);
 
-template <class Config>
-void read_saved_config(Config& config, const std::filesystem::path& path) {
+template <class Config, class SpecOrPath>
+void read_saved_config(Config& config, const SpecOrPath& saved) {
   KeyTable keys;
   config.declare(keys);
-  read_saved_keys(keys, path);
+  read_saved_keys(keys, saved);
 }
 
 // Returns the settings that a run saves.
@@ -37,7 +40,7 @@ std::vector<Setting> settings_of(const KeyTable& keys);
 std::vector<Setting> settings_of(const TrainConfig& config);
 
 // Returns the command that started the run of this config.toml, such as "rhea run pretrain"; empty if it does not say.
-std::string saved_command(const std::filesystem::path& config);
+std::string saved_command(const ConfigFile& config);
 
 // All keys of the configuration, for reading only.
 KeyTable keys_of(const TrainConfig& config);
@@ -48,11 +51,6 @@ std::optional<std::filesystem::path> run_folder_of(const std::filesystem::path& 
 // Call it after reading the table from `config`. If that belongs to a run, job.dump_folder becomes the run's present folder, and
 // keys that apply to a single start, which earlier versions saved, get their defaults.
 void adopt_run_folder(KeyTable& keys, const std::filesystem::path& config);
-
-// Call it after reading all settings. If job.dump_folder holds checkpoints of a run with dataset.thinking=verbatim, as all runs
-// of earlier releases are, that stays the default, so that the run resumes on the tokens that it started with. So does its
-// dataset.reader_version.
-void keep_verbatim_chats(KeyTable& keys);
 
 // A run's config.toml gives every key, whether the user has chosen it or not, so it is an origin of its own.
 ValueOrigin origin_of(const Key& key);

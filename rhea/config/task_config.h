@@ -2,12 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
 namespace rhea {
 
 class KeyTable;
+struct CopiedColumns;
 
 // The keys of [eval] that `rhea eval` and fine-tuning both have.
 struct ScoringConfig {
@@ -32,11 +34,8 @@ struct TaskConfig {
   std::vector<std::string> stop, ignore, replace;
   std::string extract, extract_last;
   bool ignore_case = false;
-  std::string response_schema = {};  // has no key: the JSON schema under which a table run decodes
-  // Nor have these: the outputs that it can only copy from a row, and what the chat template writes around the row.
-  std::vector<std::string> copied_columns = {};
-  std::string text_before_row = {};
-  std::string text_after_row = {};
+  std::string response_schema = {};                  // has no key: the JSON schema under which a table run decodes
+  std::shared_ptr<const CopiedColumns> copies = {};  // has no key, and is internal: what a table run can only copy
   void declare(KeyTable& keys);
 };
 

@@ -339,9 +339,10 @@ void ValidationConfig::declare(KeyTable& keys) {
            "lower validation.share so that about this many examples are held out at most; 0: no limit", at_least(0));
   keys.add(
       "split_by", &split_by,
-      "prompt_hash: a hash of the prompt decides, so the held-out set survives edits of the file. The others go by position in "
-      "the file: prompt_text keeps equal prompts together, prompt only those with equal tokens, and position none",
-      one_of({"prompt_hash", "prompt_text", "prompt", "position"}));
+      "prompt_hash: a hash of the prompt decides, so the held-out set survives edits of the file; row_hash, a table's default, "
+      "also survives another choice of inputs. The others go by position in the file: prompt_text keeps equal prompts together, "
+      "prompt only those with equal tokens, and position none",
+      one_of({"prompt_hash", "row_hash", "prompt_text", "prompt", "position"}));
   keys.add("freq", &freq, "steps between validations", at_least(1));
   keys.add("max_overhead", &max_overhead,
            "validate less often than freq if it would add more than this fraction to the work of training; 0: no limit",
@@ -386,6 +387,7 @@ void DebugConfig::declare(KeyTable& keys) {
 }
 
 void TrainConfig::declare_training(KeyTable& keys) {
+  keys.record_train_config(this);
   const auto declare_all = [&keys](auto&... sections) { (sections.declare(keys), ...); };
   declare_all(tokenizer, dataset, training, optimizer, lr_scheduler, parallelism, comm, checkpoint, activation_checkpoint,
               validation, metrics, profiling, debug);

@@ -11,6 +11,8 @@
 
 namespace rhea {
 
+class SavedRuns;
+
 inline constexpr double kMostVocabSize = 1 << 30;  // ids are 32-bit integers
 
 struct JobConfig {
@@ -22,6 +24,7 @@ struct JobConfig {
   std::string recipe = {};
   ValueOrigins origins = {};  // not a key
   bool fail_if_unfinished = false;
+  std::shared_ptr<SavedRuns> saved_runs = {};  // not a key, and internal: the run folders that this job has read
   void declare(KeyTable& keys);
 };
 

@@ -1,12 +1,12 @@
 #include "rhea/data/resolved_dataset.h"
 
+#include "rhea/core/hash.h"
 #include "rhea/data/sample_formats/mixed_layouts.h"
 #include "rhea/data/table/table_dataset.h"
 
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <mutex>
 #include <utility>
 
 namespace rhea {
@@ -73,23 +73,16 @@ DatasetLayout detect_layout(DatasetConfig dataset) {
   return layout;
 }
 
-// The released functions take only a config, so their callers cannot hand on what was detected.
-DatasetLayout detect_layout_once(const DatasetConfig& dataset) {
-  std::string key = fmt::format("{} {} {:?} {:?} {:?}", dataset.path, dataset.column_map, dataset.text_key,
-                                dataset.document_start, dataset.weight_column);
-  for (const std::string& path : dataset.path) {
-    for (const SourceFile& file : dataset_files(dataset, {path})) {
-      key += fmt::format(" {:?} {:?} {} {}", file.path.string(), file.sheet, file.size, file.modified);
+DatasetLayout layout_of_spec(const DatasetConfig& dataset, const DatasetSpec& spec) {
+  DatasetLayout layout{.format = {.name = name_of(spec.format), .description = spec.format_description}};
+  for (std::size_t i = 0; i < dataset.path.size(); ++i) {
+    switch (i < spec.roles.size() ? spec.roles[i] : PathRole::kUsual) {
+      case PathRole::kUsual: layout.paths.push_back(dataset.path[i]); break;
+      case PathRole::kText: layout.texts.push_back(dataset.path[i]); break;
+      case PathRole::kUnmapped: layout.unmapped.push_back(dataset.path[i]); break;
     }
   }
-  key += fmt::format(" version {}", dataset.reader_version);
-  static std::mutex mutex;
-  static std::map<std::string, DatasetLayout> layouts;
-  const std::scoped_lock lock(mutex);
-  if (!layouts.contains(key)) {
-    layouts.emplace(key, detect_layout(dataset));
-  }
-  return layouts.at(key);
+  return layout;
 }
 
 // A setting that only one format reads decides without a look at the data.
@@ -101,11 +94,35 @@ DatasetLayout find_layout(const DatasetConfig& dataset) {
     return {.format = {.name = "instruct", .description = "instruct, since dataset.prompt_template is set"},
             .paths = dataset.path};
   }
-  const bool needs_files = dataset.path.size() > 1 || !has_text_settings(dataset);
-  return needs_files ? detect_layout_once(dataset) : detect_layout(dataset);
+  const DatasetSpec* spec = current_spec(dataset);
+  return spec != nullptr ? layout_of_spec(dataset, *spec) : detect_layout(dataset);
 }
 
 }  // namespace
+
+std::uint64_t stamp_of(const DatasetConfig& dataset) {
+  const bool may_be_detected = dataset.format == "auto" || dataset.format == "chat";
+  const bool has_template = dataset.prompt_template != DatasetConfig().prompt_template;
+  std::string text = fmt::format("{} {} {} {} {} {:?} {:?} {:?} {}", may_be_detected ? "" : dataset.format, has_template,
+                                 dataset.column_map, dataset.inputs, dataset.outputs, dataset.text_key, dataset.document_start,
+                                 dataset.weight_column, dataset.reader_version);
+  for (const std::string& path : dataset.path) {
+    text += '\n';
+    for (const SourceFile& file : dataset_files(dataset, {path})) {
+      const std::string name = std::filesystem::absolute(file.path).lexically_normal().string();
+      text += fmt::format(" {:?} {:?} {} {}", name, file.sheet, file.size, file.modified);
+    }
+  }
+  return xxh64(text);
+}
+
+const DatasetSpec* current_spec(const DatasetConfig& dataset) {
+  const DatasetSpec* spec = dataset.spec.get();
+  if (spec == nullptr || spec->stamp == 0 || (dataset.format != "auto" && dataset.format != name_of(spec->format))) {
+    return nullptr;
+  }
+  return spec->stamp == stamp_of(dataset) ? spec : nullptr;
+}
 
 ResolvedDataset resolve_dataset(const DatasetConfig& dataset) {
   if (dataset.format != "auto") {
@@ -119,6 +136,9 @@ ResolvedDataset resolve_dataset(const DatasetConfig& dataset) {
     config.weights.clear();
     config.text_key = DatasetConfig().text_key;
     config.document_start.clear();
+    if (const DatasetSpec* whole = current_spec(dataset)) {
+      set_spec(config, {.stamp = stamp_of(config), .format = whole->format, .thinking = whole->thinking});
+    }
   }
   check_dataset(config);
   return resolved;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/config/dataset_config.h"
+#include "rhea/config/spec/dataset_spec.h"
 #include "rhea/data/files/reader_version.h"
 #include "rhea/data/sample_formats/detect_format.h"
 
@@ -21,8 +22,13 @@ struct ResolvedDataset {
   DatasetLayout layout;
 };
 
-// Reads the first record of each path, once per process unless the files change. Throws UsageError for unknown columns, and for
-// settings that the detected format does not use.
+// Identifies the files by path, size and time, with the settings that say how to read them.
+std::uint64_t stamp_of(const DatasetConfig& dataset);
+// Returns dataset.spec if it is about these files and settings, and else null: a recipe may have changed its config.
+const DatasetSpec* current_spec(const DatasetConfig& dataset);
+
+// Takes the format from the current_spec(), or else from the first record of each path. Throws UsageError for unknown columns,
+// and for settings that the format does not use.
 ResolvedDataset resolve_dataset(const DatasetConfig& dataset);
 
 bool mixes_chats_and_text(const DatasetConfig& dataset);

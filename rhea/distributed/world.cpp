@@ -141,7 +141,19 @@ std::optional<at::Device> choose_collectives(c10d::Store& store, const World& wo
   return std::nullopt;
 }
 
+std::optional<int> rank_from_launcher() {
+  return integer_from_launcher({"RANK", "OMPI_COMM_WORLD_RANK", "SLURM_PROCID", "PMI_RANK"});
+}
+
 }  // namespace
+
+int launched_rank() {
+  return launched_ranks() > 1 ? rank_from_launcher().value_or(0) : 0;
+}
+
+int launched_local_rank() {
+  return integer_from_launcher({"LOCAL_RANK", "OMPI_COMM_WORLD_LOCAL_RANK", "SLURM_LOCALID", "MPI_LOCALRANKID"}).value_or(0);
+}
 
 int launched_ranks() {
   const char* variable = world_size_variable();
@@ -153,10 +165,9 @@ World::World(const WorldOptions& options) : device_(at::kCPU) {
   if (size_ < 1) {
     fail_usage("environment: WORLD_SIZE must be at least 1");
   }
-  const auto rank = integer_from_launcher({"RANK", "OMPI_COMM_WORLD_RANK", "SLURM_PROCID", "PMI_RANK"});
+  const auto rank = rank_from_launcher();
   rank_ = size_ == 1 ? 0 : rank ? *rank : required_integer("RANK", size_);
-  local_rank_ =
-      integer_from_launcher({"LOCAL_RANK", "OMPI_COMM_WORLD_LOCAL_RANK", "SLURM_LOCALID", "MPI_LOCALRANKID"}).value_or(0);
+  local_rank_ = launched_local_rank();
   if (rank_ >= size_) {
     fail_usage("environment: RANK={} must be less than WORLD_SIZE={}", rank_, size_);
   }

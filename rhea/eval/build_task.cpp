@@ -102,7 +102,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   }
   std::vector<std::int32_t> end_tokens = source.end_tokens;
   TaskConfig matching = config.task;
-  set_table_decoding(matching, config.dataset, tokenizer);
+  set_table_decoding(matching, trained_table(config.dataset), config.dataset, tokenizer);
   if (format == "chat" || format == "prompt") {
     const ChatTemplate chat = find_chat_template(config.dataset.chat_template, tokenizer.file(), "dataset.chat_template");
     add_answer_end(find_answer_end(chat, tokenizer, special_token_variables(tokenizer, tokenizer.file())), end_tokens, matching);

@@ -6,6 +6,9 @@
 #include "rhea/core/log_filter.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/derive_schema.h"
+#include "rhea/data/table/file_columns.h"
+#include "rhea/data/table/table_dataset.h"
+#include "rhea/eval/common_examples.h"
 #include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
@@ -49,6 +52,8 @@ void drop_trained_examples(std::vector<Candidate>& candidates, const EvalConfig&
   for (const Candidate& candidate : candidates) {
     if (const auto own = trained_examples_of(candidate, config)) {
       std::transform(is_trained.begin(), is_trained.end(), own->begin(), is_trained.begin(), std::logical_or<>());
+    } else if (describe_model(candidate.source).is_finetune()) {
+      log_warning("not checked: whether {} was trained on these examples, because it has no record of its own", candidate.name);
     }
   }
   const auto count = std::ranges::count(is_trained, true);
@@ -101,6 +106,34 @@ void warn_of_unscored_texts(const EvalConfig& config, const Task& task) {
   }
 }
 
+Candidate build_candidate(const std::string& name, const Pretrained& source, const EvalConfig& config) {
+  Candidate candidate{.name = name, .source = source};
+  candidate.tokenizer = load_tokenizer(source.tokenizer);
+  candidate.task = build_task(config, source, *candidate.tokenizer);
+  if (const auto table = trained_table(config.dataset); table && is_table(config.dataset)) {
+    warn_of_values_outside_sets(*table_records(config.dataset), with_file_columns(*table, config.dataset));
+  }
+  return candidate;
+}
+
+void require_same_kind(const Candidate& a, const Candidate& b) {
+  if (a.task.size != b.task.size || a.task.kind != b.task.kind) {
+    fail_usage(
+        "with their chat templates, {} has {} usable examples of kind {}, and {} has {} of kind {}. Evaluate them separately",
+        a.name, a.task.size, name_of(a.task.kind), b.name, b.task.size, name_of(b.task.kind));
+  }
+}
+
+void require_same_answers(const Candidate& a, const Candidate& b, const DatasetConfig& of_a, const DatasetConfig& of_b) {
+  if (of_a.outputs != of_b.outputs) {
+    require_same_references(a, b, "on different columns of this data, so");
+  } else if (of_a.column_map != of_b.column_map) {
+    require_same_references(a, b, "on different columns of this data. Set dataset.column_map, or");
+  } else if (of_a.reader_version != of_b.reader_version) {
+    require_same_references(a, b, "on different responses, because of dataset.reader_version, so");
+  }
+}
+
 }  // namespace
 
 std::vector<Candidate> build_candidates(const EvalConfig& config) {
@@ -113,32 +146,26 @@ std::vector<Candidate> build_candidates(const EvalConfig& config) {
   std::vector<EvalConfig> configs =
       config.dataset.path.empty() ? on_validation_sets(config, descriptions) : config_of_each_model(config, descriptions);
   adopt_scoring_of_prompts(configs, descriptions);
+  const bool matches_examples = have_own_splits(configs);
   std::vector<Candidate> candidates;
-  for (const std::string& name : config.eval.models) {
-    const Pretrained& source = sources[candidates.size()];
-    const EvalConfig detected = with_prompt_of_finetune(configs[candidates.size()], source, sources);
-    Candidate& candidate = candidates.emplace_back(Candidate{.name = name, .source = source});
-    candidate.tokenizer = load_tokenizer(candidate.source.tokenizer);
-    candidate.task = build_task(detected, candidate.source, *candidate.tokenizer);
-    if (const DatasetConfig& data = detected.dataset; !data.table_schema.empty()) {
-      warn_of_values_outside_sets(dataset_files(data, data.path), parse_table_schema(data.table_schema));
+  std::vector<DatasetConfig> datasets;
+  for (std::size_t i = 0; i < sources.size(); ++i) {
+    EvalConfig detected = with_prompt_of_finetune(configs[i], sources[i], sources);
+    if (matches_examples) {
+      detected.eval.max_examples = 0;
     }
-    const Task& first = candidates.front().task;
-    if (candidate.task.size != first.size || candidate.task.kind != first.kind) {
-      fail_usage(
-          "with their chat templates, {} has {} usable examples of kind {}, and {} has {} of kind {}. Evaluate them separately",
-          candidates.front().name, first.size, name_of(first.kind), name, candidate.task.size, name_of(candidate.task.kind));
+    candidates.push_back(build_candidate(config.eval.models[i], sources[i], detected));
+    datasets.push_back(detected.dataset);
+  }
+  if (matches_examples) {
+    keep_common_examples(candidates, datasets, config.eval.max_examples);
+  }
+  for (std::size_t i = 1; i < candidates.size(); ++i) {
+    require_same_kind(candidates.front(), candidates[i]);
+    if (configs[i].held_out && !matches_examples) {
+      require_same_split(candidates.front(), candidates[i]);
     }
-    if (detected.held_out && candidates.size() > 1) {
-      require_same_split(candidates.front(), candidate);
-    }
-    if (detected.dataset.outputs != configs.front().dataset.outputs) {
-      require_same_references(candidates.front(), candidate, "on different columns of this data, so");
-    } else if (detected.dataset.column_map != configs.front().dataset.column_map) {
-      require_same_references(candidates.front(), candidate, "on different columns of this data. Set dataset.column_map, or");
-    } else if (detected.dataset.reader_version != configs.front().dataset.reader_version) {
-      require_same_references(candidates.front(), candidate, "on different responses, because of dataset.reader_version, so");
-    }
+    require_same_answers(candidates.front(), candidates[i], datasets.front(), datasets[i]);
   }
   warn_of_unscored_texts(configs.front(), candidates.front().task);
   if (configs.front().held_out) {

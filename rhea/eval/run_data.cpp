@@ -2,15 +2,14 @@
 
 #include "rhea/checkpoint/index.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/table_schema.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
-#include "rhea/core/log_filter.h"
 #include "rhea/core/text.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/loader/trained_examples.h"
-#include "rhea/data/table/table_schema.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
@@ -26,16 +25,6 @@ namespace rhea {
 namespace {
 
 namespace fs = std::filesystem;
-
-bool has_same_files(const DatasetConfig& a, const DatasetConfig& b) {
-  if (a.path == b.path && a.split == b.split && a.subset == b.subset) {
-    return true;
-  }
-  const auto is_same = [](const SourceFile& x, const SourceFile& y) {
-    return x.sheet == y.sheet && std::ranges::equal(MappedFile(x.path).bytes(), MappedFile(y.path).bytes());
-  };
-  return std::ranges::equal(dataset_files(a, a.path), dataset_files(b, b.path), is_same);
-}
 
 bool has_same_columns(const DatasetConfig& a, const DatasetConfig& b) {
   const auto outputs = [](const DatasetConfig& dataset) { return parse_table_schema(dataset.table_schema).output_names(); };
@@ -176,29 +165,6 @@ bool has_framed_text(const TrainedExamples& record, const Example& text, const T
   });
 }
 
-// Keeps a second copy of the data, with columns that were never trained on, out of the user's cache.
-class TemporaryCache {
- public:
-  TemporaryCache() {
-    std::error_code error;
-    folder_ = fs::temp_directory_path(error) / "rhea-columns-XXXXXX";
-    if (error || mkdtemp(folder_.data()) == nullptr) {
-      fail("cannot create {}", folder_);
-    }
-  }
-  TemporaryCache(const TemporaryCache&) = delete;
-  TemporaryCache& operator=(const TemporaryCache&) = delete;
-  ~TemporaryCache() {
-    std::error_code ignored;
-    fs::remove_all(folder_, ignored);
-  }
-
-  [[nodiscard]] const std::string& folder() const { return folder_; }
-
- private:
-  std::string folder_;
-};
-
 }  // namespace
 
 std::vector<EvalConfig> on_validation_sets(const EvalConfig& config, const std::vector<Description>& descriptions) {
@@ -216,7 +182,8 @@ std::vector<EvalConfig> on_validation_sets(const EvalConfig& config, const std::
   for (const std::string& model : models) {
     const Description& trained = descriptions[configs.size()];
     EvalConfig& own = configs.emplace_back(is_run(model) ? on_validation_set(config, trained) : first);
-    if (own.held_out.has_value() != first.held_out.has_value() || !has_same_files(own.dataset, first.dataset)) {
+    if (own.held_out.has_value() != first.held_out.has_value() ||
+        (!own.held_out && !has_same_files(own.dataset, first.dataset))) {
       fail_usage("{} and {} were validated on different data. Name the examples for both with dataset.path", *first_run, model);
     }
     if (trained.is_finetune() &&
@@ -225,10 +192,14 @@ std::vector<EvalConfig> on_validation_sets(const EvalConfig& config, const std::
       log_warning("{} gets the prompts of {}, but was trained on others. For its own, set dataset.path", model, *first_run);
     }
     if (has_same_columns(trained.dataset, own.dataset)) {
-      own.dataset.table_schema = trained.dataset.table_schema;
+      TableSpec table = parse_table_spec(trained.dataset.table_schema);
+      table.key = parse_table_spec(own.dataset.table_schema).key;  // which decides the split
+      own.dataset.table_schema = table_spec_json(table);
       own.dataset.constrain_copies = config.dataset.constrain_copies && trained.dataset.constrain_copies;
     }
-    own.held_out = first.held_out;  // examples that another run was trained on are left out later
+    if (!is_table(own.dataset) && has_same_files(own.dataset, first.dataset)) {
+      own.held_out = first.held_out;  // examples that another run was trained on are left out later
+    }
   }
   return configs;
 }
@@ -239,6 +210,9 @@ DatasetConfig validation_dataset(DatasetConfig dataset, const ValidationConfig& 
   }
   if (!validation.path.empty()) {
     dataset.path = {validation.path};
+  }
+  if (const DatasetSpec spec = spec_of(dataset); dataset.format == "auto" && spec.roles.empty()) {
+    dataset.format = name_of(spec.format);  // the run reads it like its training data
   }
   dataset.weights.clear();
   dataset.weight_column.clear();  // validation is unweighted
@@ -261,34 +235,6 @@ bool is_small_and_local(const DatasetConfig& dataset) {
     }
   }
   return bytes <= kMaxBytes;
-}
-
-std::vector<std::string> records_of_examples(const Task& task, DatasetConfig dataset, const Tokenizer& tokenizer) {
-  if (!has_responses(task) || !is_small_and_local(dataset)) {
-    return {};
-  }
-  dataset.columns = {"*"};
-  dataset.streaming = false;
-  Corpora corpora;
-  try {
-    const LogFilter said_before(LogFilter::Drops::kAll);
-    const TemporaryCache cache;  // mapped files outlive it
-    dataset.cache_folder = cache.folder();
-    corpora = build_dataset(dataset, tokenizer).corpora;
-  } catch (const Error& error) {
-    log_info("examples.jsonl gets no columns of the records: {}", error.what());
-    return {};
-  }
-  std::vector<std::string> records(task.size);
-  for (std::int64_t i = 0; i < task.size; ++i) {
-    const Example example = task.example(i, kUnlimitedContext);
-    for (const auto& corpus : corpora) {
-      if (example.index < corpus->num_documents() && document_hash(*corpus, example.index) == example.document_hash) {
-        records[i] = corpus->columns(example.index);
-      }
-    }
-  }
-  return records;
 }
 
 Task training_task(const Description& data, const BuildTask& build_task, const std::string& cache_folder, std::int64_t sample) {
@@ -339,11 +285,25 @@ Task without_examples(Task task, const std::vector<bool>& is_left_out) {
       kept.push_back(i);
     }
   }
+  return with_examples(std::move(task), std::move(kept));
+}
+
+Task with_examples(Task task, std::vector<std::int64_t> kept) {
   task.size = std::ssize(kept);
   task.example = [kept = std::move(kept), all = std::move(task.example)](std::int64_t i, std::int64_t context) {
     return all(kept[i], context);
   };
   return task;
+}
+
+bool has_same_files(const DatasetConfig& a, const DatasetConfig& b) {
+  if (a.path == b.path && a.split == b.split && a.subset == b.subset) {
+    return true;
+  }
+  const auto is_same = [](const SourceFile& x, const SourceFile& y) {
+    return x.sheet == y.sheet && std::ranges::equal(MappedFile(x.path).bytes(), MappedFile(y.path).bytes());
+  };
+  return std::ranges::equal(dataset_files(a, a.path), dataset_files(b, b.path), is_same);
 }
 
 }  // namespace rhea

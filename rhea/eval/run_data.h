@@ -14,18 +14,17 @@
 namespace rhea {
 
 // Returns `config` for each of its models with the validation set of a run in place of a dataset: the model's own, or else that
-// of the first run. Throws UsageError if a run has none, or if the runs' data differ in content.
+// of the first run. Throws UsageError if a run has none, or if their validation files differ.
 std::vector<EvalConfig> on_validation_sets(const EvalConfig& config, const std::vector<Description>& descriptions);
 
 // Returns the dataset that a run takes its validation examples from.
 DatasetConfig validation_dataset(DatasetConfig dataset, const ValidationConfig& validation);
 
+// Compares their contents.
+bool has_same_files(const DatasetConfig& a, const DatasetConfig& b);
+
 // Tells whether the dataset can be read again in less time than an evaluation takes.
 bool is_small_and_local(const DatasetConfig& dataset);
-
-// Returns each example's record with all of its columns, as a JSON object, or empty where it is not in `dataset`. Returns none
-// for a task without responses, and for a dataset that is not small and local.
-std::vector<std::string> records_of_examples(const Task& task, DatasetConfig dataset, const Tokenizer& tokenizer);
 
 // Builds the task of the examples that `config` names.
 using BuildTask = std::function<Task(const EvalConfig& config)>;
@@ -42,5 +41,8 @@ std::optional<std::vector<bool>> find_trained_examples(const std::filesystem::pa
 
 // Returns the task without the examples that are marked.
 Task without_examples(Task task, const std::vector<bool>& is_left_out);
+
+// Returns the task with only these of its examples, in this order.
+Task with_examples(Task task, std::vector<std::int64_t> kept);
 
 }  // namespace rhea

@@ -2,12 +2,15 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
-#include "rhea/data/readers/field_names.h"
+#include "rhea/data/survey.h"
+#include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/tasks/detect_choices.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
+
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -48,32 +51,27 @@ void adopt_prompt_format(const std::string& run, DatasetConfig adopted, EvalConf
   log_info("reading the data as prompts with reference answers, as {} did", run);
 }
 
-bool has_known_layout(const DatasetConfig& dataset) {
-  try {
-    resolve_format(dataset);
-    return true;
-  } catch (const Error&) {
-    return has_preference_pairs(dataset);
+bool is_table_of(const DatasetConfig& trained, const DatasetConfig& given) {
+  const std::optional<TableSpec> table = trained_table(trained);
+  if (!table) {
+    return false;
   }
+  return is_table(given) ? !renamed_outputs(given.outputs, table->output_names()).empty() : has_table_columns(given, *table);
 }
 
-// Data without the run's columns is another task, and is detected as usual. If only some are missing, reading fails.
-bool is_table_of(const DatasetConfig& trained, const DatasetConfig& given) {
-  if (!is_table(trained) || is_table(given)) {
-    return is_table(trained) && given.inputs == trained.inputs && given.outputs == trained.outputs;
+// Several models may read different ones of the inputs that are named.
+void adopt_table(const std::string& run, const DatasetConfig& trained, DatasetConfig& given) {
+  const TableSchema table = parse_table_schema(trained.table_schema);
+  const auto is_named = [&given](const std::string& input) { return std::ranges::count(given.inputs, input) > 0; };
+  const bool has_own_inputs = given.inputs.empty() || std::ranges::all_of(table.inputs, is_named);
+  if (is_table(given) && given.outputs.size() < table.outputs.size() && std::ranges::count(given.outputs, "*") == 0) {
+    log_warning("{} writes the outputs {} together, so all are scored. The table of fields shows each", run,
+                fmt::join(table.output_names(), ", "));
   }
-  constexpr int kSampledRecords = 100;
-  const auto outputs = trained.table_schema.empty() ? trained.outputs : parse_table_schema(trained.table_schema).output_names();
-  bool has_inputs = false;
-  bool has_both = false;
-  int seen = 0;
-  visit_records(dataset_files(given, given.path), trained.inputs, [&](const JsonView& record) {
-    const auto is_there = [&](const std::string& column) { return find_field(record, column).has_value(); };
-    has_inputs = std::ranges::any_of(trained.inputs, is_there);
-    has_both = has_inputs && std::ranges::any_of(outputs, is_there);
-    return !has_both && ++seen < kSampledRecords;
-  });
-  return has_both || (has_inputs && !has_known_layout(given));
+  given.inputs = has_own_inputs ? table.inputs : renamed_inputs(given.inputs, table.inputs);
+  given.outputs = renamed_outputs(given.outputs, table.output_names());
+  given.table_schema = trained.table_schema;
+  given.constrain_copies = given.constrain_copies && trained.constrain_copies;
 }
 
 // Reads the data as a fine-tuning run did, unless the user says how or the columns differ.
@@ -85,10 +83,9 @@ void adopt_run_settings(const std::string& run, const DatasetConfig& trained, Ev
     return;
   }
   if (is_table_of(trained, adopted)) {
-    config.dataset.inputs = trained.inputs;
-    config.dataset.outputs = trained.outputs;
-    config.dataset.table_schema = trained.table_schema;
-    config.dataset.constrain_copies = config.dataset.constrain_copies && trained.constrain_copies;
+    adopt_table(run, trained, config.dataset);
+  } else if (is_table(adopted) && is_table(trained)) {
+    log_warning("{} was trained on other outputs, so these are scored as another task, without its schema", run);
   }
   if (is_table(config.dataset)) {
     return;
@@ -120,13 +117,27 @@ void adopt_run_settings(const std::string& run, const DatasetConfig& trained, Ev
   }
 }
 
+// A run on pairs or prompts reads a file with its parent's columns as the parent did.
+DatasetConfig task_of_data(DatasetConfig trained, DatasetConfig given) {
+  given.column_map = spec_of(trained).parent_column_map;
+  if (!given.column_map.empty() && has_mapped_columns(given) && !has_preference_pairs(given)) {
+    trained.format = trained.format == "prompt" ? "prompt" : "chat";
+    trained.column_map = given.column_map;
+  }
+  return trained;
+}
+
 // Returns how a run would read the data; nothing for another model, or if it cannot.
 std::optional<EvalConfig> config_of_run(const std::string& run, const Description& trained, EvalConfig config) {
   if (!trained.is_finetune()) {
     return std::nullopt;
   }
   config.dataset.reader_version = std::min(config.dataset.reader_version, trained.dataset.reader_version);
-  adopt_run_settings(run, trained.dataset, config);
+  config.dataset.spec = trained.dataset.spec;  // which holds if this is its data
+  adopt_run_settings(run, task_of_data(trained.dataset, config.dataset), config);
+  if (!has_task_templates(config)) {
+    survey_format(config.dataset);
+  }
   bool is_chat = config.task.chat;
   try {
     detect_preference_pairs(config);
@@ -165,6 +176,9 @@ std::vector<EvalConfig> config_of_each_model(EvalConfig config, const std::vecto
     of_pairs = has_pairs && (!of_pairs || trained.dataset.format.starts_with("preference")) ? read : of_pairs;
   }
   config = of_pairs.value_or(first.value_or(config));
+  if (!has_task_templates(config)) {
+    survey_format(config.dataset);
+  }
   detect_preference_pairs(config);
   std::vector<EvalConfig> configs;
   std::ranges::transform(own, std::back_inserter(configs),

@@ -25,18 +25,27 @@ std::size_t length_of_frame(const Iterator& text, const Iterator& text_end, Iter
 
 }  // namespace
 
-void set_table_decoding(TaskConfig& task, const DatasetConfig& dataset, const Tokenizer& tokenizer) {
-  task.response_schema = response_schema_of(dataset.table_schema);
-  task.copied_columns = constrained_copies(dataset);
-  if (!task.copied_columns.empty()) {
+void set_table_decoding(TaskConfig& task, const std::optional<TableSpec>& table, const DatasetConfig& dataset,
+                        const Tokenizer& tokenizer) {
+  if (!table || !is_table(dataset)) {
+    return;
+  }
+  task.response_schema = table_spec_response_schema(*table);
+  if (dataset.constrain_copies && !table->copied.empty()) {
     const auto format = build_format(resolve_format(dataset), tokenizer);
-    std::tie(task.text_before_row, task.text_after_row) = dynamic_cast<const TableFormat&>(*format).text_around_prompt();
+    const auto [before, after] = dynamic_cast<const TableFormat&>(*format).text_around_prompt();
+    task.copies = std::make_shared<const CopiedColumns>(
+        CopiedColumns{.names = table->copied, .text_before_row = before, .text_after_row = after});
   }
 }
 
-std::string_view row_of_prompt(const TaskConfig& task, std::string_view prompt) {
-  const std::string_view before = task.text_before_row;
-  std::string_view after = task.text_after_row;
+CopiedColumns copied_columns(const TaskConfig& task) {
+  return task.copies != nullptr ? *task.copies : CopiedColumns();
+}
+
+std::string_view row_of_prompt(const CopiedColumns& copies, std::string_view prompt) {
+  const std::string_view before = copies.text_before_row;
+  std::string_view after = copies.text_after_row;
   prompt.remove_prefix(length_of_frame(prompt.begin(), prompt.end(), before.begin(), before.end()));
   std::size_t suffix = 0;
   for (; !after.empty(); after.remove_suffix(1)) {  // its end may belong to the response, as an empty thought does

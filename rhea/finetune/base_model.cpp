@@ -6,6 +6,7 @@
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/config/finetune_config.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log_details.h"
@@ -231,6 +232,9 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
                          const Tokenizer& tokenizer, const std::string& fingerprint) {
   learn_answer_end(base, config.dataset, dataset, tokenizer);
   record_prompt_settings(config.dataset, dataset, tokenizer, base);
+  if (config.dataset.thinking == "auto" && (base.thinking == kThinkingOn || base.thinking == kThinkingOff)) {
+    folder.spec().data.thinking = base.thinking == kThinkingOn ? ThinkingChoice::kOn : ThinkingChoice::kOff;
+  }
   if (!folder.start().checkpoints.empty()) {
     adopt_rope_factors(folder.start().checkpoints.front(), base);
   }

@@ -153,11 +153,11 @@ void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained
 }
 
 void save_results(const FinetuneConfig& config, Model& model, const Pretrained& base, ResultRecord record) {
-  save_results(config, model, base, std::move(record), ShippedAnswers());
+  save_results(config, model, base, std::move(record), ShippedAnswers(), config.dataset);
 }
 
 void save_results(const FinetuneConfig& config, Model& model, const Pretrained& base, ResultRecord record,
-                  const ShippedAnswers& answers) {
+                  const ShippedAnswers& answers, const DatasetConfig& trained_on) {
   const std::filesystem::path folder = config.job.dump_folder;
   mark_as_being_replaced(folder);
   set_aside_scores(folder, record);
@@ -166,7 +166,7 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
   tuned.qat_type = trained_qat_type(config, model);
   apply_shipped_answers(answers, tuned, record);
   const Description trained{.recipe = find_finetune_recipe(config.job.recipe) != nullptr ? config.job.recipe : "finetune",
-                            .dataset = config.dataset,
+                            .dataset = trained_on,
                             .validation = config.validation,
                             .eval = config.resolved_eval(),
                             .step = record.weights_step(),

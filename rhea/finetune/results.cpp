@@ -1,6 +1,7 @@
 #include "rhea/finetune/results.h"
 
 #include "rhea/config/finetune_config.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log_details.h"
 #include "rhea/core/unfinished_status.h"
@@ -9,6 +10,7 @@
 #include "rhea/finetune/export/model_card.h"
 #include "rhea/finetune/finetuned_model.h"
 #include "rhea/finetune/frozen_model.h"
+#include "rhea/finetune/selection/forgetting.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/finetune/selection/shipped_answers.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
@@ -85,6 +87,7 @@ void compare_with_base(const FinetuneConfig& config, const Pretrained& base, con
     return;
   }
   write_model_cards(config, base, parts);  // now with scores
+  const std::string forgetting = score_parent_examples(config, base, parts, *untuned, tuned);
   if (const DetailScope details(!asks_for_answers(config)); has_responses(*evaluator.task())) {
     print_answers(config.result, *evaluator.task(), parts.tokenizer, {*untuned, evaluator.base_outcomes()},
                   {tuned, evaluator.outcomes()});
@@ -92,7 +95,7 @@ void compare_with_base(const FinetuneConfig& config, const Pretrained& base, con
     untuned.reset();
     print_answers(config.result, tuned, base, parts.tokenizer, parts.validation);
   }
-  print_wrapped(scores);
+  print_wrapped(forgetting + scores);
 }
 
 }  // namespace
@@ -124,7 +127,7 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
       record.files = {kEvalResultsName, kEvalExamplesName};
     }
     const DetailScope details(evaluates);  // the scores end with the next commands
-    save_results(config, model, base, std::move(record), answers);
+    save_results(config, model, base, std::move(record), answers, as_trained(config.dataset, parts.checkpointer.spec().data));
     write_model_cards(config, base, parts);
   }
   if (evaluates) {

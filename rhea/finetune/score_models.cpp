@@ -2,8 +2,10 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log_filter.h"
+#include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/distributed/world.h"
+#include "rhea/eval/example_records.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/scores/result_details.h"
@@ -44,10 +46,8 @@ ReportedConfidence confidence_of_model(const EvalConfig& config, const std::stri
                                  (has_prompt_template(data) && data.prompt_template != trained.dataset.prompt_template) ||
                                  (!data.system_prompt.empty() && data.system_prompt != trained.dataset.system_prompt) ||
                                  (!data.chat_template.empty() && data.chat_template != trained.dataset.chat_template);
-  const auto differ = [](const std::vector<std::string>& given, const std::vector<std::string>& own) {
-    return !given.empty() && given != own;
-  };
-  const bool has_other_columns = differ(data.inputs, trained.dataset.inputs) || differ(data.outputs, trained.dataset.outputs);
+  const std::optional<TableSpec> table = trained_table(trained.dataset);
+  const bool has_other_columns = is_table(data) && (!table || renamed_outputs(data.outputs, table->output_names()).empty());
   const bool frees_copies = !data.constrain_copies && !constrained_copies(trained.dataset).empty();
   const bool holds = config.eval.schema.empty() && !frees_copies && !has_other_prompts && !has_other_columns;
   const std::set<std::uint64_t> fitted = calibration_examples(trained);

@@ -16,7 +16,7 @@ void apply_tuned_defaults(FinetuneConfig& config, KeyTable& keys);
 // Parses and checks the arguments, with the tuned defaults.
 bool parse_finetune_config(FinetuneConfig& config, const Program& program, int argc, char** argv);
 
-// Does what parse_config() does, and raises a default training.seq_len to fit the examples. parse_finetune_config() includes it.
+// Does what parse_config() does, and checks the settings before it reads the model and the data.
 bool parse_config_for_data(FinetuneConfig& config, const Program& program, int argc, char** argv);
 
 }  // namespace rhea

@@ -5,6 +5,7 @@
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/upgrade.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
 #include "rhea/core/json_text.h"
@@ -33,6 +34,7 @@ constexpr auto kSharedKeys = std::to_array<std::string_view>(
      "eval.max_new_tokens", "eval.constrain", "dataset.reader_version"});
 
 constexpr const char* kExactAnswersKey = "result.exact_answers";
+constexpr const char* kSpecKey = "result.spec";
 constexpr const char* kCalibrationKey = "result.calibration";
 
 // A table run has these too. Its schema holds the values of closed sets.
@@ -82,6 +84,10 @@ void read_shared_keys(const JsonView& json, Description& description) {
     }
   }
   description.validation.enable = description.validation.enable || json.has("validation.share");
+  if (description.run.empty() && !description.recipe.empty()) {
+    set_spec(description.dataset,
+             json.has(kSpecKey) ? parse_dataset_spec(json[kSpecKey]) : upgrade_description(description.dataset));
+  }
 }
 
 // Other programs leave a config.toml beside a model too.
@@ -152,18 +158,15 @@ Description describe_run(const fs::path& model) {
   if (description.run.empty()) {
     return description;
   }
-  const fs::path saved = description.run / kConfigName;
+  const RunSpec saved = read_run_spec(description.run / kConfigName);
   read_saved_config(description.dataset, saved);
   read_saved_config(description.validation, saved);
-  if (is_table(description.dataset)) {
-    description.dataset.table_schema = read_table_schema(description.run);
-  }
-  std::string& format = description.dataset.format;
-  if ((format == "preference" || format == "preference_text") && !config_sets(saved, "validation.split_by")) {
-    format += "_v1";  // which reads pairs as the releases without that key did
+  description.dataset = as_trained(description.dataset, saved.data);
+  if (refines_task(description.dataset) && saved.data.format != DataFormat::kAuto) {
+    description.dataset.format = name_of(saved.data.format);
   }
   description.recipe = "pretrain";
-  if (const FinetuneRecipe* recipe = finetune_recipe_of(saved)) {
+  if (const FinetuneRecipe* recipe = finetune_recipe_of(saved.config)) {
     const auto config = recipe->make_config();
     read_saved_config(*config, saved);
     description.recipe = recipe->name;
@@ -208,7 +211,15 @@ std::string description_json(Description description, const Pretrained& source) 
   if (is_table(description.dataset) && description.dataset.table_schema.empty()) {
     description.dataset.table_schema = read_table_schema(description.run);
   }
+  const DatasetSpec spec = spec_of(description.dataset);
+  if (description.dataset.table_schema.empty() && spec.table) {
+    description.dataset = as_trained(description.dataset, spec);
+  }
+  if (description.dataset.format == "auto" && spec.roles.empty()) {
+    description.dataset.format = name_of(spec.format);
+  }
   nlohmann::ordered_json json;
+  json[kSpecKey] = parse_ordered_json(shared_spec_json(spec));
   if (description.has_exact_answers) {
     json[kExactAnswersKey] = true;
   }
@@ -216,7 +227,7 @@ std::string description_json(Description description, const Pretrained& source) 
     json[kCalibrationKey] = parse_ordered_json(description.calibration);
   }
   for (const Key& key : shared_keys(description)) {
-    if (is_table_key(key) && !is_table(description.dataset)) {
+    if (is_table_key(key) && !is_table(description.dataset) && description.dataset.table_schema.empty()) {
       continue;
     }
     if (key.section != "validation" || holds_out_examples(description.validation)) {

@@ -77,10 +77,23 @@ bool was_trained_on_chats(const DatasetConfig& dataset) {
   if (dataset.prompt_template != DatasetConfig().prompt_template) {
     return false;
   }
+  if (const DataFormat saved = spec_of(dataset).format; saved != DataFormat::kAuto) {
+    return saved == DataFormat::kChat;
+  }
   try {
     return is_table(dataset) || detect_format(files_of(dataset), dataset.column_map).name == "chat";
   } catch (const Error&) {
     return true;
+  }
+}
+
+// It stands if the data is gone.
+ThinkingChoice saved_thinking(const DatasetConfig& dataset) {
+  const ThinkingChoice saved = spec_of(dataset).thinking;
+  try {
+    return saved != ThinkingChoice::kOpen && current_spec(dataset) != nullptr ? saved : ThinkingChoice::kOpen;
+  } catch (const Error&) {
+    return saved;
   }
 }
 
@@ -145,6 +158,9 @@ std::string choose_thinking(const DatasetConfig& dataset, const Tokenizer& token
       thinking_support(find_chat_template(dataset.chat_template, tokenizer.file(), "dataset.chat_template"));
   if (support == ThinkingSupport::kNone) {
     return kThinkingOfTemplate;
+  }
+  if (const ThinkingChoice saved = saved_thinking(dataset); saved != ThinkingChoice::kOpen) {
+    return saved == ThinkingChoice::kOn ? kThinkingOn : kThinkingOff;
   }
   if (dataset.format != "prompt") {
     return has_reasoning_traces(dataset, tokenizer, kThinkingOn) ? kThinkingOn : kThinkingOff;

@@ -4,6 +4,7 @@
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/tokenizers/tokenizer.h"
@@ -50,7 +51,9 @@ std::string checkpoint_folder_name(const fs::path& run) {
 
 PretrainConfig read_run_config(const fs::path& config_toml) {
   PretrainConfig config;
-  read_saved_config(config, config_toml);
+  const RunSpec saved = read_run_spec(config_toml);
+  read_saved_config(config, saved);
+  set_spec(config.dataset, saved.data);
   config.model.document_mask = config.dataset.document_mask;
   return config;
 }

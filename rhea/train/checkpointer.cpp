@@ -23,9 +23,11 @@
 #include <algorithm>
 #include <cmath>
 #include <vector>
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/optim/optimizer.h"
 #include "rhea/train/build.h"
+#include "rhea/train/run/complete_spec.h"
 
 namespace rhea {
 namespace {
@@ -93,6 +95,10 @@ const RunIdentity& Checkpointer::identity() const {
   return folder_.identity();
 }
 
+const RunSpec& Checkpointer::spec() const {
+  return folder_.spec();
+}
+
 bool Checkpointer::is_async() const {
   return config_.checkpoint.async_mode == "async";
 }
@@ -112,6 +118,8 @@ std::optional<std::int64_t> Checkpointer::load(const TrainingState& state) {
   while (!restore_newest(state)) {
     folder_.look_again();
   }
+  complete_spec(folder_, config_, state);
+  add_file(kRunSpecName, run_spec_json(spec()));
   folder_.require_work(state.progress, state.loader);
   check_disk_space(config_, state, layout_, world_, text_);
   world_.wait_for_all();

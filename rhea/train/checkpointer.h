@@ -21,6 +21,7 @@ class RunIdentity;
 class Tokenizer;
 class World;
 struct PretrainConfig;
+struct RunSpec;
 struct StartingPoint;
 struct TrainConfig;
 
@@ -37,6 +38,7 @@ class Checkpointer {
   // Returns what load() loads.
   const StartingPoint& start() const;
   const RunIdentity& identity() const;
+  const RunSpec& spec() const;  // internal
   // Returns the weight_checksum() of the run's newest checkpoint on this rank.
   std::int64_t saved_weights() const { return saved_weights_; }
 

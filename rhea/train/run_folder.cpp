@@ -3,6 +3,7 @@
 #include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/checkpoint/write_folder.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -49,6 +50,19 @@ std::string own_name() {
   return fmt::format("process {} on {}", getpid(), host_name());
 }
 
+// Each rank has fitted a fine-tune's default to its own machine.
+void require_same_length(const TrainConfig& config, const World& world) {
+  if (world.size() == 1 || config.base_model().empty()) {
+    return;
+  }
+  const std::string own = std::to_string(config.training.seq_len);
+  const std::vector<std::string> all = all_gather(world.group(), own);
+  if (std::ranges::count(all, own) != world.size()) {
+    fail_usage("the ranks have different sequence lengths ({}), as their memory may differ: set training.seq_len",
+               fmt::join(std::set(all.begin(), all.end()), ", "));
+  }
+}
+
 }  // namespace
 
 RunFolder::RunFolder(const TrainConfig& config, const World& world, RequireSameModel require_same_model)
@@ -61,6 +75,7 @@ RunFolder::RunFolder(const TrainConfig& config, const World& world, RequireSameM
       require_same_model_(std::move(require_same_model)),
       results_(std::move(results)),
       access_(access),
+      spec_(std::make_shared<RunSpec>(starting_spec(config))),
       folder_(config.job.dump_folder),
       checkpoints_((folder_ / config.checkpoint.folder).lexically_normal()),
       request_(describe_request(config.checkpoint)) {
@@ -103,6 +118,7 @@ void RunFolder::open() {
     lock();
   }
   world_.wait_for_all();  // nobody looks before the folder has come to rest
+  require_same_length(config_, world_);
   if (config_.checkpoint.enable) {
     require_shared_folder(folder_, world_);
   }

@@ -35,6 +35,7 @@ struct CompactIndex;
 struct FinetuneConfig;
 struct PretrainConfig;
 struct Progress;
+struct RunSpec;
 struct TrainConfig;
 struct VerifiedSteps;
 
@@ -81,6 +82,7 @@ class RunFolder {
   std::shared_ptr<const CompactIndex> index_of(const std::filesystem::path& checkpoint) const;
   // Of the run that is starting. Its parts are set as they become known, before Checkpointer::load().
   RunIdentity& identity() { return identity_; }
+  RunSpec& spec() const { return *spec_; }  // internal
   // Looks for it again, on all ranks together. Other processes may write into checkpoint.folder too, and delete old checkpoints.
   void look_again();
 
@@ -127,6 +129,7 @@ class RunFolder {
   ResultRules results_;
   Access access_;
   RunIdentity identity_;
+  std::shared_ptr<RunSpec> spec_;
   std::filesystem::path folder_, checkpoints_;
   std::string request_;
   bool made_folder_ = false, made_lock_ = false, began_ = false;

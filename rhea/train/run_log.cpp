@@ -3,6 +3,7 @@
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/clock.h"
 #include "rhea/core/error.h"
@@ -129,7 +130,7 @@ void print_final_plot(const TrainConfig& config) {
 
 class RunLog::ConfigRollback {
  public:
-  explicit ConfigRollback(fs::path path) : path_(std::move(path)), text_(read_file(path_)) {}
+  ConfigRollback(fs::path folder, std::shared_ptr<const RunSpec> saved) : folder_(std::move(folder)), saved_(std::move(saved)) {}
   ConfigRollback(const ConfigRollback&) = delete;
   ConfigRollback& operator=(const ConfigRollback&) = delete;
   ~ConfigRollback() {
@@ -137,15 +138,20 @@ class RunLog::ConfigRollback {
       return;
     }
     try {
-      write_file_atomically(path_, text_);
+      write_file_atomically(folder_ / "config.toml", saved_->config.text);
+      if (std::error_code ignored; saved_->version == 0) {
+        fs::remove(folder_ / kRunSpecName, ignored);
+      } else {
+        write_file_atomically(folder_ / kRunSpecName, run_spec_json(*saved_));
+      }
     } catch (const Error& error) {
       log_warning("{}", error.what());
     }
   }
 
  private:
-  fs::path path_;
-  std::string text_;
+  fs::path folder_;
+  std::shared_ptr<const RunSpec> saved_;
 };
 
 RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model, const Tokenizer& tokenizer,
@@ -161,8 +167,8 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
   if (world.rank() == 0) {
     require_writable_folder(config.job.dump_folder, "job.dump_folder");
     const fs::path folder = config.job.dump_folder;
-    if (resumed_step && fs::exists(folder / "config.toml")) {
-      config_rollback_ = std::make_shared<ConfigRollback>(folder / "config.toml");
+    if (auto saved = resumed_step ? find_saved_run(config.job, folder) : nullptr) {
+      config_rollback_ = std::make_shared<ConfigRollback>(folder, std::move(saved));
     }
     write_file_atomically(folder / "config.toml", run_config_text(config));
     for (const auto& [name, contents] : tokenizer_files(tokenizer.file(), config.dataset.chat_template)) {
@@ -183,6 +189,12 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
     trackers_ = start_trackers(config);  // after the logger has dropped the steps that a resumed run repeats
   }
   meter_ = ThroughputMeter(monotonic_seconds());
+}
+
+void RunLog::save_spec(const RunSpec& spec) const {
+  if (world_.rank() == 0) {
+    write_file_atomically(fs::path(config_.job.dump_folder) / kRunSpecName, run_spec_json(spec));
+  }
 }
 
 void RunLog::log_head(const Model& model) const {

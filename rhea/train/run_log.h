@@ -20,6 +20,7 @@ class Model;
 class Tokenizer;
 class World;
 struct GlobalLosses;
+struct RunSpec;
 struct TrainConfig;
 struct StepTotals;
 struct ValidationResult;
@@ -30,6 +31,8 @@ class RunLog {
   // generate from), and logs the head. resumed_step: metrics.jsonl goes on after it.
   RunLog(const TrainConfig& config, const World& world, const Model& model, const Tokenizer& tokenizer,
          std::optional<std::int64_t> resumed_step);
+
+  void save_spec(const RunSpec& spec) const;  // internal: beside config.toml
 
   // After every step: counts its tokens and moves the progress bar. The first time it says what activations took.
   void count_step(const Progress& progress, const Budget& budget, const StepLosses& losses, double data_wait_seconds);

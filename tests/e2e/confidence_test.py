@@ -106,6 +106,25 @@ def test_calibration_is_platt_scaling_and_never_scored_on_its_examples(root):
     assert [model["confidence"]["calibration_examples"] for model in results["models"]] == [0, len(raw), len(raw)]
 
 
+def test_a_table_with_repeated_rows_predicts_by_its_stored_curve(root):
+    rows = [{"q": each["prompt"], "t": json.loads(each["completion"])["t"]} for each in tickets(4000, 150)]
+    write_lines(root / "table.jsonl", rows + rows[:50])
+    columns = ["dataset.inputs=q", "dataset.outputs=t", "validation.share=0.4"]
+    finetune(root, *LEARN, *columns, "training.steps=40", f"dataset.path={root}/table.jsonl", f"job.dump_folder={root}/table")
+
+    def confidences(name):
+        rhea("predict", "table/model", "dataset.path=table.jsonl", "--output", name, cwd=root)
+        return np.array([line["confidence"] for line in read_lines(root / name)])
+
+    calibrated = confidences("calibrated.jsonl")
+    provenance = read_json(root / "table/model/rhea.json")
+    curve = provenance["description"].pop("result.calibration")["curves"]["response"]
+    (root / "table/model/rhea.json").write_text(json.dumps(provenance))
+    raw = confidences("raw.jsonl")
+    assert calibrated == pytest.approx(special.expit(curve["slope"] * logit(raw) + curve["intercept"]), abs=0.01)
+    assert calibrated != pytest.approx(raw, abs=0.01)
+
+
 @pytest.mark.long
 def test_raw_confidence_is_the_probability_in_transformers(root):
     from transformers import AutoModelForCausalLM, AutoTokenizer  # takes seconds

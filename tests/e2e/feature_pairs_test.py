@@ -8,7 +8,7 @@ import re
 
 import feature_pairs as table
 import pytest
-from program import metrics, rhea
+from program import BIN, metrics, rhea, tensors
 from replica_job import start_lighthouse
 from tiny_base import make_base
 
@@ -32,13 +32,15 @@ def workshop(tmp_path_factory):
         fields = {"texts": ["text"], "chats": ["prompt", "completion"], "pairs": ["prompt", "chosen", "rejected"]}
         for name, keys in fields.items():
             text = "the quick brown fox " if name == "texts" else ""
-            records = ({key: f"{text}{key[0]}{i}" for key in keys} | {"w": 1 + i % 2} for i in range(48))
+            records = ({key: f"{text}{key[0]}{i}" for key in keys} | {"w": 1 + i % 2} for i in [*range(44), 0, 0, 1, 2])
             pathlib.Path(f"{name}.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records))
         rows = "".join(f"a{i} b{i},a{i},{f'b{i}' if i % 3 else ''},{1 + i % 2}\n" for i in range(16))
         pathlib.Path("table.csv").write_text("q,a,b,w\n" + rows)
         _, settings = command_of({"pretrain"}, "experts")
         rhea("pretrain", *settings, "model.name=qwen3_moe")
         rhea("export", "experts", "exported_experts")  # which have no load-balancing loss
+        _, settings = command_of({"finetune", "adapter.kind=none"}, "parent")
+        rhea("finetune", *settings, *TABLE.split(), "dataset.path=table.csv", "validation.share=0.25")
         yield
 
 
@@ -109,8 +111,20 @@ def test_both_reject_what_the_model_or_the_folder_rules_out(words, settings):
     assert run("finetune", arguments) == (status, message)
 
 
-def problem_of(names, folder, prefers_table):
+def has_changed_weights(folder):
+    steps = sorted(folder.glob("**/checkpoint/step-*/"), key=lambda path: int(path.name.removeprefix("step-")))
+    first, last = tensors(steps[0]), tensors(steps[-1])
+    return any(first[name] != last[name] for name in last if name.startswith("model"))
+
+
+def problem_of(names, folder, number):
+    """Some rows also read a table, start from a fine-tune, or run a recipe with its own key."""
     recipe, settings = command_of(names, folder)
+    settings += ["checkpoint.interval=1", "checkpoint.keep_latest_k=0"]
+    prefers_table = number % 2 == 1
+    if number % 3 == 0:
+        settings = [setting.replace("model.path=wide", "model.path=parent") for setting in settings]
+    program = BIN / "own_key_runner" if recipe == "finetune" and number % 4 < 2 else recipe
     if prefers_table and recipe.startswith(("finetune", "distill")):
         settings = [setting.replace("chats.jsonl", "table.csv") for setting in settings] + TABLE.split()
     with contextlib.ExitStack() as stack:
@@ -119,16 +133,16 @@ def problem_of(names, folder, prefers_table):
             stack.callback(lighthouse.wait)
             stack.callback(lighthouse.kill)
             settings.append(f"fault_tolerance.lighthouse=http://localhost:{port}")
-        verdicts = validate(recipe, settings), run(recipe, settings)
+        verdicts = validate(recipe, settings), run(program, settings)
     if verdicts == ((0, ""), (0, "")):
         norms = [line.get("grad_norm") or 0 for line in metrics(next(folder.rglob("metrics.jsonl")).parent)]
-        if any(0 < norm < math.inf for norm in norms):
+        if any(0 < norm < math.inf for norm in norms) and has_changed_weights(folder):
             return None
-    return f"rhea run {recipe} {' '.join(settings)}\n{verdicts}"
+    return f"rhea run {program} {' '.join(settings)}\n{verdicts}"
 
 
 @pytest.mark.parametrize("part", range(PARTS))
 def test_every_accepted_pair_trains(part, tmp_path):
     rows = table.covering_array()[part::PARTS]
-    problems = [problem_of(names, tmp_path / str(number), prefers_table=number % 2 == 1) for number, names in enumerate(rows)]
+    problems = [problem_of(names, tmp_path / str(number), number) for number, names in enumerate(rows)]
     assert rows and not any(problems), "\n\n".join(filter(None, problems))

@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 from lifecycle_project import NEW_TOKENS, TOO_LONG
 from safetensors.numpy import load_file
+from server import CHAT, serve, user
 from tiny_base import read_lines
 
 LOSS_TOLERANCE = 1e-4  # all is fp32, but merging an adapter and batching change the order of sums
@@ -89,3 +90,20 @@ def check_same_weights(run, other, tolerance=0):
     weights, expected = (load_file(next(written_models(each)[0].glob("*.safetensors"))) for each in (run, other))
     worst = max(np.abs(weights[name] - expected[name]).max() for name in expected)
     assert worst <= tolerance, f"{run.name} has weights {worst:.1e} from {other.name}, which began in an empty folder"
+
+
+def check_served_responses(project, run):
+    greedy = {"temperature": 0, "max_tokens": NEW_TOKENS}
+    with serve(run, cwd=project.folder) as server:
+        for prompt, _, response in scored_examples(run):
+            served = server.call(CHAT, {"messages": user(prompt), **greedy})["choices"][0]["message"]["content"]
+            assert comparable(served) == comparable(response), f"{run} is served with another prompt than it was scored with"
+
+
+def check_labels_are_kept(parent, child):
+    def labels_of(run):
+        description = json.loads((written_models(run)[0] / "rhea.json").read_text())["description"]
+        assert "result.table_schema" in description, f"{run.name} has forgotten its table"
+        return set(json.loads(description["result.table_schema"])["outputs"][0]["values"])
+
+    assert not labels_of(child) or labels_of(parent) <= labels_of(child), f"{child.name} has lost labels"

@@ -9,7 +9,7 @@ import time
 
 import lifecycle_checks as checks
 import pytest
-from lifecycle_project import FAULT_TOLERANT, STEP_LINE, read_until
+from lifecycle_project import COMMON, FAULT_TOLERANT, STEP_LINE, read_until
 from rhea_llm.run_files import checkpoints
 from tiny_base import contents
 
@@ -45,7 +45,7 @@ class History:
             yield [*overrides, f"fault_tolerance.lighthouse=http://localhost:{port}", "fault_tolerance.group_size=2"]
 
     def command(self, run):
-        return ["run", self.project.recipe, f"job.dump_folder={run.name}"]
+        return ["run", self.project.program, f"job.dump_folder={run.name}"]
 
     def start_training(self, *more, resumes=False, kill_after=None):
         """Returns the message of a rejection, which needs a checkpoint of other inputs and must change nothing."""
@@ -117,8 +117,8 @@ class History:
     def kill(self):
         self.train(kill_after=self.random.randint(2, 13 if "dataset.epochs" in self.project.settings else 30))
 
-    def heal(self):
-        """Starts a new job, which a second replica joins late. The history continues in the folder of that replica."""
+    def join_late(self, patience):
+        """Returns whether the second replica of a new job got its state from the first."""
         project = self.project
         first = project.folder / project.new_name("first")
         self.use_new_folder()
@@ -128,11 +128,21 @@ class History:
             with project.start(*self.command(self.run), *settings, "fault_tolerance.replica_id=1") as joiner:
                 while not (self.run / "config.toml").exists() and joiner.poll() is None:
                     time.sleep(0.01)
-                time.sleep(0.3)  # to reach the lighthouse; a replica that is late trains alone, with the same result
+                time.sleep(patience)  # to reach the lighthouse
+                for _ in range(20):
+                    leader.send_signal(signal.SIGCONT)
+                    time.sleep(0.005)
+                    leader.send_signal(signal.SIGSTOP)
+                    time.sleep(patience / 20)
                 leader.send_signal(signal.SIGCONT)
                 _, output = project.wait(joiner)
             project.wait(leader)
-        project.log.append(f"# the second replica {'healed' if 'got the state' in output else 'came too late to heal'}")
+        return "got the state" in output
+
+    def heal(self):
+        """Starts a new job, which a second replica joins late. The history continues in the folder of that replica."""
+        project = self.project
+        assert any(self.join_late(patience) for patience in (0.3, 0.6, 1, 2, 4)), "the second replica never healed"
         self.finished_with = project.inputs()
         self.starts = [self.finished_with]
         self.trained_on = project.training_inputs()
@@ -183,3 +193,29 @@ class History:
         if self.has_scores():
             for model in self.run, *checks.written_models(self.run):
                 self.check_form(model)
+
+    def serve(self):
+        if self.has_scores() and not self.project.is_table:  # whose schema the server does not apply
+            checks.check_served_responses(self.project, self.run)
+
+    def start_child(self):
+        """Starts a run from this one, on other answers and without its prompt settings. It all but keeps the weights."""
+        project = self.project
+        if not self.has_scores():
+            return
+        examples = project.new_examples(range(500, 530), "mnop").items()
+        if project.child_recipe == "dpo":
+            records = [{"prompt": prompt, "chosen": response, "rejected": "no"} for prompt, response in examples]
+        else:
+            records = [project.record(*example) for example in examples]
+        child = project.folder / project.new_name("child")
+        settings = COMMON | {"model.path": self.run.name, "dataset.path": project.write_file(records), "job.dump_folder": child}
+        settings |= {"training.seq_len": 256, "training.steps": 1, "optimizer.lr": 1e-12, "result.dtype": "auto"}
+        if project.child_recipe == "dpo":
+            del settings["eval.max_new_tokens"]
+        elif project.is_table:
+            settings |= {name: project.settings[name] for name in ("dataset.inputs", "dataset.outputs")}
+        project.rhea(project.child_recipe, *(f"{key}={value}" for key, value in settings.items()))
+        if project.is_table:
+            checks.check_labels_are_kept(self.run, child)
+        checks.check_prompts(project, self.run, child)

@@ -53,6 +53,12 @@ class Project:
         self.is_table = seed % 4 == 3 and self.recipe != "grpo"
         if self.is_table:
             self.use_table_settings()
+        self.repeats_prompts = seed % 5 == 1
+        self.program = self.recipe
+        if self.recipe == "finetune" and seed % 3 == 1:
+            self.program = BIN / "own_key_runner"
+            self.settings["mine.unused"] = 1
+        self.child_recipe = "dpo" if seed // 4 % 2 else "finetune"
         self.examples = {}
         make_base(folder / "base", tied=False)
         self.write_examples("train.jsonl", self.new_examples(range(40), "abcd"))
@@ -99,6 +105,7 @@ class Project:
         records = [self.record(*example) for example in examples.items()]
         if name == "train.jsonl":
             records = [record | {"w": 1 + index % 3} for index, record in enumerate(records)]
+            records += records[::5] * self.repeats_prompts
         version = self.write_file(records)
         (self.folder / name).write_bytes((self.folder / version).read_bytes())
         self.log.append(f"cp {version} {name}")

@@ -27,7 +27,7 @@ def choose_events(history):
     events = []
     for _ in range(random.randint(1, 3)):
         events += [random.choice(trainings), random.choice(uses), *random.sample(changes, random.choice([0, 1, 1, 2]))]
-    return [*events, random.choice([history.train, history.resume]), *uses]
+    return [*events, random.choice([history.train, history.resume]), *uses, history.serve, history.start_child]
 
 
 @pytest.fixture

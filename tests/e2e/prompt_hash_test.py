@@ -68,8 +68,10 @@ def test_copies_of_one_example_are_still_split(tmp_path):
     assert "4 of 20 documents" in train(prepare(tmp_path), "run", chats([1] * 20)).stderr
 
 
-def test_another_split_under_another_template_is_reported_as_unchecked(root):
+@pytest.mark.parametrize("rows", [60, 61])
+def test_another_split_under_another_template_holds_out_no_trained_example(root, rows):
     (root / "other.jinja").write_text("Chat: " + CHATML)
     other = [f"model.path={root}/first", f"dataset.chat_template={root}/other.jinja"]
-    assert not warnings_of(train(root, "same", chats(), *other), "cannot check")
-    assert warnings_of(train(root, "run", chats(), *other, "validation.split_by=position"), "cannot check")
+    result = train(root, "run", chats(range(rows)), *other, "validation.split_by=position", "validation.share=0.5")
+    assert warnings_of(result, "trained on earlier")
+    assert scored(root / "run/eval") <= scored(root / "first/eval") | {60}

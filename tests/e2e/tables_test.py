@@ -123,7 +123,8 @@ def test_sets_close_only_on_the_evidence_of_training_rows(root, tmp_path):
             prompt = f"{'xy'[i % 2]} {i}"
             rows.append([prompt, "leak" if prompt in held_out else "AB"[i % 2], f"r{i}" if i < 8 else "usual", prompt[0]])
         settings = ["dataset.inputs=q", "dataset.outputs=*", "validation.share=0.2", "eval.max_new_tokens=1"]
-        train(root, write_csv(tmp_path / f"{name}.csv", rows), tmp_path / name, *settings)
+        result = train(root, write_csv(tmp_path / f"{name}.csv", rows), tmp_path / name, *settings)
+        assert bool(warnings_of(result, 'cannot write, such as "leak"')) == bool(held_out)
         return {example["prompt"] for example in read_lines(tmp_path / name / "eval/examples.jsonl")}
 
     run("second", held_out=run("first", held_out=set()))

@@ -56,6 +56,7 @@ def outcomes(tmp_path):
     for name in ("pytest.ini", "tests/conftest.py", "tests/fast.txt", "tests/e2e/program.py"):
         shutil.copy(ROOT / name, tmp_path / name)
     (tmp_path / "tests/e2e/some_test.py").write_text(CASES)
+    (tmp_path / "tests/harness/unprefixed_cases.txt").write_text("e2e/some_test.py::exits\ne2e/some_test.py::inherits_nothing\n")
 
     def run(*arguments, long="0"):
         command = [sys.executable, "-m", "pytest", "-rA", "--basetemp=tmp", *arguments]
@@ -87,3 +88,10 @@ def test_a_failure_hides_no_other_case(outcomes, workers):
 )
 def test_selection(outcomes, arguments, long, expected):
     assert outcomes(*arguments, long=long).keys() == expected
+
+
+@pytest.mark.parametrize("addition", ["def forgotten(): pass", "def test_scales(): pass", "exits = None", "test_scales = 1"])
+def test_a_case_cannot_drop_out(outcomes, tmp_path, addition):
+    (tmp_path / "tests/e2e/some_test.py").write_text(CASES + addition)
+    result = subprocess.run([sys.executable, "-m", "pytest", "--collect-only"], cwd=tmp_path, capture_output=True, text=True)
+    assert result.returncode != 0 and "would never run" in result.stdout

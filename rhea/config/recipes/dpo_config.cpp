@@ -30,7 +30,7 @@ DpoConfig::DpoConfig() {
   dataset.format = "preference";
   dataset.train_on = "last";
   training.seq_len = 2048;  // holds both sequences of a pair
-  dependent_defaults = {.lora_lr = 1e-4, .full_lr = 2e-6};
+  dependent_defaults = {.lora_lr = 1e-4, .full_lr = 2e-6, .fits_sequence_length = true};
   optimizer.lr = dependent_defaults.lora_lr;
   validation.local_batch_size = 1;
 }

@@ -28,4 +28,9 @@ struct DpoConfig : FinetuneConfig {
   [[nodiscard]] UnshardedModels unsharded_models() const override;
 };
 
+struct Program;
+
+// Keeps the fixed default of training.seq_len, for copies of the recipe that predate parse_config_for_data().
+bool parse_config(DpoConfig& config, const Program& program, int argc, char** argv);
+
 }  // namespace rhea

@@ -8,25 +8,17 @@
 #include <cmath>
 #include <map>
 
-#include "rhea/config/recipes/earlier_run.h"
 #include "rhea/config/rules/rules.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/resolve.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
-#include "rhea/core/json_view.h"
 
 namespace rhea {
 namespace {
 
 constexpr double kTunedDecayRatio = 0.5;
 constexpr std::int64_t kReliableExamples = 100;  // at which the noise of a check is about the gain that the search looks for
-
-template <class T>
-void set_default(const KeyTable& keys, std::string_view name, T& field, const T& value) {
-  if (!keys.is_given(name)) {
-    field = value;
-  }
-}
 
 // Such a run only has to adapt to the rounding. The full rate would undo what the decay of the first run has gained.
 bool quantizes_trained_adapter(const FinetuneConfig& config) {
@@ -62,9 +54,12 @@ void adopt_tuned_keys(FinetuneConfig& config, const KeyTable& keys, const Finetu
   set_default(keys, "dataset.small_dataset_epochs", config.dataset.small_dataset_epochs, source.dataset.small_dataset_epochs);
 }
 
-// Tells whether a full fine-tune began at LoRA's default rate, as those of earlier releases did.
-bool began_at_lora_rate(const std::optional<FinetuneConfig>& saved) {
-  return saved && saved->adapter.is_none() && saved->optimizer.lr == FinetuneDefaults().lora_lr;
+// Sets those of the keys that are not given to what the run once derived for them.
+void keep_derived(const KeyTable& keys, const EarlierRuns& earlier, std::initializer_list<std::string_view> names) {
+  SavedSettings kept = earlier.derived;
+  std::erase_if(kept,
+                [&](const auto& entry) { return std::ranges::count(names, entry.first) == 0 || keys.is_given(entry.first); });
+  apply_settings(keys, kept);
 }
 
 bool is_asked_for(const KeyTable& keys, std::string_view name) {
@@ -73,21 +68,16 @@ bool is_asked_for(const KeyTable& keys, std::string_view name) {
   });
 }
 
-// A run on prompts generates its own responses, so it prompts the fine-tune that it starts from as that was trained.
-void adopt_prompt_settings(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
-  if (config.dataset.format != "prompt") {
+// The parent is not asked again when a run resumes: it may have been trained further.
+void keep_inherited_settings(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier) {
+  keep_derived(
+      keys, earlier,
+      {"dataset.inputs", "dataset.outputs", "dataset.constrain_copies", "dataset.column_map", "dataset.format",
+       "dataset.prompt_template", "dataset.add_bos", "dataset.system_prompt", "dataset.tools", "dataset.chat_template_kwargs"});
+  if (!earlier.saved || config.dataset.format != "prompt") {
     return;
   }
-  DatasetConfig source = saved ? saved->dataset : config.dataset;
-  for (const char* result : {"model", "adapter", "."}) {
-    const std::filesystem::path record = std::filesystem::path(config.model.path) / result / "rhea.json";
-    if (!saved && !config.model.path.empty() && std::filesystem::exists(record)) {
-      const JsonFile file(record);
-      source.system_prompt = file.top().string("system_prompt", "");
-      source.chat_template_kwargs = file.top().string("chat_template_kwargs", "");
-      source.tools = file.top().string("tools", "");
-    }
-  }
+  const DatasetConfig& source = earlier.saved->dataset;
   set_default(keys, "dataset.system_prompt", config.dataset.system_prompt, source.system_prompt);
   set_default(keys, "dataset.tools", config.dataset.tools, source.tools);
   set_default(keys, "dataset.chat_template_kwargs", config.dataset.chat_template_kwargs, source.chat_template_kwargs);
@@ -135,9 +125,7 @@ void resolve_find_length(FinetuneConfig& config, const KeyTable& keys, const std
     fail_usage("the run in {} finds its own length, which {} would end. To continue it so, also give dataset.epochs",
                config.job.dump_folder, change);
   }
-  const bool had_tuned_decay =
-      saved && config.dependent_defaults.finds_length && saved->lr_scheduler.decay_ratio == kTunedDecayRatio;
-  if ((saved ? had_tuned_decay : finds_length) && !keys.is_given("lr_scheduler.decay_ratio")) {
+  if (!saved && finds_length && !keys.is_given("lr_scheduler.decay_ratio")) {
     config.lr_scheduler.decay_ratio = kTunedDecayRatio;
   }
 }
@@ -154,26 +142,10 @@ void resolve_reliable_examples(FinetuneConfig& config, const KeyTable& keys, con
   }
 }
 
-// A run that goes on from another with the same file keeps its split and reader version. With others it would hold out
-// examples that were trained on.
-std::optional<FinetuneConfig> parent_on_same_data(const FinetuneConfig& config) {
-  const std::string& initial = config.checkpoint.initial_load_path;
-  const std::filesystem::path start = initial.empty() ? config.model.path : initial;
-  const auto file_name = [](const std::string& path) { return std::filesystem::path(path).filename(); };
-  for (const char* run : {".", "..", "../.."}) {
-    std::optional<FinetuneConfig> parent = resumed_config(start / run);
-    if (parent && std::ranges::equal(parent->dataset.path, config.dataset.path, {}, file_name, file_name)) {
-      return parent;
-    }
-  }
-  return std::nullopt;
-}
-
 // Earlier releases defaulted to best_fit, and swapped no values.
-void resolve_data_order(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
+void resolve_data_order(FinetuneConfig& config, const KeyTable& keys, const std::optional<PositionSettings>& earlier) {
   constexpr double kSwappedValues = 0.8;
   DatasetConfig& dataset = config.dataset;
-  const std::optional<PositionSettings> earlier = settings_of_loaded_position(config, saved);
   if (earlier && earlier->dataset.packing == "best_fit" && dataset.packing == "greedy") {
     set_default(keys, "dataset.packing", dataset.packing, earlier->dataset.packing);
   }
@@ -182,16 +154,11 @@ void resolve_data_order(FinetuneConfig& config, const KeyTable& keys, const std:
   }
 }
 
-void resolve_table_layout(FinetuneConfig& config, const std::optional<FinetuneConfig>& saved) {
-  if (!config.dataset.outputs.empty()) {
-    config.dataset.writes_null_slots = true;
-    config.dataset.earlier_table_schema = table_schema_of_loaded_weights(config, saved);
-  }
-}
-
 ValidationConfig with_new_validation_defaults(const FinetuneConfig& config, const KeyTable& keys) {
   ValidationConfig validation = config.validation;
-  validation.split_by = parent_on_same_data(config).value_or(config).validation.split_by;
+  if (!config.dataset.outputs.empty() && validation.split_by == "prompt_hash") {
+    validation.split_by = "row_hash";
+  }
   if (!config.dependent_defaults.finds_length) {
     return validation;
   }
@@ -217,6 +184,25 @@ void resolve_validation(FinetuneConfig& config, const KeyTable& keys, const std:
   }
 }
 
+void resolve_optimizer(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier) {
+  const FinetuneDefaults& defaults = config.dependent_defaults;
+  if (!keys.is_given("optimizer.lr") && config.optimizer.lr == defaults.lora_lr) {
+    config.optimizer.lr = config.adapter.is_none() ? defaults.full_lr : defaults.lora_lr;
+    keep_derived(keys, earlier, {"optimizer.lr"});
+  }
+  if (defaults.finds_length) {
+    keep_derived(keys, earlier, {"lr_scheduler.decay_ratio"});
+  }
+  if (config.adapter.is_none() || !defaults.tunes_lora) {
+    return;
+  }
+  if (earlier.saved && !earlier.saved->adapter.is_none()) {
+    adopt_tuned_keys(config, keys, *earlier.saved);
+  } else if (!earlier.saved && config.optimizer.is_adamw()) {
+    adopt_tuned_keys(config, keys, with_tuned_defaults(config, keys));
+  }
+}
+
 // A change to the default settings for which the help shows the resulting defaults.
 struct HelpCase {
   std::int64_t hidden_size = 576;
@@ -234,7 +220,7 @@ std::map<std::string, std::string> defaults_in(const HelpCase& scenario, Finetun
   if (!scenario.optimizer.empty()) {
     config.optimizer.name = scenario.optimizer;
   }
-  resolve_defaults(config, keys, std::nullopt);
+  resolve_settings(config, keys, {});
   config.adapter.kind = original.adapter.kind;
   config.optimizer.name = original.optimizer.name;
   std::map<std::string, std::string> defaults;
@@ -252,8 +238,8 @@ double lora_learning_rate(std::int64_t hidden_size) {
   return std::clamp(1.152 / static_cast<double>(hidden_size), 2e-4, 2e-3);
 }
 
-void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
-  const FinetuneDefaults& defaults = config.dependent_defaults;
+void resolve_settings(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier) {
+  const std::optional<FinetuneConfig>& saved = earlier.saved;
   std::string& precision = config.training.mixed_precision_param;
   if (saved && precision == "auto" && !keys.is_given("training.mixed_precision_param")) {
     precision = saved->training.mixed_precision_param;  // earlier releases defaulted to bfloat16
@@ -268,13 +254,13 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
   if (config.training.dtype == "bfloat16" && !keys.is_given("checkpoint.async_mode")) {
     config.checkpoint.async_mode = "disabled";  // its copy of the state would take most of the memory that was saved
   }
-  if (const auto parent = saved ? std::nullopt : parent_on_same_data(config)) {
-    set_default(keys, "dataset.reader_version", config.dataset.reader_version, parent->dataset.reader_version);
-  }
-  adopt_prompt_settings(config, keys, saved);
-  resolve_data_order(config, keys, saved);
-  resolve_table_layout(config, saved);
+  keep_inherited_settings(config, keys, earlier);
+  resolve_data_order(config, keys, earlier.position);
   resolve_validation(config, keys, saved);
+  if (earlier.parent) {  // with another split or reader, the run would hold out examples that were trained on
+    set_default(keys, "dataset.reader_version", config.dataset.reader_version, earlier.parent->dataset.reader_version);
+    set_default(keys, "validation.split_by", config.validation.split_by, earlier.parent->validation.split_by);
+  }
   resolve_epochs(config, keys, saved);
   resolve_find_length(config, keys, saved);
   resolve_reliable_examples(config, keys, saved);
@@ -282,21 +268,7 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
   if (saved && !selects && config.eval.metric == saved->eval.metric) {
     config.eval.metric = EvaluatorConfig().metric;  // selection is turned off, and its saved metric with it
   }
-  if (config.adapter.is_none()) {
-    const bool has_default_rate = !keys.is_given("optimizer.lr") && config.optimizer.lr == defaults.lora_lr;
-    if (has_default_rate && !began_at_lora_rate(saved)) {
-      config.optimizer.lr = defaults.full_lr;
-    }
-    return;
-  }
-  if (!defaults.tunes_lora) {
-    return;
-  }
-  if (saved && !saved->adapter.is_none()) {
-    adopt_tuned_keys(config, keys, *saved);
-  } else if (!saved && config.optimizer.is_adamw()) {
-    adopt_tuned_keys(config, keys, with_tuned_defaults(config, keys));
-  }
+  resolve_optimizer(config, keys, earlier);
 }
 
 void check_find_length(const FinetuneConfig& config) {

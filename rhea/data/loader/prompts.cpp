@@ -92,10 +92,24 @@ std::uint64_t hash_of_part(const TokenCorpus& corpus, std::int64_t document, std
   return texts.hash_of_text(corpus, document, part == &PromptHashes::prompt ? kBeginningBytes : std::string::npos);
 }
 
+// The rows with one prompt stay together, under the least of their hashes.
+void replace_by_row_hashes(const TokenCorpus& corpus, std::vector<std::uint64_t>& hashes) {
+  std::unordered_map<std::uint64_t, std::uint64_t> least;  // by prompt
+  for (std::int64_t document = 0; document < corpus.num_documents(); ++document) {
+    if (const PromptHashes own = corpus.prompt_hashes(document); own.row != 0) {
+      std::uint64_t& row = least.try_emplace(own.prompt, own.row).first->second;
+      row = std::min(row, own.row);
+    }
+  }
+  for (std::uint64_t& hash : hashes) {
+    hash = least.contains(hash) ? least.at(hash) : hash;
+  }
+}
+
 }  // namespace
 
-PromptTexts::PromptTexts(const Tokenizer& tokenizer, bool lacks_mask, bool splits_by_hash)
-    : lacks_mask_(lacks_mask), splits_by_hash_(splits_by_hash) {
+PromptTexts::PromptTexts(const Tokenizer& tokenizer, bool lacks_mask, bool splits_by_hash, bool splits_by_row)
+    : lacks_mask_(lacks_mask), splits_by_hash_(splits_by_hash), splits_by_row_(splits_by_row) {
   for (std::int32_t id = 0; id < tokenizer.vocab_size(); ++id) {
     visible_.push_back(comparable_text(tokenizer.decode(std::span(&id, 1), /*skip_special_tokens=*/true)));
     is_special_.push_back(tokenizer.is_special(id));
@@ -197,12 +211,15 @@ std::vector<std::uint64_t> split_hashes_of(const TokenCorpus& corpus, const Data
     const auto counts = count_hashes(hashes);
     std::erase_if(instructed, [&](std::int64_t item) { return !is_instruction(counts.at(hashes[item]), std::ssize(hashes)); });
     if (instructed.empty()) {
-      return hashes;
+      break;
     }
   }
   std::unordered_map<std::uint64_t, std::uint64_t> copies;  // what is left are duplicates
   for (const std::int64_t item : instructed) {
     hashes[item] += copies[hashes[item]]++;
+  }
+  if (options.prompt_texts->splits_by_row() && !options.pairs) {
+    replace_by_row_hashes(corpus, hashes);
   }
   return hashes;
 }

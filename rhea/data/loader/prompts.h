@@ -15,10 +15,11 @@ class PromptTexts {
  public:
   // With `lacks_mask`, the documents are chats whose tokens are all targets, and the last text between special tokens counts as
   // the response. With `splits_by_hash`, a loader's split goes by split_hashes_of() instead of the documents' numbers.
-  PromptTexts(const Tokenizer& tokenizer, bool lacks_mask, bool splits_by_hash = false);
+  PromptTexts(const Tokenizer& tokenizer, bool lacks_mask, bool splits_by_hash = false, bool splits_by_row = false);
 
   [[nodiscard]] bool lacks_mask() const { return lacks_mask_; }
   [[nodiscard]] bool splits_by_hash() const { return splits_by_hash_; }
+  [[nodiscard]] bool splits_by_row() const { return splits_by_row_; }
   // Hashes the first `bytes` of a document's text.
   [[nodiscard]] std::uint64_t hash_of_text(const TokenCorpus& corpus, std::int64_t document, std::size_t bytes) const;
   // Returns nothing for a text, which has no prompt.
@@ -34,6 +35,7 @@ class PromptTexts {
   std::vector<bool> is_special_;
   bool lacks_mask_;
   bool splits_by_hash_;
+  bool splits_by_row_;
 };
 
 // Returns, for each item (a document or a pair), the first item with the same prompt; empty if no prompt is repeated.

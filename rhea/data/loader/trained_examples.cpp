@@ -7,10 +7,12 @@
 #include "rhea/core/log.h"
 #include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
+#include "rhea/data/sample_formats/prompt_hashes.h"
 
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 #include <span>
 
 namespace rhea {
@@ -19,7 +21,7 @@ namespace {
 constexpr const char* kSharesName = "held_out.json";
 constexpr const char* kHashesName = "trained_examples.xxh64";
 
-// Hashing reads the corpus at every start, and each checkpoint holds up to 16 bytes per document.
+// Hashing reads the corpus at every start, and each checkpoint holds up to 32 bytes per document.
 bool is_small_enough_to_hash(const Corpora& corpora) {
   constexpr std::int64_t kMaxTokens = 100'000'000;
   constexpr std::int64_t kMaxDocuments = 1'000'000;
@@ -27,17 +29,28 @@ bool is_small_enough_to_hash(const Corpora& corpora) {
          total_of(corpora, &TokenCorpus::num_documents) <= kMaxDocuments;
 }
 
-// Returns the document_hash() of each document of the split, with the hash of its prompt if the split goes by that.
-std::vector<std::pair<std::uint64_t, std::uint64_t>> split_hashes(const Corpora& corpora, const DataLoaderOptions& options) {
-  std::vector<std::pair<std::uint64_t, std::uint64_t>> hashes;
+// All by which a document is recognized: its document_hash(), the hash that the split goes by, and those of its record.
+using DocumentNames = std::array<std::uint64_t, 4>;
+
+DocumentNames names_of_document(const TokenCorpus& corpus, std::int64_t document, std::optional<std::uint64_t> split_hash) {
+  const std::uint64_t tokens = document_hash(corpus, document);
+  const PromptHashes record = corpus.prompt_hashes(document);
+  if (record.row != 0) {
+    return {tokens, split_hash.value_or(tokens), record.row, record.prompt};
+  }
+  return {tokens, split_hash.value_or(tokens), record.example != 0 ? record.example : tokens, tokens};
+}
+
+std::vector<DocumentNames> split_hashes(const Corpora& corpora, const DataLoaderOptions& options) {
+  std::vector<DocumentNames> hashes;
   for (const auto& corpus : corpora) {
     const CorpusSplit split(corpus, options);
     const std::vector<std::uint64_t> prompts = split_hashes_of(*corpus, options);
     const std::int64_t item_size = options.pairs ? 2 : 1;
     for (std::int64_t document = 0; document < corpus->num_documents(); ++document) {
       if (split.contains(document)) {
-        const std::uint64_t tokens = document_hash(*corpus, document);
-        hashes.emplace_back(tokens, prompts.empty() ? tokens : prompts[document / item_size]);
+        const auto split_hash = prompts.empty() ? std::nullopt : std::optional(prompts[document / item_size]);
+        hashes.push_back(names_of_document(*corpus, document, split_hash));
       }
     }
   }
@@ -59,6 +72,12 @@ bool has_dataset(const TrainedExamples& examples, std::string_view key) {
 bool recognizes_tokens(const TrainedExamples& earlier, const TrainedExamples& now) {
   const auto is_known = [&earlier](std::uint64_t hash) { return std::ranges::binary_search(earlier.hashes, hash); };
   return 4 * std::ranges::count_if(now.hashes, is_known) > std::ssize(now.hashes);
+}
+
+bool was_trained_only_earlier(const DocumentNames& names, const TrainedExamples& earlier, const TrainedExamples& now) {
+  return std::ranges::any_of(names, [&](std::uint64_t hash) {
+    return std::ranges::binary_search(earlier.hashes, hash) && !std::ranges::binary_search(now.hashes, hash);
+  });
 }
 
 }  // namespace
@@ -83,8 +102,8 @@ TrainedExamples trained_examples(const std::string& name, const Corpora& corpora
   const bool holds_out = options.effective_split() == Split::kTraining;
   examples.shares[fmt::format("{:016x}{}", xxh64(identity), prompts)] = holds_out ? options.held_out_share : 0;
   if (is_small_enough_to_hash(corpora)) {
-    for (const auto& [tokens, prompt] : split_hashes(corpora, options)) {
-      examples.hashes.insert(examples.hashes.end(), {tokens, prompt});
+    for (const DocumentNames& names : split_hashes(corpora, options)) {
+      examples.hashes.insert(examples.hashes.end(), names.begin(), names.end());
     }
     sort_unique(examples.hashes);
   }
@@ -93,6 +112,18 @@ TrainedExamples trained_examples(const std::string& name, const Corpora& corpora
 
 std::int64_t HeldOutSet::num_examples() const {
   return count_split_examples(corpora, options);
+}
+
+std::set<std::uint64_t> trained_documents(const HeldOutSet& set, const TrainedExamples& earlier, const TrainedExamples& now) {
+  // A large corpus records no hashes, and resuming on it must not read its held-out documents.
+  const Corpora to_hash = earlier.hashes.empty() ? Corpora() : set.corpora;
+  std::set<std::uint64_t> documents;
+  for (const DocumentNames& names : split_hashes(to_hash, set.options)) {
+    if (was_trained_only_earlier(names, earlier, now)) {
+      documents.insert(names.front());
+    }
+  }
+  return documents;
 }
 
 HeldOutSet without_trained(HeldOutSet set, const TrainedExamples& earlier, const TrainedExamples& now) {
@@ -112,16 +143,7 @@ HeldOutSet without_trained(HeldOutSet set, const TrainedExamples& earlier, const
   if (options.held_out_share == 0) {
     return {};
   }
-  // A large corpus records no hashes, and resuming on it must not read its held-out documents.
-  const Corpora to_hash = earlier.hashes.empty() ? Corpora() : set.corpora;
-  const auto was_trained = [&](std::uint64_t hash) {
-    return std::ranges::binary_search(earlier.hashes, hash) && !std::ranges::binary_search(now.hashes, hash);
-  };
-  for (const auto& [tokens, prompt] : split_hashes(to_hash, options)) {
-    if (was_trained(tokens) || was_trained(prompt)) {
-      options.excluded.insert(tokens);
-    }
-  }
+  options.excluded.merge(trained_documents(set, earlier, now));
   std::erase_if(set.corpora, [&options](const auto& corpus) { return CorpusSplit(corpus, options).num_documents() == 0; });
   return set;
 }

@@ -33,6 +33,9 @@ struct HeldOutSet {
   [[nodiscard]] std::int64_t num_examples() const;
 };
 
+// Returns the document_hash() of those in the set that `earlier` has and `now` lacks, by their tokens, text or row.
+std::set<std::uint64_t> trained_documents(const HeldOutSet& set, const TrainedExamples& earlier, const TrainedExamples& now);
+
 // Returns the part of a held-out set that `earlier` does not cover. Duplicates of the training documents of `now` stay in it:
 // they are a property of the data, which the run warns of.
 HeldOutSet without_trained(HeldOutSet set, const TrainedExamples& earlier, const TrainedExamples& now);

@@ -225,18 +225,22 @@ std::string system_prompt_of_chat(const ChatRecord& chat) {
 
 std::optional<std::string> find_common_text(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
                                             std::string_view format, const TextOfChat& text_of, ReaderVersion version) {
-  const auto read = chat_reader(column_map, format, version);
   std::optional<std::string> common;
-  visit_each_record(files, mapped_columns(column_map), version, /*as_stored=*/false, [&](const JsonView& record) {
-    const ChatRecord chat = read(record);
-    if (chat.messages.empty()) {
-      return true;
-    }
+  visit_chats(files, column_map, format, version, [&](const ChatRecord& chat) {
     const std::string own = text_of(chat);
     common = !own.empty() && common.value_or(own) == own ? std::optional(own) : std::nullopt;
     return common.has_value();
   });
   return common;
+}
+
+void visit_chats(std::span<const SourceFile> files, const std::vector<std::string>& column_map, std::string_view format,
+                 ReaderVersion version, const std::function<bool(const ChatRecord&)>& visit) {
+  const auto read = chat_reader(column_map, format, version);
+  visit_each_record(files, mapped_columns(column_map), version, /*as_stored=*/false, [&](const JsonView& record) {
+    const ChatRecord chat = read(record);
+    return chat.messages.empty() || visit(chat);
+  });
 }
 
 }  // namespace rhea

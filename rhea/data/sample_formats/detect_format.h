@@ -60,4 +60,8 @@ std::optional<std::string> find_common_text(std::span<const SourceFile> files, c
                                             std::string_view format, const TextOfChat& text_of,
                                             ReaderVersion version = ReaderVersion::kCurrent);
 
+// Calls `visit` with each chat, or the chosen one of each pair, until it returns false.
+void visit_chats(std::span<const SourceFile> files, const std::vector<std::string>& column_map, std::string_view format,
+                 ReaderVersion version, const std::function<bool(const ChatRecord&)>& visit);
+
 }  // namespace rhea

@@ -15,6 +15,7 @@ struct PromptHashes {
   std::uint64_t prompt = 0;   // the other messages before the first response to them
   std::uint64_t turns = 0;    // and the later ones that are not responses
   std::uint64_t example = 0;  // and the responses; 0: plain text, which has no hashes
+  std::uint64_t row = 0;      // a table's hash_of_row(); 0: none
 };
 
 // Returns the text without white space and the case of ASCII letters.

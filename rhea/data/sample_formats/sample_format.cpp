@@ -18,11 +18,10 @@ std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& opt
   if (options.name.starts_with("preference_text")) {
     return build_preference_text_format(options);
   }
-  ChatRenderer renderer({options.train_on, options.chat_template, options.chat_date, options.name == "prompt", options.thinking,
-                         options.system_prompt, options.chat_template_kwargs, options.tools},
-                        tokenizer, tokenizer_path);
+  ChatRenderer renderer = build_chat_renderer(options, tokenizer, tokenizer_path);
   if (options.name == "table") {
-    return std::make_shared<TableFormat>(parse_table_spec(options.prompt_template), std::move(renderer));
+    const TableSpec table = parse_table_spec(options.prompt_template);
+    return std::make_shared<TableFormat>(table, table, std::move(renderer));
   }
   if (options.name == "chat" || options.name == "prompt") {
     return build_chat_format(options, std::move(renderer), version);
@@ -44,6 +43,13 @@ std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& optio
 
 std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer) {
   return build_preference_format(options, std::move(renderer), ReaderVersion::kCurrent);
+}
+
+ChatRenderer build_chat_renderer(const FormatOptions& options, const Tokenizer& tokenizer,
+                                 const std::filesystem::path& tokenizer_path) {
+  return ChatRenderer({options.train_on, options.chat_template, options.chat_date, options.name == "prompt", options.thinking,
+                       options.system_prompt, options.chat_template_kwargs, options.tools},
+                      tokenizer, tokenizer_path);
 }
 
 }  // namespace rhea

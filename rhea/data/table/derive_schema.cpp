@@ -3,11 +3,13 @@
 #include "rhea/chat/normalize/content_checks.h"
 #include "rhea/core/did_you_mean.h"
 #include "rhea/core/log.h"
+#include "rhea/core/lower_case.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/tables/table_reader.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/table/row_key.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/data/table/table_survey.h"
 
@@ -25,29 +27,36 @@ ColumnNames joined_names(ColumnNames first, const ColumnNames& second) {
   return first;
 }
 
-void require_columns_in(std::span<const SourceFile> files, const ColumnNames& header, ColumnNames missing, std::string_view key) {
+// Looks in one file, or in all.
+void require_columns_in(const TableRecords& rows, std::optional<std::size_t> file, ColumnNames missing, std::string_view key) {
+  const std::string path = rows.files().at(file.value_or(0)).path.string();
   ColumnNames present;
-  visit_records(files, header, [&](const JsonView& record) {
+  const auto look = [&](const JsonView& record) {
     std::erase_if(missing, [&](const std::string& name) { return find_field(record, name).has_value(); });
     if (present.empty()) {
       present = other_columns(record, {});
     }
     return !missing.empty();
-  });
+  };
+  if (file) {
+    rows.visit_file(*file, look);
+  } else {
+    rows.visit(look);
+  }
   if (present.empty()) {
-    fail_usage("{}: {} needs rows with named columns, as in .csv, .xlsx, .jsonl or .parquet", files.front().path.string(), key);
+    fail_usage("{}: {} needs rows with named columns, as in .csv, .xlsx, .jsonl or .parquet", path, key);
   }
   if (!missing.empty()) {
-    fail_usage("{}: there is no column {:?} ({}) among {:?}{}", files.front().path.string(), missing.front(), key,
-               fmt::join(present, ", "), suggestion(nearest_names(missing.front(), present)));
+    fail_usage("{}: there is no column {:?} ({}) among {:?}{}", path, missing.front(), key, fmt::join(present, ", "),
+               suggestion(nearest_names(missing.front(), present)));
   }
 }
 
-ColumnNames expand_outputs(std::span<const SourceFile> files, const ColumnNames& inputs, ColumnNames outputs) {
+ColumnNames expand_outputs(const TableRecords& rows, const ColumnNames& inputs, ColumnNames outputs) {
   constexpr std::size_t kMostOutputs = 512;
   if (std::erase(outputs, "*") > 0) {
-    const ColumnNames excluded = joined_names(inputs, {files.front().weight_column});
-    visit_records(files, inputs, [&](const JsonView& record) {
+    const ColumnNames excluded = joined_names(inputs, {rows.files().front().weight_column});
+    rows.visit([&](const JsonView& record) {
       outputs = joined_names(outputs, other_columns(record, joined_names(excluded, outputs)));
       return outputs.size() <= kMostOutputs;
     });
@@ -67,40 +76,42 @@ ColumnNames expand_outputs(std::span<const SourceFile> files, const ColumnNames&
 }  // namespace
 
 TableSpec derive_table_spec(const DatasetConfig& dataset, const std::set<std::uint64_t>& held_out) {
-  const std::vector<SourceFile> files = dataset_files(dataset, dataset.path);
+  const auto rows = table_records(dataset);
   const ColumnNames& inputs = dataset.inputs;
-  const ColumnNames names = expand_outputs(files, inputs, dataset.outputs);
-  const ColumnNames header = joined_names(inputs, names);
-  const TableSpec earlier = dataset.earlier_table_schema.empty() ? TableSpec() : parse_table_spec(dataset.earlier_table_schema);
+  const ColumnNames names = expand_outputs(*rows, inputs, dataset.outputs);
+  const DatasetSpec known = spec_of(dataset);
+  const TableSpec& earlier = known.earlier.table;
   ColumnNames unknown = names;
   std::erase_if(unknown, [&](const std::string& name) {
     const OutputColumn* column = earlier.find_output(name);
     return column != nullptr && column->may_be_empty;  // JSON records may all leave it out
   });
-  require_columns_in(files, header, unknown, "dataset.outputs");
+  require_columns_in(*rows, std::nullopt, unknown, "dataset.outputs");
   TableSurvey survey(inputs, names);
-  for (const SourceFile& file : files) {
-    visit_records(std::span(&file, 1), header, [&](const JsonView& record) {
-      survey.add(record, /*has_types=*/!is_sheet(file.kind), held_out);
+  for (std::size_t file = 0; file < rows->files().size(); ++file) {
+    rows->visit_file(file, [&](const JsonView& record) {
+      survey.add(record, /*has_types=*/!is_sheet(rows->files()[file].kind), held_out);
       return true;
     });
   }
-  return survey.spec(earlier, dataset.writes_null_slots);
+  TableSpec table = survey.spec(earlier, known.writes_nulls);
+  table.key = choose_row_key(*rows, table, earlier.key);
+  return table;
 }
 
-ColumnNames empty_inputs(std::span<const SourceFile> files, const TableSchema& schema) {
+ColumnNames empty_inputs(const TableRecords& rows, const TableSchema& schema) {
   ColumnNames empty = schema.inputs;
-  visit_records(files, joined_names(schema.inputs, schema.output_names()), [&empty](const JsonView& record) {
+  rows.visit([&empty](const JsonView& record) {
     std::erase_if(empty, [&record](const std::string& name) { return !table_cells(record, ColumnNames{name}).front().empty(); });
     return !empty.empty();
   });
   return empty;
 }
 
-void warn_of_values_outside_sets(std::span<const SourceFile> files, const TableSchema& schema) {
+void warn_of_values_outside_sets(const TableRecords& rows, const TableSchema& schema) {
   std::vector<OutputColumn> closed = schema.outputs;
   std::erase_if(closed, [](const OutputColumn& column) { return column.type != CellType::kText || column.values.empty(); });
-  visit_records(files, joined_names(schema.inputs, schema.output_names()), [&closed](const JsonView& record) {
+  rows.visit([&closed](const JsonView& record) {
     std::erase_if(closed, [&record](const OutputColumn& column) {
       const std::string cell = table_cells(record, ColumnNames{column.name}).front();
       if (cell.empty() || is_spreadsheet_error(cell) || std::ranges::count(column.values, cell) > 0) {
@@ -114,18 +125,31 @@ void warn_of_values_outside_sets(std::span<const SourceFile> files, const TableS
   });
 }
 
-void require_table_columns(std::span<const SourceFile> files, const TableSchema& schema) {
-  const ColumnNames header = joined_names(schema.inputs, schema.output_names());
-  for (const SourceFile& file : files) {
+void require_table_columns(const TableRecords& rows, const TableSchema& schema) {
+  for (std::size_t file = 0; file < rows.files().size(); ++file) {
     ColumnNames needed;
     for (const OutputColumn& column : schema.outputs) {
-      if (is_sheet(file.kind) || !column.may_be_empty) {
+      if (is_sheet(rows.files()[file].kind) || !column.may_be_empty) {
         needed.push_back(column.name);
       }
     }
-    require_columns_in(std::span(&file, 1), header, schema.inputs, "dataset.inputs");
-    require_columns_in(std::span(&file, 1), header, needed, "dataset.outputs");
+    require_columns_in(rows, file, schema.inputs, "dataset.inputs");
+    require_columns_in(rows, file, needed, "dataset.outputs");
   }
+}
+
+std::vector<OutputColumn> unseen_labels(const TableRecords& rows, const TableSchema& schema) {
+  std::vector<OutputColumn> columns = schema.outputs;
+  const auto has_none = [](const OutputColumn& column) { return column.values.empty(); };
+  rows.visit([&](const JsonView& record) {
+    for (OutputColumn& column : columns) {
+      const std::string cell = lower_case(table_cell(record, column.name));
+      std::erase_if(column.values, [&cell](const std::string& label) { return lower_case(label) == cell; });
+    }
+    std::erase_if(columns, has_none);
+    return !columns.empty();
+  });
+  return columns;
 }
 
 }  // namespace rhea

@@ -2,9 +2,10 @@
 #pragma once
 
 #include "rhea/config/dataset_config.h"
+#include "rhea/config/spec/table_spec.h"
 #include "rhea/data/files/find_sources.h"
 #include "rhea/data/loader/data_loader_options.h"
-#include "rhea/data/table/table_spec.h"
+#include "rhea/data/table/table_records.h"
 
 #include <set>
 #include <span>
@@ -21,12 +22,15 @@ TableSpec table_spec_of(const DatasetConfig& dataset);
 TableSpec trained_table_spec(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& training);
 
 // Throws UsageError if a file lacks a column. JSON records may leave out their empty outputs.
-void require_table_columns(std::span<const SourceFile> files, const TableSchema& schema);
+void require_table_columns(const TableRecords& rows, const TableSchema& schema);
 
 // Returns the input columns that have no value in any row.
-std::vector<std::string> empty_inputs(std::span<const SourceFile> files, const TableSchema& schema);
+std::vector<std::string> empty_inputs(const TableRecords& rows, const TableSchema& schema);
 
 // Warns of the first value in each output that is outside the column's closed set.
-void warn_of_values_outside_sets(std::span<const SourceFile> files, const TableSchema& schema);
+void warn_of_values_outside_sets(const TableRecords& rows, const TableSchema& schema);
+
+// Returns the closed outputs with those of their values that no row has.
+std::vector<OutputColumn> unseen_labels(const TableRecords& rows, const TableSchema& schema);
 
 }  // namespace rhea

@@ -1,7 +1,7 @@
 // Finds the slots that responses write as null: those that other rows with the same label often fill.
 #pragma once
 
-#include "rhea/data/table/table_spec.h"
+#include "rhea/config/spec/table_spec.h"
 
 namespace rhea {
 

@@ -4,9 +4,9 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/random.h"
 #include "rhea/data/loader/split.h"
-#include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/table/swappable_rows.h"
+#include "rhea/data/table/table_records.h"
 
 #include <fmt/ranges.h>
 
@@ -30,7 +30,7 @@ SwappableRows read_swappable_rows(const DatasetConfig& dataset, const TableForma
     }
   }
   SwappableRows rows;
-  visit_records(dataset_files(dataset, dataset.path), format.named_columns(), [&](const JsonView& record) {
+  table_records(dataset)->visit([&](const JsonView& record) {
     PromptHashes hashes;
     format.hash_prompt(record, hashes);
     if (trained.contains(hashes.example)) {

@@ -5,14 +5,18 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/table/derive_schema.h"
+#include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_example.h"
 
 namespace rhea {
 
 TableSpec table_spec_of(const DatasetConfig& dataset) {
-  const std::vector<SourceFile> files = dataset_files(dataset, dataset.path);
-  TableSpec schema = dataset.table_schema.empty() ? derive_table_spec(dataset) : parse_table_spec(dataset.table_schema);
-  require_table_columns(files, schema);
+  std::optional<TableSpec> known = trained_table(dataset);
+  if (const DatasetSpec* spec = known ? nullptr : current_spec(dataset)) {
+    known = spec->table;
+  }
+  TableSpec schema = known ? *known : derive_table_spec(dataset);
+  require_table_columns(*table_records(dataset), with_file_columns(schema, dataset));
   return schema;
 }
 
@@ -53,7 +57,9 @@ std::string response_schema_of(const std::string& table_schema) {
 }
 
 std::string table_prompt_layout(const DatasetConfig& dataset) {
-  return dataset.inputs.size() < 2 ? "" : table_prompt(dataset.inputs, std::vector<std::string>(dataset.inputs.size(), "..."));
+  const std::optional<TableSpec> table = trained_table(dataset);
+  const std::vector<std::string>& inputs = table ? table->inputs : dataset.inputs;
+  return inputs.size() < 2 ? "" : table_prompt(inputs, std::vector<std::string>(inputs.size(), "..."));
 }
 
 }  // namespace rhea

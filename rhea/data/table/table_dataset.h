@@ -2,8 +2,8 @@
 #pragma once
 
 #include "rhea/config/dataset_config.h"
+#include "rhea/config/table_schema.h"
 #include "rhea/data/loader/data_loader_options.h"
-#include "rhea/data/table/table_schema.h"
 
 #include <filesystem>
 

@@ -1,8 +1,8 @@
 // How a row of a table becomes a user message and a response, and a response cells again. Trained models depend on this layout.
 #pragma once
 
+#include "rhea/config/spec/table_spec.h"
 #include "rhea/core/json_view.h"
-#include "rhea/data/table/table_spec.h"
 
 #include <optional>
 #include <span>

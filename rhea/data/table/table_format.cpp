@@ -5,7 +5,10 @@
 #include "rhea/core/text.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/table/row_key.h"
 #include "rhea/data/table/table_example.h"
+
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -26,10 +29,12 @@ std::string describe_table_layout(TableSpec spec) {
 
 }  // namespace
 
-TableFormat::TableFormat(TableSpec spec, ChatRenderer renderer)
-    : SampleFormat(fmt::format("table {}, {}", describe_table_layout(spec), renderer.describe())),
+TableFormat::TableFormat(TableSpec spec, const TableSchema& in_file, ChatRenderer renderer)
+    : SampleFormat(fmt::format("table {} from {} and {}, {}", describe_table_layout(spec), in_file.inputs, in_file.output_names(),
+                               renderer.describe())),
       spec_(std::move(spec)),
-      outputs_(spec_.output_names()),
+      inputs_(in_file.inputs),
+      outputs_(in_file.output_names()),
       renderer_(std::move(renderer)) {}
 
 void TableFormat::add_samples(const JsonView& record, std::vector<Sample>& samples) const {
@@ -48,16 +53,17 @@ void TableFormat::add_samples(const JsonView& record, std::vector<Sample>& sampl
 void TableFormat::hash_prompt(const JsonView& record, PromptHashes& hashes) const {
   const TableExample row = read(record);
   hashes = hash_exchange(row.prompt, table_response(spec_, row.prompt, row.cells));
+  hashes.row = hash_of_row(record, spec_.key);
 }
 
 std::vector<std::string> TableFormat::named_columns() const {
-  std::vector<std::string> names = spec_.inputs;
+  std::vector<std::string> names = inputs_;
   names.insert(names.end(), outputs_.begin(), outputs_.end());
   return names;
 }
 
 TableExample TableFormat::read(const JsonView& record) const {
-  return {.prompt = table_prompt(spec_.inputs, table_cells(record, spec_.inputs)), .cells = table_cells(record, outputs_)};
+  return {.prompt = table_prompt(spec_.inputs, table_cells(record, inputs_)), .cells = table_cells(record, outputs_)};
 }
 
 Sample TableFormat::render(const TableExample& row, const std::string& place) const {

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "rhea/chat/chat_renderer.h"
+#include "rhea/config/spec/table_spec.h"
 #include "rhea/data/sample_formats/sample_format.h"
-#include "rhea/data/table/table_spec.h"
 
 namespace rhea {
 
@@ -14,7 +14,8 @@ struct TableExample {
 
 class TableFormat : public SampleFormat {
  public:
-  TableFormat(TableSpec spec, ChatRenderer renderer);
+  // `in_file` is the same table under the names that the records have.
+  TableFormat(TableSpec spec, const TableSchema& in_file, ChatRenderer renderer);
 
   void add_samples(const JsonView& record, std::vector<Sample>& samples) const override;
   void hash_prompt(const JsonView& record, PromptHashes& hashes) const override;
@@ -33,6 +34,7 @@ class TableFormat : public SampleFormat {
   [[nodiscard]] std::string defect_of(const TableExample& row) const;
 
   TableSpec spec_;
+  std::vector<std::string> inputs_;
   std::vector<std::string> outputs_;
   ChatRenderer renderer_;
 };

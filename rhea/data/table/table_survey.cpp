@@ -88,8 +88,12 @@ TableSurvey::TableSurvey(std::vector<std::string> inputs, std::vector<std::strin
     : inputs_(std::move(inputs)), outputs_(std::move(outputs)), columns_(outputs_.size()), slots_(outputs_.size()) {}
 
 void TableSurvey::add(const JsonView& record, bool has_types, const std::set<std::uint64_t>& held_out) {
-  const std::string prompt = table_prompt(inputs_, table_cells(record, inputs_));
-  const std::vector<std::string> cells = table_cells(record, outputs_);
+  const auto is_text = [&](std::size_t output) { return has_types && field_at(record, outputs_[output]).is_string(); };
+  add_row(table_prompt(inputs_, table_cells(record, inputs_)), table_cells(record, outputs_), is_text, held_out);
+}
+
+void TableSurvey::add_row(const std::string& prompt, std::span<const std::string> cells,
+                          const std::function<bool(std::size_t)>& is_text, const std::set<std::uint64_t>& held_out) {
   if (prompt.empty() || std::ranges::any_of(cells, is_spreadsheet_error)) {
     return;
   }
@@ -105,7 +109,7 @@ void TableSurvey::add(const JsonView& record, bool has_types, const std::set<std
       continue;
     }
     const bool is_quoted = find_quotation(prompt, cells[i]) != std::string::npos;
-    columns_[i].types.insert(has_types && field_at(record, outputs_[i]).is_string() ? CellType::kText : type_of_text(cells[i]));
+    columns_[i].types.insert(is_text(i) ? CellType::kText : type_of_text(cells[i]));
     columns_[i].all.add(is_quoted);
     if (is_evidence) {
       columns_[i].add_trained(cells[i], is_quoted);

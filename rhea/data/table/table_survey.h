@@ -4,6 +4,7 @@
 #include "rhea/core/json_view.h"
 #include "rhea/data/table/slot_survey.h"
 
+#include <functional>
 #include <unordered_set>
 
 namespace rhea {
@@ -14,6 +15,8 @@ class TableSurvey {
 
   // In a file with types, a string is text whatever it spells.
   void add(const JsonView& record, bool has_types, const std::set<std::uint64_t>& held_out);
+  void add_row(const std::string& prompt, std::span<const std::string> cells, const std::function<bool(std::size_t)>& is_text,
+               const std::set<std::uint64_t>& held_out);
 
   // `earlier` is what the model was trained on before, if anything. Its columns only widen, and if they are the same, its layout
   // of responses stays. With the same rows, the result is `earlier` again.

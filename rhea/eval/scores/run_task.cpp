@@ -39,7 +39,8 @@ class TaskRun {
       : task_(&task),
         options_(options),
         schema_(options.json_schema.empty() && !task.constrain ? task.matching.response_schema : options.json_schema),
-        copied_(options.json_schema.empty() && !task.constrain ? task.matching.copied_columns : std::vector<std::string>()),
+        copied_(options.json_schema.empty() && !task.constrain ? copied_columns(task.matching).names
+                                                               : std::vector<std::string>()),
         takes_drafts_(!model.shape().is_recurrent && !task.constrain && !has_grammar()),
         tokenizer_(&tokenizer),
         grammars_(tokenizer, task.end_tokens),
@@ -155,8 +156,9 @@ class TaskRun {
                     .choices = label_tokens_};
     if (has_grammar()) {
       const std::string prompt = tokenizer_->decode(request.prompt);
-      const ResponseShape shape{.json_schema = schema_, .thought = thought_shape(prompt, task_->matching.text_after_row)};
-      request.grammar = grammars_.compile_with_copies(shape, copied_, row_of_prompt(task_->matching, prompt));
+      const CopiedColumns copies = copied_columns(task_->matching);
+      const ResponseShape shape{.json_schema = schema_, .thought = thought_shape(prompt, copies.text_after_row)};
+      request.grammar = grammars_.compile_with_copies(shape, copied_, row_of_prompt(copies, prompt));
     }
     // A task's limit is that of its longest reference, which must not cost a shorter example its prompt.
     const std::vector<Continuation>& references = open->example.scored;

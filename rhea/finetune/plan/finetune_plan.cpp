@@ -2,14 +2,13 @@
 
 #include "rhea/config/recipes/grpo_config.h"
 #include "rhea/config/rules/rules.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
-#include "rhea/data/table/table_schema.h"
 #include "rhea/finetune/base_model.h"
 #include "rhea/finetune/distill/teacher.h"
 #include "rhea/finetune/plan/folder_rules.h"
-#include "rhea/finetune/plan/table_plan.h"
 #include "rhea/finetune/prepare_model.h"
 #include "rhea/finetune/results.h"
 #include "rhea/train/plan/dry_run.h"
@@ -75,8 +74,8 @@ void FinetunePlan::plan_examples(const Model& shapes) {
   provenance_ =
       plan_finetune(config(), *folder_, base_, dataset_, *tokenizer_, needs_hash ? hash_on_first_rank(base_, world()) : "");
   checkpoint_files_[kProvenanceName] = provenance_json(provenance_);
-  if (const std::string schema = planned_table_schema(config(), world()); !schema.empty()) {
-    checkpoint_files_[kTableSchemaName] = schema;
+  if (const std::optional<TableSpec>& table = folder_->spec().data.table) {
+    checkpoint_files_[kTableSchemaName] = table_spec_json(*table);
   }
   require_embeddings(dataset_, *tokenizer_, shapes);
   const bool knows_tokens = base_.weights != nullptr && base_.adapter.empty();

@@ -2,48 +2,107 @@
 
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/table/derive_schema.h"
-#include "rhea/data/table/table_dataset.h"
 #include "rhea/data/table/table_format.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/train/builders/dataset.h"
-#include "rhea/train/run/first_rank.h"
 #include "rhea/train/run_folder.h"
 
-namespace rhea {
+#include <fmt/ranges.h>
 
-void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dataset& dataset, const Tokenizer& tokenizer) {
-  const DataLoaderOptions training =
-      with_split(DataLoaderOptions(), Split::kTraining, config.dataset, config.validation, dataset.corpora, tokenizer);
-  TableSpec schema = trained_table_spec(config.dataset, dataset.corpora, training);
-  const auto* format = dynamic_cast<const TableFormat*>(dataset.format.get());
-  if (schema.outputs.size() == 1 && (format == nullptr || !format->has_bare_responses(tokenizer))) {
-    schema.copied.clear();  // the whole response would have to be a copy
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+std::optional<TableSpec> resumed_table(const FinetuneConfig& config, const RunFolder& folder) {
+  const DatasetSpec* spec = current_spec(config.dataset);
+  const auto changes_split = [](const ChangedSetting& change) { return change.name.starts_with("validation."); };
+  if (spec == nullptr || !spec->is_resumed || std::ranges::any_of(folder.start().changes, changes_split)) {
+    return std::nullopt;
   }
-  if (config.validation.enable && !holds_out_examples(config.validation)) {
-    const DatasetConfig validation = validation_dataset(config.dataset, config.validation);
-    const std::vector<SourceFile> files = dataset_files(validation, validation.path);
-    require_table_columns(files, schema);
-    warn_of_values_outside_sets(files, schema);
+  return spec->table;
+}
+
+std::string command_for_both_tables(const FinetuneConfig& config, const RunFolder& folder, std::vector<std::string> paths) {
+  const DatasetConfig& dataset = config.dataset;
+  std::erase_if(paths, [&dataset](const std::string& earlier) {
+    return std::ranges::count(dataset.path, earlier, [](const std::string& path) {
+             return std::filesystem::absolute(path).lexically_normal().string();
+           }) > 0;
+  });
+  if (paths.empty()) {
+    paths = {"EARLIER_FILE"};
   }
-  log_info("table schema: {}", printable(describe_table_spec(schema)));
-  for (const std::string& name : empty_inputs(dataset_files(config.dataset, config.dataset.path), schema)) {
-    log_warning("the input column {:?} is empty in every row, so the model will not learn to read it", name);
+  paths.insert(paths.end(), dataset.path.begin(), dataset.path.end());
+  const auto list = [](std::string_view key, const std::vector<std::string>& values) {
+    return columns_setting(key, std::vector<std::string_view>(values.begin(), values.end()));
+  };
+  const std::string& run = config.job.dump_folder;
+  const std::string model = folder.start().resumes ? run : config.model.path;
+  return fmt::format("rhea finetune {} {} {} {} {}", shell_setting("model.path", model), list("dataset.path", paths),
+                     list("dataset.inputs", dataset.inputs), list("dataset.outputs", dataset.outputs),
+                     shell_setting("job.dump_folder", run.substr(0, run.find_last_not_of('/') + 1) + "-both"));
+}
+
+void warn_of_unseen_labels(const FinetuneConfig& config, const RunFolder& folder, const TableSpec& table) {
+  constexpr std::size_t kListedLabels = 5;
+  EarlierTable earlier = spec_of(config.dataset).earlier;
+  std::erase_if(earlier.table.outputs,
+                [&table](const OutputColumn& column) { return table.find_output(column.name) == nullptr; });
+  std::vector<std::string> lists;
+  for (const OutputColumn& column : unseen_labels(*table_records(config.dataset), earlier.table)) {
+    const auto listed = std::span(column.values).first(std::min(kListedLabels, column.values.size()));
+    const std::string more =
+        column.values.size() > kListedLabels ? fmt::format(" and {} more", column.values.size() - kListedLabels) : "";
+    lists.push_back(fmt::format("{}: {:?}{}", column.name, fmt::join(listed, ", "), more));
   }
-  if (folder.is_writer()) {
-    std::filesystem::create_directories(config.job.dump_folder);
-    write_file_atomically(std::filesystem::path(config.job.dump_folder) / kTableSchemaName, table_spec_json(schema));
+  if (!lists.empty()) {
+    log_warning("the new rows lack labels that the model has learned ({}), so it may forget them. To train on both files: {}",
+                printable(fmt::to_string(fmt::join(lists, "; "))), command_for_both_tables(config, folder, earlier.paths));
   }
 }
 
-std::string planned_table_schema(const FinetuneConfig& config, const World& world) {
-  if (!is_table(config.dataset)) {
-    return {};
+TableSpec table_of_training_rows(const FinetuneConfig& config, const Dataset& dataset, const Tokenizer& tokenizer) {
+  const DataLoaderOptions training =
+      with_split(DataLoaderOptions(), Split::kTraining, config.dataset, config.validation, dataset.corpora, tokenizer);
+  TableSpec table = trained_table_spec(config.dataset, dataset.corpora, training);
+  const auto* format = dynamic_cast<const TableFormat*>(dataset.format.get());
+  if (table.outputs.size() == 1 && (format == nullptr || !format->has_bare_responses(tokenizer))) {
+    table.copied.clear();  // the whole response would have to be a copy
   }
-  return on_first_rank(world, [&config] { return read_table_schema(config.job.dump_folder); });
+  return table;
+}
+
+}  // namespace
+
+void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dataset& dataset, const Tokenizer& tokenizer) {
+  const std::optional<TableSpec> resumed = resumed_table(config, folder);
+  const TableSpec table = resumed ? *resumed : table_of_training_rows(config, dataset, tokenizer);
+  if (config.validation.enable && !holds_out_examples(config.validation)) {
+    const TableRecords validation(validation_dataset(config.dataset, config.validation), TableRecords::Reads::kOnce);
+    require_table_columns(validation, table);
+    warn_of_values_outside_sets(validation, table);
+  } else if (config.validation.enable) {
+    warn_of_values_outside_sets(*table_records(config.dataset), table);  // which only held-out rows have
+  }
+  log_info("table schema: {}", printable(describe_table_spec(table)));
+  for (const std::string& name : empty_inputs(*table_records(config.dataset), table)) {
+    log_warning("the input column {:?} is empty in every row, so the model will not learn to read it", name);
+  }
+  if (!resumed) {
+    warn_of_unseen_labels(config, folder, table);
+  }
+  folder.spec().data.table = table;
+  if (folder.is_writer()) {
+    std::filesystem::create_directories(config.job.dump_folder);
+    write_file_atomically(std::filesystem::path(config.job.dump_folder) / kTableSchemaName, table_spec_json(table));
+  }
 }
 
 }  // namespace rhea

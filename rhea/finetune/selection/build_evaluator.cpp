@@ -1,5 +1,6 @@
 // Builds the evaluator of a fine-tune from its config.
 #include "rhea/config/finetune_config.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
@@ -8,11 +9,11 @@
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/finetune/frozen_model.h"
-#include "rhea/finetune/plan/table_plan.h"
 #include "rhea/finetune/selection/held_out_scorer.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/parallel/layout.h"
 #include "rhea/pretrained/pretrained.h"
+#include "rhea/train/checkpointer.h"
 #include "rhea/train/memory/memory_check.h"
 #include "rhea/train/training_state.h"
 
@@ -79,9 +80,7 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
   if (can_evaluate(config, parts)) {
     setup.task = with_answer_lists(held_out_task(setup.config, base, *parts.validation, parts.tokenizer, keeps_prompts),
                                    validation_dataset(config.dataset, config.validation));
-    DatasetConfig trained = config.dataset;
-    trained.table_schema = planned_table_schema(config, parts.world);
-    set_table_decoding(setup.task->matching, trained, parts.tokenizer);
+    set_table_decoding(setup.task->matching, parts.checkpointer.spec().data.table, config.dataset, parts.tokenizer);
   }
   setup.load_base = [&base, &model = parts.state.model] { return load_frozen_model(base, model); };
   if (parts.validation != nullptr) {

@@ -1,13 +1,19 @@
 #include "rhea/finetune/selection/final_comparison.h"
 
+#include "rhea/config/run_config.h"
+#include "rhea/config/spec/dataset_spec.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/core/log_details.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/distributed/world.h"
+#include "rhea/eval/example_records.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/results.h"
+#include "rhea/train/checkpointer.h"
 #include "rhea/train/progress.h"
+#include "rhea/train/run/held_out.h"
 #include "rhea/train/training_state.h"
 
 #include <fmt/format.h>
@@ -35,7 +41,7 @@ std::string how_to_train_further(const TrainingState& state, const TrainConfig& 
 }
 
 std::string next_commands(const std::string& folder, const DatasetConfig& dataset) {
-  const bool needs_columns = has_prompt_template(dataset) || is_table(dataset);
+  const bool needs_columns = has_prompt_template(dataset) || is_table(dataset) || spec_of(dataset).table;
   const std::string first =
       needs_columns ? fmt::format("To apply it to a file:   rhea predict {} dataset.path=FILE --output NEW.csv\n", folder)
                     : fmt::format("To try it:               rhea chat {}\n", folder);
@@ -106,6 +112,9 @@ std::vector<std::string> final_advice(const HeldOutScorer& scorer, const Results
   constexpr std::int64_t kFewExamples = 30;
   const Task& task = *scorer.task();
   std::vector<std::string> advice;
+  if (holds_out_examples(scorer.training().validation) && !spec_of(scorer.training().dataset).knows_trained_examples) {
+    advice.emplace_back(kUncheckedHeldOut);
+  }
   if (task.size < kFewExamples && task.size != scorer.config().max_examples && task.kind != TaskKind::kText) {
     advice.emplace_back(
         "So few examples show only large differences. For more, run rhea eval on a test file, or raise "
@@ -124,8 +133,9 @@ ResultDetails details_of_run(const HeldOutScorer& scorer, const ShippedAnswers& 
   }
   const Tokenizer& tokenizer = scorer.parts().tokenizer;
   const TrainConfig& config = scorer.training();
+  const DatasetConfig trained = as_trained(config.dataset, scorer.parts().checkpointer.spec().data);
   ResultDetails details{.nearest = copy_nearest_examples(sample_of_training(scorer, task.end_tokens), task, tokenizer),
-                        .records = records_of_examples(task, validation_dataset(config.dataset, config.validation), tokenizer)};
+                        .records = records_of_examples(task, validation_dataset(trained, config.validation), tokenizer)};
   if (const ScoredWeights& tuned = scorer.latest(); answers.are_exact && !tuned.confidences.empty()) {
     details.confidence[1] = report_confidence(answers.calibration, {.outcomes = tuned.outcomes, .confidences = tuned.confidences},
                                               [](std::uint64_t /*example*/) { return true; });

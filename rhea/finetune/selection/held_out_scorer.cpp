@@ -9,6 +9,7 @@
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/scores/structured_scores.h"
+#include "rhea/eval/table_decoding.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/train/checkpointer.h"
@@ -32,7 +33,7 @@ ScorerId identify_scorer(const Task& task, const RecipeMetric& metric, const Tra
     }
     scorer += fmt::format(" {} {}", example.prompt.size(), example.max_new_tokens);
   }
-  scorer += fmt::to_string(fmt::join(task.matching.copied_columns, " "));
+  scorer += fmt::to_string(fmt::join(copied_columns(task.matching).names, " "));
   for (const Setting& setting : settings_of(training)) {
     if (std::ranges::count(metric.keys, setting.name) > 0) {
       scorer += fmt::format(" {}={}", setting.name, setting.value);

@@ -28,7 +28,7 @@ std::int64_t last_step_of_data(const TrainingState& state) {
 
 void LengthFinder::fall_back_on_fixed_length(const std::string& reason) {
   const DataLoader& loader = parts_.state.loader;
-  const std::int64_t epochs = epochs_by_size(training_->dataset, loader.corpora(), loader.options());
+  const std::int64_t epochs = choose_epochs(training_->dataset, loader.corpora(), loader.options()).fixed;
   log_info("{}, so the run cannot find its length: training on the data {} times (dataset.epochs)", reason, epochs);
   Progress& progress = parts_.state.progress;
   if (progress.found_last_step == 0 && epochs < loader.options().epochs) {

@@ -1,9 +1,9 @@
 #include "rhea/finetune/selection/shipped_answers.h"
 
+#include "rhea/config/spec/dataset_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/data/loader/data_loader.h"
-#include "rhea/data/resolved_dataset.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/exact_answers.h"
 #include "rhea/eval/scores/nearest_example.h"
@@ -59,8 +59,8 @@ Task sample_of_training(const HeldOutScorer& scorer, const std::vector<std::int3
 }
 
 ShippedAnswers measure_answers(HeldOutScorer& scorer, const Pretrained& base) {
-  if (reader_version(scorer.training().dataset) == ReaderVersion::kVersion1) {
-    return {};  // an earlier release began the run, which keeps its headline and sampling
+  if (!spec_of(scorer.training().dataset).measures_answers) {
+    return {};
   }
   ShippedAnswers answers{.are_measured = true, .are_exact = run_has_exact_answers(scorer, base)};
   if (const std::optional<Task>& task = scorer.task(); task && answers.are_exact) {

@@ -8,6 +8,7 @@ namespace rhea {
 
 class HeldOutScorer;
 class Model;
+struct DatasetConfig;
 struct FinetuneConfig;
 struct Pretrained;
 struct ResultRecord;
@@ -29,6 +30,6 @@ ShippedAnswers measure_answers(HeldOutScorer& scorer, const Pretrained& base);
 
 // Does what the save_results() of finetuned_model.h does. Exact answers get greedy decoding as their default.
 void save_results(const FinetuneConfig& config, Model& model, const Pretrained& base, ResultRecord record,
-                  const ShippedAnswers& answers);
+                  const ShippedAnswers& answers, const DatasetConfig& trained_on);
 
 }  // namespace rhea

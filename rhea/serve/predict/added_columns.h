@@ -1,7 +1,7 @@
 // The columns that `rhea predict` adds to each row: the response or a table's outputs, their confidences, and a note.
 #pragma once
 
-#include "rhea/data/table/table_schema.h"
+#include "rhea/config/table_schema.h"
 #include "rhea/serve/predict/predictor.h"
 
 namespace rhea {

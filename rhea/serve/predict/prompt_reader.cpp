@@ -8,6 +8,7 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/serve/predict/column_checks.h"
 
@@ -103,25 +104,6 @@ ChatRecord apply_prompt_template(const SampleFormat& format, const JsonView& rec
   return {.messages = {make_message("user", samples.front().text)}, .unused_fields = samples.front().unused_fields};
 }
 
-std::vector<std::string> renamed_inputs(const std::vector<std::string>& given, const std::vector<std::string>& trained) {
-  if (given.size() != trained.size()) {
-    fail_usage("dataset.inputs: the model reads {:?}. Name a column for each, in this order", fmt::join(trained, ", "));
-  }
-  if (std::ranges::is_permutation(given, trained)) {
-    return trained;
-  }
-  for (std::size_t i = 0; i < given.size(); ++i) {
-    const auto namesake = std::ranges::find(trained, canonical_field_name(given[i]), canonical_field_name);
-    if (namesake != trained.end() && *namesake != trained[i]) {
-      fail_usage(
-          "dataset.inputs: {:?} would be read as {:?}. List the columns in the order of {:?}, or pair them in "
-          "dataset.column_map=INPUT=COLUMN,... instead",
-          given[i], trained[i], fmt::join(trained, ", "));
-    }
-  }
-  return given;
-}
-
 // Returns the columns in which the rows have the trained inputs.
 std::vector<std::string> find_table_inputs(const PredictConfig& config, std::vector<std::string> inputs, const JsonView& header) {
   if (!config.inputs.empty()) {
@@ -155,7 +137,7 @@ void check_trained_input(const TrainedTask& task, const MapEntries& map, const C
   if (input == map.end() || schema.prompt.empty() || find_field(header, mapped_column(*input))) {
     return;
   }
-  if (task.is_of_earlier_release() || header.names() == std::vector<std::string_view>{"prompt"}) {
+  if (!task.checks_columns() || header.names() == std::vector<std::string_view>{"prompt"}) {
     log_warning("the model was trained with the column {:?}, which the rows lack", mapped_column(*input));
     return;
   }
@@ -214,7 +196,7 @@ void PromptReader::choose_chat(const PredictConfig& config, const JsonView& firs
       config.column_map.empty() ? choose_chat_columns(first, trained) : with_trained_response(config.column_map, trained);
   const ChatRecordReader reader = reader_for(first, column_map_, reader_version(task_.description.dataset));
   const ChatSchema schema = reader.require_schema(first);
-  const bool may_reject = !task_.is_of_earlier_release();
+  const bool may_reject = task_.checks_columns();
   if (may_reject) {
     MapEntries given = config.column_map;
     std::erase_if(given, maps_response);

@@ -128,7 +128,7 @@ ReaderVersion version_of_rows(bool keeps_earlier_output) {
 
 PromptRows::PromptRows(const PredictConfig& config) : per_file_(config.per_file) {
   TrainedTask task(config, open_pretrained(config.model));
-  keeps_earlier_output_ = task.is_of_earlier_release() || was_begun_by_earlier_release(config.output);
+  keeps_earlier_output_ = !task.checks_columns() || was_begun_by_earlier_release(config.output);
   named_columns_ = columns_named_for(config, task);
   files_ = find_sources({.paths = config.paths, .split = config.split, .subset = config.subset},
                         version_of_rows(keeps_earlier_output_));

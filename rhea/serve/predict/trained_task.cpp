@@ -7,9 +7,14 @@
 namespace rhea {
 
 TrainedTask::TrainedTask(const PredictConfig& config, const Pretrained& source) : description(describe_model(source)) {
-  const DatasetConfig& dataset = description.dataset;
-  if (rhea::is_table(dataset)) {
-    table = dataset.table_schema.empty() ? table_spec_of(dataset) : parse_table_spec(dataset.table_schema);
+  DatasetConfig& dataset = description.dataset;
+  if (dataset.column_map.empty()) {
+    dataset.column_map = spec_of(dataset).parent_column_map;
+  }
+  if (const std::optional<TableSpec> trained = trained_table(dataset)) {
+    table = *trained;
+  } else if (rhea::is_table(dataset)) {
+    table = table_spec_of(dataset);
   }
   if (config.constrain_copies) {
     copied = constrained_copies(dataset);
@@ -25,8 +30,8 @@ TrainedTask::TrainedTask(const PredictConfig& config, const Pretrained& source) 
   }
 }
 
-bool TrainedTask::is_of_earlier_release() const {
-  return description.is_finetune() && reader_version(description.dataset) == ReaderVersion::kVersion1;
+bool TrainedTask::checks_columns() const {
+  return !description.is_finetune() || spec_of(description.dataset).checks_prompt_columns;
 }
 
 }  // namespace rhea

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "rhea/config/recipes/predict_config.h"
-#include "rhea/data/table/table_spec.h"
+#include "rhea/config/spec/table_spec.h"
 #include "rhea/eval/confidence/calibration.h"
 #include "rhea/pretrained/description.h"
 
@@ -12,7 +12,7 @@ struct TrainedTask {
   TrainedTask(const PredictConfig& config, const Pretrained& source);
 
   [[nodiscard]] bool is_table() const { return !table.outputs.empty(); }
-  [[nodiscard]] bool is_of_earlier_release() const;
+  [[nodiscard]] bool checks_columns() const;
 
   Description description;
   TableSpec table;

@@ -12,7 +12,9 @@
 #include "rhea/data/sample_formats/values/versioned_formats.h"
 #include "rhea/data/streaming/file_stream.h"
 #include "rhea/data/table/derive_schema.h"
+#include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
+#include "rhea/data/table/table_format.h"
 #include "rhea/data/token_files/mixed_corpus.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/pretrained/recorded_prompt.h"
@@ -44,10 +46,6 @@ FormatOptions format_options(const DatasetConfig& dataset, const Tokenizer& toke
   options.system_prompt = dataset.system_prompt;
   options.chat_template_kwargs = dataset.chat_template_kwargs;
   options.tools = dataset.tools;
-  if (is_table(dataset)) {
-    options.name = "table";
-    options.prompt_template = table_spec_json(table_spec_of(dataset));
-  }
   return options;
 }
 
@@ -173,7 +171,13 @@ std::optional<std::string> common_to_chats(const DatasetConfig& config, const Te
 }  // namespace
 
 std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
-  return build_sample_format(format_options(dataset, tokenizer), tokenizer, tokenizer.file(), reader_version(dataset));
+  const FormatOptions options = format_options(dataset, tokenizer);
+  if (is_table(dataset)) {
+    const TableSpec table = table_spec_of(dataset);
+    return std::make_shared<TableFormat>(table, with_file_columns(table, dataset),
+                                         build_chat_renderer(options, tokenizer, tokenizer.file()));
+  }
+  return build_sample_format(options, tokenizer, tokenizer.file(), reader_version(dataset));
 }
 
 // Whose documents will be framed.

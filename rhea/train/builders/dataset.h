@@ -9,8 +9,8 @@ namespace rhea {
 // Returns the tools that all chats have, of their own or from dataset.tools, as a JSON array. Empty if there are none such.
 std::string common_tools(const DatasetConfig& config);
 
-// Returns the epochs for dataset.epochs=-1 without eval.find_length.
-std::int64_t epochs_by_size(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& options);
+// Returns the epochs for dataset.epochs=-1: the saved ones, unless the sizes have changed.
+EpochChoice choose_epochs(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& options);
 
 // Returns the options for one side of a run's split, or unchanged if the run holds nothing out. Set options.pairs first.
 DataLoaderOptions with_split(DataLoaderOptions options, Split split, const DatasetConfig& dataset,

@@ -1,5 +1,6 @@
 // Builds the training and validation loaders.
 #include "rhea/config/run_config.h"
+#include "rhea/core/hash.h"
 #include "rhea/core/log_details.h"
 #include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
@@ -53,7 +54,7 @@ DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& datas
 }
 
 // Labels and other short answers gain accuracy in epochs that would overfit free text. benchmarks/README.md has the figures.
-// Saved runs store the 0 and resume by this rule, so another rule needs another value.
+// Runs without a run_spec.json resume by these rules.
 std::int64_t small_dataset_epochs(const DatasetConfig& dataset, const Corpora& corpora) {
   if (dataset.small_dataset_epochs > 0) {
     return dataset.small_dataset_epochs;
@@ -72,6 +73,14 @@ std::int64_t step_tokens(const DataLoaderOptions& options) {
   return options.world * options.microbatches * options.local_batch_size * options.seq_len;
 }
 
+// A model that has seen a small data set only a few times has not learned its style yet.
+std::int64_t epochs_by_size(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& options) {
+  constexpr std::int64_t kLargeDatasetEpochs = 2, kSmallDatasetSteps = 200, kSteps = 30;
+  const std::int64_t tokens = tokens_of(corpora), step = step_tokens(options);
+  const std::int64_t least = tokens <= kSmallDatasetSteps * step ? small_dataset_epochs(dataset, corpora) : kLargeDatasetEpochs;
+  return std::clamp(kSteps * step / tokens, least, kSteps);
+}
+
 // The cap of eval.find_length: 6 epochs, more where those make fewer than 200 steps, and fewer where they make over 2,000.
 std::int64_t most_epochs(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& options) {
   constexpr std::int64_t kUsualEpochs = 6, kMostEpochs = 20;
@@ -86,9 +95,9 @@ std::int64_t epochs(const TrainConfig& config, const Corpora& corpora, const Dat
     return config.dataset.epochs;
   }
   if (config.training.find_length) {
-    return most_epochs(config.dataset, corpora, options);
+    return choose_epochs(config.dataset, corpora, options).most;
   }
-  const std::int64_t epochs = epochs_by_size(config.dataset, corpora, options);
+  const std::int64_t epochs = choose_epochs(config.dataset, corpora, options).fixed;
   log_info("training on the data {} times (dataset.epochs)", epochs);
   const std::int64_t epoch_steps = epochs * tokens_of(corpora) / step_tokens(options);
   if (const std::int64_t steps = config.training.steps; steps != TrainingConfig().steps && steps > 1 + epoch_steps) {
@@ -116,12 +125,13 @@ void warn_of_clipped_weights(const TrainConfig& config, const DataLoader& loader
 
 }  // namespace
 
-// A model that has seen a small data set only a few times has not learned its style yet.
-std::int64_t epochs_by_size(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& options) {
-  constexpr std::int64_t kLargeDatasetEpochs = 2, kSmallDatasetSteps = 200, kSteps = 30;
-  const std::int64_t tokens = tokens_of(corpora), step = step_tokens(options);
-  const std::int64_t least = tokens <= kSmallDatasetSteps * step ? small_dataset_epochs(dataset, corpora) : kLargeDatasetEpochs;
-  return std::clamp(kSteps * step / tokens, least, kSteps);
+EpochChoice choose_epochs(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& options) {
+  const std::uint64_t basis = xxh64(fmt::format("{} {} {} {}", tokens_of(corpora), total_of(corpora, &TokenCorpus::num_targets),
+                                                step_tokens(options), dataset.small_dataset_epochs));
+  if (dataset.spec != nullptr && dataset.spec->epochs.basis == basis) {
+    return dataset.spec->epochs;
+  }
+  return {.basis = basis, .fixed = epochs_by_size(dataset, corpora, options), .most = most_epochs(dataset, corpora, options)};
 }
 
 DataLoaderOptions with_split(DataLoaderOptions options, Split split, const DatasetConfig& dataset,
@@ -129,12 +139,13 @@ DataLoaderOptions with_split(DataLoaderOptions options, Split split, const Datas
   if (!holds_out_examples(validation)) {
     return options;
   }
-  const bool by_hash = validation.split_by == "prompt_hash";
+  const bool by_row = validation.split_by == "row_hash";
+  const bool by_hash = by_row || validation.split_by == "prompt_hash";
   options.split = split;
   options.splits_by_prompt = validation.split_by != "position";
   if (by_hash || validation.split_by == "prompt_text") {
     const bool lacks_mask = dataset.train_on == "all" && resolve_format(dataset).format != "text";
-    options.prompt_texts = std::make_shared<const PromptTexts>(tokenizer, lacks_mask, by_hash);
+    options.prompt_texts = std::make_shared<const PromptTexts>(tokenizer, lacks_mask, by_hash, by_row);
   }
   options.held_out_share = validation.share;
   if (validation.max_examples > 0) {

@@ -3,6 +3,7 @@
 #include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/ops/device/capabilities.h"
 
+#include <ATen/Context.h>
 #include <ATen/Parallel.h>
 #include <c10/core/CachingDeviceAllocator.h>
 #include <dlfcn.h>
@@ -49,6 +50,15 @@ std::int64_t allocated_device_memory(at::Device device) {
     return allocated_on_heap() + static_cast<std::int64_t>(ops::cpu::allocated_in_large_blocks());
   }
   return c10::getDeviceAllocator(device.type())->getDeviceStats(device.index()).allocated_bytes[kAggregate].current;
+}
+
+double total_device_bytes(at::Device device, int ranks_here) {
+  constexpr double kGib = 1 << 30;
+  if (device.is_cpu()) {
+    return total_memory_gib() * kGib / ranks_here;
+  }
+  at::globalContext().lazyInitDevice(device.type());
+  return static_cast<double>(c10::getDeviceAllocator(device.type())->getMemoryInfo(device.index()).second);
 }
 
 }  // namespace rhea

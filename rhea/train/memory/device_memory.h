@@ -21,4 +21,7 @@ FreeMemory free_device_memory(at::Device device, int ranks_here);
 // Bytes in use now, those of freed blocks that are kept for later not among them. 0 where that is not known.
 std::int64_t allocated_device_memory(at::Device device);
 
+// Returns a rank's share of all memory of the device, which does not vary over time.
+double total_device_bytes(at::Device device, int ranks_here);
+
 }  // namespace rhea

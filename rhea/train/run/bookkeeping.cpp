@@ -107,6 +107,7 @@ RunContext::RunContext(RunFolder& folder, const RunParts& parts)
       profiler(profiler_options(config), world.rank(), world.device()),
       clock(state.progress.seconds),
       validation_freq(config.validation.freq) {
+  log.save_spec(checkpointer.spec());
   validation = protect_held_out(config, tokenizer, state.loader, validation, checkpointer);
   plan_validations(*this);
   state.progress.stopped = stop_requested_anywhere(world.group());

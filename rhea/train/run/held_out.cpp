@@ -3,10 +3,12 @@
 #include "rhea/checkpoint/index.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
+#include "rhea/data/loader/split.h"
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/checkpointer.h"
@@ -56,8 +58,9 @@ TrainedExamples trained_in(const fs::path& checkpoint, const RunData& run, bool 
   }
   DatasetConfig dataset;
   ValidationConfig validation;
-  read_saved_config(dataset, checkpoint / kConfigName);
-  read_saved_config(validation, checkpoint / kConfigName);
+  const auto saved = saved_run(run.config.job, checkpoint / kConfigName);
+  read_saved_config(dataset, *saved);
+  read_saved_config(validation, *saved);
   DataLoaderOptions options;
   options.pairs = dataset.format.starts_with("preference") && dataset.overlong != "split" && dataset.packing != "concat";
   const std::string name = dataset_name(run.config.dataset);
@@ -112,13 +115,10 @@ DataLoader* drop_trained(DataLoader& validation, const TrainedExamples& earlier,
 
 // A validation set that the user has named stays as it is. build_validation_loader() has warned of what is in this run's data.
 void warn_of_trained(const DataLoader& validation, const TrainedExamples& earlier, const TrainedExamples& now) {
-  const TrainedExamples named = trained_examples("", validation.corpora(), validation.options());
-  const auto count = std::ranges::count_if(named.hashes, [&](std::uint64_t hash) {
-    return std::ranges::binary_search(earlier.hashes, hash) && !std::ranges::binary_search(now.hashes, hash);
-  });
-  if (count > 0) {
+  const HeldOutSet named{validation.corpora(), validation.options()};
+  if (const std::size_t count = trained_documents(named, earlier, now).size(); count > 0) {
     log_warning("{} of {} validation examples were trained on earlier, so their scores are too optimistic", count,
-                named.hashes.size());
+                total_of(named.corpora, &TokenCorpus::num_documents));
   }
 }
 
@@ -155,6 +155,9 @@ DataLoader* protect_held_out(const TrainConfig& config, const Tokenizer& tokeniz
     } else {
       warn_of_trained(*validation, earlier, now);
     }
+  }
+  if (validation != nullptr && holds_out_examples(config.validation) && !checkpointer.spec().data.knows_trained_examples) {
+    log_warning("{}", kUncheckedHeldOut);
   }
   earlier.add(now);
   for (auto& [name, contents] : trained_examples_files(earlier)) {

@@ -10,6 +10,10 @@ class DataLoader;
 class Tokenizer;
 struct TrainConfig;
 
+inline constexpr const char* kUncheckedHeldOut =
+    "The held-out examples were not checked against those that the starting model was trained on, because it has no record of "
+    "them that fits this data. If they overlap, scores and confidence are too optimistic: set validation.path to new examples.";
+
 // Returns the newest checkpoint behind a run folder, its adapter/, model/ or best/; empty for any other model.
 std::filesystem::path checkpoint_behind(const std::filesystem::path& model);
 

@@ -2,6 +2,7 @@
 #include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
@@ -61,9 +62,9 @@ void RunFolder::set_aside_run() const {
   const fs::path aside = unused_name(folder_, "earlier");
   make_folder(aside);
   for (const std::string& name :
-       {std::string("config.toml"), std::string("metrics.jsonl"), std::string("tokenizer"), std::string("adapter"),
-        std::string("adapter.gguf"), std::string("model"), std::string(kResultName), std::string("eval"), std::string("best"),
-        std::string("completions"), std::string(kRecipeSourceName), config_.metrics.save_tb_folder,
+       {std::string("config.toml"), std::string(kRunSpecName), std::string("metrics.jsonl"), std::string("tokenizer"),
+        std::string("adapter"), std::string("adapter.gguf"), std::string("model"), std::string(kResultName), std::string("eval"),
+        std::string("best"), std::string("completions"), std::string(kRecipeSourceName), config_.metrics.save_tb_folder,
         config_.profiling.save_traces_folder}) {
     if (name.empty() || !fs::exists(folder_ / name)) {
       continue;

@@ -4,6 +4,7 @@
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/json_text.h"
@@ -36,7 +37,8 @@ bool contains(const std::vector<std::string>& names, std::string_view name) {
 // The fine-tuning recipes can read each other's checkpoints, but must not resume them.
 void require_same_recipe(const fs::path& checkpoint, const TrainConfig& now) {
   const auto recipe_named = [](const std::string& name) { return find_finetune_recipe(name.empty() ? "finetune" : name); };
-  const FinetuneRecipe *saved = recipe_named(declared_recipe(checkpoint / "config.toml")), *asked = recipe_named(now.job.recipe);
+  const FinetuneRecipe* saved = recipe_named(declared_recipe(saved_run(now.job, checkpoint / "config.toml")->config));
+  const FinetuneRecipe* asked = recipe_named(now.job.recipe);
   if (saved != nullptr && asked != nullptr && saved != asked) {
     fail_usage("{0} holds a run of the {1} recipe. Choose another job.dump_folder; to start from its result, add model.path={0}",
                now.job.dump_folder, saved->name);
@@ -107,7 +109,7 @@ fs::path resolve_initial_checkpoint(const CheckpointConfig& config, const World&
 std::unique_ptr<TrainConfig> RunFolder::read_config(const fs::path& config_toml) const {
   auto config = config_.with_defaults();
   try {
-    read_saved_config(*config, config_toml);
+    read_saved_config(*config, *saved_run(config_.job, config_toml));
   } catch (const UsageError& error) {
     fail_usage("{} holds the run of another recipe. Choose another job.dump_folder for this one ({})", folder_.string(),
                error.what());
@@ -118,7 +120,7 @@ std::unique_ptr<TrainConfig> RunFolder::read_config(const fs::path& config_toml)
 std::unique_ptr<TrainConfig> RunFolder::read_initial_config(const fs::path& checkpoint) const {
   auto config = config_.with_defaults();
   try {
-    read_saved_config(*config, checkpoint / "config.toml");
+    read_saved_config(*config, *saved_run(config_.job, checkpoint / "config.toml"));
   } catch (const UsageError& error) {
     fail_usage("checkpoint.initial_load_path = {} holds the run of another recipe, which this one cannot load ({})",
                config_.checkpoint.initial_load_path, error.what());

@@ -12,4 +12,7 @@ std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& optio
 std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer,
                                                             ReaderVersion version);
 
+ChatRenderer build_chat_renderer(const FormatOptions& options, const Tokenizer& tokenizer,
+                                 const std::filesystem::path& tokenizer_path);
+
 }  // namespace rhea

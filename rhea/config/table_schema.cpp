@@ -1,10 +1,10 @@
-#include "rhea/data/table/table_schema.h"
+#include "rhea/config/table_schema.h"
 
+#include "rhea/config/spec/table_spec.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/lower_case.h"
 #include "rhea/core/text.h"
-#include "rhea/data/table/table_spec.h"
 
 #include <fmt/ranges.h>
 
@@ -147,6 +147,9 @@ std::string table_spec_json(const TableSpec& schema) {
   if (!schema.copied.empty()) {
     additions += ",\n\"copied\": " + json_array_of(schema.copied);
   }
+  if (!schema.key.empty()) {
+    additions += ",\n\"key\": " + json_array_of(schema.key);
+  }
   return fmt::format("{{\"inputs\": {}, \"skips_empty_rows\": {}, \"outputs\": [\n{}\n]{}}}\n", json_array_of(schema.inputs),
                      schema.skips_empty_rows, fmt::join(outputs, ",\n"), additions);
 }
@@ -162,6 +165,9 @@ TableSpec parse_table_spec(std::string json) {
   }
   if (top.has("nulls")) {
     schema.nulls = parse_null_slots(top["nulls"]);
+  }
+  if (top.has("key")) {
+    schema.key = texts_of_array(top["key"]);
   }
   if (top.has("copied")) {
     schema.copied = texts_of_array(top["copied"]);

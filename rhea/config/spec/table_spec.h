@@ -1,7 +1,7 @@
 // All that a table run knows of its columns: the public TableSchema, the layout of its responses, and what they copy.
 #pragma once
 
-#include "rhea/data/table/table_schema.h"
+#include "rhea/config/table_schema.h"
 
 #include <map>
 #include <optional>
@@ -21,6 +21,7 @@ struct NullSlots {
 struct TableSpec : TableSchema {
   std::optional<NullSlots> nulls = {};   // none, as in earlier releases: slots follow the prompt's order, and no null is written
   std::vector<std::string> copied = {};  // the outputs whose values the training rows take from their inputs
+  std::vector<std::string> key = {};     // the columns that identify a row (data/table/row_key.h)
 
   [[nodiscard]] const TableSchema& schema() const { return *this; }
   // Returns null if there is no such output.

@@ -1,0 +1,4 @@
+// Deprecated header. compat/README.md names its replacement.
+#pragma once
+
+#include "rhea/config/table_schema.h"

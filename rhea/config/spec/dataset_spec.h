@@ -1,0 +1,85 @@
+// What a run has decided about its data, beyond the keys of [dataset]. It travels in DatasetConfig::spec, because the public
+// functions take only that config.
+//
+// To add a decision: give it a member whose default holds for earlier runs, list it in spec_json.cpp, and set it in
+// data/survey.cpp. Training, a resume, and the Description of every result and export then have it.
+#pragma once
+
+#include "rhea/config/dataset_config.h"
+#include "rhea/config/spec/table_spec.h"
+
+namespace rhea {
+
+class TableRecords;
+
+// The values of dataset.format. kAuto: not known.
+enum class DataFormat : std::uint8_t {
+  kAuto,
+  kText,
+  kInstruct,
+  kChat,
+  kPrompt,
+  kPreference,
+  kPreferenceText,
+  kPreferenceV1,
+  kPreferenceTextV1
+};
+
+std::string name_of(DataFormat format);
+DataFormat data_format_named(std::string_view name);
+
+// How one path of a mixture is read. kUnmapped: chats with the usual field names, which lack those of dataset.column_map.
+enum class PathRole : std::uint8_t { kUsual, kText, kUnmapped };
+
+enum class ThinkingChoice : std::uint8_t { kOpen, kOff, kOn };
+
+// What dataset.epochs=-1 means.
+struct EpochChoice {
+  std::uint64_t basis = 0;  // a hash of the sizes and settings for which it holds
+  std::int64_t fixed = 0;
+  std::int64_t most = 0;  // with eval.find_length
+};
+
+// What the starting weights have learned of a table.
+struct EarlierTable {
+  TableSpec table = {};  // has no outputs if there is none
+  std::vector<std::string> paths = {};
+};
+
+struct DatasetSpec {
+  // The members of this group hold for the files and settings with this stamp_of(). 0: for none.
+  std::uint64_t stamp = 0;
+  DataFormat format = DataFormat::kAuto;
+  std::string format_description = {};
+  std::vector<PathRole> roles = {};  // empty: all paths are usual
+  ThinkingChoice thinking = ThinkingChoice::kOpen;
+
+  std::optional<TableSpec> table = {};              // that the model fills in. A run on pairs or prompts has its parent's
+  std::vector<std::string> parent_column_map = {};  // of such a run without its own, for the files that it predicts
+  EpochChoice epochs = {};
+  bool knows_trained_examples = true;  // of all runs that the weights have been through
+  bool measures_answers = true;        // exact ones then decode greedily, and get a calibrated confidence
+  bool checks_prompt_columns = true;   // in the files that the model predicts
+
+  // The rest is not saved.
+  bool is_resumed = false;    // all of the above is what the run saved
+  bool writes_nulls = false;  // in a new layout of responses
+  EarlierTable earlier = {};
+  std::shared_ptr<const TableRecords> rows = {};
+
+  void forget_files();
+};
+
+// Returns the config's spec, or a default one.
+DatasetSpec spec_of(const DatasetConfig& dataset);
+void set_spec(DatasetConfig& dataset, DatasetSpec spec);
+
+// Returns the config as a Description has it: with the spec, and its table in the public table_schema.
+DatasetConfig as_trained(DatasetConfig dataset, const DatasetSpec& spec);
+// Returns the table of such a config.
+std::optional<TableSpec> trained_table(const DatasetConfig& dataset);
+
+// Tells whether the data holds pairs or prompts, which refine a model's task instead of giving it one.
+bool refines_task(const DatasetConfig& dataset);
+
+}  // namespace rhea

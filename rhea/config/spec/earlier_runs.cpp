@@ -1,0 +1,115 @@
+#include "rhea/config/spec/earlier_runs.h"
+
+#include "rhea/config/run_config.h"
+#include "rhea/core/error.h"
+#include "rhea/core/files.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+// Returns the spec of the newest step-N in the folder that can be read.
+std::shared_ptr<const RunSpec> newest_spec_in(const JobConfig& job, const fs::path& folder) {
+  std::vector<std::string> names = names_in(folder);
+  std::erase_if(names, [](const std::string& name) { return !name.starts_with("step-") || name.find('.') != std::string::npos; });
+  std::ranges::sort(names, std::greater(), [](const std::string& name) { return std::pair(name.size(), name); });
+  for (const std::string& name : names) {
+    try {
+      return saved_run(job, folder / name / "config.toml");
+    } catch (const Error&) {
+      continue;  // the RunFolder reports it
+    }
+  }
+  return nullptr;
+}
+
+// `start` is a run, a folder of checkpoints or a checkpoint. Recipes without a plan saved a table only in the run folder.
+std::shared_ptr<const RunSpec> spec_of_weights(const TrainConfig& config, const fs::path& start) {
+  auto checkpoint = newest_spec_in(config.job, (start / config.checkpoint.folder).lexically_normal());
+  if (checkpoint == nullptr) {
+    checkpoint = newest_spec_in(config.job, start);
+  }
+  const auto folder = find_saved_run(config.job, start);
+  const bool lacks_table = checkpoint != nullptr && folder != nullptr && folder->data.table && !checkpoint->data.table;
+  return checkpoint == nullptr || lacks_table ? folder : checkpoint;
+}
+
+std::optional<FinetuneConfig> resumable_finetune(const JobConfig& job, const fs::path& folder) {
+  const auto spec = find_saved_run(job, folder);
+  if (spec == nullptr) {
+    return std::nullopt;
+  }
+  FinetuneConfig saved;
+  try {
+    read_saved_config(saved, *spec);
+  } catch (const UsageError&) {
+    return std::nullopt;  // no fine-tune is there
+  }
+  return names_in(folder / saved.checkpoint.folder).empty() ? std::nullopt : std::optional(saved);
+}
+
+std::optional<FinetuneConfig> parent_on_same_data(const FinetuneConfig& config) {
+  const std::string& initial = config.checkpoint.initial_load_path;
+  const fs::path start = initial.empty() ? config.model.path : initial;
+  const auto file_name = [](const std::string& path) { return fs::path(path).filename(); };
+  for (const char* run : {".", "..", "../.."}) {
+    std::optional<FinetuneConfig> parent = resumable_finetune(config.job, start / run);
+    if (parent && std::ranges::equal(parent->dataset.path, config.dataset.path, {}, file_name, file_name)) {
+      return parent;
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<PositionSettings> initial_position(const FinetuneConfig& config) {
+  const CheckpointConfig& checkpoint = config.checkpoint;
+  const bool loads_data = !checkpoint.initial_load_path.empty() && !checkpoint.initial_load_model_only &&
+                          std::ranges::count(checkpoint.exclude_from_loading, "data") == 0;
+  const auto spec = loads_data ? spec_of_weights(config, checkpoint.initial_load_path) : nullptr;
+  if (spec == nullptr) {
+    return std::nullopt;
+  }
+  DatasetConfig dataset;
+  TrainingConfig training;
+  read_saved_config(dataset, *spec);
+  read_saved_config(training, *spec);
+  return PositionSettings{.dataset = dataset, .seq_len = training.seq_len};
+}
+
+EarlierRuns earlier_runs_with(const FinetuneConfig& config, const std::optional<FinetuneConfig>& saved) {
+  if (!saved) {
+    return {.position = initial_position(config), .parent = parent_on_same_data(config)};
+  }
+  const auto spec = find_saved_run(config.job, config.job.dump_folder);
+  return {.saved = saved,
+          .derived = spec != nullptr ? spec->derived : SavedSettings(),
+          .position = PositionSettings{.dataset = saved->dataset, .seq_len = saved->training.seq_len}};
+}
+
+}  // namespace
+
+LoadedRun find_loaded_run(const TrainConfig& config) {
+  const fs::path run = config.job.dump_folder;
+  if (!names_in(run / config.checkpoint.folder).empty()) {
+    return {.spec = spec_of_weights(config, run), .resumes = true};
+  }
+  const std::string& initial = config.checkpoint.initial_load_path;
+  return {.spec = initial.empty() ? nullptr : spec_of_weights(config, initial)};
+}
+
+EarlierRuns read_earlier_runs(const FinetuneConfig& config) {
+  return earlier_runs_with(config, resumable_finetune(config.job, config.job.dump_folder));
+}
+
+std::optional<FinetuneConfig> resumed_config(const fs::path& folder) {
+  return resumable_finetune(JobConfig(), folder);
+}
+
+void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
+  resolve_settings(config, keys, earlier_runs_with(config, saved));
+}
+
+}  // namespace rhea

@@ -1,0 +1,129 @@
+// What a run takes from the checkpoint that it loads, and from the model that it starts from.
+
+#include "rhea/config/run_config.h"
+#include "rhea/config/spec/resolve.h"
+
+#include <algorithm>
+#include <array>
+
+namespace rhea {
+namespace {
+
+bool names_columns(const DatasetConfig& dataset) {
+  return !dataset.inputs.empty() || !dataset.column_map.empty() || dataset.prompt_template != DatasetConfig().prompt_template;
+}
+
+bool has_pairs(const DatasetConfig& dataset) {
+  return dataset.format.starts_with("preference");
+}
+
+// The run resumes on the tokens that it started with.
+void keep_reading_rules(KeyTable& keys, const DatasetConfig& saved, const std::string& origin) {
+  if (!keys.is_given("dataset.thinking") && saved.thinking == "verbatim") {
+    keys.require_key("dataset", "thinking", origin).set(saved.thinking, origin);
+  }
+  if (!keys.is_given("dataset.reader_version") && saved.reader_version != DatasetConfig().reader_version) {
+    keys.require_key("dataset", "reader_version", origin).set(saved.reader_version, origin);
+  }
+}
+
+}  // namespace
+
+void adopt_loaded_run(TrainConfig& config, KeyTable& keys, const LoadedRun& loaded) {
+  DatasetSpec spec;
+  if (loaded.spec != nullptr) {
+    DatasetConfig saved;
+    read_saved_config(saved, *loaded.spec);
+    if (loaded.resumes) {
+      keep_reading_rules(keys, saved, loaded.spec->config.path.string());
+      spec = loaded.spec->data;
+      spec.is_resumed = true;
+    }
+    spec.knows_trained_examples = loaded.spec->data.knows_trained_examples;
+    spec.earlier = {.table = loaded.spec->data.table.value_or(TableSpec()), .paths = saved.path};
+  }
+  spec.writes_nulls = !config.result_name().empty();
+  set_spec(config.dataset, std::move(spec));
+}
+
+std::optional<DatasetConfig> with_parent_columns(DatasetConfig dataset, const KeyTable& keys, const ParentModel& parent) {
+  constexpr std::array kColumnKeys = {"dataset.inputs", "dataset.column_map", "dataset.prompt_template", "dataset.text_key"};
+  const bool is_chosen = std::ranges::any_of(kColumnKeys, [&keys](const char* name) { return keys.is_given(name); });
+  const DatasetConfig& trained = parent.dataset;
+  if (is_chosen || names_columns(dataset)) {
+    return std::nullopt;
+  }
+  const std::optional<TableSpec> table = trained_table(trained);
+  if (table && (dataset.format == "auto" || dataset.format == "chat")) {
+    dataset.inputs = table->inputs;
+    dataset.outputs = table->output_names();
+    return dataset;
+  }
+  if (const DatasetSpec spec = spec_of(trained); !spec.parent_column_map.empty() && !has_pairs(dataset)) {
+    dataset.column_map = spec.parent_column_map;
+    return dataset;
+  }
+  const bool has_same_format = dataset.format == trained.format || (dataset.format == "auto" && !has_pairs(trained)) ||
+                               (dataset.format == "prompt" && trained.format == "chat");
+  if (!has_same_format || !(names_columns(trained) || trained.format == "instruct")) {
+    return std::nullopt;
+  }
+  dataset.column_map = trained.column_map;
+  dataset.prompt_template = trained.prompt_template;
+  if (trained.format == "instruct") {
+    dataset.format = trained.format;
+    set_default(keys, "dataset.add_bos", dataset.add_bos, trained.add_bos);
+  }
+  return dataset;
+}
+
+void inherit_table(FinetuneConfig& config, const KeyTable& keys, const ParentModel& parent) {
+  const std::optional<TableSpec> table = trained_table(parent.dataset);
+  if (!table) {
+    return;
+  }
+  if (DatasetSpec spec = spec_of(config.dataset); spec.earlier.table.outputs.empty()) {
+    spec.earlier.table = *table;
+    if (!refines_task(parent.dataset)) {
+      spec.earlier.paths = parent.dataset.path;
+    }
+    if (!parent.dataset.constrain_copies && refines_task(config.dataset)) {
+      spec.earlier.table.copied.clear();  // these recipes reject that key
+    }
+    set_spec(config.dataset, std::move(spec));
+  }
+  if (config.dataset.outputs.empty()) {
+    return;
+  }
+  set_default(keys, "dataset.constrain_copies", config.dataset.constrain_copies, parent.dataset.constrain_copies);
+  if (!parent.split_by.empty() && !refines_task(parent.dataset)) {
+    set_default(keys, "validation.split_by", config.validation.split_by, parent.split_by);
+  }
+}
+
+void inherit_prompt(DatasetConfig& dataset, const KeyTable& keys, const ParentModel& parent) {
+  const auto inherit = [&](std::string_view name, std::string DatasetConfig::* setting) {
+    if ((dataset.*setting).empty()) {  // else it is a recipe's own default
+      set_default(keys, name, dataset.*setting, parent.dataset.*setting);
+    }
+  };
+  inherit("dataset.system_prompt", &DatasetConfig::system_prompt);
+  inherit("dataset.tools", &DatasetConfig::tools);
+  if (dataset.chat_template.empty()) {  // another one may not read them
+    inherit("dataset.chat_template_kwargs", &DatasetConfig::chat_template_kwargs);
+  }
+}
+
+// The survey compares the keys of two tables.
+bool recognizes_examples(const DatasetConfig& dataset, const ParentModel& parent) {
+  const DatasetConfig& trained = parent.dataset;
+  if (!parent.records_examples || !spec_of(trained).knows_trained_examples) {
+    return false;
+  }
+  if (refines_task(dataset) || refines_task(trained) || trained.format == "text") {
+    return true;
+  }
+  return dataset.inputs.empty() == trained.inputs.empty() && dataset.column_map == trained.column_map;
+}
+
+}  // namespace rhea

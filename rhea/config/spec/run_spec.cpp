@@ -1,0 +1,101 @@
+#include "rhea/config/spec/run_spec.h"
+
+#include "rhea/config/run_config.h"
+#include "rhea/config/spec/upgrade.h"
+#include "rhea/config/train_config.h"
+#include "rhea/core/json_view.h"
+
+#include <sys/stat.h>
+
+namespace rhea {
+namespace {
+
+void read_spec_file(const std::filesystem::path& path, RunSpec& spec) {
+  try {
+    parse_run_spec(JsonFile(path).top(), spec);
+  } catch (const Error& error) {
+    fail("{}. Each of the run's checkpoints has a copy of {}", error.what(), kRunSpecName);
+  }
+  if (spec.version > kRunSpecVersion) {
+    fail("{} has version {}, but this release reads up to version {}: upgrade Rhea", path.string(), spec.version,
+         kRunSpecVersion);
+  }
+}
+
+// A config.toml gives every key, so what a resume takes from it is as derived as it was before.
+SavedSettings derived_settings(const JobConfig& job) {
+  const auto saved = find_saved_run(job, job.dump_folder);
+  SavedSettings before = saved != nullptr ? saved->derived : SavedSettings();
+  SavedSettings derived;
+  for (const Setting& setting : job.invocation.settings) {
+    const ValueOrigin origin = job.origins.contains(setting.name) ? job.origins.at(setting.name) : ValueOrigin::kFile;
+    const bool is_default_rate = origin == ValueOrigin::kDefault && setting.name == "optimizer.lr";
+    const bool was_derived = origin == ValueOrigin::kSavedRun && before[setting.name] == setting.value;
+    if (origin == ValueOrigin::kDerived || is_default_rate || was_derived) {
+      derived[setting.name] = setting.value;
+    }
+  }
+  return derived;
+}
+
+}  // namespace
+
+std::string RunSpec::setting(const std::string& name) const {
+  return settings.contains(name) ? settings.at(name) : "";
+}
+
+RunSpec read_run_spec(const std::filesystem::path& config_toml) {
+  RunSpec spec{.version = 0, .config = load_config_file(config_toml)};
+  if (config_toml.extension() == ".toml") {
+    spec.settings = read_toml_values(config_toml.string(), spec.config.text);
+  }
+  if (const auto file = config_toml.parent_path() / kRunSpecName; std::filesystem::exists(file)) {
+    read_spec_file(file, spec);
+  }
+  if (needs_upgrade(spec)) {
+    upgrade_run(spec);
+  }
+  return spec;
+}
+
+std::shared_ptr<const RunSpec> SavedRuns::read(const std::filesystem::path& config_toml) {
+  struct stat file = {};
+  if (stat(config_toml.c_str(), &file) != 0) {
+    return std::make_shared<const RunSpec>(read_run_spec(config_toml));  // which says why
+  }
+  auto& spec = specs_[fmt::format("{} {} {} {}.{}", std::filesystem::weakly_canonical(config_toml).string(), file.st_ino,
+                                  file.st_size, file.st_mtim.tv_sec, file.st_mtim.tv_nsec)];
+  if (spec == nullptr) {
+    spec = std::make_shared<const RunSpec>(read_run_spec(config_toml));
+  }
+  return spec;
+}
+
+std::shared_ptr<const RunSpec> saved_run(const JobConfig& job, const std::filesystem::path& config_toml) {
+  return job.saved_runs != nullptr ? job.saved_runs->read(config_toml) : SavedRuns().read(config_toml);
+}
+
+std::shared_ptr<const RunSpec> find_saved_run(const JobConfig& job, const std::filesystem::path& folder) {
+  if (std::error_code ignored; !std::filesystem::exists(folder / "config.toml", ignored)) {
+    return nullptr;
+  }
+  try {
+    return saved_run(job, folder / "config.toml");
+  } catch (const UsageError&) {
+    return nullptr;
+  }
+}
+
+RunSpec starting_spec(const TrainConfig& config) {
+  return {.derived = derived_settings(config.job), .data = spec_of(config.dataset)};
+}
+
+void apply_settings(const KeyTable& keys, const SavedSettings& settings) {
+  KeyTable same_fields = keys;
+  same_fields.allow_other_keys();
+  for (const auto& [name, value] : settings) {
+    read_toml(same_fields, kRunSpecName, fmt::format("{} = {}\n", name, value));
+  }
+}
+
+}  // namespace rhea

@@ -1,0 +1,61 @@
+// What a run is, decided once. A run folder and each checkpoint store it in two files: config.toml has every key, among them the
+// prompt, the split and the decoding, and run_spec.json has the decisions without a key.
+#pragma once
+
+#include "rhea/config/changed_settings.h"
+#include "rhea/config/file_readers.h"
+#include "rhea/config/spec/dataset_spec.h"
+
+namespace rhea {
+
+class JsonView;
+struct JobConfig;
+
+inline constexpr const char* kRunSpecName = "run_spec.json";
+inline constexpr std::int64_t kRunSpecVersion = 1;
+
+struct RunSpec {
+  std::int64_t version = kRunSpecVersion;  // as stored; 0: the folder has no run_spec.json
+  ConfigFile config = {};
+  SavedSettings settings = {};  // of that file, with the implied ones
+  SavedSettings implied = {};   // what the run had for the keys that its release lacked
+  SavedSettings derived = {};   // the defaults that were resolved for it
+  DatasetSpec data = {};
+  std::map<std::string, std::int64_t> architecture = {};  // the model's sizes by name
+
+  // Returns a value as TOML; empty if the run has no such key.
+  [[nodiscard]] std::string setting(const std::string& name) const;
+};
+
+// Reads the spec that this config.toml belongs to, whichever release wrote it. Throws UsageError for a bad config, and Error for
+// a bad run_spec.json.
+RunSpec read_run_spec(const std::filesystem::path& config_toml);
+
+// The specs that one job has read, so that parsing, the run folder and the results share one reading of each.
+class SavedRuns {
+ public:
+  std::shared_ptr<const RunSpec> read(const std::filesystem::path& config_toml);
+
+ private:
+  std::map<std::string, std::shared_ptr<const RunSpec>> specs_;  // by the identity of the file, which a rewrite changes
+};
+
+// Both go through the job's SavedRuns, if it has them. The second returns null for a missing or bad config.
+std::shared_ptr<const RunSpec> saved_run(const JobConfig& job, const std::filesystem::path& config_toml);
+std::shared_ptr<const RunSpec> find_saved_run(const JobConfig& job, const std::filesystem::path& folder);
+
+// Returns the spec of a run that is starting, as far as parsing has resolved it.
+RunSpec starting_spec(const TrainConfig& config);
+
+// Sets the fields of those keys that the table has, without marking them as given.
+void apply_settings(const KeyTable& keys, const SavedSettings& settings);
+
+// The members of run_spec.json.
+std::string run_spec_json(const RunSpec& spec);
+void parse_run_spec(const JsonView& json, RunSpec& spec);
+
+// The part of it that travels with a model. It says nothing about the files, and a Description has the table beside it.
+std::string shared_spec_json(const DatasetSpec& spec);
+DatasetSpec parse_dataset_spec(const JsonView& json);
+
+}  // namespace rhea

@@ -1,0 +1,163 @@
+// run_spec.json. A member that is missing keeps its default, and an unknown one is ignored.
+
+#include "rhea/config/spec/run_spec.h"
+#include "rhea/core/json_string.h"
+#include "rhea/core/json_view.h"
+#include "rhea/core/text.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+
+namespace rhea {
+namespace {
+
+// Each of these lists the saved members of a type once, for writing and reading.
+void visit_shared_members(auto& data, const auto& visit) {
+  visit("parent_column_map", data.parent_column_map);
+  visit("measures_answers", data.measures_answers);
+  visit("checks_prompt_columns", data.checks_prompt_columns);
+}
+
+void visit_members(DatasetSpec& data, const auto& visit) {
+  visit_shared_members(data, visit);
+  visit("knows_trained_examples", data.knows_trained_examples);
+  visit("stamp", data.stamp);
+  visit("format", data.format);
+  visit("format_description", data.format_description);
+  visit("roles", data.roles);
+  visit("thinking", data.thinking);
+  visit("epochs_basis", data.epochs.basis);
+  visit("fixed_epochs", data.epochs.fixed);
+  visit("most_epochs", data.epochs.most);
+  visit("table", data.table);
+}
+
+constexpr auto enum_names(PathRole /*type*/) {
+  return std::to_array<std::string_view>({"usual", "text", "unmapped"});
+}
+
+constexpr auto enum_names(ThinkingChoice /*type*/) {
+  return std::to_array<std::string_view>({"open", "off", "on"});
+}
+
+template <class T>
+std::string member_json(const T& value) {
+  if constexpr (std::is_same_v<T, std::string>) {
+    return json_string(value);
+  } else if constexpr (std::is_same_v<T, std::uint64_t>) {
+    return json_string(std::to_string(value));  // a hash, which a double would round
+  } else if constexpr (std::is_same_v<T, DataFormat>) {
+    return json_string(name_of(value));
+  } else if constexpr (std::is_enum_v<T>) {
+    return json_string(enum_names(value).at(static_cast<std::size_t>(value)));
+  } else {
+    return fmt::to_string(value);
+  }
+}
+
+std::string member_json(const std::optional<TableSpec>& table) {
+  return table ? table_spec_json(*table) : "null";
+}
+
+template <class T>
+std::string member_json(const std::vector<T>& values) {
+  std::vector<std::string> items;
+  std::ranges::transform(values, std::back_inserter(items), [](const T& value) { return member_json(value); });
+  return fmt::format("[{}]", fmt::join(items, ", "));
+}
+
+class SpecObject {
+ public:
+  void add(std::string_view name, const auto& value) { members_.push_back(json_string(name) + ": " + member_json(value)); }
+  [[nodiscard]] std::string text() const { return fmt::format("{{\n  {}\n}}", fmt::join(members_, ",\n  ")); }
+
+ private:
+  std::vector<std::string> members_;
+};
+
+std::string map_json(const auto& values) {
+  SpecObject object;
+  for (const auto& [name, value] : values) {
+    object.add(name, value);
+  }
+  return object.text();
+}
+
+template <class T>
+void read_member(const JsonView& json, T& value) {
+  if constexpr (std::is_same_v<T, std::string>) {
+    value = json.string();
+  } else if constexpr (std::is_same_v<T, bool>) {
+    value = json.boolean();
+  } else if constexpr (std::is_same_v<T, std::uint64_t>) {
+    value = parse_number<std::uint64_t>(json.string()).value_or(0);
+  } else if constexpr (std::is_same_v<T, DataFormat>) {
+    value = data_format_named(json.string());
+  } else if constexpr (std::is_enum_v<T>) {
+    const auto names = enum_names(value);
+    const auto* found = std::ranges::find(names, json.string());
+    if (found == names.end()) {
+      json.refuse("expected one of {}", names);
+    }
+    value = static_cast<T>(found - names.begin());
+  } else {
+    value = json.integer(0, INT64_MAX);
+  }
+}
+
+void read_member(const JsonView& json, std::optional<TableSpec>& table) {
+  table = parse_table_spec(json.to_json());
+}
+
+template <class T>
+void read_member(const JsonView& json, std::vector<T>& values) {
+  for (const JsonView& item : json.items()) {
+    read_member(item, values.emplace_back());
+  }
+}
+
+template <class T>
+void read_member(const JsonView& json, std::map<std::string, T>& values) {
+  for (const auto& [name, value] : json.fields()) {
+    read_member(value, values[std::string(name)]);
+  }
+}
+
+}  // namespace
+
+std::string run_spec_json(const RunSpec& spec) {
+  DatasetSpec members = spec.data;
+  SpecObject data;
+  visit_members(members, [&data](std::string_view name, const auto& value) { data.add(name, value); });
+  return fmt::format("{{\"version\": {},\n\"derived\": {},\n\"architecture\": {},\n\"data\": {}}}\n", kRunSpecVersion,
+                     map_json(spec.derived), map_json(spec.architecture), data.text());
+}
+
+void parse_run_spec(const JsonView& json, RunSpec& spec) {
+  read_member(json["version"], spec.version);
+  if (spec.version <= kRunSpecVersion) {
+    read_member(json["derived"], spec.derived);
+    read_member(json["architecture"], spec.architecture);
+    spec.data = parse_dataset_spec(json["data"]);
+  }
+}
+
+std::string shared_spec_json(const DatasetSpec& spec) {
+  SpecObject object;
+  visit_shared_members(spec, [&object](std::string_view name, const auto& value) { object.add(name, value); });
+  return object.text();
+}
+
+DatasetSpec parse_dataset_spec(const JsonView& json) {
+  DatasetSpec spec;
+  visit_members(spec, [&json](std::string_view name, auto& value) {
+    if (json.has(name)) {
+      read_member(json[name], value);
+    }
+  });
+  return spec;
+}
+
+}  // namespace rhea

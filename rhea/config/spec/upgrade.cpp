@@ -1,0 +1,80 @@
+#include "rhea/config/spec/upgrade.h"
+
+#include "rhea/core/files.h"
+
+#include <algorithm>
+#include <array>
+
+namespace rhea {
+namespace {
+
+// A saved config has every key of its release, so a missing one tells the age.
+SavedSettings implied_settings(const RunSpec& spec) {
+  constexpr auto kChatFormats = std::to_array<std::string_view>({R"("auto")", R"("chat")", R"("preference")", R"("prompt")"});
+  SavedSettings implied = {{"validation.split_by", R"("position")"}, {"dataset.reader_version", "1"}};
+  const bool is_saved = spec.config.path.filename() == "config.toml" && spec.settings.contains("dataset.prefetch");
+  if (is_saved && std::ranges::count(kChatFormats, spec.setting("dataset.format")) > 0) {
+    implied["dataset.thinking"] = R"("verbatim")";
+  }
+  std::erase_if(implied, [&spec](const auto& entry) { return spec.settings.contains(entry.first); });
+  return implied;
+}
+
+// A value that was a default of the recipe in some release counts as derived. Full fine-tunes began with LoRA's rate.
+SavedSettings released_defaults(const RunSpec& spec) {
+  constexpr std::array kDefaults = {std::pair("optimizer.lr", 5e-4), std::pair("lr_scheduler.decay_ratio", 0.5)};
+  SavedSettings derived;
+  for (const auto& [name, value] : kDefaults) {
+    if (spec.setting(name) == to_toml(Value(value))) {
+      derived[name] = spec.setting(name);
+    }
+  }
+  return derived;
+}
+
+// Pairs were read differently by the releases without validation.split_by.
+DataFormat earlier_format(const RunSpec& spec) {
+  if (!spec.implied.contains("validation.split_by")) {
+    return DataFormat::kAuto;
+  }
+  if (spec.setting("dataset.format") == R"("preference")") {
+    return DataFormat::kPreferenceV1;
+  }
+  return spec.setting("dataset.format") == R"("preference_text")" ? DataFormat::kPreferenceTextV1 : DataFormat::kAuto;
+}
+
+}  // namespace
+
+// An earlier release may have started a run in the folder of a later one.
+bool needs_upgrade(const RunSpec& spec) {
+  return spec.version < kRunSpecVersion || !spec.settings.contains("dataset.swap_values") ||
+         !spec.settings.contains("dataset.reader_version");
+}
+
+void upgrade_run(RunSpec& spec) {
+  spec.implied = implied_settings(spec);
+  spec.settings.insert(spec.implied.begin(), spec.implied.end());
+  spec.derived = released_defaults(spec);
+  spec.architecture.clear();
+
+  DatasetConfig dataset;
+  KeyTable keys;
+  dataset.declare(keys);
+  keys.allow_other_keys();
+  read_config_file(keys, spec.config);
+  apply_settings(keys, spec.implied);
+  spec.data = upgrade_description(dataset);
+  spec.data.format = earlier_format(spec);
+  const std::filesystem::path schema = spec.config.path.parent_path() / kTableSchemaName;
+  if (!dataset.outputs.empty() && std::filesystem::exists(schema)) {
+    spec.data.table = parse_table_spec(read_file(schema));
+  }
+}
+
+// Both came with reader version 2, as tables did.
+DatasetSpec upgrade_description(const DatasetConfig& described) {
+  const bool is_recent = described.reader_version > 1 || !described.outputs.empty();
+  return {.measures_answers = is_recent, .checks_prompt_columns = is_recent};
+}
+
+}  // namespace rhea

@@ -1,0 +1,94 @@
+#include "rhea/data/survey.h"
+
+#include "rhea/core/stop_signal.h"
+#include "rhea/data/resolved_dataset.h"
+#include "rhea/data/table/derive_schema.h"
+#include "rhea/data/table/refined_table.h"
+#include "rhea/data/table/table_dataset.h"
+#include "rhea/data/table/table_records.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+PathRole role_of_path(const std::string& path, const DatasetLayout& layout) {
+  if (std::ranges::count(layout.texts, path) > 0) {
+    return PathRole::kText;
+  }
+  return std::ranges::count(layout.unmapped, path) > 0 ? PathRole::kUnmapped : PathRole::kUsual;
+}
+
+void decide_format(DatasetConfig& dataset) {
+  DatasetSpec spec = spec_of(dataset);
+  spec.forget_files();
+  const DatasetLayout layout = resolve_dataset(dataset).layout;
+  spec.format = data_format_named(layout.format.name);
+  spec.format_description = layout.format.description;
+  for (std::size_t i = 0; layout.is_mixed() && i < dataset.path.size(); ++i) {
+    spec.roles.push_back(role_of_path(dataset.path[i], layout));
+  }
+  if (dataset.format != "text") {  // which leaves nothing to decide, and may be a stream
+    spec.stamp = stamp_of(dataset);
+  }
+  set_spec(dataset, std::move(spec));
+}
+
+void decide_table(DatasetConfig& dataset) {
+  DatasetSpec spec = spec_of(dataset);
+  const TableSpec& earlier = spec.earlier.table;
+  if (is_table(dataset)) {
+    TableSpec table = derive_table_spec(dataset);
+    if (!earlier.outputs.empty() && earlier.inputs != table.inputs && earlier.key != table.key) {
+      spec.knows_trained_examples = false;
+    }
+    spec.table = std::move(table);
+  } else {
+    spec.table = earlier.outputs.empty() ? std::nullopt : refined_table(dataset, earlier);
+  }
+  set_spec(dataset, std::move(spec));
+}
+
+void read_table_rows(DatasetConfig& dataset) {
+  DatasetSpec spec = spec_of(dataset);
+  spec.rows = std::make_shared<const TableRecords>(dataset, TableRecords::Reads::kOnce);
+  set_spec(dataset, std::move(spec));
+}
+
+void survey_if_readable(DatasetConfig& dataset, bool with_table) {
+  if (dataset.path.empty() || dataset.streaming) {
+    return;
+  }
+  try {
+    DatasetConfig surveyed = dataset;
+    const bool is_known = current_spec(dataset) != nullptr;
+    if (!is_known) {
+      decide_format(surveyed);
+    }
+    if (with_table && is_table(dataset)) {
+      read_table_rows(surveyed);
+    }
+    if (with_table && !is_known) {
+      decide_table(surveyed);
+    }
+    dataset = std::move(surveyed);
+  } catch (const Stopped&) {
+    throw;
+  } catch (const Error&) {
+    return;
+  }
+}
+
+}  // namespace
+
+void survey_format(DatasetConfig& dataset) {
+  if (dataset.format == "auto" && !is_table(dataset)) {
+    survey_if_readable(dataset, /*with_table=*/false);
+  }
+}
+
+void survey_dataset(DatasetConfig& dataset) {
+  survey_if_readable(dataset, /*with_table=*/true);
+}
+
+}  // namespace rhea

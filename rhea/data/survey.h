@@ -1,0 +1,15 @@
+// Looks at a dataset once, and keeps what it shows in DatasetConfig::spec. A spec that is current stays as it is.
+//
+// Data that cannot be read leaves no spec: whoever builds it reports the error, with advice.
+#pragma once
+
+#include "rhea/config/dataset_config.h"
+
+namespace rhea {
+
+void survey_format(DatasetConfig& dataset);
+
+// Also derives the table from all rows. Its closed sets are narrowed to the training rows once the split is known.
+void survey_dataset(DatasetConfig& dataset);
+
+}  // namespace rhea

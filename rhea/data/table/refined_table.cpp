@@ -1,0 +1,72 @@
+#include "rhea/data/table/refined_table.h"
+
+#include "rhea/chat/normalize/message_fields.h"
+#include "rhea/core/log.h"
+#include "rhea/core/text.h"
+#include "rhea/data/resolved_dataset.h"
+#include "rhea/data/sample_formats/chat_record.h"
+#include "rhea/data/table/table_example.h"
+#include "rhea/data/table/table_survey.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+struct ExchangeCounts {
+  std::int64_t all = 0;
+  std::int64_t other_prompts = 0;
+  std::int64_t other_responses = 0;
+};
+
+bool is_row_prompt(const TableSpec& table, const std::string& prompt) {
+  const auto begins_it = [&prompt](const std::string& input) { return prompt.starts_with(input + ": "); };
+  return table.inputs.size() == 1 || std::ranges::any_of(table.inputs, begins_it);
+}
+
+ExchangeCounts survey_exchanges(const DatasetConfig& dataset, const TableSpec& table, TableSurvey& survey) {
+  ExchangeCounts counts;
+  const auto add = [&](const ChatRecord& chat) {
+    if (chat.messages.size() < 2) {
+      return true;
+    }
+    const std::string prompt = content_text(chat.messages[chat.messages.size() - 2]);
+    const std::string response(trimmed(content_text(chat.messages.back())));
+    ++counts.all;
+    counts.other_prompts += is_row_prompt(table, prompt) ? 0 : 1;
+    if (const auto cells = cells_of_response(table, response)) {
+      survey.add_row(prompt, *cells, [&](std::size_t output) { return table.outputs[output].type == CellType::kText; }, {});
+    } else if (!response.empty()) {
+      ++counts.other_responses;
+    }
+    return true;
+  };
+  visit_chats(dataset_files(dataset, dataset.path), dataset.column_map, dataset.format, reader_version(dataset), add);
+  return counts;
+}
+
+}  // namespace
+
+std::optional<TableSpec> refined_table(const DatasetConfig& dataset, const TableSpec& earlier) {
+  const std::string task = fmt::format("{} -> {}", fmt::join(earlier.inputs, ", "), fmt::join(earlier.output_names(), ", "));
+  TableSurvey survey(earlier.inputs, earlier.output_names());
+  const bool refines = refines_task(dataset) && !dataset.format.starts_with("preference_text");
+  const ExchangeCounts counts = refines ? survey_exchanges(dataset, earlier, survey) : ExchangeCounts();
+  // A reward may read any kind of reference.
+  if (!refines || (2 * counts.other_responses > counts.all && dataset.format != "prompt")) {
+    log_warning("the starting model fills in a table ({}), but this data is another task, so the new model will not", task);
+    return std::nullopt;
+  }
+  if (2 * counts.other_prompts > counts.all) {
+    log_warning("the model fills in a table ({}), but these prompts are not laid out like its rows: {:?}", task,
+                table_prompt(earlier.inputs, std::vector<std::string>(earlier.inputs.size(), "...")));
+  }
+  log_info("the model keeps its table: {}", task);
+  TableSpec table = survey.spec(earlier, /*writes_nulls=*/false);
+  table.key = earlier.key;
+  return table;
+}
+
+}  // namespace rhea

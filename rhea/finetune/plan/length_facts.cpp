@@ -1,0 +1,149 @@
+#include "rhea/finetune/plan/length_facts.h"
+
+#include "rhea/config/run_config.h"
+#include "rhea/core/log_filter.h"
+#include "rhea/core/stop_signal.h"
+#include "rhea/data/sample_formats/column_map.h"
+#include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/table/table_dataset.h"
+#include "rhea/data/table/table_records.h"
+#include "rhea/distributed/choose_device.h"
+#include "rhea/distributed/launched_ranks.h"
+#include "rhea/eval/run_data.h"
+#include "rhea/finetune/base_model.h"
+#include "rhea/train/build.h"
+#include "rhea/train/builders/dataset.h"
+#include "rhea/train/memory/device_memory.h"
+#include "rhea/train/memory/memory_plan.h"
+#include "rhea/train/mixed_precision.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+// The size of one record, and how many documents it has.
+using MeasureRecord = std::function<std::pair<std::int64_t, std::int64_t>(const JsonView&)>;
+
+// The percentile is of the first records, with a separator after each document. The rest is of the first `most_tokens`.
+ExampleLengths measure_records(const DatasetConfig& dataset, std::int64_t most_tokens, const MeasureRecord& measure) {
+  constexpr std::size_t kMeasuredRecords = 1000;
+  std::vector<std::int64_t> sizes = {0};
+  ExampleLengths lengths;
+  const auto add = [&](const JsonView& record) {
+    const auto [size, documents] = measure(record);
+    if (sizes.size() <= kMeasuredRecords) {
+      sizes.push_back(size + documents);
+    }
+    if (size > 0 && lengths.tokens < most_tokens) {
+      ++lengths.examples;
+      lengths.tokens += size;
+      lengths.longest = std::max(lengths.longest, size);
+    }
+    return sizes.size() <= kMeasuredRecords || lengths.tokens < most_tokens;
+  };
+  if (is_table(dataset)) {
+    table_records(dataset)->visit(add);
+  } else {
+    visit_records(dataset_files(dataset, dataset.path), mapped_columns(dataset.column_map), add);
+  }
+  std::ranges::sort(sizes, std::greater());
+  lengths.usual_maximum = sizes[sizes.size() / 100];
+  return lengths;
+}
+
+// Plain text is split and loses nothing, and short records are not worth loading the tokenizer.
+bool may_exceed(const DatasetConfig& dataset, std::int64_t seq_len) {
+  if (dataset.format == "text") {
+    return false;
+  }
+  const auto bytes_of = [](const JsonView& record) { return std::pair(std::ssize(record.to_json()), 0); };
+  const std::int64_t bytes = measure_records(dataset, /*most_tokens=*/0, bytes_of).usual_maximum;
+  const std::int64_t copies = dataset.format.starts_with("preference") ? 2 : 1;  // of the prompt
+  return copies * (bytes + std::ssize(dataset.system_prompt) + std::ssize(dataset.tools)) >= seq_len;
+}
+
+ExampleLengths measure_examples(const FinetuneConfig& config) {
+  const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
+  const DatasetConfig dataset = resolve_format(config.dataset);
+  if (!is_table(dataset) && !may_exceed(dataset, config.training.seq_len)) {
+    return {};
+  }
+  const auto tokenizer =
+      build_tokenizer(config.tokenizer, open_model_header(config.model.path, /*needs_tokenizer=*/true).tokenizer);
+  const auto format = build_format(dataset, *tokenizer);
+  const auto tokens_of = [&](const JsonView& record) {
+    std::vector<Sample> samples;
+    format->add_samples(record, samples);
+    std::int64_t tokens = 0;
+    for (const Sample& sample : samples) {  // a pair shares one sequence
+      tokens += std::ssize(tokenizer->encode_with_special_tokens(sample.text));
+    }
+    return std::pair(tokens, std::ssize(samples));
+  };
+  const std::int64_t small_table = is_table(dataset) ? kEnoughStepsPerEpoch * config.training.seq_len : 0;
+  ExampleLengths lengths = measure_records(dataset, small_table, tokens_of);
+  if (lengths.tokens < small_table && config.validation.enable && !holds_out_examples(config.validation)) {
+    const DatasetConfig validation = validation_dataset(dataset, config.validation);
+    lengths.longest = std::max(lengths.longest, measure_records(validation, INT64_MAX, tokens_of).longest);
+  }
+  return lengths;
+}
+
+RunPlace place_of_this_process(const FinetuneConfig& config) {
+  const DeviceCandidate candidate = try_device(config.job.device, launched_local_rank());
+  const int ranks = launched_ranks();
+  return place_for_length(ranks, ranks > 1 ? ranks_on_this_machine(ranks) : 1,
+                          candidate.problem.empty() ? candidate.device : at::Device(at::kCPU));
+}
+
+// Tries the lengths in `config` itself, since a copy would lack what a recipe's own type says about its memory.
+std::int64_t longest_that_fits(FinetuneConfig& config, std::int64_t wanted, const RunPlace& place) {
+  constexpr std::int64_t kStep = 256;
+  constexpr std::int64_t kLongest = 8192;
+  constexpr double kUsableMemory = 0.8;  // the run checks its plan again, when less is free
+  const auto shapes = build_model(open_model_header(config.model.path, /*needs_tokenizer=*/false));
+  plan_precision(config.training.mixed_precision_param, *shapes, place.device);
+  std::int64_t& length = config.training.seq_len;
+  const std::int64_t least = length;
+  length = std::min({(wanted + kStep - 1) / kStep * kStep, kLongest, shapes->shape().max_seq_len});
+  const auto peak = [&] { return static_cast<double>(plan_finetuning(config, *shapes, place.ranks, place.device).peak); };
+  while (length > least && peak() > kUsableMemory * place.free.bytes) {
+    length -= kStep;
+  }
+  return std::exchange(length, least);
+}
+
+// The plan reports what is wrong with the data or the model, with advice.
+template <class Read>
+std::invoke_result_t<Read> nothing_on_error(const Read& read) {
+  try {
+    return read();
+  } catch (const Stopped&) {
+    throw;
+  } catch (const Error&) {
+    return {};
+  }
+}
+
+}  // namespace
+
+RunPlace place_for_length(int ranks, int ranks_here, at::Device device) {
+  constexpr double kUsuallyFree = 0.8;
+  if (ranks == 1) {
+    return run_place_here(ranks, ranks_here, device);
+  }
+  return {
+      .ranks = ranks, .device = device, .free = {.bytes = kUsuallyFree * total_device_bytes(device, ranks_here), .limit = ""}};
+}
+
+LengthFacts length_facts(FinetuneConfig& config, const RunPlace* place) {
+  const auto measure = [&config] { return measure_examples(config); };
+  const auto fit = [&config, place](std::int64_t wanted) {
+    return longest_that_fits(config, wanted, place != nullptr ? *place : place_of_this_process(config));
+  };
+  return {.measure = [measure] { return nothing_on_error(measure); },
+          .longest_that_fits = [fit](std::int64_t wanted) { return nothing_on_error([&] { return fit(wanted); }); }};
+}
+
+}  // namespace rhea

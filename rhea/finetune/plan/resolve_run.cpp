@@ -1,0 +1,98 @@
+#include "rhea/finetune/plan/resolve_run.h"
+
+#include "rhea/config/spec/earlier_runs.h"
+#include "rhea/core/log.h"
+#include "rhea/data/survey.h"
+#include "rhea/distributed/launched_ranks.h"
+#include "rhea/finetune/plan/length_facts.h"
+#include "rhea/finetune/plan/parent_model.h"
+#include "rhea/hub/hub.h"
+#include "rhea/pretrained/description.h"
+#include "rhea/train/build_dataset.h"
+
+namespace rhea {
+namespace {
+
+// A recipe may have a default rate of its own, or complete model.path after parsing.
+bool takes_rate_from_model(const FinetuneConfig& config) {
+  const bool has_model = std::filesystem::exists(config.model.path) || looks_like_hub_name(config.model.path);
+  return has_model && config.optimizer.lr == config.dependent_defaults.lora_lr;
+}
+
+void inherit_history(FinetuneConfig& config, const KeyTable& keys, const ParentModel& parent) {
+  DatasetSpec spec = spec_of(config.dataset);
+  DatasetConfig detected = config.dataset;
+  detected.format = name_of(spec.format);
+  if (uses_chat_template(detected)) {
+    inherit_prompt(config.dataset, keys, parent);
+  }
+  if (refines_task(config.dataset) && config.dataset.column_map.empty() && !has_prompt_template(parent.dataset)) {
+    const DatasetConfig& trained = parent.dataset;
+    const bool maps_chats = !trained.column_map.empty() && !trained.format.starts_with("preference");
+    spec.parent_column_map = maps_chats ? trained.column_map : spec_of(trained).parent_column_map;
+  }
+  spec.knows_trained_examples = spec.knows_trained_examples && recognizes_examples(config.dataset, parent);
+  set_spec(config.dataset, std::move(spec));
+}
+
+void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier) {
+  const std::string& initial = config.checkpoint.initial_load_path;
+  const std::optional<ParentModel> parent = read_parent_model(std::filesystem::exists(initial) ? initial : config.model.path);
+  const std::optional<ParentModel> teacher = read_parent_model(config.teacher());
+  // A student learns the table of its teacher.
+  const std::optional<ParentModel>& task = teacher && trained_table(teacher->dataset) ? teacher : parent;
+  if (task) {
+    inherit_columns(config.dataset, keys, *task);
+  }
+  resolve_settings(config, keys, earlier);
+  if (task) {
+    inherit_table(config, keys, *task);
+  }
+  survey_dataset(config.dataset);
+  if (parent) {
+    inherit_history(config, keys, *parent);
+  }
+}
+
+void resolve_finetune(FinetuneConfig& config, const KeyTable& keys, const RunPlace* place) {
+  if (takes_rate_from_model(config)) {
+    provide_model_facts(config);
+  }
+  const EarlierRuns earlier = read_earlier_runs(config);
+  if (earlier.saved || config.dataset.path.empty()) {
+    resolve_settings(config, keys, earlier);
+    survey_dataset(config.dataset);
+  } else {
+    resolve_new_finetune(config, keys, earlier);
+  }
+  resolve_sequence_length(config, keys, earlier, length_facts(config, place));
+}
+
+}  // namespace
+
+void provide_model_facts(FinetuneConfig& config) {
+  config.dependent_defaults.hidden_size = [path = config.model.path] {
+    return std::visit([](const auto& args) { return args.dim; }, read_model_args(path));
+  };
+  config.dependent_defaults.has_adapter = [path = config.model.path] {
+    return std::filesystem::exists(path) && !open_pretrained(path).adapter.empty();
+  };
+}
+
+void resolve_run(KeyTable& keys, const RunPlace* place) {
+  TrainConfig* config = keys.train_config();
+  if (auto* finetune = dynamic_cast<FinetuneConfig*>(config)) {
+    resolve_finetune(*finetune, keys, place);
+  } else if (config != nullptr) {
+    survey_dataset(config->dataset);
+  }
+}
+
+void resolve_run(KeyTable& keys) {
+  if (keys.train_config() != nullptr) {
+    set_log_rank(launched_rank());  // the ranks have not met yet
+    resolve_run(keys, nullptr);
+  }
+}
+
+}  // namespace rhea

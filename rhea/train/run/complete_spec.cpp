@@ -1,0 +1,55 @@
+#include "rhea/train/run/complete_spec.h"
+
+#include "rhea/config/spec/run_spec.h"
+#include "rhea/config/train_config.h"
+#include "rhea/data/loader/data_loader.h"
+#include "rhea/data/table/table_dataset.h"
+#include "rhea/models/model.h"
+#include "rhea/train/builders/dataset.h"
+#include "rhea/train/run_folder.h"
+#include "rhea/train/training_state.h"
+
+namespace rhea {
+namespace {
+
+std::map<std::string, std::int64_t> architecture_of(const ModelShape& shape) {
+  return {{"dim", shape.dim},           {"layers", shape.layers},         {"heads", shape.heads},
+          {"kv_heads", shape.kv_heads}, {"hidden_dim", shape.hidden_dim}, {"vocab_size", shape.vocab_size}};
+}
+
+// The same tensors can be divided into other heads.
+void require_same_architecture(const RunSpec& saved, const RunSpec& now, const std::string& folder) {
+  for (const auto& [name, size] : now.architecture) {
+    if (saved.architecture.contains(name) && saved.architecture.at(name) != size) {
+      fail_usage("{} holds a model with {} = {}, but this one has {}: choose another job.dump_folder", folder, name,
+                 saved.architecture.at(name), size);
+    }
+  }
+}
+
+// A recipe may have changed [dataset] after parsing it. A fine-tune's plan has derived its table anew.
+void drop_stale_decisions(DatasetSpec& data, const TrainConfig& config) {
+  if (config.dataset.format == "text" ? data.format == DataFormat::kText : current_spec(config.dataset) != nullptr) {
+    return;
+  }
+  data.forget_files();
+  if (config.base_model().empty() || !(is_table(config.dataset) || refines_task(config.dataset))) {
+    data.table.reset();
+  }
+}
+
+}  // namespace
+
+void complete_spec(const RunFolder& folder, const TrainConfig& config, const TrainingState& state) {
+  RunSpec& spec = folder.spec();
+  drop_stale_decisions(spec.data, config);
+  if (config.dataset.epochs < 0 && !state.loader.is_streaming()) {
+    spec.data.epochs = choose_epochs(config.dataset, state.loader.corpora(), state.loader.options());
+  }
+  spec.architecture = architecture_of(state.model.shape());
+  if (const auto saved = folder.start().resumes ? find_saved_run(config.job, folder.start().checkpoints.front()) : nullptr) {
+    require_same_architecture(*saved, spec, config.job.dump_folder);
+  }
+}
+
+}  // namespace rhea

@@ -1,0 +1,120 @@
+#include "rhea/config/spec/resolve.h"
+
+#include "rhea/config/parse.h"
+#include "rhea/config/recipes/dpo_config.h"
+#include "rhea/config/spec/upgrade.h"
+#include "rhea/core/json_view.h"
+
+#include <gtest/gtest.h>
+
+namespace rhea {
+
+// This program links no layer that could read a model or data for parse_config().
+void resolve_run(KeyTable& /*keys*/) {}
+
+namespace {
+
+template <class Config = SftConfig>
+struct Resolving {
+  explicit Resolving(const std::vector<std::string>& settings = {}, const EarlierRuns& earlier = {})
+      : keys(key_table_of(config)) {
+    config.dependent_defaults.hidden_size = [] { return 576; };
+    apply_overrides(keys, settings);
+    resolve_settings(config, keys, earlier);
+  }
+
+  std::int64_t length_for(const ExampleLengths& lengths, const EarlierRuns& earlier = {}) {
+    const auto fit = [](std::int64_t wanted) { return std::min<std::int64_t>(wanted, 3000); };
+    resolve_sequence_length(config, keys, earlier, {.measure = [&lengths] { return lengths; }, .longest_that_fits = fit});
+    return config.training.seq_len;
+  }
+
+  Config config;
+  KeyTable keys;
+};
+
+TableSpec ticket_table() {
+  TableSpec table{{.inputs = {"subject", "body"}, .outputs = {{.name = "team", .values = {"pay", "post"}}}}};
+  table.key = {"body"};
+  return table;
+}
+
+ParentModel ticket_model() {
+  ParentModel parent{.dataset = as_trained(SftConfig().dataset, {.table = ticket_table()}), .split_by = "prompt_hash"};
+  parent.dataset.system_prompt = "Route it.";
+  return parent;
+}
+
+TEST(Resolve, TheSequenceLengthFollowsTheDataWithinMemory) {
+  EXPECT_EQ(Resolving().length_for({.usual_maximum = 900}), 1024);
+  EXPECT_EQ(Resolving().length_for({.usual_maximum = 1280}), 1280);
+  EXPECT_EQ(Resolving<DpoConfig>().length_for({.usual_maximum = 5000}), 3000);
+  EXPECT_EQ(Resolving({"training.seq_len=1024"}).length_for({.usual_maximum = 1280}), 1024);
+  EXPECT_EQ(Resolving<FinetuneConfig>().length_for({.usual_maximum = 1280}), 1024);
+}
+
+TEST(Resolve, ADataPositionKeepsItsLength) {
+  const EarlierRuns earlier{.position = PositionSettings{.dataset = {}, .seq_len = 1280}};
+  EXPECT_EQ(Resolving().length_for({.usual_maximum = 2000}, earlier), 1280);
+}
+
+TEST(Resolve, SmallStepsLowerTheRate) {
+  Resolving table(std::vector<std::string>{"dataset.inputs=a", "dataset.outputs=b"});
+  EXPECT_EQ(table.length_for({.usual_maximum = 50, .longest = 50, .examples = 100, .tokens = 4000}), 256);
+  EXPECT_DOUBLE_EQ(table.config.optimizer.lr, 1e-3);
+}
+
+TEST(Resolve, AResumeKeepsWhatWasDerivedUnlessItIsGiven) {
+  const EarlierRuns earlier{.saved = FinetuneConfig(),
+                            .derived = {{"optimizer.lr", "7e-05"}, {"dataset.system_prompt", R"("Hi")"}}};
+  const Resolving resumed({"adapter.kind=none"}, earlier);
+  EXPECT_DOUBLE_EQ(resumed.config.optimizer.lr, 7e-5);
+  EXPECT_EQ(resumed.config.dataset.system_prompt, "Hi");
+  EXPECT_EQ(Resolving({"dataset.system_prompt="}, earlier).config.dataset.system_prompt, "");
+}
+
+TEST(Resolve, AChildTakesWhatItsUserLeavesOpen) {
+  Resolving child;
+  child.config.dataset = with_parent_columns(child.config.dataset, child.keys, ticket_model()).value_or(DatasetConfig());
+  resolve_settings(child.config, child.keys, {});
+  inherit_table(child.config, child.keys, ticket_model());
+  inherit_prompt(child.config.dataset, child.keys, ticket_model());
+  EXPECT_EQ(child.config.dataset.inputs, ticket_table().inputs);
+  EXPECT_EQ(child.config.dataset.system_prompt, "Route it.");
+  EXPECT_EQ(child.config.validation.split_by, "prompt_hash");
+  EXPECT_EQ(spec_of(child.config.dataset).earlier.table.key, ticket_table().key);
+
+  const Resolving other({"dataset.column_map=prompt=q"});
+  EXPECT_FALSE(with_parent_columns(other.config.dataset, other.keys, ticket_model()));
+}
+
+TEST(RunSpecFile, ReadsBackWhatItWrites) {
+  const RunSpec spec{.derived = {{"dataset.inputs", R"(["a"])"}},
+                     .data = {.stamp = UINT64_MAX,
+                              .format = DataFormat::kChat,
+                              .roles = {PathRole::kText, PathRole::kUsual},
+                              .thinking = ThinkingChoice::kOn,
+                              .table = ticket_table(),
+                              .measures_answers = false},
+                     .architecture = {{"heads", 3}}};
+  const std::string name = kRunSpecName;
+  std::string text = run_spec_json(spec);
+  RunSpec read;
+  parse_run_spec(JsonParser().parse(name, text), read);
+  EXPECT_EQ(run_spec_json(read), run_spec_json(spec));
+  EXPECT_EQ(read.data.stamp, UINT64_MAX);
+  EXPECT_EQ(read.data.roles, spec.data.roles);
+}
+
+TEST(RunSpecFile, AnEarlierRunGetsWhatItsReleaseDid) {
+  RunSpec spec{.version = 0, .config = {.path = "none/config.toml", .text = "[dataset]\nformat = 'preference'\nprefetch = 4\n"}};
+  spec.settings = read_toml_values("config.toml", spec.config.text);
+  upgrade_run(spec);
+  EXPECT_EQ(spec.setting("dataset.thinking"), R"("verbatim")");
+  EXPECT_EQ(spec.setting("validation.split_by"), R"("position")");
+  EXPECT_EQ(spec.data.format, DataFormat::kPreferenceV1);
+  EXPECT_FALSE(spec.data.measures_answers);
+}
+
+}  // namespace
+}  // namespace rhea

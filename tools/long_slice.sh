@@ -1,0 +1,26 @@
+#!/usr/bin/env bash
+# Runs files of the long suite for five minutes, from a place that moves with each day. A file that is still running then is cut
+# off, which is no failure. Whole builds, installations and downloads are left to ./run_tests.sh --long.
+#
+#   tools/long_slice.sh [DAY]    repeats the slice of that day number
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit
+source tools/toolchain.sh
+day=${1:-$(($(date +%s) / 86400))}
+seconds=300
+cut_off=124
+
+mapfile -t files < <(grep -lE 'mark\.(long|scalable)' tests/*/*_test.py | grep -vE '^tests/(build|install|harness)/' |
+  xargs grep -L 'mark\.network' | LC_ALL=C sort)
+failed=0
+for ((i = 0; i < ${#files[@]} && SECONDS < seconds; i++)); do
+  file=${files[(day + i) % ${#files[@]}]}
+  echo "== long slice of day $day: $file"
+  RHEA_LONG=1 timeout --signal=INT $((seconds + 1 - SECONDS)) .venv/bin/pytest --quiet --exitfirst "$file"
+  case $? in
+    0) ;;
+    "$cut_off") echo "$file was cut off" ;;
+    *) failed=1 ;;
+  esac
+done
+exit "$failed"
