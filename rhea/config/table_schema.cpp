@@ -147,8 +147,9 @@ std::string table_spec_json(const TableSpec& schema) {
   if (!schema.copied.empty()) {
     additions += ",\n\"copied\": " + json_array_of(schema.copied);
   }
-  if (!schema.key.empty()) {
-    additions += ",\n\"key\": " + json_array_of(schema.key);
+  if (const RowKey& key = schema.key; !key.columns.empty()) {
+    additions += ",\n" + fmt::format(R"("key": {{"columns": {}, "is_text": {}, "covers_history": {}}})",
+                                     json_array_of(key.columns), key.is_text, key.covers_history);
   }
   return fmt::format("{{\"inputs\": {}, \"skips_empty_rows\": {}, \"outputs\": [\n{}\n]{}}}\n", json_array_of(schema.inputs),
                      schema.skips_empty_rows, fmt::join(outputs, ",\n"), additions);
@@ -167,7 +168,10 @@ TableSpec parse_table_spec(std::string json) {
     schema.nulls = parse_null_slots(top["nulls"]);
   }
   if (top.has("key")) {
-    schema.key = texts_of_array(top["key"]);
+    const JsonView key = top["key"];
+    schema.key = {.columns = texts_of_array(key["columns"]),
+                  .is_text = key["is_text"].boolean(),
+                  .covers_history = key["covers_history"].boolean()};
   }
   if (top.has("copied")) {
     schema.copied = texts_of_array(top["copied"]);

@@ -3,6 +3,7 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/derive_schema.h"
+#include "rhea/data/table/earlier_outputs.h"
 #include "rhea/data/table/refined_table.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/data/table/table_records.h"
@@ -38,8 +39,10 @@ void decide_table(DatasetConfig& dataset) {
   DatasetSpec spec = spec_of(dataset);
   const TableSpec& earlier = spec.earlier.table;
   if (is_table(dataset)) {
+    spec.earlier.table = match_earlier_outputs(dataset, earlier);
+    set_spec(dataset, spec);
     TableSpec table = derive_table_spec(dataset);
-    if (!earlier.outputs.empty() && earlier.inputs != table.inputs && earlier.key != table.key) {
+    if (!earlier.outputs.empty() && earlier.inputs != table.inputs && !table.key.covers_history) {
       spec.knows_trained_examples = false;
     }
     spec.table = std::move(table);

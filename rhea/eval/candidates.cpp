@@ -4,6 +4,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
+#include "rhea/data/loader/trained_examples.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/file_columns.h"
@@ -15,7 +16,9 @@
 #include "rhea/eval/scores/teacher_kl.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/shared_weights.h"
+#include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
+#include "rhea/train/run/held_out.h"
 #include "rhea/train/run/protect_inputs.h"
 
 #include <algorithm>
@@ -32,9 +35,26 @@ std::optional<std::vector<bool>> trained_examples_of(const Candidate& candidate,
   return find_trained_examples(candidate.name, candidate.task, *candidate.tokenizer, build, config.dataset.cache_folder);
 }
 
-void warn_of_trained_examples(const Candidate& candidate, const EvalConfig& config) {
+// Finds the rows of a table also under other columns, and in the training of the model's ancestors.
+std::int64_t count_trained_rows(const Candidate& candidate, const DatasetConfig& dataset) {
+  const fs::path checkpoint = checkpoint_behind(candidate.name);
+  if (!is_table(dataset) || checkpoint.empty()) {
+    return 0;
+  }
+  const LogFilter said_before(LogFilter::Drops::kAll);
+  const HeldOutSet all{.corpora = build_dataset(dataset, *candidate.tokenizer).corpora, .options = {}};
+  const auto trained = trained_documents(all, read_trained_examples(checkpoint).value_or(TrainedExamples()), {});
+  std::int64_t count = 0;
+  for (std::int64_t i = 0; i < candidate.task.size; ++i) {
+    count += trained.contains(candidate.task.example(i, kUnlimitedContext).document_hash) ? 1 : 0;
+  }
+  return count;
+}
+
+void warn_of_trained_examples(const Candidate& candidate, const EvalConfig& config, const DatasetConfig& as_read) {
   const auto is_trained = trained_examples_of(candidate, config);
-  if (const auto count = is_trained ? std::ranges::count(*is_trained, true) : 0; count > 0) {
+  const std::int64_t same_examples = is_trained ? std::ranges::count(*is_trained, true) : 0;
+  if (const std::int64_t count = std::max(same_examples, count_trained_rows(candidate, as_read)); count > 0) {
     log_warning("{} was trained on {} of these {} examples, so its scores are too optimistic", candidate.name, count,
                 candidate.task.size);
     return;
@@ -170,9 +190,12 @@ std::vector<Candidate> build_candidates(const EvalConfig& config) {
   warn_of_unscored_texts(configs.front(), candidates.front().task);
   if (configs.front().held_out) {
     drop_trained_examples(candidates, configs.front());
-  } else {
-    for (const Candidate& candidate : candidates) {
-      warn_of_trained_examples(candidate, configs.front());
+  }
+  for (std::size_t i = 0; i < candidates.size(); ++i) {
+    if (!configs.front().held_out) {
+      warn_of_trained_examples(candidates[i], configs.front(), datasets[i]);
+    } else if (!spec_of(descriptions[i].dataset).knows_trained_examples) {
+      log_warning("{}: {}", candidates[i].name, kUncheckedHeldOut);
     }
   }
   if (auto base = config.eval.with_base && candidates.size() == 1 ? open_base_model(candidates.front().source) : std::nullopt) {

@@ -1,8 +1,8 @@
 #include "rhea/eval/common_examples.h"
 
 #include "rhea/core/log.h"
+#include "rhea/data/table/row_key.h"
 #include "rhea/data/table/table_dataset.h"
-#include "rhea/data/table/table_example.h"
 #include "rhea/eval/example_records.h"
 #include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/run_data.h"
@@ -16,10 +16,10 @@ namespace {
 
 using ExampleRecords = std::vector<std::string>;
 
-std::vector<std::string> cells_of_record(std::string record, std::span<const std::string> columns) {
+std::uint64_t hash_of_record(std::string record, std::span<const std::string> columns) {
   const std::string place = "a held-out row";
   JsonParser parser;
-  return record.empty() ? std::vector<std::string>(columns.size()) : table_cells(parser.parse(place, record), columns);
+  return record.empty() ? 0 : hash_of_cells(parser.parse(place, record), columns);
 }
 
 // Returns the inputs of any run that the files of all have.
@@ -30,9 +30,7 @@ std::vector<std::string> common_inputs(std::span<const DatasetConfig> datasets, 
   }
   for (const ExampleRecords& of_run : records) {
     std::erase_if(inputs, [&of_run](const std::string& input) {
-      const auto lacks_it = [&input](const std::string& record) {
-        return cells_of_record(record, std::span(&input, 1)).front().empty();
-      };
+      const auto lacks_it = [&input](const std::string& record) { return hash_of_record(record, std::span(&input, 1)) == 0; };
       return std::ranges::all_of(of_run, lacks_it);
     });
   }
@@ -45,7 +43,7 @@ std::vector<std::string> names_of_examples(const Task& task, const ExampleRecord
   std::vector<std::string> names;
   for (std::int64_t i = 0; i < task.size; ++i) {
     const Example example = task.example(i, kUnlimitedContext);
-    const auto asked = inputs.empty() ? std::vector{example.question} : cells_of_record(records.at(i), inputs);
+    const auto asked = inputs.empty() || records.empty() ? example.question : std::to_string(hash_of_record(records[i], inputs));
     const std::optional<JsonAnswer> cells = read_json_cells(example.reference);
     const std::uint64_t text = task.kind == TaskKind::kText ? example.document_hash : 0;
     const std::string name =
@@ -84,7 +82,7 @@ void keep_common_examples(std::vector<Candidate>& candidates, std::span<const Da
   const std::vector<std::string> inputs = common_inputs(datasets, records);
   std::vector<std::vector<std::string>> names(candidates.size());
   for (std::size_t i = 0; i < candidates.size(); ++i) {
-    names[i] = names_of_examples(candidates[i].task, records[i], inputs);
+    names[i] = names_of_examples(candidates[i].task, records[i], inputs.empty() ? datasets[i].inputs : inputs);
   }
   std::vector<std::string> common = names.front();
   for (std::size_t i = 1; i < candidates.size(); ++i) {
@@ -97,7 +95,12 @@ void keep_common_examples(std::vector<Candidate>& candidates, std::span<const Da
           candidates.front().name, candidates[i].name);
     }
   }
-  if (common.size() < names.front().size()) {
+  if (2 * common.size() < std::ranges::min(names, {}, &std::vector<std::string>::size).size()) {
+    log_warning(
+        "the runs share only {} held-out examples, because their data or validation.split_by differ. For more, name a test file "
+        "with dataset.path",
+        common.size());
+  } else if (common.size() < names.front().size()) {
     log_info("{} of the {} held-out examples of {} were held out by all runs", common.size(), names.front().size(),
              candidates.front().name);
   }

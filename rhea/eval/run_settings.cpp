@@ -56,7 +56,7 @@ bool is_table_of(const DatasetConfig& trained, const DatasetConfig& given) {
   if (!table) {
     return false;
   }
-  return is_table(given) ? !renamed_outputs(given.outputs, table->output_names()).empty() : has_table_columns(given, *table);
+  return is_table(given) ? names_table_columns(given, *table) : has_table_columns(given, *table);
 }
 
 // Several models may read different ones of the inputs that are named.
@@ -85,7 +85,7 @@ void adopt_run_settings(const std::string& run, const DatasetConfig& trained, Ev
   if (is_table_of(trained, adopted)) {
     adopt_table(run, trained, config.dataset);
   } else if (is_table(adopted) && is_table(trained)) {
-    log_warning("{} was trained on other outputs, so these are scored as another task, without its schema", run);
+    log_warning("{} was trained on other columns, so these are scored as another task, without its schema", run);
   }
   if (is_table(config.dataset)) {
     return;

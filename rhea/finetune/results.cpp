@@ -95,7 +95,7 @@ void compare_with_base(const FinetuneConfig& config, const Pretrained& base, con
     untuned.reset();
     print_answers(config.result, tuned, base, parts.tokenizer, parts.validation);
   }
-  print_wrapped(forgetting + scores);
+  print_wrapped(scores + forgetting);
 }
 
 }  // namespace

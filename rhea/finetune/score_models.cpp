@@ -47,7 +47,7 @@ ReportedConfidence confidence_of_model(const EvalConfig& config, const std::stri
                                  (!data.system_prompt.empty() && data.system_prompt != trained.dataset.system_prompt) ||
                                  (!data.chat_template.empty() && data.chat_template != trained.dataset.chat_template);
   const std::optional<TableSpec> table = trained_table(trained.dataset);
-  const bool has_other_columns = is_table(data) && (!table || renamed_outputs(data.outputs, table->output_names()).empty());
+  const bool has_other_columns = is_table(data) && (!table || !names_table_columns(data, *table));
   const bool frees_copies = !data.constrain_copies && !constrained_copies(trained.dataset).empty();
   const bool holds = config.eval.schema.empty() && !frees_copies && !has_other_prompts && !has_other_columns;
   const std::set<std::uint64_t> fitted = calibration_examples(trained);

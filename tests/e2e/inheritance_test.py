@@ -8,8 +8,8 @@ import shlex
 import pytest
 from grpo_setup import write_records
 from program import rhea
-from ticket_runs import COLUMNS, QUIET, read_json, scored_rows, train, write_tickets
-from tiny_base import make_base, read_lines, require_error, warnings_of
+from ticket_runs import COLUMNS, read_json, scored_rows, train, write_tickets
+from tiny_base import make_base, read_lines, warnings_of
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -47,7 +47,7 @@ def test_a_child_keeps_columns_prompt_and_labels(tmp_path, form):
 def test_the_printed_command_trains_on_both_files():
     (warning,) = warnings_of(train("lacking", "parent", "batch.csv"), "lack labels")
     command = shlex.split(warning.partition("both files: rhea ")[2])
-    assert not warnings_of(rhea(*command, *QUIET, "training.steps=1", "training.seq_len=256"), "lack labels")
+    assert not warnings_of(rhea(*command), "lack labels")
     assert scored_rows("lacking-both/eval") <= scored_rows("parent/eval") | set(range(500, 540))
 
 
@@ -91,6 +91,7 @@ def test_rows_without_the_parents_key_are_not_checked(tmp_path):
     rows = [line.split(",") for line in pathlib.Path("all.csv").read_text().splitlines()]
     pathlib.Path("narrow.csv").write_text("".join(f"{subject},{team}\n" for subject, _, team in rows))
     assert warnings_of(train(tmp_path, "parent", "narrow.csv", "dataset.inputs=subject", "dataset.outputs=team"), "not checked")
+    assert warnings_of(evaluate(tmp_path), "not checked")
 
 
 @pytest.mark.parametrize("numbers", [range(100, 300), range(340, 120, -1)], ids=["same", "edited"])
@@ -111,4 +112,27 @@ def test_eval_reads_renamed_columns_as_the_trained_ones():
     renamed = ["parent", "dataset.path=renamed.csv", "dataset.outputs=queue"]
     evaluate(*renamed, "dataset.inputs=title,message")
     assert [each["outputs"] for each in read_lines("scores/examples.jsonl")] == expected
-    require_error(evaluate(*renamed, "dataset.inputs=title", check=False), "Name a column for each")
+    assert warnings_of(evaluate(*renamed, "dataset.inputs=title"), "another task")
+
+
+@pytest.mark.parametrize("name", ["Team", "queue"])
+def test_a_renamed_output_keeps_its_labels(tmp_path, name):
+    table = write_tickets("queues.csv", range(500, 540), teams=2, header=f"subject,body,{name}")
+    train(tmp_path, "parent", table, "dataset.inputs=subject,body", f"dataset.outputs={name}")
+    assert labels_of(tmp_path) == ["billing", "post", "tech"]
+    assert scored_rows(tmp_path / "eval/parent") == scored_rows("parent/eval")
+
+
+def test_pairs_of_prose_do_not_open_a_set_of_labels(tmp_path):
+    write_records(tmp_path / "p.jsonl", [{"prompt": f"Hi {i}", "chosen": f"Hello {i}", "rejected": "No"} for i in range(20)])
+    assert warnings_of(train(tmp_path / "run", "parent", tmp_path / "p.jsonl", recipe="dpo"), "another task")
+
+
+def test_numbers_that_are_saved_again_are_the_same_rows(tmp_path):
+    for name, zero in ("a.csv", "0"), ("b.csv", ""):
+        pathlib.Path(name).write_text("x,y,team\n" + "".join(f"{i}.5{zero},{i % 7}.1{zero},t{i % 2}\n" for i in range(100)))
+    train(tmp_path / "a", "base", "a.csv", "dataset.inputs=x,y", "dataset.outputs=team")
+    train(tmp_path / "b", tmp_path / "a", "b.csv", "validation.share=0.3")
+    assert scored_rows(tmp_path / "b/eval") == scored_rows(tmp_path / "a/eval")
+    assert warnings_of(evaluate(tmp_path / "a", "dataset.path=b.csv"), "trained on 90 of these 100")
+    assert warnings_of(train(tmp_path / "c", tmp_path / "a", "b.csv", "dataset.inputs=x", "dataset.outputs=team"), "not checked")

@@ -42,8 +42,8 @@ struct EpochChoice {
 
 // What the starting weights have learned of a table.
 struct EarlierTable {
-  TableSpec table = {};  // has no outputs if there is none
-  std::vector<std::string> paths = {};
+  TableSpec table = {};                 // has no outputs if there is none
+  std::vector<std::string> paths = {};  // of all tables that they were trained on; these alone are saved
 };
 
 struct DatasetSpec {

@@ -17,6 +17,30 @@ bool has_pairs(const DatasetConfig& dataset) {
   return dataset.format.starts_with("preference");
 }
 
+void add_missing(std::vector<std::string>& list, const std::vector<std::string>& more) {
+  for (const std::string& item : more) {
+    if (std::ranges::count(list, item) == 0) {
+      list.push_back(item);
+    }
+  }
+}
+
+// The first table decides the columns, and a further one adds its labels.
+void add_earlier_table(EarlierTable& earlier, const TableSpec& table, const DatasetConfig& trained) {
+  if (earlier.table.outputs.empty()) {
+    earlier.table = table;
+  }
+  for (OutputColumn& column : earlier.table.outputs) {
+    if (const OutputColumn* other = table.find_output(column.name); other != nullptr && !column.values.empty()) {
+      add_missing(column.values, other->values);
+    }
+  }
+  add_missing(earlier.paths, spec_of(trained).earlier.paths);
+  if (!trained.outputs.empty()) {
+    add_missing(earlier.paths, trained.path);
+  }
+}
+
 // The run resumes on the tokens that it started with.
 void keep_reading_rules(KeyTable& keys, const DatasetConfig& saved, const std::string& origin) {
   if (!keys.is_given("dataset.thinking") && saved.thinking == "verbatim") {
@@ -40,7 +64,7 @@ void adopt_loaded_run(TrainConfig& config, KeyTable& keys, const LoadedRun& load
       spec.is_resumed = true;
     }
     spec.knows_trained_examples = loaded.spec->data.knows_trained_examples;
-    spec.earlier = {.table = loaded.spec->data.table.value_or(TableSpec()), .paths = saved.path};
+    add_earlier_table(spec.earlier, loaded.spec->data.table.value_or(TableSpec()), as_trained(saved, loaded.spec->data));
   }
   spec.writes_nulls = !config.result_name().empty();
   set_spec(config.dataset, std::move(spec));
@@ -82,16 +106,12 @@ void inherit_table(FinetuneConfig& config, const KeyTable& keys, const ParentMod
   if (!table) {
     return;
   }
-  if (DatasetSpec spec = spec_of(config.dataset); spec.earlier.table.outputs.empty()) {
-    spec.earlier.table = *table;
-    if (!refines_task(parent.dataset)) {
-      spec.earlier.paths = parent.dataset.path;
-    }
-    if (!parent.dataset.constrain_copies && refines_task(config.dataset)) {
-      spec.earlier.table.copied.clear();  // these recipes reject that key
-    }
-    set_spec(config.dataset, std::move(spec));
+  DatasetSpec spec = spec_of(config.dataset);
+  add_earlier_table(spec.earlier, *table, parent.dataset);
+  if (!parent.dataset.constrain_copies && refines_task(config.dataset)) {
+    spec.earlier.table.copied.clear();  // these recipes reject that key
   }
+  set_spec(config.dataset, std::move(spec));
   if (config.dataset.outputs.empty()) {
     return;
   }

@@ -87,7 +87,11 @@ std::shared_ptr<const RunSpec> find_saved_run(const JobConfig& job, const std::f
 }
 
 RunSpec starting_spec(const TrainConfig& config) {
-  return {.derived = derived_settings(config.job), .data = spec_of(config.dataset)};
+  RunSpec spec{.derived = derived_settings(config.job), .data = spec_of(config.dataset)};
+  for (const std::string& own : config.dataset.path) {
+    std::erase(spec.data.earlier.paths, std::filesystem::absolute(own).lexically_normal().string());
+  }
+  return spec;
 }
 
 void apply_settings(const KeyTable& keys, const SavedSettings& settings) {

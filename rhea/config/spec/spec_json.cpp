@@ -31,6 +31,7 @@ void visit_members(DatasetSpec& data, const auto& visit) {
   visit("epochs_basis", data.epochs.basis);
   visit("fixed_epochs", data.epochs.fixed);
   visit("most_epochs", data.epochs.most);
+  visit("earlier_paths", data.earlier.paths);
   visit("table", data.table);
 }
 

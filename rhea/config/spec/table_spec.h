@@ -18,10 +18,17 @@ struct NullSlots {
   std::set<std::string> otherwise = {};
 };
 
+// The columns that identify a row (data/table/row_key.h).
+struct RowKey {
+  std::vector<std::string> columns = {};
+  bool is_text = false;         // and so means the same row in another file
+  bool covers_history = false;  // all rows that the model was ever trained on are recorded under this text
+};
+
 struct TableSpec : TableSchema {
   std::optional<NullSlots> nulls = {};   // none, as in earlier releases: slots follow the prompt's order, and no null is written
   std::vector<std::string> copied = {};  // the outputs whose values the training rows take from their inputs
-  std::vector<std::string> key = {};     // the columns that identify a row (data/table/row_key.h)
+  RowKey key = {};
 
   [[nodiscard]] const TableSchema& schema() const { return *this; }
   // Returns null if there is no such output.

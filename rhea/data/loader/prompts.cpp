@@ -92,17 +92,18 @@ std::uint64_t hash_of_part(const TokenCorpus& corpus, std::int64_t document, std
   return texts.hash_of_text(corpus, document, part == &PromptHashes::prompt ? kBeginningBytes : std::string::npos);
 }
 
-// The rows with one prompt stay together, under the least of their hashes.
+// Different rows with one prompt stay together under its hash, which another such row does not change.
 void replace_by_row_hashes(const TokenCorpus& corpus, std::vector<std::uint64_t>& hashes) {
-  std::unordered_map<std::uint64_t, std::uint64_t> least;  // by prompt
+  std::unordered_map<std::uint64_t, std::uint64_t> of_prompt;
   for (std::int64_t document = 0; document < corpus.num_documents(); ++document) {
-    if (const PromptHashes own = corpus.prompt_hashes(document); own.row != 0) {
-      std::uint64_t& row = least.try_emplace(own.prompt, own.row).first->second;
-      row = std::min(row, own.row);
+    const PromptHashes own = corpus.prompt_hashes(document);
+    std::uint64_t& hash = of_prompt.try_emplace(own.prompt, own.row).first->second;
+    if (own.row == 0 || hash != own.row) {
+      hash = own.prompt;
     }
   }
   for (std::uint64_t& hash : hashes) {
-    hash = least.contains(hash) ? least.at(hash) : hash;
+    hash = of_prompt.contains(hash) ? of_prompt.at(hash) : hash;
   }
 }
 

@@ -15,7 +15,11 @@ struct PromptHashes {
   std::uint64_t prompt = 0;   // the other messages before the first response to them
   std::uint64_t turns = 0;    // and the later ones that are not responses
   std::uint64_t example = 0;  // and the responses; 0: plain text, which has no hashes
-  std::uint64_t row = 0;      // a table's hash_of_row(); 0: none
+
+  // Of a table's row, by hash_of_cells(). 0: none.
+  std::uint64_t row = 0;  // its key
+  std::uint64_t inputs = 0;
+  std::uint64_t text_key = 0;  // the key if that is text, and else the inputs
 };
 
 // Returns the text without white space and the case of ASCII letters.

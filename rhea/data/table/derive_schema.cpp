@@ -52,27 +52,6 @@ void require_columns_in(const TableRecords& rows, std::optional<std::size_t> fil
   }
 }
 
-ColumnNames expand_outputs(const TableRecords& rows, const ColumnNames& inputs, ColumnNames outputs) {
-  constexpr std::size_t kMostOutputs = 512;
-  if (std::erase(outputs, "*") > 0) {
-    const ColumnNames excluded = joined_names(inputs, {rows.files().front().weight_column});
-    rows.visit([&](const JsonView& record) {
-      outputs = joined_names(outputs, other_columns(record, joined_names(excluded, outputs)));
-      return outputs.size() <= kMostOutputs;
-    });
-  }
-  if (outputs.empty() || outputs.size() > kMostOutputs) {
-    fail_usage("dataset.outputs: expected 1 to {} columns beside the inputs, but found {}", kMostOutputs, outputs.size());
-  }
-  std::set<std::string> seen;
-  for (const std::string& name : joined_names(inputs, outputs)) {
-    if (!seen.insert(canonical_field_name(name)).second) {
-      fail_usage("the column {:?} is named twice in dataset.inputs and dataset.outputs", name);
-    }
-  }
-  return outputs;
-}
-
 }  // namespace
 
 TableSpec derive_table_spec(const DatasetConfig& dataset, const std::set<std::uint64_t>& held_out) {
@@ -95,7 +74,7 @@ TableSpec derive_table_spec(const DatasetConfig& dataset, const std::set<std::ui
     });
   }
   TableSpec table = survey.spec(earlier, known.writes_nulls);
-  table.key = choose_row_key(*rows, table, earlier.key);
+  table.key = choose_row_key(*rows, table, earlier);
   return table;
 }
 
@@ -150,6 +129,27 @@ std::vector<OutputColumn> unseen_labels(const TableRecords& rows, const TableSch
     return !columns.empty();
   });
   return columns;
+}
+
+ColumnNames expand_outputs(const TableRecords& rows, const ColumnNames& inputs, ColumnNames outputs) {
+  constexpr std::size_t kMostOutputs = 512;
+  if (std::erase(outputs, "*") > 0) {
+    const ColumnNames excluded = joined_names(inputs, {rows.files().front().weight_column});
+    rows.visit([&](const JsonView& record) {
+      outputs = joined_names(outputs, other_columns(record, joined_names(excluded, outputs)));
+      return outputs.size() <= kMostOutputs;
+    });
+  }
+  if (outputs.empty() || outputs.size() > kMostOutputs) {
+    fail_usage("dataset.outputs: expected 1 to {} columns beside the inputs, but found {}", kMostOutputs, outputs.size());
+  }
+  std::set<std::string> seen;
+  for (const std::string& name : joined_names(inputs, outputs)) {
+    if (!seen.insert(canonical_field_name(name)).second) {
+      fail_usage("the column {:?} is named twice in dataset.inputs and dataset.outputs", name);
+    }
+  }
+  return outputs;
 }
 
 }  // namespace rhea

@@ -33,4 +33,8 @@ void warn_of_values_outside_sets(const TableRecords& rows, const TableSchema& sc
 // Returns the closed outputs with those of their values that no row has.
 std::vector<OutputColumn> unseen_labels(const TableRecords& rows, const TableSchema& schema);
 
+// Replaces "*" by all other columns.
+std::vector<std::string> expand_outputs(const TableRecords& rows, const std::vector<std::string>& inputs,
+                                        std::vector<std::string> outputs);
+
 }  // namespace rhea

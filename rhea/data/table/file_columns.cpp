@@ -102,4 +102,20 @@ bool has_mapped_columns(const DatasetConfig& dataset) {
   return has_all;
 }
 
+bool names_table_columns(const DatasetConfig& dataset, const TableSchema& trained) {
+  const std::vector<std::string> outputs = renamed_outputs(dataset.outputs, trained.output_names());
+  bool is_same_task = !outputs.empty() && dataset.inputs.size() >= trained.inputs.size();
+  if (!is_same_task || dataset.path.empty()) {
+    return is_same_task;
+  }
+  visit_records(dataset_files(dataset, dataset.path), dataset.inputs, [&](const JsonView& record) {
+    for (std::size_t i = 0; i < outputs.size(); ++i) {
+      const std::string& name = trained.outputs[i].name;
+      is_same_task = is_same_task && (outputs[i] == name || !find_field(record, name));
+    }
+    return false;
+  });
+  return is_same_task;
+}
+
 }  // namespace rhea

@@ -21,4 +21,8 @@ bool has_table_columns(const DatasetConfig& dataset, const TableSchema& trained)
 // Tells whether the first record has the columns of dataset.column_map. Throws Error if it lacks a field of the prompt template.
 bool has_mapped_columns(const DatasetConfig& dataset);
 
+// Tells whether the columns that a dataset names stand for the trained ones: none is left out, and none replaces an output that
+// the file has too.
+bool names_table_columns(const DatasetConfig& dataset, const TableSchema& trained);
+
 }  // namespace rhea

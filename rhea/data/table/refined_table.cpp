@@ -54,8 +54,13 @@ std::optional<TableSpec> refined_table(const DatasetConfig& dataset, const Table
   TableSurvey survey(earlier.inputs, earlier.output_names());
   const bool refines = refines_task(dataset) && !dataset.format.starts_with("preference_text");
   const ExchangeCounts counts = refines ? survey_exchanges(dataset, earlier, survey) : ExchangeCounts();
-  // A reward may read any kind of reference.
-  if (!refines || (2 * counts.other_responses > counts.all && dataset.format != "prompt")) {
+  TableSpec table = survey.spec(earlier, /*writes_nulls=*/false);
+  const auto is_closed = [](const OutputColumn& column) { return !column.values.empty(); };
+  const bool fits =
+      2 * counts.other_responses <= counts.all && std::ranges::equal(table.outputs, earlier.outputs, {}, is_closed, is_closed);
+  if (!fits && dataset.format == "prompt") {
+    table = earlier;  // a reward may read any kind of reference
+  } else if (!fits || !refines) {
     log_warning("the starting model fills in a table ({}), but this data is another task, so the new model will not", task);
     return std::nullopt;
   }
@@ -64,8 +69,8 @@ std::optional<TableSpec> refined_table(const DatasetConfig& dataset, const Table
                 table_prompt(earlier.inputs, std::vector<std::string>(earlier.inputs.size(), "...")));
   }
   log_info("the model keeps its table: {}", task);
-  TableSpec table = survey.spec(earlier, /*writes_nulls=*/false);
   table.key = earlier.key;
+  table.key.covers_history = false;  // these examples are known only by their prompts
   return table;
 }
 

@@ -53,7 +53,9 @@ void TableFormat::add_samples(const JsonView& record, std::vector<Sample>& sampl
 void TableFormat::hash_prompt(const JsonView& record, PromptHashes& hashes) const {
   const TableExample row = read(record);
   hashes = hash_exchange(row.prompt, table_response(spec_, row.prompt, row.cells));
-  hashes.row = hash_of_row(record, spec_.key);
+  hashes.row = hash_of_cells(record, spec_.key.columns);
+  hashes.inputs = hash_of_cells(record, inputs_);
+  hashes.text_key = spec_.key.is_text ? hashes.row : hashes.inputs;
 }
 
 std::vector<std::string> TableFormat::named_columns() const {

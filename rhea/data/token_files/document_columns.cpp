@@ -25,8 +25,8 @@ DocumentColumns::DocumentColumns(const std::filesystem::path& path, bool is_weig
     Entry entry;
     entry.columns = line;
     bool has_numbers = take_cell(entry.columns, entry.weight);
-    for (std::uint64_t* hash :
-         {&entry.hashes.system, &entry.hashes.prompt, &entry.hashes.turns, &entry.hashes.example, &entry.hashes.row}) {
+    for (std::uint64_t* hash : {&entry.hashes.system, &entry.hashes.prompt, &entry.hashes.turns, &entry.hashes.example,
+                                &entry.hashes.row, &entry.hashes.inputs, &entry.hashes.text_key}) {
       has_numbers = has_numbers && take_cell(entry.columns, *hash);
     }
     if (!has_numbers || line.size() == rest.size() || !entry.columns.starts_with('{') || !line.ends_with('}')) {
@@ -47,8 +47,8 @@ std::uint64_t DocumentColumns::hash_of_weights() const {
 }
 
 void DocumentColumnsWriter::add(std::string_view columns, double weight, const PromptHashes& hashes) {
-  file_.write(fmt::format("{} {} {} {} {} {} {}\n", weight, hashes.system, hashes.prompt, hashes.turns, hashes.example,
-                          hashes.row, columns));
+  file_.write(fmt::format("{} {} {} {} {} {} {} {} {}\n", weight, hashes.system, hashes.prompt, hashes.turns, hashes.example,
+                          hashes.row, hashes.inputs, hashes.text_key, columns));
 }
 
 void DocumentColumnsWriter::close() {

@@ -1,6 +1,6 @@
 // The weight, the prompt hashes and the kept columns of each document of a token file, in a file beside it.
 //
-// The file has a line per document: the weight, the five hashes and a JSON object, with spaces between them.
+// The file has a line per document: the weight, the hashes and a JSON object, with spaces between them.
 #pragma once
 
 #include "rhea/core/files.h"

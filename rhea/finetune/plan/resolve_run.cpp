@@ -45,8 +45,10 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
     inherit_columns(config.dataset, keys, *task);
   }
   resolve_settings(config, keys, earlier);
-  if (task) {
-    inherit_table(config, keys, *task);
+  for (const std::optional<ParentModel>& model : {teacher, parent}) {
+    if (model) {
+      inherit_table(config, keys, *model);
+    }
   }
   survey_dataset(config.dataset);
   if (parent) {

@@ -1,6 +1,7 @@
 #include "rhea/finetune/plan/table_plan.h"
 
 #include "rhea/config/finetune_config.h"
+#include "rhea/config/finetune_recipes.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/files.h"
@@ -29,25 +30,42 @@ std::optional<TableSpec> resumed_table(const FinetuneConfig& config, const RunFo
   return spec->table;
 }
 
-std::string command_for_both_tables(const FinetuneConfig& config, const RunFolder& folder, std::vector<std::string> paths) {
-  const DatasetConfig& dataset = config.dataset;
-  std::erase_if(paths, [&dataset](const std::string& earlier) {
-    return std::ranges::count(dataset.path, earlier, [](const std::string& path) {
-             return std::filesystem::absolute(path).lexically_normal().string();
-           }) > 0;
-  });
-  if (paths.empty()) {
-    paths = {"EARLIER_FILE"};
+std::string list_setting(std::string_view key, const std::vector<std::string>& values) {
+  return columns_setting(key, std::vector<std::string_view>(values.begin(), values.end()));
+}
+
+// Returns what the user has given, apart from the model, the data and the folder.
+std::string other_given_settings(const FinetuneConfig& config) {
+  std::string text;
+  const KeyTable keys = keys_of(config);
+  for (const Key& key : keys.keys()) {
+    const std::string name = key.full_name();
+    const bool is_given = config.job.origins.contains(name) && config.job.origins.at(name) >= ValueOrigin::kFile;
+    const bool is_replaced = name == "model.path" || name == "dataset.path" || name == "dataset.weights" || key.section == "job";
+    if (!is_given || is_replaced || name == "checkpoint.exclude_from_loading" || key.saved == Saved::kNever) {
+      continue;
+    }
+    if (auto* const* list = std::get_if<std::vector<std::string>*>(&key.field)) {
+      text += " " + list_setting(name, **list);
+    } else {
+      auto* const* word = std::get_if<std::string*>(&key.field);
+      text += " " + shell_setting(name, word != nullptr ? **word : to_toml(key.field));
+    }
   }
-  paths.insert(paths.end(), dataset.path.begin(), dataset.path.end());
-  const auto list = [](std::string_view key, const std::vector<std::string>& values) {
-    return columns_setting(key, std::vector<std::string_view>(values.begin(), values.end()));
-  };
+  return text;
+}
+
+std::string command_for_both_tables(const FinetuneConfig& config, const RunFolder& folder) {
+  std::vector<std::string> paths = folder.spec().data.earlier.paths;
+  if (paths.empty()) {
+    paths = {"THE_MODELS_TRAINING_FILE"};
+  }
+  paths.insert(paths.end(), config.dataset.path.begin(), config.dataset.path.end());
   const std::string& run = config.job.dump_folder;
-  const std::string model = folder.start().resumes ? run : config.model.path;
-  return fmt::format("rhea finetune {} {} {} {} {}", shell_setting("model.path", model), list("dataset.path", paths),
-                     list("dataset.inputs", dataset.inputs), list("dataset.outputs", dataset.outputs),
-                     shell_setting("job.dump_folder", run.substr(0, run.find_last_not_of('/') + 1) + "-both"));
+  return fmt::format(
+      "rhea {} {} {} {}{}", find_finetune_recipe(config.job.recipe) != nullptr ? config.job.recipe : "finetune",
+      shell_setting("model.path", folder.start().resumes ? run : config.model.path), list_setting("dataset.path", paths),
+      shell_setting("job.dump_folder", run.substr(0, run.find_last_not_of('/') + 1) + "-both"), other_given_settings(config));
 }
 
 void warn_of_unseen_labels(const FinetuneConfig& config, const RunFolder& folder, const TableSpec& table) {
@@ -64,7 +82,7 @@ void warn_of_unseen_labels(const FinetuneConfig& config, const RunFolder& folder
   }
   if (!lists.empty()) {
     log_warning("the new rows lack labels that the model has learned ({}), so it may forget them. To train on both files: {}",
-                printable(fmt::to_string(fmt::join(lists, "; "))), command_for_both_tables(config, folder, earlier.paths));
+                printable(fmt::to_string(fmt::join(lists, "; "))), command_for_both_tables(config, folder));
   }
 }
 

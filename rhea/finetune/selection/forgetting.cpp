@@ -51,7 +51,12 @@ EvalConfig parent_examples(const Description& parent, const FinetuneConfig& conf
   examples.dataset.cache_folder = config.dataset.cache_folder;
   examples = with_prompt_of_finetune(on_validation_sets(examples, {parent}).front(), base, {base});
   const std::optional<TableSpec> before = trained_table(examples.dataset);
-  if (before && now.table && before->inputs == now.table->inputs && before->output_names() == now.table->output_names()) {
+  if (before && now.table) {
+    if (before->inputs != now.table->inputs || now.earlier.table.output_names() != now.table->output_names() ||
+        before->outputs.size() != now.table->outputs.size()) {
+      fail("this run has other columns");
+    }
+    examples.dataset.outputs = before->output_names();
     TableSpec widened = *now.table;
     widened.key = before->key;  // which decides the split
     examples.dataset.table_schema = table_spec_json(widened);
@@ -85,8 +90,11 @@ std::string compare_on_task(const Task& task, const FinetuneConfig& config, cons
     results.add(name, task, std::move(*outcomes));
   }
   results.write(std::filesystem::path(config.job.dump_folder) / "eval" / "parent");
-  return fmt::format("\nOn {} held-out examples of {}, which this run started from: {}.\n", task.size, config.model.path,
-                     results.verdict());
+  const Metric& before = results.models().front().metrics.front();
+  const Difference change = paired_difference(before, results.models().back().metrics.front());
+  const bool has_forgotten = !change.is_within_noise && (change.value > 0) != before.higher_is_better();
+  return fmt::format("\nOn {} held-out examples of {}, which this run started from: {}.{}\n", task.size, config.model.path,
+                     results.verdict(), has_forgotten ? " To forget less, train on its data too." : "");
 }
 
 }  // namespace

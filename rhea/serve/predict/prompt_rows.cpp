@@ -7,6 +7,7 @@
 #include "rhea/data/files/input_buffer.h"
 #include "rhea/data/files/text_encoding.h"
 #include "rhea/data/readers/record_formats.h"
+#include "rhea/data/resolved_dataset.h"
 #include "rhea/serve/predict/added_columns.h"
 #include "rhea/serve/predict/column_checks.h"
 #include "rhea/serve/predict/prompt_reader.h"
@@ -128,7 +129,9 @@ ReaderVersion version_of_rows(bool keeps_earlier_output) {
 
 PromptRows::PromptRows(const PredictConfig& config) : per_file_(config.per_file) {
   TrainedTask task(config, open_pretrained(config.model));
-  keeps_earlier_output_ = !task.checks_columns() || was_begun_by_earlier_release(config.output);
+  const bool has_first_reader =
+      task.description.is_finetune() && reader_version(task.description.dataset) == ReaderVersion::kVersion1;
+  keeps_earlier_output_ = has_first_reader || was_begun_by_earlier_release(config.output);
   named_columns_ = columns_named_for(config, task);
   files_ = find_sources({.paths = config.paths, .split = config.split, .subset = config.subset},
                         version_of_rows(keeps_earlier_output_));

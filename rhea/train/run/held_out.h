@@ -11,8 +11,8 @@ class Tokenizer;
 struct TrainConfig;
 
 inline constexpr const char* kUncheckedHeldOut =
-    "The held-out examples were not checked against those that the starting model was trained on, because it has no record of "
-    "them that fits this data. If they overlap, scores and confidence are too optimistic: set validation.path to new examples.";
+    "Earlier training of this model has no record that fits this data, so some held-out examples are not checked against it. If "
+    "it saw them, scores and confidence are too optimistic: test on new examples.";
 
 // Returns the newest checkpoint behind a run folder, its adapter/, model/ or best/; empty for any other model.
 std::filesystem::path checkpoint_behind(const std::filesystem::path& model);

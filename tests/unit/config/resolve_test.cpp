@@ -35,7 +35,7 @@ struct Resolving {
 
 TableSpec ticket_table() {
   TableSpec table{{.inputs = {"subject", "body"}, .outputs = {{.name = "team", .values = {"pay", "post"}}}}};
-  table.key = {"body"};
+  table.key.columns = {"body"};
   return table;
 }
 
@@ -82,7 +82,7 @@ TEST(Resolve, AChildTakesWhatItsUserLeavesOpen) {
   EXPECT_EQ(child.config.dataset.inputs, ticket_table().inputs);
   EXPECT_EQ(child.config.dataset.system_prompt, "Route it.");
   EXPECT_EQ(child.config.validation.split_by, "prompt_hash");
-  EXPECT_EQ(spec_of(child.config.dataset).earlier.table.key, ticket_table().key);
+  EXPECT_EQ(spec_of(child.config.dataset).earlier.table.key.columns, ticket_table().key.columns);
 
   const Resolving other({"dataset.column_map=prompt=q"});
   EXPECT_FALSE(with_parent_columns(other.config.dataset, other.keys, ticket_model()));
