@@ -6,68 +6,25 @@ set(RHEA_XGRAMMAR_URL
 set(xgrammar_sha256 87b466bca2475e29bb0323abc62c6c33cbcbcff47e5fb800a3e2099ac9620b90)
 set(xgrammar_dir ${CMAKE_BINARY_DIR}/xgrammar-0.2.9)
 
-set(xgrammar_stamp ${xgrammar_dir}/patched-2) # count up when a patch changes
-
-# A third argument names another file.
-function(patch_xgrammar old new)
-  set(converter ${xgrammar_dir}/cpp/json_schema_converter.cc)
-  if(ARGN)
-    set(converter ${xgrammar_dir}/cpp/${ARGN})
-  endif()
-  file(READ ${converter} text)
-  string(REPLACE "${old}" "${new}" patched "${text}")
-  if(patched STREQUAL text)
-    message(FATAL_ERROR "XGrammar: ${converter} has no ${old}")
-  endif()
-  file(WRITE ${converter} "${patched}")
-endfunction()
+# The sources are unpacked again when a patch changes.
+file(GLOB xgrammar_patches CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/xgrammar/*.patch)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${xgrammar_patches})
+set(xgrammar_patches_hash "")
+foreach(patch ${xgrammar_patches})
+  file(SHA1 ${patch} hash)
+  string(SHA1 xgrammar_patches_hash "${xgrammar_patches_hash}${hash}")
+endforeach()
+set(xgrammar_stamp ${xgrammar_dir}/patched-${xgrammar_patches_hash})
 
 if(NOT EXISTS ${xgrammar_stamp})
   rhea_download(xgrammar-0.2.9 ${RHEA_XGRAMMAR_URL} ${xgrammar_sha256} "JSON schemas and strict tools will be rejected")
   if(NOT downloaded)
     return()
   endif()
-  # In a string with minLength or maxLength, it would allow control characters, which is invalid JSON, and forbid escapes.
-  patch_xgrammar([[builder_.AddCharacterClass({{'"', '"'}, {'\\', '\\'}, {'\r', '\r'}, {'\n', '\n'}}, true);
-      int32_t body]]
-                 [[Choice({builder_.AddCharacterClass({{'"', '"'}, {'\\', '\\'}, {0, 0x1f}}, true), ByteString("\\\""),
-                           ByteString("\\\\"), ByteString("\\n"), ByteString("\\t")});
-      int32_t body]])
-  # Its fallback for a pattern would write quotes and control characters unescaped.
-  patch_xgrammar([[return AddSubGrammar(Grammar::FromEBNF(RegexToEBNF(regex)));]]
-                 [[XGRAMMAR_CHECK(!json_string) << "the pattern " << regex << " is not supported, or needs an escape in JSON";
-  return AddSubGrammar(Grammar::FromEBNF(RegexToEBNF(regex)));]])
-  # An edge into the end of a group would let (\.\d+)? match "1", and (ab+|c){2,} match "ccb".
-  patch_xgrammar([[if (!ends_.empty()) {
-    fsm.AddEpsilonEdge(start_, ends_.front());
-  }
-  return FSMWithStartEnd(fsm, start_, ends_);]] [[const int start = fsm.AddState();
-  fsm.AddEpsilonEdge(start, start_);
-  FSMWithStartEnd result(fsm, start, ends_);
-  result.AddEndState(start);
-  return result;]] fsm.cc)
-  patch_xgrammar([[lower bound FSM.";
-    result = FSMWithStartEnd::Concat(std::vector<FSMWithStartEnd>{result, child});]] [[lower bound FSM.";
-    result = FSMWithStartEnd::Concat(std::vector<FSMWithStartEnd>{result, child.Plus()});]] fsm_builder.cc)
-  patch_xgrammar([[result.GetFsm().AddEpsilonEdge(end, end_state_of_lower_bound_fsm);]] "" fsm_builder.cc)
-  # A client would read 1e999 as infinity.
-  patch_xgrammar([[Choice({Empty(), builder_.AddCharacterClass({{'+', '+'}, {'-', '-'}})}),
-            one_or_more_digits}]] [[RegexExpression("-\\d+|\\+?([0-2]?\\d?\\d|30[0-7])", false)}]])
-  # The rules for patterns and for properties in any order are Rhea's: rhea/inference/module/*_rules.cpp.
-  patch_xgrammar([[  int32_t GetAnyOrderRuleForProperties(]] [[  friend class PatternRules;
-  friend class PropertyRules;
-  int32_t PatternString(const StringSpec& spec, bool is_json);
-  std::optional<int32_t> UnorderedProperties(const std::vector<ObjectSpec::Property>& properties,
-      const std::unordered_set<std::string>& required, const SchemaSpecPtr& additional, const std::string& rule_name);
-  int32_t GetAnyOrderRuleForProperties(]] json_schema_converter.h)
-  patch_xgrammar([[if (any_order_) {
-    return GetAnyOrder]] [[if (auto rule = UnorderedProperties(properties, required, additional, rule_name)) return *rule;
-  if (false) {
-    return GetAnyOrder]])
-  patch_xgrammar([[RegexExpression(*spec.pattern, /*json_string=*/true)]] [[PatternString(spec, true)]])
-  patch_xgrammar([[RegexExpression(*spec.pattern, false, /*force_cfg_expansion=*/true)]] [[PatternString(spec, false)]])
-  patch_xgrammar([[GemmaRegexBody(*spec.pattern, rule_name + "_pattern")]] [[PatternString(spec, false)]] converter_ext/gemma.cc)
-  patch_xgrammar([[generative = "pattern";]] "")
+  find_program(RHEA_PATCH patch REQUIRED)
+  foreach(patch ${xgrammar_patches})
+    execute_process(COMMAND ${RHEA_PATCH} --quiet --batch --fuzz=0 -p1 -d ${xgrammar_dir} -i ${patch} COMMAND_ERROR_IS_FATAL ANY)
+  endforeach()
   file(TOUCH ${xgrammar_stamp})
 endif()
 
