@@ -1,4 +1,5 @@
 #include "cli/report/runs.h"
+#include "rhea/metrics/clusters.h"
 #include "rhea/metrics/significance.h"
 
 #include <algorithm>
@@ -32,6 +33,17 @@ bool has_same_examples(const Evaluation& a, const Evaluation& b) {
   return a.primary == b.primary && std::ranges::equal(a.examples, b.examples, is_same);
 }
 
+std::vector<double> by_input(std::vector<double> differences, double mean, const Evaluation& evaluation) {
+  std::vector<std::int64_t> inputs;
+  for (std::size_t i = 0; i < differences.size(); ++i) {
+    inputs.push_back(std::min<std::int64_t>(evaluation.examples[i].input.value_or(0), std::ssize(inputs)));
+    differences[i] -= mean;
+  }
+  differences = cluster_deviations(differences, inputs);
+  std::ranges::for_each(differences, [mean](double& deviation) { deviation += mean; });
+  return differences;
+}
+
 Comparison compare_pair(std::span<const Run> runs, std::size_t first, std::size_t second) {
   const Evaluation& baseline = *runs[first].evaluation;
   const Evaluation& model = *runs[second].evaluation;
@@ -44,8 +56,14 @@ Comparison compare_pair(std::span<const Run> runs, std::size_t first, std::size_
   }
   Comparison comparison{.baseline = first, .model = second, .difference = *primary_score(model)};
   *comparison.difference.value -= *primary_score(baseline)->value;
+  if (model.examples.front().input) {
+    differences = by_input(std::move(differences), *comparison.difference.value, model);
+    comparison.difference.examples = std::ssize(differences);
+  }
   comparison.difference.standard_error = standard_error_of_mean(differences);
-  comparison.within_noise = is_within_noise(differences, is_binary, *primary_score(baseline)->value);
+  comparison.within_noise = is_binary && model.examples.front().input
+                                ? are_clusters_within_noise(differences)
+                                : is_within_noise(differences, is_binary, *primary_score(baseline)->value);
   add_difference_interval(comparison, *primary_score(baseline), *primary_score(model));
   return comparison;
 }

@@ -8,14 +8,14 @@
 namespace rhea::cli::report {
 namespace {
 
-std::string proportion_html(std::int64_t count, std::int64_t examples) {
+std::string proportion_html(std::int64_t count, std::int64_t examples, const Interval& interval) {
   const auto successes = static_cast<double>(count);
   const auto trials = static_cast<double>(examples);
   const Score score{.metric = "",
                     .value = successes / trials,
                     .standard_error = {},
                     .is_fraction = true,
-                    .interval = wilson_interval(successes, trials),
+                    .interval = interval,
                     .count = count,
                     .examples = examples};
   return score_html(&score);
@@ -36,7 +36,7 @@ std::string coverage_table(const ModelScores& model, std::int64_t examples) {
   rows.reserve(model.confidence.coverage.size());
   for (const CoverageRow& row : model.confidence.coverage) {
     rows.push_back({row.threshold > 0 ? fmt::format("above {}", row.threshold) : "any",
-                    fmt::format("{:.0f}%", percent(row.count, examples)), proportion_html(row.correct, row.count),
+                    fmt::format("{:.0f}%", percent(row.count, examples)), proportion_html(row.correct, row.count, row.interval),
                     fmt::format("{:.2f}", row.mean_confidence)});
   }
   if (rows.empty()) {

@@ -85,6 +85,10 @@ ConfidenceScores read_confidence(const JsonView& entry, std::int64_t examples) {
                                    .count = count,
                                    .correct = row["correct"].integer(0, count),
                                    .mean_confidence = row["mean_confidence"].number()});
+    CoverageRow& added = confidence.coverage.back();
+    Score stored;
+    read_interval(row, stored);
+    added.interval = stored.interval.value_or(wilson_interval(static_cast<double>(added.correct), static_cast<double>(count)));
   }
   return confidence;
 }
@@ -131,6 +135,9 @@ Comparison read_comparison(const JsonView& entry, const std::vector<ModelScores>
                         .difference = std::move(difference),
                         .within_noise = entry.boolean("within_noise", true)};
   add_difference_interval(comparison, *before, *score);
+  if (entry.has("interval")) {  // which may count distinct inputs
+    read_interval(entry, comparison.difference);
+  }
   return comparison;
 }
 
@@ -162,7 +169,9 @@ Example read_example(const JsonView& line, const Evaluation& evaluation) {
                   .prompt = std::string(line["prompt"].string()),
                   .reference = optional_text(line, "reference"),
                   .choices = {},
-                  .outputs = {}};
+                  .outputs = {},
+                  .row = line.has("row") ? count_of(line["row"]) : 0,
+                  .input = line.has("input") ? std::optional(count_of(line["input"])) : std::nullopt};
   for (const JsonView& choice : optional_items(line, "choices")) {
     example.choices.emplace_back(choice.string());
   }

@@ -48,6 +48,7 @@ struct CoverageRow {
   std::int64_t count = 0;
   std::int64_t correct = 0;
   double mean_confidence = 0;
+  Interval interval = {};
 };
 
 struct ConfidenceScores {
@@ -92,7 +93,9 @@ struct Example {
   std::string prompt;
   std::optional<std::string> reference;
   std::vector<std::string> choices;
-  std::vector<Output> outputs;  // one per model
+  std::vector<Output> outputs;             // one per model
+  std::int64_t row = 0;                    // in its table; 0: unknown
+  std::optional<std::int64_t> input = {};  // its number, where inputs repeat
 };
 
 // What always answering with the commonest label would score.

@@ -99,7 +99,8 @@ std::string example_html(const Example& example, const std::vector<ModelScores>&
     fields += output_html(models[i].name, example.outputs[i]);
   }
   const std::string head =
-      element("span", "muted", fmt::format("#{}", example.index)) + badge(outcome_of(example), models.size());
+      element("span", "muted", example.row > 0 ? fmt::format("row {}", example.row) : fmt::format("#{}", example.index)) +
+      badge(outcome_of(example), models.size());
   return element("article", "card", element("header", "", head) + element("dl", "", fields)) + "\n";
 }
 

@@ -207,7 +207,8 @@ std::string verdicts(std::span<const Run> runs) {
     html += element(
         "p", "", element("b", "", runs.size() > 1 ? text(run.name) + ": " : "Verdict: ") + text(run.evaluation->verdict) + ".");
     for (const std::string& advice : run.evaluation->advice) {
-      html += element("p", "advice", text(advice));
+      const std::string paragraph = element("p", "advice", text(advice));
+      html += html.find(paragraph) == std::string::npos ? paragraph : "";
     }
   }
   return html.empty() ? "" : element("div", "card verdict", html);

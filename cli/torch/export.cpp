@@ -172,6 +172,7 @@ void export_gguf(const Pretrained& source, const fs::path& destination, const Ex
   if (is_quantized(type) && options.evaluates) {
     check_quantized_export(source, destination, type, rounding);
   }
+  describe_table_export(source, destination, options.evaluates);
 }
 
 void export_model(const std::string& name, const fs::path& destination, const ExportOptions& options) {

@@ -1,5 +1,6 @@
 #include "rhea/config/rules/rules.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/column_kind.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
@@ -181,6 +182,7 @@ void check_training(const TrainConfig& config, bool has_tokenizer) {
   check_choices(config);
   check_format(config.dataset, has_tokenizer || !config.tokenizer.path.empty());
   check_rows(config.dataset);
+  parse_output_kinds(config.dataset.output_kinds);
   if (config.dataset.inputs.empty() && (config.dataset.swap_values > 0 || !config.dataset.constrain_copies)) {
     fail_usage("dataset.swap_values and dataset.constrain_copies are for tables: they need dataset.inputs and dataset.outputs");
   }

@@ -49,6 +49,8 @@ struct DatasetConfig {
   std::string table_schema = {};  // has no key: a trained model's, as JSON; empty: derived from the data
   double swap_values = 0;
   bool constrain_copies = true;
+  std::vector<std::string> output_kinds = {};
+  std::string empty_rows = "auto";
   std::shared_ptr<const DatasetSpec> spec = {};  // has no key, and is internal: what parsing has decided about the data
   void declare(KeyTable& keys);
 };

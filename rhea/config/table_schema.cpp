@@ -69,32 +69,45 @@ NullSlots parse_null_slots(const JsonView& json) {
   return nulls;
 }
 
-std::string describe_output_column(const OutputColumn& column, bool is_copied) {
+std::string column_rules_json(const TableSpec& table) {
+  std::vector<std::string> members;
+  members.reserve(table.rules.size());
+  for (const auto& [name, rule] : table.rules) {
+    members.push_back(fmt::format(R"(  {}: {{"kind": "{}", "labels": {}, "separator": {}, "median": {}, "decimal_comma": {}}})",
+                                  json_string(name), name_of(rule.kind), json_array_of(rule.labels), json_string(rule.separator),
+                                  rule.median, rule.has_decimal_comma));
+  }
+  return fmt::format("{{\n{}\n}}", fmt::join(members, ",\n"));
+}
+
+ColumnRule parse_column_rule(const JsonView& json) {
+  return {.kind = column_kind_named(json["kind"].string()),
+          .labels = texts_of_array(json["labels"]),
+          .separator = std::string(json["separator"].string()),
+          .median = json["median"].number(),
+          .has_decimal_comma = json.boolean("decimal_comma", false)};
+}
+
+std::string describe_choices(const std::vector<std::string>& values) {
   constexpr std::size_t kListedValues = 5;
+  return values.size() > kListedValues ? fmt::format("{} values", values.size()) : fmt::to_string(fmt::join(values, " | "));
+}
+
+std::string describe_output_column(const OutputColumn& column, const TableSpec& table) {
+  const ColumnRule& rule = table.rule(column.name);
   std::string kind(cell_type_name(column.type));
-  if (column.values.size() > kListedValues) {
-    kind = fmt::format("one of {} values", column.values.size());
-  } else if (column.type == CellType::kText && !column.values.empty()) {
-    kind = fmt::format("one of {}", fmt::join(column.values, " | "));
-  } else if (is_copied) {
+  if (column.type != CellType::kBoolean && !column.values.empty()) {
+    kind = "one of " + describe_choices(column.values);
+  } else if (std::ranges::count(table.copied, column.name) > 0) {
     kind += " from the input";
+  } else if (rule.kind == ColumnKind::kSet) {
+    kind = "set of " + (rule.labels.empty() ? "labels" : describe_choices(rule.labels));
+  } else if (rule.kind == ColumnKind::kAmount || rule.kind == ColumnKind::kProse) {
+    kind = name_of(rule.kind);
+  } else if (column.type == CellType::kText && !table.rules.empty()) {
+    kind = "exact text";
   }
   return kind + (column.may_be_empty ? ", or empty" : "");
-}
-
-std::string column_json_schema(const OutputColumn& column) {
-  switch (column.type) {
-    case CellType::kText:
-      return column.values.empty() ? R"({"type": "string"})" : fmt::format(R"({{"enum": {}}})", json_array_of(column.values));
-    case CellType::kBoolean: return R"({"type": "boolean"})";
-    case CellType::kJson: return R"({"type": ["array", "object", "string"]})";
-    default: return R"({"type": ["number", "string"]})";
-  }
-}
-
-std::string single_column_schema(const OutputColumn& column) {
-  const auto values = column.type == CellType::kBoolean ? std::vector<std::string>{"false", "true"} : column.values;
-  return values.empty() ? "" : fmt::format(R"({{"x-unquoted": true, "enum": {}}})", json_array_of(values));
 }
 
 bool is_json_container(std::string_view text) {
@@ -121,6 +134,17 @@ std::vector<std::string> TableSchema::output_names() const {
 const OutputColumn* TableSpec::find_output(std::string_view name) const {
   const auto found = std::ranges::find(outputs, name, &OutputColumn::name);
   return found == outputs.end() ? nullptr : &*found;
+}
+
+const ColumnRule& TableSpec::rule(const std::string& output) const {
+  static const ColumnRule exact;
+  return rules.contains(output) ? rules.at(output) : exact;
+}
+
+std::vector<std::string> TableSpec::outputs_of_kind(ColumnKind kind) const {
+  std::vector<std::string> names = output_names();
+  std::erase_if(names, [&](const std::string& name) { return rule(name).kind != kind; });
+  return names;
 }
 
 bool TableSpec::writes_null(const std::string& slot, std::span<const std::string> cells) const {
@@ -151,6 +175,9 @@ std::string table_spec_json(const TableSpec& schema) {
     additions += ",\n" + fmt::format(R"("key": {{"columns": {}, "is_text": {}, "covers_history": {}}})",
                                      json_array_of(key.columns), key.is_text, key.covers_history);
   }
+  if (!schema.rules.empty()) {
+    additions += ",\n\"kinds\": " + column_rules_json(schema);
+  }
   return fmt::format("{{\"inputs\": {}, \"skips_empty_rows\": {}, \"outputs\": [\n{}\n]{}}}\n", json_array_of(schema.inputs),
                      schema.skips_empty_rows, fmt::join(outputs, ",\n"), additions);
 }
@@ -173,6 +200,11 @@ TableSpec parse_table_spec(std::string json) {
                   .is_text = key["is_text"].boolean(),
                   .covers_history = key["covers_history"].boolean()};
   }
+  if (top.has("kinds")) {
+    for (const auto& [column, rule] : top["kinds"].fields()) {
+      schema.rules.emplace(column, parse_column_rule(rule));
+    }
+  }
   if (top.has("copied")) {
     schema.copied = texts_of_array(top["copied"]);
   }
@@ -183,7 +215,7 @@ std::string describe_table_spec(const TableSpec& schema) {
   std::vector<std::string> kinds;
   std::vector<std::string> groups;  // the columns of each kind
   for (const OutputColumn& column : schema.outputs) {
-    const std::string kind = describe_output_column(column, std::ranges::count(schema.copied, column.name) > 0);
+    const std::string kind = describe_output_column(column, schema);
     if (const auto found = std::ranges::find(kinds, kind); found != kinds.end()) {
       groups[found - kinds.begin()] += ", " + column.name;
     } else {
@@ -195,26 +227,6 @@ std::string describe_table_spec(const TableSpec& schema) {
     groups[i] += fmt::format(" ({})", kinds[i]);
   }
   return fmt::format("{} -> {}", fmt::join(schema.inputs, ", "), fmt::join(groups, "; "));
-}
-
-std::string table_spec_response_schema(const TableSpec& schema) {
-  if (schema.outputs.size() == 1) {
-    return single_column_schema(schema.outputs.front());
-  }
-  std::vector<std::string> properties;
-  std::vector<std::string> required;
-  for (const OutputColumn& column : schema.outputs) {
-    std::string value = column_json_schema(column);
-    if (schema.nulls && column.is_slot) {
-      value = fmt::format(R"({{"anyOf": [{}, {{"type": "null"}}]}})", value);
-    }
-    properties.push_back(json_string(column.name) + ": " + value);
-    if (!column.may_be_empty) {
-      required.push_back(column.name);
-    }
-  }
-  return fmt::format(R"({{"type": "object", "properties": {{{}}}, "required": {}, "additionalProperties": false}})",
-                     fmt::join(properties, ", "), json_array_of(required));
 }
 
 std::string table_schema_json(const TableSchema& schema) {

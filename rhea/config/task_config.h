@@ -9,7 +9,7 @@
 namespace rhea {
 
 class KeyTable;
-struct CopiedColumns;
+struct TableTask;
 
 // The keys of [eval] that `rhea eval` and fine-tuning both have.
 struct ScoringConfig {
@@ -34,8 +34,8 @@ struct TaskConfig {
   std::vector<std::string> stop, ignore, replace;
   std::string extract, extract_last;
   bool ignore_case = false;
-  std::string response_schema = {};                  // has no key: the JSON schema under which a table run decodes
-  std::shared_ptr<const CopiedColumns> copies = {};  // has no key, and is internal: what a table run can only copy
+  std::string response_schema = {};             // has no key: the JSON schema under which a table run decodes
+  std::shared_ptr<const TableTask> table = {};  // has no key, and is internal
   void declare(KeyTable& keys);
 };
 

@@ -45,7 +45,9 @@ void DatasetConfig::declare(KeyTable& keys) {
            greater_than(0));
   keys.add("subset", &subset,
            "the subset (config name) of a Hugging Face dataset, or the sheet of an .xlsx file; empty: the default or only one");
-  keys.add("split", &split, "which split of a Hugging Face dataset to train on; empty: train, if the dataset has splits");
+  keys.add(
+      "split", &split,
+      "the split to train on: of a dataset's folder, a sheet, or a value of the column split; empty: train, if there are splits");
   keys.add(
       "format", &format,
       "auto: detect chat or text from the first record of each path; text: plain text; chat: OpenAI messages, ShareGPT, Alpaca, "
@@ -65,6 +67,13 @@ void DatasetConfig::declare(KeyTable& keys) {
            "row's, in the input too; a new run of finetune on a table has 0.8",
            between(0, 1));
   keys.add("constrain_copies", &constrain_copies, std::string(kConstrainCopiesHelp));
+  keys.add("output_kinds", &output_kinds,
+           "tables: COLUMN=KIND pairs that correct how an output is decoded and scored, as in reply=prose. The kinds are label, "
+           "set, copy, amount, exact and prose");
+  keys.add("empty_rows", &empty_rows,
+           "tables: whether a row without any output is not labelled yet (skip), or shows that nothing is the answer; auto: the "
+           "latter if all outputs are optional copies",
+           one_of({"auto", "skip", "answer"}));
   keys.add("column_map", &column_map,
            "FIELD=COLUMN pairs, as in prompt=text,response=category. Fields of auto and chat: messages, prompt, input, response, "
            "system, history, tools; of instruct: output and the variables of prompt_template; of preference: prompt, chosen, "
@@ -135,7 +144,7 @@ void DatasetConfig::declare(KeyTable& keys) {
   keys.add("cache_folder", &cache_folder, "folder for trained tokenizers and tokenized data, shared by all runs", {},
            Saved::kAbsolutePath);
   keys.set_affects(Affects::kLength, {"epochs"});
-  keys.set_affects(Affects::kResults, {"constrain_copies"});
+  keys.set_affects(Affects::kResults, {"constrain_copies", "output_kinds"});
   keys.set_affects(Affects::kNothing, {"cache_folder", "prefetch"});
 }
 
@@ -331,7 +340,8 @@ void ValidationConfig::declare(KeyTable& keys) {
   keys.add("enable", &enable, "validate every freq steps and at the end");
   keys.add("path", &path, "a dataset to validate on; empty: hold out a fraction of dataset.path", {}, Saved::kAbsolutePath);
   keys.add("split", &split,
-           "which split of a Hugging Face dataset to validate on (of validation.path if set, else of dataset.path)");
+           "the split to validate on, as dataset.split (of validation.path if set, else of dataset.path); a new run of finetune "
+           "takes the validation split of local data");
   keys.add("share", &share,
            "fraction of the documents to hold out; a larger fraction measures more accurately but leaves less to train on",
            {.least = 0, .most = 0.5, .above_least = true});

@@ -72,6 +72,15 @@ fs::path temporary_beside(const fs::path& path) {
   return beside;
 }
 
+// A clone without Git LFS has these in place of its large files.
+void reject_lfs_pointer(const Descriptor& file, std::uint64_t size, const fs::path& path) {
+  constexpr std::string_view kBeginning = "version https://git-lfs.github.com/spec/";
+  std::string beginning(kBeginning.size(), ' ');
+  if (size <= 1024 && pread(file.get(), beginning.data(), beginning.size(), 0) > 0 && beginning == kBeginning) {
+    fail("{}: this is a Git LFS pointer, not the file itself. Run git lfs pull in its repository", path.string());
+  }
+}
+
 }  // namespace
 
 Descriptor open_for_reading(const fs::path& path) {
@@ -85,6 +94,7 @@ std::string read_file(const fs::path& path, std::uint64_t max_bytes) {
   if (size > max_bytes) {
     fail("{}: the file has {} bytes, but at most {} are allowed", path.string(), size, max_bytes);
   }
+  reject_lfs_pointer(file, size, path);
   check_fits_into_memory(size, path);
   std::string bytes(size, '\0');
   std::size_t done = 0;
@@ -215,6 +225,7 @@ void FileWriter::close() {
 MappedFile::MappedFile(const fs::path& path) {
   const Descriptor file = open_for_reading(path);
   size_ = regular_file_size(file, path);
+  reject_lfs_pointer(file, size_, path);
   if (size_ == 0) {
     return;
   }

@@ -106,6 +106,7 @@ std::uint64_t stamp_of(const DatasetConfig& dataset) {
   std::string text = fmt::format("{} {} {} {} {} {:?} {:?} {:?} {}", may_be_detected ? "" : dataset.format, has_template,
                                  dataset.column_map, dataset.inputs, dataset.outputs, dataset.text_key, dataset.document_start,
                                  dataset.weight_column, dataset.reader_version);
+  text += dataset.empty_rows;
   for (const std::string& path : dataset.path) {
     text += '\n';
     for (const SourceFile& file : dataset_files(dataset, {path})) {

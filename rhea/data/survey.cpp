@@ -4,6 +4,7 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/earlier_outputs.h"
+#include "rhea/data/table/label_checks.h"
 #include "rhea/data/table/refined_table.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/data/table/table_records.h"
@@ -45,6 +46,7 @@ void decide_table(DatasetConfig& dataset) {
     if (!earlier.outputs.empty() && earlier.inputs != table.inputs && !table.key.covers_history) {
       spec.knows_trained_examples = false;
     }
+    spec.rare_labels = find_rare_labels(*table_records(dataset), table);
     spec.table = std::move(table);
   } else {
     spec.table = earlier.outputs.empty() ? std::nullopt : refined_table(dataset, earlier);

@@ -102,7 +102,6 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   }
   std::vector<std::int32_t> end_tokens = source.end_tokens;
   TaskConfig matching = config.task;
-  set_table_decoding(matching, trained_table(config.dataset), config.dataset, tokenizer);
   if (format == "chat" || format == "prompt") {
     const ChatTemplate chat = find_chat_template(config.dataset.chat_template, tokenizer.file(), "dataset.chat_template");
     add_answer_end(find_answer_end(chat, tokenizer, special_token_variables(tokenizer, tokenizer.file())), end_tokens, matching);
@@ -115,6 +114,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   Task task = config.held_out ? held_out_task(dataset, options, tokenizer, config.eval, end_tokens)
                               : corpus_task(dataset.corpora, options, tokenizer, config.eval, end_tokens);
   task.matching = std::move(matching);
+  set_table_decoding(task, config.eval, trained_table(config.dataset), config.dataset, tokenizer);
   task.keeps_prompts = format == "prompt";  // as in rollouts
   return with_answer_lists(std::move(task), config.dataset);
 }

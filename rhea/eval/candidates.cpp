@@ -14,6 +14,7 @@
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/scores/teacher_kl.h"
+#include "rhea/eval/table_decoding.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/shared_weights.h"
 #include "rhea/train/build_dataset.h"
@@ -136,6 +137,31 @@ Candidate build_candidate(const std::string& name, const Pretrained& source, con
   return candidate;
 }
 
+// Each table model decodes by its own description, but all are scored by the first that has kinds.
+void share_column_kinds(std::vector<Candidate>& candidates) {
+  const auto has_kinds = [](const Candidate& each) {
+    return each.task.matching.table && !each.task.matching.table->table.rules.empty();
+  };
+  const auto first = std::ranges::find_if(candidates, has_kinds);
+  if (first == candidates.end()) {
+    return;
+  }
+  const Task scored = first->task;
+  for (Candidate& candidate : candidates) {
+    Task& task = candidate.task;
+    if (task.matching.table && has_responses(task) &&
+        std::ranges::is_permutation(task.matching.table->table.output_names(), scored.matching.table->table.output_names())) {
+      TableTask own = *task.matching.table;
+      own.table.rules = scored.matching.table->table.rules;
+      task.matching.table = std::make_shared<const TableTask>(std::move(own));
+    }
+    if (has_responses(task) && !task.constrain) {
+      task.kind = scored.kind;
+      task.labels.insert(scored.labels.begin(), scored.labels.end());
+    }
+  }
+}
+
 void require_same_kind(const Candidate& a, const Candidate& b) {
   if (a.task.size != b.task.size || a.task.kind != b.task.kind) {
     fail_usage(
@@ -177,6 +203,7 @@ std::vector<Candidate> build_candidates(const EvalConfig& config) {
     candidates.push_back(build_candidate(config.eval.models[i], sources[i], detected));
     datasets.push_back(detected.dataset);
   }
+  share_column_kinds(candidates);
   if (matches_examples) {
     keep_common_examples(candidates, datasets, config.eval.max_examples);
   }

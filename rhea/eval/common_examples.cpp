@@ -14,12 +14,11 @@
 namespace rhea {
 namespace {
 
-using ExampleRecords = std::vector<std::string>;
+using ExampleRecords = std::vector<SourceRecord>;
 
-std::uint64_t hash_of_record(std::string record, std::span<const std::string> columns) {
-  const std::string place = "a held-out row";
+std::uint64_t hash_of_record(SourceRecord record, std::span<const std::string> columns) {
   JsonParser parser;
-  return record.empty() ? 0 : hash_of_cells(parser.parse(place, record), columns);
+  return record.json.empty() ? 0 : hash_of_cells(parser.parse(record.file, record.json), columns);
 }
 
 // Returns the inputs of any run that the files of all have.
@@ -30,7 +29,7 @@ std::vector<std::string> common_inputs(std::span<const DatasetConfig> datasets, 
   }
   for (const ExampleRecords& of_run : records) {
     std::erase_if(inputs, [&of_run](const std::string& input) {
-      const auto lacks_it = [&input](const std::string& record) { return hash_of_record(record, std::span(&input, 1)) == 0; };
+      const auto lacks_it = [&input](const SourceRecord& record) { return hash_of_record(record, std::span(&input, 1)) == 0; };
       return std::ranges::all_of(of_run, lacks_it);
     });
   }

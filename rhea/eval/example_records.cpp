@@ -2,7 +2,9 @@
 
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
+#include "rhea/core/text.h"
 #include "rhea/data/loader/split.h"
+#include "rhea/data/readers/split_records.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/table/table_dataset.h"
@@ -56,13 +58,51 @@ std::multimap<DocumentPlace, std::int64_t> examples_by_place(const Task& task, c
   return examples;
 }
 
+using NumberedVisitor = std::function<bool(const JsonView&, const SourceFile&, std::int64_t)>;
+
+// A record's place ends with its line, row or element.
+std::int64_t number_of_place(std::string_view place) {
+  return parse_number<std::int64_t>(place.substr(place.find_last_not_of("0123456789") + 1)).value_or(0);
+}
+
+// A cell may span lines, which a spreadsheet shows as one row. So this must see the rows of other splits too.
+TableRecords::Visitor csv_row_counter(const SourceFile& file, const NumberedVisitor& visit) {
+  return [&file, &visit, breaks = std::int64_t{0}](const JsonView& record) mutable {
+    const std::int64_t row = number_of_place(record.file()) - breaks;
+    for (const auto& [name, cell] : record.fields()) {
+      breaks += std::ranges::count(cell.string(), '\n');
+    }
+    return (!file.sheet.empty() && !is_in_split(record, file.sheet)) || visit(record, file, row);
+  };
+}
+
+void visit_numbered_rows(const DatasetConfig& dataset, const NumberedVisitor& visit) {
+  const auto rows = table_records(dataset);
+  for (std::size_t i = 0; i < rows->files().size(); ++i) {
+    const SourceFile& file = rows->files()[i];
+    if (file.kind != SourceKind::kCsv && file.kind != SourceKind::kTsv) {
+      rows->visit_file(i, [&](const JsonView& record) { return visit(record, file, number_of_place(record.file())); });
+    } else if (file.sheet.empty()) {
+      rows->visit_file(i, csv_row_counter(file, visit));
+    } else {
+      DatasetConfig whole = dataset;
+      whole.path = {file.path.string()};
+      whole.split.clear();
+      table_records(whole)->visit(csv_row_counter(file, visit));
+    }
+  }
+}
+
 // The documents are the rows in their order, without those that were skipped.
-std::vector<std::string> records_of_table(const Task& task, const DatasetConfig& config, const Tokenizer& tokenizer) {
+std::vector<SourceRecord> records_of_table(const Task& task, const DatasetConfig& config, const Tokenizer& tokenizer) {
   const Dataset dataset = build_dataset(config, tokenizer);
   const auto examples = examples_by_place(task, dataset.corpora);
-  std::vector<std::string> records(task.size);
+  std::vector<SourceRecord> records(task.size);
   DocumentPlace next = {0, 0};
-  table_records(config)->visit([&](const JsonView& record) {
+  visit_numbered_rows(config, [&](const JsonView& record, const SourceFile& file, std::int64_t row) {
+    if (next.first == dataset.corpora.size()) {
+      return false;
+    }
     const TokenCorpus& corpus = *dataset.corpora[next.first];
     PromptHashes hashes;
     dataset.format->hash_prompt(record, hashes);
@@ -70,32 +110,32 @@ std::vector<std::string> records_of_table(const Task& task, const DatasetConfig&
       return true;
     }
     for (auto [example, end] = examples.equal_range(next); example != end; ++example) {
-      records[example->second] = record.to_json();
+      records[example->second] = {.json = record.to_json(), .file = file.path.string(), .row = row};
     }
     if (++next.second == corpus.num_documents()) {
       next = {next.first + 1, 0};
     }
-    return next.first < dataset.corpora.size();
+    return true;
   });
   return records;
 }
 
-std::vector<std::string> records_of_chats(const Task& task, DatasetConfig dataset, const Tokenizer& tokenizer) {
+std::vector<SourceRecord> records_of_chats(const Task& task, DatasetConfig dataset, const Tokenizer& tokenizer) {
   const TemporaryCache cache;
   dataset.cache_folder = cache.folder();
   dataset.columns = {"*"};
   dataset.streaming = false;
   const Corpora corpora = build_dataset(dataset, tokenizer).corpora;
-  std::vector<std::string> records(task.size);
+  std::vector<SourceRecord> records(task.size);
   for (const auto& [place, example] : examples_by_place(task, corpora)) {
-    records[example] = corpora[place.first]->columns(place.second);
+    records[example].json = corpora[place.first]->columns(place.second);
   }
   return records;
 }
 
 }  // namespace
 
-std::vector<std::string> records_of_examples(const Task& task, const DatasetConfig& dataset, const Tokenizer& tokenizer) {
+std::vector<SourceRecord> records_of_examples(const Task& task, const DatasetConfig& dataset, const Tokenizer& tokenizer) {
   if (!has_responses(task) || !(is_table(dataset) || is_small_and_local(dataset))) {
     return {};
   }

@@ -1,5 +1,6 @@
 #include "rhea/eval/table_decoding.h"
 
+#include "rhea/core/lower_case.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/data/table/table_format.h"
 #include "rhea/train/builders/dataset.h"
@@ -23,29 +24,74 @@ std::size_t length_of_frame(const Iterator& text, const Iterator& text_end, Iter
   }
 }
 
+// In bytes, which are at least as many as the tokens.
+std::int64_t longest_labels(const TableSpec& table) {
+  constexpr std::int64_t kMost = 64;
+  std::int64_t bytes = 0;
+  for (const OutputColumn& column : table.outputs) {
+    bytes += column.values.empty() ? 0 : std::ssize(std::ranges::max(column.values, {}, &std::string::size));
+    for (const std::string& label : table.rule(column.name).labels) {
+      bytes += std::ssize(label) + 2;
+    }
+  }
+  return std::min(bytes, kMost);
+}
+
+// The scored file may lack some of the model's labels, so it decides neither the choices nor their length.
+void adopt_column_kinds(Task& task, const ScoringConfig& scoring, const TableSpec& table) {
+  const OutputColumn& first = table.outputs.front();
+  const bool is_one_label = table.outputs.size() == 1 && table.rule(first.name).kind == ColumnKind::kLabel;
+  const bool has_partial_credit = !table.outputs_of_kind(ColumnKind::kSet).empty() ||
+                                  !table.outputs_of_kind(ColumnKind::kAmount).empty() ||
+                                  !table.outputs_of_kind(ColumnKind::kProse).empty();
+  task.constrain = task.constrain && !task.matching.table->decoder.is_constrained();
+  if (has_partial_credit && scoring.kind == "auto" && !task.constrain) {
+    task.kind = TaskKind::kGeneration;
+  } else if (is_one_label && scoring.kind != "generation") {
+    task.kind = TaskKind::kLabels;
+    for (const std::string& label : first.values) {
+      task.labels.try_emplace(first.type == CellType::kBoolean ? lower_case(label) : label);
+    }
+  }
+  if (scoring.max_new_tokens == 0) {
+    task.example = [of_file = std::move(task.example), more = longest_labels(table)](std::int64_t i, std::int64_t context) {
+      Example example = of_file(i, context);
+      example.max_new_tokens += more;
+      return example;
+    };
+  }
+}
+
 }  // namespace
 
-void set_table_decoding(TaskConfig& task, const std::optional<TableSpec>& table, const DatasetConfig& dataset,
-                        const Tokenizer& tokenizer) {
+void set_table_decoding(Task& task, const ScoringConfig& scoring, const std::optional<TableSpec>& table,
+                        const DatasetConfig& dataset, const Tokenizer& tokenizer) {
   if (!table || !is_table(dataset)) {
     return;
   }
-  task.response_schema = table_spec_response_schema(*table);
-  if (dataset.constrain_copies && !table->copied.empty()) {
+  TableTask own{.table = *table, .decoder = RowDecoder::of_table(*table, dataset.constrain_copies)};
+  if (!own.decoder.copied.empty()) {
     const auto format = build_format(resolve_format(dataset), tokenizer);
-    const auto [before, after] = dynamic_cast<const TableFormat&>(*format).text_around_prompt();
-    task.copies = std::make_shared<const CopiedColumns>(
-        CopiedColumns{.names = table->copied, .text_before_row = before, .text_after_row = after});
+    std::tie(own.text_before_row, own.text_after_row) = dynamic_cast<const TableFormat&>(*format).text_around_prompt();
+  }
+  task.matching.response_schema = own.decoder.schema;
+  task.matching.table = std::make_shared<const TableTask>(std::move(own));
+  if (!table->rules.empty() && has_responses(task)) {
+    adopt_column_kinds(task, scoring, *table);
   }
 }
 
-CopiedColumns copied_columns(const TaskConfig& task) {
-  return task.copies != nullptr ? *task.copies : CopiedColumns();
+Task without_constraints(Task task) {
+  TableTask own = *task.matching.table;
+  own.decoder.copied.clear();
+  task.matching.response_schema.clear();
+  task.matching.table = std::make_shared<const TableTask>(std::move(own));
+  return task;
 }
 
-std::string_view row_of_prompt(const CopiedColumns& copies, std::string_view prompt) {
-  const std::string_view before = copies.text_before_row;
-  std::string_view after = copies.text_after_row;
+std::string_view row_of_prompt(const TableTask& task, std::string_view prompt) {
+  const std::string_view before = task.text_before_row;
+  std::string_view after = task.text_after_row;
   prompt.remove_prefix(length_of_frame(prompt.begin(), prompt.end(), before.begin(), before.end()));
   std::size_t suffix = 0;
   for (; !after.empty(); after.remove_suffix(1)) {  // its end may belong to the response, as an empty thought does

@@ -1,28 +1,27 @@
-// How evaluation constrains the responses of a table model, as `rhea predict` does.
+// How evaluation asks a table model.
 #pragma once
 
-#include "rhea/config/dataset_config.h"
 #include "rhea/config/spec/dataset_spec.h"
-#include "rhea/config/task_config.h"
+#include "rhea/eval/row_decoder.h"
+#include "rhea/eval/tasks/task.h"
 
 namespace rhea {
 
-class Tokenizer;
-
-// The outputs that a model can only copy from a row, and what the chat template writes around the row.
-struct CopiedColumns {
-  std::vector<std::string> names;
-  std::string text_before_row;
-  std::string text_after_row;
+struct TableTask {
+  TableSpec table;
+  RowDecoder decoder;
+  std::string text_before_row = {};  // that the chat template writes
+  std::string text_after_row = {};
 };
 
-// Sets the members without a key, if the dataset is a table and the model has one.
-void set_table_decoding(TaskConfig& task, const std::optional<TableSpec>& table, const DatasetConfig& dataset,
-                        const Tokenizer& tokenizer);
+// Makes the task decode and score as the model's table says, if it has one and the dataset is a table.
+void set_table_decoding(Task& task, const ScoringConfig& scoring, const std::optional<TableSpec>& table,
+                        const DatasetConfig& dataset, const Tokenizer& tokenizer);
 
-CopiedColumns copied_columns(const TaskConfig& task);
+// Returns the task as other programs run it.
+Task without_constraints(Task task);
 
 // Returns a decoded prompt without what the chat template has added. Text that it does not recognize as such stays.
-std::string_view row_of_prompt(const CopiedColumns& copies, std::string_view prompt);
+std::string_view row_of_prompt(const TableTask& task, std::string_view prompt);
 
 }  // namespace rhea

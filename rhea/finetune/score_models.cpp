@@ -86,7 +86,8 @@ Results score_models(const EvalConfig& config, std::span<const Candidate> candid
   const auto reward = world.rank() == 0 ? build_run_reward(config, candidates.front().task) : std::nullopt;
 
   Results results;
-  ResultDetails details{.are_rivals = config.eval.models.size() > 1};
+  ResultDetails details{.are_rivals = config.eval.models.size() > 1,
+                        .compares_with_base = candidates.size() > config.eval.models.size()};
   for (const auto& [name, source, tokenizer, task] : candidates) {
     const auto model = load_for_inference(source, dtype_name, world.device(), config.eval.context);
     const MixedPrecision precision(config.eval.dtype, *model, world.device());

@@ -166,8 +166,10 @@ std::vector<AdapterModule> read_modules(const fs::path& path, bool is_dora, cons
     }
     ++matrices;
     if (!name.starts_with(kPrefix) || !(name.ends_with(kDownWeight) || name.ends_with(kUpWeight))) {
-      fail("{}: tensor {:?} is not a LoRA matrix of a linear layer. Rhea loads only adapters that consist of such matrices",
-           path.string(), name);
+      fail(
+          "{}: tensor {:?} is not a LoRA matrix of a linear layer. Rhea loads only adapters that consist of such matrices. "
+          "Merge this one with PEFT's merge_and_unload(), and name the saved model instead",
+          path.string(), name);
     }
     if (name.ends_with(kUpWeight)) {
       continue;

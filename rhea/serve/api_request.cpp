@@ -5,8 +5,11 @@
 #include "rhea/chat/normalize/normalize_message.h"
 #include "rhea/chat/thought_marks.h"
 #include "rhea/core/log.h"
+#include "rhea/core/text.h"
 #include "rhea/serve/parameters.h"
+#include "rhea/serve/predict/trained_task.h"
 #include "rhea/serve/structured/request_shape.h"
+#include "rhea/serve/table/row_requests.h"
 
 #include <algorithm>
 #include <array>
@@ -162,15 +165,27 @@ ChatPrompt read_chat_prompt(const JsonView& body, const ServedModel& model, Outp
     tools = parser.parse(model.name, default_tools);
   }
   read_tool_options(body, tools, output);
-  const std::string text = model.chat->render(read_request_messages(body["messages"], model.chat->source()),
-                                              tools_in_prompt(body, model, output), read_template_options(body));
+  std::vector<jinja::Value> messages = read_request_messages(body["messages"], model.chat->source());
+  if (model.chat->table() != nullptr && messages.size() == 1) {  // as a cell is read
+    messages = {make_message("user", trimmed(content_text(messages.front())))};
+  }
+  const std::string text = model.chat->render(messages, tools_in_prompt(body, model, output), read_template_options(body));
   output.in_reasoning = response_begins_in_thought(text) && !body.has("guided_choice");
   if (output.in_reasoning && body.string("reasoning_effort", "") == "none") {
     reject_parameter("reasoning_effort", "this model's chat template always asks for reasoning", "unsupported_value");
   }
   reject_long_text("messages", model, text);
   warn_of_dropped_tools(model, text, output.tool_names);
-  return {.tokens = encode_text(model, text, /*with_bos=*/false), .grammar = read_grammar(body, tools, model, text, output)};
+  ChatPrompt prompt{.tokens = encode_text(model, text, /*with_bos=*/false), .grammar = nullptr};
+  output.row = messages.empty() ? nullptr : read_row_output(body, model, output);
+  if (output.row != nullptr) {
+    prompt.grammar =
+        output.row->task->decoder.grammar(*model.grammars, text, model.chat->source(), content_text(messages.back()));
+    output.is_constrained = prompt.grammar != nullptr;
+  } else {
+    prompt.grammar = read_grammar(body, tools, model, text, output);
+  }
+  return prompt;
 }
 
 // `prompt` is a text, a list of ids, or a list of either.
@@ -303,6 +318,9 @@ ApiRequest parse_request(Endpoint endpoint, const JsonView& body, std::span<cons
   limit_sequences(std::ssize(prompts) * request.samples);
   Request common = read_common(body, model, request.output, is_chat ? default_chat_tokens : kDefaultTextTokens);
   common.grammar = chat.grammar;
+  if (request.output.row != nullptr && !request.output.logprobs) {
+    request_confidence(common, request.output.row->task->decoder.fields);
+  }
   for (Tokens& prompt : prompts) {
     add_sequences(request, common, std::move(prompt));
   }

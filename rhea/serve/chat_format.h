@@ -11,6 +11,10 @@
 #include <utility>
 #include <vector>
 
+namespace rhea {
+struct TrainedTask;
+}
+
 namespace rhea::serve {
 
 using TemplateVariables = std::vector<std::pair<std::string, jinja::Value>>;
@@ -30,6 +34,10 @@ class ChatFormat {
     return tool_call_format(template_.tool_use() != nullptr ? template_.tool_use()->source() : source());
   }
 
+  // Internal: the table whose rows the model takes as messages; null for any other model.
+  [[nodiscard]] const TrainedTask* table() const { return table_.get(); }
+  void set_table(std::shared_ptr<const TrainedTask> table) { table_ = std::move(table); }
+
  private:
   [[nodiscard]] const TemplateDialect& dialect_for(const jinja::Value& tools) const;
 
@@ -39,6 +47,7 @@ class ChatFormat {
   TemplateDialect tool_dialect_;         // for requests with tools
   TemplateDialect empty_tools_dialect_;  // for requests that turn off the default tools
   AnswerEnd answer_end_;
+  std::shared_ptr<const TrainedTask> table_;
 };
 
 }  // namespace rhea::serve

@@ -2,6 +2,7 @@
 
 #include "rhea/chat/thought_marks.h"
 #include "rhea/core/utf8.h"
+#include "rhea/serve/table/row_requests.h"
 
 #include <algorithm>
 
@@ -25,7 +26,8 @@ ChoiceDecoder::ChoiceDecoder(const ServedModel& model, const OutputOptions& opti
       end_tokens_(sequence.end_tokens),
       tokens_(tokenizer_,
               options.endpoint == Endpoint::kText && !options.echo ? std::optional(sequence.prompt.back()) : std::nullopt),
-      stops_(options.stop) {
+      stops_(options.stop),
+      is_greedy_(sequence.sampling.temperature == 0 && sequence.logit_bias.empty() && options.stop.empty()) {
   if (options.endpoint == Endpoint::kChat && model.chat) {
     answer_.emplace(options.in_reasoning, model.chat->answer_end().text,
                     [this](std::string_view text, bool is_reasoning) { add_answer(text, is_reasoning); });
@@ -54,6 +56,9 @@ void ChoiceDecoder::add_token(const ScoredToken& token) {
     return;
   }
   ++generated_tokens_;
+  if (options_.row != nullptr) {
+    row_tokens_.tokens.push_back(token);
+  }
   const bool is_end = std::ranges::count(end_tokens_, token.id) > 0;
   if (is_end && answer_) {
     return;
@@ -76,6 +81,11 @@ void ChoiceDecoder::finish(bool hit_length_limit) {
   }
   if (answer_) {
     answer_->finish();
+  }
+  if (options_.row != nullptr) {
+    row_tokens_.reason = hit_length_limit ? FinishReason::kLength : FinishReason::kEndToken;
+    delta_.row = finish_row(*options_.row, tokenizer_, row_tokens_, is_greedy_, row_text_);
+    delta_.content += options_.row->client ? row_text_ : "";
   }
   if (tools_) {
     ToolCallParser::Rest rest = tools_->finish();
@@ -127,6 +137,9 @@ void ChoiceDecoder::add_answer(std::string_view text, bool is_reasoning) {
   if (is_reasoning) {
     delta_.reasoning += text;
     reasoning_tokens_ = generated_tokens_;
+  } else if (options_.row != nullptr) {
+    row_text_ += text;
+    delta_.content += options_.row->client ? "" : text;
   } else {
     delta_.content += tools_ ? tools_->push(text) : std::string(text);
   }

@@ -3,6 +3,7 @@
 
 #include "rhea/chat/answer_stream.h"
 #include "rhea/serve/api_request.h"
+#include "rhea/serve/json.h"
 #include "rhea/serve/stop_filter.h"
 #include "rhea/serve/tool_calls.h"
 #include "rhea/tokenizers/text_stream.h"
@@ -29,6 +30,7 @@ struct Delta {
   std::vector<ToolCall> tool_calls;
   std::vector<TokenLogprob> logprobs;
   std::string_view finish_reason;  // empty until the end
+  Json row = nullptr;              // at the end, a table's cells and confidence
 
   [[nodiscard]] bool empty() const { return content.empty() && reasoning.empty() && logprobs.empty() && finish_reason.empty(); }
 };
@@ -66,6 +68,9 @@ class ChoiceDecoder {
   std::optional<AnswerStream> answer_;  // chats only
   std::optional<ToolCallParser> tools_;
   Delta delta_;
+  Completion row_tokens_;  // these two are kept only for a table's row
+  std::string row_text_;
+  bool is_greedy_;
   std::int64_t generated_tokens_ = 0, reasoning_tokens_ = 0, text_offset_ = 0;
   bool is_finished_ = false;
 };

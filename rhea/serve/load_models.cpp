@@ -10,6 +10,7 @@
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/shared_weights.h"
 #include "rhea/serve/json.h"
+#include "rhea/serve/predict/trained_task.h"
 
 #include <algorithm>
 
@@ -162,7 +163,16 @@ std::vector<ServedModel> load_models(const ServeConfig& config, at::Device devic
   const std::vector<NamedSource> sources = open_sources(config);
   std::vector<ServedModel> models = load_sources(config, sources, device);
   for (std::size_t i = 0; i < models.size(); ++i) {
-    warn_of_prompt_template(describe_model(sources[i].source).dataset);
+    const DatasetConfig trained = describe_model(sources[i].source).dataset;
+    warn_of_prompt_template(trained);
+    if (std::optional<ChatFormat>& chat = models[i].chat; chat && !trained.table_schema.empty()) {
+      TrainedTask task(PredictConfig(), sources[i].source);
+      if (!config.chat_template.empty()) {
+        task.calibration = {};
+      }
+      log_info("{} fills in rows at POST /v1/predict. Its confidence is {}", models[i].name, task.calibration.text());
+      chat->set_table(std::make_shared<const TrainedTask>(std::move(task)));
+    }
     if (!models[i].chat) {
       log_warning("{} serves text completions only: {}", models[i].name, models[i].no_chat_reason);
     }

@@ -3,6 +3,7 @@
 #include "rhea/core/log.h"
 #include "rhea/serve/api_error.h"
 #include "rhea/serve/structured/responses_writer.h"
+#include "rhea/serve/table/row_requests.h"
 
 namespace rhea::serve {
 namespace {
@@ -41,7 +42,12 @@ std::string Reply::collect(const IsConnected& is_connected) {
   for (ChoiceDecoder& choice : choices_) {
     whole.push_back(choice.take());
   }
-  return writer_.completion(whole, usage());
+  if (options_.row == nullptr || options_.row->body == RowOutput::Body::kCompletion) {
+    return writer_.completion(whole, usage());
+  }
+  Json rows = Json::array();
+  std::ranges::transform(whole, std::back_inserter(rows), &Delta::row);
+  return serialize(options_.row->body == RowOutput::Body::kRow ? rows.front() : Json{{"rows", rows}});
 }
 
 void Reply::stream_responses_events(const IsConnected& is_connected, const std::function<void(const std::string&)>& send) {

@@ -157,6 +157,9 @@ Json ResponseWriter::choice(std::size_t index, const Delta& delta, bool is_first
     json["logprobs"] = is_chat_ ? chat_logprobs_json(delta.logprobs) : text_logprobs_json(delta.logprobs);
   }
   json["finish_reason"] = delta.finish_reason.empty() ? Json() : Json(delta.finish_reason);
+  if (!delta.row.is_null()) {
+    json["row"] = delta.row;
+  }
   return json;
 }
 

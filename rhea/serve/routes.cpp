@@ -8,6 +8,7 @@
 #include "rhea/serve/peer_socket.h"
 #include "rhea/serve/reply.h"
 #include "rhea/serve/structured/responses_request.h"
+#include "rhea/serve/table/row_requests.h"
 
 #include <algorithm>
 #include <array>
@@ -24,7 +25,17 @@ struct PageFile {
 };
 constexpr std::array kPageFiles = {
     PageFile{
-        "/",
+        "/form",
+        "text/html; charset=utf-8",
+#include "page/form.html.inc"
+    },
+    PageFile{
+        "/form.js",
+        "text/javascript; charset=utf-8",
+#include "page/form.js.inc"
+    },
+    PageFile{
+        "/chat",
         "text/html; charset=utf-8",
 #include "page/index.html.inc"
     },
@@ -82,12 +93,11 @@ bool serve_page_file(const std::string& path, httplib::Response& response) {
 }
 
 [[noreturn]] void reject_route(const httplib::Request& request) {
-  throw ApiError(
-      404,
-      fmt::format(
-          "there is no route {} {}; the API has GET /v1/models, and POST /v1/chat/completions, /v1/responses and /v1/completions",
-          request.method, request.path),
-      "unknown_url");
+  throw ApiError(404,
+                 fmt::format("there is no route {} {}; the API has GET /v1/models, and POST /v1/chat/completions, /v1/responses, "
+                             "/v1/predict and /v1/completions",
+                             request.method, request.path),
+                 "unknown_url");
 }
 
 // `parent` and `max_model_len` are named as in vLLM.
@@ -99,6 +109,7 @@ Json model_json(const ServedModel& model, std::int64_t created) {
           {"parent", model.base_name.empty() ? Json() : Json(model.base_name)},
           {"max_model_len", model.context},
           {"has_chat_template", model.chat.has_value()},
+          {"table", describe_served_table(model)},
           {"system_prompt", model.system_prompt},
           {"tools", model.tools.empty() ? Json::array() : parse_ordered_json(model.tools)}};
 }
@@ -221,7 +232,8 @@ void Routes::handle_without_body(const httplib::Request& request, httplib::Respo
 
 void Routes::handle_get(const httplib::Request& request, httplib::Response& response) const {
   constexpr std::string_view kModelPrefix = "/v1/models/";
-  if (serve_page_file(request.path, response)) {
+  const std::string home = models_.empty() || describe_served_table(models_.front()).is_null() ? "/chat" : "/form";
+  if (serve_page_file(request.path == "/" ? home : request.path, response)) {
     return;
   }
   if (request.path == "/health") {
@@ -244,7 +256,8 @@ void Routes::handle_post(const httplib::Request& request, httplib::Response& res
                          const httplib::ContentReader& reader) const {
   check_site(request, response);
   access_.check_key(request.get_header_value("Authorization"));
-  if (request.path == "/v1/chat/completions" || request.path == "/v1/completions" || request.path == "/v1/responses") {
+  if (request.path == "/v1/chat/completions" || request.path == "/v1/completions" || request.path == "/v1/responses" ||
+      request.path == "/v1/predict") {
     complete(read_body(request, reader), request, response);
   } else if (request.path == "/tokenize" || request.path == "/detokenize") {
     use_tokenizer(read_body(request, reader), request, response);
@@ -285,6 +298,9 @@ std::unique_lock<std::mutex> Routes::wait_for_turn() const {
 ApiRequest Routes::parse_completion(std::string_view path, std::string text) const {
   auto turn = text.size() > MemoryLease::kSmallBytes ? wait_for_turn() : std::unique_lock<std::mutex>();
   JsonParser parser;
+  if (path == "/v1/predict") {
+    return parse_rows_request(parse_body(parser, text), models_);
+  }
   if (path != "/v1/responses") {
     const Endpoint endpoint = path == "/v1/completions" ? Endpoint::kText : Endpoint::kChat;
     return parse_request(endpoint, parse_body(parser, text), models_, default_chat_tokens_);

@@ -25,9 +25,23 @@ def parrot():
     root = pathlib.Path(os.environ["RHEA_TEST_SESSION"], "parrot")
     make_base(root / "base", tied=False)
     write_records(root / "train.jsonl", [{"prompt": key * 3, "response": text} for key, text in RESPONSES.items()] * 4)
-    rhea("finetune", "model.path=base", "dataset.path=train.jsonl", "validation.path=train.jsonl", "dataset.cache_folder=cache",
-         "job.dump_folder=run", "adapter.kind=none", "optimizer.lr=1e-2", "optimizer.beta2=0.95", "training.steps=150",
-         "dataset.epochs=0", "training.seq_len=64", "training.mixed_precision_param=float32", "result.answers=0", cwd=root)
+    rhea(
+        "finetune",
+        "model.path=base",
+        "dataset.path=train.jsonl",
+        "validation.path=train.jsonl",
+        "dataset.cache_folder=cache",
+        "job.dump_folder=run",
+        "adapter.kind=none",
+        "optimizer.lr=1e-2",
+        "optimizer.beta2=0.95",
+        "training.steps=150",
+        "dataset.epochs=0",
+        "training.seq_len=64",
+        "training.mixed_precision_param=float32",
+        "result.answers=0",
+        cwd=root,
+    )
     return root / "run"
 
 
@@ -38,17 +52,36 @@ def write_answers(folder, pairs):
 
 
 def evaluate(folder, pairs, *overrides):
-    output = rhea("eval", parrot() / "model", f"dataset.path={write_answers(folder, pairs)}", "dataset.cache_folder=cache",
-                  "eval.output=out", "eval.max_new_tokens=12", *overrides, cwd=folder).stdout
+    output = rhea(
+        "eval",
+        parrot() / "model",
+        f"dataset.path={write_answers(folder, pairs)}",
+        "dataset.cache_folder=cache",
+        "eval.output=out",
+        "eval.max_new_tokens=12",
+        *overrides,
+        cwd=folder,
+    ).stdout
     examples = read_lines(f"{folder}/out/examples.jsonl")
     return json.loads(pathlib.Path(folder, "out/results.json").read_text()), [x["outputs"][0] for x in examples], output
 
 
 def grpo(folder, pairs, reward, *overrides, **options):
     data = write_answers(folder, pairs)
-    return grpo_setup.grpo(folder, f"model.path={parrot()}/model", f"dataset.path={data}", f"validation.path={data}",
-                           "validation.enable=true", f"grpo.rewards={reward}", "training.steps=1", "optimizer.lr=0",
-                           "grpo.max_new_tokens=12", "eval.kind=generation", *overrides, **options)
+    return grpo_setup.grpo(
+        folder,
+        f"model.path={parrot()}/model",
+        f"dataset.path={data}",
+        f"validation.path={data}",
+        "validation.enable=true",
+        f"grpo.rewards={reward}",
+        "training.steps=1",
+        "optimizer.lr=0",
+        "grpo.max_new_tokens=12",
+        "eval.kind=generation",
+        *overrides,
+        **options,
+    )
 
 
 def rewards_and_metrics_agree(folder):
@@ -83,14 +116,16 @@ def labels_get_intervals_macro_f1_and_a_baseline(folder, page):
     results, outputs, table = evaluate(folder, pairs)
     scores = results["models"][0]["metrics"]
     references, labels = [answer for _, answer in pairs], ["Bern", "1/2", "Chur"]
-    wilson = stats.binomtest(17, 22).proportion_ci(method="wilson")
+    effective = 22**2 / (15**2 + 2 * 2**2 + 3)  # the pairs repeat
+    z = stats.norm.ppf(0.975) ** 2 / effective
+    wilson = sorted(np.roots([1 + z, -2 * 17 / 22 - z, (17 / 22) ** 2]))
     require(scores["accuracy"]["count"] == 17 and np.allclose(scores["accuracy"]["interval"], wilson), scores)
     macro = f1_score(references, [x["text"] for x in outputs], labels=labels, average="macro")
     low, high = scores["macro_f1"]["interval"]
     require(np.isclose(scores["macro_f1"]["value"], macro) and 0 < low < macro - 0.1 and macro + 0.1 < high < 1, scores)
     constant = f1_score(references, ["Bern"] * 22, average="macro")
     require(np.isclose(results["majority_baseline"]["macro_f1"], constant), results)
-    require("77.3 % (17/22)" in table and 'always "Bern" has accuracy 77.3 % (17/22)' in table, table)
+    require("only 6 distinct inputs" in table and 'always "Bern" has accuracy 77.3 % (17/22)' in table, table)
     rhea("report", "out", cwd=folder)
     page.goto(pathlib.Path(folder, "report.html").as_uri())
     require(f"macro_f1 {100 * constant:.1f}%" in page.locator(".majority").text_content(), "the report has no baseline")
@@ -100,11 +135,11 @@ def the_report_shows_what_the_terminal_does(folder, page):
     rhea("report", parrot(), cwd=folder)
     page.goto(pathlib.Path(folder, "report.html").as_uri())
     screenshot(page, "honest_numbers")
-    low = 100 * stats.binomtest(24, 24).proportion_ci(method="wilson").low
+    low = 100 * stats.binomtest(6, 6).proportion_ci(method="wilson").low  # of the distinct inputs
     headline = page.locator(".headline").text_content()
     require(f"(24/24) [{low:.1f}, 100.0]" in headline and "± 0.0" not in headline, headline)
-    # Bonett and Price: 25 wins and one loss in 26 pairs.
-    lowest = 24 / 26 - 1.959964 * ((1 - (24 / 26) ** 2) / 26) ** 0.5
+    # Bonett and Price: 7 wins and one loss in 8 pairs.
+    lowest = 6 / 8 - 1.959964 * ((1 - (6 / 8) ** 2) / 8) ** 0.5
     require(f"+100.0 points [{100 * lowest:.1f}, 100.0]" in headline, headline)
     cut_off = json.loads((parrot() / "eval/results.json").read_text())["models"][0]["cut_off_responses"]
     require(f"base: {cut_off} of 24 responses were cut off" in page.locator(".caveat").text_content(), "no caveat")
@@ -131,6 +166,9 @@ def tensorboard_gets_the_recipes_metrics(folder):
     grpo(folder, [("a", "-8"), ("b", "2")] * 2, "number", "metrics.enable_tensorboard=true")
     events = EventAccumulator(str(next(pathlib.Path(folder, "run/tb").iterdir()))).Reload()
     step, validation = metrics(f"{folder}/run")
-    for tag, value in (("train_metrics/reward", step["train_reward"]), ("train_metrics/length", step["train_length"]),
-                       ("validation_metrics/mean_reward", validation["validation_mean_reward"])):
+    for tag, value in (
+        ("train_metrics/reward", step["train_reward"]),
+        ("train_metrics/length", step["train_length"]),
+        ("validation_metrics/mean_reward", validation["validation_mean_reward"]),
+    ):
         require(np.isclose(events.Scalars(tag)[0].value, value), f"{tag}: {events.Scalars(tag)}, not {value}")

@@ -8,6 +8,7 @@ import pytest
 from lifecycle_project import NEW_TOKENS, TOO_LONG
 from safetensors.numpy import load_file
 from server import CHAT, serve, user
+from table_paths import check_every_path
 from tiny_base import read_lines
 
 LOSS_TOLERANCE = 1e-4  # all is fp32, but merging an adapter and batching change the order of sums
@@ -98,6 +99,11 @@ def check_served_responses(project, run):
         for prompt, _, response in scored_examples(run):
             served = server.call(CHAT, {"messages": user(prompt), **greedy})["choices"][0]["message"]["content"]
             assert comparable(served) == comparable(response), f"{run} is served with another prompt than it was scored with"
+
+
+def check_rows(project, run, model):
+    records = [project.record(prompt, reference) for prompt, reference, _ in scored_examples(run)[:3]]
+    check_every_path(model, project.write_file(records), project.folder, project.new_name("paths"))
 
 
 def check_labels_are_kept(parent, child):

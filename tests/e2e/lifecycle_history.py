@@ -95,6 +95,8 @@ class History:
     def check_form(self, model):
         checks.check_score(self.project, self.run, model)
         checks.check_prompts(self.project, self.run, model)
+        if self.project.is_table:
+            checks.check_rows(self.project, self.run, model)
 
     def train(self, **options):
         """Follows the advice of each rejection, and takes a new folder if nothing helps."""
@@ -195,7 +197,7 @@ class History:
                 self.check_form(model)
 
     def serve(self):
-        if self.has_scores() and not self.project.is_table:  # whose schema the server does not apply
+        if self.has_scores():
             checks.check_served_responses(self.project, self.run)
 
     def start_child(self):

@@ -108,6 +108,8 @@ dataset.weight_column=nothing
 dataset.inputs=nothing
 dataset.outputs=nothing
 dataset.swap_values=0.5
+dataset.output_kinds=a=prose
+dataset.empty_rows=skip
 dataset.constrain_copies=false
 dataset.thinking=true
 dataset.train_on=last

@@ -52,7 +52,7 @@ def root(tmp_path_factory):
 
 
 def test_the_schema_is_logged(root):
-    assert "s, b -> team (one of =pay | post); n (integer, or empty); ok (boolean)" in (root / "log").read_text()
+    assert "s, b -> team (one of =pay | post); n (amount, or empty); ok (boolean)" in (root / "log").read_text()
 
 
 def test_an_input_that_is_always_empty_is_named(root, tmp_path):

@@ -132,7 +132,7 @@ RecipeGuide dpo_guide() {
   add_rejected(guide, {"dataset.format=text", "dataset.format=instruct", "dataset.format=chat", "dataset.format=prompt",
                        "dataset.format=auto", "dataset.packing=concat", "dataset.overlong=split", "dataset.text_key",
                        "dataset.document_start", "dataset.prompt_template", "dataset.inputs", "dataset.outputs",
-                       "dataset.swap_values", "dataset.constrain_copies"});
+                       "dataset.swap_values", "dataset.output_kinds", "dataset.empty_rows", "dataset.constrain_copies"});
   return guide;
 }
 
@@ -166,10 +166,10 @@ RecipeGuide grpo_guide() {
       {{"dataset.epochs", "stop after this many passes over the prompts; 0: no limit"},
        {"training.global_batch_size", "prompts per step on all ranks together, each with grpo.group_size completions"},
        {"eval.max_new_tokens", "generate at most this many tokens per example; 0: grpo.max_new_tokens"}});
-  add_rejected(guide,
-               {"dataset.format", "dataset.packing", "dataset.overlong", "dataset.train_on=all", "dataset.text_key",
-                "dataset.document_start", "dataset.prompt_template", "dataset.inputs", "dataset.outputs", "dataset.swap_values",
-                "dataset.constrain_copies", "dataset.small_dataset_epochs", "validation.max_overhead"});
+  add_rejected(guide, {"dataset.format", "dataset.packing", "dataset.overlong", "dataset.train_on=all", "dataset.text_key",
+                       "dataset.document_start", "dataset.prompt_template", "dataset.inputs", "dataset.outputs",
+                       "dataset.swap_values", "dataset.output_kinds", "dataset.empty_rows", "dataset.constrain_copies",
+                       "dataset.small_dataset_epochs", "validation.max_overhead"});
   return guide;
 }
 

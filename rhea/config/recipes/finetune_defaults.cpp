@@ -74,6 +74,10 @@ void keep_inherited_settings(FinetuneConfig& config, const KeyTable& keys, const
       keys, earlier,
       {"dataset.inputs", "dataset.outputs", "dataset.constrain_copies", "dataset.column_map", "dataset.format",
        "dataset.prompt_template", "dataset.add_bos", "dataset.system_prompt", "dataset.tools", "dataset.chat_template_kwargs"});
+  keep_derived(keys, earlier, {"dataset.split"});
+  if (config.validation.path.empty()) {
+    keep_derived(keys, earlier, {"validation.split", "validation.path"});
+  }
   if (!earlier.saved || config.dataset.format != "prompt") {
     return;
   }

@@ -56,6 +56,8 @@ struct DatasetSpec {
 
   std::optional<TableSpec> table = {};              // that the model fills in. A run on pairs or prompts has its parent's
   std::vector<std::string> parent_column_map = {};  // of such a run without its own, for the files that it predicts
+  std::vector<std::vector<std::uint64_t>> rare_labels = {};  // the prompts of each, of which one must be trained on
+  bool describes_columns = false;                            // by their kinds
   EpochChoice epochs = {};
   bool knows_trained_examples = true;  // of all runs that the weights have been through
   bool measures_answers = true;        // exact ones then decode greedily, and get a calibrated confidence

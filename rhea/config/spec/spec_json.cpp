@@ -32,6 +32,8 @@ void visit_members(DatasetSpec& data, const auto& visit) {
   visit("fixed_epochs", data.epochs.fixed);
   visit("most_epochs", data.epochs.most);
   visit("earlier_paths", data.earlier.paths);
+  visit("describes_columns", data.describes_columns);
+  visit("rare_labels", data.rare_labels);
   visit("table", data.table);
 }
 

@@ -1,6 +1,7 @@
 // All that a table run knows of its columns: the public TableSchema, the layout of its responses, and what they copy.
 #pragma once
 
+#include "rhea/config/spec/column_kind.h"
 #include "rhea/config/table_schema.h"
 
 #include <map>
@@ -29,10 +30,13 @@ struct TableSpec : TableSchema {
   std::optional<NullSlots> nulls = {};   // none, as in earlier releases: slots follow the prompt's order, and no null is written
   std::vector<std::string> copied = {};  // the outputs whose values the training rows take from their inputs
   RowKey key = {};
+  std::map<std::string, ColumnRule> rules = {};  // by output; none in earlier releases, which score all by equality
 
   [[nodiscard]] const TableSchema& schema() const { return *this; }
   // Returns null if there is no such output.
   [[nodiscard]] const OutputColumn* find_output(std::string_view name) const;
+  [[nodiscard]] const ColumnRule& rule(const std::string& output) const;
+  [[nodiscard]] std::vector<std::string> outputs_of_kind(ColumnKind kind) const;
   // Tells whether a row with these output cells writes the slot as null if it is empty.
   [[nodiscard]] bool writes_null(const std::string& slot, std::span<const std::string> cells) const;
 };

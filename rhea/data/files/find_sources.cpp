@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/core/log_filter.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/files/byte_stream.h"
 #include "rhea/data/files/data_formats.h"
@@ -35,6 +36,9 @@ SourceFile describe(const fs::path& path, ReaderVersion version) {
   SourceFile file{path, kind_in_version(path, version), fs::file_size(path, error), 0};
   if (error) {
     fail("{}: {}", path.string(), error.message());
+  }
+  if (file.size >= 120 && file.size <= 140) {
+    read_file(path);  // rejects a Git LFS pointer, which has this size
   }
   const auto modified = fs::last_write_time(path, error).time_since_epoch();
   file.modified = std::chrono::duration_cast<std::chrono::nanoseconds>(modified).count();
@@ -117,8 +121,14 @@ struct FolderSelection {
   ReaderVersion version = ReaderVersion::kCurrent;
   bool names_stray_files = true;
   bool found_subsets = false;
+  bool splits_files = false;  // into sheets, or by their column "split"
+  std::set<fs::path> split_files = {};
 
   std::vector<fs::path> choose(const DatasetRoot& root, const std::vector<fs::path>& files) {
+    std::optional<LogFilter> said_when_read;
+    if (!names_stray_files && splits_files) {
+      said_when_read.emplace(LogFilter::Drops::kAll);
+    }
     const auto declared = choose_files_by_card(root, files, subset, split);
     found_subsets = found_subsets || declared;
     std::vector<fs::path> chosen = declared ? *declared : choose_data_files(root, files, split);
@@ -185,6 +195,8 @@ std::vector<fs::path> expand(const std::string& path, FolderSelection& selection
     if (fs::is_directory(one)) {
       inside = files_in(one);
       inside = inside.empty() ? inside : selection.choose({.path = one, .name = one.string()}, inside);
+    } else if (!selection.split.empty() && selection.splits_files && has_record_format(one)) {
+      selection.split_files.insert(one);
     } else if (!selection.split.empty()) {
       refuse_split_of_file(one.string(), selection.split);
     }
@@ -253,14 +265,19 @@ std::vector<SourceFile> find_sources(const SourceOptions& options, ReaderVersion
     fail_usage("the dataset has no path: name files, folders or patterns");
   }
   std::vector<SourceFile> files;
-  FolderSelection selection{
-      .subset = options.subset, .split = options.split, .version = version, .names_stray_files = names_stray_files};
+  FolderSelection selection{.subset = options.subset,
+                            .split = options.split,
+                            .version = version,
+                            .names_stray_files = names_stray_files,
+                            .splits_files = true};
   std::set<fs::path> folders_of_shards;
   for (const std::string& path : options.paths) {
     for (const fs::path& file : expand(path, selection)) {
       files.push_back(describe(file, version));
       files.back().weight_column = options.weight_column;
-      if (files.back().kind == SourceKind::kXlsx) {
+      if (selection.split_files.contains(file)) {
+        files.back().sheet = options.split;
+      } else if (files.back().kind == SourceKind::kXlsx) {
         files.back().sheet = options.subset;
       }
       // Also shards that are named one by one, or by a pattern, are read only when all of their folder are there.

@@ -75,7 +75,7 @@ struct SourceFile {
   SourceKind kind = SourceKind::kText;
   std::uint64_t size = 0;          // bytes on disk
   std::int64_t modified = 0;       // nanoseconds, of the file's clock
-  std::string sheet = {};          // of a workbook; empty: its default
+  std::string sheet = {};          // of a workbook, or else the rows with this value in the column "split"; empty: the default
   std::string weight_column = {};  // as in SourceOptions
 
   std::filesystem::path folder() const { return path.has_parent_path() ? path.parent_path() : std::filesystem::path("."); }

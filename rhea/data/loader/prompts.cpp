@@ -109,12 +109,17 @@ void replace_by_row_hashes(const TokenCorpus& corpus, std::vector<std::uint64_t>
 
 }  // namespace
 
-PromptTexts::PromptTexts(const Tokenizer& tokenizer, bool lacks_mask, bool splits_by_hash, bool splits_by_row)
-    : lacks_mask_(lacks_mask), splits_by_hash_(splits_by_hash), splits_by_row_(splits_by_row) {
+PromptTexts::PromptTexts(const Tokenizer& tokenizer, bool lacks_mask, bool splits_by_hash)
+    : lacks_mask_(lacks_mask), splits_by_hash_(splits_by_hash) {
   for (std::int32_t id = 0; id < tokenizer.vocab_size(); ++id) {
     visible_.push_back(comparable_text(tokenizer.decode(std::span(&id, 1), /*skip_special_tokens=*/true)));
     is_special_.push_back(tokenizer.is_special(id));
   }
+}
+
+void PromptTexts::split_by_row(std::vector<std::vector<std::uint64_t>> rare_labels) {
+  splits_by_row_ = true;
+  rare_labels_ = std::move(rare_labels);
 }
 
 std::int64_t PromptTexts::tokens_before_last_text(std::span<const std::int64_t> ids) const {

@@ -15,7 +15,11 @@ class PromptTexts {
  public:
   // With `lacks_mask`, the documents are chats whose tokens are all targets, and the last text between special tokens counts as
   // the response. With `splits_by_hash`, a loader's split goes by split_hashes_of() instead of the documents' numbers.
-  PromptTexts(const Tokenizer& tokenizer, bool lacks_mask, bool splits_by_hash = false, bool splits_by_row = false);
+  PromptTexts(const Tokenizer& tokenizer, bool lacks_mask, bool splits_by_hash = false);
+
+  // For validation.split_by=row_hash. Of each list of PromptHashes::prompt, at least one is trained on.
+  void split_by_row(std::vector<std::vector<std::uint64_t>> rare_labels);
+  [[nodiscard]] const std::vector<std::vector<std::uint64_t>>& rare_labels() const { return rare_labels_; }
 
   [[nodiscard]] bool lacks_mask() const { return lacks_mask_; }
   [[nodiscard]] bool splits_by_hash() const { return splits_by_hash_; }
@@ -35,7 +39,8 @@ class PromptTexts {
   std::vector<bool> is_special_;
   bool lacks_mask_;
   bool splits_by_hash_;
-  bool splits_by_row_;
+  bool splits_by_row_ = false;
+  std::vector<std::vector<std::uint64_t>> rare_labels_;
 };
 
 // Returns, for each item (a document or a pair), the first item with the same prompt; empty if no prompt is repeated.

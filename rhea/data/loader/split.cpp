@@ -8,12 +8,14 @@
 #include "rhea/core/random.h"
 #include "rhea/data/cache/index_cache.h"
 #include "rhea/data/loader/prompts.h"
+#include "rhea/data/sample_formats/prompt_hashes.h"
 
 #include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cmath>
 #include <functional>
+#include <map>
 #include <numeric>
 
 namespace rhea {
@@ -121,9 +123,46 @@ CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, const DataLo
   if (!deciding_.empty() && share_ > 0 && share_ < 1) {
     share_ = fitted_share(deciding_, key_, share_, /*is_exact=*/splits_by_hash(options));
   }
+  if (splits_by_hash(options) && !options.prompt_texts->rare_labels().empty()) {
+    train_on_every_label(options.prompt_texts->rare_labels());
+  }
   divide();
   if (split_ == Split::kHeldOut && !options.excluded.empty()) {
     exclude(options.excluded);
+  }
+}
+
+// Gives one prompt of a label that is held out as a whole the draw of a training example, unless nothing else is held out.
+void CorpusSplit::train_on_every_label(const std::vector<std::vector<std::uint64_t>>& labels) {
+  std::map<std::uint64_t, std::vector<std::int64_t>> held_out;  // the documents of each prompt
+  std::set<std::uint64_t> rare;
+  for (const auto& prompts : labels) {
+    rare.insert(prompts.begin(), prompts.end());
+  }
+  std::set<std::uint64_t> trained;
+  std::optional<std::int64_t> trained_draw;
+  for (std::int64_t document = 0; document < std::ssize(deciding_); ++document) {
+    const std::uint64_t prompt = corpus_->prompt_hashes(document).prompt;
+    if (uniform(key_, static_cast<std::uint64_t>(deciding_[document])) < share_) {
+      held_out[prompt].push_back(document);
+      continue;
+    }
+    trained_draw = deciding_[document];
+    if (rare.contains(prompt)) {
+      trained.insert(prompt);
+    }
+  }
+  for (const auto& prompts : labels) {
+    const auto moved = std::ranges::find_if(prompts, [&held_out](std::uint64_t prompt) { return held_out.contains(prompt); });
+    const bool is_trained = std::ranges::any_of(prompts, [&trained](std::uint64_t prompt) { return trained.contains(prompt); });
+    if (is_trained || moved == prompts.end() || held_out.size() == 1 || !trained_draw) {
+      continue;
+    }
+    for (const std::int64_t document : held_out.at(*moved)) {
+      deciding_[document] = *trained_draw;
+    }
+    held_out.erase(*moved);
+    trained.insert(*moved);
   }
 }
 

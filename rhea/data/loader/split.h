@@ -29,6 +29,7 @@ class CorpusSplit {
   void divide();
   void count_documents();
   void hold_out_one();
+  void train_on_every_label(const std::vector<std::vector<std::uint64_t>>& labels);
   std::int64_t deciding_item(std::int64_t item) const { return deciding_.empty() ? item : deciding_[item]; }
   void exclude(const std::set<std::uint64_t>& hashes);
 

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -145,6 +146,39 @@ bool swallows_tsv_rows(std::string_view field, std::size_t columns) {
   return tabs > 0 && tabs == breaks * (columns - 1);
 }
 
+// Returns the position after the quote that closes the one at the start, or npos.
+std::size_t end_of_quoted(std::string_view text) {
+  std::size_t at = text.find('"', 1);
+  while (at != std::string_view::npos && text.substr(at).starts_with("\"\"")) {
+    at = text.find('"', at + 2);
+  }
+  return at == std::string_view::npos ? at : at + 1;
+}
+
+// Many TSV files have no quoting. That shows where all lines have the same tabs, and a field that begins with a quote is not
+// closed as it would have to be.
+bool has_literal_quotes(std::string_view text) {
+  text = text.substr(0, text.rfind('\n') + 1);
+  std::set<std::ptrdiff_t> tabs;
+  for (std::string_view rest = text; !rest.empty(); rest.remove_prefix(rest.find('\n') + 1)) {
+    if (const std::string_view line = rest.substr(0, rest.find('\n')); !trimmed(line).empty()) {
+      tabs.insert(std::ranges::count(line, '\t'));
+    }
+  }
+  while (tabs.size() == 1 && !tabs.contains(0) && !text.empty()) {
+    const std::size_t end = text.starts_with('"') ? end_of_quoted(text) : 0;
+    if (end == std::string_view::npos) {
+      return std::ranges::count(text, '\n') > 1;  // else the sample may end inside it
+    }
+    const std::size_t next = text.find_first_of("\t\n", end);
+    if (end > 0 && !trimmed(text.substr(end, next - end)).empty()) {
+      return true;
+    }
+    text.remove_prefix(next + 1);
+  }
+  return false;
+}
+
 class CsvReader : public TableRows {
  public:
   CsvReader(std::string path, InputBuffer input, char separator, const TableOptions& options, std::size_t largest_row)
@@ -153,6 +187,7 @@ class CsvReader : public TableRows {
         dialect_(detect_csv_dialect(input_.refill() ? input_.rest() : "", separator, options.names)),
         largest_row_(largest_row),
         keeps_text_(options.on_row != nullptr) {
+    has_literal_quotes_ = dialect_.separator == '\t' && has_literal_quotes(input_.rest());
     consume(dialect_.preamble_bytes);
   }
 
@@ -232,15 +267,34 @@ class CsvReader : public TableRows {
     if (dialect_.skips_initial_space && !ends_.empty()) {
       skip_spaces();
     }
-    if (input_.refill() && input_.rest().front() == '"') {
+    const std::size_t begin = row_.size();
+    if (!has_literal_quotes_ && input_.refill() && input_.rest().front() == '"') {
       consume(1);
       read_quoted();
+      if (dialect_.separator == '\t' && row_.find_first_of("\t\r\n", begin) == std::string::npos) {
+        read_after_quoted_word(begin);
+      }
       skip_spaces();
     } else {
-      read_until([this](char c) { return c == dialect_.separator || c == '\n' || c == '\r'; }, first_, "");
+      read_plain();
     }
     ends_.push_back(row_.size());
     check_field();
+  }
+
+  void read_plain() {
+    read_until([this](char c) { return c == dialect_.separator || c == '\n' || c == '\r'; }, first_, "");
+  }
+
+  // If text follows, the quotes were text too.
+  void read_after_quoted_word(std::size_t begin) {
+    const std::size_t end = row_.size();
+    read_plain();
+    if (trimmed(std::string_view(row_).substr(end)).empty()) {
+      row_.resize(end);
+    } else {
+      row_.insert(end, 1, '"').insert(begin, 1, '"');
+    }
   }
 
   // What follows the opening quote, up to the closing one.
@@ -264,10 +318,15 @@ class CsvReader : public TableRows {
     while (input_.refill()) {
       const std::string_view rest = input_.rest();
       const auto size = static_cast<std::size_t>(std::find_if(rest.begin(), rest.end(), is_end) - rest.begin());
-      row_ += rest.substr(0, size);
-      consume(size);
-      if (row_.size() > largest_row_) {
+      if (row_.size() + size > largest_row_) {
         fail("{}:{}: the row is longer than {} bytes{}", path_, line, largest_row_, advice);
+      }
+      try {
+        row_ += rest.substr(0, size);
+        consume(size);
+      } catch (const std::bad_alloc&) {
+        fail("{}:{}: the row of over {} bytes does not fit in memory; the limit is {}{}", path_, line, row_.size(), largest_row_,
+             advice);
       }
       if (size < rest.size()) {
         return true;
@@ -321,6 +380,7 @@ class CsvReader : public TableRows {
   CsvDialect dialect_;
   std::size_t largest_row_;
   bool keeps_text_;
+  bool has_literal_quotes_ = false;
   std::string text_;                    // of the current row, as in the file
   std::string row_;                     // the fields of the current row, joined
   std::vector<std::size_t> ends_;       // of the fields in row_

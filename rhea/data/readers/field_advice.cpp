@@ -67,6 +67,9 @@ std::string text_field_advice(std::span<const std::string> fields, const SourceO
 }
 
 std::string layout_advice(const JsonView& row) {
+  if (row.has("input_ids")) {
+    return ". Records of token ids are not supported: give the texts or chats that they were made from";
+  }
   const std::vector<std::string_view> names = row.names();
   const bool may_enclose = !has_known_field_name(std::vector<std::string>(names.begin(), names.end()));
   for (const std::string_view name : names) {

@@ -3,8 +3,33 @@
 #include "rhea/data/files/decode_stream.h"
 #include "rhea/data/readers/record_formats.h"
 #include "rhea/data/readers/record_input.h"
+#include "rhea/data/readers/split_records.h"
 
 namespace rhea {
+namespace {
+
+std::unique_ptr<RecordReader> open_sheet(const SourceFile& file, const std::string& column, ReaderVersion version,
+                                         const TableOptions& options) {
+  if (file.kind == SourceKind::kParquet || file.kind == SourceKind::kArrow) {
+    return open_arrow_records(file, column, version);
+  }
+  if (file.kind == SourceKind::kXlsx) {
+    return open_xlsx(file.path.string(), file.sheet, version, options);
+  }
+  return open_stored_records(file, open_plain_stream(file.path), options);
+}
+
+bool has_split_column(const SourceFile& file, ReaderVersion version, const TableOptions& options) {
+  const std::string path = file.path.string();
+  std::string json;
+  try {
+    return open_sheet(file, "", version, {.names = options.names})->next(json) && split_of_record(JsonParser().parse(path, json));
+  } catch (const Error&) {
+    return false;
+  }
+}
+
+}  // namespace
 
 std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column) {
   return open_records(file, column, ReaderVersion::kCurrent);
@@ -16,13 +41,25 @@ std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::st
 
 std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, ReaderVersion version,
                                            const TableOptions& options) {
-  if (file.kind == SourceKind::kParquet || file.kind == SourceKind::kArrow) {
-    return open_arrow_records(file, column, version);
+  if (file.sheet.empty()) {
+    return open_sheet(file, column, version, options);
   }
-  if (file.kind == SourceKind::kXlsx) {
-    return open_xlsx(file.path.string(), file.sheet, version, options);
+  SourceFile whole = file;
+  whole.sheet.clear();
+  try {
+    if (file.kind == SourceKind::kXlsx) {
+      return open_sheet(file, column, version, options);
+    }
+  } catch (const UsageError&) {  // there is no such sheet
+    if (!is_training_split(file.sheet) && !has_split_column(whole, version, options)) {
+      throw;
+    }
   }
-  return open_stored_records(file, open_plain_stream(file.path), options);
+  if (options.on_row) {
+    fail_usage("{}: this command reads whole sheets, and only folders have splits for it: leave out {:?}", file.path.string(),
+               file.sheet);
+  }
+  return only_split(file, open_sheet(whole, "", version, options));
 }
 
 std::unique_ptr<RecordReader> open_stored_records(const SourceFile& file, std::unique_ptr<ByteStream> stored,

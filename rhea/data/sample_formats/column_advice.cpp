@@ -247,6 +247,9 @@ std::string column_map_advice(const JsonView& record, const ColumnMap& columns, 
         ". These are preference pairs. To train on the chosen responses, add {}; to train on the pairs, use rhea dpo",
         columns.setting_with({{"response", "chosen"}}));
   }
+  if (record.has("input_ids")) {
+    return layout_advice(record);
+  }
   if (match_field(record, "preferred_output") && match_field(record, "non_preferred_output")) {
     return ". These are preference pairs: use rhea dpo";
   }

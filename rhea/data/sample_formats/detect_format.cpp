@@ -1,6 +1,7 @@
 #include "rhea/data/sample_formats/detect_format.h"
 
 #include "rhea/chat/normalize/message_fields.h"
+#include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/data/files/input_buffer.h"
 #include "rhea/data/files/text_encoding.h"
@@ -76,6 +77,19 @@ std::function<ChatRecord(const JsonView&)> chat_reader(const std::vector<std::st
   };
 }
 
+void warn_of_transcript(const JsonView& record) {
+  const auto text = find_field(record, "text");
+  for (const char* mark : {"### Assistant:", "### Response:", "<|im_start|>assistant", "[/INST]", "<|assistant|>"}) {
+    if (text && text->is_string() && text->string().find(mark) != std::string_view::npos) {
+      log_warning(
+          "{}: this text is a chat written out ({:?}), but is trained on as plain text, prompts included and without the "
+          "model's chat template. To train a chat model, give the columns prompt and response, or messages",
+          record.file(), mark);
+      return;
+    }
+  }
+}
+
 void visit_each_record(std::span<const SourceFile> files, const std::vector<std::string>& columns, ReaderVersion version,
                        bool as_stored, const std::function<bool(const JsonView&)>& visit) {
   JsonParser parser;
@@ -122,7 +136,10 @@ DetectedFormat detect_format(std::span<const SourceFile> files, const std::vecto
     }
     if (!column_map.empty() || !is_plain_text_record(record, files.front().weight_column)) {
       detected = {"chat", describe_schema(reader.require_schema(record)) + ", rendered with the chat template"};
-    } else if (record.names().size() > 1) {
+      return false;
+    }
+    warn_of_transcript(record);
+    if (record.names().size() > 1) {
       detected.description += fmt::format(" (of the fields {}, only \"text\" is used)", printable(list_fields(record)));
     }
     return false;

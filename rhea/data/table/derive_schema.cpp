@@ -5,10 +5,12 @@
 #include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/readers/split_records.h"
 #include "rhea/data/readers/tables/table_reader.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/row_key.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/data/table/table_survey.h"
@@ -32,7 +34,9 @@ void require_columns_in(const TableRecords& rows, std::optional<std::size_t> fil
   const std::string path = rows.files().at(file.value_or(0)).path.string();
   ColumnNames present;
   const auto look = [&](const JsonView& record) {
-    std::erase_if(missing, [&](const std::string& name) { return find_field(record, name).has_value(); });
+    std::erase_if(missing, [&](const std::string& name) {
+      return find_field(record, name) || (key == "dataset.outputs" && has_predicted_column(record, name));
+    });
     if (present.empty()) {
       present = other_columns(record, {});
     }
@@ -47,8 +51,23 @@ void require_columns_in(const TableRecords& rows, std::optional<std::size_t> fil
     fail_usage("{}: {} needs rows with named columns, as in .csv, .xlsx, .jsonl or .parquet", path, key);
   }
   if (!missing.empty()) {
-    fail_usage("{}: there is no column {:?} ({}) among {:?}{}", path, missing.front(), key, fmt::join(present, ", "),
-               suggestion(nearest_names(missing.front(), present)));
+    std::string advice = suggestion(nearest_names(missing.front(), present));
+    if (advice.empty() && is_sheet(rows.files().front().kind)) {
+      advice = fmt::format(". A header must be among the first {} rows", kHeaderSearchRows);
+    }
+    fail_usage("{}: there is no column {:?} ({}) among {:?}{}", path, missing.front(), key, fmt::join(present, ", "), advice);
+  }
+}
+
+void apply_empty_rows(const std::string& setting, TableSpec& table) {
+  if (setting == "answer" && table.outputs.size() == 1) {
+    fail_usage("dataset.empty_rows=answer needs several outputs. In the only one, write a word such as none");
+  }
+  if (setting != "auto") {
+    table.skips_empty_rows = setting == "skip";
+  }
+  for (OutputColumn& column : table.outputs) {
+    column.may_be_empty = column.may_be_empty || setting == "answer";
   }
 }
 
@@ -57,7 +76,7 @@ void require_columns_in(const TableRecords& rows, std::optional<std::size_t> fil
 TableSpec derive_table_spec(const DatasetConfig& dataset, const std::set<std::uint64_t>& held_out) {
   const auto rows = table_records(dataset);
   const ColumnNames& inputs = dataset.inputs;
-  const ColumnNames names = expand_outputs(*rows, inputs, dataset.outputs);
+  const ColumnNames names = expand_outputs(*rows, dataset);
   const DatasetSpec known = spec_of(dataset);
   const TableSpec& earlier = known.earlier.table;
   ColumnNames unknown = names;
@@ -66,14 +85,19 @@ TableSpec derive_table_spec(const DatasetConfig& dataset, const std::set<std::ui
     return column != nullptr && column->may_be_empty;  // JSON records may all leave it out
   });
   require_columns_in(*rows, std::nullopt, unknown, "dataset.outputs");
+  const bool describes = known.describes_columns || !dataset.output_kinds.empty();
   TableSurvey survey(inputs, names);
   for (std::size_t file = 0; file < rows->files().size(); ++file) {
     rows->visit_file(file, [&](const JsonView& record) {
-      survey.add(record, /*has_types=*/!is_sheet(rows->files()[file].kind), held_out);
+      survey.add(record, /*has_types=*/!is_sheet(rows->files()[file].kind), describes, held_out);
       return true;
     });
   }
   TableSpec table = survey.spec(earlier, known.writes_nulls);
+  if (describes) {
+    survey.describe_columns(table, earlier, parse_output_kinds(dataset.output_kinds));
+  }
+  apply_empty_rows(dataset.empty_rows, table);
   table.key = choose_row_key(*rows, table, earlier);
   return table;
 }
@@ -89,7 +113,7 @@ ColumnNames empty_inputs(const TableRecords& rows, const TableSchema& schema) {
 
 void warn_of_values_outside_sets(const TableRecords& rows, const TableSchema& schema) {
   std::vector<OutputColumn> closed = schema.outputs;
-  std::erase_if(closed, [](const OutputColumn& column) { return column.type != CellType::kText || column.values.empty(); });
+  std::erase_if(closed, [](const OutputColumn& column) { return column.type == CellType::kBoolean || column.values.empty(); });
   rows.visit([&closed](const JsonView& record) {
     std::erase_if(closed, [&record](const OutputColumn& column) {
       const std::string cell = table_cells(record, ColumnNames{column.name}).front();
@@ -131,12 +155,18 @@ std::vector<OutputColumn> unseen_labels(const TableRecords& rows, const TableSch
   return columns;
 }
 
-ColumnNames expand_outputs(const TableRecords& rows, const ColumnNames& inputs, ColumnNames outputs) {
+ColumnNames expand_outputs(const TableRecords& rows, const DatasetConfig& dataset) {
+  const ColumnNames& inputs = dataset.inputs;
+  ColumnNames outputs = dataset.outputs;
+  const bool describes = spec_of(dataset).describes_columns;
   constexpr std::size_t kMostOutputs = 512;
   if (std::erase(outputs, "*") > 0) {
-    const ColumnNames excluded = joined_names(inputs, {rows.files().front().weight_column});
+    const ColumnNames excluded =
+        joined_names(inputs, {rows.files().front().weight_column, dataset.split.empty() ? "" : kSplitColumn});
     rows.visit([&](const JsonView& record) {
-      outputs = joined_names(outputs, other_columns(record, joined_names(excluded, outputs)));
+      outputs =
+          joined_names(outputs, other_columns(record, joined_names(joined_names(excluded, outputs),
+                                                                   describes ? prediction_columns(record) : ColumnNames())));
       return outputs.size() <= kMostOutputs;
     });
   }

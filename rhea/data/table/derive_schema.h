@@ -34,7 +34,6 @@ void warn_of_values_outside_sets(const TableRecords& rows, const TableSchema& sc
 std::vector<OutputColumn> unseen_labels(const TableRecords& rows, const TableSchema& schema);
 
 // Replaces "*" by all other columns.
-std::vector<std::string> expand_outputs(const TableRecords& rows, const std::vector<std::string>& inputs,
-                                        std::vector<std::string> outputs);
+std::vector<std::string> expand_outputs(const TableRecords& rows, const DatasetConfig& dataset);
 
 }  // namespace rhea

@@ -12,6 +12,9 @@ namespace {
 void rename_output(TableSpec& table, OutputColumn& column, const std::string& name) {
   const std::string before = std::exchange(column.name, name);
   std::ranges::replace(table.copied, before, name);
+  if (auto rule = table.rules.extract(before)) {
+    table.rules[name] = rule.mapped();
+  }
   if (!table.nulls) {
     return;
   }
@@ -42,7 +45,7 @@ TableSpec match_earlier_outputs(const DatasetConfig& dataset, TableSpec earlier)
     return earlier;
   }
   const auto rows = table_records(dataset);
-  const std::vector<std::string> names = expand_outputs(*rows, dataset.inputs, dataset.outputs);
+  const std::vector<std::string> names = expand_outputs(*rows, dataset);
   for (OutputColumn& column : earlier.outputs) {
     auto name = std::ranges::find(names, canonical_field_name(column.name), canonical_field_name);
     if (name == names.end()) {

@@ -55,6 +55,9 @@ std::optional<TableSpec> refined_table(const DatasetConfig& dataset, const Table
   const bool refines = refines_task(dataset) && !dataset.format.starts_with("preference_text");
   const ExchangeCounts counts = refines ? survey_exchanges(dataset, earlier, survey) : ExchangeCounts();
   TableSpec table = survey.spec(earlier, /*writes_nulls=*/false);
+  if (!earlier.rules.empty()) {
+    survey.describe_columns(table, earlier, {});
+  }
   const auto is_closed = [](const OutputColumn& column) { return !column.values.empty(); };
   const bool fits =
       2 * counts.other_responses <= counts.all && std::ranges::equal(table.outputs, earlier.outputs, {}, is_closed, is_closed);

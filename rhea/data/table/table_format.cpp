@@ -3,8 +3,10 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/content_checks.h"
 #include "rhea/core/text.h"
+#include "rhea/data/readers/split_records.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/row_key.h"
 #include "rhea/data/table/table_example.h"
 
@@ -24,7 +26,8 @@ std::string describe_table_layout(TableSpec spec) {
     column = {.name = column.name, .type = column.type, .is_slot = column.is_slot};
   }
   spec.copied.clear();
-  return table_spec_json(spec);
+  const bool reads_predictions = !std::exchange(spec.rules, {}).empty();
+  return table_spec_json(spec) + (reads_predictions ? " or predictions" : "");
 }
 
 }  // namespace
@@ -44,7 +47,19 @@ void TableFormat::add_samples(const JsonView& record, std::vector<Sample>& sampl
     return;
   }
   Sample& sample = samples.emplace_back(render(row, record.file()));
-  sample.unused_fields = other_columns(record, named_columns());
+  std::vector<std::string> known = named_columns();
+  known.emplace_back(kSplitColumn);
+  std::ranges::move(prediction_columns(record), std::back_inserter(known));
+  sample.unused_fields = other_columns(record, known);
+  if (output_columns(record) != outputs_) {
+    sample.warnings.emplace(
+        "outputs are missing, so their predicted_NAME count as the right answer. "
+        "Remove rows that you have not checked, or the model is scored against itself");
+  }
+  if (has_unused_prediction(record, output_columns(record))) {
+    sample.warnings.emplace(
+        "an output differs from its predicted_NAME. The output counts as the right answer, even if it is empty");
+  }
   if (std::ranges::all_of(row.cells, &std::string::empty)) {
     sample.warnings.emplace("all outputs are empty, which counts as the right answer. Remove rows that are not labelled yet");
   }
@@ -64,8 +79,14 @@ std::vector<std::string> TableFormat::named_columns() const {
   return names;
 }
 
+// Where an empty row is an answer, a prediction beside it is a mistake.
+std::vector<std::string> TableFormat::output_columns(const JsonView& record) const {
+  return spec_.rules.empty() ? outputs_ : labelled_columns(record, outputs_, spec_.skips_empty_rows);
+}
+
 TableExample TableFormat::read(const JsonView& record) const {
-  return {.prompt = table_prompt(spec_.inputs, table_cells(record, inputs_)), .cells = table_cells(record, outputs_)};
+  return {.prompt = table_prompt(spec_.inputs, table_cells(record, inputs_)),
+          .cells = spec_.rules.empty() ? table_cells(record, outputs_) : labelled_cells(record, output_columns(record))};
 }
 
 Sample TableFormat::render(const TableExample& row, const std::string& place) const {

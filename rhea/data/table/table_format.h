@@ -31,6 +31,7 @@ class TableFormat : public SampleFormat {
 
  private:
   [[nodiscard]] Sample render_exchange(std::string_view prompt, std::string_view response, const std::string& place) const;
+  [[nodiscard]] std::vector<std::string> output_columns(const JsonView& record) const;
   [[nodiscard]] std::string defect_of(const TableExample& row) const;
 
   TableSpec spec_;

@@ -3,6 +3,7 @@
 #include "rhea/chat/normalize/content_checks.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/table_example.h"
 
 #include <fmt/ranges.h>
@@ -12,8 +13,6 @@
 namespace rhea {
 namespace {
 
-constexpr std::int64_t kRowsOfEvidence = 20;     // fewer show neither that a set is closed nor that a column is required
-constexpr std::size_t kClosedSetBytes = 40'000;  // of all columns; the schema of a grammar may have 64 KiB
 constexpr std::size_t kBytesAroundValue = 4;
 
 CellType common_cell_type(const std::set<CellType>& types) {
@@ -59,7 +58,6 @@ void TableSurvey::Column::add_trained(const std::string& cell, bool is_quoted) {
 // amount or date, can always be new.
 bool TableSurvey::Column::is_closed() const {
   constexpr std::int64_t kRowsPerValue = 5;
-  constexpr std::int64_t kRowsPerSingleton = 200;
   const auto singletons = std::ranges::count_if(values, [](const auto& entry) { return entry.second == 1; });
   const auto is_amount = [](const auto& entry) {
     return entry.first.find_first_not_of("0123456789.,:/-%$ ") == std::string::npos;
@@ -73,7 +71,7 @@ bool TableSurvey::Column::stays_closed(const OutputColumn& earlier) const {
   const auto is_new_singleton = [&earlier](const auto& entry) {
     return entry.second == 1 && std::ranges::count(earlier.values, entry.first) == 0;
   };
-  return !earlier.values.empty() && trained.filled >= kRowsPerAddedLabel * std::ranges::count_if(values, is_new_singleton);
+  return !earlier.values.empty() && trained.filled >= kRowsPerAddedLabel * (std::ranges::count_if(values, is_new_singleton) - 1);
 }
 
 std::vector<std::string> TableSurvey::Column::values_with(std::span<const std::string> earlier) const {
@@ -87,9 +85,11 @@ std::vector<std::string> TableSurvey::Column::values_with(std::span<const std::s
 TableSurvey::TableSurvey(std::vector<std::string> inputs, std::vector<std::string> outputs)
     : inputs_(std::move(inputs)), outputs_(std::move(outputs)), columns_(outputs_.size()), slots_(outputs_.size()) {}
 
-void TableSurvey::add(const JsonView& record, bool has_types, const std::set<std::uint64_t>& held_out) {
-  const auto is_text = [&](std::size_t output) { return has_types && field_at(record, outputs_[output]).is_string(); };
-  add_row(table_prompt(inputs_, table_cells(record, inputs_)), table_cells(record, outputs_), is_text, held_out);
+void TableSurvey::add(const JsonView& record, bool has_types, bool reads_predictions, const std::set<std::uint64_t>& held_out) {
+  const std::vector<std::string> columns = reads_predictions ? labelled_columns(record, outputs_) : outputs_;
+  const auto is_text = [&](std::size_t output) { return has_types && field_at(record, columns[output]).is_string(); };
+  const std::vector<std::string> cells = reads_predictions ? labelled_cells(record, columns) : table_cells(record, columns);
+  add_row(table_prompt(inputs_, table_cells(record, inputs_)), cells, is_text, held_out);
 }
 
 void TableSurvey::add_row(const std::string& prompt, std::span<const std::string> cells,
@@ -113,6 +113,7 @@ void TableSurvey::add_row(const std::string& prompt, std::span<const std::string
     columns_[i].all.add(is_quoted);
     if (is_evidence) {
       columns_[i].add_trained(cells[i], is_quoted);
+      columns_[i].kind.add(prompt, cells[i]);
     }
   }
 }
@@ -137,7 +138,7 @@ OutputColumn TableSurvey::widened_column(std::size_t output, const OutputColumn&
   column.is_slot = keeps_layout ? earlier.is_slot : new_column(output).is_slot;
   const bool has_empty_cells = survey.trained.filled < std::ssize(trained_rows_);
   column.may_be_empty = outputs_.size() > 1 && (column.is_slot || earlier.may_be_empty || has_empty_cells);
-  if (column.type == CellType::kBoolean || (column.type == CellType::kText && survey.stays_closed(earlier))) {
+  if (column.type == CellType::kBoolean || (column.type != CellType::kJson && survey.stays_closed(earlier))) {
     column.values = survey.values_with(earlier.values);
   }
   return column;
@@ -174,6 +175,7 @@ TableSpec TableSurvey::spec(const TableSpec& earlier, bool writes_nulls) const {
     const auto earlier_place = [&earlier](const OutputColumn& column) { return earlier.find_output(column.name); };
     std::ranges::sort(result.outputs, {}, earlier_place);
     result.nulls = earlier.nulls;
+    result.skips_empty_rows = earlier.rules.empty() ? result.skips_empty_rows : earlier.skips_empty_rows;
   } else if (writes_nulls && std::ranges::any_of(result.outputs, &OutputColumn::is_slot)) {
     result.nulls = slots_.null_slots(result);
   }

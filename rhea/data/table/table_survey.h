@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/core/json_view.h"
+#include "rhea/data/table/kind_survey.h"
 #include "rhea/data/table/slot_survey.h"
 
 #include <functional>
@@ -9,18 +10,26 @@
 
 namespace rhea {
 
+inline constexpr std::int64_t kRowsOfEvidence = 20;     // fewer show neither that a set is closed nor that a column is required
+inline constexpr std::size_t kClosedSetBytes = 40'000;  // of all columns; the schema of a grammar may have 64 KiB
+inline constexpr std::int64_t kRowsPerSingleton = 200;
+
 class TableSurvey {
  public:
   TableSurvey(std::vector<std::string> inputs, std::vector<std::string> outputs);
 
   // In a file with types, a string is text whatever it spells.
-  void add(const JsonView& record, bool has_types, const std::set<std::uint64_t>& held_out);
+  void add(const JsonView& record, bool has_types, bool reads_predictions, const std::set<std::uint64_t>& held_out);
   void add_row(const std::string& prompt, std::span<const std::string> cells, const std::function<bool(std::size_t)>& is_text,
                const std::set<std::uint64_t>& held_out);
 
   // `earlier` is what the model was trained on before, if anything. Its columns only widen, and if they are the same, its layout
   // of responses stays. With the same rows, the result is `earlier` again.
   [[nodiscard]] TableSpec spec(const TableSpec& earlier, bool writes_nulls) const;
+
+  // Gives each output of a spec() its kind, and the constraints of that: the `given` one, the earlier one, or what the rows show.
+  // Throws UsageError if the cells cannot be of a given kind.
+  void describe_columns(TableSpec& table, const TableSpec& earlier, const std::map<std::string, ColumnKind>& given) const;
 
  private:
   // Counts the cells of a column that are not empty.
@@ -38,9 +47,13 @@ class TableSurvey {
     CellCounts trained;
     std::map<std::string, std::int64_t> values;  // of the training rows, until they are too many
     std::size_t value_bytes = 0;
+    KindSurvey kind;
 
     void add_trained(const std::string& cell, bool is_quoted);
     [[nodiscard]] bool is_closed() const;
+    [[nodiscard]] bool is_label(CellType type) const;
+    [[nodiscard]] ColumnKind measured_kind(const OutputColumn& column, bool is_new) const;
+    [[nodiscard]] ColumnRule rule_of(ColumnKind wanted, const std::string& name, const ColumnRule& earlier) const;
     [[nodiscard]] bool stays_closed(const OutputColumn& earlier) const;
     [[nodiscard]] std::vector<std::string> values_with(std::span<const std::string> earlier) const;
   };

@@ -1,6 +1,7 @@
 #include "rhea/data/token_files/llmc_shard.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
 
 #include <algorithm>
 #include <cstring>
@@ -31,6 +32,20 @@ const ShardKind& read_header(std::span<const std::byte> bytes, const std::string
   return kind;
 }
 
+// nanoGPT writes uint16 ids without a header. A damaged header, wider ids and text have many zeros or none of the small bytes.
+bool has_bare_tokens(std::span<const std::byte> bytes) {
+  std::array<std::uint16_t, sizeof(ShardHeader) / 2> ids = {};
+  if (bytes.size() < sizeof(ids) || bytes.size() % 2 != 0) {
+    return false;
+  }
+  std::memcpy(ids.data(), bytes.data(), sizeof(ids));
+  std::int32_t magic = 0;
+  std::memcpy(&magic, bytes.data(), sizeof(magic));
+  const auto is_small = [](std::uint16_t id) { return id < 0x900; };  // its high byte is below a tab
+  return magic != kNarrowShard.magic && magic != kWideShard.magic && 3 * std::ranges::count(ids, 0) < std::ssize(ids) &&
+         16 * std::ranges::count_if(ids, is_small) > std::ssize(ids);
+}
+
 // Begin and end of each document.
 template <class Id>
 std::vector<std::int64_t> find_documents(std::span<const Id> ids, std::span<const std::int32_t> separators) {
@@ -55,11 +70,16 @@ std::unique_ptr<const TokenFile> open_llmc_shard(const std::filesystem::path& pa
                                                  const IndexCache& cache) {
   auto file = std::make_unique<const MappedFile>(path);
   const auto bytes = file->bytes();
-  const auto bytes_per_token = static_cast<std::size_t>(read_header(bytes, path.string()).bytes_per_token);
-  const auto count = static_cast<std::int64_t>((bytes.size() - sizeof(ShardHeader)) / bytes_per_token);
-  const TokenSpan tokens(bytes.data() + sizeof(ShardHeader), count, bytes_per_token);
+  const bool is_bare = has_bare_tokens(bytes);
+  if (is_bare) {
+    log_warning("{} has no header, so it is read as nanoGPT's 16-bit ids. tokenizer.path must be what made them", path.string());
+  }
+  const std::size_t header = is_bare ? 0 : sizeof(ShardHeader);
+  const auto bytes_per_token = static_cast<std::size_t>(is_bare ? 2 : read_header(bytes, path.string()).bytes_per_token);
+  const auto count = static_cast<std::int64_t>((bytes.size() - header) / bytes_per_token);
+  const TokenSpan tokens(bytes.data() + header, count, bytes_per_token);
   const auto find_bounds = [&] { return std::visit([&](auto ids) { return find_documents(ids, separators); }, tokens.ids()); };
-  return std::make_unique<const TokenFile>(path, std::move(file), sizeof(ShardHeader), bytes_per_token, cache, find_bounds);
+  return std::make_unique<const TokenFile>(path, std::move(file), header, bytes_per_token, cache, find_bounds);
 }
 
 }  // namespace rhea

@@ -186,6 +186,14 @@ void set_absent_fields(const DecodedResponse& response, const LocatedObject& obj
   }
 }
 
+void drop_tokens_of(std::span<const std::string> names, const LocatedObject& object, DecodedResponse& response) {
+  for (const LocatedMember& member : object.members) {
+    if (std::ranges::count(names, member.name) > 0) {
+      std::erase_if(response.tokens, [&member](const DecodedToken& token) { return token.overlaps(member.key.end, member.end); });
+    }
+  }
+}
+
 }  // namespace
 
 void request_confidence(Request& request, std::span<const std::string> fields) {
@@ -196,7 +204,8 @@ void request_confidence(Request& request, std::span<const std::string> fields) {
   }
 }
 
-Confidence raw_confidence(const Tokenizer& tokenizer, const Completion& completion, std::span<const std::string> fields) {
+Confidence raw_confidence(const Tokenizer& tokenizer, const Completion& completion, std::span<const std::string> fields,
+                          std::span<const std::string> ignored) {
   Confidence confidence;
   for (const std::string& name : fields) {
     confidence.fields.push_back({.name = name});
@@ -204,12 +213,15 @@ Confidence raw_confidence(const Tokenizer& tokenizer, const Completion& completi
   if (completion.reason == FinishReason::kLength) {
     return confidence;
   }
-  const DecodedResponse response = decode_after_reasoning(tokenizer, completion.tokens);
+  DecodedResponse response = decode_after_reasoning(tokenizer, completion.tokens);
+  const std::optional<LocatedObject> object = fields.empty() ? std::nullopt : locate_object(response.text);
+  if (object) {
+    drop_tokens_of(ignored, *object, response);
+  }
   confidence.response = 1;
   for (const DecodedToken& token : response.tokens) {
     confidence.response *= token.probability;
   }
-  const std::optional<LocatedObject> object = fields.empty() ? std::nullopt : locate_object(response.text);
   if (!object) {
     return confidence;
   }

@@ -30,7 +30,9 @@ struct Confidence {
 void request_confidence(Request& request, std::span<const std::string> fields);
 
 // Returns the probability of the response after any reasoning, and of each of these top-level fields of a JSON object, in their
-// order. All are 0 for a response that was cut off, and those of the fields are 0 for one that is not an object.
-Confidence raw_confidence(const Tokenizer& tokenizer, const Completion& completion, std::span<const std::string> fields);
+// order. All are 0 for a response that was cut off, and those of the fields are 0 for one that is not an object. The
+// `ignored` fields do not count for the response.
+Confidence raw_confidence(const Tokenizer& tokenizer, const Completion& completion, std::span<const std::string> fields,
+                          std::span<const std::string> ignored = {});
 
 }  // namespace rhea

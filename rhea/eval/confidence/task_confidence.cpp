@@ -3,6 +3,7 @@
 #include "rhea/core/hash.h"
 #include "rhea/core/json_text.h"
 #include "rhea/eval/matching/json_answer.h"
+#include "rhea/metrics/clusters.h"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -44,7 +45,9 @@ std::vector<GradedConfidence> grade_confidences(std::span<const Outcome> outcome
     nlohmann::json expected = members_of_answer(outcome.reference);
     nlohmann::json predicted = members_of_answer(outcome.text);
     for (const FieldConfidence& field : confidence.fields) {
-      graded.is_field_right.push_back(expected[field.name] == predicted[field.name]);  // null where it is absent
+      const auto scored = std::ranges::find(outcome.fields, field.name, &FieldOutcome::name);
+      const bool is_equivalent = scored != outcome.fields.end() && scored->expected == scored->predicted;
+      graded.is_field_right.push_back(is_equivalent || expected[field.name] == predicted[field.name]);  // null where it is absent
     }
     responses.push_back(std::move(graded));
   }
@@ -67,13 +70,16 @@ ReportedConfidence report_confidence(const Calibration& calibration, const TaskR
   return reported;
 }
 
-std::vector<Coverage> accuracy_by_coverage(std::span<const Outcome> outcomes, std::span<const Confidence> confidences) {
+std::vector<Coverage> accuracy_by_coverage(std::span<const Outcome> outcomes, std::span<const Confidence> confidences,
+                                           std::span<const std::int64_t> repeated_inputs) {
   std::vector<Coverage> rows;
   for (const double threshold : {0.0, 0.5, 0.7, 0.9, 0.99}) {
     Coverage row{.threshold = threshold};
     double sum = 0;
+    std::vector<std::int64_t> inputs;
     for (std::size_t i = 0; i < confidences.size(); ++i) {
       if (confidences[i].response >= threshold) {
+        inputs.push_back(repeated_inputs.empty() ? row.count : repeated_inputs[i]);
         ++row.count;
         row.correct += outcomes[i].correct ? 1 : 0;
         sum += confidences[i].response;
@@ -81,6 +87,7 @@ std::vector<Coverage> accuracy_by_coverage(std::span<const Outcome> outcomes, st
     }
     if (row.count > 0 && (rows.empty() || row.count < rows.back().count)) {
       row.mean_confidence = sum / static_cast<double>(row.count);
+      row.interval = cluster_interval(static_cast<double>(row.correct) / static_cast<double>(row.count), inputs);
       rows.push_back(row);
     }
   }

@@ -3,6 +3,7 @@
 
 #include "rhea/eval/confidence/calibration.h"
 #include "rhea/eval/scores/run_task.h"
+#include "rhea/metrics/intervals.h"
 
 namespace rhea {
 
@@ -40,9 +41,11 @@ struct Coverage {
   std::int64_t count = 0;
   std::int64_t correct = 0;
   double mean_confidence = 0;
+  Interval interval = {};  // of the accuracy
 };
 
 // Returns all responses, and then those above each round threshold that selects fewer but some.
-std::vector<Coverage> accuracy_by_coverage(std::span<const Outcome> outcomes, std::span<const Confidence> confidences);
+std::vector<Coverage> accuracy_by_coverage(std::span<const Outcome> outcomes, std::span<const Confidence> confidences,
+                                           std::span<const std::int64_t> repeated_inputs = {});
 
 }  // namespace rhea

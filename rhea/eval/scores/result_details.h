@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/eval/confidence/task_confidence.h"
+#include "rhea/eval/scores/mistakes_sheet.h"
 #include "rhea/eval/scores/nearest_example.h"
 
 namespace rhea {
@@ -10,9 +11,10 @@ struct ResultDetails {
   bool are_rivals = false;                                    // the models are alternatives, and not a base with its fine-tune
   std::map<std::size_t, ReportedConfidence> confidence = {};  // by model
   NearestExamples nearest = {};
-  std::vector<std::string> records = {};  // as records_of_examples() returns them
-  std::string verdict = {};               // for results.json, like the advice
+  std::vector<SourceRecord> records = {};  // as records_of_examples() returns them
+  std::string verdict = {};                // for results.json, like the advice
   std::vector<std::string> advice = {};
+  bool compares_with_base = false;  // the table then ends with the verdict
 };
 
 }  // namespace rhea

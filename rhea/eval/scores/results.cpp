@@ -3,9 +3,12 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/json_text.h"
+#include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/label_metrics.h"
+#include "rhea/eval/scores/mistakes_sheet.h"
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/structured_scores.h"
+#include "rhea/eval/table_decoding.h"
 
 #include <nlohmann/json.hpp>
 
@@ -42,12 +45,30 @@ void grade_by_number(std::span<Outcome> outcomes, std::span<const Metric> metric
   }
 }
 
+// Metrics are compared by their place, and table models may describe their columns differently.
+void keep_common_metrics(std::vector<ModelResults>& models) {
+  const auto find = [](ModelResults& model, const Metric& metric) {
+    return std::ranges::find(model.metrics, metric.name, &Metric::name);
+  };
+  ModelResults first{.name = {}, .outcomes = {}, .metrics = models.front().metrics};
+  std::erase_if(first.metrics, [&](const Metric& metric) { return find(models.back(), metric) == models.back().metrics.end(); });
+  for (ModelResults& model : models) {
+    std::erase_if(model.metrics, [&](const Metric& metric) { return find(first, metric) == first.metrics.end(); });
+    std::ranges::sort(model.metrics, {}, [&](const Metric& metric) { return find(first, metric); });
+  }
+}
+
 ResultJson model_json(const ModelResults& model, TaskKind kind) {
   ResultJson json = {{"name", model.name},
                      {"metrics", metrics_json(model.metrics)},
                      {"truncated_prompts", std::ranges::count_if(model.outcomes, &Outcome::is_truncated)},
                      {"cut_off_responses", std::ranges::count_if(model.outcomes, &Outcome::is_cut_off)},
                      {"confusions", ResultJson::array()}};
+  for (const Metric& metric : model.metrics) {
+    if (metric.is_binary && metric.own_interval) {  // its deviations are by input
+      json["metrics"][metric.name]["count"] = std::llround(metric.value * static_cast<double>(model.outcomes.size()));
+    }
+  }
   for (const Confusion& confusion : commonest_confusions(model.outcomes, kind == TaskKind::kLabels ? 20 : 0)) {
     json["confusions"].push_back(
         {{"expected", confusion.expected}, {"predicted", confusion.predicted}, {"count", confusion.count}});
@@ -89,14 +110,14 @@ ResultJson output_json(const Outcome& outcome, TaskKind kind) {
   return json;
 }
 
-ResultJson coverage_json(std::span<const Outcome> outcomes, const ReportedConfidence& reported) {
+ResultJson coverage_json(std::span<const Outcome> outcomes, const ReportedConfidence& reported,
+                         std::span<const std::int64_t> inputs) {
   ResultJson json = {{"calibration_examples", reported.calibration.examples()}, {"cross_fitted", reported.cross_fitted}};
-  for (const Coverage& row : accuracy_by_coverage(outcomes, reported.confidences)) {
-    const Interval interval = wilson_interval(static_cast<double>(row.correct), static_cast<double>(row.count));
+  for (const Coverage& row : accuracy_by_coverage(outcomes, reported.confidences, inputs)) {
     json["coverage"].push_back({{"threshold", row.threshold},
                                 {"count", row.count},
                                 {"correct", row.correct},
-                                {"interval", interval_json(interval)},
+                                {"interval", interval_json(row.interval)},
                                 {"mean_confidence", row.mean_confidence}});
   }
   return json;
@@ -131,6 +152,7 @@ void Results::add(std::string name, const Task& task, std::vector<Outcome> outco
     kind_ = task.kind;
     dataset_ = task.dataset;
     has_literal_references_ = task.has_literal_references;
+    inputs_ = task.size == std::ssize(outcomes) ? repeated_inputs(task) : std::vector<std::int64_t>();
   } else if (task.kind != kind_ || outcomes.size() != models_.front().outcomes.size()) {
     fail("{} and {} were given different examples, so they cannot be compared", models_.front().name, name);
   }
@@ -141,8 +163,11 @@ void Results::add(std::string name, const Task& task, std::vector<Outcome> outco
     baseline.metrics = compute_metrics(task, baseline.outcomes);
   }
   std::vector<Metric> metrics = compute_metrics(task, outcomes);
+  count_by_input(metrics, inputs_);
   grade_by_number(outcomes, metrics);
+  table_ = task.matching.table;
   models_.push_back({.name = std::move(name), .outcomes = std::move(outcomes), .metrics = std::move(metrics)});
+  keep_common_metrics(models_);
 }
 
 void Results::lead_with_exact_match() {
@@ -178,7 +203,8 @@ std::optional<Metric> Results::nearest_metric() const {
   if (details().nearest.outcomes.empty()) {
     return std::nullopt;
   }
-  const std::vector<Metric> metrics = compute_metrics(kind_, details().nearest.outcomes);
+  std::vector<Metric> metrics = compute_metrics(kind_, details().nearest.outcomes);
+  count_by_input(metrics, inputs_);
   const auto primary = std::ranges::find(metrics, models_.at(0).metrics.at(0).name, &Metric::name);
   return primary == metrics.end() ? std::nullopt : std::optional(*primary);
 }
@@ -192,6 +218,12 @@ nlohmann::ordered_json Results::details_json() const {
   if (const std::optional<Metric> nearest = nearest_metric()) {
     json["nearest_baseline"] = {{"training_examples", details().nearest.training_examples},
                                 {"metrics", metrics_json({&*nearest, 1})}};
+  }
+  if (!inputs_.empty()) {
+    json["distinct_inputs"] = std::ranges::max(inputs_) + 1;
+  }
+  if (details().compares_with_base) {
+    json["verdict"] = verdict();
   }
   if (details().are_rivals) {
     const std::vector<std::size_t> order = ranking();
@@ -231,8 +263,15 @@ std::string Results::example_line(std::size_t example) const {
   for (const auto& [model, reported] : details().confidence) {
     add_confidence_json(reported.confidences.at(example), json["outputs"][model]);
   }
-  if (example < details().records.size() && is_valid_json(details().records[example])) {
-    json["columns"] = parse_ordered_json(details().records[example]);
+  if (!inputs_.empty()) {
+    json["input"] = inputs_[example];
+  }
+  if (example < details().records.size() && is_valid_json(details().records[example].json)) {
+    const SourceRecord& record = details().records[example];
+    json["columns"] = parse_ordered_json(record.json);
+    if (record.row > 0) {
+      json["row"] = record.row;
+    }
   }
   return json_text(json);
 }
@@ -244,6 +283,12 @@ void Results::write(const std::filesystem::path& folder, std::optional<std::int6
       file.write(example_line(example));
     }
   });
+  if (table_ != nullptr && details().records.size() == baseline.outcomes.size()) {
+    const std::size_t model = details().are_rivals ? ranking().front() : models_.size() - 1;
+    const auto confidences =
+        details().confidence.contains(model) ? details().confidence.at(model).confidences : std::vector<Confidence>();
+    write_mistakes(folder, table_->table, models_[model].outcomes, confidences, details().records);
+  }
   ResultJson json = {{"version", 1},
                      {"task", name_of(kind_)},
                      {"dataset", dataset_},
@@ -273,7 +318,7 @@ void Results::write(const std::filesystem::path& folder, std::optional<std::int6
     }
   }
   for (const auto& [model, reported] : details().confidence) {
-    json["models"][model]["confidence"] = coverage_json(models_.at(model).outcomes, reported);
+    json["models"][model]["confidence"] = coverage_json(models_.at(model).outcomes, reported, inputs_);
   }
   json.update(details_json());
   write_file_atomically(folder / "results.json", json_text(json, 2));

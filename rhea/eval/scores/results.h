@@ -66,6 +66,8 @@ class Results {
   std::string dataset_;
   bool has_literal_references_ = false;
   std::vector<ModelResults> models_;
+  std::vector<std::int64_t> inputs_;        // of each example, if they repeat
+  std::shared_ptr<const TableTask> table_;  // of the last model; null: none
 };
 
 // Returns "42.0 % (21/50) [29.4, 55.8]", with the 95 % interval, or "1.2345 ± 0.0123".

@@ -189,20 +189,19 @@ std::string field_lines(const ModelResults& model) {
   return rows.size() == 1 ? "" : fmt::format("\nfields with the most errors of {}:\n{}", model.name, aligned(rows));
 }
 
-std::string coverage_lines(const ModelResults& model, const ReportedConfidence& reported) {
+std::string coverage_lines(const ModelResults& model, const ReportedConfidence& reported, std::span<const std::int64_t> inputs) {
   constexpr std::int64_t kFewestExamples = 10;
   const std::int64_t examples = std::ssize(model.outcomes);
   if (examples < kFewestExamples) {
     return {};
   }
   TableRows rows;
-  for (const Coverage& row : accuracy_by_coverage(model.outcomes, reported.confidences)) {
-    const Interval interval = wilson_interval(static_cast<double>(row.correct), static_cast<double>(row.count));
-    rows.push_back(
-        {row.threshold > 0 ? fmt::format("above {}:", row.threshold) : "any:",
-         fmt::format("{:3.0f} % of the rows", percent(row.count, examples)),
-         fmt::format("{:5.1f} % right {}", percent(row.correct, row.count), uncertainty_text(interval, 0, /*is_fraction=*/true)),
-         fmt::format("mean confidence {:.2f}", row.mean_confidence)});
+  for (const Coverage& row : accuracy_by_coverage(model.outcomes, reported.confidences, inputs)) {
+    rows.push_back({row.threshold > 0 ? fmt::format("above {}:", row.threshold) : "any:",
+                    fmt::format("{:3.0f} % of the rows", percent(row.count, examples)),
+                    fmt::format("{:5.1f} % right {}", percent(row.correct, row.count),
+                                uncertainty_text(row.interval, 0, /*is_fraction=*/true)),
+                    fmt::format("mean confidence {:.2f}", row.mean_confidence)});
   }
   return fmt::format("\nconfidence of {} ({}{}):\n{}", model.name, reported.calibration.text(),
                      reported.cross_fitted > 0 ? ", cross-fitted" : "", aligned(rows));
@@ -212,6 +211,16 @@ std::string difference_text(const Metric& metric, const Difference& difference) 
   const std::string value =
       metric.is_fraction ? fmt::format("{:+.1f} points", 100 * difference.value) : fmt::format("{:+.4g}", difference.value);
   return with_uncertainty(value, uncertainty_text(difference.interval, difference.standard_error, metric.is_fraction));
+}
+
+std::optional<Metric> better_constant_guess(const std::vector<Metric>& metrics) {
+  const std::string& primary = metrics.front().name;
+  const auto constant = std::ranges::find(metrics, primary.substr(0, primary.rfind('.')) + ".constant_error", &Metric::name);
+  if (constant == metrics.end()) {
+    return std::nullopt;
+  }
+  const Difference difference = paired_difference(*constant, metrics.front());
+  return difference.value >= 0 || difference.is_within_noise ? std::optional(*constant) : std::nullopt;
 }
 
 const char* verdict_word(const Metric& metric, const Difference& difference) {
@@ -231,6 +240,9 @@ std::string Results::comparison_lines(std::size_t model) const {
   TableRows rows;
   for (std::size_t i = 0; i < models_.front().metrics.size(); ++i) {
     const Metric& metric = models_.front().metrics[i];
+    if (metric.name.ends_with(".constant_error")) {
+      continue;
+    }
     const auto paired = difference(model, i);
     if (!paired) {
       rows.push_back({metric.name, "", "not comparable: the tokens differ"});
@@ -259,7 +271,9 @@ std::string Results::verdict() const {
   const std::vector<Outcome>& outcomes = models_.back().outcomes;
   if (kind_ == TaskKind::kLabels && std::ranges::count(outcomes, true, &Outcome::correct) <= majority_baseline(outcomes).count) {
     text += ", but not above the majority baseline";
-  } else if (nearest && nearest->value > models_.back().metrics.front().value) {
+  } else if (const auto constant = better_constant_guess(models_.back().metrics)) {
+    text += fmt::format(", but not clearly better than a constant guess ({})", number_text(*constant));
+  } else if (nearest && nearest->higher_is_better() && nearest->value > models_.back().metrics.front().value) {
     text += fmt::format(", but not above copying the nearest training example ({})", number_text(*nearest));
   }
   const auto loss = std::ranges::find(baseline.metrics, "loss", &Metric::name);
@@ -302,7 +316,7 @@ std::string Results::error_lines() const {
   }
   const std::size_t chosen = details().are_rivals ? ranking().front() : models_.size() - 1;
   if (details().confidence.contains(chosen)) {
-    text += coverage_lines(models_[chosen], details().confidence.at(chosen));
+    text += coverage_lines(models_[chosen], details().confidence.at(chosen), inputs_);
   }
   return text;
 }
@@ -319,7 +333,9 @@ std::string Results::brief_table(std::string_view wanted) const {
   const std::vector<Metric>& metrics = models_.at(0).metrics;
   const auto of_task = std::ranges::find(metrics, false, [](const Metric& metric) { return metric.direction.has_value(); });
   const auto is_shown = [&](const Metric& metric) {
-    return metric.direction || metric.name == of_task->name || metric.name == wanted || metric.name.ends_with("loss");
+    const bool is_of_column = metric.name.find('.') != std::string::npos;
+    return is_of_column || metric.direction || metric.name == of_task->name || metric.name == wanted ||
+           metric.name.ends_with("loss");
   };
   return table_with(score_lines(models_, is_shown), "");
 }
@@ -332,7 +348,14 @@ std::string Results::table_with(const std::string& scores, const std::string& co
   if (kind_ == TaskKind::kGeneration || kind_ == TaskKind::kLabels) {
     caveats += reference_lines(models_.front(), has_literal_references_);
   }
-  const std::string best = details().are_rivals ? fmt::format("\nVerdict: {}.\n", ranking_verdict()) : "";
+  if (!inputs_.empty()) {
+    caveats += fmt::format("the examples have only {} distinct inputs, which the intervals and tests count\n",
+                           std::ranges::max(inputs_) + 1);
+  }
+  std::string best;
+  if (details().are_rivals || details().compares_with_base) {
+    best = fmt::format("\nVerdict: {}.\n", details().are_rivals ? ranking_verdict() : verdict());
+  }
   const std::int64_t examples = std::ssize(models_.front().outcomes);
   return terminal_text(fmt::format("\n{}: {} example{}, scored as {} ([95 % interval], ± one standard error)\n{}{}{}{}{}",
                                    dataset_, with_thousands(examples), examples == 1 ? "" : "s", name_of(kind_),

@@ -33,24 +33,31 @@ struct TaskRunOptions : RunTaskOptions {
   bool has_confidence = false;
 };
 
+RowDecoder decoder_of(const Task& task, const TaskRunOptions& options) {
+  RowDecoder decoder = task.matching.table != nullptr ? task.matching.table->decoder : RowDecoder();
+  if (options.has_confidence && (task.matching.table == nullptr || task.matching.table->table.outputs.size() == 1)) {
+    decoder.fields = confidence_fields(task);
+  }
+  decoder.schema = task.constrain ? "" : task.matching.response_schema;
+  if (task.constrain) {
+    decoder.copied.clear();
+  }
+  return decoder.with_schema(options.json_schema);
+}
+
 class TaskRun {
  public:
   TaskRun(Model& model, const Tokenizer& tokenizer, const Task& task, const TaskRunOptions& options)
       : task_(&task),
         options_(options),
-        schema_(options.json_schema.empty() && !task.constrain ? task.matching.response_schema : options.json_schema),
-        copied_(options.json_schema.empty() && !task.constrain ? copied_columns(task.matching).names
-                                                               : std::vector<std::string>()),
-        takes_drafts_(!model.shape().is_recurrent && !task.constrain && !has_grammar()),
+        decoder_(decoder_of(task, options)),
+        takes_drafts_(!model.shape().is_recurrent && !task.constrain && !decoder_.is_constrained()),
         tokenizer_(&tokenizer),
         grammars_(tokenizer, task.end_tokens),
         judge_(task, tokenizer),
         engine_(
             model,
             {.max_requests = options.batch_size, .cache_tokens = options.cache_tokens, .vocab_size = tokenizer.vocab_size()}) {
-    if (options.has_confidence) {
-      fields_ = confidence_fields(task);
-    }
     for (const auto& [label, tokens] : task.labels) {
       if (task.constrain) {
         label_tokens_.push_back(tokens);
@@ -89,8 +96,6 @@ class TaskRun {
     ExampleResults results = {};
     std::int64_t requests = 0, finished = 0;
   };
-
-  [[nodiscard]] bool has_grammar() const { return !schema_.empty() || !copied_.empty(); }
 
   void submit(std::int64_t place, Example example) {
     const auto open = std::make_shared<OpenExample>(OpenExample{.place = place, .example = std::move(example)});
@@ -154,11 +159,12 @@ class TaskRun {
                     .max_new_tokens = open->example.max_new_tokens,
                     .end_tokens = task_->end_tokens,
                     .choices = label_tokens_};
-    if (has_grammar()) {
+    if (decoder_.is_constrained()) {
       const std::string prompt = tokenizer_->decode(request.prompt);
-      const CopiedColumns copies = copied_columns(task_->matching);
-      const ResponseShape shape{.json_schema = schema_, .thought = thought_shape(prompt, copies.text_after_row)};
-      request.grammar = grammars_.compile_with_copies(shape, copied_, row_of_prompt(copies, prompt));
+      const TableTask* table = task_->matching.table.get();
+      request.grammar = table != nullptr
+                            ? decoder_.grammar(grammars_, prompt, table->text_after_row, row_of_prompt(*table, prompt))
+                            : decoder_.grammar(grammars_, prompt, "", "");
     }
     // A task's limit is that of its longest reference, which must not cost a shorter example its prompt.
     const std::vector<Continuation>& references = open->example.scored;
@@ -172,14 +178,14 @@ class TaskRun {
       return !judge_.has_stopped(opening, response);
     };
     if (options_.has_confidence) {
-      request_confidence(request, fields_);
+      request_confidence(request, decoder_.fields);
     }
     request.on_finish = [this, open](Completion completion) {
       if (options_.has_confidence) {
         // The length limit comes from the references, so a confidence of 0 for reaching it would give them away.
         Completion so_far = completion;
         so_far.reason = FinishReason::kEndToken;
-        confidences_[open->place] = raw_confidence(*tokenizer_, so_far, fields_);
+        confidences_[open->place] = decoder_.confidence(*tokenizer_, so_far);
       }
       open->results.response = std::move(completion);
       finish_request(*open);
@@ -208,8 +214,7 @@ class TaskRun {
 
   const Task* task_;
   TaskRunOptions options_;
-  std::string schema_;  // empty: unconstrained
-  std::vector<std::string> copied_;
+  RowDecoder decoder_;
   bool takes_drafts_;
   const Tokenizer* tokenizer_;
   GrammarCompiler grammars_;
@@ -217,7 +222,6 @@ class TaskRun {
   Engine engine_;
   std::vector<std::vector<std::int32_t>> label_tokens_;  // empty: unconstrained
   std::vector<Outcome> outcomes_;
-  std::vector<std::string> fields_;  // that get a confidence
   std::vector<Confidence> confidences_;
   double done_ = 0;  // examples
 };
@@ -283,7 +287,8 @@ std::optional<TaskResponses> run_on_ranks(Model& model, const Tokenizer& tokeniz
 
 std::optional<TaskResponses> run_and_score(Model& model, const Tokenizer& tokenizer, const Task& task, ProcessGroup& ranks,
                                            const TaskRunOptions& options) {
-  if (!options.json_schema.empty() && (task.kind != TaskKind::kGeneration || task.constrain)) {
+  if (!options.json_schema.empty() &&
+      (!(task.kind == TaskKind::kGeneration || (has_responses(task) && task.matching.table)) || task.constrain)) {
     fail_usage("eval.schema constrains generated responses, but this task is scored as {}", name_of(task.kind));
   }
   auto responses = run_on_ranks(model, tokenizer, task, ranks, options);

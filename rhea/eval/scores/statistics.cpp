@@ -1,7 +1,11 @@
 #include "rhea/eval/scores/statistics.h"
 
+#include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/label_metrics.h"
+#include "rhea/eval/scores/ratio_metric.h"
 #include "rhea/eval/scores/structured_scores.h"
+#include "rhea/eval/table_decoding.h"
+#include "rhea/metrics/clusters.h"
 #include "rhea/metrics/significance.h"
 
 #include <algorithm>
@@ -12,23 +16,6 @@
 
 namespace rhea {
 namespace {
-
-using PerOutcome = std::function<double(const Outcome&)>;
-
-Metric ratio_metric(std::string name, std::span<const Outcome> outcomes, const PerOutcome& numerator,
-                    const PerOutcome& denominator) {
-  double above = 0, below = 0;
-  for (const Outcome& outcome : outcomes) {
-    above += numerator(outcome);
-    below += denominator(outcome);
-  }
-  Metric metric{.name = std::move(name), .value = above / below};
-  for (const Outcome& outcome : outcomes) {
-    metric.deviations.push_back((numerator(outcome) - metric.value * denominator(outcome)) *
-                                static_cast<double>(outcomes.size()) / below);
-  }
-  return metric;
-}
 
 Metric example_mean(const std::string& name, std::span<const Outcome> outcomes) {
   const PerOutcome score = [&name](const Outcome& outcome) { return outcome.scores.at(name); };
@@ -65,14 +52,10 @@ bool all_have_score(std::span<const Outcome> outcomes, const std::string& name) 
   return std::ranges::all_of(outcomes, [&name](const Outcome& outcome) { return outcome.scores.contains(name); });
 }
 
-// A precision without any predicted field is 0, as in scikit-learn.
 Metric field_ratio(std::string name, std::span<const Outcome> outcomes, std::int64_t FieldCounts::* total) {
   const PerOutcome correct = [](const Outcome& outcome) { return static_cast<double>(count_fields(outcome).correct); };
-  PerOutcome all = [total](const Outcome& outcome) { return static_cast<double>(count_fields(outcome).*total); };
-  if (std::ranges::none_of(outcomes, all)) {
-    all = [](const Outcome&) { return 1.0; };
-  }
-  Metric metric = ratio_metric(std::move(name), outcomes, correct, all);
+  const PerOutcome all = [total](const Outcome& outcome) { return static_cast<double>(count_fields(outcome).*total); };
+  Metric metric = ratio_or_zero(std::move(name), outcomes, correct, all);
   metric.is_fraction = true;
   return metric;
 }
@@ -105,7 +88,7 @@ double Metric::standard_error() const {
 
 std::optional<std::int64_t> Metric::count() const {
   const bool may_count = is_fraction || direction.has_value() || name == "reward";  // not a margin that happens to be 0
-  return may_count && is_binary ? count_of_ones(sample_mean(*this)) : std::nullopt;
+  return may_count && is_binary && !own_interval ? count_of_ones(sample_mean(*this)) : std::nullopt;
 }
 
 std::optional<Interval> Metric::interval() const {
@@ -139,6 +122,7 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
   const std::vector<Metric> structured = structure_metrics(outcomes);
   const bool is_strict = !structured.empty() && structured.front().name.ends_with("_match");
   metrics.insert(is_strict ? metrics.begin() : metrics.end(), structured.begin(), structured.end());
+  std::ranges::move(column_metrics(outcomes), std::back_inserter(metrics));
   if (kind == TaskKind::kText) {
     metrics = {nats_per("bits_per_byte", &Outcome::bytes, std::numbers::ln2),
                exponential(nats_per("perplexity", &Outcome::tokens)), exponential(nats_per("word_perplexity", &Outcome::words))};
@@ -155,7 +139,8 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
     metrics.insert(metrics.begin(), {token_mean("kl", outcomes), token_mean("reverse_kl", outcomes)});
   }
   for (const auto& [name, score] : outcomes.front().scores) {
-    if (std::ranges::count(metrics, name, &Metric::name) == 0 && name != "number_match") {  // only some references may be numbers
+    const bool is_partial = name == "number_match" || is_column_score(name);  // only some references may be numbers
+    if (std::ranges::count(metrics, name, &Metric::name) == 0 && !is_partial) {
       metrics.insert(metrics.begin(), example_mean(name, outcomes));
     }
   }
@@ -164,6 +149,9 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
 
 std::vector<Metric> compute_metrics(const Task& task, std::span<const Outcome> outcomes) {
   std::vector<Metric> metrics = compute_metrics(task.kind, outcomes);
+  if (task.matching.table != nullptr && leads_with_column_metric(task.matching.table->table)) {
+    std::ranges::stable_partition(metrics, [](const Metric& metric) { return is_column_score(metric.name); });
+  }
   for (Metric& metric : metrics) {
     if (const auto own = task.own_scores.find(metric.name); own != task.own_scores.end()) {
       metric.direction = own->second;
@@ -196,14 +184,17 @@ Difference paired_difference(const Metric& baseline, const Metric& model) {
   for (double& deviation : deviations) {
     deviation += difference.value;
   }
+  const bool counts_clusters = baseline.is_binary && model.is_binary && model.own_interval;
   // The t-test would take any difference without a spread for certain, even one of two examples.
   const bool counts_signs =
       (baseline.is_binary && model.is_binary) || (model.own_interval && difference.standard_error < kNoSpread);
-  difference.is_within_noise = is_within_noise(deviations, counts_signs, baseline.value);
+  difference.is_within_noise =
+      counts_clusters ? are_clusters_within_noise(deviations) : is_within_noise(deviations, counts_signs, baseline.value);
   if (baseline.interval() && model.interval()) {
     const SampleMean mean{
         .value = difference.value, .standard_error = difference.standard_error, .examples = std::ssize(deviations)};
-    difference.interval = difference_interval(mean, baseline.count() && model.count(), difference.is_within_noise);
+    difference.interval =
+        difference_interval(mean, counts_clusters || (baseline.count() && model.count()), difference.is_within_noise);
   }
   return difference;
 }

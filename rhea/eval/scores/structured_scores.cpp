@@ -8,6 +8,8 @@
 #include "rhea/chat/tool_calls.h"
 #include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/matching/reference.h"
+#include "rhea/eval/scores/column_scores.h"
+#include "rhea/eval/table_decoding.h"
 
 #include <algorithm>
 #include <map>
@@ -96,8 +98,12 @@ void score_tool_calls(AnswerStructure structure, Outcome& outcome) {
   outcome.fields = compare_fields(arguments_of(expected), arguments_of(predicted));
 }
 
+bool has_several_outputs(const Task& task) {
+  return task.matching.table != nullptr && task.matching.table->table.outputs.size() > 1;
+}
+
 std::optional<JsonAnswer> json_of_task(const Task& task, std::string_view text) {
-  return task.matching.response_schema.empty() ? read_json_answer(text) : read_json_cells(text);
+  return task.matching.response_schema.empty() && !has_several_outputs(task) ? read_json_answer(text) : read_json_cells(text);
 }
 
 std::optional<JsonAnswer> json_reference(const Task& task, const std::string& reference) {
@@ -116,6 +122,38 @@ void score_json(const Task& task, Outcome& outcome) {
   outcome.scores["json_match"] = outcome.correct ? 1 : 0;
   outcome.scores["valid_json"] = predicted || outcome.correct ? 1 : 0;
   outcome.fields = compare_fields(expected.value_or(JsonAnswer()).fields, predicted.value_or(JsonAnswer()).fields);
+}
+
+// A single output of prose or of JSON is scored like any such response.
+bool is_scored_by_kinds(const Task& task) {
+  if (!has_responses(task) || task.matching.table == nullptr || !(task.matching.extract + task.matching.extract_last).empty()) {
+    return false;
+  }
+  const TableSpec& table = task.matching.table->table;
+  const ColumnKind kind = table.rule(table.outputs.front().name).kind;
+  const bool is_ordinary =
+      kind == ColumnKind::kProse || (table.outputs.front().type == CellType::kJson && kind != ColumnKind::kSet);
+  return !table.rules.empty() && (table.outputs.size() > 1 || !is_ordinary);
+}
+
+void score_row(const Task& task, Outcome& outcome) {
+  const TableSpec& table = task.matching.table->table;
+  Outcome row{.reference = comparable_row(table, outcome.reference), .text = comparable_row(table, outcome.text)};
+  if (table.outputs.size() > 1) {
+    score_json(task, row);
+    outcome.scores.merge(row.scores);
+    outcome.fields = std::move(row.fields);
+  } else {
+    row.correct = outcome.correct || row.text == row.reference;
+  }
+  outcome.correct = row.correct;
+  outcome.scores.erase("number_match");
+  outcome.scores[task.kind == TaskKind::kLabels ? "accuracy" : "exact_match"] = outcome.correct ? 1 : 0;
+  if (task.kind == TaskKind::kLabels && outcome.correct) {
+    outcome.answer = outcome.reference;
+    outcome.scores["valid_label"] = 1;
+  }
+  add_column_scores(table, outcome);
 }
 
 }  // namespace
@@ -142,6 +180,10 @@ AnswerStructure answer_structure(const Task& task, std::span<const std::string> 
 }
 
 void add_structured_scores(const Task& task, std::span<Outcome> outcomes) {
+  if (is_scored_by_kinds(task)) {
+    std::ranges::for_each(outcomes, [&task](Outcome& outcome) { score_row(task, outcome); });
+    return;
+  }
   std::vector<std::string> references(outcomes.size());
   std::ranges::transform(outcomes, references.begin(), &Outcome::reference);
   const AnswerStructure structure = answer_structure(task, references);

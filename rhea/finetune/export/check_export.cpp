@@ -8,7 +8,9 @@
 //   passed        otherwise
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/distributed/world.h"
+#include "rhea/eval/table_decoding.h"
 #include "rhea/finetune/export/calibration_data.h"
 #include "rhea/finetune/export/quantized_export.h"
 #include "rhea/finetune/score_models.h"
@@ -20,7 +22,7 @@
 namespace rhea {
 namespace {
 
-Results score_export(const Pretrained& source, const std::filesystem::path& gguf) {
+Results score_export(const Pretrained& source, const std::filesystem::path& gguf, bool constrains_export = true) {
   const Description trained = describe_model(source);
   EvalConfig config;
   static_cast<ScoringConfig&>(config.eval) = static_cast<const ScoringConfig&>(trained.eval);
@@ -33,7 +35,7 @@ Results score_export(const Pretrained& source, const std::filesystem::path& gguf
   candidates.push_back({.name = gguf.string(),
                         .source = open_gguf(gguf),
                         .tokenizer = load_tokenizer(source.tokenizer),
-                        .task = candidates.front().task});
+                        .task = constrains_export ? candidates.front().task : without_constraints(candidates.front().task)});
   return score_models(config, candidates, World({.device = "cpu"}));
 }
 
@@ -97,6 +99,35 @@ ExportCheck check_export(const Pretrained& source, const std::filesystem::path& 
     return compare_with_export(results.models().front(), results.models().back());
   } catch (const Error& error) {
     return {.status = ExportCheck::Status::kNotChecked, .reason = error.what()};
+  }
+}
+
+void describe_table_export(const Pretrained& source, const std::filesystem::path& gguf, bool evaluates) {
+  const Description trained = describe_model(source);
+  const std::optional<TableSpec> table = trained_table(trained.dataset);
+  if (!table) {
+    return;
+  }
+  const std::string layout = table_prompt_layout(trained.dataset);
+  print_wrapped(
+      fmt::format("In Ollama and llama.cpp, send each row as the only message of a new chat, at temperature 0: {}. They give no "
+                  "confidence.\n",
+                  layout.empty() ? fmt::format("the text of its column {:?}", table->inputs.front())
+                                 : fmt::format("{:?}, without empty cells", layout)));
+  if (table->outputs.size() > 1) {
+    print_unwrapped(
+        fmt::format("Give this as Ollama's format or llama.cpp's json_schema:\n{}\n", table_spec_response_schema(*table)));
+  }
+  if (!evaluates || trained.run.empty() || !is_table(trained.dataset)) {
+    return;
+  }
+  try {
+    const Results results = score_export(source, gguf, /*constrains_export=*/false);
+    const Metric& own = results.models().front().metrics.front();
+    print_wrapped(fmt::format("On the held-out rows, {} is {} in Rhea, and {} for {} without any constraint.\n", own.name,
+                              metric_text(own), metric_text(results.models().back().metrics.front()), gguf.string()));
+  } catch (const Error& error) {
+    log_info("{} was not scored without constraints: {}", gguf.string(), error.what());
   }
 }
 

@@ -33,4 +33,7 @@ ExportCheck check_export(const Pretrained& source, const std::filesystem::path& 
 // Logs the answer of that check, with the remedy.
 void check_quantized_export(const Pretrained& source, const std::filesystem::path& gguf, GgmlType type, Rounding rounding);
 
+// For a table model, says what other programs must be given, and what it scores without Rhea's constraints.
+void describe_table_export(const Pretrained& source, const std::filesystem::path& gguf, bool evaluates);
+
 }  // namespace rhea

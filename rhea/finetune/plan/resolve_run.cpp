@@ -5,6 +5,7 @@
 #include "rhea/data/survey.h"
 #include "rhea/distributed/launched_ranks.h"
 #include "rhea/finetune/plan/length_facts.h"
+#include "rhea/finetune/plan/own_splits.h"
 #include "rhea/finetune/plan/parent_model.h"
 #include "rhea/hub/hub.h"
 #include "rhea/pretrained/description.h"
@@ -51,6 +52,9 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
     }
   }
   survey_dataset(config.dataset);
+  if (!earlier.position && adopt_own_splits(config, keys)) {
+    survey_dataset(config.dataset);
+  }
   if (parent) {
     inherit_history(config, keys, *parent);
   }

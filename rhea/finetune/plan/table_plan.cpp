@@ -7,8 +7,11 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/text.h"
 #include "rhea/data/sample_formats/column_map.h"
+#include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/table/derive_schema.h"
+#include "rhea/data/table/label_checks.h"
 #include "rhea/data/table/table_format.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/train/builders/dataset.h"
@@ -23,7 +26,9 @@ namespace {
 
 std::optional<TableSpec> resumed_table(const FinetuneConfig& config, const RunFolder& folder) {
   const DatasetSpec* spec = current_spec(config.dataset);
-  const auto changes_split = [](const ChangedSetting& change) { return change.name.starts_with("validation."); };
+  const auto changes_split = [](const ChangedSetting& change) {
+    return change.name.starts_with("validation.") || change.name == "dataset.output_kinds";
+  };
   if (spec == nullptr || !spec->is_resumed || std::ranges::any_of(folder.start().changes, changes_split)) {
     return std::nullopt;
   }
@@ -97,6 +102,29 @@ TableSpec table_of_training_rows(const FinetuneConfig& config, const Dataset& da
   return table;
 }
 
+void check_labels(const DatasetConfig& dataset, const TableSpec& table) {
+  const auto rows = table_records(dataset);
+  if (!table.skips_empty_rows && dataset.empty_rows == "auto" && !table.rules.empty()) {
+    reject_unlabelled_rows(*rows, table);
+  }
+  warn_of_dirty_cells(*rows, table);
+}
+
+void log_repeated_inputs(const Corpora& corpora) {
+  std::vector<std::uint64_t> prompts;
+  for (const auto& corpus : corpora) {
+    for (std::int64_t document = 0; document < corpus->num_documents(); ++document) {
+      prompts.push_back(corpus->prompt_hashes(document).prompt);
+    }
+  }
+  std::ranges::sort(prompts);
+  const std::int64_t repeats = std::ssize(std::ranges::unique(prompts));
+  if (20 * repeats >= std::ssize(prompts)) {
+    log_info("{} of {} rows repeat the input of another. The held-out score is for new inputs; those seen in training do better",
+             with_thousands(repeats), with_thousands(std::ssize(prompts)));
+  }
+}
+
 }  // namespace
 
 void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dataset& dataset, const Tokenizer& tokenizer) {
@@ -114,6 +142,8 @@ void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dat
     log_warning("the input column {:?} is empty in every row, so the model will not learn to read it", name);
   }
   if (!resumed) {
+    check_labels(config.dataset, table);
+    log_repeated_inputs(dataset.corpora);
     warn_of_unseen_labels(config, folder, table);
   }
   folder.spec().data.table = table;

@@ -45,11 +45,14 @@ std::string next_commands(const std::string& folder, const DatasetConfig& datase
   const std::string first =
       needs_columns ? fmt::format("To apply it to a file:   rhea predict {} dataset.path=FILE --output NEW.csv\n", folder)
                     : fmt::format("To try it:               rhea chat {}\n", folder);
-  return first + fmt::format(
-                     "For curves and examples: rhea report {0}\n"
-                     "To score a test file:    rhea eval {0} dataset.path=FILE\n"
-                     "To export it:            rhea export {0} NAME.gguf\n",
-                     folder);
+  const std::string mistakes =
+      is_table(dataset) ? fmt::format("To review its mistakes:  {}/eval/{}\n", folder, kMistakesName) : "";
+  return first + mistakes +
+         fmt::format(
+             "For curves and examples: rhea report {0}\n"
+             "To score a test file:    rhea eval {0} dataset.path=FILE\n"
+             "To export it:            rhea export {0} NAME.gguf\n",
+             folder);
 }
 
 // Returns 0 if it is unknown.
@@ -115,7 +118,8 @@ std::vector<std::string> final_advice(const HeldOutScorer& scorer, const Results
   if (holds_out_examples(scorer.training().validation) && !spec_of(scorer.training().dataset).knows_trained_examples) {
     advice.emplace_back(kUncheckedHeldOut);
   }
-  if (task.size < kFewExamples && task.size != scorer.config().max_examples && task.kind != TaskKind::kText) {
+  if (std::ssize(results.models().back().metrics.front().deviations) < kFewExamples &&
+      task.size != scorer.config().max_examples && task.kind != TaskKind::kText) {
     advice.emplace_back(
         "So few examples show only large differences. For more, run rhea eval on a test file, or raise "
         "validation.share in a new run.");

@@ -33,7 +33,12 @@ ScorerId identify_scorer(const Task& task, const RecipeMetric& metric, const Tra
     }
     scorer += fmt::format(" {} {}", example.prompt.size(), example.max_new_tokens);
   }
-  scorer += fmt::to_string(fmt::join(copied_columns(task.matching).names, " "));
+  if (const auto& own = task.matching.table) {
+    scorer += fmt::to_string(fmt::join(own->decoder.copied, " "));
+    for (const auto& [name, rule] : own->table.rules) {
+      scorer += name_of(rule.kind);
+    }
+  }
   for (const Setting& setting : settings_of(training)) {
     if (std::ranges::count(metric.keys, setting.name) > 0) {
       scorer += fmt::format(" {}={}", setting.name, setting.value);

@@ -1,15 +1,18 @@
 #include "rhea/finetune/selection/shipped_answers.h"
 
 #include "rhea/config/spec/dataset_spec.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/eval/run_data.h"
+#include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/exact_answers.h"
 #include "rhea/eval/scores/nearest_example.h"
 #include "rhea/eval/scores/results.h"
 #include "rhea/finetune/selection/held_out_scorer.h"
 #include "rhea/pretrained/result_step.h"
+#include "rhea/train/checkpointer.h"
 #include "rhea/train/training_state.h"
 
 namespace rhea {
@@ -20,18 +23,30 @@ bool run_has_exact_answers(const HeldOutScorer& scorer, const Pretrained& base) 
   if (!has_responses(training)) {
     return false;
   }
+  const std::optional<TableSpec>& table = scorer.parts().checkpointer.spec().data.table;
+  if (table && !table->rules.empty() && table->outputs_of_kind(ColumnKind::kProse).size() < table->outputs.size()) {
+    return true;
+  }
   const std::optional<Task>& held_out = scorer.task();
   return (held_out && held_out->kind == TaskKind::kLabels) || reproduces_references(scorer.latest().outcomes) ||
          has_exact_references(training, scorer.parts().tokenizer);
 }
 
 Calibration fit_on_held_out(const Task& task, const ScoredWeights& scores) {
-  if (scores.confidences.empty()) {
+  if (scores.confidences.empty() || task.constrain) {  // the model is not used under that constraint
     return {};
   }
   Results graded;  // which lets numbers decide what is correct
   graded.add("tuned", task, scores.outcomes);
-  return Calibration::fit(grade_confidences(graded.models().front().outcomes, scores.confidences));
+  const std::vector<GradedConfidence> all = grade_confidences(graded.models().front().outcomes, scores.confidences);
+  const std::vector<std::int64_t> inputs = number_inputs(task);
+  std::vector<GradedConfidence> distinct;
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    if (inputs.at(i) == std::ssize(distinct)) {
+      distinct.push_back(all[i]);
+    }
+  }
+  return Calibration::fit(distinct);
 }
 
 }  // namespace

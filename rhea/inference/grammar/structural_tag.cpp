@@ -188,7 +188,8 @@ Format text_or_calls(const ResponseShape& shape) {
   return either({sequence({not_json, text_without_calls()}), tool_calls(shape)});
 }
 
-// A schema {"x-unquoted": true, "enum": [...]} stands for one of these strings as plain text.
+// A schema {"x-unquoted": true, "enum": [...]} stands for one of these strings as plain text, and one with a "pattern" for
+// a whole match.
 Format content_of_schema(const std::string& json_schema) {
   if (!json_schema.starts_with(R"({"x-unquoted": true,)")) {
     return json_value(enforceable_schema(json_schema));
@@ -199,8 +200,12 @@ Format content_of_schema(const std::string& json_schema) {
   const std::string name = "schema";
   std::string text = json_schema;
   JsonParser parser;
+  const JsonView schema = parser.parse(name, text);
+  if (schema.has("pattern")) {
+    return {{"type", "regex"}, {"pattern", schema["pattern"].string()}};
+  }
   std::vector<Format> choices;
-  for (const JsonView& value : parser.parse(name, text)["enum"].items()) {
+  for (const JsonView& value : schema["enum"].items()) {
     choices.push_back(literal(std::string(value.string())));
   }
   return either(choices);

@@ -1,6 +1,7 @@
 #include "rhea/serve/predict/added_columns.h"
 
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/eval/confidence/confidence.h"
 #include "rhea/serve/predict/prompt_reader.h"
@@ -10,8 +11,6 @@
 
 namespace rhea {
 namespace {
-
-constexpr const char* kPredictedPrefix = "predicted_";
 
 std::string probability_cell(double probability) {
   constexpr double kSteps = 1e4;
@@ -43,9 +42,9 @@ std::string prediction_note(const Prediction& prediction, const std::string& abo
 
 AddedColumns::AddedColumns(const PredictConfig& config, const PromptRows& rows) : rows_(&rows) {
   const TrainedTask& task = rows.reader().task();
-  const bool may_have_other_fields = !config.schema.empty() && !task.fields.empty();
+  const bool may_have_other_fields = !config.schema.empty() && task.table.outputs.size() > 1;
   has_response_ = !rows.reader().fills_table() || may_have_other_fields || config.column != PredictConfig().column;
-  has_outputs_ = rows.reader().fills_table() && (!has_response_ || !task.fields.empty());
+  has_outputs_ = rows.reader().fills_table() && (!has_response_ || task.table.outputs.size() > 1);
   if (has_response_ && is_taken(config.column)) {
     fail_usage("the rows have a column {:?} already. Name another, as in predict.column=prediction", config.column);
   }
@@ -60,7 +59,7 @@ AddedColumns::AddedColumns(const PredictConfig& config, const PromptRows& rows) 
     if (task.calibration.is_raw()) {
       add("confidence_kind", CellType::kText);
     }
-    for (const std::string& field : task.fields) {
+    for (const std::string& field : task.decoder.fields) {
       add(field + "_confidence", CellType::kNumber);
     }
   }

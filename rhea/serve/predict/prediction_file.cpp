@@ -1,5 +1,6 @@
 #include "rhea/serve/predict/prediction_file.h"
 
+#include "rhea/core/csv_text.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/json_string.h"
@@ -61,7 +62,7 @@ std::string fingerprint_of(const PredictConfig& config, const std::string& json_
   if (!config.inputs.empty() || config.per_file || task.has_confidence) {  // else as in the releases without these keys
     texts.push_back(fmt::format("{} {} {} {}", config.inputs, config.per_file, task.has_confidence, task.calibration.json()));
   }
-  texts.insert(texts.end(), task.copied.begin(), task.copied.end());
+  texts.insert(texts.end(), task.decoder.copied.begin(), task.decoder.copied.end());
   const std::string all = fmt::format("{} {} {} {} {} {}", versions, texts, config.column_map, config.max_new_tokens,
                                       config.temperature, config.seed);
   return fmt::format("{:016x}", xxh64(all));

@@ -62,10 +62,6 @@ Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::
     : config_(config), json_schema_(std::move(json_schema)) {
   const Pretrained source = open_pretrained(config.model);
   task_ = std::make_shared<const TrainedTask>(config, source);
-  if (json_schema_.empty() && task_->is_table()) {
-    json_schema_ = table_spec_response_schema(task_->table);
-    copied_ = task_->copied;
-  }
   if (task_->has_confidence) {
     log_info("confidence: {}", task_->calibration.text());
   }
@@ -81,8 +77,8 @@ Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::
   } else if (!model_.chat) {
     fail_usage("rhea predict needs a chat template: {}", model_.no_chat_reason);
   }
-  if (!json_schema_.empty()) {
-    model_.grammars->compile({.json_schema = json_schema_});  // its errors are not those of a row
+  if (const std::string schema = task_->decoder.with_schema(json_schema_).schema; !schema.empty()) {
+    model_.grammars->compile({.json_schema = schema});  // its errors are not those of a row
   }
 }
 
@@ -127,13 +123,11 @@ Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
   if (config_.temperature == 0) {
     request.repetition_penalty = 1;  // as in rhea eval
   }
-  if (!json_schema_.empty() || !copied_.empty()) {
-    const ResponseShape shape{.json_schema = json_schema_,
-                              .thought = thought_shape(text, model_.chat ? model_.chat->source() : "")};
-    request.grammar = model_.grammars->compile_with_copies(shape, copied_, content_text(row.messages.back()));
-  }
+  request.grammar =
+      task_->decoder.with_schema(json_schema_)
+          .grammar(*model_.grammars, text, model_.chat ? model_.chat->source() : "", content_text(row.messages.back()));
   if (task_->has_confidence) {
-    request_confidence(request, task_->fields);
+    request_confidence(request, task_->decoder.fields);
   }
   open.output.in_reasoning = response_begins_in_thought(text);
   set_tool_options(row, model_.tools, open.output);
@@ -152,8 +146,8 @@ ScoredPrediction Predictor::finish_row(OpenRow& open, const Completion& completi
   const serve::Delta delta = decoder.take();
   std::shared_ptr<const Confidence> confidence;
   if (task_->has_confidence) {
-    confidence = std::make_shared<const Confidence>(
-        task_->calibration.apply(raw_confidence(*model_.tokenizer, completion, task_->fields)));
+    confidence =
+        std::make_shared<const Confidence>(task_->calibration.apply(task_->decoder.confidence(*model_.tokenizer, completion)));
   }
   return ScoredPrediction({.response = response_text(delta), .problem = "", .is_cut_off = delta.finish_reason == "length"},
                           confidence);

@@ -56,7 +56,6 @@ class Predictor {
 
   PredictConfig config_;
   std::string json_schema_;
-  std::vector<std::string> copied_;
   std::shared_ptr<const TrainedTask> task_;
   serve::ServedModel model_;  // without `chat` if it was trained on text prompts
 };

@@ -19,6 +19,7 @@ class PromptReader {
 
   [[nodiscard]] const TrainedTask& task() const { return task_; }
   // A table run answers chats with its plain response.
+  [[nodiscard]] const std::vector<std::string>& inputs() const { return inputs_; }
   [[nodiscard]] bool fills_table() const { return task_.is_table() && !inputs_.empty(); }
 
  private:

@@ -6,6 +6,7 @@
 #include "rhea/core/text.h"
 #include "rhea/data/files/input_buffer.h"
 #include "rhea/data/files/text_encoding.h"
+#include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_formats.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/serve/predict/added_columns.h"
@@ -163,6 +164,9 @@ PromptRows::PromptRows(const PredictConfig& config) : per_file_(config.per_file)
   }
   reader_ = std::make_shared<const PromptReader>(config, std::move(task), JsonParser().parse(place, first),
                                                  JsonParser().parse(config.paths.front(), header));
+  for (std::size_t i = 0; files_.size() > 1 && i < files_.size(); ++i) {
+    require_inputs_in(files_[i]);
+  }
   check_rows(config.system);
   (void)AddedColumns(config, *this);  // rejects a name before the model is loaded
 }
@@ -203,6 +207,22 @@ void PromptRows::visit_rows(const VisitRow& visit, bool warns) const {
     for (const std::string& warning : warns ? records->warnings() : std::vector<std::string>()) {
       log_warning("{}", warning);
     }
+  }
+}
+
+void PromptRows::require_inputs_in(const SourceFile& file) const {
+  std::vector<std::string> missing = reader_->inputs();
+  const std::unique_ptr<RecordReader> records = open(file, {});
+  const std::string path = file.path.string();
+  JsonParser parser;
+  bool has_rows = false;
+  for (std::string json; !missing.empty() && records->next(json); has_rows = true) {
+    const JsonView record = parser.parse(path, json);
+    std::erase_if(missing, [&record](const std::string& name) { return find_field(record, name).has_value(); });
+  }
+  if (has_rows && !missing.empty()) {
+    fail_usage("{} lacks the column {:?}, which the prompt is made of. Predict it on its own, with dataset.inputs", path,
+               missing.front());
   }
 }
 

@@ -52,6 +52,7 @@ class PromptRows {
   [[nodiscard]] std::unique_ptr<RecordReader> open(const SourceFile& file,
                                                    const std::function<void(const TableRow&, RowRole)>& on_row) const;
   void visit_rows(const VisitRow& visit, bool warns = false) const;
+  void require_inputs_in(const SourceFile& file) const;
   void check_rows(const std::string& system) const;
   void add_columns(const std::vector<std::string_view>& names);
 

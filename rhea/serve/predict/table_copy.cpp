@@ -1,7 +1,9 @@
 #include "rhea/serve/predict/table_copy.h"
 
+#include "rhea/core/csv_text.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/core/lower_case.h"
 #include "rhea/core/utf8.h"
 #include "rhea/data/files/text_encoding.h"
 #include "rhea/serve/predict/xlsx_writer.h"
@@ -68,7 +70,11 @@ TableCopy::TableCopy(const PromptRows& rows, const AddedColumns& added, SourceKi
   if (output == SourceKind::kXlsx && (height_ > kXlsxRows || columns > kXlsxColumns)) {
     fail_usage("{} rows and {} columns do not fit a worksheet. Write .csv or .jsonl", height_, columns);
   }
-  if (has_formulas_) {
+  const bool reads_workbook = std::ranges::count(rows.files(), SourceKind::kXlsx, &SourceFile::kind) > 0;
+  if (reads_workbook && output == SourceKind::kXlsx && !keeps_workbook()) {
+    log_warning(
+        "only a single .xlsx file is copied whole: this output has just the values, also those of hidden rows and columns");
+  } else if (has_formulas_ && !keeps_workbook()) {
     log_warning("the output has the values of the sheet's formulas, not the formulas");
   }
 }
@@ -96,6 +102,7 @@ void TableCopy::visit_records_as_rows(const VisitRow& visit) const {
 void TableCopy::survey(const TableRow& row, RowRole role) {
   height_ = std::max<std::size_t>(height_ + 1, row.number);
   sheet_ = row.sheet;
+  has_semicolons_ = row.separator == ';';
   has_formulas_ = has_formulas_ || row.has_formula;
   is_utf8_ = is_utf8_ && valid_utf8_prefix(row.text) == row.text.size();
   if (role == RowRole::kTitle) {
@@ -148,7 +155,9 @@ std::string TableCopy::csv_line(const TableRow& row, const Cells& added) const {
     line.append(widths_.size() - std::max<std::size_t>(row.cells.size(), 1), separator);
   }
   for (const std::string& cell : added) {
-    line += separator + csv_cell(cell, separator);
+    const bool needs_no_quotes =
+        separator == '\t' && cell.find_first_of("\t\r\n\"=+-@") == std::string::npos;  // TSV may have none
+    line += separator + (needs_no_quotes ? cell : csv_cell(cell, separator));
   }
   return line + line_end;
 }
@@ -158,7 +167,7 @@ TableCopy::Cells TableCopy::as_csv_cells(Cells added) const {
     if (added[i].size() > 1) {  // a lone sign is a label
       added[i] = without_formula(added[i]);
     }
-    if (keeps_dialect() && decimal_commas_ > 0 && stored_number_of(added_->type(i), added[i])) {
+    if (keeps_dialect() && has_semicolons_ && decimal_commas_ >= 0 && stored_number_of(added_->type(i), added[i])) {
       std::ranges::replace(added[i], '.', ',');
     }
   }
@@ -167,7 +176,8 @@ TableCopy::Cells TableCopy::as_csv_cells(Cells added) const {
 
 void TableCopy::write_csv(const std::filesystem::path& path, const std::function<Cells()>& next_cells) const {
   std::ofstream file(path, std::ios::binary);
-  if (keeps_dialect() && (!is_utf8_ || has_byte_order_mark(rows_->files().front().path))) {
+  const SourceFile& source = rows_->files().front();
+  if (source.kind == SourceKind::kXlsx || (keeps_dialect() && (!is_utf8_ || has_byte_order_mark(source.path)))) {
     file << kUtf8Mark;
   }
   std::int64_t records = 0;
@@ -191,6 +201,26 @@ void TableCopy::write_csv(const std::filesystem::path& path, const std::function
   if (!file) {
     fail("cannot write {}: {}", path.string(), std::generic_category().message(errno));
   }
+}
+
+// Excel opens no workbook with macros under the name .xlsx.
+bool TableCopy::keeps_workbook() const {
+  return keeps_dialect() && lower_case(rows_->files().front().path.extension().string()) == ".xlsx";
+}
+
+void TableCopy::add_to_workbook(const std::filesystem::path& path, const std::function<Cells()>& next_cells) const {
+  AddedRows rows;
+  visit_rows([&](const TableRow& row, RowRole role) {
+    if (role != RowRole::kHeader && role != RowRole::kRecord) {
+      return;
+    }
+    const Cells cells = role == RowRole::kHeader ? added_->names() : next_cells();
+    for (std::size_t i = 0; i < cells.size(); ++i) {
+      const CellType type = role == RowRole::kHeader ? CellType::kText : added_->type(i);
+      rows[row.number].push_back({.text = cells[i], .number = stored_number_of(type, cells[i])});
+    }
+  });
+  copy_xlsx_with_columns(rows_->files().front().path, sheet_, rows, path);
 }
 
 void TableCopy::write_xlsx(const std::filesystem::path& path, const std::function<Cells()>& next_cells) const {
@@ -226,29 +256,13 @@ void TableCopy::write_xlsx(const std::filesystem::path& path, const std::functio
 }
 
 void TableCopy::write(const std::filesystem::path& path, const std::function<Cells()>& next_cells) const {
-  if (output_ == SourceKind::kXlsx) {
+  if (keeps_workbook()) {
+    add_to_workbook(path, next_cells);
+  } else if (output_ == SourceKind::kXlsx) {
     write_xlsx(path, next_cells);
   } else {
     write_csv(path, next_cells);
   }
-}
-
-// Semicolons and tabs are always quoted: they separate cells in some spreadsheets, where a formula could follow them.
-std::string csv_cell(std::string_view text, char separator) {
-  if (text.find_first_of(std::string(",;\t\"\r\n") + separator) == std::string_view::npos && text == trimmed(text)) {
-    return std::string(text);
-  }
-  std::string quoted = "\"";
-  for (const char byte : text) {
-    quoted.append(byte == '"' ? 2 : 1, byte);
-  }
-  return quoted + "\"";
-}
-
-std::string without_formula(const std::string& text) {
-  const bool is_formula = trimmed(text).find_first_of("=+-@") == 0;
-  const bool is_number = text.find_first_not_of("+-.0123456789") == std::string::npos && parse_number<double>(text);
-  return is_formula && !is_number ? "'" + text : text;
 }
 
 }  // namespace rhea

@@ -27,6 +27,8 @@ class TableCopy {
   [[nodiscard]] std::string csv_line(const TableRow& row, const Cells& added) const;
   [[nodiscard]] Cells as_csv_cells(Cells added) const;
   void write_csv(const std::filesystem::path& path, const std::function<Cells()>& next_cells) const;
+  [[nodiscard]] bool keeps_workbook() const;
+  void add_to_workbook(const std::filesystem::path& path, const std::function<Cells()>& next_cells) const;
   void write_xlsx(const std::filesystem::path& path, const std::function<Cells()>& next_cells) const;
 
   const PromptRows* rows_;
@@ -36,13 +38,9 @@ class TableCopy {
   std::size_t height_ = 0;
   std::string sheet_;
   bool has_formulas_ = false;
+  bool has_semicolons_ = false;
   bool is_utf8_ = true;
   std::int64_t decimal_commas_ = 0;  // minus the decimal points
 };
-
-std::string csv_cell(std::string_view text, char separator = ',');
-
-// Puts an apostrophe before a response that a spreadsheet would run as a formula.
-std::string without_formula(const std::string& text);
 
 }  // namespace rhea

@@ -16,15 +16,12 @@ TrainedTask::TrainedTask(const PredictConfig& config, const Pretrained& source) 
   } else if (rhea::is_table(dataset)) {
     table = table_spec_of(dataset);
   }
-  if (config.constrain_copies) {
-    copied = constrained_copies(dataset);
-  }
-  if (table.outputs.size() > 1) {
-    fields = table.output_names();
+  if (is_table()) {
+    decoder = RowDecoder::of_table(table, config.constrain_copies && !constrained_copies(dataset).empty());
   }
   has_confidence = config.confidence == "auto" ? is_table() : config.confidence == "true";
   const bool has_other_prompts = !config.system.empty() || (!config.inputs.empty() && !is_table());
-  const bool decodes_as_run = config.temperature == 0 && config.schema.empty() && copied == constrained_copies(dataset);
+  const bool decodes_as_run = config.temperature == 0 && config.schema.empty() && decoder.copied == constrained_copies(dataset);
   if (has_confidence && decodes_as_run && !has_other_prompts) {
     calibration = Calibration::from_json(description.calibration, source.name);
   }

@@ -4,6 +4,7 @@
 #include "rhea/config/recipes/predict_config.h"
 #include "rhea/config/spec/table_spec.h"
 #include "rhea/eval/confidence/calibration.h"
+#include "rhea/eval/row_decoder.h"
 #include "rhea/pretrained/description.h"
 
 namespace rhea {
@@ -16,8 +17,7 @@ struct TrainedTask {
 
   Description description;
   TableSpec table;
-  std::vector<std::string> copied;  // the outputs that can hold only text of the row
-  std::vector<std::string> fields;  // the outputs, if the response is an object of them
+  RowDecoder decoder;
   bool has_confidence = false;
   Calibration calibration;  // raw if the settings change what the run's own responses were
 };

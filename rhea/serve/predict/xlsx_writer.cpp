@@ -1,5 +1,6 @@
 #include "rhea/serve/predict/xlsx_writer.h"
 
+#include "rhea/data/readers/tables/xlsx_edit.h"
 #include "rhea/tokenizers/text/pattern.h"
 
 #include <xlsxwriter.h>
@@ -7,23 +8,6 @@
 #include <array>
 
 namespace rhea {
-namespace {
-
-// Spreadsheets read _x0041_ as "A", and XML forbids two characters that the library does not escape.
-std::string escape_cell_text(std::string text) {
-  constexpr std::size_t kEscapeEnd = 6;
-  for (std::size_t at = text.find("_x"); at != std::string::npos; at = text.find("_x", at + 1)) {
-    if (text.find_first_not_of("0123456789abcdefABCDEF", at + 2) == at + kEscapeEnd && text[at + kEscapeEnd] == '_') {
-      text.insert(at, "_x005F");
-      at += kEscapeEnd;
-    }
-  }
-  replace_all(text, "\xEF\xBF\xBE", "_xFFFE_");
-  replace_all(text, "\xEF\xBF\xBF", "_xFFFF_");
-  return text;
-}
-
-}  // namespace
 
 XlsxWriter::XlsxWriter(const std::filesystem::path& path, const std::string& sheet)
     : path_(path.string()), book_(nullptr, &::lxw_workbook_free) {

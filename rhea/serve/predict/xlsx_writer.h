@@ -2,16 +2,13 @@
 #pragma once
 
 #include "rhea/data/readers/tables/table_reader.h"
+#include "rhea/data/readers/tables/xlsx_edit.h"
 
 struct lxw_format;
 struct lxw_workbook;
 struct lxw_worksheet;
 
 namespace rhea {
-
-inline constexpr std::size_t kXlsxRows = 1'048'576;
-inline constexpr std::size_t kXlsxColumns = 16'384;
-inline constexpr std::size_t kXlsxCellCharacters = 32'767;
 
 // All members throw Error. Temporary files go beside `path`.
 class XlsxWriter {

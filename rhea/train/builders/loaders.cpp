@@ -145,7 +145,11 @@ DataLoaderOptions with_split(DataLoaderOptions options, Split split, const Datas
   options.splits_by_prompt = validation.split_by != "position";
   if (by_hash || validation.split_by == "prompt_text") {
     const bool lacks_mask = dataset.train_on == "all" && resolve_format(dataset).format != "text";
-    options.prompt_texts = std::make_shared<const PromptTexts>(tokenizer, lacks_mask, by_hash, by_row);
+    const auto texts = std::make_shared<PromptTexts>(tokenizer, lacks_mask, by_hash);
+    if (by_row && !options.pairs) {
+      texts->split_by_row(spec_of(dataset).rare_labels);
+    }
+    options.prompt_texts = texts;
   }
   options.held_out_share = validation.share;
   if (validation.max_examples > 0) {
@@ -164,6 +168,9 @@ std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Da
   options = with_split(options, Split::kTraining, config.dataset, config.validation, dataset.corpora, tokenizer);
   options.epochs = epochs(config, dataset.corpora, options);
   const auto table = std::dynamic_pointer_cast<const TableFormat>(dataset.format);
+  if (table == nullptr && (!config.dataset.output_kinds.empty() || config.dataset.empty_rows != "auto")) {
+    fail_usage("dataset.output_kinds and dataset.empty_rows are for tables: they need dataset.inputs and dataset.outputs");
+  }
   const auto swaps = build_value_swaps(config.dataset, table, tokenizer, dataset.corpora, options);
   auto loader = std::make_unique<DataLoader>(dataset.corpora, with_framing(options, tokenizer, dataset.framing), swaps);
   if (const std::string summary = loader->packing_summary(); !summary.empty()) {

@@ -103,7 +103,7 @@ class TableReader : public RecordReader {
       next_row();
       report(i < above ? RowRole::kTitle : RowRole::kHeader);
     }
-    adopt_header();
+    adopt_header(options.names);
     if (names_.size() == 1 && resembles_sentence(names_.front())) {
       warnings_.push_back(fmt::format(
           "{}: this row is read as the column's name. If it is data, add a header row above it, such as prompt or text",
@@ -154,13 +154,20 @@ class TableReader : public RecordReader {
     return true;
   }
 
-  void adopt_header() {
-    names_ = row_.cells;
-    std::set<std::string_view> seen;
-    for (const std::string& name : names_) {
-      if (is_filled(name) && !seen.insert(name).second) {
+  // Trackers export a list as several columns of one name, which matters only if it is read.
+  void adopt_header(std::span<const std::string> used) {
+    header_ = row_.cells;
+    names_ = header_;
+    std::map<std::string, int> seen;
+    for (std::string& name : names_) {
+      if (!is_filled(name) || ++seen[name] == 1) {
+        continue;
+      }
+      const std::span<const std::string> own(&name, 1);
+      if (used.empty() ? !has_known_field_name(header_) || has_known_field_name(own) : count_named_columns(own, used) > 0) {
         fail("{}: two columns are called {:?}", row_.place, name);
       }
+      name = fmt::format("{} ({})", name, seen[name]);
     }
   }
 
@@ -173,7 +180,7 @@ class TableReader : public RecordReader {
   }
 
   bool skips_repeated_header() {
-    const bool is_header = names_.size() > 1 && row_.cells == names_;
+    const bool is_header = names_.size() > 1 && row_.cells == header_;
     if (is_header && !std::exchange(has_repeated_header_, true)) {
       warnings_.push_back(fmt::format("{}: rows that repeat the header are skipped", row_.place));
     }
@@ -210,7 +217,7 @@ class TableReader : public RecordReader {
   std::function<void(const TableRow&, RowRole)> on_row_;
   LeadingRows leading_;  // read ahead to find the header
   TableRow row_;
-  std::vector<std::string> names_, warnings_;
+  std::vector<std::string> header_, names_, warnings_;
   bool has_repeated_header_ = false;
 };
 

@@ -4,6 +4,7 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_formats.h"
 #include "rhea/data/readers/tables/table_reader.h"
+#include "rhea/data/readers/tables/xlsx_edit.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -21,7 +22,7 @@ namespace rhea {
 namespace {
 
 // kDecorated: currencies, units and rounding, which are not applied.
-enum class NumberStyle { kPlain, kPercent, kDate, kTime, kDecorated };
+enum class NumberStyle { kPlain, kPercent, kDate, kTime, kDateOrTime, kDecorated };
 
 constexpr std::int64_t kSecondsPerDay = 86'400;
 
@@ -49,6 +50,9 @@ NumberStyle builtin_number_style(int id) {
   }
   if ((id >= 14 && id <= 17) || id == 22) {
     return NumberStyle::kDate;
+  }
+  if ((id >= 27 && id <= 36) || (id >= 50 && id <= 58)) {  // East Asian: the locale decides which are times
+    return NumberStyle::kDateOrTime;
   }
   return id <= 1 || id == 49 ? NumberStyle::kPlain : NumberStyle::kDecorated;
 }
@@ -89,6 +93,9 @@ NumberStyle classify_number_format(int id, std::string_view code) {
 // Writes numbers with the 15 digits that spreadsheets show, and dates and times in ISO 8601.
 std::string format_cell_number(double value, NumberStyle style, bool uses_1904_dates) {
   constexpr double kYear10000 = 2'958'466;
+  if (style == NumberStyle::kDateOrTime) {
+    style = value < 1 ? NumberStyle::kTime : NumberStyle::kDate;
+  }
   if (style == NumberStyle::kPercent) {
     return fmt::format("{:.15g}%", 100 * value);
   }
@@ -155,8 +162,11 @@ class XlsxArchive {
     fail("{}: not a readable .xlsx file: {}. Save it again as .xlsx or as \"CSV UTF-8\"", path_, reason);
   }
 
- private:
   std::string unpack(const std::string& part) const {
+    if (zip_stat_t stated = {};
+        ::zip_stat(zip_.get(), part.c_str(), ZIP_FL_NOCASE, &stated) == 0 && stated.size > kLargestXlsxPart) {
+      reject(fmt::format("{}: larger than 1 GiB", part));
+    }
     const std::unique_ptr<zip_file_t, int (*)(zip_file_t*)> file(::zip_fopen(zip_.get(), part.c_str(), ZIP_FL_NOCASE),
                                                                  &::zip_fclose);
     if (file == nullptr) {
@@ -164,7 +174,7 @@ class XlsxArchive {
     }
     std::string text, chunk(std::size_t{64} << 10, '\0');
     while (const zip_int64_t count = ::zip_fread(file.get(), chunk.data(), chunk.size())) {
-      if (count < 0 || text.size() > kLargestXlsxPart) {
+      if (count < 0 || text.size() + chunk.size() > kLargestXlsxPart) {
         reject(fmt::format("{}: {}", part, count < 0 ? ::zip_file_strerror(file.get()) : "larger than 1 GiB"));
       }
       text.append(chunk, 0, static_cast<std::size_t>(count));
@@ -172,6 +182,7 @@ class XlsxArchive {
     return text;
   }
 
+ private:
   std::string path_;
   std::unique_ptr<zip_t, void (*)(zip_t*)> zip_;
 };
@@ -515,6 +526,12 @@ std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::stri
                                         const TableOptions& options) {
   const auto book = std::make_shared<const Workbook>(path, version);
   return open_table(path, sheet.empty() ? open_default_sheet(book, options.names) : open_named_sheet(book, sheet), options);
+}
+
+std::optional<WorksheetPart> read_worksheet_part(const std::string& path, const std::string& sheet) {
+  const Workbook book(path, ReaderVersion::kCurrent);
+  const auto found = std::ranges::find(book.sheets, sheet, &Worksheet::name);
+  return found == book.sheets.end() ? std::nullopt : std::optional(WorksheetPart{found->part, book.archive.unpack(found->part)});
 }
 
 }  // namespace rhea

@@ -1,0 +1,51 @@
+// What an output column holds. That decides how it is decoded and scored, and whether it has a confidence:
+//
+//   kind     is decoded as                  is right if                      also scored by
+//   label    one of OutputColumn::values    it is equal
+//   set      some of ColumnRule::labels     it has the same ones, any order  precision and recall
+//   copy     text of the row's inputs       it is equal
+//   amount   anything                       number and unit are equal        absolute error
+//   exact    anything                       it is equal
+//   prose    anything                       (no part of the row's match)     token F1
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace rhea {
+
+enum class ColumnKind : std::uint8_t { kLabel, kSet, kCopy, kAmount, kExact, kProse };
+
+std::string_view name_of(ColumnKind kind);
+// Throws UsageError for an unknown name.
+ColumnKind column_kind_named(std::string_view name);
+
+// Reads dataset.output_kinds. Throws UsageError for an entry that is not COLUMN=KIND.
+std::map<std::string, ColumnKind> parse_output_kinds(const std::vector<std::string>& entries);
+
+struct ColumnRule {
+  ColumnKind kind = ColumnKind::kExact;
+  std::vector<std::string> labels = {};  // of a set; none: any
+  std::string separator = {};            // between those; empty: they are a JSON array
+  double median = 0;                     // of an amount in the training rows: the best constant guess
+  bool has_decimal_comma = false;
+};
+
+std::set<std::string> labels_of_cell(std::string_view cell, std::string_view separator);
+
+struct Amount {
+  double value = 0;
+  std::string unit = {};  // all that stands around the number
+};
+
+// Returns '.' or ',' if the number shows which is its decimal mark. "1,200" and "1.200" do not.
+std::optional<char> decimal_mark_of(std::string_view cell);
+
+// Reads "8.50", "$1,200" or "3,5 kg". The flag decides where the cell does not. A code such as 007 is no amount.
+std::optional<Amount> parse_amount(std::string_view cell, bool has_decimal_comma = false);
+
+}  // namespace rhea

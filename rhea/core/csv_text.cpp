@@ -1,0 +1,25 @@
+#include "rhea/core/csv_text.h"
+
+#include "rhea/core/text.h"
+
+namespace rhea {
+
+// Semicolons and tabs are always quoted: they separate cells in some spreadsheets, where a formula could follow them.
+std::string csv_cell(std::string_view text, char separator) {
+  if (text.find_first_of(std::string(",;\t\"\r\n") + separator) == std::string_view::npos && text == trimmed(text)) {
+    return std::string(text);
+  }
+  std::string quoted = "\"";
+  for (const char byte : text) {
+    quoted.append(byte == '"' ? 2 : 1, byte);
+  }
+  return quoted + "\"";
+}
+
+std::string without_formula(const std::string& text) {
+  const bool is_formula = trimmed(text).find_first_of("=+-@") == 0;
+  const bool is_number = text.find_first_not_of("+-.0123456789") == std::string::npos && parse_number<double>(text);
+  return is_formula && !is_number ? "'" + text : text;
+}
+
+}  // namespace rhea

@@ -1,0 +1,64 @@
+#include "rhea/data/readers/split_records.h"
+
+#include "rhea/core/lower_case.h"
+#include "rhea/core/text.h"
+#include "rhea/data/files/dataset_splits.h"
+#include "rhea/data/readers/field_names.h"
+
+namespace rhea {
+namespace {
+
+class SplitRecords : public RecordReader {
+ public:
+  SplitRecords(SourceFile file, std::unique_ptr<RecordReader> records) : file_(std::move(file)), records_(std::move(records)) {}
+
+  bool next(std::string& json) override {
+    while (records_->next(json)) {
+      const std::string where = place();
+      std::string padded = json;
+      if (is_in_split(parser_.parse(where, padded), file_.sheet)) {
+        has_rows_ = true;
+        return true;
+      }
+    }
+    if (!has_rows_) {
+      fail_usage("{}: no sheet is called {:?}, and no row has that in a column {:?}. Otherwise only folders have splits",
+                 file_.path.string(), file_.sheet, kSplitColumn);
+    }
+    return false;
+  }
+
+  [[nodiscard]] std::string place() const override { return records_->place(); }
+  [[nodiscard]] std::vector<std::string> warnings() const override { return records_->warnings(); }
+
+ private:
+  SourceFile file_;
+  std::unique_ptr<RecordReader> records_;
+  JsonParser parser_;
+  bool has_rows_ = false;
+};
+
+}  // namespace
+
+std::optional<std::string> split_of_record(const JsonView& record) {
+  const auto cell = record.is_object() ? find_field(record, kSplitColumn) : std::nullopt;
+  if (!cell) {
+    return std::nullopt;
+  }
+  return lower_case(cell->is_string() ? std::string(trimmed(cell->string())) : cell->to_json());
+}
+
+bool is_training_split(const std::string& split) {
+  return split_of(lower_case(split) + ".csv") == "train";
+}
+
+bool is_in_split(const JsonView& record, const std::string& split) {
+  const std::optional<std::string> own = split_of_record(record);
+  return own ? *own == lower_case(split) : is_training_split(split);
+}
+
+std::unique_ptr<RecordReader> only_split(const SourceFile& file, std::unique_ptr<RecordReader> records) {
+  return std::make_unique<SplitRecords>(file, std::move(records));
+}
+
+}  // namespace rhea

@@ -1,0 +1,180 @@
+#include "rhea/data/table/label_checks.h"
+
+#include "rhea/core/log.h"
+#include "rhea/core/text.h"
+#include "rhea/data/sample_formats/prompt_hashes.h"
+#include "rhea/data/table/kind_survey.h"
+#include "rhea/data/table/predicted_sheet.h"
+#include "rhea/data/table/table_example.h"
+
+#include <algorithm>
+#include <cmath>
+
+namespace rhea {
+namespace {
+
+constexpr std::size_t kRarePrompts = 12;
+
+struct SeenLabels {
+  ValueCounts counts;
+  std::map<std::string, std::string> first_places;
+  std::map<std::string, std::set<std::uint64_t>> prompts;  // up to one more than is rare
+  std::int64_t cells = 0;
+  std::int64_t empty_cells = 0;
+  std::int64_t last_empty_cells = 0;  // since the last filled one
+  std::int64_t numbers = 0;
+  std::pair<std::string, std::string> first_text;     // its place and the cell
+  std::pair<std::string, std::string> first_missing;  // likewise
+
+  [[nodiscard]] bool is_full() const { return counts.size() >= 2000; }
+  [[nodiscard]] bool are_labels() const { return !is_full() && cells >= 5 * std::ssize(counts); }
+
+  void add(const std::string& label, const std::string& place, std::uint64_t prompt) {
+    ++cells;
+    last_empty_cells = 0;
+    if (is_missing_value(label)) {
+      first_missing = first_missing.first.empty() ? std::pair(place, label) : first_missing;
+    } else if (parse_number<double>(label)) {
+      ++numbers;
+    } else if (first_text.first.empty()) {
+      first_text = {place, label};
+    }
+    if (!is_full() && label.size() < 200) {
+      ++counts[label];
+      first_places.try_emplace(label, place);
+      if (prompts[label].size() <= kRarePrompts) {
+        prompts[label].insert(prompt);
+      }
+    }
+  }
+};
+
+std::map<std::string, SeenLabels> see_labels(const TableRecords& rows, const TableSpec& table) {
+  std::map<std::string, SeenLabels> columns;
+  const std::vector<std::string> outputs = table.output_names();
+  rows.visit([&](const JsonView& record) {
+    const std::uint64_t prompt = hash_exchange(table_prompt(table.inputs, table_cells(record, table.inputs)), "").prompt;
+    const std::vector<std::string> cells = labelled_cells(record, labelled_columns(record, outputs));
+    if (std::ranges::all_of(cells, &std::string::empty)) {
+      return true;
+    }
+    for (std::size_t i = 0; i < cells.size(); ++i) {
+      const OutputColumn& column = table.outputs[i];
+      const ColumnRule& rule = table.rule(column.name);
+      const std::string& cell = cells[i];
+      if (cell.empty()) {
+        ++columns[column.name].empty_cells;
+        ++columns[column.name].last_empty_cells;
+        continue;
+      }
+      for (const std::string& label : rule.kind == ColumnKind::kSet ? labels_of_cell(cell, rule.separator) : std::set{cell}) {
+        columns[column.name].add(label, record.file(), prompt);
+      }
+    }
+    return true;
+  });
+  return columns;
+}
+
+bool holds_labels(const TableSpec& table, const std::string& name, const SeenLabels& seen) {
+  const ColumnKind kind = table.rule(name).kind;
+  const bool has_long_tail = kind == ColumnKind::kExact && !table.find_output(name)->is_slot && seen.are_labels();
+  return kind == ColumnKind::kLabel || kind == ColumnKind::kSet || has_long_tail;
+}
+
+void warn_of_spellings(const std::string& column, const SeenLabels& seen) {
+  constexpr int kMostWarnings = 5;
+  int warnings = 0;
+  for (const auto& [label, count] : seen.counts) {
+    if (const auto intended = intended_label(label, seen.counts); intended && ++warnings <= kMostWarnings) {
+      log_warning("{}: the column {:?} has {:?} in {} of its rows and {:?} in {}. If they are one label, correct the data",
+                  seen.first_places.at(label), column, label, count, *intended, seen.counts.at(*intended));
+    }
+  }
+}
+
+void warn_of_opened_set(const std::string& column, const SeenLabels& seen) {
+  const auto lone = std::ranges::find(seen.counts, 1, &ValueCounts::value_type::second);
+  if (lone != seen.counts.end()) {
+    log_warning(
+        "{0}: the column {1:?} has {2:?} only here, so the model may write new values too. To limit it to the labels, "
+        "correct the cell or add dataset.output_kinds={1}=label",
+        seen.first_places.at(lone->first), column, lone->first);
+  }
+}
+
+void warn_of_unfinished_column(const std::string& column, const SeenLabels& seen) {
+  constexpr std::int64_t kFewestRows = 20;
+  if (seen.last_empty_cells >= kFewestRows && seen.last_empty_cells == seen.empty_cells && seen.cells > 0) {
+    log_warning(
+        "the column {:?} is empty in its last {} rows and no others. The model learns that as their answer, so remove "
+        "them if they are not labelled yet",
+        column, seen.empty_cells);
+  }
+}
+
+}  // namespace
+
+void warn_of_dirty_cells(const TableRecords& rows, const TableSpec& table) {
+  for (const auto& [name, seen] : see_labels(rows, table)) {
+    if (const auto& [place, cell] = seen.first_missing; !place.empty()) {
+      log_warning("{}: the column {:?} has {:?}, which the model learns as text. If the value is missing, empty the cell", place,
+                  name, cell);
+    }
+    if (const auto& [place, cell] = seen.first_text;
+        !place.empty() && 10 * seen.numbers >= 8 * seen.cells && table.rule(name).kind != ColumnKind::kCopy) {
+      log_warning("{}: the column {:?} has {:?} among numbers, which makes them all text", place, name, cell);
+    }
+    if (holds_labels(table, name, seen) && table.find_output(name)->type != CellType::kBoolean) {
+      warn_of_spellings(name, seen);
+    }
+    if (holds_labels(table, name, seen) && table.rule(name).kind == ColumnKind::kExact && !table.rules.empty()) {
+      warn_of_opened_set(name, seen);
+    }
+    warn_of_unfinished_column(name, seen);
+  }
+}
+
+void reject_unlabelled_rows(const TableRecords& rows, const TableSpec& table) {
+  constexpr std::int64_t kFewestRows = 10;
+  constexpr double kChance = 1e-4;
+  const std::vector<std::string> outputs = table.output_names();
+  std::int64_t all = 0;
+  std::int64_t empty = 0;
+  std::pair<std::int64_t, std::string> block;  // its length and first place
+  auto longest = block;
+  rows.visit([&](const JsonView& record) {
+    ++all;
+    if (std::ranges::all_of(table_cells(record, outputs), &std::string::empty)) {
+      ++empty;
+      block = {block.first + 1, block.first == 0 ? record.file() : block.second};
+      longest = block.first > longest.first ? block : longest;
+    } else {
+      block = {};
+    }
+    return true;
+  });
+  const double rate_elsewhere = static_cast<double>(empty - longest.first + 1) / static_cast<double>(all - longest.first + 2);
+  const bool has_block =
+      longest.first >= kFewestRows && static_cast<double>(all) * std::pow(rate_elsewhere, longest.first) < kChance;
+  if (has_block || (empty >= kFewestRows && 4 * empty > 3 * all)) {
+    fail_usage(
+        "{}: {} of {} rows have no output, {} of them in a row from here on. If they are not labelled yet, add "
+        "dataset.empty_rows=skip. If nothing is their right answer, add dataset.empty_rows=answer",
+        longest.second, empty, all, longest.first);
+  }
+}
+
+std::vector<std::vector<std::uint64_t>> find_rare_labels(const TableRecords& rows, const TableSpec& table) {
+  std::vector<std::vector<std::uint64_t>> labels;
+  for (const auto& [name, seen] : see_labels(rows, table)) {
+    for (const auto& [label, prompts] : seen.prompts) {
+      if (prompts.size() <= kRarePrompts && holds_labels(table, name, seen)) {
+        labels.emplace_back(prompts.begin(), prompts.end());
+      }
+    }
+  }
+  return labels;
+}
+
+}  // namespace rhea

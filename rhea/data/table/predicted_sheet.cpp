@@ -1,0 +1,65 @@
+#include "rhea/data/table/predicted_sheet.h"
+
+#include "rhea/core/csv_text.h"
+#include "rhea/data/readers/field_names.h"
+#include "rhea/data/table/table_example.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+bool is_predicted_row(const JsonView& record) {
+  return record.is_object() && record.find("prediction_note").has_value();
+}
+
+}  // namespace
+
+std::vector<std::string> prediction_columns(const JsonView& record) {
+  std::vector<std::string> columns;
+  for (const std::string_view name : is_predicted_row(record) ? record.names() : std::vector<std::string_view>()) {
+    if (name.starts_with(kPredictedPrefix) || name.ends_with("confidence") || name == "confidence_kind" ||
+        name == "prediction_note") {
+      columns.emplace_back(name);
+    }
+  }
+  return columns;
+}
+
+bool has_predicted_column(const JsonView& record, const std::string& output) {
+  return is_predicted_row(record) && find_field(record, kPredictedPrefix + output).has_value();
+}
+
+std::vector<std::string> labelled_columns(const JsonView& record, const std::vector<std::string>& outputs,
+                                          bool fills_empty_rows) {
+  std::vector<std::string> columns = outputs;
+  if (!is_predicted_row(record)) {
+    return columns;
+  }
+  const bool takes_all = fills_empty_rows && std::ranges::all_of(table_cells(record, outputs), &std::string::empty);
+  for (std::string& name : columns) {
+    if (has_predicted_column(record, name) && (takes_all || !find_field(record, name))) {
+      name.insert(0, kPredictedPrefix);
+    }
+  }
+  return columns;
+}
+
+std::vector<std::string> labelled_cells(const JsonView& record, std::span<const std::string> columns) {
+  std::vector<std::string> cells = table_cells(record, columns);
+  for (std::string& cell : cells) {
+    if (cell.starts_with('\'') && is_predicted_row(record) && without_formula(cell.substr(1)) == cell) {
+      cell.erase(0, 1);
+    }
+  }
+  return cells;
+}
+
+bool has_unused_prediction(const JsonView& record, std::span<const std::string> columns) {
+  return is_predicted_row(record) && std::ranges::any_of(columns, [&record](const std::string& name) {
+           const std::vector<std::string> both = labelled_cells(record, std::vector{name, kPredictedPrefix + name});
+           return !both.back().empty() && both.back() != both.front();
+         });
+}
+
+}  // namespace rhea

@@ -1,0 +1,27 @@
+// Lets a table that `rhea predict` wrote, and the user has corrected, train as it is.
+#pragma once
+
+#include "rhea/core/json_view.h"
+
+#include <span>
+
+namespace rhea {
+
+inline constexpr const char* kPredictedPrefix = "predicted_";
+
+// Returns the record's columns that only describe a prediction, such as its confidence. None for any other record.
+std::vector<std::string> prediction_columns(const JsonView& record);
+
+// Returns the outputs, with predicted_NAME for those that the record lacks, or for all if they are all empty.
+std::vector<std::string> labelled_columns(const JsonView& record, const std::vector<std::string>& outputs,
+                                          bool fills_empty_rows = true);
+
+bool has_predicted_column(const JsonView& record, const std::string& output);
+
+// Returns the cells, without the apostrophe that has kept a predicted one from being a formula.
+std::vector<std::string> labelled_cells(const JsonView& record, std::span<const std::string> columns);
+
+// Tells whether one of the columns differs from a value that is predicted beside it.
+bool has_unused_prediction(const JsonView& record, std::span<const std::string> columns);
+
+}  // namespace rhea

@@ -1,0 +1,43 @@
+#include "rhea/eval/scores/distinct_inputs.h"
+
+#include "rhea/core/hash.h"
+#include "rhea/metrics/clusters.h"
+
+#include <fmt/ranges.h>
+
+namespace rhea {
+
+std::vector<std::int64_t> number_inputs(const Task& task) {
+  std::map<std::uint64_t, std::int64_t> numbers;
+  std::vector<std::int64_t> inputs;
+  for (std::int64_t i = 0; i < task.size; ++i) {
+    const Example example = task.example(i, kUnlimitedContext);
+    const std::string input = fmt::format("{} {}", example.prompt, task.matching.table != nullptr ? "" : example.reference);
+    inputs.push_back(numbers.try_emplace(xxh64(input), std::ssize(numbers)).first->second);
+  }
+  return inputs;
+}
+
+std::vector<std::int64_t> repeated_inputs(const Task& task) {
+  if (!has_responses(task) || !task.example || task.size == 0) {
+    return {};
+  }
+  const std::vector<std::int64_t> inputs = number_inputs(task);
+  return effective_examples(inputs) < 0.9 * static_cast<double>(task.size) ? inputs : std::vector<std::int64_t>();
+}
+
+void count_by_input(std::span<Metric> metrics, std::span<const std::int64_t> inputs) {
+  for (Metric& metric : metrics) {
+    if (inputs.empty() || metric.deviations.size() != inputs.size()) {
+      continue;
+    }
+    if (const std::optional<Interval> of_rows = metric.interval()) {
+      const Interval own = cluster_interval(metric.value, inputs);
+      metric.own_interval = {.low = std::min(own.low, of_rows->low), .high = std::max(own.high, of_rows->high)};
+    }
+    metric.is_binary = metric.is_binary && metric.own_interval;
+    metric.deviations = cluster_deviations(metric.deviations, inputs);
+  }
+}
+
+}  // namespace rhea

@@ -1,0 +1,17 @@
+// Finds the examples of a task that repeat an input, for the statistics of metrics/clusters.h.
+#pragma once
+
+#include "rhea/eval/scores/statistics.h"
+
+namespace rhea {
+
+// Numbers the distinct inputs in their order. Chats must also have the same reference, since one prompt may ask for many poems.
+std::vector<std::int64_t> number_inputs(const Task& task);
+
+// Does the same, but returns none unless repeats cost a tenth of the evidence.
+std::vector<std::int64_t> repeated_inputs(const Task& task);
+
+// Gives the metrics a deviation per input, and fractions their interval. Does nothing without `inputs`.
+void count_by_input(std::span<Metric> metrics, std::span<const std::int64_t> inputs);
+
+}  // namespace rhea

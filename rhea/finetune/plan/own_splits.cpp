@@ -1,0 +1,121 @@
+#include "rhea/finetune/plan/own_splits.h"
+
+#include "rhea/config/run_config.h"
+#include "rhea/core/log.h"
+#include "rhea/core/lower_case.h"
+#include "rhea/data/files/dataset_splits.h"
+#include "rhea/data/readers/split_records.h"
+#include "rhea/data/resolved_dataset.h"
+#include "rhea/data/sample_formats/column_map.h"
+#include "rhea/data/table/table_records.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+bool has_validation_files(const DatasetConfig& dataset) {
+  DatasetConfig validation = dataset;
+  validation.split = "validation";
+  try {
+    const std::vector<SourceFile> trained = dataset_files(dataset, dataset.path);
+    return std::ranges::none_of(dataset_files(validation, dataset.path), [&trained](const SourceFile& file) {
+      return std::ranges::count(trained, file.path, &SourceFile::path) > 0;
+    });
+  } catch (const UsageError&) {
+    return false;
+  }
+}
+
+struct SplitColumn {
+  std::set<std::string> values;
+  std::vector<std::string> paths;  // of the files that have it
+};
+
+// Of the rows that would be trained on.
+SplitColumn read_split_column(DatasetConfig dataset) {
+  constexpr std::size_t kMostSplits = 32;
+  if (dataset.inputs.empty()) {
+    dataset.inputs = mapped_columns(dataset.column_map);  // they find the header
+  }
+  const auto rows = table_records(dataset);
+  SplitColumn column;
+  for (std::size_t file = 0; file < rows->files().size(); ++file) {
+    std::set<std::string> values;
+    rows->visit_file(file, [&values](const JsonView& record) {
+      if (const std::optional<std::string> value = split_of_record(record)) {
+        values.insert(*value);
+      }
+      return !values.empty() && values.size() <= kMostSplits;
+    });
+    if (!values.empty()) {
+      column.values.merge(values);
+      column.paths.push_back(rows->files()[file].path.string());
+    }
+  }
+  return column;
+}
+
+std::string value_that_means(const std::set<std::string>& values, std::string_view split) {
+  const auto found = std::ranges::find(values, split, [](const std::string& value) { return split_of(value + ".csv"); });
+  return found == values.end() ? "" : *found;
+}
+
+bool adopt_split_column(FinetuneConfig& config, bool chooses_training, bool chooses_validation) {
+  const auto [values, paths] = read_split_column(config.dataset);
+  ValidationConfig& validation = config.validation;
+  const std::string train = value_that_means(values, "train");
+  const bool is_asked_for = validation.path.empty() && !validation.split.empty();
+  const bool has_splits = chooses_training && !train.empty() && values.size() > 1;
+  if (!has_splits || !config.dataset.subset.empty() || !(is_asked_for || config.dependent_defaults.finds_length)) {
+    if (is_asked_for && values.contains(lower_case(validation.split))) {
+      fail_usage(
+          "the rows of validation.split would be trained on. The column {:?} has {:?}: name the training rows with "
+          "dataset.split, "
+          "and give no dataset.subset",
+          kSplitColumn, fmt::join(values, ", "));
+    }
+    if (has_splits) {
+      log_warning("all of the splits {:?} in the column {:?} are trained on", fmt::join(values, ", "), kSplitColumn);
+    }
+    return false;
+  }
+  config.dataset.split = train;
+  log_info("of the splits {:?} in the column {:?}, only {:?} is trained on. An empty dataset.split= takes all",
+           fmt::join(values, ", "), kSplitColumn, train);
+  if (chooses_validation) {
+    validation.split = value_that_means(values, "validation");
+  }
+  if (validation.path.empty() && !validation.split.empty() && paths.size() == 1 && config.dataset.path.size() > 1) {
+    validation.path = paths.front();
+  }
+  return true;
+}
+
+}  // namespace
+
+bool adopt_own_splits(FinetuneConfig& config, const KeyTable& keys) {
+  const DatasetConfig& dataset = config.dataset;
+  const bool is_chosen =
+      keys.is_given("validation.split") || keys.is_given("validation.share") || keys.is_given("validation.split_by");
+  const bool chooses = config.dependent_defaults.finds_length && holds_out_examples(config.validation) && !is_chosen;
+  const auto is_folder = [](const std::string& path) { return std::filesystem::is_directory(path); };
+  const auto is_file = [](const std::string& path) { return std::filesystem::is_regular_file(path); };
+  if (spec_of(dataset).stamp == 0) {
+    return false;  // the survey could not read it
+  }
+  bool has_changed = false;
+  if (chooses && std::ranges::all_of(dataset.path, is_folder) && has_validation_files(dataset)) {
+    config.validation.split = "validation";
+  } else if (std::ranges::all_of(dataset.path, is_file)) {
+    has_changed = adopt_split_column(config, !keys.is_given("dataset.split"), chooses);
+  }
+  if (chooses && !config.validation.split.empty()) {
+    log_info("validating on the data's own split {:?} (validation.split)", config.validation.split);
+  }
+  return has_changed;
+}
+
+}  // namespace rhea

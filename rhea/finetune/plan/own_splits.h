@@ -1,0 +1,13 @@
+// Lets a new run keep to the splits that the user's local data already has.
+#pragma once
+
+#include "rhea/config/finetune_config.h"
+
+namespace rhea {
+
+// Validates on a folder's validation file. Of a file with a column "split", trains on the rows marked train and validates on
+// those marked validation. Returns whether dataset.split has changed. Throws UsageError if validation.split names rows that would
+// be trained on.
+bool adopt_own_splits(FinetuneConfig& config, const KeyTable& keys);
+
+}  // namespace rhea

@@ -1,0 +1,82 @@
+// The page of a table model: a field for each input column, and the predicted cells. Text enters it through textContent only.
+
+const element = (id) => document.getElementById(id);
+const percent = (value) => (value === undefined ? "" : `${Math.round(100 * value)}%`);
+
+let models = [];
+
+// Shows a failure, and then returns null.
+async function request(path, options = {}) {
+  element("status").hidden = true;
+  try {
+    const headers = {"Content-Type": "application/json", Authorization: `Bearer ${element("key").value}`};
+    const response = await fetch(path, {...options, headers});
+    const body = await response.json();
+    element("login").hidden = response.status !== 401;
+    if (!response.ok) throw new Error(body.error.message);
+    return body;
+  } catch (error) {
+    Object.assign(element("status"), {textContent: error.message, hidden: false});
+    return null;
+  }
+}
+
+function inputField(name) {
+  const label = Object.assign(document.createElement("label"), {textContent: name});
+  const field = Object.assign(document.createElement("textarea"), {rows: 2});
+  field.dataset.column = name;
+  label.append(field);
+  return label;
+}
+
+function showInputs() {
+  const model = models[element("model").selectedIndex];
+  element("inputs").replaceChildren(...(model?.table.inputs ?? []).map(inputField));
+  element("row").hidden = !model;
+  element("result").hidden = true;
+}
+
+function cellText(value) {
+  if (value === null) return "";
+  return typeof value === "object" ? JSON.stringify(value) : String(value);
+}
+
+function summary(row) {
+  if (row.cut_off) return "The response was cut off.";
+  return `Confidence in the row: ${percent(row.confidence)} (${row.calibrated ? "calibrated" : "raw, and so usually too high"})`;
+}
+
+function showRow(outputs, row) {
+  element("cells").replaceChildren();
+  for (const name of outputs) {
+    const line = element("cells").insertRow();
+    const confidence = outputs.length === 1 ? row.confidence : row.cell_confidence[name];
+    for (const text of [name, cellText(row.cells[name]), percent(confidence)]) line.insertCell().textContent = text;
+  }
+  element("summary").textContent = summary(row);
+  element("result").hidden = false;
+}
+
+async function predict(event) {
+  event.preventDefault();
+  const model = models[element("model").selectedIndex];
+  const fields = [...element("inputs").querySelectorAll("textarea")];
+  const row = Object.fromEntries(fields.map((field) => [field.dataset.column, field.value]));
+  element("predict").disabled = true;
+  element("result").hidden = true;
+  const predicted = await request("v1/predict", {method: "POST", body: JSON.stringify({model: model.id, row})});
+  element("predict").disabled = false;
+  if (predicted) showRow(model.table.outputs, predicted);
+}
+
+async function connect(event) {
+  event?.preventDefault();
+  models = ((await request("v1/models"))?.data ?? []).filter((model) => model.table);
+  element("model").replaceChildren(...models.map((model) => new Option(model.id)));
+  showInputs();
+}
+
+element("login").addEventListener("submit", connect);
+element("model").addEventListener("change", showInputs);
+element("row").addEventListener("submit", predict);
+connect();

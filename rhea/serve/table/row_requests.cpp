@@ -1,0 +1,131 @@
+#include "rhea/serve/table/row_requests.h"
+
+#include "rhea/chat/messages.h"
+#include "rhea/chat/thought_marks.h"
+#include "rhea/core/log.h"
+#include "rhea/core/text.h"
+#include "rhea/data/readers/field_names.h"
+#include "rhea/data/table/table_example.h"
+#include "rhea/serve/parameters.h"
+#include "rhea/serve/predict/trained_task.h"
+
+#include <fmt/ranges.h>
+
+namespace rhea::serve {
+namespace {
+
+const TrainedTask* table_of_model(const ServedModel& model) {
+  return model.chat ? model.chat->table() : nullptr;
+}
+
+std::string prompt_of_row(const JsonView& row, const TableSpec& table) {
+  for (const std::string& input : table.inputs) {
+    if (!row.is_object() || !find_field(row, input)) {
+      reject_parameter(row.key(), fmt::format("expected an object with the columns {:?}; an empty one may be null",
+                                              fmt::join(table.inputs, ", ")));
+    }
+  }
+  std::string prompt = table_prompt(table.inputs, table_cells(row, table.inputs));
+  if (prompt.empty()) {
+    reject_parameter(row.key(), "all inputs are empty");
+  }
+  return prompt;
+}
+
+void add_row_sequence(ApiRequest& request, const ChatFormat& chat, const JsonView& row) {
+  const ServedModel& model = *request.model;
+  const TrainedTask& task = *chat.table();
+  const std::string message = prompt_of_row(row, task.table);
+  const std::string text = chat.render({make_message("user", message)}, jinja::Value(), {});
+  Request sequence{.max_new_tokens = PredictConfig().max_new_tokens, .end_tokens = chat_end_tokens(model)};
+  sequence.sampling.temperature = 0;
+  if (!exceeds_context(model, text)) {
+    sequence.prompt = encode_text(model, text, /*with_bos=*/false);
+  }
+  if (sequence.prompt.empty() || std::ssize(sequence.prompt) > model.context) {
+    reject_parameter(row.key(), fmt::format("the row is longer than the context of {} tokens", model.context),
+                     "context_length_exceeded");
+  }
+  sequence.max_new_tokens = std::min(sequence.max_new_tokens, model.context - std::ssize(sequence.prompt) + 1);
+  sequence.grammar = task.decoder.grammar(*model.grammars, text, chat.source(), message);
+  request_confidence(sequence, task.decoder.fields);
+  request.output.in_reasoning = response_begins_in_thought(text);
+  request.sequences.push_back(std::move(sequence));
+}
+
+}  // namespace
+
+std::shared_ptr<const RowOutput> read_row_output(const JsonView& body, const ServedModel& model, const OutputOptions& output) {
+  const TrainedTask* task = table_of_model(model);
+  if (task == nullptr || !output.tool_names.empty() || body.has("guided_choice") || body.boolean("ignore_eos", false)) {
+    return nullptr;
+  }
+  const bool changes_prompt = body.has("chat_template_kwargs") || body.has("reasoning_effort");
+  RowOutput row{.task = task, .is_as_trained = body["messages"].items().size() == 1 && !changes_prompt && !output.logprobs};
+  const std::string_view type = body.has("response_format") ? body["response_format"]["type"].string() : "text";
+  if (type == "json_schema") {
+    row.client = ClientClass::of_schema(body["response_format"]["json_schema"]["schema"], task->table);
+  } else if (type == "json_object" && task->table.outputs.size() > 1) {
+    row.client = ClientClass::of_table(task->table);
+  }
+  if (type != "text" && !row.client) {
+    log_warning(
+        "{}: the response_format has other properties, types or limits than the model's columns, so it may answer much worse",
+        model.name);
+    return nullptr;
+  }
+  return std::make_shared<const RowOutput>(std::move(row));
+}
+
+ApiRequest parse_rows_request(const JsonView& body, std::span<const ServedModel> models) {
+  constexpr std::size_t kMostRows = 256;
+  const ServedModel& model = find_model(models, body.string("model", ""));
+  if (!model.chat || model.chat->table() == nullptr) {
+    reject_parameter("model", fmt::format("{} was not trained on a table: use /v1/chat/completions", model.name));
+  }
+  const bool has_one = body.has("row");
+  if (has_one == body.has("rows") || body.names().size() != (body.find("model") ? 2U : 1U)) {
+    reject_parameter("row", R"(expected {"row": {COLUMN: VALUE}} or {"rows": [...]}, and optionally "model")");
+  }
+  const std::vector<JsonView> rows = has_one ? std::vector{body["row"]} : body["rows"].items();
+  if (rows.empty() || rows.size() > kMostRows) {
+    reject_parameter("rows", fmt::format("expected 1 to {} rows", kMostRows));
+  }
+  const RowOutput output{.task = model.chat->table(), .body = has_one ? RowOutput::Body::kRow : RowOutput::Body::kRows};
+  ApiRequest request{.model = &model,
+                     .output = {.endpoint = Endpoint::kChat,
+                                .is_constrained = output.task->decoder.is_constrained(),
+                                .row = std::make_shared<const RowOutput>(output)}};
+  for (const JsonView& row : rows) {
+    add_row_sequence(request, *model.chat, row);
+  }
+  return request;
+}
+
+Json finish_row(const RowOutput& output, const Tokenizer& tokenizer, const Completion& completion, bool is_greedy,
+                std::string& content) {
+  const TrainedTask& task = *output.task;
+  const Calibration calibration = output.is_as_trained && is_greedy ? task.calibration : Calibration();
+  const Confidence confidence = calibration.apply(task.decoder.confidence(tokenizer, completion));
+  const auto cells = cells_of_response(task.table, std::string(trimmed(content)));
+  if (cells && output.client) {
+    content = serialize(output.client->fill(task.table, *cells, confidence.response));
+  }
+  const std::vector<std::string> none(task.table.outputs.size());
+  Json row = {{"cells", ClientClass::of_table(task.table).fill(task.table, cells.value_or(none), 0)},
+              {"confidence", confidence.response},
+              {"cell_confidence", Json::object()},
+              {"calibrated", !calibration.is_raw()},
+              {"cut_off", completion.reason == FinishReason::kLength}};
+  for (const FieldConfidence& field : confidence.fields) {
+    row["cell_confidence"][field.name] = field.value;
+  }
+  return row;
+}
+
+Json describe_served_table(const ServedModel& model) {
+  const TrainedTask* task = table_of_model(model);
+  return task == nullptr ? Json() : Json{{"inputs", task->table.inputs}, {"outputs", task->table.output_names()}};
+}
+
+}  // namespace rhea::serve

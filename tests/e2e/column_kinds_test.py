@@ -1,0 +1,147 @@
+"""Random tables that mix the kinds of columns, repeats, rare labels and dirty cells, scored again from predict's output."""
+
+import collections
+import csv
+import random
+import re
+import statistics
+
+import pytest
+import tiny_base
+from program import repeats, rhea
+from ticket_runs import read_json, train
+from tiny_base import read_lines, require_error, warnings_of
+
+KINDS = {"team": "label", "tags": "set", "id": "copy", "sum": "amount", "say": "prose"}
+WORDS = ["we", "do", "go", "so", "up", "on", "it", "us", "my"]
+LEARN = ["adapter.kind=none", "optimizer.lr=4e-3", "optimizer.beta2=0.95", "training.steps=150"]
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    tiny_base.make_base("base")
+
+
+def random_rows(draw, numbers):
+    rows = []
+    for number in numbers:
+        row = {"text": f"K{number} {'xz'[number % 2] * 3}", "team": ["bills", "post"][number % 2], "id": f"K{number}"}
+        row["tags"] = "; ".join(draw.sample(["p", "q", "r"], draw.choice([1, 2, 2])))
+        row["sum"] = f"{draw.choice([2.5, 2.5, draw.uniform(1, 9)]):.{draw.randint(1, 2)}f}"
+        row["say"] = " ".join(draw.choices(WORDS, k=4))
+        rows += [dict(row) for _ in range(draw.choice([1, 1, 1, 4]))]
+    return rows
+
+
+def write_rows(name, rows):
+    with open(name, "w", newline="", encoding="utf-8") as file:
+        writer = csv.DictWriter(file, list(rows[0]))
+        writer.writeheader()
+        writer.writerows(rows)
+    return name
+
+
+def read_rows(name):
+    with open(name, newline="", encoding="utf-8-sig") as file:
+        return list(csv.DictReader(file))
+
+
+def value_of(column, cell):
+    if column == "tags":
+        return set(cell.split("; ")) - {""}
+    if column == "sum":
+        return float(cell) if re.fullmatch(r"[\d.]+", cell) else 0
+    return cell
+
+
+def overlap(expected, predicted):
+    common = collections.Counter(expected.split()) & collections.Counter(predicted.split())
+    return 2 * common.total() / len(expected.split() + predicted.split())
+
+
+def score(rows, outputs, median):
+    """Returns the metrics, and whether each row is right."""
+    pairs = {name: [(value_of(name, row[name]), value_of(name, row[f"predicted_{name}"])) for row in rows] for name in outputs}
+    right = [all(pairs[name][i][0] == pairs[name][i][1] for name in outputs if name != "say") for i in range(len(rows))]
+    scores = {"json_match": statistics.mean(right)}
+    if "tags" in outputs:
+        common = sum(len(expected & given) for expected, given in pairs["tags"])
+        scores["tags.precision"] = common / sum(len(given) for _, given in pairs["tags"])
+        scores["tags.recall"] = common / sum(len(expected) for expected, _ in pairs["tags"])
+    if "sum" in outputs:
+        scores["sum.abs_error"] = statistics.mean(abs(expected - given) for expected, given in pairs["sum"])
+        scores["sum.constant_error"] = statistics.mean(abs(expected - median) for expected, _ in pairs["sum"])
+    if "say" in outputs:
+        scores["say.token_f1"] = statistics.mean(overlap(*pair) for pair in pairs["say"])
+    return scores, right
+
+
+@pytest.mark.scalable
+@pytest.mark.parametrize("seed", range(repeats(3, 24)))
+def test_an_independent_scorer_agrees(seed):
+    draw = random.Random(seed)
+    outputs = ["team", *draw.sample(list(KINDS)[1:], 2 + seed % 3)]
+    rows = random_rows(draw, range(100, 260))
+    dirty, *rare = draw.sample(range(len(rows)), 4)
+    rows[dirty]["team"] = draw.choice(["bilsl", "Post", "NaN"])
+    for index in rare:
+        rows[index]["team"] = "law"
+    test = write_rows("test.csv", random_rows(draw, range(300, 340)))
+    columns = ["dataset.inputs=text", f"dataset.outputs={','.join(outputs)}", f"validation.path={test}"]
+    log = train("run", "base", write_rows("t.csv", rows), *columns, *LEARN)
+    assert warnings_of(log, f't.csv:{dirty + 2}: the column "team"')
+    assert f"{len(rows) - 160} of {len(rows)} rows repeat" in log.stderr
+    kinds = {name: rule["kind"] for name, rule in read_json("run/table_schema.json")["kinds"].items()}
+    assert kinds == {name: KINDS[name] for name in outputs}
+
+    rhea("predict", "run", f"dataset.path={test}", "--output", "out.csv")
+    expected, right = score(read_rows("out.csv"), outputs, statistics.median(float(row["sum"]) for row in rows))
+    results = read_json("run/eval/results.json")
+    model = results["models"][-1]
+    assert {name: model["metrics"][name]["value"] for name in expected} == pytest.approx(expected)
+    assert results["distinct_inputs"] == model["confidence"]["calibration_examples"] == 40
+    wrong = [number for number, is_right in enumerate(right, 2) if not is_right]
+    assert sorted(int(row["row"]) for row in read_rows("run/eval/mistakes.csv")) == wrong
+
+
+def test_no_label_is_held_out_as_a_whole():
+    rows = [{"text": f"shop {i % 30}", "team": f"kind {min(i % 30, 10)}"} for i in range(300)]
+    train("run", "base", write_rows("t.csv", rows), "dataset.inputs=text", "dataset.outputs=team", "validation.share=0.5")
+    assert {example["reference"] for example in read_lines("run/eval/examples.jsonl")} == {"kind 10"}
+
+
+def test_code_is_no_prose_and_a_column_has_one_decimal_mark():
+    prices = ["950,50 €", "1.200 €", "1.300.000 €"]
+    cells = {"sql": "SELECT name FROM users WHERE age > {}", "day": "1.12.20{}", "text": "row {}"}
+    rows = [{name: cell.format(i) for name, cell in cells.items()} | {"price": prices[i % 3]} for i in range(10, 70)]
+    train(
+        "run", "base", write_rows("t.csv", rows), "dataset.inputs=text", "dataset.outputs=*", "dataset.output_kinds=price=amount"
+    )
+    kinds = read_json("run/table_schema.json")["kinds"]
+    assert (kinds["sql"]["kind"], kinds["day"]["kind"], kinds["price"]["median"]) == ("exact", "exact", 1200)
+
+
+def test_one_key_corrects_a_kind():
+    data = [write_rows("t.csv", random_rows(random.Random(0), range(60))), "dataset.inputs=text", "dataset.outputs=team,sum"]
+    assert "team (prose); sum (amount)" in train("run", "base", *data, "dataset.output_kinds=team=prose").stderr
+    assert read_json("run/eval/results.json")["primary"] == "sum.abs_error"
+    for setting, error in {"team=amount": "no numbers", "tem=set": "no output", "team=text": "not a kind"}.items():
+        require_error(train("bad", "base", *data, f"dataset.output_kinds={setting}", check=False), error)
+
+
+def test_unlabelled_rows_are_not_trained_as_empty_answers():
+    rows = [{"text": f"From A{i} to B{i}", "from": f"A{i}" * (i < 40), "to": f"B{i}" * (i < 30)} for i in range(80)]
+    rows[0]["from"] = ""
+    data = [write_rows("t.csv", rows), "dataset.inputs=text", "dataset.outputs=from,to"]
+    require_error(train("run", "base", *data, check=False), "t.csv:42: 40 of 80 rows have no output")
+    assert warnings_of(train("run", "base", *data, "dataset.empty_rows=skip"), "the row has no output")
+
+
+def test_a_stray_cell_and_an_unfinished_column_are_named():
+    rows = [{"text": f"m{i}", "team": "xz"[i % 2], "late": "yn"[i % 2] * (i < 40), "code": 4000 + i % 25} for i in range(99)]
+    rows[5]["team"] = "ask again"
+    log = train("run", "base", write_rows("t.csv", rows), "dataset.inputs=text", "dataset.outputs=*")
+    assert warnings_of(log, 't.csv:7: the column "team"') and warnings_of(log, '"late" is empty in its last 59 rows')
+    assert "(amount" not in log.stderr
+    assert "team (one of ask again | x | z)" in train("next", "run", "t.csv", "dataset.output_kinds=team=label").stderr
