@@ -114,9 +114,10 @@ std::optional<Amount> parse_amount(std::string_view cell, bool has_decimal_comma
   std::string unit(cell.substr(0, begin));
   const double sign = std::erase(unit, '-') > 0 ? -1 : 1;
   const bool is_prefix = !unit.empty() && (std::isalpha(static_cast<unsigned char>(unit.back())) != 0 || unit.back() == '.');
+  const bool is_name = std::ranges::count_if(unit, [](unsigned char c) { return std::islower(c) != 0; }) > 2;  // "Tier 2"
   unit += cell.substr(end);
   std::erase(unit, ' ');
-  if (!number || *number >= kLargestExact || is_prefix || unit.size() > kLongestUnit) {
+  if (!number || *number >= kLargestExact || is_prefix || is_name || unit.size() > kLongestUnit) {
     return std::nullopt;
   }
   return Amount{.value = sign * *number, .unit = unit};

@@ -32,17 +32,18 @@ bool run_has_exact_answers(const HeldOutScorer& scorer, const Pretrained& base) 
          has_exact_references(training, scorer.parts().tokenizer);
 }
 
-Calibration fit_on_held_out(const Task& task, const ScoredWeights& scores) {
+// A run of an earlier release keeps its calibration, unless the repeats are enough to mislead.
+Calibration fit_on_held_out(const Task& task, const ScoredWeights& scores, const DatasetSpec& spec) {
   if (scores.confidences.empty() || task.constrain) {  // the model is not used under that constraint
     return {};
   }
   Results graded;  // which lets numbers decide what is correct
   graded.add("tuned", task, scores.outcomes);
   const std::vector<GradedConfidence> all = grade_confidences(graded.models().front().outcomes, scores.confidences);
-  const std::vector<std::int64_t> inputs = number_inputs(task);
+  const std::vector<std::int64_t> inputs = spec.describes_columns ? number_inputs(task) : repeated_inputs(task);
   std::vector<GradedConfidence> distinct;
   for (std::size_t i = 0; i < all.size(); ++i) {
-    if (inputs.at(i) == std::ssize(distinct)) {
+    if (inputs.empty() || inputs.at(i) == std::ssize(distinct)) {
       distinct.push_back(all[i]);
     }
   }
@@ -79,7 +80,7 @@ ShippedAnswers measure_answers(HeldOutScorer& scorer, const Pretrained& base) {
   }
   ShippedAnswers answers{.are_measured = true, .are_exact = run_has_exact_answers(scorer, base)};
   if (const std::optional<Task>& task = scorer.task(); task && answers.are_exact) {
-    answers.calibration = fit_on_held_out(*task, scorer.latest_with_confidence());
+    answers.calibration = fit_on_held_out(*task, scorer.latest_with_confidence(), spec_of(scorer.training().dataset));
   }
   const std::optional<ResultRecord> earlier = read_result_record(scorer.training().job.dump_folder);
   return earlier && !earlier->settings.contains(kExactAnswersSetting) ? ShippedAnswers() : answers;

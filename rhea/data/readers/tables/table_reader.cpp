@@ -193,8 +193,9 @@ class TableReader : public RecordReader {
       fail("{}: the row has {} fields, but the header has {}", row_.place, row_.cells.size(), names_.size());
     }
     if (std::ranges::any_of(std::span(row_.cells).subspan(common), is_filled)) {
+      const std::string late = fmt::format(". If this is the header, it must be among the first {} rows", kHeaderSearchRows);
       fail("{}: the row has more than the {} columns of the header. Put fields that contain the separator in double quotes{}",
-           row_.place, names_.size(), names_.size() == 1 ? separator_advice(names_.front()) : "");
+           row_.place, names_.size(), names_.size() == 1 ? separator_advice(names_.front()) + late : "");
     }
   }
 
