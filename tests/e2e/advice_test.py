@@ -21,6 +21,7 @@ TRAINED = "\u203aYes."
 GRPO = ["job.recipe=grpo", "grpo.max_new_tokens=8"]
 # Messages that name a setting without advising it.
 MENTIONS = [
+    "dataset.empty_rows=answer needs several outputs",
     " in the same document (model.document_mask=true)",
     "fit training.seq_len={}",
     "it was trained with validation.enable=false",
@@ -277,6 +278,25 @@ def advice_on_evaluation(folder):
     require(scores(folder, *short, *task)[0]["prompt"] == "Q: Tea? A:", task)
     for setting in "dataset.chat_template=chatml", "dataset.system_prompt=Be brief.":
         follow(folder, [*short, *task, setting], {"would have no effect": "exact_match"}, "eval")
+
+
+def test_advice_on_tables(tmp_path):
+    def train(rows, *settings, **options):
+        table = [write(tmp_path, "t.csv", "\n".join(rows)), "dataset.inputs=q", "dataset.outputs=*", "training.steps=1"]
+        return run(tmp_path, "finetune", *table, "checkpoint.enable=false", "validation.enable=false", *settings, **options)
+
+    stray = ["q,k", "odd,ask again", *(f"{i},{'xz'[i % 2]}" for i in range(40))]
+    unique = ["q,k", *(f"{i},{i}{'x' * 60}" for i in range(2000))]
+    unlabelled = ["q,k,n", *(f"a{i} b{i},a{i},b{i}" for i in range(20)), *(f"{i},," for i in range(20))]
+    cases = [
+        (stray, [], "correct the cell or", "one of ask again"),
+        (unique, ["dataset.output_kinds=k=label"], "too many for a label", "exact text"),
+        (unlabelled, [], "not labelled yet,", "the row has no output"),
+        (unlabelled, [], "their right answer", "counts as the right answer"),
+    ]
+    for number, (rows, settings, after, expected) in enumerate(cases):
+        advice = advised(train(rows, *settings, f"job.dump_folder=first{number}", check=False), after)
+        assert expected in train(rows, *advice, f"job.dump_folder=second{number}").stderr
 
 
 def test_advice_on_unclosed_thoughts(tmp_path):

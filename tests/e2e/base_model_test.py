@@ -34,6 +34,7 @@ def the_default_learning_rate_follows_the_adapter(folder):
         peak = max(step[2] for step in losses(root / str(lr)).values())
         require(np.isclose(peak, lr), f"{options}: {peak}")
     finetune(root, "adapter.kind=none", "optimizer.lr=5e-4")  # the default of earlier releases
+    (root / "run/run_spec.json").unlink()  # which wrote none
     require("optimizer.lr = 0.0005" in finetune(root, "adapter.kind=none", "training.steps=5").stderr, "changed in mid-run")
 
     earlier = ["optimizer.lr=5e-4", "optimizer.beta2=0.999", "lr_scheduler.decay_ratio=-1", "dataset.small_dataset_epochs=2"]
@@ -185,8 +186,15 @@ def settings_that_mislead_get_a_warning(folder):
     root = prepare(folder)
     (root / "qa.csv").write_text("instruction,output\nTea?,Yes.\nCake?,No.\n")
     finetune(root, f"dataset.path={root}/qa.csv", "dataset.format=instruct", "training.seq_len=256")
-    said = finetune(root, f"model.path={root}/run", f"job.dump_folder={root}/more", "adapter.rank=4", "dataset.epochs=-1",
-                    "training.steps=500", "checkpoint.interval=100").stderr
+    said = finetune(
+        root,
+        f"model.path={root}/run",
+        f"job.dump_folder={root}/more",
+        "adapter.rank=4",
+        "dataset.epochs=-1",
+        "training.steps=500",
+        "checkpoint.interval=100",
+    ).stderr
     for words in ("uses dataset.prompt_template", "keeps its rank", "add dataset.epochs=0"):
         require(words in said, f"expected {words!r}:\n{said}")
 

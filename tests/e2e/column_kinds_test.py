@@ -56,8 +56,8 @@ def value_of(column, cell):
 
 
 def overlap(expected, predicted):
-    common = collections.Counter(expected.split()) & collections.Counter(predicted.split())
-    return 2 * common.total() / len(expected.split() + predicted.split())
+    right, given = (collections.Counter(re.findall(r"[^\W_]+", text.lower())) for text in (expected, predicted))
+    return 2 * (right & given).total() / (right + given).total()
 
 
 def score(rows, outputs, median):

@@ -136,7 +136,8 @@ def problem_of(names, folder, number):
         verdicts = validate(recipe, settings), run(program, settings)
     if verdicts == ((0, ""), (0, "")):
         norms = [line.get("grad_norm") or 0 for line in metrics(next(folder.rglob("metrics.jsonl")).parent)]
-        if any(0 < norm < math.inf for norm in norms) and has_changed_weights(folder):
+        saves_nothing = "checkpoint.enable=false" in settings
+        if any(0 < norm < math.inf for norm in norms) and (saves_nothing or has_changed_weights(folder)):
             return None
     return f"rhea run {program} {' '.join(settings)}\n{verdicts}"
 

@@ -127,6 +127,7 @@ def a_run_without_the_key_keeps_its_split(folder):
     before = prompts_of(root / "run/eval")
     config = root / "run/config.toml"
     config.write_text(re.sub(r"split_by = .*\n", "", config.read_text()))
+    (root / "run/run_spec.json").unlink()
     rhea("resume", root / "run", "training.steps=5")
     require(prompts_of(root / "run/eval") == before, "the resumed run holds out other examples")
     require_error(rhea("resume", root / "run", "training.steps=6", "validation.split_by=prompt", check=False), "by prompt")

@@ -9,6 +9,7 @@ import tiny_base
 from program import rhea
 from ticket_runs import COLUMNS, read_json, scored_rows, train, write_tickets
 from tiny_base import read_lines, require_error, warnings_of
+from tokenizers import Tokenizer
 
 
 @pytest.fixture(autouse=True)
@@ -89,8 +90,11 @@ def test_a_sheet_is_a_split():
 
 
 def test_nanogpt_tokens():
-    np.array(list(b"first, then the rest. " * 200), np.uint16).tofile("train.bin")
-    shown = rhea("data", "inspect", "llama3/debugmodel", "dataset.path=train.bin", "dataset.cache_folder=cache")
+    ids = Tokenizer.from_file("base/tokenizer.json").encode("first, then the rest. " * 200).ids
+    np.array(ids, np.uint16).tofile("train.bin")
+    shown = rhea(
+        "data", "inspect", "llama3/debugmodel", "dataset.path=train.bin", "tokenizer.path=base", "dataset.cache_folder=cache"
+    )
     assert "first, then the rest." in shown.stdout
 
 

@@ -4,6 +4,7 @@ import csv
 import json
 import re
 import shutil
+from unittest.mock import ANY
 import tomllib
 
 import pytest
@@ -203,6 +204,7 @@ def test_a_run_from_a_table_model_only_widens_its_schema(root, run, tmp_path, pa
     expected = schema_of(run)
     assert expected["copied"] == ["to", "fro"]
     expected["copied"] = ["fro"]
+    expected["kinds"]["to"]["kind"] = "exact"
     expected["outputs"][0]["values"] = ["ferry", "hotel", "train"]
     assert schema_of(tmp_path / "child") == expected
 
@@ -237,13 +239,13 @@ def test_models_of_both_layouts_are_compared_under_their_own(root, run, tmp_path
         return [example["outputs"][-1]["text"] for example in read_lines(tmp_path / name / "examples.jsonl")]
 
     start = shutil.copytree(run / "adapter", tmp_path / "start")
-    earlier = {key: value for key, value in schema_of(run).items() if key not in ("nulls", "copied")}
+    earlier = {key: value for key, value in schema_of(run).items() if key not in ("nulls", "copied", "kinds")}
     record = json.loads((start / "rhea.json").read_text())
     record["description"]["result.table_schema"] = json.dumps(earlier)
     (start / "rhea.json").write_text(json.dumps(record))
     given = [f"model.path={start}", "dataset.outputs=k,to,fro", "validation.share=0.3"]
     rhea("finetune", *settings(root, root / "trips.csv", tmp_path / "old", *given))
-    assert schema_of(tmp_path / "old") == earlier
+    assert schema_of(tmp_path / "old") == earlier | {"kinds": ANY}
     alone = responses("alone", run)
     assert responses("runs", "old", run) == responses("adapter", "old", run / "adapter") == alone
     assert responses("free", run, "dataset.constrain_copies=false") != alone

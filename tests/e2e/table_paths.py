@@ -55,7 +55,8 @@ def check_every_path(model, data, folder, name):
         assert confidences == pytest.approx([row["confidence"]] * 3, abs=TOLERANCE)
         cells = {column: row[f"predicted_{column}"] for column in outputs}
         written = json.loads(output["text"]) if len(outputs) > 1 else {outputs[0]: output["text"].strip()}
-        assert cells == direct["cells"] == parsed == dict.fromkeys(outputs) | written
+        assert cells == direct["cells"] == parsed
+        assert all(str(written.get(column)) == str(cells[column]) for column in outputs), (written, cells)  # "7" is the cell 7
         for column, confidence in direct["cell_confidence"].items():
             assert confidence == pytest.approx(row[f"{column}_confidence"], abs=TOLERANCE)
     return rows

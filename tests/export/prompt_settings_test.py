@@ -63,7 +63,15 @@ def variables_are_recorded(folder):
 
     again = base.with_name("again")
     finetune(base.with_name("merged"), [conversation()], again)
-    require_equal(cached_prompt(f"{again}-cache"), encode(jinja_text(template, chat(QUESTION))), "a fine-tune of the export")
+    require_equal(cached_prompt(f"{again}-cache"), prompt(), "a fine-tune of the export inherits them")
+    finetune(
+        base.with_name("merged"),
+        [conversation()],
+        base.with_name("bare"),
+        "dataset.chat_template_kwargs=",
+        "dataset.system_prompt=",
+    )
+    require_equal(cached_prompt(base.with_name("bare-cache")), encode(jinja_text(template, chat(QUESTION))), "or drops them")
 
 
 def wrong_variables_are_rejected(folder):
@@ -116,6 +124,7 @@ def tools_choose_the_named_template(folder):
 
 def remove_prompt_settings(run):
     """Makes a run with dataset.thinking=verbatim look as release 35987b3 wrote it."""
+    (run / "run_spec.json").unlink()
     for path in run.rglob("config.toml"):
         path.write_text(re.sub(r"(?m)^(thinking|system_prompt|chat_template_kwargs) = .*\n", "", path.read_text()))
     for path in run.rglob("rhea.json"):
@@ -148,6 +157,7 @@ def earlier_runs_resume_on_their_tokens(folder):
     run = base.with_name("run")
     finetune(base, [conversation()], run, "dataset.thinking=verbatim")
     trained = stand_ins.first_document(f"{run}-cache")
+    (run / "run_spec.json").unlink()
     config = run / "config.toml"  # those of checkpoints have checksums
     config.write_text(re.sub(r"(?m)^thinking = .*\n", "", config.read_text()))
     log = finetune(base, [conversation()], run, f"dataset.cache_folder={run}-resumed", steps=2).stderr

@@ -367,13 +367,12 @@ TEST(DatasetFolder, WhatWasPushedToAHubIsTheData) {
   EXPECT_SAYS(names_of({.paths = {folder / "set"}}, folder), "there is no split \"train\"; there are test_sft, train_sft");
 }
 
-TEST(DatasetFolder, ASplitOfAFileIsRefused) {
+TEST(DatasetFolder, ASplitOfATextFileIsRefused) {
   const Folder folder;
-  const std::string file = folder.write("set/train.jsonl", "{}");
-  for (const std::string& path : {file, (folder / "set/*.jsonl").string()}) {
-    EXPECT_SAYS(
-        find_sources({.paths = {path}, .split = "train"}),
-        "set/train.jsonl: this is a file, but only folders have splits. Name the folder, or leave out the split \"train\"");
+  const std::string file = folder.write("set/train.txt", "a");
+  for (const std::string& path : {file, (folder / "set/*.txt").string()}) {
+    EXPECT_SAYS(find_sources({.paths = {path}, .split = "train"}),
+                "set/train.txt: this is a file, but only folders have splits. Name the folder, or leave out the split \"train\"");
   }
 }
 
