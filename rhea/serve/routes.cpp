@@ -92,6 +92,10 @@ bool serve_page_file(const std::string& path, httplib::Response& response) {
   return false;
 }
 
+std::string home_page(std::span<const ServedModel> models) {
+  return models.empty() || describe_served_table(models.front()).is_null() ? "/chat" : "/form";
+}
+
 [[noreturn]] void reject_route(const httplib::Request& request) {
   throw ApiError(404,
                  fmt::format("there is no route {} {}; the API has GET /v1/models, and POST /v1/chat/completions, /v1/responses, "
@@ -232,8 +236,7 @@ void Routes::handle_without_body(const httplib::Request& request, httplib::Respo
 
 void Routes::handle_get(const httplib::Request& request, httplib::Response& response) const {
   constexpr std::string_view kModelPrefix = "/v1/models/";
-  const std::string home = models_.empty() || describe_served_table(models_.front()).is_null() ? "/chat" : "/form";
-  if (serve_page_file(request.path == "/" ? home : request.path, response)) {
+  if (serve_page_file(request.path == "/" ? home_page(models_) : request.path, response)) {
     return;
   }
   if (request.path == "/health") {

@@ -70,11 +70,10 @@ bool is_asked_for(const KeyTable& keys, std::string_view name) {
 
 // The parent is not asked again when a run resumes: it may have been trained further.
 void keep_inherited_settings(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier) {
-  keep_derived(
-      keys, earlier,
-      {"dataset.inputs", "dataset.outputs", "dataset.constrain_copies", "dataset.column_map", "dataset.format",
-       "dataset.prompt_template", "dataset.add_bos", "dataset.system_prompt", "dataset.tools", "dataset.chat_template_kwargs"});
-  keep_derived(keys, earlier, {"dataset.split"});
+  keep_derived(keys, earlier,
+               {"dataset.inputs", "dataset.outputs", "dataset.constrain_copies", "dataset.column_map", "dataset.format",
+                "dataset.prompt_template", "dataset.add_bos", "dataset.system_prompt", "dataset.tools",
+                "dataset.chat_template_kwargs", "dataset.split"});
   if (config.validation.path.empty()) {
     keep_derived(keys, earlier, {"validation.split", "validation.path"});
   }

@@ -35,7 +35,8 @@ std::set<std::string> labels_of_array(std::string_view cell) {
 
 // Groups have three digits, unlike the parts of a date, a version or a list.
 std::optional<double> parse_grouped_number(std::string digits, bool has_decimal_comma) {
-  const char group = decimal_mark_of(digits).value_or(has_decimal_comma ? ',' : '.') == ',' ? '.' : ',';
+  const char decimal = decimal_mark_of(digits).value_or(has_decimal_comma ? ',' : '.');
+  const char group = decimal == ',' ? '.' : ',';
   for (std::size_t at = digits.find(group); at != std::string::npos; at = digits.find(group)) {
     if (std::min(digits.find_first_not_of(kDecimalDigits, at + 1), digits.size()) != at + 4) {
       return std::nullopt;

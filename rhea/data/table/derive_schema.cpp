@@ -105,7 +105,7 @@ TableSpec derive_table_spec(const DatasetConfig& dataset, const std::set<std::ui
 ColumnNames empty_inputs(const TableRecords& rows, const TableSchema& schema) {
   ColumnNames empty = schema.inputs;
   rows.visit([&empty](const JsonView& record) {
-    std::erase_if(empty, [&record](const std::string& name) { return !table_cells(record, ColumnNames{name}).front().empty(); });
+    std::erase_if(empty, [&record](const std::string& name) { return !table_cell(record, name).empty(); });
     return !empty.empty();
   });
   return empty;
@@ -116,7 +116,7 @@ void warn_of_values_outside_sets(const TableRecords& rows, const TableSchema& sc
   std::erase_if(closed, [](const OutputColumn& column) { return column.type == CellType::kBoolean || column.values.empty(); });
   rows.visit([&closed](const JsonView& record) {
     std::erase_if(closed, [&record](const OutputColumn& column) {
-      const std::string cell = table_cells(record, ColumnNames{column.name}).front();
+      const std::string cell = table_cell(record, column.name);
       if (cell.empty() || is_spreadsheet_error(cell) || std::ranges::count(column.values, cell) > 0) {
         return false;
       }

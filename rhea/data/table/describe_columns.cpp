@@ -100,11 +100,12 @@ ColumnRule TableSurvey::Column::rule_of(ColumnKind wanted, const std::string& na
                name, name);
   }
   if (wanted == ColumnKind::kAmount) {
-    if (!kind.median() && !continues) {
+    const std::optional<double> median = kind.median();
+    if (!median && !continues) {
       fail_usage("dataset.output_kinds: the column {:?} has no numbers, so it is no amount", name);
     }
     return {.kind = wanted,
-            .median = kind.median().value_or(earlier.median),
+            .median = median.value_or(earlier.median),
             .has_decimal_comma = continues ? earlier.has_decimal_comma : kind.has_decimal_comma()};
   }
   if (wanted != ColumnKind::kSet) {

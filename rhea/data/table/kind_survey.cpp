@@ -74,7 +74,8 @@ void KindSurvey::LabelLists::add(const std::string& cell) {
     ++several;
     const std::size_t at = cell.find(mark);
     const std::size_t begin = at > 0 && cell[at - 1] == ' ' ? at - 1 : at;
-    ++separators[mark.empty() ? "" : cell.substr(begin, at + (cell[at + 1] == ' ' ? 2 : 1) - begin)];
+    const std::size_t end = at + (cell[at + 1] == ' ' ? 2 : 1);
+    ++separators[mark.empty() ? "" : cell.substr(begin, end - begin)];
   }
 }
 

@@ -1,7 +1,7 @@
 #include "rhea/data/table/predicted_sheet.h"
 
-#include "rhea/core/csv_text.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/data/table/table_example.h"
 
 #include <algorithm>

@@ -51,12 +51,13 @@ void TableFormat::add_samples(const JsonView& record, std::vector<Sample>& sampl
   known.emplace_back(kSplitColumn);
   std::ranges::move(prediction_columns(record), std::back_inserter(known));
   sample.unused_fields = other_columns(record, known);
-  if (output_columns(record) != outputs_) {
+  const std::vector<std::string> columns = output_columns(record);
+  if (columns != outputs_) {
     sample.warnings.emplace(
         "outputs are missing, so their predicted_NAME count as the right answer. "
         "Remove rows that you have not checked, or the model is scored against itself");
   }
-  if (has_unused_prediction(record, output_columns(record))) {
+  if (has_unused_prediction(record, columns)) {
     sample.warnings.emplace(
         "an output differs from its predicted_NAME. The output counts as the right answer, even if it is empty");
   }

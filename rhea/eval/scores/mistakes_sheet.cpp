@@ -1,8 +1,8 @@
 #include "rhea/eval/scores/mistakes_sheet.h"
 
-#include "rhea/core/csv_text.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/table_example.h"
 

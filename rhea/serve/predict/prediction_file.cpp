@@ -1,12 +1,12 @@
 #include "rhea/serve/predict/prediction_file.h"
 
-#include "rhea/core/csv_text.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
+#include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/serve/predict/prompt_reader.h"
 #include "rhea/serve/predict/table_copy.h"
 #include "rhea/serve/predict/unfinished_output.h"

@@ -18,8 +18,8 @@ class PromptReader {
   [[nodiscard]] PromptRow read(const JsonView& record) const;
 
   [[nodiscard]] const TrainedTask& task() const { return task_; }
-  // A table run answers chats with its plain response.
   [[nodiscard]] const std::vector<std::string>& inputs() const { return inputs_; }
+  // A table run answers chats with its plain response.
   [[nodiscard]] bool fills_table() const { return task_.is_table() && !inputs_.empty(); }
 
  private:

@@ -1,11 +1,11 @@
 #include "rhea/serve/predict/table_copy.h"
 
-#include "rhea/core/csv_text.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
 #include "rhea/core/utf8.h"
 #include "rhea/data/files/text_encoding.h"
+#include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/serve/predict/xlsx_writer.h"
 #include "rhea/tokenizers/text/unicode.h"
 

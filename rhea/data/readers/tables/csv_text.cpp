@@ -1,4 +1,4 @@
-#include "rhea/core/csv_text.h"
+#include "rhea/data/readers/tables/csv_text.h"
 
 #include "rhea/core/text.h"
 
