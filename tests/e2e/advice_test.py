@@ -299,6 +299,16 @@ def test_advice_on_tables(tmp_path):
         assert expected in train(rows, *advice, f"job.dump_folder=second{number}").stderr
 
 
+def test_advice_on_renamed_inputs(tmp_path):
+    table = [write(tmp_path, "t.csv", "s,b,k\nHi,Tea?,x\n"), "dataset.inputs=s,b", "dataset.outputs=k"]
+    run(tmp_path, "finetune", *table, "training.steps=1", "job.dump_folder=run")
+    command = ["predict", "run", write(tmp_path, "new.csv", "b,title\nRum?,Ho\n"), "--output", "out.csv"]
+    (setting,) = advised(
+        rhea(*command, "dataset.inputs=b,title", cwd=tmp_path, check=False), "pair them in", fill=["title", "b=b"]
+    )
+    assert "s: Ho" in rhea(*command, setting.replace("INPUT", "s"), cwd=tmp_path).stderr
+
+
 def test_advice_on_unclosed_thoughts(tmp_path):
     base, tuned = tmp_path / "base", tmp_path / "tuned"
     write_stand_in(published("deepseek_r1_distill"), base)

@@ -4,7 +4,6 @@ import csv
 import json
 import re
 import shutil
-from unittest.mock import ANY
 import tomllib
 
 import pytest
@@ -245,7 +244,9 @@ def test_models_of_both_layouts_are_compared_under_their_own(root, run, tmp_path
     (start / "rhea.json").write_text(json.dumps(record))
     given = [f"model.path={start}", "dataset.outputs=k,to,fro", "validation.share=0.3"]
     rhea("finetune", *settings(root, root / "trips.csv", tmp_path / "old", *given))
-    assert schema_of(tmp_path / "old") == earlier | {"kinds": ANY}
+    kinds = schema_of(run)["kinds"]
+    kinds["to"]["kind"] = kinds["fro"]["kind"] = "exact"
+    assert schema_of(tmp_path / "old") == earlier | {"kinds": kinds}
     alone = responses("alone", run)
     assert responses("runs", "old", run) == responses("adapter", "old", run / "adapter") == alone
     assert responses("free", run, "dataset.constrain_copies=false") != alone
