@@ -10,7 +10,6 @@ first. Blocks marked diff are applied to the recipe that the page copies with `r
 What takes long or needs the network is replaced by a stand-in that checks what can be checked (see STAND_INS and
 RHEA). What cannot be run at all is listed in EXCEPTIONS and MEASUREMENTS, with the reason.
 """
-
 import contextlib
 import json
 import os
@@ -125,49 +124,23 @@ STAND_INS = {
 
 # config.json of the models in configs/finetune, as far as their size depends on it.
 SHAPES = {
-    "Qwen/Qwen3-0.6B": {
-        "model_type": "qwen3",
-        "hidden_size": 1024,
-        "intermediate_size": 3072,
-        "num_hidden_layers": 28,
-        "num_attention_heads": 16,
-        "num_key_value_heads": 8,
-        "head_dim": 128,
-        "vocab_size": 151936,
-        "tie_word_embeddings": True,
-    },
-    "meta-llama/Llama-3.2-1B-Instruct": {
-        "model_type": "llama",
-        "hidden_size": 2048,
-        "intermediate_size": 8192,
-        "num_hidden_layers": 16,
-        "num_attention_heads": 32,
-        "num_key_value_heads": 8,
-        "vocab_size": 128256,
-        "tie_word_embeddings": True,
-    },
-    "meta-llama/Llama-3.1-8B-Instruct": {
-        "model_type": "llama",
-        "hidden_size": 4096,
-        "intermediate_size": 14336,
-        "num_hidden_layers": 32,
-        "num_attention_heads": 32,
-        "num_key_value_heads": 8,
-        "vocab_size": 128256,
-    },
+    "Qwen/Qwen3-0.6B": {"model_type": "qwen3", "hidden_size": 1024, "intermediate_size": 3072, "num_hidden_layers": 28,
+                        "num_attention_heads": 16, "num_key_value_heads": 8, "head_dim": 128, "vocab_size": 151936,
+                        "tie_word_embeddings": True},
+    "meta-llama/Llama-3.2-1B-Instruct": {"model_type": "llama", "hidden_size": 2048, "intermediate_size": 8192,
+                                         "num_hidden_layers": 16, "num_attention_heads": 32, "num_key_value_heads": 8,
+                                         "vocab_size": 128256, "tie_word_embeddings": True},
+    "meta-llama/Llama-3.1-8B-Instruct": {"model_type": "llama", "hidden_size": 4096, "intermediate_size": 14336,
+                                         "num_hidden_layers": 32, "num_attention_heads": 32, "num_key_value_heads": 8,
+                                         "vocab_size": 128256},
 }
 
 FENCE = re.compile(r"^```(\w*)([^\n]*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 
 def markdown_files():
-    listed = subprocess.run(
-        ["git", "ls-files", "--cached", "--others", "--exclude-standard", "*.md"],
-        cwd=ROOT,
-        check=True,
-        capture_output=True,
-        text=True,
-    )
+    listed = subprocess.run(["git", "ls-files", "--cached", "--others", "--exclude-standard", "*.md"], cwd=ROOT, check=True,
+                            capture_output=True, text=True)
     return [ROOT / name for name in sorted(listed.stdout.split()) if (ROOT / name).exists()]
 
 
@@ -223,12 +196,8 @@ def smollm2_files():
         return {smollm2.name: smollm2.read_bytes()}
     with program.scratch() as folder:
         program.write_texts(folder)
-        program.rhea(
-            "pretrain",
-            *program.tiny(
-                folder, tokenizer__path=smollm2, model__vocab_size=49152, model__tie_embeddings="true", training__steps=1
-            ),
-        )
+        program.rhea("pretrain", *program.tiny(folder, tokenizer__path=smollm2, model__vocab_size=49152, model__tie_embeddings="true",
+                                               training__steps=1))
         program.rhea("export", f"{folder}/run", f"{folder}/model")
         files = {path.name: path.read_bytes() for path in pathlib.Path(folder, "model").iterdir()}
     config = json.loads(files["config.json"]) | {"max_position_embeddings": 8192}
@@ -274,17 +243,8 @@ def environment(folder):
 
 
 def run(command, folder):
-    return subprocess.run(
-        ["bash", "-eo", "pipefail", "-c", command],
-        cwd=folder,
-        env=environment(folder),
-        timeout=600,
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        errors="replace",
-    )
+    return subprocess.run(["bash", "-eo", "pipefail", "-c", command], cwd=folder, env=environment(folder), timeout=600,
+                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
 
 
 def is_exception(command):
@@ -456,9 +416,7 @@ def check_keys(page, keys):
     problems = []
     text = page.read_text(encoding="utf-8")
     sections = {section for section, _ in keys}
-    cpp = "\n".join(
-        body for language, _, body in (match.groups() for match in FENCE.finditer(text)) if language in ("cpp", "diff")
-    )
+    cpp = "\n".join(body for language, _, body in (match.groups() for match in FENCE.finditer(text)) if language in ("cpp", "diff"))
     refused = re.compile(r"^ERROR ", re.MULTILINE)
     prose = FENCE.sub(lambda match: "" if match[1] in ("cpp", "diff") or refused.search(match[3]) else match[0], text)
     named = re.findall(r"(?<![\w./-])(\w+)\.([a-z_0-9]+)\b(?![(/.])", prose) + re.findall(r"\bconfig\.(\w+)\.(\w+)\b", cpp)
@@ -476,9 +434,7 @@ def check_configs():
             continue  # tests/parity/lm_eval_test.py runs the tasks
         result = program.rhea("validate", path, "training.check_memory=false", check=False)
         if result.returncode != 0:
-            problems.append(
-                f"rhea validate {path.relative_to(ROOT)}: ended with {result.returncode}\n{result.stdout}{result.stderr}"
-            )
+            problems.append(f"rhea validate {path.relative_to(ROOT)}: ended with {result.returncode}\n{result.stdout}{result.stderr}")
     return problems
 
 

@@ -25,23 +25,9 @@ def parrot():
     root = pathlib.Path(os.environ["RHEA_TEST_SESSION"], "parrot")
     make_base(root / "base", tied=False)
     write_records(root / "train.jsonl", [{"prompt": key * 3, "response": text} for key, text in RESPONSES.items()] * 4)
-    rhea(
-        "finetune",
-        "model.path=base",
-        "dataset.path=train.jsonl",
-        "validation.path=train.jsonl",
-        "dataset.cache_folder=cache",
-        "job.dump_folder=run",
-        "adapter.kind=none",
-        "optimizer.lr=1e-2",
-        "optimizer.beta2=0.95",
-        "training.steps=150",
-        "dataset.epochs=0",
-        "training.seq_len=64",
-        "training.mixed_precision_param=float32",
-        "result.answers=0",
-        cwd=root,
-    )
+    rhea("finetune", "model.path=base", "dataset.path=train.jsonl", "validation.path=train.jsonl", "dataset.cache_folder=cache",
+         "job.dump_folder=run", "adapter.kind=none", "optimizer.lr=1e-2", "optimizer.beta2=0.95", "training.steps=150",
+         "dataset.epochs=0", "training.seq_len=64", "training.mixed_precision_param=float32", "result.answers=0", cwd=root)
     return root / "run"
 
 
@@ -52,36 +38,17 @@ def write_answers(folder, pairs):
 
 
 def evaluate(folder, pairs, *overrides):
-    output = rhea(
-        "eval",
-        parrot() / "model",
-        f"dataset.path={write_answers(folder, pairs)}",
-        "dataset.cache_folder=cache",
-        "eval.output=out",
-        "eval.max_new_tokens=12",
-        *overrides,
-        cwd=folder,
-    ).stdout
+    output = rhea("eval", parrot() / "model", f"dataset.path={write_answers(folder, pairs)}", "dataset.cache_folder=cache",
+                  "eval.output=out", "eval.max_new_tokens=12", *overrides, cwd=folder).stdout
     examples = read_lines(f"{folder}/out/examples.jsonl")
     return json.loads(pathlib.Path(folder, "out/results.json").read_text()), [x["outputs"][0] for x in examples], output
 
 
 def grpo(folder, pairs, reward, *overrides, **options):
     data = write_answers(folder, pairs)
-    return grpo_setup.grpo(
-        folder,
-        f"model.path={parrot()}/model",
-        f"dataset.path={data}",
-        f"validation.path={data}",
-        "validation.enable=true",
-        f"grpo.rewards={reward}",
-        "training.steps=1",
-        "optimizer.lr=0",
-        "grpo.max_new_tokens=12",
-        "eval.kind=generation",
-        *overrides,
-        **options,
-    )
+    return grpo_setup.grpo(folder, f"model.path={parrot()}/model", f"dataset.path={data}", f"validation.path={data}",
+                           "validation.enable=true", f"grpo.rewards={reward}", "training.steps=1", "optimizer.lr=0",
+                           "grpo.max_new_tokens=12", "eval.kind=generation", *overrides, **options)
 
 
 def rewards_and_metrics_agree(folder):
@@ -166,9 +133,6 @@ def tensorboard_gets_the_recipes_metrics(folder):
     grpo(folder, [("a", "-8"), ("b", "2")] * 2, "number", "metrics.enable_tensorboard=true")
     events = EventAccumulator(str(next(pathlib.Path(folder, "run/tb").iterdir()))).Reload()
     step, validation = metrics(f"{folder}/run")
-    for tag, value in (
-        ("train_metrics/reward", step["train_reward"]),
-        ("train_metrics/length", step["train_length"]),
-        ("validation_metrics/mean_reward", validation["validation_mean_reward"]),
-    ):
+    for tag, value in (("train_metrics/reward", step["train_reward"]), ("train_metrics/length", step["train_length"]),
+                       ("validation_metrics/mean_reward", validation["validation_mean_reward"])):
         require(np.isclose(events.Scalars(tag)[0].value, value), f"{tag}: {events.Scalars(tag)}, not {value}")
