@@ -231,6 +231,10 @@ std::vector<Tokens> read_guided_choices(const JsonView& choices, const ServedMod
 Request read_common(const JsonView& body, const ServedModel& model, const OutputOptions& output, std::int64_t default_tokens) {
   const bool is_chat = output.endpoint == Endpoint::kChat;
   Request request = read_sampling(body, model);
+  if (output.row != nullptr && !body.has("temperature")) {  // as predict, also where all columns are prose
+    request.sampling.temperature = 0;
+    request.repetition_penalty = body.has("repetition_penalty") ? request.repetition_penalty : 1;
+  }
   const std::string_view length = body.has("max_completion_tokens") ? "max_completion_tokens" : "max_tokens";
   request.max_new_tokens =
       body.has(length) ? body[length].integer(output.echo ? 0 : 1, std::numeric_limits<std::int64_t>::max()) : default_tokens;

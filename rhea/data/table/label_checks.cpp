@@ -28,8 +28,15 @@ struct SeenLabels {
 
   [[nodiscard]] bool is_full() const { return counts.size() >= 2000; }
   [[nodiscard]] bool are_labels() const { return !is_full() && cells >= 5 * std::ssize(counts); }
+  std::pair<std::string, std::string> first_decimal_comma;
+  bool has_decimal_points = false;
 
   void add(const std::string& label, const std::string& place, std::uint64_t prompt) {
+    const char mark = parse_amount(label) ? decimal_mark_of(label).value_or(' ') : ' ';
+    has_decimal_points = has_decimal_points || mark == '.';
+    if (mark == ',' && first_decimal_comma.first.empty()) {
+      first_decimal_comma = {place, label};
+    }
     ++cells;
     last_empty_cells = 0;
     if (is_missing_value(label)) {
@@ -103,6 +110,14 @@ void warn_of_opened_set(const std::string& column, const SeenLabels& seen) {
   }
 }
 
+// A predicted CSV file with semicolons has commas, whatever the earlier data has.
+void warn_of_decimal_marks(const std::string& column, const SeenLabels& seen) {
+  if (const auto& [place, cell] = seen.first_decimal_comma; !place.empty() && seen.has_decimal_points) {
+    log_warning("{}: the column {:?} has {:?} beside numbers with a decimal point. The model learns both spellings, so use one",
+                place, column, cell);
+  }
+}
+
 void warn_of_unfinished_column(const std::string& column, const SeenLabels& seen) {
   constexpr std::int64_t kFewestRows = 20;
   if (seen.last_empty_cells >= kFewestRows && seen.last_empty_cells == seen.empty_cells && seen.cells > 0) {
@@ -130,6 +145,9 @@ void warn_of_dirty_cells(const TableRecords& rows, const TableSpec& table) {
     }
     if (holds_labels(table, name, seen) && table.rule(name).kind == ColumnKind::kExact && !table.rules.empty()) {
       warn_of_opened_set(name, seen);
+    }
+    if (table.rule(name).kind != ColumnKind::kCopy) {
+      warn_of_decimal_marks(name, seen);
     }
     warn_of_unfinished_column(name, seen);
   }

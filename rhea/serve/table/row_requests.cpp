@@ -62,6 +62,10 @@ std::shared_ptr<const RowOutput> read_row_output(const JsonView& body, const Ser
   }
   const bool changes_prompt = body.has("chat_template_kwargs") || body.has("reasoning_effort");
   RowOutput row{.task = task, .is_as_trained = body["messages"].items().size() == 1 && !changes_prompt && !output.logprobs};
+  if (body["messages"].items().size() > 1 || changes_prompt) {
+    log_warning("{}: it was trained on one user message per row, so it may answer worse with other messages or template settings",
+                model.name);
+  }
   const std::string_view type = body.has("response_format") ? body["response_format"]["type"].string() : "text";
   if (type == "json_schema") {
     row.client = ClientClass::of_schema(body["response_format"]["json_schema"]["schema"], task->table);
