@@ -2,7 +2,9 @@
 
 Keyword arguments are the config's sections, as in `training={"steps": 100}`, or `config` and `nproc`, as on the command line.
 `validation_data` is held-out data; `inputs` and `outputs` are a table's columns. The same `output` again resumes the run there.
+`recipe` is the path of your own .cpp recipe or program, which runs instead of the built-in one.
 """
+
 import os
 import tempfile
 from collections.abc import Mapping, Sequence
@@ -33,6 +35,7 @@ def train(recipe: str, data: Data | None, output: StrPath, sections: dict[str, A
     folder = Path(output).expanduser().absolute()
     if isinstance(sections.get("model"), str | os.PathLike):
         sections["model"] = {"path": os.path.expanduser(sections["model"])}
+    recipe = os.path.expanduser(sections.pop("recipe", None) or recipe)
     held_out = sections.pop("validation_data", None)
     keys = flatten(sections, job__dump_folder=folder, dataset__path=None if data is None else paths_of(data, folder / "data"))
     if held_out is not None:

@@ -13,7 +13,7 @@ import datasets
 import numpy as np
 import pandas as pd
 import rhea_llm
-from program import ROOT, logged_step, require, tensors, wait_until_step
+from program import BIN, ROOT, logged_step, require, tensors, wait_until_step
 from rhea_llm.data import paths_of
 from tiny_base import finetune, make_base, prepare, read_lines
 
@@ -37,6 +37,13 @@ def raises(kind, words, function):
         require(words in str(error), f"expected {words!r}, got {error!r}")
         return error
     sys.exit(f"expected {kind.__name__} with {words!r}")
+
+
+def test_a_recipe_of_ones_own_trains_and_resumes(folder):
+    folder = prepare(folder)
+    own = sections(folder, steps=2, recipe=BIN / "own_key_runner", mine={"unused": 7})
+    run = rhea_llm.finetune(folder / "base", folder / "chats.jsonl", folder / "own", **own).resume(training={"steps": 3})
+    assert (logged_step(run.folder), run.config["mine"]["unused"]) == (3, 7)
 
 
 def every_form_of_data_gives_the_weights_of_the_command_line(folder):
