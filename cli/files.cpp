@@ -4,9 +4,13 @@
 #include "cli/installation.h"
 #include "cli/own_recipe/compile_command.h"
 #include "cli/recipes.h"
+#include "rhea/config/translate/translate.h"
 #include "rhea/core/error.h"
+#include "rhea/core/lower_case.h"
 
 #include <filesystem>
+
+#include <fmt/ranges.h>
 
 namespace rhea::cli {
 namespace {
@@ -29,6 +33,7 @@ int list(Arguments& arguments) {
   for (const Recipe& recipe : builtin_recipes()) {
     text += fmt::format("  {:<24} {}\n", recipe.program.name, recipe.program.summary);
   }
+  text += "\na model to edit, with its pre-training loop: rhea cp llama mine.cpp\n";
   text += "\nconfigurations (rhea pretrain --config NAME, rhea cat NAME)\n";
   for (const auto& [name, path] : all_configs()) {
     text += fmt::format("  {:<24} {}\n", name, first_comment(path));
@@ -39,22 +44,58 @@ int list(Arguments& arguments) {
 constexpr std::string_view kCopyUsage =
     "usage: rhea cp RECIPE_OR_CONFIG DESTINATION [--force]\n\n"
     "Copies the source of a recipe, or a configuration, so that you can change it. DESTINATION is a file or a folder. --force\n"
-    "replaces an existing file. Beside a recipe, it writes compile_commands.json for your editor.\n\n"
+    "replaces an existing file. Beside a recipe, it writes compile_commands.json for your editor. A config of torchtune or\n"
+    "torchtitan is translated.\n\n"
     "  rhea cp finetune mine.cpp\n"
+    "  rhea cp llama my_llama.cpp\n"
     "  rhea cp llama3/small mine.toml\n";
+
+std::optional<TranslatedConfig> translate_if_foreign(const fs::path& source) {
+  const std::string extension = lower_case(source.extension().string());
+  if (extension == ".py" && read_file(source).find("torchtitan") != std::string::npos) {
+    fail_usage("{}: only torchtitan's TOML configs are translated. docs/migration.md has the keys of its Python configs",
+               source.string());
+  }
+  const bool is_config = extension == ".toml" || extension == ".yaml" || extension == ".yml";
+  return is_config ? translate_config(load_config_file(source)) : std::nullopt;
+}
+
+int write_translation(const TranslatedConfig& config, const fs::path& source, const fs::path& destination) {
+  if (std::error_code ignored; destination.extension() != ".toml" || fs::equivalent(source, destination, ignored)) {
+    fail_usage("{}: a translation needs a .toml file of its own", destination.string());
+  }
+  write_file_atomically(destination, config.toml);
+  print(fmt::format("{} -> {}, translated from {}\n", source.string(), destination.string(), config.trainer));
+  if (!config.differences.empty()) {
+    print(fmt::format("\nnot carried over:\n  - {}\n", fmt::join(config.differences, "\n  - ")));
+  }
+  if (!config.edits.empty()) {
+    std::ignore = std::fflush(stdout);
+    fail_usage("{} needs your edits, and lists them in [untranslated]:\n  - {}", destination.string(),
+               fmt::join(config.edits, "\n  - "));
+  }
+  return print(fmt::format("\nto see its steps: rhea validate {0}\nto train: rhea {1} --config {0}\n", destination.string(),
+                           config.recipe));
+}
 
 int copy(Arguments& arguments) {
   const bool force = take_flag(arguments, "--force");
   require_count(arguments, 2, kCopyUsage);
-  const fs::path source = find_recipe(arguments[0]) != nullptr ? find_recipe_source(arguments[0]) : find_config(arguments[0]);
+  const bool is_recipe = find_recipe(arguments[0]) != nullptr || arguments[0] == "llama";
+  const fs::path source = is_recipe ? find_recipe_source(arguments[0]) : find_config(arguments[0]);
+  const std::optional<TranslatedConfig> translated = translate_if_foreign(source);
+  const fs::path name = translated ? source.filename().replace_extension(".toml") : source.filename();
   fs::path destination = arguments[1];
   if (fs::is_directory(destination)) {
-    destination /= source.filename();
+    destination /= name;
   } else if (!destination.has_extension()) {
-    destination.replace_extension(source.extension());
+    destination.replace_extension(name.extension());
   }
   if (fs::exists(destination) && !force) {
     fail_usage("{} already exists; --force replaces it", destination.string());
+  }
+  if (translated) {
+    return write_translation(*translated, source, destination);
   }
   write_file_atomically(destination, read_file(source));
   if (source.extension() == ".cpp") {

@@ -153,9 +153,10 @@ std::vector<std::string> KeyTable::keys_named(std::string_view name) const {
       names.push_back(key.full_name());
     }
   }
-  const ForeignNames* foreign = names.empty() ? find_foreign_name(name) : nullptr;
-  if (foreign != nullptr && has_key(foreign->key())) {
-    names.emplace_back(foreign->key());
+  const ForeignNames* foreign = find_foreign_name(name);
+  const auto is_of_scoring = [](const std::string& key) { return key.starts_with("eval."); };
+  if (foreign != nullptr && has_key(foreign->key()) && std::ranges::all_of(names, is_of_scoring)) {
+    names = {std::string(foreign->key())};
   }
   return names;
 }

@@ -147,8 +147,8 @@ class KeyTable {
   bool has_section(std::string_view name) const;
   bool has_key(std::string_view full_name) const;
   bool is_given(std::string_view full_name) const;  // by a file or on the command line
-  // The full names of the keys with this name in any section: what "steps" may mean. If there are none, the key that has this
-  // name in other trainers (other_trainers.h).
+  // The full names of the keys with this name in any section: what "steps" may mean. If there are none outside [eval], the key
+  // that has this name in other trainers (other_trainers.h).
   std::vector<std::string> keys_named(std::string_view name) const;
 
   // Throw UsageError with the nearest names if there is no such section or key.

@@ -11,6 +11,10 @@ namespace {
 
 constexpr auto kNames = std::to_array<ForeignNames>({
     {"activation_checkpoint.mode=full", "enable_activation_checkpointing gradient_checkpointing"},
+    {"adapter.alpha=", "lora_alpha"},
+    {"adapter.dropout=", "lora_dropout"},
+    {"adapter.rank=", "lora_r lora_rank"},
+    {"adapter.targets", "apply_lora_to_mlp lora_attn_modules target_modules"},
     {"checkpoint.initial_load_path=", "model_name_or_path"},
     {"checkpoint.interval=", "save_interval save_steps"},
     {"checkpoint.keep_latest_k=", "save_total_limit"},

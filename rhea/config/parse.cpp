@@ -17,9 +17,11 @@
 #include <filesystem>
 #include <optional>
 #include <variant>
+#include "rhea/config/help/usage_errors.h"
 #include "rhea/config/recipe_name.h"
 #include "rhea/config/spec/earlier_runs.h"
 #include "rhea/config/spec/resolve.h"
+#include "rhea/config/translate/translate.h"
 
 namespace rhea {
 namespace {
@@ -128,6 +130,28 @@ bool looks_like_setting(std::string_view argument) {
   return argument.starts_with("--") && argument.find('.') != std::string_view::npos;
 }
 
+// Leaves `i` at the last argument that it has read.
+void apply_override(KeyTable& keys, std::span<const std::string> arguments, std::size_t& i) {
+  const std::string& argument = arguments[i];
+  const Override change = split(argument);
+  const bool next_is_word = i + 1 < arguments.size() && is_plain_word(arguments[i + 1]);
+  const auto next = next_is_word ? std::optional<std::string_view>(arguments[i + 1]) : std::nullopt;
+  Key& key = key_of(keys, change, argument, next);
+  const bool is_boolean = std::holds_alternative<bool*>(key.field);
+  if (change.value) {
+    key.set_from_text(*change.value, kOrigin);
+  } else if (!argument.starts_with("--")) {
+    const std::string_view example = is_boolean ? "true" : "...";
+    fail_usage("{}: {} needs a value: write {}={}", kOrigin, key.full_name(), key.full_name(), next.value_or(example));
+  } else if (is_boolean && next != "true" && next != "false") {
+    key.set(true, kOrigin);
+  } else if (i + 1 == arguments.size() || looks_like_setting(arguments[i + 1])) {
+    fail_usage("{}: --{} needs a value after it: expected {}", kOrigin, key.full_name(), expectation(key));
+  } else {
+    key.set_from_text(arguments[++i], kOrigin);
+  }
+}
+
 }  // namespace
 
 bool asks_for_help(std::span<const std::string> arguments) {
@@ -156,26 +180,14 @@ std::vector<std::string> take_values(std::vector<std::string>& arguments, std::s
 
 void apply_overrides(KeyTable& keys, std::span<const std::string> given) {
   const std::vector<std::string> arguments = join_at_equals(given);
+  UsageErrors errors;
   for (std::size_t i = 0; i < arguments.size(); ++i) {
-    const std::string& argument = arguments[i];
-    const Override change = split(argument);
-    const bool next_is_word = i + 1 < arguments.size() && is_plain_word(arguments[i + 1]);
-    const auto next = next_is_word ? std::optional<std::string_view>(arguments[i + 1]) : std::nullopt;
-    Key& key = key_of(keys, change, argument, next);
-    const bool is_boolean = std::holds_alternative<bool*>(key.field);
-    if (change.value) {
-      key.set_from_text(*change.value, kOrigin);
-    } else if (!argument.starts_with("--")) {
-      const std::string_view example = is_boolean ? "true" : "...";
-      fail_usage("{}: {} needs a value: write {}={}", kOrigin, key.full_name(), key.full_name(), next.value_or(example));
-    } else if (is_boolean && next != "true" && next != "false") {
-      key.set(true, kOrigin);
-    } else if (i + 1 == arguments.size() || looks_like_setting(arguments[i + 1])) {
-      fail_usage("{}: --{} needs a value after it: expected {}", kOrigin, key.full_name(), expectation(key));
-    } else {
-      key.set_from_text(arguments[++i], kOrigin);
+    const bool is_applied = errors.attempt([&] { apply_override(keys, arguments, i); });
+    while (!is_applied && i + 1 < arguments.size() && (is_plain_word(arguments[i + 1]) || arguments[i + 1] == "=")) {
+      ++i;  // its value is no second mistake
     }
   }
+  errors.throw_if_any();
 }
 
 bool parse_arguments(KeyTable& keys, const Program& program, std::span<const std::string> arguments) {
@@ -192,13 +204,18 @@ bool parse_arguments(KeyTable& keys, const Program& program, std::span<const std
   if (training != nullptr) {
     training->job.saved_runs = std::make_shared<SavedRuns>();
   }
+  UsageErrors errors;
   for (const std::string& path : take_values(rest, "--config")) {
     const std::string file = std::filesystem::exists(path) ? path : find_config(path).string();
     const bool is_saved = training != nullptr && run_folder_of(file);
-    read_config_file(keys, is_saved ? saved_run(training->job, file)->config : load_config_file(file));
+    const ConfigFile config = is_saved ? saved_run(training->job, file)->config : load_config_file(file);
+    if (!errors.attempt([&] { read_config_file(keys, config); })) {
+      reject_foreign_config(config);
+    }
     adopt_run_folder(keys, file);
   }
-  apply_overrides(keys, rest);
+  errors.attempt([&] { apply_overrides(keys, rest); });
+  errors.throw_if_any();
   settle_recipe(keys, program.name);
   if (training != nullptr) {
     adopt_loaded_run(*training, keys, find_loaded_run(*training));

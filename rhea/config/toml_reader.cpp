@@ -1,6 +1,8 @@
 #include "rhea/config/file_readers.h"
+#include "rhea/config/help/usage_errors.h"
 #include "rhea/config/key_table.h"
 #include "rhea/config/text_value.h"
+#include "rhea/config/translate/translation.h"
 #include "rhea/core/error.h"
 #include "rhea/core/text.h"
 
@@ -127,6 +129,42 @@ toml::table parse_toml(const std::string& path, const std::string& text) {
   }
 }
 
+void set_from_toml(Key& key, const toml::node& node, const std::string& origin) {
+  const auto value = value_of(node);
+  if (!value) {
+    const char* other = node.is_array() ? "a list of mixed or nested values" : "a date or time";
+    fail_usage("{}: {}: expected {}, got {}", origin, key.full_name(), expectation(key), node.is_table() ? "a table" : other);
+  }
+  key.set(*value, origin);
+}
+
+void read_toml_section(KeyTable& keys, const std::string& path, const toml::key& section, const toml::node& content) {
+  const auto origin_of = [&](const toml::key& key) { return fmt::format("{}:{}", path, key.source().begin.line); };
+  keys.require_section(section.str(), origin_of(section));
+  if (!content.is_table()) {
+    fail_usage("{}: \"{}\" is a section: write [{}] and its keys below", origin_of(section), section.str(), section.str());
+  }
+  UsageErrors errors;
+  for (const auto& entry : *content.as_table()) {
+    const std::string origin = origin_of(entry.first);
+    if (!keys.ignores(section.str(), entry.first.str())) {
+      errors.attempt([&] { set_from_toml(keys.require_key(section.str(), entry.first.str(), origin), entry.second, origin); });
+    }
+  }
+  errors.throw_if_any();
+}
+
+void flatten_table(const toml::table& table, const std::string& prefix, ForeignValues& values) {
+  for (const auto& [key, node] : table) {
+    const std::string name = prefix + std::string(key.str());
+    if (node.is_table()) {
+      flatten_table(*node.as_table(), name + ".", values);
+    } else {
+      values[name] = {node.is_string() ? node.as_string()->get() : to_toml(value_of(node).value_or(std::string("...")))};
+    }
+  }
+}
+
 }  // namespace
 
 std::map<std::string, std::string> read_toml_values(const std::string& path, const std::string& text) {
@@ -162,32 +200,19 @@ std::set<std::string> read_toml_names(const std::string& path, const std::string
 
 void read_toml(KeyTable& keys, const std::string& path, const std::string& text) {
   const toml::table document = parse_toml(path, text);
-  const auto origin_of = [&](const toml::key& key) { return fmt::format("{}:{}", path, key.source().begin.line); };
-  for (const auto& [section, content] : document) {
-    if (keys.ignores(section.str())) {
-      continue;
-    }
-    keys.require_section(section.str(), origin_of(section));
-    const auto* table = content.as_table();
-    if (table == nullptr) {
-      fail_usage("{}: \"{}\" is a section: write [{}] and its keys below", origin_of(section), section.str(), section.str());
-    }
-    for (const auto& [name, node] : *table) {
-      if (keys.ignores(section.str(), name.str())) {
-        continue;
-      }
-      const std::string origin = origin_of(name);
-      Key& key = keys.require_key(section.str(), name.str(), origin);
-      const auto value = value_of(node);
-      if (!value) {
-        fail_usage("{}: {}: expected {}, got {}", origin, key.full_name(), expectation(key),
-                   node.is_table()   ? "a table"
-                   : node.is_array() ? "a list of mixed or nested values"
-                                     : "a date or time");
-      }
-      key.set(*value, origin);
+  UsageErrors errors;
+  for (const auto& section : document) {
+    if (!keys.ignores(section.first.str())) {
+      errors.attempt([&] { read_toml_section(keys, path, section.first, section.second); });
     }
   }
+  errors.throw_if_any();
+}
+
+ForeignValues flatten_toml(const std::string& path, const std::string& text) {
+  ForeignValues values;
+  flatten_table(parse_toml(path, text), "", values);
+  return values;
 }
 
 }  // namespace rhea

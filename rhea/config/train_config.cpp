@@ -242,6 +242,8 @@ void LrSchedulerConfig::declare(KeyTable& keys) {
            "fraction of the steps in which the learning rate decays; negative: all steps after the warmup", {.most = 1});
   keys.add("decay_type", &decay_type, "shape of the decay", one_of({"linear", "sqrt", "cosine"}));
   keys.add("min_lr_factor", &min_lr_factor, "learning rate at the end, as a fraction of lr", between(0, 1));
+  keys.add("warmup_from_zero", &warmup_from_zero,
+           "warm up as torchtune and transformers do: the first step has the rate 0, and a shorter run never reaches lr");
   keys.set_affects(Affects::kLength, {"total_steps"});
 }
 

@@ -83,6 +83,7 @@ struct LrSchedulerConfig {
   double decay_ratio = -1.0;
   std::string decay_type = "linear";
   double min_lr_factor = 0.0;
+  bool warmup_from_zero = false;
   void declare(KeyTable& keys);
 };
 

@@ -27,7 +27,10 @@ void check(const LrScheduleOptions& options, std::int64_t total_steps) {
 
 }  // namespace
 
-LrSchedule::LrSchedule(const LrScheduleOptions& options, std::int64_t total_steps) : options_(options) {
+LrSchedule::LrSchedule(const LrScheduleOptions& options, std::int64_t total_steps) : LrSchedule(options, total_steps, false) {}
+
+LrSchedule::LrSchedule(const LrScheduleOptions& options, std::int64_t total_steps, bool starts_at_zero)
+    : options_(options), starts_at_zero_(starts_at_zero) {
   check(options, total_steps);
   if (options.decay_type == "linear") {
     type_ = Decay::kLinear;
@@ -61,8 +64,8 @@ void LrSchedule::set_total_steps(std::int64_t total_steps) {
   total_ = total_steps;
   parts_ = parts_of(total_);
   if (options_.warmup_steps > total_) {
-    log_warning("lr_scheduler.warmup_steps = {} is more than the {} steps of the run: the warmup is cut to {}",
-                options_.warmup_steps, total_, total_);
+    log_warning("lr_scheduler.warmup_steps = {} is more than the {} steps of the run: {}", options_.warmup_steps, total_,
+                starts_at_zero_ ? "it ends within the warmup" : fmt::format("the warmup is cut to {}", total_));
   }
   const double asked = std::nearbyint(static_cast<double>(total_) * options_.decay_ratio.value_or(0));
   if (asked > static_cast<double>(parts_.decay)) {
@@ -79,6 +82,9 @@ std::int64_t LrSchedule::first_decaying_step(std::int64_t total_steps) const {
 double LrSchedule::factor(std::int64_t step0) const {
   const std::int64_t step = std::min(step0, total_ - 1);
   const auto& [warmup, stable, decay] = parts_;
+  if (step < warmup && starts_at_zero_) {
+    return static_cast<double>(step) / static_cast<double>(options_.warmup_steps);
+  }
   if (step < warmup) {
     return static_cast<double>(step + 1) / static_cast<double>(warmup);
   }

@@ -1,0 +1,113 @@
+// torchtitan's TOML configs, up to its release 0.2.2. Most keys and defaults are Rhea's too.
+
+#include "rhea/config/translate/translation.h"
+#include "rhea/core/error.h"
+
+namespace rhea {
+namespace {
+
+void translate_titan_model(Translation& t) {
+  const std::string name = t.take("model.name", "llama3");
+  if (name != "llama3" && name != "qwen3") {
+    t.needs_edit(fmt::format(
+        "model.name = {}: Rhea has torchtitan's llama3 and qwen3. model.config takes the families of docs/models.md", name));
+  }
+  t.set("model.name", name);
+  const std::string flavor = t.take("model.flavor", "debugmodel");
+  const std::size_t masked = std::min(flavor.find("_flex"), flavor.find("_varlen"));
+  t.set("model.flavor", flavor.substr(0, masked));
+  t.set_value("model.document_mask", masked != std::string::npos);
+  if (flavor.ends_with("_moe") || flavor.find("B-A") != std::string::npos) {
+    t.differs("Rhea balances the experts with an auxiliary loss instead of a bias of the router");
+  }
+  t.carry("model.tokenizer_path", "tokenizer.path", t.take("model.hf_assets_path", "./tests/assets/tokenizer"));
+}
+
+void translate_titan_data(Translation& t) {
+  const std::string hub_c4 = "hf://datasets/allenai/c4/en/c4-";
+  const std::string name = t.take("training.dataset", "c4_test");
+  std::string path = t.take("training.dataset_path", name == "c4_test" ? "tests/assets/c4_test" : "");
+  if (name == "c4" && (path.empty() || path == "allenai/c4")) {
+    path = hub_c4 + "train.*";
+  } else if (name != "c4" && name != "c4_test") {
+    t.needs_edit(fmt::format("training.dataset = {} is defined in Python: check dataset.path and dataset.text_key", name));
+  }
+  t.set_value("dataset.path", path);
+  t.set_value("dataset.streaming", name == "c4");
+  t.set("dataset.shuffle", "false");
+  if (!t.take_flag("validation.enable")) {
+    t.skip("validation");
+    return;
+  }
+  t.set("validation.enable", "true");
+  t.carry("validation.freq", "validation.freq", "10");
+  const std::string held_out = t.take("validation.dataset", "c4_validation");
+  if (held_out != "c4_validation" && held_out != "c4_test" && !t.has("validation.dataset_path")) {
+    t.needs_edit(fmt::format("validation.dataset = {} is defined in Python: set validation.path", held_out));
+  }
+  t.carry("validation.dataset_path", "validation.path", held_out == "c4_test" ? "tests/assets/c4_test" : hub_c4 + "validation.*");
+}
+
+void translate_titan_memory(Translation& t) {
+  const std::string mode = t.take("activation_checkpoint.mode", "selective");
+  const std::string option = t.take("activation_checkpoint.selective_ac_option", "2");
+  t.set("activation_checkpoint.mode", mode == "memory_budget" ? "selective" : mode);
+  if (mode == "memory_budget" || (mode == "selective" && option == "op")) {
+    t.differs("activation checkpointing recomputes every second layer, since Rhea does not select operators");
+  } else if (mode == "selective") {
+    t.set("activation_checkpoint.selective_ac_option", option);
+  }
+  t.carry("parallelism.data_parallel_replicate_degree", "parallelism.data_parallel_replicate_degree", "1");
+  t.carry("parallelism.data_parallel_shard_degree", "parallelism.data_parallel_shard_degree", "-1");
+  if (t.take_count("parallelism.expert_tensor_parallel_degree", 1) > 1) {
+    t.differs("parallelism.expert_tensor_parallel_degree was left out: experts are not split");
+  }
+}
+
+// A pipeline's microbatches are parts of torchtitan's local batch, but each is a local batch in Rhea.
+void translate_titan_pipeline(Translation& t) {
+  const std::int64_t stages = t.take_count("parallelism.pipeline_parallel_degree", 1);
+  if (stages == 1) {
+    t.skip("parallelism.pipeline_parallel_schedule parallelism.pipeline_parallel_microbatch_size");
+    return;
+  }
+  t.set_value("parallelism.pipeline_parallel_degree", stages);
+  t.differs(
+      "the pipeline does not split a local batch: lower training.local_batch_size and set training.global_batch_size to fill it");
+}
+
+void translate_titan_checkpoint(Translation& t) {
+  if (!t.take_flag("checkpoint.enable", t.take_flag("checkpoint.enable_checkpoint"))) {
+    t.differs("checkpoint.enable stays on, because the trained model would be lost otherwise");
+    t.skip("checkpoint");
+    return;
+  }
+  t.set("checkpoint.async_mode", t.take("checkpoint.async_mode", "disabled") == "disabled" ? "disabled" : "async");
+  if (const std::string start = t.take("checkpoint.initial_load_path");
+      !start.empty() || t.take_flag("checkpoint.initial_load_in_hf")) {
+    t.needs_edit("checkpoint.initial_load_path: Rhea continues another trainer's model with rhea finetune (docs/migration.md)");
+  }
+}
+
+}  // namespace
+
+TranslatedConfig translate_torchtitan(const ConfigFile& file) {
+  Translation t("torchtitan", "pretrain", flatten_toml(file.path.string(), file.text));
+  translate_titan_model(t);
+  translate_titan_data(t);
+  translate_titan_memory(t);
+  translate_titan_pipeline(t);
+  translate_titan_checkpoint(t);
+  if (t.take_flag("fault_tolerance.enable")) {
+    t.needs_edit("[fault_tolerance]: choose a recipe and its keys from docs/fault_tolerance.md");
+  }
+  t.carry("training.seed", "debug.seed");  // earlier names
+  t.carry("training.batch_size", "training.local_batch_size");
+  t.carry("training.warmup_steps", "lr_scheduler.warmup_steps");
+  t.carry("lr_scheduler.lr_min", "lr_scheduler.min_lr_factor");
+  t.skip("fault_tolerance quantize float8 compile.components optimizer.implementation profiling.save_memory_snapshot_folder");
+  t.carry_equal_names();
+  return t.finish();
+}
+
+}  // namespace rhea

@@ -1,0 +1,49 @@
+#include "rhea/config/translate/translate.h"
+
+#include "rhea/config/translate/translation.h"
+#include "rhea/core/error.h"
+#include "rhea/core/lower_case.h"
+
+#include <algorithm>
+#include <array>
+
+namespace rhea {
+namespace {
+
+// Returns "" for a config of Rhea's, or for none.
+std::string trainer_of(const ConfigFile& file) {
+  std::set<std::string> names;
+  try {
+    names = read_config_names(file);
+  } catch (const UsageError&) {
+    if (file.text.find("_component_") != std::string::npos || file.text.find("hf_assets_path") != std::string::npos) {
+      throw;
+    }
+  }
+  if (lower_case(file.path.extension().string()) != ".toml") {
+    return std::ranges::any_of(names, [](const std::string& name) { return name.ends_with("._component_"); }) ? "torchtune" : "";
+  }
+  constexpr std::array kOfTitan = {"training.dataset", "training.dataset_path", "model.hf_assets_path", "model.tokenizer_path"};
+  const bool has_its_key = std::ranges::any_of(kOfTitan, [&names](const char* name) { return names.contains(name); });
+  return has_its_key && names.contains("model") && !names.contains("dataset") && !names.contains("model.path") ? "torchtitan"
+                                                                                                               : "";
+}
+
+}  // namespace
+
+std::optional<TranslatedConfig> translate_config(const ConfigFile& file) {
+  const std::string trainer = trainer_of(file);
+  if (trainer.empty()) {
+    return std::nullopt;
+  }
+  return trainer == "torchtune" ? translate_torchtune(file) : translate_torchtitan(file);
+}
+
+void reject_foreign_config(const ConfigFile& file) {
+  if (const std::string trainer = trainer_of(file); !trainer.empty()) {
+    fail_usage("{0} is a config of {1} (docs/migration.md). Translate it first: rhea cp {0} mine.toml", file.path.string(),
+               trainer);
+  }
+}
+
+}  // namespace rhea
