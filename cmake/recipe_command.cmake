@@ -5,7 +5,7 @@ function(rhea_write_recipe_command file)
   list(JOIN arg_INCLUDE_DIRS "' -I'" includes)
   set(torch "'${arg_TORCH_DIR}'")
   file(GENERATE OUTPUT ${file} CONTENT
-"${arg_COMPILER} -std=c++20 -O1 -fopenmp -I'${includes}' -isystem ${torch}/include -isystem ${torch}/include/torch/csrc/api/include
+"${arg_COMPILER} -std=c++20 -O1 -g1 -fopenmp -I'${includes}' -isystem ${torch}/include -isystem ${torch}/include/torch/csrc/api/include
 '${arg_LIBRARY_DIR}'/librhea.so -Xlinker -rpath='${arg_LIBRARY_DIR}':${torch}/lib -L${torch}/lib -ltorch_cpu -lc10 ${arg_LINK_OPTIONS}
 ${arg_LIBRARY_DIR}/librhea.so
 ")

@@ -3,6 +3,7 @@
 set(grouped chat distill dpo eval finetune finetune_fault_tolerant generate grpo predict pretrain pretrain_diloco
     pretrain_fault_tolerant pretrain_torchft serve)
 file(GLOB recipes CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
+list(FILTER recipes EXCLUDE REGEX "/llama\\.cpp$") # only to be copied
 foreach(source ${recipes})
   get_filename_component(name ${source} NAME_WE)
   if(name IN_LIST grouped)

@@ -20,8 +20,11 @@
 
 #include <ATen/Context.h>
 
+#include <rhea/data/loader/split.h>
 #include <rhea/finetune/plan/length_facts.h>
 #include <rhea/finetune/prepare_model.h>
+#include <rhea/train/progress.h>
+#include <rhea/train/run_length.h>
 #include <cstdio>
 #include <string>
 
@@ -79,7 +82,36 @@ void print_data(const TrainConfig& config, const DataPlan& data) {
                  : "the run trains a tokenizer");
 }
 
-void check_saved_run(const TrainingPlan& plan, const DataLoaders& loaders) {
+void print_steps(const TrainingPlan& plan, const Model& model, std::optional<std::int64_t> of_epochs) {
+  const TrainingConfig& training = plan.config().training;
+  Budget budget = build_budget(training, model, plan.batch_dim().size);
+  const bool may_end_sooner =
+      budget.seconds > 0 || budget.target_loss > 0 || budget.finds_length || (!of_epochs && plan.config().dataset.epochs != 0);
+  budget.seconds = 0;
+  Progress progress;
+  LrSchedule schedule = build_lr_schedule(plan.config().lr_scheduler, training.steps);
+  plan_run_length(progress, budget, of_epochs, schedule);
+  fmt::print("steps       {}{}\n", may_end_sooner ? "at most " : "", with_thousands(progress.planned_steps));
+}
+
+void print_examples(const DataLoader& training) {
+  DataLoaderOptions options = training.options();
+  options.epochs = 1;
+  options.weights.clear();
+  std::int64_t steps = 0;
+  for (const auto& corpus : training.corpora()) {
+    steps += DataLoader(Corpora{corpus}, options).steps_left().value_or(0);
+  }
+  const std::int64_t examples = count_split_examples(training.corpora(), training.options());
+  const double mean = static_cast<double>(examples) / static_cast<double>(std::max<std::int64_t>(steps, 1));
+  const std::string each =
+      options.packing == Packing::kNone ? with_thousands(training.global_batch_size()) : fmt::format("about {:.1f}", mean);
+  fmt::print("examples    {} per step, of {} for training\n", each, with_thousands(examples));
+}
+
+void check_loaders(const TrainingPlan& plan, const Model& model, const DataLoaders& loaders) {
+  print_steps(plan, model, loaders.training().steps_left());
+  print_examples(loaders.training());
   try {
     check_resume(plan, loaders);
   } catch (const Stopped& finished) {
@@ -118,11 +150,9 @@ void validate(PretrainConfig& config, const World& world, const RunPlace& place,
   const auto model = build_model(config, data.tokenizer_entries);
   plan_precision(config.training.mixed_precision_param, *model, place.device);
   const std::int64_t seq_len = config.training.seq_len;
-  build_lr_schedule(config.lr_scheduler, config.training.steps);
   const ModelShape& shape = model->shape();
-  fmt::print("model       {} {}: dim {}, {} layers, {} heads, {} key-value heads, feed-forward {}, vocabulary {}\n",
-             config.model.name, config.model.flavor, shape.dim, shape.layers, shape.heads, shape.kv_heads, shape.hidden_dim,
-             shape.vocab_size);
+  fmt::print("model       {}: dim {}, {} layers, {} heads, {} key-value heads, feed-forward {}, vocabulary {}\n",
+             config.model_name(), shape.dim, shape.layers, shape.heads, shape.kv_heads, shape.hidden_dim, shape.vocab_size);
   fmt::print("parameters  {}\n", with_thousands(model->num_parameters()));
   fmt::print("FLOPs       {} per token at length {} (torchtitan's formula), {} with causal attention\n",
              with_thousands(model->flops_per_token(seq_len)), seq_len, with_thousands(model->causal_flops_per_token(seq_len)));
@@ -135,8 +165,11 @@ void validate(PretrainConfig& config, const World& world, const RunPlace& place,
   print_data(config, data);
   if (is_corpus) {
     check_first_documents(config.dataset);
-  } else if (dry_run.reads_data && !config.dataset.streaming) {
-    check_saved_run(plan, cli::checked_loaders(plan));
+  }
+  if (dry_run.reads_data && !config.dataset.streaming) {
+    check_loaders(plan, *model, cli::checked_loaders(plan));
+  } else {
+    print_steps(plan, *model, std::nullopt);
   }
   if (plan.folder().start().resumes && (is_corpus || config.dataset.streaming)) {
     fmt::print("not checked whether the data is that of the saved run, which takes tokenizing it\n");
@@ -172,7 +205,7 @@ void validate(FinetuneConfig& config, const World& world, const RunPlace& place,
   data.tokenizer_entries = model->shape().vocab_size;
   print_data(config, data);
   if (dry_run.reads_data) {
-    check_saved_run(plan, cli::checked_loaders(plan));
+    check_loaders(plan, *model, cli::checked_loaders(plan));
   }
   if (plan.base().weights == nullptr) {
     fmt::print("not checked the model's weights, which only a run downloads\n");

@@ -23,6 +23,14 @@ struct ModelConfig {
   // Not a key: builds a model of your own, whose name you give in `name` (docs/library.md).
   std::function<std::unique_ptr<Model>(const PretrainConfig&)> custom = {};
   bool document_mask = true;  // deprecated copy of dataset.document_mask; check() synchronizes them
+  std::string config = {};    // parse_config() replaces a path by the JSON that it holds
+  std::int64_t dim = 0;
+  std::int64_t n_layers = 0;
+  std::int64_t n_heads = 0;
+  std::int64_t n_kv_heads = 0;
+  std::int64_t hidden_dim = 0;
+  double rope_theta = 0;
+  bool overrides_shape() const;
   void declare(KeyTable& keys);
 };
 
@@ -30,7 +38,7 @@ struct PretrainConfig : TrainConfig {
   ModelConfig model;
   void declare(KeyTable& keys) override;
   std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<PretrainConfig>(); }
-  std::string model_name() const override { return model.name + " " + model.flavor; }
+  std::string model_name() const override;
 };
 
 // Checks that the values fit together. Throws UsageError naming the keys and numbers.

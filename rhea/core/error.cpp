@@ -2,6 +2,8 @@
 
 #include "rhea/core/printable.h"
 
+#include <execinfo.h>
+
 namespace rhea {
 namespace {
 
@@ -10,7 +12,11 @@ constexpr std::size_t kLongestMessage = 32 << 10;
 }  // namespace
 
 Error::Error(const std::string& message, ExitStatus status)
-    : std::runtime_error(shortened(printable(message), kLongestMessage)), status_(status) {}
+    : std::runtime_error(shortened(printable(message), kLongestMessage)), status_(status) {
+  if (status == kExitFailed) {
+    backtrace(stack_.data(), static_cast<int>(stack_.size()));
+  }
+}
 
 void vfail(fmt::string_view format, fmt::format_args args) {
   throw Error(fmt::vformat(format, args));

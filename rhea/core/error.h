@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include <array>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -21,9 +22,12 @@ class Error : public std::runtime_error {
   // What the message quotes may come from anywhere: it is made printable, and one of gigabytes loses its middle.
   explicit Error(const std::string& message, ExitStatus status = kExitFailed);
   ExitStatus status() const { return status_; }
+  // Returns the return addresses of the calls that led here, innermost first; null after the last.
+  const std::array<void*, 48>& stack() const { return stack_; }
 
  private:
   ExitStatus status_;
+  std::array<void*, 48> stack_ = {};
 };
 
 // Wrong usage or configuration (exit 2): the user can fix it by changing what they typed or wrote.

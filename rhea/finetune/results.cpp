@@ -8,6 +8,7 @@
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/answers.h"
 #include "rhea/finetune/export/model_card.h"
+#include "rhea/finetune/export/result_check.h"
 #include "rhea/finetune/finetuned_model.h"
 #include "rhea/finetune/frozen_model.h"
 #include "rhea/finetune/selection/forgetting.h"
@@ -115,6 +116,7 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
   parts.state.optimizer.zero_grad();  // makes room for the base model
   ops::cpu::trim_large_blocks();
   const bool evaluates = evaluator.task().has_value();
+  const ModelProbe probe = probe_before_saving(config, parts);
   const auto gathered = gather_for_saving(config, base, parts, evaluates);
   Model& model = gathered ? *gathered : parts.state.model;
   if (parts.world.rank() == 0) {
@@ -128,6 +130,7 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
     }
     const DetailScope details(evaluates);  // the scores end with the next commands
     save_results(config, model, base, std::move(record), answers, as_trained(config.dataset, parts.checkpointer.spec().data));
+    check_written_result(config, probe, model);
     write_model_cards(config, base, parts);
   }
   if (evaluates) {

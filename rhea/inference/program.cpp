@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/process/recipe_lines.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/unfinished_status.h"
 
@@ -22,13 +23,14 @@ int exit_status_of(const std::function<void()>& body, std::string_view on_cpu, s
     log_info("{}", stopped.what());
     return status_without_error();
   } catch (const Error& error) {
-    log_error("{}", error.what());
+    log_error("{}{}", error.what(), recipe_lines(error.stack()));
     return error.status();
   } catch (const c10::OutOfMemoryError& error) {
     log_error("{}\n{}", error.what_without_backtrace(), on_gpu);
   } catch (const c10::Error& error) {
     // The backtrace is for us, not for the user: RHEA_BACKTRACE=1 shows it.
-    log_error("{}", std::getenv("RHEA_BACKTRACE") != nullptr ? error.what() : error.what_without_backtrace());
+    const char* message = std::getenv("RHEA_BACKTRACE") != nullptr ? error.what() : error.what_without_backtrace();
+    log_error("{}{}", message, recipe_lines(error.what()));
   } catch (const std::bad_alloc&) {
     log_error("{}", on_cpu);
   } catch (const std::exception& error) {

@@ -101,6 +101,35 @@ const Sizes<DecoderArgs>& moe_sizes() {
   return sizes;
 }
 
+DecoderArgs qwen3_shape(std::int64_t dim, std::int64_t layers, std::int64_t heads, std::int64_t kv_heads, std::int64_t hidden_dim,
+                        std::int64_t vocab_size = 151936) {
+  return {.dim = dim,
+          .layers = layers,
+          .heads = heads,
+          .kv_heads = kv_heads,
+          .head_dim = 128,
+          .hidden_dim = hidden_dim,
+          .vocab_size = vocab_size,
+          .norm_eps = 1e-6,
+          .qk_norm = QkNorm::kEachHead,
+          .kinds = {{.rope = ops::RopeOptions{.theta = 1e6}}}};
+}
+
+const Sizes<DecoderArgs>& qwen3_sizes() {
+  static const Sizes<DecoderArgs> sizes = {
+      {"debugmodel", tied(qwen3_shape(256, 8, 16, 8, 3072, /*vocab_size=*/2048))},
+      {"0.6B", tied(qwen3_shape(1024, 28, 16, 8, 3072))},
+      {"1.7B", tied(qwen3_shape(2048, 28, 16, 8, 6144))},
+      {"4B", tied(qwen3_shape(2560, 36, 32, 8, 9728))},
+      {"8B", qwen3_shape(4096, 36, 32, 8, 12288)},
+      {"14B", qwen3_shape(5120, 40, 40, 8, 17408)},
+      {"32B", qwen3_shape(5120, 64, 64, 8, 25600)},
+      {"debugmodel_moe", mixture_of_experts(qwen3_shape(256, 8, 16, 8, 0, /*vocab_size=*/2048), 768, 64, 8)},
+      {"30B-A3B", mixture_of_experts(qwen3_shape(2048, 48, 32, 4, 0), 768, 128, 8)},
+  };
+  return sizes;
+}
+
 const Sizes<Gpt2Args>& gpt2_sizes() {
   static const Sizes<Gpt2Args> sizes = {
       {"debugmodel", {.dim = 128, .layers = 4, .heads = 4, .vocab_size = 2048}},
@@ -167,6 +196,9 @@ ModelArgs model_args(const ModelOptions& options) {
   if (options.family == "llama3") {
     return decoder_args_of(llama_sizes(), options);
   }
+  if (options.family == "qwen3") {
+    return decoder_args_of(qwen3_sizes(), options);
+  }
   if (options.family == "qwen3_moe") {
     return decoder_args_of(moe_sizes(), options);
   }
@@ -180,10 +212,13 @@ ModelArgs model_args(const ModelOptions& options) {
 }
 
 std::vector<std::string> model_families() {
-  return {"llama3", "gpt2", "qwen3_moe"};
+  return {"llama3", "gpt2", "qwen3_moe", "qwen3"};
 }
 
 std::vector<std::string> model_sizes(const std::string& family) {
+  if (family == "qwen3") {
+    return names_of(qwen3_sizes());
+  }
   return family == "gpt2" ? names_of(gpt2_sizes()) : names_of(family == "qwen3_moe" ? moe_sizes() : llama_sizes());
 }
 

@@ -67,7 +67,7 @@ Decoder::Decoder(const DecoderArgs& args) : Model(decoder_shape(args)), args_(ar
     layers_.push_back(std::make_shared<const Layer>(LayerBuilder(*this, i)));
   }
   begin_unit(args.layers + 1);
-  norm_ = &add_parameter("norm.weight", {args.dim}, Initializer::ones());
+  norm_ = &add_parameter("norm.weight", {args.dim}, norm_init(args));
   output_ = args.tied ? tok_embeddings_ : &add_parameter("output.weight", {args.vocab_size, args.dim}, head_init);
   output_->logit_softcap = args.logit_softcap;
   begin_unit(std::nullopt);

@@ -20,6 +20,7 @@ class Gpt2 : public Model {
   // Shapes only, on the meta device.
   explicit Gpt2(const Gpt2Args& args);
 
+  const Gpt2Args& args() const { return args_; }
   const Parameter& output_weight() const override { return *wte_; }
   bool supports_positions() const override { return typeid(*this) == typeid(Gpt2); }  // a subclass must opt in itself
   std::string why_unsupported(Parallelism kind) const override {

@@ -176,4 +176,16 @@ Linear& Model::add_linear(const std::string& name, std::int64_t out, std::int64_
   return linears_.emplace_back(Linear{.name = name, .weight = &weight, .bias = bias});
 }
 
+void Model::note_trainable() {
+  for (const Parameter& parameter : parameters_) {
+    if (parameter.is_trained()) {
+      trainable_.insert(parameter.name);
+    }
+  }
+}
+
+bool Model::is_checkpointed(const Parameter& parameter) const {
+  return parameter.is_trained() || parameter.is_sharded() || trainable_.contains(parameter.name);
+}
+
 }  // namespace rhea

@@ -19,6 +19,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -114,6 +115,19 @@ class Model {
 
   // Returns the log-probability of each label, [batch, seq] fp32, and 0 where it is -100. Has gradients; never holds all logits.
   at::Tensor token_logprobs(const ModelInputs& inputs, const at::Tensor& labels);
+
+  // Like nn.Module.training. compute_gradients() sets it for its passes, so validation and generation see false.
+  bool is_training() const { return is_training_; }
+  void set_training(bool is_training) { is_training_ = is_training; }
+
+  // Returns loss(). Unless its first pass with gradients is loss_sum(), that pass gets the auxiliary loss of these labels, times
+  // `weight`. compute_gradients() wraps each loss in it; one that wants none calls skip_auxiliary_loss() first.
+  at::Tensor with_auxiliary_loss(const at::Tensor& labels, double weight, const std::function<at::Tensor()>& loss);
+  void skip_auxiliary_loss() { offered_auxiliary_loss_.reset(); }
+
+  // Keeps the parameters that are trained now in checkpoints, also if a recipe freezes them later.
+  void note_trainable();
+  bool is_checkpointed(const Parameter& parameter) const;
 
   const ModelShape& shape() const { return shape_; }
   std::deque<Parameter>& parameters() { return parameters_; }
@@ -229,6 +243,7 @@ class Model {
  private:
   // wanted [batch, seq] bool: the hidden states of other tokens are unspecified. Undefined: all.
   Outputs forward_where(const ModelInputs& inputs, const at::Tensor& wanted, std::shared_ptr<AuxiliaryLoss> auxiliary_loss = {});
+  std::shared_ptr<AuxiliaryLoss> take_auxiliary_loss(const at::Tensor& tokens);
   Context context_of(const ModelInputs& inputs) const;
   bool can_share_prefixes(const ModelInputs& inputs) const;
   Outputs run(at::Tensor tokens, Context context);
@@ -244,6 +259,10 @@ class Model {
   std::int64_t recompute_every_ = 0;
   std::vector<Hooks> hooks_;
   std::optional<std::int64_t> unit_;
+  bool is_training_ = false;
+  std::shared_ptr<AuxiliaryLoss> offered_auxiliary_loss_;
+  bool has_taken_auxiliary_loss_ = false;
+  std::set<std::string> trainable_;
 };
 
 }  // namespace rhea

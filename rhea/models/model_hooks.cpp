@@ -1,4 +1,5 @@
 // Where hooks enter a forward pass, and which part of the model a parameter belongs to.
+#include "rhea/core/error.h"
 #include "rhea/core/text.h"
 #include "rhea/models/model.h"
 #include "rhea/ops/cross_entropy.h"
@@ -8,6 +9,8 @@
 
 #include <algorithm>
 #include <string_view>
+
+#include <c10/util/ScopeExit.h>
 
 namespace rhea {
 namespace {
@@ -29,9 +32,9 @@ at::Tensor plain_head(const Model::HeadInputs& inputs) {
                              : ops::linear_cross_entropy(inputs.hidden, inputs.head, inputs.labels);
 }
 
-at::Tensor recording_gradient(const at::Tensor& loss, const std::shared_ptr<AuxiliaryLoss>& auxiliary_loss) {
-  return ops::with_gradient("auxiliary_loss", {loss}, {loss.detach()}, [auxiliary_loss](at::TensorList grad) {
-    auxiliary_loss->gradient = grad[0];
+at::Tensor recording_gradient(const at::Tensor& loss, const std::shared_ptr<AuxiliaryLoss>& auxiliary_loss, double weight = 1) {
+  return ops::with_gradient("auxiliary_loss", {loss}, {loss.detach()}, [auxiliary_loss, weight](at::TensorList grad) {
+    auxiliary_loss->gradient = weight == 1 ? grad[0] : grad[0] * weight;
     return grad.vec();
   })[0];
 }
@@ -63,7 +66,8 @@ at::Tensor Model::run_block(const ops::Recomputable& x, const Context& context, 
 at::Tensor Model::run_head(const ModelInputs& inputs, const at::Tensor& given_labels, bool is_per_token) {
   const at::Tensor labels = ops::with_host_copy(given_labels);
   std::shared_ptr<AuxiliaryLoss> auxiliary_loss;
-  if (shape_.has_auxiliary_loss && !is_per_token && c10::GradMode::is_enabled()) {
+  if (shape_.has_auxiliary_loss && !is_per_token && c10::GradMode::is_enabled() && !has_taken_auxiliary_loss_) {
+    skip_auxiliary_loss();
     auxiliary_loss = std::make_shared<AuxiliaryLoss>(AuxiliaryLoss{.labeled = labels.ne(-100).reshape(inputs.tokens.sizes())});
   }
   const auto [hidden, head] = forward_where(inputs, ops::on_host(labels).ne(-100), auxiliary_loss);
@@ -78,6 +82,33 @@ at::Tensor Model::run_head(const ModelInputs& inputs, const at::Tensor& given_la
                                   .labels = labels.reshape({-1}),
                                   .is_per_token = is_per_token});
   return auxiliary_loss ? recording_gradient(result, auxiliary_loss) : result;
+}
+
+at::Tensor Model::with_auxiliary_loss(const at::Tensor& labels, double weight, const std::function<at::Tensor()>& loss) {
+  if (!shape_.has_auxiliary_loss) {
+    return loss();
+  }
+  const auto auxiliary_loss = std::make_shared<AuxiliaryLoss>(AuxiliaryLoss{.labeled = labels.ne(-100)});
+  offered_auxiliary_loss_ = auxiliary_loss;
+  const auto withdraw = c10::make_scope_exit([this] {
+    skip_auxiliary_loss();
+    has_taken_auxiliary_loss_ = false;
+  });
+  const at::Tensor result = loss();
+  return has_taken_auxiliary_loss_ ? recording_gradient(result, auxiliary_loss, weight) : result;
+}
+
+std::shared_ptr<AuxiliaryLoss> Model::take_auxiliary_loss(const at::Tensor& tokens) {
+  if (offered_auxiliary_loss_ == nullptr || !c10::GradMode::is_enabled()) {
+    return nullptr;
+  }
+  if (offered_auxiliary_loss_->labeled.sizes() != tokens.sizes()) {
+    fail(
+        "the experts' load balancing needs a pass over the microbatch's own tokens. Run that first, or call "
+        "skip_auxiliary_loss()");
+  }
+  has_taken_auxiliary_loss_ = true;
+  return std::exchange(offered_auxiliary_loss_, nullptr);
 }
 
 ops::Weight Model::full_head(ops::Weight head) const {

@@ -69,7 +69,7 @@ bool Model::can_share_prefixes(const ModelInputs& inputs) const {
 Model::Outputs Model::forward_where(const ModelInputs& inputs, const at::Tensor& wanted,
                                     std::shared_ptr<AuxiliaryLoss> auxiliary_loss) {
   Context plain = context_of(inputs);
-  plain.auxiliary_loss = std::move(auxiliary_loss);
+  plain.auxiliary_loss = auxiliary_loss ? std::move(auxiliary_loss) : take_auxiliary_loss(inputs.tokens);
   if (plain.auxiliary_loss || !can_share_prefixes(inputs)) {
     return run(inputs.tokens, plain);
   }

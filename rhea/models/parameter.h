@@ -67,8 +67,10 @@ struct Parameter {
   at::Tensor first_stored = {};  // of a frozen matrix that was converted on load: its first values as stored, for fingerprints
   at::ScalarType trained_dtype = at::kFloat;  // of the values and the gradient while it is trained: fp32 or bf16
 
-  bool is_trained() const { return tensor.requires_grad(); }
-  bool is_sharded() const { return is_trained() && shard.defined(); }
+  // set_requires_grad(false) on `tensor` or on kept() freezes a parameter. Its shard stays in place.
+  bool is_trained() const { return tensor.requires_grad() && (!has_master_shard() || shard.requires_grad()); }
+  bool is_sharded() const { return has_master_shard() || (tensor.requires_grad() && shard.defined()); }
+  bool has_master_shard() const { return shard.defined() && !shard.is_meta() && !host.tensor.defined(); }
   // What lasts from step to step: the optimizer updates it, and checkpoints hold it.
   const at::Tensor& kept() const { return is_sharded() ? shard : tensor; }
   std::int64_t numel() const;                      // of the shape

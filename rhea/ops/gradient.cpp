@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/work_meter.h"
+#include "rhea/ops/random/generator.h"
 
 #include <ATen/core/LegacyTypeDispatch.h>
 #include <ATen/ops/alias.h>
@@ -21,6 +22,13 @@ thread_local int checkpoint_depth = 0;  // NOLINT(cppcoreguidelines-avoid-non-co
 
 using torch::autograd::variable_list;
 
+constexpr const char* kEscapeAdvice =
+    "A tensor that passes between layers beside the hidden states needs activation_checkpoint.mode=none";
+
+void reject_escaped_tensor() {
+  fail("activation checkpointing cannot return the gradient of a tensor that has left its layer. {}", kEscapeAdvice);
+}
+
 class CustomNode : public torch::autograd::Node {
  public:
   CustomNode(const char* name, Backward backward) : name_(name), backward_(std::move(backward)) {}
@@ -32,7 +40,7 @@ class CustomNode : public torch::autograd::Node {
  protected:
   variable_list apply(variable_list&& grad_outputs) override {
     if (!backward_) {
-      fail("{}: backward was called a second time, but the tensors saved for it are already freed", name_);
+      fail("{}: backward was called a second time, but the tensors saved for it are already freed. {}", name_, kEscapeAdvice);
     }
     if (std::none_of(grad_outputs.begin(), grad_outputs.end(), [](const at::Tensor& grad) { return grad.defined(); })) {
       return variable_list(num_outputs());
@@ -127,23 +135,25 @@ at::Tensor checkpoint(std::function<at::Tensor(const at::Tensor&)> f, const at::
   }
   const bool wants_x = x.requires_grad();
   const at::Tensor saved = x.detach();
+  const GeneratorStates generators(x.device());
   at::Tensor y;
   {
-    // Whether f trains anything shows only in what it records.
-    const at::AutoGradMode records(!wants_x);
+    // This pass records a graph, which is dropped with y. It shows whether f trains anything, and whether a tensor has escaped.
     ++checkpoint_depth;
     const auto leave = c10::make_scope_exit([] { --checkpoint_depth; });
-    y = f(saved);
+    y = f(when_backward(saved.detach().set_requires_grad(wants_x), reject_escaped_tensor));
   }
   if (!wants_x && !y.requires_grad()) {
     return y;
   }
   const at::Tensor input = wants_x ? x : at::empty({0}, x.options()).set_requires_grad(true);
-  auto backward = [f = std::move(f), saved, wants_x](at::TensorList grad) -> std::vector<at::Tensor> {
+  auto backward = [f = std::move(f), saved, wants_x, generators](at::TensorList grad) -> std::vector<at::Tensor> {
     const at::AutoGradMode with_grad(true);
     const at::Tensor again = saved.detach().set_requires_grad(wants_x);
     const auto recompute = [&] {
       const Recomputation uncounted;
+      const auto resume = c10::make_scope_exit([now = GeneratorStates(saved.device())] { now.restore(); });
+      generators.restore();
       return f(again);
     };
     recompute().backward(grad[0]);

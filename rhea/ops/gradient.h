@@ -57,7 +57,8 @@ Recomputable recomputable(const char* name, at::TensorList inputs, const std::fu
 // Activation checkpointing (Chen et al. 2016): f(x), keeping only x. Backward runs f again with gradients recorded and goes back
 // through it, so parameters that f uses get their .grad accumulated as usual, with the same bits as without. f must be a pure
 // function of x and of tensors that have not changed by then, and hold by value what it needs; calls may be nested. x itself need
-// not want a gradient: above frozen embeddings, only what f trains does.
+// not want a gradient: above frozen embeddings, only what f trains does. Both runs draw the same numbers from libtorch's
+// generators.
 at::Tensor checkpoint(std::function<at::Tensor(const at::Tensor&)> f, const at::Tensor& x);
 
 }  // namespace rhea::ops

@@ -35,16 +35,16 @@ at::Tensor closed_leaf(const Parameter& parameter, at::ScalarType dtype) {
   std::vector<std::int64_t> shape = parameter.shard.sizes().vec();
   shape.front() = parameter.local_shape().front();
   const auto options = parameter.shard.options().requires_grad(false);
-  at::Tensor whole = at::empty(shape, parameter.is_trained() ? options.dtype(dtype) : options);
+  at::Tensor whole = at::empty(shape, parameter.is_sharded() ? options.dtype(dtype) : options);
   free_memory(whole);
-  if (!parameter.is_trained()) {
+  if (!parameter.is_sharded()) {
     return whole;
   }
   whole.set_requires_grad(true);
   if (dtype != parameter.trained_dtype) {
     whole.set_grad_dtype(parameter.trained_dtype);
   }
-  return whole;
+  return whole.set_requires_grad(parameter.tensor.requires_grad());
 }
 
 }  // namespace
@@ -85,7 +85,8 @@ void Exchange::build_units() {
         parameter.placement.is_copy ? units_.size() - 1 : static_cast<std::size_t>(model_.unit_of(parameter));
     const bool is_head = &parameter == &model_.output_weight();
     head_unit_ = is_head ? unit : head_unit_;
-    if (!(parameter.is_trained() && sums(parameter)) && !is_frozen_shard(parameter)) {
+    const bool may_be_trained = parameter.is_sharded() || !has_shards_;  // now, or once a recipe unfreezes it
+    if (!(may_be_trained && sums(parameter)) && !is_frozen_shard(parameter)) {
       continue;
     }
     if (is_sharded() && parameter.placement.is_present) {
@@ -94,7 +95,7 @@ void Exchange::build_units() {
       const bool keeps_dtype = is_tied || parameter.trained_dtype != at::kFloat;
       parameter.tensor = closed_leaf(parameter, keeps_dtype ? parameter.trained_dtype : model_.compute_dtype());
     } else if (has_shards_) {
-      parameter.tensor = parameter.shard;
+      parameter.tensor = parameter.shard.set_requires_grad(parameter.is_trained());
     }
     if (parameter.placement.is_present) {
       units_[unit].parameters.push_back(&parameter);
@@ -247,6 +248,11 @@ void Exchange::reduce(std::size_t unit) {
   close(unit);
   advance_all();
   units_[unit].is_reduced = true;
+  for (const Parameter* parameter : units_[unit].parameters) {
+    if (parameter->is_sharded() && !parameter->is_trained()) {
+      parameter->tensor.mutable_grad().reset();
+    }
+  }
   const bool waits_for_last = !is_sharded() || options_.accumulate_unsharded;
   const bool has_gradients = std::ranges::any_of(units_[unit].parameters, &Parameter::is_trained);
   if (has_gradients && (is_last_ || !waits_for_last)) {

@@ -59,7 +59,7 @@ void FullWeights::gather(const Layout& layout, at::Device device) {
   for (Parameter& parameter : model_.parameters()) {
     if (parameter.is_sharded()) {
       const at::Tensor full = gather_parameter(model_, parameter, layout);
-      parameter.tensor = full.to(device, model_.compute_dtype()).detach().set_requires_grad(true);
+      parameter.tensor = full.to(device, model_.compute_dtype()).detach().set_requires_grad(parameter.tensor.requires_grad());
     }
   }
   move_replicated(model_, device);

@@ -193,4 +193,10 @@ void release_weights(const Layout& layout) {
   }
 }
 
+std::size_t count_hooks(const Layout& layout) {
+  const std::array techniques = {layout.pipeline != nullptr, layout.context != nullptr, layout.tensor != nullptr,
+                                 layout.exchange != nullptr};
+  return std::ranges::count(techniques, true);
+}
+
 }  // namespace rhea

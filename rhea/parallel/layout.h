@@ -109,4 +109,7 @@ void gather_weights(const Layout& layout);
 // Undoes it where the ranks must run the model together, as in validation.
 void release_weights(const Layout& layout);
 
+// Returns how many of the model's hooks are those of the layout.
+std::size_t count_hooks(const Layout& layout);
+
 }  // namespace rhea

@@ -156,7 +156,7 @@ void PipelineRunner::finish_sends(double before) {
 
 void PipelineRunner::sum_tied_gradients() {
   const Parameter& table = model_.output_weight();
-  if (&table != &model_.input_embedding() || !table.is_sharded() || !table.placement.is_present) {
+  if (&table != &model_.input_embedding() || !table.is_sharded() || !table.is_trained() || !table.placement.is_present) {
     return;
   }
   const int other = group_.size() - 1 - group_.rank();

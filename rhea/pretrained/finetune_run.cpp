@@ -10,6 +10,7 @@
 #include "rhea/peft/lora.h"
 #include "rhea/peft/trainable_tokens.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/custom_model.h"
 #include "rhea/pretrained/description.h"
 #include "rhea/pretrained/long_rope.h"
 #include "rhea/pretrained/provenance.h"
@@ -31,6 +32,7 @@ std::string current_model_path(const fs::path& checkpoint) {
 }
 
 Pretrained open_finetune_checkpoint(const fs::path& checkpoint) {
+  reject_custom_model(checkpoint);
   CompactIndex text_files = read_complete_index(checkpoint);  // tensors are verified when they are read
   text_files.model.clear();
   text_files.optimizer.clear();
@@ -146,6 +148,7 @@ fs::path weights_of_result(const fs::path& run, const FinetuneConfig& config) {
 }
 
 Pretrained open_finetune_run(const fs::path& path, bool as_base) {
+  reject_custom_model(path);
   const FinetuneConfig config = read_finetune_config(path);
   if (as_base) {
     warn_of_prompt_template(config.dataset);

@@ -24,6 +24,7 @@
 #include <vector>
 #include "rhea/core/stop_signal.h"
 #include "rhea/hub/hub_name.h"
+#include "rhea/pretrained/custom_model.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/recorded_prompt.h"
@@ -114,6 +115,7 @@ Pretrained open_path(const fs::path& path) {
   if (!fs::is_directory(path)) {
     fail_usage("{}: a model is a folder or a GGUF file, and this is neither", path.string());
   }
+  reject_custom_model(path);
   if (fs::exists(path / kAdapterConfig)) {
     return with_provenance(open_adapter(path), path);
   }

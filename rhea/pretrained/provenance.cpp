@@ -141,10 +141,15 @@ at::Tensor fingerprinted_values(const at::Tensor& weight) {
 }
 
 std::string frozen_fingerprint(const Model& model) {
+  return frozen_fingerprint(model, /*with_checkpointed=*/false);
+}
+
+std::string frozen_fingerprint(const Model& model, bool with_checkpointed) {
   Xxh64 hash;
   bool has_frozen = false;
   for (const Parameter& parameter : model.parameters()) {
-    if (!parameter.is_trained()) {
+    const bool is_frozen = !parameter.is_trained() && !parameter.is_sharded();
+    if (is_frozen && (with_checkpointed || !model.is_checkpointed(parameter))) {
       const at::Tensor& full = parameter.host.tensor.defined() ? parameter.host.tensor : parameter.tensor;
       const at::Tensor start = parameter.first_stored.defined() ? parameter.first_stored : fingerprinted_values(full);
       const at::Tensor bytes = start.to(at::kCPU).contiguous();

@@ -6,6 +6,8 @@
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
+#include "rhea/pretrained/configured_model.h"
+#include "rhea/pretrained/custom_model.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -94,13 +96,15 @@ Pretrained open_run(const fs::path& path) {
   const fs::path checkpoint = resolve_checkpoint(path, checkpoint_folder_name(path));
   const PretrainConfig config = read_run_config(checkpoint / kConfigName);
   Pretrained source{
-      .name = path.string(), .args = model_args(model_options(config)), .tokenizer = tokenizer_of_checkpoint(checkpoint)};
+      .name = path.string(), .args = configured_model_args(config), .tokenizer = tokenizer_of_checkpoint(checkpoint)};
   if (config.dataset.add_bos != "auto") {
     source.adds_bos = config.dataset.add_bos == "true";
   }
   if (const auto eos = load_tokenizer(source.tokenizer)->eos_id()) {
     source.end_tokens = {*eos};
   }
+  reject_custom_model(checkpoint);
+  source.family = configured_family(config.model);
   source.weights = checkpoint_weights(checkpoint);
   source.pinned_base = fs::canonical(checkpoint).string();
   source.system_prompt = config.dataset.system_prompt;

@@ -4,6 +4,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/models/build_model.h"
+#include "rhea/pretrained/configured_model.h"
 
 #include <limits>
 
@@ -24,7 +25,7 @@ void warn_of_unused_muon_keys(const OptimizerConfig& config) {
 }  // namespace
 
 std::unique_ptr<Model> build_model(const PretrainConfig& config, std::int64_t tokenizer_vocab_size) {
-  auto model = config.model.custom ? config.model.custom(config) : build_model(model_options(config));
+  auto model = config.model.custom ? config.model.custom(config) : build_model(configured_model_args(config));
   if (tokenizer_vocab_size > model->shape().vocab_size) {
     fail_usage(
         "the tokenizer has vocabulary size {}, but the model only {}: set model.vocab_size={} or use another tokenizer.path",
@@ -88,7 +89,7 @@ LrSchedule build_lr_schedule(const LrSchedulerConfig& config, std::int64_t train
   options.decay_type = config.decay_type;
   options.min_lr_factor = config.min_lr_factor;
   options.follows_run = config.total_steps == 0;
-  return {options, config.total_steps > 0 ? config.total_steps : training_steps};
+  return {options, config.total_steps > 0 ? config.total_steps : training_steps, config.warmup_from_zero};
 }
 
 std::unique_ptr<OutlierGuard> build_outlier_guard(const OptimizerConfig& config) {

@@ -26,7 +26,10 @@
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/optim/optimizer.h"
+#include "rhea/pretrained/custom_model.h"
 #include "rhea/train/build.h"
+#include "rhea/train/checks/plain_architecture.h"
+#include "rhea/train/checks/replicated_weights.h"
 #include "rhea/train/run/complete_spec.h"
 
 namespace rhea {
@@ -193,6 +196,20 @@ Snapshot Checkpointer::snapshot_of(const TrainingState& state, bool model_only) 
   return snapshot;
 }
 
+// All ranks call it before they save.
+void Checkpointer::check_model(const TrainingState& state) {
+  require_equal_replicas(state.model, world_.group(), state.progress.step);
+  const std::string difference = difference_from_plain(config_, state.model, layout_, world_.group());
+  const bool was_custom = text_.files.erase(kCustomModelName) > 0;
+  if (difference.empty()) {
+    return;
+  }
+  add_file(kCustomModelName, difference + "\n");
+  if (!was_custom && world_.rank() == 0) {
+    log_warning("this is a custom model, so eval, export and the other commands will reject its checkpoints: {}", difference);
+  }
+}
+
 void Checkpointer::save(const TrainingState& state, bool model_only) {
   const auto pulse = watch_writers(world_, config_);
   manager_->save(state.progress.step, snapshot_of(state, model_only));
@@ -201,6 +218,7 @@ void Checkpointer::save(const TrainingState& state, bool model_only) {
 }
 
 void Checkpointer::save_weights(const TrainingState& state, const fs::path& folder, std::map<std::string, std::string> files) {
+  check_model(state);
   if (!weight_writers_) {
     weight_writers_ = writers("weights");
   }
@@ -250,6 +268,9 @@ void Checkpointer::save_if_due(const TrainingState& state) {
   if (is_due || tries_again) {
     require_finite(state.model, state.progress.step);
   }
+  if (is_due) {
+    check_model(state);
+  }
   if (is_due || !manager_->is_writing()) {
     attempt([&] { wait_for_save(*manager_, world_, config_); });  // throws if the last save has failed
   }
@@ -267,6 +288,7 @@ std::string Checkpointer::finish(const TrainingState& state, bool run_is_complet
   if (!manager_ || state.progress.step == 0) {
     return {};
   }
+  check_model(state);
   attempt([&] { wait_for_save(*manager_, world_, config_); });
   const bool model_only = run_is_complete && config_.checkpoint.last_save_model_only;
   if (saved_step_ != state.progress.step || model_only) {

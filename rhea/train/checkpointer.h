@@ -66,6 +66,7 @@ class Checkpointer {
  private:
   Checkpointer(const PretrainConfig& config, const World& world, const std::shared_ptr<RunFolder>& folder);
   Snapshot snapshot_of(const TrainingState& state, bool model_only) const;
+  void check_model(const TrainingState& state);
   void save(const TrainingState& state, bool model_only);
   void attempt(const std::function<void()>& saving);
   bool restore_newest(const TrainingState& state) const;

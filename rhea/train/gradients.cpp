@@ -2,9 +2,11 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/flops/flop_counter.h"
+#include "rhea/core/random.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/models/model.h"
 #include "rhea/ops/device/host_copy.h"
+#include "rhea/ops/random/generator.h"
 #include "rhea/optim/clip.h"
 #include "rhea/parallel/pipeline.h"
 #include "rhea/train/memory/device_memory.h"
@@ -19,6 +21,9 @@
 #include <iterator>
 #include <limits>
 #include <numeric>
+
+#include <c10/util/ScopeExit.h>
+#include <fmt/ranges.h>
 
 namespace rhea {
 namespace {
@@ -46,6 +51,8 @@ struct Accumulation {
   std::vector<ObjectiveSums>& metrics;  // of each microbatch; read after the last, so that a GPU's queue stays full
   double step_normalization;            // of label weights, for the reported loss
   double gradient_normalization;
+  double auxiliary_weight;
+  std::uint64_t seed;
 
   // FSDP's collectives need a rank even if its own microbatch has nothing to learn from.
   bool computes(const Microbatch& microbatch) const { return layout.shards != nullptr || objective.normalizer(microbatch) > 0; }
@@ -59,8 +66,21 @@ struct Accumulation {
     return precision.scale(loss / static_cast<double>(losses.global_valid_labels * layout.loss_copies()));
   }
 
+  // A microbatch draws the same random numbers on whichever data-parallel rank it runs.
+  void seed_microbatch(const Microbatch& microbatch) const {
+    const int stage = layout.pipeline ? layout.pipeline->group().rank() : 0;
+    if (!microbatch.row_hashes.empty()) {
+      ops::seed_generators(model.device(), stream_key(seed + stage, fmt::format("{}", microbatch.row_hashes)));
+    }
+  }
+
   ObjectiveSums evaluate(const Microbatch& microbatch) const {
-    ObjectiveSums sums = objective.evaluate(model, microbatch);
+    seed_microbatch(microbatch);
+    ObjectiveSums sums;
+    sums.loss = model.with_auxiliary_loss(microbatch.labels, auxiliary_weight, [&] {
+      sums = objective.evaluate(model, microbatch);
+      return sums.loss;
+    });
     require_weights_read(microbatch);
     return sums;
   }
@@ -75,7 +95,15 @@ struct Accumulation {
     record(sums).backward();
   }
 
+  // Leaves the generators in the same state on all ranks, whatever each has drawn.
   void run(const std::vector<const Microbatch*>& microbatches) const {
+    const auto leave = c10::make_scope_exit([this, was_training = model.is_training()] { model.set_training(was_training); });
+    model.set_training(true);
+    layout.pipeline ? run_pipelined(microbatches) : run_in_turn(microbatches);
+    ops::seed_generators(model.device(), seed);
+  }
+
+  void run_in_turn(const std::vector<const Microbatch*>& microbatches) const {
     for (const Microbatch* microbatch : microbatches) {
       const bool is_last = microbatch == microbatches.back();
       begin_microbatch(layout, is_last);
@@ -99,6 +127,44 @@ struct Accumulation {
     end_microbatch(layout, model, /*is_last=*/true);
   }
 };
+
+// The auxiliary loss is a mean over target tokens, whatever items the objective counts.
+double auxiliary_weight(const Model& model, std::span<const Microbatch> microbatches, const Layout& layout,
+                        const StepLosses& losses) {
+  if (!model.shape().has_auxiliary_loss) {
+    return 0;
+  }
+  const std::vector<std::int64_t> counts = count_labels(microbatches, *layout.ranks);
+  const std::int64_t labels = std::reduce(counts.begin(), counts.end()) / layout.model_parallel_size();
+  return static_cast<double>(losses.global_valid_labels) / static_cast<double>(std::max<std::int64_t>(labels, 1));
+}
+
+at::Tensor norm_over_ranks(const Model& model, const Layout& layout, double norm_type,
+                           const std::function<at::Tensor(const Parameter&)>& select) {
+  std::vector<at::Tensor> sharded, whole;
+  for (const Parameter& parameter : model.parameters()) {
+    if (const at::Tensor values = select(parameter); values.defined() && !parameter.placement.is_copy) {
+      (parameter.is_sharded() ? sharded : whole).push_back(values);
+    }
+  }
+  const at::Tensor of_whole = part_of_norm(whole, norm_type);
+  if (!layout.is_sharded()) {
+    return norm_from_parts(of_whole, norm_type);
+  }
+  at::Tensor total =
+      sharded.empty() ? at::zeros({}, of_whole.options().device(model.device())) : part_of_norm(sharded, norm_type);
+  const bool is_sum = norm_type == 2.0;
+  if (!is_sum) {  // not every maximum over ranks keeps a NaN
+    constexpr double kInfinity = std::numeric_limits<double>::infinity();
+    total.nan_to_num_(kInfinity, kInfinity);
+  }
+  for (ProcessGroup* group : {layout.shards, layout.tensor, layout.pipeline ? &layout.pipeline->group() : nullptr}) {
+    if (group != nullptr) {
+      group->all_reduce(total, is_sum ? ReduceOp::kSum : ReduceOp::kMax);
+    }
+  }
+  return norm_from_parts(is_sum ? total + of_whole : total.maximum(of_whole), norm_type);
+}
 
 }  // namespace
 
@@ -135,10 +201,17 @@ StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatc
   const double normalization = weight > 0 ? static_cast<double>(losses.global_valid_labels) / step_weight : 1;
   const std::optional<double> mean = dataset_mean_weight(microbatches);
   losses.weighted_labels = sum_of_weights(microbatches) * normalization;
-  const Accumulation accumulation{model,  layout,  precision,     objective,
-                                  losses, metrics, normalization, mean ? 1 / *mean : normalization};
-  const std::vector<const Microbatch*> needed = with_items(microbatches, items);
-  layout.pipeline ? accumulation.run_pipelined(needed) : accumulation.run(needed);
+  const Accumulation accumulation{model,
+                                  layout,
+                                  precision,
+                                  objective,
+                                  losses,
+                                  metrics,
+                                  normalization,
+                                  mean ? 1 / *mean : normalization,
+                                  auxiliary_weight(model, microbatches, layout, losses),
+                                  ops::draw_seed()};
+  accumulation.run(with_items(microbatches, items));
   precision.unscale(gradients_of(trained_parameters(model)), *layout.ranks);
   for (const ObjectiveSums& sums : metrics) {
     add_metrics(losses.metrics, sums);
@@ -175,35 +248,28 @@ std::vector<NamedTensor> named_parameters(const Model& model) {
 }
 
 std::vector<NamedTensor> trained_parameters(const Model& model) {
-  std::vector<NamedTensor> trained = named_parameters(model);
-  std::erase_if(trained, [](const NamedTensor& parameter) { return !parameter.tensor.requires_grad(); });
+  std::vector<NamedTensor> trained;
+  for (const Parameter& parameter : model.parameters()) {
+    if (parameter.is_trained()) {
+      trained.push_back({parameter.name, parameter.kept()});
+    }
+  }
   return trained;
 }
 
 at::Tensor gradient_norm(const Model& model, const Layout& layout, double norm_type) {
-  std::vector<at::Tensor> sharded, whole;
-  for (const Parameter& parameter : model.parameters()) {
-    if (const at::Tensor& gradient = parameter.kept().grad(); gradient.defined() && !parameter.placement.is_copy) {
-      (parameter.is_sharded() ? sharded : whole).push_back(gradient);
-    }
+  return norm_over_ranks(model, layout, norm_type, [](const Parameter& parameter) { return parameter.kept().grad(); });
+}
+
+double full_norm(const Model& model, const Layout& layout, const std::string& name, const at::Tensor& values) {
+  const auto own = std::ranges::find(model.parameters(), name, &Parameter::name);
+  if (own == model.parameters().end() || (values.defined() && values.sizes() != own->kept().sizes())) {
+    fail("full_norm: the model has no parameter {:?} with the shape of this tensor", name);
   }
-  const at::Tensor of_whole = part_of_norm(whole, norm_type);
-  if (!layout.is_sharded()) {
-    return norm_from_parts(of_whole, norm_type);
-  }
-  at::Tensor total =
-      sharded.empty() ? at::zeros({}, of_whole.options().device(model.device())) : part_of_norm(sharded, norm_type);
-  const bool is_sum = norm_type == 2.0;
-  if (!is_sum) {  // not every maximum over ranks keeps a NaN
-    constexpr double kInfinity = std::numeric_limits<double>::infinity();
-    total.nan_to_num_(kInfinity, kInfinity);
-  }
-  for (ProcessGroup* group : {layout.shards, layout.tensor, layout.pipeline ? &layout.pipeline->group() : nullptr}) {
-    if (group != nullptr) {
-      group->all_reduce(total, is_sum ? ReduceOp::kSum : ReduceOp::kMax);
-    }
-  }
-  return norm_from_parts(is_sum ? total + of_whole : total.maximum(of_whole), norm_type);
+  const auto select = [&](const Parameter& parameter) {
+    return &parameter == &*own && values.defined() ? values.detach() : at::Tensor();
+  };
+  return norm_over_ranks(model, layout, /*norm_type=*/2.0, select).item<double>();
 }
 
 void clip_gradients(Model& model, double max_norm, double norm) {

@@ -60,6 +60,10 @@ std::vector<NamedTensor> trained_parameters(const Model& model);
 // The norm of all gradients together, which the ranks of a sharded model find together; norm_type: 2 or infinity.
 at::Tensor gradient_norm(const Model& model, const Layout& layout, double norm_type = 2.0);
 
+// Returns the 2-norm of a full tensor, of which `values` is this rank's shard: the parameter of this name, its gradient or a
+// tensor of their shape. A collective.
+double full_norm(const Model& model, const Layout& layout, const std::string& name, const at::Tensor& values);
+
 // Scales the gradients, whose norm is `norm`, so that it is at most max_norm. max_norm = 0: no limit.
 void clip_gradients(Model& model, double max_norm, double norm);
 

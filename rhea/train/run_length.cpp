@@ -94,6 +94,15 @@ void turn_seconds_into_steps(Progress& progress, const Budget& budget, std::int6
   progress.last_step_for_seconds = budget.seconds;
 }
 
+void fit_schedule(Progress& progress, const Budget& budget, std::optional<std::int64_t> data_steps_left, LrSchedule& schedule) {
+  const std::int64_t before_schedule = progress.step - progress.schedule_step;
+  const std::int64_t length = run_length(progress, budget, data_steps_left);
+  progress.planned_steps = length;
+  if (length > before_schedule && schedule.follows_run()) {
+    schedule.set_total_steps(length - before_schedule);
+  }
+}
+
 }  // namespace
 
 void plan_run_length(Progress& progress, const Budget& budget, std::optional<std::int64_t> data_steps_left,
@@ -101,12 +110,17 @@ void plan_run_length(Progress& progress, const Budget& budget, std::optional<std
   if (budget.seconds > 0 && schedule.follows_run()) {
     turn_seconds_into_steps(progress, budget, run_length(progress, budget, data_steps_left), schedule);
   }
-  const std::int64_t before_schedule = progress.step - progress.schedule_step;
-  const std::int64_t length = run_length(progress, budget, data_steps_left);
-  progress.planned_steps = length;
-  if (length > before_schedule && schedule.follows_run()) {
-    schedule.set_total_steps(length - before_schedule);
+  fit_schedule(progress, budget, data_steps_left, schedule);
+}
+
+void plan_larger_steps(Progress& progress, Budget budget, std::int64_t batches, std::optional<std::int64_t> data_steps_left,
+                       LrSchedule& schedule) {
+  budget.step_tokens *= batches;
+  budget.step_flops *= static_cast<double>(batches);
+  if (data_steps_left) {
+    data_steps_left = 1 + steps_for(static_cast<double>(*data_steps_left), static_cast<double>(batches));
   }
+  fit_schedule(progress, budget, data_steps_left, schedule);
 }
 
 }  // namespace rhea

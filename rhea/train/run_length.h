@@ -22,4 +22,8 @@ inline constexpr double kOverrun = 1.1;  // of a budget of seconds whose last st
 // epochs are over (DataLoader::steps_left()).
 void plan_run_length(Progress& progress, const Budget& budget, std::optional<std::int64_t> data_steps_left, LrSchedule& schedule);
 
+// Plans again for a step that has taken this many of the loader's batches, and expects as many in each later step.
+void plan_larger_steps(Progress& progress, Budget budget, std::int64_t batches, std::optional<std::int64_t> data_steps_left,
+                       LrSchedule& schedule);
+
 }  // namespace rhea

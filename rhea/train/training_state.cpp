@@ -116,12 +116,23 @@ void add_recipe_state(const TensorMap& tensors, Snapshot& snapshot) {
 
 void require_same_base(const TrainingState& state, const std::string& values_json, const std::string& source) {
   const std::string base = with_values(values_json, [](const json& values) { return values.value("base", ""); });
-  if (base != state.base) {
+  if (base != state.base && (base.empty() || base != frozen_fingerprint(state.model, /*with_checkpointed=*/true))) {
     fail(
         "{}: this adapter belongs to another model than model.path names (checksums {} and {}). Name the model that the run "
         "began with, or choose another job.dump_folder",
         source, base, state.base);
   }
+}
+
+// Returns the tensors to restore. Earlier releases did not save what a recipe had frozen.
+Snapshot destination_for(const TrainingState& state, const CompactIndex& index, bool model_only) {
+  Snapshot snapshot = gather(state, {}, model_only);
+  for (const Parameter& parameter : state.model.parameters()) {
+    if (!parameter.is_trained() && !index.model.contains(parameter.name)) {
+      snapshot.model.erase(parameter.name);
+    }
+  }
+  return snapshot;
 }
 
 }  // namespace
@@ -132,7 +143,7 @@ Snapshot gather(const TrainingState& state, const std::string& request, bool mod
   }
   Snapshot snapshot;
   for (const Parameter& parameter : state.model.parameters()) {
-    if (parameter.is_trained()) {
+    if (state.model.is_checkpointed(parameter)) {
       snapshot.model.emplace(parameter.name, parameter.kept().detach());
     }
     if (parameter.is_sharded()) {
@@ -227,7 +238,7 @@ void restore(const TrainingState& state, const std::filesystem::path& checkpoint
         checkpoint.string());
   }
   require_same_base(state, index.values_json, checkpoint.string());
-  copy_tensors(checkpoint, wanted, gather(state, {}, /*model_only=*/keeps_optimizer));
+  copy_tensors(checkpoint, wanted, destination_for(state, index, /*model_only=*/keeps_optimizer));
   with_values(index.values_json, [&](const json& values) { restore_values(state, values, exclude); });
 }
 
@@ -249,7 +260,7 @@ void restore_model(const TrainingState& state, const std::filesystem::path& chec
 
 void restore_model(const TrainingState& state, const std::filesystem::path& checkpoint, const CompactIndex& index) {
   require_same_base(state, index.values_json, checkpoint.string());
-  copy_tensors(checkpoint, index, gather(state, {}, /*model_only=*/true));
+  copy_tensors(checkpoint, index, destination_for(state, index, /*model_only=*/true));
 }
 
 void restore(const TrainingState& state, const Snapshot& snapshot, const std::vector<std::string>& exclude,

@@ -8,9 +8,16 @@ STEPS = 5
 
 
 def pretrain(recipe, folder, name, *arguments, steps=STEPS):
-    options = program.tiny(folder, job__dump_folder=f"{folder}/{name}", model__vocab_size=0, tokenizer__vocab_size=300,
-                           training__steps=steps, lr_scheduler__total_steps=STEPS, training__global_batch_size=4,
-                           optimizer__lr=0.005)
+    options = program.tiny(
+        folder,
+        job__dump_folder=f"{folder}/{name}",
+        model__vocab_size=0,
+        tokenizer__vocab_size=300,
+        training__steps=steps,
+        lr_scheduler__total_steps=STEPS,
+        training__global_batch_size=4,
+        optimizer__lr=0.005,
+    )
     program.rhea("run", recipe, *options, *arguments, env={"OMP_NUM_THREADS": "1"})
     return losses(f"{folder}/{name}")
 
@@ -32,6 +39,15 @@ def test_a_pretraining_example_resumes_and_shards(folder, name):
 
     sharded = pretrain(example, folder, "sharded", "--nproc", 2, "parallelism.data_parallel_shard_degree=2")
     assert sharded == pytest.approx(expected, rel=1e-5)  # the order of summation differs
+
+
+@pytest.mark.parametrize("tied", ["false", "true"])
+def test_the_llama_in_one_file_is_the_built_in_one(folder, tied):
+    shape = ["model.n_layers=3", "model.n_heads=4", "model.n_kv_heads=2", f"model.tie_embeddings={tied}"]
+    layout = ["--nproc", 2, "parallelism.data_parallel_shard_degree=2", "activation_checkpoint.mode=full"]
+    own = pretrain(program.BIN / "example_llama", folder, "own", *shape, *layout)
+    assert own == pytest.approx(pretrain("pretrain", folder, "built_in", *shape), rel=1e-5)
+    program.rhea("export", f"{folder}/own", f"{folder}/exported")
 
 
 def test_a_recipes_own_key_reaches_its_loop(folder):

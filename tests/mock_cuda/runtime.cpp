@@ -1,6 +1,7 @@
 // Devices, memory, events and synchronization.
 #include "tests/mock_cuda/mock_cuda.h"
 
+#include <ATen/CPUGeneratorImpl.h>
 #include <ATen/detail/CUDAHooksInterface.h>
 #include <ATen/ops/empty.h>
 #include <ATen/ops/from_blob.h>
@@ -203,6 +204,7 @@ namespace at {
 
 // libtorch looks its CUDA hooks up by this name.
 struct CUDAHooks final : CUDAHooksInterface {
+  const Generator& getDefaultGenerator(DeviceIndex) const override { return detail::getDefaultCPUGenerator(); }
   explicit CUDAHooks(CUDAHooksArgs /*unused*/) {}
   void init() const override { c10::SetAllocator(kCUDA, mock_cuda::device_allocator()); }
   bool hasCUDA() const override { return deviceCount() > 0; }

@@ -80,6 +80,7 @@ Objective distillation_objective(const DistillationConfig& config, Model& teache
   const ops::KlOptions options{.is_reverse = config.loss == "reverse_kl", .temperature = config.temperature};
   Objective objective{.metric_names = {"kl", "reverse_kl"}};
   objective.evaluate = [&teacher, options](Model& student, const Microbatch& batch) {
+    student.skip_auxiliary_loss();
     const at::Tensor is_target = ops::to_device(ops::on_host(batch.labels).ne(kIgnoredLabel), batch.labels.device());
     const ops::KlDivergence kl = kl_divergence(student, teacher, batch.inputs, is_target, options);
     return ObjectiveSums{.loss = kl.loss, .metrics = {kl.forward.sum(), kl.reverse.sum()}};

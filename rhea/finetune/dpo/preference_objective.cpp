@@ -113,6 +113,7 @@ struct PreferenceLoss {
   double cross_entropy_weight;    // ORPO's
 
   ObjectiveSums operator()(Model& model, const Microbatch& batch) const {
+    model.skip_auxiliary_loss();
     const std::vector<PackedSequence> sequences = find_sequences(batch);
     const bool is_orpo = config.loss == "orpo";
     const at::Tensor logprobs =

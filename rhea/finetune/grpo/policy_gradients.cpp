@@ -173,6 +173,7 @@ StepLosses compute_policy_gradients(Model& model, Model* reference, std::span<co
   Objective objective;
   objective.metric_names.resize(reference != nullptr ? 1 : 0, "kl");
   objective.evaluate = [&](Model& policy, const Microbatch& batch) {
+    policy.skip_auxiliary_loss();
     return policy_loss(policy, reference, batch, parts[&batch - microbatches.data()], config.grpo);
   };
   StepLosses losses = compute_gradients(model, microbatches, layout, precision, objective);

@@ -1,5 +1,6 @@
 #include "rhea/finetune/plan/resolve_run.h"
 
+#include "rhea/config/pretrain_config.h"
 #include "rhea/config/spec/earlier_runs.h"
 #include "rhea/core/log.h"
 #include "rhea/data/survey.h"
@@ -8,6 +9,7 @@
 #include "rhea/finetune/plan/own_splits.h"
 #include "rhea/finetune/plan/parent_model.h"
 #include "rhea/hub/hub.h"
+#include "rhea/pretrained/configured_model.h"
 #include "rhea/pretrained/description.h"
 #include "rhea/train/build_dataset.h"
 
@@ -91,6 +93,9 @@ void resolve_run(KeyTable& keys, const RunPlace* place) {
     resolve_finetune(*finetune, keys, place);
   } else if (config != nullptr) {
     survey_dataset(config->dataset);
+  }
+  if (auto* pretrain = dynamic_cast<PretrainConfig*>(config)) {
+    pretrain->model.config = configured_json(pretrain->model);
   }
 }
 

@@ -55,7 +55,7 @@ const Linear& LayerBuilder::linear(const std::string& name, TensorSplit split, s
 }
 
 RmsNorm LayerBuilder::norm(const std::string& name, std::int64_t size, bool exists) const {
-  return {.weight = exists ? &parameter(name + ".weight", {size}, Initializer::ones()) : nullptr,
+  return {.weight = exists ? &parameter(name + ".weight", {size}, norm_init(args())) : nullptr,
           .offset = args().norm_offset,
           .eps = args().norm_eps};
 }
@@ -91,6 +91,10 @@ ops::Segments segments_of(const Model::Context& context, std::int64_t key) {
     segments.push_back({.first = segment.first, .tokens = segment.tokens, .state = &segment.state->tensors[key]});
   }
   return segments;
+}
+
+Initializer norm_init(const DecoderArgs& args) {
+  return args.norm_offset == 1 ? Initializer::zeros() : Initializer::ones();
 }
 
 }  // namespace rhea

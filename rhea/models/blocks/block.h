@@ -63,4 +63,7 @@ DecoderBlock build_moe(const LayerBuilder& builder);
 // Returns the segments of a pass, with each sequence's state under `key` during inference.
 ops::Segments segments_of(const Model::Context& context, std::int64_t key);
 
+// Returns the initialization with which a norm's gain is 1.
+Initializer norm_init(const DecoderArgs& args);
+
 }  // namespace rhea

@@ -7,10 +7,8 @@
 namespace rhea {
 namespace {
 
-// The first pass of a checkpointed layer records nothing, so there every tensor may turn out to need a gradient.
 at::Tensor leaf_of(const at::Tensor& tensor) {
-  const bool needs_gradient = c10::GradMode::is_enabled() ? tensor.requires_grad() : !ops::is_inference();
-  return needs_gradient ? tensor.detach().set_requires_grad(true) : tensor;
+  return tensor.requires_grad() ? tensor.detach().set_requires_grad(true) : tensor;
 }
 
 }  // namespace

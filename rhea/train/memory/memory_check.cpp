@@ -163,7 +163,8 @@ Found<Config> with_fewer_bits(Config config, const RunPlace& place, const Planne
 }
 
 Found<PretrainConfig> with_smaller_model(const PretrainConfig& config, const RunPlace& place) {
-  if (config.model.custom || config.parallelism.model_parallel_size() > 1) {  // another size may not split so
+  const bool is_flavor = !config.model.custom && config.model.config.empty() && !config.model.overrides_shape();
+  if (!is_flavor || config.parallelism.model_parallel_size() > 1) {  // another size may not split so
     return std::nullopt;
   }
   const auto wanted = build_shapes(config);

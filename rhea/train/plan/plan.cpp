@@ -4,6 +4,7 @@
 #include "rhea/config/rules/rules.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/unfinished_status.h"
+#include "rhea/ops/random/generator.h"
 #include "rhea/train/memory/memory_check.h"
 #include "rhea/train/plan/dry_run.h"
 #include "rhea/train/progress.h"
@@ -39,6 +40,7 @@ TrainingPlan::TrainingPlan(const TrainConfig& config, const World& world, const 
     batch_dim_.size = data_parallel_degrees(config.parallelism, dry_run->ranks).size();
   } else {
     install_stop_signals();
+    ops::seed_generators(world.device(), config.debug.seed);
   }
 }
 

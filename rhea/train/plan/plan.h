@@ -3,6 +3,7 @@
 #pragma once
 
 #include "rhea/config/rules/features.h"
+#include "rhea/models/model.h"
 #include "rhea/train/build.h"
 #include "rhea/train/run/prepare_model.h"
 #include "rhea/train/run_folder.h"
@@ -68,7 +69,9 @@ class DataLoaders {
 class TrainableModel {
  public:
   TrainableModel(std::unique_ptr<Model> model, PreparedModel prepared)
-      : model_(std::move(model)), prepared_(std::move(prepared)) {}
+      : model_(std::move(model)), prepared_(std::move(prepared)) {
+    model_->note_trainable();
+  }
   Model& operator*() const { return *model_; }
   Model* operator->() const { return model_.get(); }
   MixedPrecision& precision() { return prepared_.precision; }

@@ -8,6 +8,7 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/losses.h"
+#include "rhea/train/run_length.h"
 
 #include <ATen/ops/from_blob.h>
 #include <algorithm>
@@ -179,6 +180,7 @@ void TrainingRun::require_replicated_state() {
 }
 
 bool should_continue_training(TrainingRun& run) {
+  run.batches_of_step_ = 0;
   if (run.updated_step_ >= 0 && !std::exchange(run.has_compared_state_, true)) {
     run.require_replicated_state();  // which may have started from zeros
     warn_of_dropped_state(run.state_.optimizer, *run.folder_);
@@ -190,7 +192,13 @@ std::optional<std::vector<Batch>> begin_step(TrainingRun& run, LrSchedule& sched
   if (run.updated_step_ == run.progress_.step) {
     fail("the recipe has not called end_step() after run_optimizer_step(), so no step would be counted or saved");
   }
-  return begin_step(run.context_, schedule);
+  if (++run.batches_of_step_ == 1) {
+    return begin_step(run.context_, schedule);
+  }
+  LrSchedule unplanned({.warmup_steps = 0, .follows_run = false}, /*total_steps=*/1);  // the first call has timed this step
+  auto batches = begin_step(run.context_, unplanned);
+  plan_larger_steps(run.progress_, run.budget_, run.batches_of_step_, run.state_.loader.steps_left(), schedule);
+  return batches;
 }
 
 std::vector<Microbatch> begin_step(TrainingRun& run) {
@@ -214,6 +222,7 @@ StepTotals compute_global_losses(TrainingRun& run, const StepLosses& losses) {
 
 Update run_optimizer_step(TrainingRun& run, double lr, const StepTotals& totals) {
   run.updated_step_ = run.progress_.step;
+  run.batches_of_step_ = 0;
   return run_optimizer_step(run.state_.optimizer, lr, run.state_.precision, run.guard_.get(), totals, run.progress_);
 }
 

@@ -50,12 +50,14 @@ class TrainingRun {
   TrainingState state_;
   RunContext context_;
   std::int64_t updated_step_ = -1;
+  std::int64_t batches_of_step_ = 0;
   bool has_compared_state_ = false;
 };
 
 // Returns false at a limit of the run, or after a stop signal.
 bool should_continue_training(TrainingRun& run);
-// Returns this rank's microbatches of the next step; none when the epochs are over.
+// Returns this rank's microbatches of the next step; none when the epochs are over. For a batch ramp, call it again within the
+// step: the schedule then follows the larger steps.
 std::vector<Microbatch> begin_step(TrainingRun& run);
 // Returns them as the loader made them.
 std::optional<std::vector<Batch>> begin_step(TrainingRun& run, LrSchedule& schedule);

@@ -2,9 +2,11 @@
 
 #include "rhea/core/log.h"
 #include "rhea/core/log_details.h"
+#include "rhea/core/random.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
+#include "rhea/ops/random/generator.h"
 #include "rhea/train/build.h"
 #include "rhea/train/run/held_out.h"
 #include "rhea/train/run/released_evaluator.h"
@@ -115,6 +117,7 @@ RunContext::RunContext(RunFolder& folder, const RunParts& parts)
 
 std::optional<std::vector<Batch>> begin_step(RunContext& run, LrSchedule& schedule) {
   run.profiler.begin_step(run.state.progress.step + 1);
+  ops::seed_generators(run.world.device(), stream_key(run.config.debug.seed, fmt::format("step {}", run.state.progress.step)));
   plan_run_length(run.state.progress, run.budget, run.state.loader.steps_left(), schedule);
   auto batches = run.state.loader.is_streaming() ? next_streamed_step(run) : run.state.loader.next_step();
   run.clock.start_once();  // the wait for a stream's first window is setup

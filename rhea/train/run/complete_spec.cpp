@@ -1,10 +1,13 @@
 #include "rhea/train/run/complete_spec.h"
 
+#include "rhea/config/pretrain_config.h"
+#include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/models/model.h"
+#include "rhea/pretrained/configured_model.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run_folder.h"
 #include "rhea/train/training_state.h"
@@ -21,9 +24,24 @@ std::map<std::string, std::int64_t> architecture_of(const ModelShape& shape) {
 void require_same_architecture(const RunSpec& saved, const RunSpec& now, const std::string& folder) {
   for (const auto& [name, size] : now.architecture) {
     if (saved.architecture.contains(name) && saved.architecture.at(name) != size) {
-      fail_usage("{} holds a model with {} = {}, but this one has {}: choose another job.dump_folder", folder, name,
-                 saved.architecture.at(name), size);
+      fail_usage("{} holds a model with {} = {}, but this one has {}: keep its shape, or start anew in another job.dump_folder",
+                 folder, name, saved.architecture.at(name), size);
     }
+  }
+}
+
+// Equal tensors may mean another model: a config.json and a flavor even order the numbers of a head differently.
+void require_same_json(const RunSpec& saved, const TrainConfig& config, const std::string& folder) {
+  const auto* now = dynamic_cast<const PretrainConfig*>(&config);
+  if (now == nullptr || now->model.custom || !saved.settings.contains("model.flavor")) {
+    return;
+  }
+  ModelConfig model;
+  read_saved_config(model, saved);
+  PretrainConfig before = *now;
+  before.model.config = model.config;
+  if (configured_model_args(before) != configured_model_args(*now)) {
+    fail_usage("{} holds a model with another model.config: keep it, or start anew in another job.dump_folder", folder);
   }
 }
 
@@ -47,8 +65,11 @@ void complete_spec(const RunFolder& folder, const TrainConfig& config, const Tra
     spec.data.epochs = choose_epochs(config.dataset, state.loader.corpora(), state.loader.options());
   }
   spec.architecture = architecture_of(state.model.shape());
-  if (const auto saved = folder.start().resumes ? find_saved_run(config.job, folder.start().checkpoints.front()) : nullptr) {
-    require_same_architecture(*saved, spec, config.job.dump_folder);
+  const StartingPoint& start = folder.start();
+  if (const auto saved = start.checkpoints.empty() ? nullptr : find_saved_run(config.job, start.checkpoints.front())) {
+    const std::string& source = start.resumes ? config.job.dump_folder : config.checkpoint.initial_load_path;
+    require_same_architecture(*saved, spec, source);
+    require_same_json(*saved, config, source);
   }
 }
 

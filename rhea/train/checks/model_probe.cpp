@@ -1,0 +1,75 @@
+#include "rhea/train/checks/model_probe.h"
+
+#include "rhea/core/random.h"
+#include "rhea/distributed/process_group.h"
+#include "rhea/models/model.h"
+#include "rhea/ops/device/host_copy.h"
+#include "rhea/parallel/exchange.h"
+#include "rhea/parallel/layout.h"
+#include "rhea/parallel/pipeline.h"
+
+#include <ATen/ops/empty.h>
+#include <fmt/format.h>
+
+#include <cmath>
+
+namespace rhea {
+namespace {
+
+double mean_distance(const at::Tensor& a, const at::Tensor& b) {
+  return a.sub(b).abs().mean().item<double>();
+}
+
+}  // namespace
+
+ModelProbe::ModelProbe(Model& trained, const Layout& layout, std::int64_t length)
+    : tokens_(at::empty({1, length}, at::kLong)), is_alone_(!layout.is_sharded()) {
+  auto* tokens = tokens_.mutable_data_ptr<std::int64_t>();
+  for (std::int64_t i = 0; i < length; ++i) {
+    tokens[i] = static_cast<std::int64_t>(uniform_below(stream_key(0, "probe"), i, trained.shape().vocab_size));
+  }
+  const c10::NoGradGuard no_grad;
+  release_weights(layout);
+  if (layout.exchange) {
+    layout.exchange->begin(/*is_last=*/true);  // reshards, since the weights may have changed after the last pass
+  }
+  if (!layout.pipeline) {
+    logprobs_ = run(trained);
+    return;
+  }
+  layout.pipeline->run(1, [&](int /*microbatch*/, bool /*is_last_stage*/) { return logprobs_ = run(trained); });
+  ProcessGroup& stages = layout.pipeline->group();
+  stages.broadcast(logprobs_, stages.size() - 1);
+}
+
+at::Tensor ModelProbe::run(Model& model) const {
+  const c10::NoGradGuard no_grad;
+  const ModelInputs inputs{.tokens = ops::to_device(tokens_, model.device()), .document_starts = {}};
+  return model.token_logprobs(inputs, ops::to_device(tokens_.roll(-1, 1), model.device())).cpu().contiguous();
+}
+
+std::string ModelProbe::difference(Model& other, bool is_rounded) const {
+  constexpr double kFloatRounding = 1e-5;  // relative, for another order of summation
+  constexpr double kMargin = 4;
+  at::Tensor coarse = run(other);
+  const double distance = mean_distance(logprobs_, coarse);
+  const double size = logprobs_.abs().mean().item<double>();
+  if (is_alone_ && distance <= kFloatRounding * size) {
+    return {};
+  }
+  for (Parameter& parameter : other.parameters()) {
+    parameter.int16_matmuls = false;
+  }
+  if (is_rounded) {
+    other.set_compute_dtype(at::kBFloat16);
+    coarse = run(other);
+  }
+  other.set_compute_dtype(at::kFloat);
+  const double tolerance = (kFloatRounding * size) + (kMargin * mean_distance(coarse, run(other)));
+  if (distance <= tolerance || !std::isfinite(size)) {  // random tokens may overflow float16
+    return {};
+  }
+  return fmt::format("log-probabilities differ by {:.2g} on average, where rounding explains {:.1g}", distance, tolerance);
+}
+
+}  // namespace rhea

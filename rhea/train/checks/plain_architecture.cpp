@@ -1,0 +1,200 @@
+#include "rhea/train/checks/plain_architecture.h"
+
+#include "rhea/config/finetune_config.h"
+#include "rhea/config/pretrain_config.h"
+#include "rhea/core/error.h"
+#include "rhea/distributed/process_group.h"
+#include "rhea/distributed/torch_error.h"
+#include "rhea/models/build_model.h"
+#include "rhea/models/decoder.h"
+#include "rhea/models/gpt2.h"
+#include "rhea/parallel/exchange.h"
+#include "rhea/parallel/frozen_weights.h"
+#include "rhea/parallel/full_weights.h"
+#include "rhea/parallel/layout.h"
+#include "rhea/pretrained/configured_model.h"
+#include "rhea/train/checks/model_probe.h"
+
+#include <ATen/ops/empty.h>
+#include <c10/util/ScopeExit.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <map>
+
+namespace rhea {
+namespace {
+
+using ParametersByName = std::map<std::string, const Parameter*>;
+
+ParametersByName by_name(const Model& model) {
+  ParametersByName parameters;
+  for (const Parameter& parameter : model.parameters()) {
+    parameters[parameter.name] = &parameter;
+  }
+  return parameters;
+}
+
+// Returns null for a model under a name of its own, which no command opens.
+std::unique_ptr<Model> build_plain_model(const TrainConfig& config, const Model& model) {
+  if (const auto* pretrain = dynamic_cast<const PretrainConfig*>(&config)) {
+    try {
+      return build_model(configured_model_args(*pretrain));
+    } catch (const UsageError&) {
+      return nullptr;
+    }
+  }
+  if (const auto* decoder = dynamic_cast<const Decoder*>(&model)) {
+    return std::make_unique<Decoder>(decoder->args());
+  }
+  const auto* gpt2 = dynamic_cast<const Gpt2*>(&model);
+  return gpt2 != nullptr ? std::make_unique<Gpt2>(gpt2->args()) : nullptr;
+}
+
+bool is_adapter_parameter(const std::string& name) {
+  return name.find(".lora_") != std::string::npos || name.ends_with(kTokenRowsSuffix);
+}
+
+std::string first_added_parameter(const Model& model, const Model& plain) {
+  const ParametersByName known = by_name(plain);
+  for (const Parameter& parameter : model.parameters()) {
+    if (!known.contains(parameter.name) && !is_adapter_parameter(parameter.name)) {
+      return parameter.name;
+    }
+  }
+  return {};
+}
+
+std::string difference_in_parameters(const Model& model, const Model& plain, bool ships_adapter) {
+  const ParametersByName own = by_name(model);
+  for (const Parameter& wanted : plain.parameters()) {
+    if (!own.contains(wanted.name) || own.at(wanted.name)->shape != wanted.shape) {
+      return fmt::format("it has no parameter {} of the shape {}", wanted.name, wanted.shape);
+    }
+    if (ships_adapter && model.is_checkpointed(*own.at(wanted.name))) {
+      return fmt::format("the recipe trains {}, which an adapter cannot hold. Use adapter.kind=none", wanted.name);
+    }
+  }
+  return {};
+}
+
+std::vector<std::string> changes_of_recipe(const TrainConfig& config, Model& model, const Model& plain, const Layout& layout) {
+  std::vector<std::string> changes;
+  const auto* pretrain = dynamic_cast<const PretrainConfig*>(&config);
+  if (typeid(model) != typeid(plain) || (pretrain != nullptr && pretrain->model.custom) ||
+      model.shape().layers != plain.shape().layers) {
+    changes.emplace_back("builds its own model");
+  }
+  if (model.hooks().size() > count_hooks(layout)) {
+    changes.emplace_back("adds hooks");
+  }
+  if (std::ranges::any_of(model.linears(), [](const Linear& linear) { return linear.replacement != nullptr; }) ||
+      std::ranges::any_of(model.parameters(), [](const Parameter& parameter) { return parameter.parametrization != nullptr; })) {
+    changes.emplace_back("replaces or parametrizes layers");
+  }
+  if (const std::string added = first_added_parameter(model, plain); !added.empty()) {
+    changes.push_back("adds the parameter " + added);
+  }
+  return changes;
+}
+
+// Returns a full weight, rounded as FSDP rounds it for the model.
+at::Tensor computed_weight(const Model& model, const Parameter& parameter, const Layout& layout) {
+  if (is_frozen_shard(parameter)) {
+    return parameter.host.tensor.to(model.device());
+  }
+  const at::Tensor full = gather_parameter(model, parameter, layout);
+  const bool is_tied = &parameter == &model.output_weight() && model.unit_of(parameter) == 0;
+  const bool is_rounded = layout.shards != nullptr && parameter.is_sharded() && !is_tied && parameter.trained_dtype == at::kFloat;
+  return is_rounded ? full.to(model.compute_dtype()) : full;
+}
+
+// Gives `plain` the weights of one part, and frees the others. embed() hands on the head.
+void borrow_part(Model& plain, std::int64_t part, const Model& model, const Layout& layout) {
+  const ParametersByName own = by_name(model);
+  const at::Tensor none = at::empty({0}, at::TensorOptions(model.device()));
+  for (Parameter& parameter : plain.parameters()) {
+    const bool is_needed = plain.unit_of(parameter) == part || (part == 0 && &parameter == &plain.output_weight());
+    parameter.tensor = is_needed ? computed_weight(model, *own.at(parameter.name), layout) : none;
+  }
+}
+
+// In 16 bits, rounding would hide a small change.
+ModelProbe probe_in_fp32(Model& model, const Layout& layout, std::int64_t length) {
+  if (layout.exchange) {
+    layout.exchange->build_units();  // in the dtype of training
+  }
+  const auto restore = c10::make_scope_exit([&model, dtype = model.compute_dtype()] { model.set_compute_dtype(dtype); });
+  model.set_compute_dtype(at::kFloat);
+  return {model, layout, length};
+}
+
+void borrow_weights(Model& plain, const Model& model, const Layout& layout) {
+  const ParametersByName own = by_name(model);
+  for (Parameter& parameter : plain.parameters()) {
+    const Parameter& source = *own.at(parameter.name);
+    parameter.tensor = at::empty({0}, at::TensorOptions(model.device()));
+    parameter.blocks = source.blocks;
+    parameter.token_rows = source.token_rows;
+    parameter.int16_matmuls = source.int16_matmuls && !source.is_trained();
+  }
+  for (Linear& linear : plain.linears()) {
+    const auto source = std::ranges::find(model.linears(), linear.name, &Linear::name);
+    linear.addition = source != model.linears().end() ? source->addition : nullptr;
+  }
+  plain.hooks().push_back({.part = [&](std::int64_t part, const at::Tensor& x, const Model::Context&, const Model::Body& next) {
+    borrow_part(plain, part, model, layout);
+    return next(x);
+  }});
+}
+
+// A recipe's code that fails outside its loop must not cost the checkpoint.
+std::string compare_outputs(Model& model, Model& plain, const Layout& layout, std::int64_t length) {
+  try {
+    const ModelProbe probe = probe_in_fp32(model, layout, length);
+    borrow_weights(plain, model, layout);
+    const std::string difference = probe.difference(plain);
+    return difference.empty() ? "" : "without that the " + difference;
+  } catch (const std::exception& error) {
+    return "it fails on one sequence in fp32, outside training: " + reason_of(error);
+  }
+}
+
+// Turns off fake quantization, which every command applies again. Returns the guard that restores it.
+auto suspend_qat(Model& model, bool has_qat) {
+  std::vector<std::function<void()>> undo;
+  const auto suspend = [&](auto& function) {
+    if (has_qat) {
+      undo.emplace_back([&function, saved = std::exchange(function, nullptr)] { function = saved; });
+    }
+  };
+  std::ranges::for_each(model.linears(), suspend, &Linear::replacement);
+  std::ranges::for_each(model.parameters(), suspend, &Parameter::parametrization);
+  return c10::make_scope_exit([undo] { std::ranges::for_each(undo, [](const auto& restore) { restore(); }); });
+}
+
+}  // namespace
+
+std::string difference_from_plain(const TrainConfig& config, Model& model, const Layout& layout, ProcessGroup& ranks) {
+  const auto plain = build_plain_model(config, model);
+  if (plain == nullptr) {
+    return {};
+  }
+  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
+  const bool ships_adapter = finetune != nullptr && !finetune->adapter.is_none();
+  if (std::string difference = difference_in_parameters(model, *plain, ships_adapter); !difference.empty()) {
+    return difference;
+  }
+  release_weights(layout);  // which restores the hooks
+  const auto resume_qat = suspend_qat(model, finetune != nullptr && finetune->model.qat != "none");
+  const std::vector<std::string> changes = changes_of_recipe(config, model, *plain, layout);
+  if (changes.empty()) {
+    return {};
+  }
+  const std::int64_t length = std::min(config.training.seq_len, model.shape().max_seq_len);
+  const std::string difference = std::ranges::max(
+      all_gather(ranks, compare_outputs(model, *plain, layout, length / config.parallelism.context_parallel_degree)));
+  return difference.empty() ? "" : fmt::format("the recipe {}, and {}", fmt::join(changes, " and "), difference);
+}
+
+}  // namespace rhea
