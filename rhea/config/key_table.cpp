@@ -165,6 +165,9 @@ void KeyTable::require_section(std::string_view section, const std::string& orig
   if (has_section(section)) {
     return;
   }
+  if (section == "untranslated") {
+    fail_usage("{}: [untranslated] lists what rhea cp could not carry over. Settle that, and then delete the section", origin);
+  }
   std::vector<std::string> names;
   for (const SectionHelp& known : sections_) {
     names.push_back(known.name);

@@ -158,7 +158,10 @@ void flatten_node(const YAML::Node& node, const std::string& name, ForeignValues
     if (!node.IsMap()) {
       flatten_node(entry, entry.IsScalar() ? name : prefix + std::to_string(index++), values, nodes_left);
     } else if (entry.first.Scalar().empty() || entry.first.Scalar() == "<<" || !node[entry.first.Scalar()].is(entry.second)) {
-      throw YAML::Exception(entry.first.Mark(), "expected a plain key that is set once; write out what << merges");
+      throw YAML::Exception(entry.first.Mark(),
+                            entry.first.Scalar() == "<<"
+                                ? "write out the keys that << merges"
+                                : fmt::format("expected a plain key that is set once, got {:?}", entry.first.Scalar()));
     } else {
       flatten_node(entry.second, prefix + entry.first.Scalar(), values, nodes_left);
     }

@@ -121,6 +121,11 @@ def test_lora_keeps_its_targets_and_steps():
     assert (adapter["r"], adapter["lora_alpha"], len(program.losses("run"))) == (2, 16, 10)
 
 
+def test_qat_runs_as_translated():
+    _, config = translate(quantizer={"_component_": "torchtune.training.quantization.Int4WeightOnlyQATQuantizer"})
+    assert config["model"]["qat"] == "q4_0" and program.rhea("validate", "mine.toml").stdout.endswith("valid\n")
+
+
 def test_dpo_and_a_held_out_slice():
     pairs = dataset("stack_exchange_paired", column_map={"prompt": "q", "chosen": "a", "rejected": "b"}, split="train[:80%]")
     loss = {"_component_": "torchtune.rlhf.loss.DPOLoss", "beta": 0.3}

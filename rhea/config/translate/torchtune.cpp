@@ -67,6 +67,13 @@ std::string take_model_path(Translation& t, const std::string& section, const st
   if (format != "FullModelHFCheckpointer" || folder.empty()) {
     t.needs_edit(fmt::format("{} ({}): name a Hugging Face folder, a GGUF file or a model on the hub", section, format));
   }
+  for (const std::string& file : t.take_list(section + ".checkpoint_files")) {
+    if (file.find('/') != std::string::npos ||
+        !(file.starts_with("model.") || file.starts_with("model-0") || file.starts_with("pytorch_model"))) {
+      t.needs_edit(
+          fmt::format("{}.checkpoint_files = {}: Rhea reads the model.safetensors of a folder, or its shards", section, file));
+    }
+  }
   t.skip(fmt::format("{0}.checkpoint_files {0}.model_type {0}.output_dir {0}.safe_serialization", section));
   const std::filesystem::path path = folder.substr(0, folder.find_last_not_of('/') + 1);
   if (std::error_code ignored; std::filesystem::exists(path, ignored)) {
@@ -86,6 +93,9 @@ void translate_tune_lora(Translation& t, bool is_qlora) {
   std::ranges::replace(targets, std::string("output_proj"), std::string("o_proj"));
   if (t.take_flag("model.apply_lora_to_mlp")) {
     targets.insert(targets.end(), {"gate_proj", "up_proj", "down_proj"});
+  }
+  if (t.take_flag("model.apply_lora_to_output")) {
+    t.needs_edit("model.apply_lora_to_output: the head gets no adapter. adapter.train_tokens trains chosen rows of it");
   }
   if (targets.empty()) {
     t.needs_edit("model.lora_attn_modules names no layer: set adapter.targets");
@@ -119,12 +129,16 @@ void translate_tune_model(Translation& t, const std::string& text) {
     t.set("adapter.kind", "none");
   }
   if (t.has("quantizer._component_")) {
-    t.differs(fmt::format("quantization-aware training is for GGUF's q4_0 instead of {}", take_component(t, "quantizer")));
+    t.differs(fmt::format("quantization-aware training is for GGUF's q4_0 instead of {}, and without FSDP",
+                          take_component(t, "quantizer")));
     t.set("model.qat", "q4_0");
     t.skip("quantizer");
   }
-  if (t.take_flag("resume_from_checkpoint")) {
-    t.needs_edit("resume_from_checkpoint: Rhea cannot read torchtune's optimizer state. Give its last weights as model.path");
+  if (const std::string adapter = t.take("checkpointer.adapter_checkpoint");
+      t.take_flag("resume_from_checkpoint") || !adapter.empty()) {
+    t.needs_edit(
+        "resume_from_checkpoint or adapter_checkpoint: Rhea cannot read torchtune's optimizer state. Give its last weights as "
+        "model.path");
   }
 }
 
@@ -136,10 +150,15 @@ void translate_tune_loss(Translation& t, const std::string& text) {
              !loss.empty()) {
     t.needs_edit(fmt::format("loss ({}): see docs/post_training.md for Rhea's losses, or write it in a recipe", loss));
   }
+  if (parse_number<double>(t.take("loss.label_smoothing", "0")) != 0.0) {
+    t.needs_edit("loss.label_smoothing needs a loss of your own (docs/recipes.md)");
+  }
   if (t.recipe() == "distill") {
     t.set("distill.teacher", take_model_path(t, "teacher_checkpointer", text));
     t.set("distill.loss", take_component(t, "kd_loss").starts_with("Reverse") ? "reverse_kl" : "forward_kl");
-    t.differs(fmt::format("kd_ratio = {}: the loss is one KL divergence, without cross entropy", t.take("kd_ratio", "0.5")));
+    if (parse_number<double>(t.take("kd_ratio", "0.5")) != 1.0) {
+      t.needs_edit("kd_ratio: the loss is one KL divergence, without cross entropy");
+    }
     t.skip("teacher_model");
   }
 }
@@ -155,6 +174,9 @@ void translate_tune_optimizer(Translation& t) {
   t.set("optimizer.name", (name == "Adam" && parse_number<double>(decay) == 0.0) || name == "AdamW32bit" ? "AdamW" : name);
   t.set("optimizer.weight_decay", decay);
   t.carry("optimizer.lr", "optimizer.lr", "1e-3");
+  if (t.take_flag("optimizer.amsgrad") || t.take_flag("optimizer.nesterov")) {
+    t.needs_edit("optimizer: AMSGrad and Nesterov momentum need an optimizer of your own (docs/library.md)");
+  }
   t.carry("optimizer.eps", "optimizer.eps");
   t.carry("optimizer.momentum", "optimizer.momentum");
   const std::vector<std::string> betas = t.take_list("optimizer.betas");
@@ -192,7 +214,7 @@ std::int64_t launched_count(const std::string& text, const std::string& option) 
   return std::clamp(words.empty() ? 1 : parse_number<int>(words.front()).value_or(1), 1, 256);
 }
 
-void translate_tune_batch(Translation& t, const std::string& text) {
+void translate_tune_batch(Translation& t, const std::string& text, bool has_qat) {
   const std::int64_t ranks = launched_count(text, "--nnodes") *
                              std::max(launched_count(text, "--nproc_per_node"), launched_count(text, "--nproc-per-node"));
   const std::int64_t tensor = t.take_count("tensor_parallel_dim", 1);
@@ -202,11 +224,15 @@ void translate_tune_batch(Translation& t, const std::string& text) {
   const std::int64_t batch_ranks = std::max<std::int64_t>(1, ranks / tensor / context);
   t.set_value("training.local_batch_size", batch);
   t.set_value("training.global_batch_size", each * batch_ranks);
-  t.differs(fmt::format(
-      "training.global_batch_size is {} times {} and stays so on any number of ranks, where torchtune's grows", each,
-      batch_ranks == 1 ? "one data-parallel rank" : fmt::format("the {} ranks of the file's launch command", batch_ranks)));
-  t.carry("data_parallel_replicate_dim", "parallelism.data_parallel_replicate_degree", "1");
-  t.carry("data_parallel_shard_dim", "parallelism.data_parallel_shard_degree", "-1");
+  t.differs(fmt::format("the global batch is {} on any number of ranks, as torchtune's is {}", each * batch_ranks,
+                        ranks == 1 ? "on one" : fmt::format("on the {} of this file's launch command", ranks)));
+  if (!has_qat) {
+    t.carry("data_parallel_replicate_dim", "parallelism.data_parallel_replicate_degree", "1");
+    t.carry("data_parallel_shard_dim", "parallelism.data_parallel_shard_degree", "-1");
+  }
+  if (ranks < tensor * context) {
+    t.needs_edit("the file does not tell its number of ranks: multiply training.global_batch_size by the data-parallel ones");
+  }
   if (tensor * context > 1) {
     t.set_value("parallelism.tensor_parallel_degree", tensor);
     t.set_value("parallelism.context_parallel_degree", context);
@@ -216,7 +242,8 @@ void translate_tune_batch(Translation& t, const std::string& text) {
 void translate_tune_job(Translation& t) {
   t.carry("output_dir", "job.dump_folder");
   t.carry("seed", "debug.seed");
-  t.set("job.device", t.take("device") == "cpu" ? "cpu" : "");
+  const std::string device = t.take("device");
+  t.set("job.device", device.starts_with("cuda") ? "auto" : device);
   const std::string dtype = t.take("dtype", "fp32");
   const std::map<std::string, std::string> dtypes = {{"bf16", "bfloat16"}, {"fp32", "float32"}, {"fp16", "float16"}};
   t.set("training.mixed_precision_param", dtypes.contains(dtype) ? dtypes.at(dtype) : dtype);
@@ -265,7 +292,7 @@ TranslatedConfig translate_torchtune(const ConfigFile& file) {
   translate_tune_model(t, file.text);
   translate_tune_loss(t, file.text);
   translate_torchtune_data(t);
-  translate_tune_batch(t, file.text);
+  translate_tune_batch(t, file.text, /*has_qat=*/values.contains("quantizer._component_"));
   translate_tune_optimizer(t);
   translate_tune_schedule(t);
   translate_tune_job(t);

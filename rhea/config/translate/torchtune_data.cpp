@@ -60,7 +60,8 @@ std::vector<std::string> take_tune_paths(Translation& t, const std::string& sect
     folder = "hf://datasets/" + source + (t.has(section + ".revision") ? "@" + t.take(section + ".revision") : "");
   }
   if (source == "text") {
-    t.set("dataset.document_start", "^");  // each line is an example
+    t.set("dataset.document_start", "^");
+    t.differs("each line of the text files is an example, but keeps its line break");
   }
   if (t.has(section + ".data_dir")) {
     folder /= t.take(section + ".data_dir");
@@ -182,7 +183,7 @@ void translate_tune_validation(Translation& t, const TuneDataset& training, bool
     t.set("validation.enable", "false");
   }
   if (validation.settings != training.settings) {
-    t.differs("dataset_val is read with the settings of the training data");
+    t.needs_edit("dataset_val has other columns or settings than the training data, but [dataset] holds for both");
   }
 }
 
@@ -191,6 +192,12 @@ void translate_tune_validation(Translation& t, const TuneDataset& training, bool
 void translate_torchtune_data(Translation& t) {
   const std::string tokenizer = take_component(t, "tokenizer");
   const bool has_chat_template = tokenizer != "llama2_tokenizer" && tokenizer != "mistral_tokenizer";
+  if (!t.take("tokenizer.prompt_template").empty() || !t.take_section("tokenizer.prompt_template").empty()) {
+    t.needs_edit("tokenizer.prompt_template: write it as dataset.chat_template or dataset.prompt_template");
+  }
+  if (t.take("tokenizer.truncation_type", "right") != "right") {
+    t.needs_edit("tokenizer.truncation_type: Rhea keeps the beginning of a long example, or drops it with dataset.overlong=drop");
+  }
   t.skip("tokenizer.path tokenizer.merges_file tokenizer.merges_path tokenizer.vocab_path");  // the model has its own
   const TuneDataset dataset = take_tune_datasets(t, "dataset", has_chat_template);
   t.set_value("dataset.path", dataset.paths);
@@ -201,7 +208,10 @@ void translate_torchtune_data(Translation& t) {
   t.set("dataset.overlong", dataset.settings.at("dataset.packing") == Value(std::string("concat")) ? "" : "truncate");
   t.set_value("dataset.shuffle", t.take_flag("shuffle", true));
   if (const std::int64_t length = t.take_count("tokenizer.max_seq_len", t.take_count("dataset.max_seq_len", 0)); length > 0) {
-    t.set_value("training.seq_len", t.recipe() == "dpo" ? 2 * length : length);  // both sides of a pair
+    t.set_value("training.seq_len", t.recipe() == "dpo" ? 2 * length : length);
+    if (t.recipe() == "dpo") {
+      t.differs("training.seq_len is twice max_seq_len, since it holds both sides of a pair");
+    }
   }
   translate_tune_validation(t, dataset, has_chat_template);
 }

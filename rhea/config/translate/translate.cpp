@@ -12,6 +12,9 @@ namespace {
 
 // Returns "" for a config of Rhea's, or for none.
 std::string trainer_of(const ConfigFile& file) {
+  if (file.text.find('\r') != std::string::npos && file.text.find('\n') == std::string::npos) {
+    fail_usage("{}: its lines end in CR alone; save it with LF or CRLF", file.path.string());
+  }
   std::set<std::string> names;
   try {
     names = read_config_names(file);
