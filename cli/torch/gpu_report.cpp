@@ -308,9 +308,13 @@ void check_collectives(CheckReport& report, ProcessGroup& group, at::Device gpu)
     }
     connect_channels(group, x.device(), ring);
     const at::Tensor sent = x.clone();
-    Pending arriving = group.recv(x, (rank + size - 1) % size, 0);
-    group.send(sent, (rank + 1) % size, 0).wait();
-    arriving.wait();
+    if (rank == 0) {  // a send may block until it is received
+      group.send(sent, 1 % size, 0).wait();
+    }
+    group.recv(x, (rank + size - 1) % size, 0).wait();
+    if (rank > 0) {
+      group.send(sent, (rank + 1) % size, 0).wait();
+    }
   });
 }
 

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <sstream>
 
 namespace rhea {
 namespace {
@@ -95,6 +96,30 @@ std::string changes_of_model(const TrainConfig& before, const TrainConfig& now, 
     return !change.name.starts_with("model.") && !change.name.starts_with("adapter.");
   });
   return changes.empty() ? std::string(otherwise) : describe(changes);
+}
+
+std::string differences(const std::string& own, const std::string& others) {
+  const auto values_of = [](const std::string& text) {
+    std::map<std::string, std::string> values;
+    std::istringstream lines(text);
+    for (std::string line; std::getline(lines, line);) {
+      const std::size_t sign = std::min(line.find(" = "), line.size());
+      values[line.substr(0, sign)] = line.substr(std::min(sign + 3, line.size()));
+    }
+    return values;
+  };
+  auto here = values_of(own), there = values_of(others);
+  std::string text;
+  for (const auto& [key, value] : there) {
+    here.try_emplace(key, "not a setting");
+  }
+  for (const auto& [key, value] : here) {
+    const std::string& other = there.try_emplace(key, "not a setting").first->second;
+    if (value != other) {
+      text += fmt::format("{}{} = {} (here {})", text.empty() ? "" : ", ", key, other, value);
+    }
+  }
+  return text;
 }
 
 }  // namespace rhea

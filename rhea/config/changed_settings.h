@@ -39,4 +39,7 @@ std::string describe(const ChangedSettings& changes);
 // Describes the keys of [model] and [adapter] that differ, or returns `otherwise` if none does.
 std::string changes_of_model(const TrainConfig& before, const TrainConfig& now, std::string_view otherwise);
 
+// "optimizer.lr = 0.0008 (here 0.0001)" for each line in which the settings of another rank or replica differ.
+std::string differences(const std::string& own, const std::string& others);
+
 }  // namespace rhea

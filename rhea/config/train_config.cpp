@@ -275,8 +275,7 @@ void ParallelismConfig::declare(KeyTable& keys) {
   keys.add("pipeline_parallel_last_stage_less_layers", &pipeline_parallel_last_stage_less_layers,
            "layers that the head counts as when the stages are balanced", between(0, kMostRanks));
   keys.add("context_parallel_degree", &context_parallel_degree,
-           "ranks that split each sequence, and all-gather keys and values; with FSDP they shard the weights too",
-           between(1, kMostRanks));
+           "ranks that split each sequence, and all-gather keys and values; they shard the weights too", between(1, kMostRanks));
   keys.add("expert_parallel_degree", &expert_parallel_degree,
            "FSDP ranks that split the experts of a mixture of experts, and send tokens to them instead of all-gathering them; "
            "it divides data_parallel_shard_degree, or sets it if that is 1",

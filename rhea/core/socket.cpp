@@ -47,8 +47,13 @@ void keep_alive(const Socket& socket) {
 }  // namespace
 
 Socket listen_at(const std::string& address) {
-  const auto place = numeric(address, 0);
+  return listen_at(address, /*port=*/0);
+}
+
+Socket listen_at(const std::string& address, int port) {
+  const auto place = numeric(address, port);
   Socket socket(::socket(place->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  set_option(socket, SOL_SOCKET, SO_REUSEADDR, port > 0 ? 1 : 0);
   if (!socket || bind(socket.get(), place->ai_addr, place->ai_addrlen) != 0 || listen(socket.get(), SOMAXCONN) != 0) {
     fail("cannot listen at {}: {}", address, std::strerror(errno));
   }
@@ -96,6 +101,14 @@ Socket connect_to(const std::string& address, int port, std::chrono::millisecond
   }
   keep_alive(socket);
   return socket;
+}
+
+bool can_connect(const std::string& address, int port, std::chrono::milliseconds timeout) {
+  try {
+    return static_cast<bool>(connect_to(address, port, timeout));
+  } catch (const Error&) {
+    return false;
+  }
 }
 
 bool is_refused(const std::string& address, int port) {

@@ -13,6 +13,7 @@ using Socket = Descriptor;
 
 // Listens on a port that the kernel chooses. Addresses are numeric.
 Socket listen_at(const std::string& address);
+Socket listen_at(const std::string& address, int port);
 // Binds a port on all addresses without listening, for a server that starts later. While the socket is open, the kernel assigns
 // the port to nobody else, but a server with SO_REUSEADDR, such as c10d's store, can listen on it.
 Socket reserve_port();
@@ -21,6 +22,7 @@ void reuse_address(int socket);
 int port_of(const Socket& socket);
 // Throws Error when nobody answers within `timeout`.
 Socket connect_to(const std::string& address, int port, std::chrono::milliseconds timeout);
+bool can_connect(const std::string& address, int port, std::chrono::milliseconds timeout);
 // Whether the host is there and says that nobody listens at this port. Takes at most 50 ms.
 bool is_refused(const std::string& address, int port);
 // The next connection; empty when none comes within `timeout`.

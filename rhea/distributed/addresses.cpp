@@ -2,6 +2,7 @@
 
 #include "rhea/core/descriptor.h"
 #include "rhea/core/error.h"
+#include "rhea/core/socket.h"
 #include "rhea/distributed/rendezvous.h"
 
 #include <fmt/ranges.h>
@@ -68,8 +69,21 @@ std::vector<Interface> list_interfaces() {
   return found;
 }
 
-bool is_loopback(std::string_view address) {
-  return address.starts_with("127.") || address == "::1";
+std::vector<Interface> interfaces_of_environment() {
+  const char* names = std::getenv("GLOO_SOCKET_IFNAME");
+  return names != nullptr && *names != '\0' ? named_interfaces(names, list_interfaces()) : std::vector<Interface>();
+}
+
+// Returns this host's addresses other than loopback and link-local ones, that of the default route first.
+std::vector<std::string> outward_addresses() {
+  std::vector<std::string> addresses;
+  try {
+    addresses.push_back(find_route("192.0.2.1").from);  // reserved for documentation, and nothing is sent
+  } catch (const Error&) {                              // NOLINT(bugprone-empty-catch): there is no default route
+  }
+  std::ranges::transform(list_interfaces(), std::back_inserter(addresses), &Interface::address);
+  std::erase_if(addresses, [](const std::string& address) { return is_loopback(address) || address.starts_with("fe80"); });
+  return addresses;
 }
 
 }  // namespace
@@ -133,8 +147,7 @@ std::vector<Interface> find_own_interfaces(c10d::Store& store, int size, const s
                                            std::chrono::seconds timeout) {
   constexpr const char* kMasterFromOutside = "master_from_outside";
   const std::vector<Interface> available = list_interfaces();
-  if (const char* names = std::getenv("GLOO_SOCKET_IFNAME"); names != nullptr && *names != '\0') {
-    const std::vector<Interface> named = named_interfaces(names, available);
+  if (auto named = interfaces_of_environment(); !named.empty()) {
     meet(store, "routes", size, timeout);
     return named;
   }
@@ -148,6 +161,27 @@ std::vector<Interface> find_own_interfaces(c10d::Store& store, int size, const s
     from_outside = store.get_to_str(kMasterFromOutside);
   }
   return {choose_interface(route, from_outside, available)};
+}
+
+bool is_loopback(std::string_view address) {
+  return address.starts_with("127.") || address == "::1";
+}
+
+std::string find_own_address(const std::string& server, int port) {
+  if (const auto named = interfaces_of_environment(); !named.empty()) {
+    return named.front().address;
+  }
+  const Route route = find_route(server);
+  if (!is_loopback(route.from) || is_loopback(server)) {
+    return route.from;
+  }
+  const bool is_down = is_refused(route.to, port);
+  for (const std::string& address : outward_addresses()) {
+    if (is_down ? server != "localhost" : !is_refused(address, port)) {
+      return address;
+    }
+  }
+  return route.from;
 }
 
 }  // namespace rhea

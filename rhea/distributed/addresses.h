@@ -37,4 +37,10 @@ Interface choose_interface(const Route& to_master, const std::optional<std::stri
 // The interfaces to use: those of GLOO_SOCKET_IFNAME if it is set, else the one above. Called by all ranks.
 std::vector<Interface> find_own_interfaces(c10d::Store& store, int size, const std::string& master, std::chrono::seconds timeout);
 
+// Makes that choice where the peers are not known yet. If the server is on this host, it is an address at which other hosts reach
+// the server. It is loopback if there is none, or if the server is given as a numeric loopback address.
+std::string find_own_address(const std::string& server, int port);
+
+bool is_loopback(std::string_view address);
+
 }  // namespace rhea

@@ -2,9 +2,13 @@
 #include "rhea/distributed/gloo.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/hash.h"
+#include "rhea/core/log.h"
 #include "rhea/core/process/descriptor_limit.h"
 #include "rhea/core/row_range.h"
+#include "rhea/core/socket.h"
 #include "rhea/core/work_meter.h"
+#include "rhea/distributed/addresses.h"
 #include "rhea/distributed/rendezvous.h"
 #include "rhea/distributed/store.h"
 #include "rhea/distributed/torch_error.h"
@@ -26,6 +30,8 @@
 #include <string_view>
 #include <thread>
 #include <utility>
+
+#include <fmt/ranges.h>
 
 namespace rhea {
 namespace {
@@ -88,6 +94,9 @@ class GlooGroup : public ProcessGroup {
   void all_reduce(at::Tensor& tensor, ReduceOp op) override {
     if (!tensor.is_cpu()) {
       return on_host_copy(tensor, [&](at::Tensor& copy) { all_reduce(copy, op); });
+    }
+    if (is_small_control(tensor)) {
+      return all_reduce_directly(tensor, op);
     }
     std::vector<at::Tensor> tensors = {tensor};
     c10d::AllreduceOptions options;
@@ -208,6 +217,30 @@ class GlooGroup : public ProcessGroup {
   // A barrier gives up only on a rank that does not answer, which it checks once per step timeout.
   const char* timeout_key() const { return is_in_barrier_ ? "comm.train_timeout_seconds" : watch_->timeout_key(step_timeout_); }
 
+  bool is_small_control(const at::Tensor& tensor) const {
+    constexpr int kMostRanks = 16;
+    constexpr std::int64_t kMostElements = 1024;
+    return size() <= kMostRanks && tensor.numel() <= kMostElements && tensor.element_size() == sizeof(double);
+  }
+
+  // Takes one round trip, where a ring takes 2 (ranks - 1) hops.
+  void all_reduce_directly(const at::Tensor& tensor, ReduceOp op) {
+    const at::Tensor all = tensor.detach().reshape({1, tensor.numel()}).repeat({size(), 1});
+    Messages messages("all-reduce");
+    name_losses(messages.what,
+                [&] { exchange(messages, [&](int from) { return all[from]; }, [&](int /*to*/) { return all[rank()]; }); });
+    finish(messages);
+    at::Tensor result = all[0];
+    for (int other = 1; other < size(); ++other) {
+      switch (op) {
+        case ReduceOp::kSum: result = result.add(all[other]); break;
+        case ReduceOp::kMax: result = result.maximum(all[other]); break;
+        case ReduceOp::kMin: result = result.minimum(all[other]); break;
+      }
+    }
+    tensor.detach().copy_(result.view_as(tensor));
+  }
+
   // Gloo sends and receives in host memory only.
   template <class Collective>
   static Pending through_host(const std::vector<at::Tensor>& tensors, const Collective& collective) {
@@ -251,17 +284,27 @@ class GlooGroup : public ProcessGroup {
     return tensor.narrow(0, rows.first, rows.count);
   }
 
-  void receive(Messages& messages, const at::Tensor& rows, int from, int tag) {
-    if (rows.numel() > 0) {
-      std::vector<at::Tensor> tensors = {rows};
-      messages.works.push_back(backend_->recv(tensors, from, tag));
-      messages.bytes += rows.nbytes();
+  // Each piece has the whole timeout, so a transfer on a slow link ends only when it stalls.
+  static std::vector<at::Tensor> pieces_of(const at::Tensor& rows) {
+    constexpr std::int64_t kPieceBytes = 1 << 20;
+    const std::int64_t elements = kPieceBytes / rows.element_size();
+    if (rows.numel() > elements) {
+      return rows.detach().view(-1).split(elements);
     }
+    return rows.numel() > 0 ? std::vector{rows} : std::vector<at::Tensor>();
+  }
+
+  void receive(Messages& messages, const at::Tensor& rows, int from, int tag) {
+    for (const at::Tensor& piece : pieces_of(rows)) {
+      std::vector<at::Tensor> tensors = {piece};
+      messages.works.push_back(backend_->recv(tensors, from, tag));
+    }
+    messages.bytes += rows.nbytes();
   }
 
   void send(Messages& messages, const at::Tensor& rows, int to, int tag) {
-    if (rows.numel() > 0) {
-      std::vector<at::Tensor> tensors = {rows};
+    for (const at::Tensor& piece : pieces_of(rows)) {
+      std::vector<at::Tensor> tensors = {piece};
       messages.works.push_back(backend_->send(tensors, to, tag));
     }
   }
@@ -346,6 +389,7 @@ class GlooGroup : public ProcessGroup {
       if (const auto hanging = watch_->find_hanging()) {
         fail_lost(what, *hanging);
       }
+      log_warning("a transfer has stalled for {} = {}. On a very slow link, raise it", timeout_key(), timeout().count());
       watch_->break_off();  // two of them cannot reach each other
       throw Error(fmt::format("the {} over the {} ranks of \"{}\" took longer than {} = {}, though all ranks take part in it",
                               what, size(), name_, timeout_key(), timeout().count()),
@@ -378,9 +422,22 @@ std::shared_ptr<c10d::Store> make_store(const std::string& address, int port, co
   c10d::TCPStoreOptions options;
   options.port = static_cast<std::uint16_t>(port);
   options.isServer = serves;
+  if (serves && is_loopback(address) && variable("LOCAL_WORLD_SIZE", "none") == variable("WORLD_SIZE", "")) {
+    options.masterListenFd = listen_at(address, port).release();  // c10d itself would listen on all interfaces
+  }
   options.waitWorkers = false;
   options.timeout = timeout;
   return with_prefix(prefix, *c10::make_intrusive<c10d::TCPStore>(address, options));
+}
+
+std::string describe_missing_ranks(c10d::Store& store, int size) {
+  std::vector<int> missing;
+  for (int rank = 0; rank < size; ++rank) {
+    if (!store.check({fmt::format("present/{}", rank)})) {
+      missing.push_back(rank);
+    }
+  }
+  return fmt::format("the missing ranks are {}. Check their logs, their firewall and their RHEA_JOB_TOKEN", missing);
 }
 
 // c10d waits forever for a server that accepts the connection but does not answer. Its thread is then left behind.
@@ -402,10 +459,15 @@ std::shared_ptr<c10d::Store> join_store(const std::string& address, int port, co
 std::shared_ptr<c10d::Store> open_store(const std::string& address, int port, int rank, int size, std::chrono::seconds timeout) {
   const bool serves = rank == 0 && variable("TORCHELASTIC_USE_AGENT_STORE", "") != "True";  // else torchrun does
   // A job that torchrun restarts must not see the keys of the one before.
-  const std::string prefix = "rhea/" + variable("TORCHELASTIC_RESTART_COUNT", "0");
+  std::string prefix = "rhea/" + variable("TORCHELASTIC_RESTART_COUNT", "0");
+  const std::string token = variable("RHEA_JOB_TOKEN", "");
+  if (!token.empty()) {
+    prefix += fmt::format("/{:x}", xxh64(token));  // so ranks with another one never meet these
+  }
   std::shared_ptr<c10d::Store> store;
   try {
     store = serves ? make_store(address, port, prefix, /*serves=*/true, timeout) : join_store(address, port, prefix, timeout);
+    store->set(fmt::format("present/{}", rank), std::string("1"));
     meet(*store, "world", size, timeout);
     return store;
   } catch (const std::exception& error) {
@@ -414,7 +476,7 @@ std::shared_ptr<c10d::Store> open_store(const std::string& address, int port, in
            reason_of(error));
     }
     fail("not all ranks connected to {}:{} within {} s (comm.init_timeout_seconds; the world size is {}): {}", address, port,
-         timeout.count(), size, reason_of(error));
+         timeout.count(), size, serves ? describe_missing_ranks(*store, size) : reason_of(error));
   }
 }
 

@@ -31,15 +31,25 @@ class SingleRankGroup : public ProcessGroup {
 // Large enough to hide latency, small enough to cost little memory.
 constexpr std::int64_t kBucketElements = 8 << 20;
 
+void sum_over_ranks(ProcessGroup& group, const at::Tensor& values) {
+  constexpr std::int64_t kMostSwapped = 1 << 20;
+  if (group.size() == 2 && values.is_cpu() && values.numel() <= kMostSwapped) {  // the same bytes, in one round trip
+    const at::Tensor both = values.repeat({2, 1});
+    group.all_gather({both}).wait();
+    values.copy_(both[0]).add_(both[1]);
+    return;
+  }
+  group.reduce_scatter({values}).wait();
+  group.all_gather({values}).wait();
+}
+
 void reduce_bucket(ProcessGroup& group, at::Tensor& buffer, const std::vector<at::Tensor>& members, std::int64_t elements) {
   std::int64_t offset = 0;
   for (const at::Tensor& tensor : members) {
     buffer.narrow(0, offset, tensor.numel()).copy_(tensor.reshape({-1}));
     offset += tensor.numel();
   }
-  const at::Tensor used = buffer.narrow(0, 0, elements);
-  group.reduce_scatter({used}).wait();
-  group.all_gather({used}).wait();
+  sum_over_ranks(group, buffer.narrow(0, 0, elements));
   offset = 0;
   for (const at::Tensor& tensor : members) {
     tensor.copy_(buffer.narrow(0, offset, tensor.numel()).view_as(tensor));

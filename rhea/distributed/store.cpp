@@ -1,4 +1,5 @@
 #include "rhea/distributed/store.h"
+#include "rhea/core/socket.h"
 
 #include <torch/csrc/distributed/c10d/PrefixStore.hpp>
 #include <torch/csrc/distributed/c10d/TCPStore.hpp>
@@ -18,7 +19,9 @@ std::shared_ptr<c10d::Store> with_prefix(const std::string& prefix, c10d::Store&
 
 StoreServer serve_store(const std::string& host) {
   c10d::TCPStoreOptions options;
-  options.port = 0;
+  Socket listener = listen_at(host);  // c10d itself would listen on all interfaces
+  options.port = static_cast<std::uint16_t>(port_of(listener));
+  options.masterListenFd = listener.release();
   options.isServer = true;
   options.waitWorkers = false;
   const auto store = c10::make_intrusive<c10d::TCPStore>(host, options);

@@ -33,6 +33,11 @@ at::Tensor append(at::Tensor& buffer, std::int64_t length, const at::Tensor& fre
   return buffer.narrow(1, 0, total);
 }
 
+std::pair<const void*, std::int64_t> version_of_frozen(const Parameter& parameter) {
+  const at::Tensor& values = parameter.host.tensor.defined() ? parameter.shard : parameter.tensor;
+  return {values.unsafeGetTensorImpl(), values._version()};
+}
+
 }  // namespace
 
 Model::Model(ModelShape shape) : shape_(shape) {
@@ -180,12 +185,18 @@ void Model::note_trainable() {
   for (const Parameter& parameter : parameters_) {
     if (parameter.is_trained()) {
       trainable_.insert(parameter.name);
+    } else {
+      frozen_versions_[parameter.name] = version_of_frozen(parameter);
     }
   }
 }
 
 bool Model::is_checkpointed(const Parameter& parameter) const {
   return parameter.is_trained() || parameter.is_sharded() || trainable_.contains(parameter.name);
+}
+
+bool Model::was_edited(const Parameter& parameter) const {
+  return frozen_versions_.contains(parameter.name) && frozen_versions_.at(parameter.name) != version_of_frozen(parameter);
 }
 
 }  // namespace rhea

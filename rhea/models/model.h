@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -128,6 +129,8 @@ class Model {
   // Keeps the parameters that are trained now in checkpoints, also if a recipe freezes them later.
   void note_trainable();
   bool is_checkpointed(const Parameter& parameter) const;
+  // Tells whether a parameter that was frozen then has been replaced or written to since.
+  bool was_edited(const Parameter& parameter) const;
 
   const ModelShape& shape() const { return shape_; }
   std::deque<Parameter>& parameters() { return parameters_; }
@@ -263,6 +266,7 @@ class Model {
   std::shared_ptr<AuxiliaryLoss> offered_auxiliary_loss_;
   bool has_taken_auxiliary_loss_ = false;
   std::set<std::string> trainable_;
+  std::map<std::string, std::pair<const void*, std::int64_t>> frozen_versions_;
 };
 
 }  // namespace rhea

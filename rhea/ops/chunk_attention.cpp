@@ -3,6 +3,8 @@
 #include "rhea/core/work_meter.h"
 #include "rhea/ops/cpu/attention.h"
 #include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/device/attention/batches.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/gradient.h"
 
 #include <ATen/TensorOperators.h>
@@ -44,7 +46,7 @@ at::Tensor blocked_chunk_attention(const at::Tensor& query, const at::Tensor& ke
   return with_gradient("chunk_attention", {query, key, value}, {saved.output}, std::move(backward))[0];
 }
 
-// With a mask, ATen's memory-efficient kernel needs as many key-value heads as query heads.
+// For the dtypes that the CPU kernels lack.
 at::Tensor masked_chunk_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                                   const at::Tensor& starts) {
   const std::int64_t chunk = query.size(1), first = key.size(1) - chunk, group = query.size(2) / key.size(2);
@@ -59,6 +61,9 @@ at::Tensor masked_chunk_attention(const at::Tensor& query, const at::Tensor& key
 
 at::Tensor chunk_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                            const at::Tensor& document_starts, std::int64_t window) {
+  if (query.is_cuda()) {
+    return batch_of_chunk(on_host(document_starts), query.size(1), query.device())->attend(query, key, value, window);
+  }
   at::Tensor starts = document_starts.contiguous();
   if (window > 0) {
     starts = starts.maximum(at::arange(key.size(1), starts.options()) - (window - 1));

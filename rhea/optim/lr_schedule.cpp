@@ -63,12 +63,14 @@ void LrSchedule::set_total_steps(std::int64_t total_steps) {
   }
   total_ = total_steps;
   parts_ = parts_of(total_);
-  if (options_.warmup_steps > total_) {
+  if (options_.warmup_steps > total_ && warnings_left_ > 0) {
+    --warnings_left_;
     log_warning("lr_scheduler.warmup_steps = {} is more than the {} steps of the run: {}", options_.warmup_steps, total_,
                 starts_at_zero_ ? "it ends within the warmup" : fmt::format("the warmup is cut to {}", total_));
   }
   const double asked = std::nearbyint(static_cast<double>(total_) * options_.decay_ratio.value_or(0));
-  if (asked > static_cast<double>(parts_.decay)) {
+  if (asked > static_cast<double>(parts_.decay) && warnings_left_ > 0) {
+    --warnings_left_;
     log_warning("lr_scheduler: {} warmup steps and {} decay steps are more than the {} steps of the run: the decay is cut to {}",
                 parts_.warmup, asked, total_, parts_.decay);
   }

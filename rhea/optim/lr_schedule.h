@@ -51,6 +51,7 @@ class LrSchedule {
 
   LrScheduleOptions options_;
   bool starts_at_zero_;
+  int warnings_left_ = 3;  // a batch ramp changes the length in each step
   std::int64_t total_ = 0;
   Parts parts_;
   Decay type_;

@@ -83,9 +83,9 @@ void split_inputs(const Chunks& chunks, at::Tensor& tokens, Model::Context& cont
   const at::Device device = tokens.device();
   context.positions = ops::to_device(chunks.split(ops::on_host(context.positions)), device);
   context.document_starts.reset();
-  context.attention = [chunks, all_starts = ops::to_device(starts, device)](
-                          std::int64_t /*layer*/, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                          std::int64_t window) { return attend_to_all(chunks, all_starts, query, key, value, window); };
+  context.attention = [chunks, starts](std::int64_t /*layer*/, const at::Tensor& query, const at::Tensor& key,
+                                       const at::Tensor& value,
+                                       std::int64_t window) { return attend_to_all(chunks, starts, query, key, value, window); };
   tokens = ops::to_device(chunks.split(ops::on_host(tokens)), device);
 }
 

@@ -21,7 +21,8 @@ void free_memory(const at::Tensor& whole) {
   c10::StorageImpl* storage = whole.storage().unsafeGetStorageImpl();
   storage->set_data_ptr_noswap(c10::DataPtr(nullptr, storage->device()));
   storage->release_data_and_set_meta_custom_data_ptr_error_msg_(
-      "a sharded parameter was accessed outside its FSDP unit: it is unsharded only while its layer computes (rhea/parallel)");
+      "a sharded parameter was accessed outside its FSDP unit: it is unsharded only while its layer computes (rhea/parallel). A "
+      "tensor that passes between layers beside the hidden states needs DDP and activation_checkpoint.mode=none");
 }
 
 void allocate_memory(const at::Tensor& whole) {
@@ -142,7 +143,7 @@ void Exchange::open(std::size_t unit, std::size_t next) {
 
 void Exchange::close(std::size_t unit) {
   const bool is_read = unit == head_unit_ && head_readers_ > 0;
-  if (!is_sharded() || stays_open_ || is_read || units_[unit].state == Unit::State::kClosed) {
+  if (!is_sharded() || stays_open_ || keeps_for_next_ || is_read || units_[unit].state == Unit::State::kClosed) {
     return;
   }
   units_[unit].arriving.wait();
@@ -191,6 +192,7 @@ void Exchange::begin(bool is_last) {
     units_[unit].passes = 0;
     units_[unit].is_reduced = false;
   }
+  keeps_for_next_ = !is_last && options_.reshard_after_forward == Reshard::kNever;
 }
 
 void Exchange::hold() {
@@ -217,6 +219,7 @@ void Exchange::finish() {
 
 void Exchange::abandon() {
   reductions_.clear();
+  keeps_for_next_ = false;
   let_go();
   for (std::size_t unit = 0; unit < units_.size(); ++unit) {
     units_[unit].arriving = {};

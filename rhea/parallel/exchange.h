@@ -74,6 +74,7 @@ class Exchange {
   bool is_last_ = true;      // of a step's microbatches
   bool stays_open_ = false;  // after gather_all() or hold()
   bool is_held_ = false;
+  bool keeps_for_next_ = false;    // microbatch of the step, with Reshard::kNever
   bool has_shards_;                // of any kind of parallelism
   std::size_t head_unit_ = 0;      // that has the output matrix
   std::int64_t head_readers_ = 0;  // forward passes whose loss may still read it in backward

@@ -90,12 +90,9 @@ void check_parallelism(const Model& model, const ModelParallelDegrees& degrees, 
 }
 
 ParallelGroups parallel_groups(ProcessGroup& ranks, const Mesh& mesh) {
-  const bool uses_fsdp = mesh.size(kExpertParallel) * mesh.size(kDataParallelShard) > 1;
   return {.ranks = ranks,
-          .shards = uses_fsdp ? mesh.flattened_group({kExpertParallel, kDataParallelShard, kContextParallel})
-                              : mesh.group(kDataParallelShard),
-          .replicas =
-              uses_fsdp ? mesh.group(kDataParallelReplicate) : mesh.flattened_group({kDataParallelReplicate, kContextParallel}),
+          .shards = mesh.flattened_group({kExpertParallel, kDataParallelShard, kContextParallel}),
+          .replicas = mesh.group(kDataParallelReplicate),
           .tensor = &mesh.group(kTensorParallel),
           .context = &mesh.group(kContextParallel),
           .pipeline = &mesh.group(kPipelineParallel),

@@ -85,7 +85,7 @@ struct ParallelGroups {
   ProcessGroup *tensor = nullptr, *context = nullptr, *pipeline = nullptr;
   ProcessGroup *experts = nullptr, *expert_shards = nullptr;  // as in Layout
 };
-// With FSDP, context-parallel ranks shard the weights too; without it they are replicas.
+// Context-parallel ranks shard the weights too.
 ParallelGroups parallel_groups(ProcessGroup& ranks, const Mesh& mesh);
 Layout parallelize(Model& model, const ParallelGroups& groups, const ParallelOptions& options);
 

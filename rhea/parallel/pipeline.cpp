@@ -69,6 +69,10 @@ void PipelineRunner::run(int microbatches, const Forward& forward) {
   const auto leave = c10::make_scope_exit([this] { step_ = nullptr; });
   for (const Action& action : schedule[group_.rank()]) {
     step.action = action;
+    post_sends(turn_of(action));
+    if (action.stage == (action.is_backward ? last_stage() : 0)) {  // it receives nothing
+      post_sends_of_this_action();
+    }
     finish_sends(step.timeline.start(action));
     if (action.is_backward) {
       run_backward();
@@ -79,6 +83,7 @@ void PipelineRunner::run(int microbatches, const Forward& forward) {
       step.losses[action.microbatch] = loss;
     }
   }
+  post_sends({std::numeric_limits<double>::infinity(), false, 0});
   finish_sends(std::numeric_limits<double>::infinity());
 }
 
@@ -94,7 +99,7 @@ at::Tensor PipelineRunner::run_part(std::int64_t part, const at::Tensor& x, cons
   }
   at::Tensor input = x;
   if (part == stage.first_part && part > 0) {
-    input = receive(hidden_shape(context.batch, context.seq, model_.shape().dim, tensor_degree_));
+    input = receive({hidden_shape(context.batch, context.seq, model_.shape().dim, tensor_degree_)}).front();
     input.set_requires_grad(at::GradMode::is_enabled());
   }
   at::Tensor output = next(input);
@@ -114,13 +119,18 @@ at::Tensor PipelineRunner::run_part(std::int64_t part, const at::Tensor& x, cons
 void PipelineRunner::run_backward() {
   const Action& action = step_->action;
   const std::vector<Pass> passes = std::move(step_->passes[{action.stage, action.microbatch}]);
+  std::vector<at::Tensor> gradients;
   if (action.stage == last_stage()) {
     step_->losses.extract(action.microbatch).mapped().backward();
+  } else {
+    std::vector<std::vector<std::int64_t>> shapes;
+    std::ranges::transform(passes, std::back_inserter(shapes), [](const Pass& pass) { return pass.output.sizes().vec(); });
+    gradients = receive(shapes);
   }
-  for (const Pass& pass : passes) {
-    const at::Tensor gradient = action.stage < last_stage() ? receive(pass.output.sizes()) : at::Tensor();
-    if (gradient.defined() && pass.output.requires_grad()) {  // a stage may be frozen
-      pass.output.backward(gradient);
+  for (std::size_t i = 0; i < passes.size(); ++i) {
+    const Pass& pass = passes[i];
+    if (!gradients.empty() && pass.output.requires_grad()) {  // a stage may be frozen
+      pass.output.backward(gradients[i]);
     }
     if (action.stage > 0) {
       send(pass.input.grad().defined() ? pass.input.grad() : at::zeros_like(pass.input));
@@ -132,17 +142,41 @@ void PipelineRunner::run_backward() {
 void PipelineRunner::send(const at::Tensor& tensor) {
   Action consumer = step_->action;
   consumer.stage += consumer.is_backward ? -1 : 1;
-  const at::Tensor message = tensor.detach().contiguous();
-  Pending sent = group_.send(message, consumer.stage % group_.size(), consumer.is_backward ? kGradientTag : kActivationTag);
-  step_->sends.emplace(step_->timeline.start(consumer), Pending([message, sent]() mutable { sent.wait(); }));
+  step_->outbox.emplace(turn_of(consumer), std::pair(consumer, tensor.detach().contiguous()));
 }
 
-at::Tensor PipelineRunner::receive(at::IntArrayRef shape) {
+// At one time, gradients come first, and then the later stages.
+PipelineRunner::Turn PipelineRunner::turn_of(const Action& consumer) const {
+  return {step_->timeline.start(consumer), !consumer.is_backward, -consumer.stage};
+}
+
+void PipelineRunner::post_sends(const Turn& before) {
+  auto& outbox = step_->outbox;
+  while (!outbox.empty() && outbox.begin()->first < before) {
+    const auto [consumer, message] = outbox.extract(outbox.begin()).mapped();
+    Pending sent = group_.send(message, consumer.stage % group_.size(), consumer.is_backward ? kGradientTag : kActivationTag);
+    step_->sends.emplace(step_->timeline.start(consumer), Pending([kept = message, sent]() mutable { sent.wait(); }));
+  }
+}
+
+// Posts those that are needed while this rank computes.
+void PipelineRunner::post_sends_of_this_action() {
+  const Action& action = step_->action;
+  post_sends({step_->timeline.start(action) + (action.is_backward ? 2 : 1), false, std::numeric_limits<int>::min()});
+}
+
+std::vector<at::Tensor> PipelineRunner::receive(const std::vector<std::vector<std::int64_t>>& shapes) {
   const Action& action = step_->action;
   const int producer = action.stage + (action.is_backward ? 1 : -1);
-  at::Tensor tensor = at::empty(shape, at::TensorOptions(model_.compute_dtype()).device(model_.device()));
-  group_.recv(tensor, producer % group_.size(), action.is_backward ? kGradientTag : kActivationTag).wait();
-  return tensor;
+  std::vector<at::Tensor> tensors;
+  std::vector<Pending> arriving;
+  for (const std::vector<std::int64_t>& shape : shapes) {
+    tensors.push_back(at::empty(shape, at::TensorOptions(model_.compute_dtype()).device(model_.device())));
+    arriving.push_back(group_.recv(tensors.back(), producer % group_.size(), action.is_backward ? kGradientTag : kActivationTag));
+  }
+  post_sends_of_this_action();
+  std::ranges::for_each(arriving, &Pending::wait);
+  return tensors;
 }
 
 // Waiting for a receiver that starts earlier in the simulation cannot deadlock. The margin keeps it from stalling this rank.
@@ -161,9 +195,11 @@ void PipelineRunner::sum_tied_gradients() {
   }
   const int other = group_.size() - 1 - group_.rank();
   const at::Tensor own = gradient_or_zeros(table.shard).contiguous(), theirs = at::empty_like(own);
-  Pending sent = group_.send(own, other, kTiedTag);
-  group_.recv(theirs, other, kTiedTag).wait();
-  sent.wait();
+  const bool sends_first = group_.rank() < other;
+  Pending first = sends_first ? group_.send(own, other, kTiedTag) : group_.recv(theirs, other, kTiedTag);
+  Pending second = sends_first ? group_.recv(theirs, other, kTiedTag) : group_.send(own, other, kTiedTag);
+  first.wait();
+  second.wait();
   table.shard.mutable_grad() = theirs.add_(own);
 }
 

@@ -2,6 +2,9 @@
 //
 // Every stage evaluates the same loss function. A hook skips the parts of other stages, receives the stage's input and sends its
 // output. Before the last stage, loss_sum() and token_logprobs() return zeros.
+//
+// NCCL may block a send until its receive is posted. So all ranks post their messages in one order, that in which the simulated
+// schedule consumes them: a send waits for its turn, beside the opposite receive.
 #pragma once
 
 #include "rhea/distributed/process_group.h"
@@ -40,19 +43,24 @@ class PipelineRunner {
   struct Pass {
     at::Tensor input, output;
   };
+  using Turn = std::tuple<double, bool, int>;
   struct Step {
     Timeline timeline;
     Action action = {};
-    std::map<std::pair<int, int>, std::vector<Pass>> passes = {};  // by stage and microbatch, until their backward pass
-    std::map<int, at::Tensor> losses = {};                         // by microbatch
-    std::multimap<double, Pending> sends = {};                     // by the simulated time at which they are received
+    std::map<std::pair<int, int>, std::vector<Pass>> passes = {};    // by stage and microbatch, until their backward pass
+    std::map<int, at::Tensor> losses = {};                           // by microbatch
+    std::multimap<Turn, std::pair<Action, at::Tensor>> outbox = {};  // with their consumers
+    std::multimap<double, Pending> sends = {};                       // by the simulated time at which they are received
   };
 
   int last_stage() const { return static_cast<int>(stages_.size()) - 1; }
   void connect();
   void run_backward();
   void send(const at::Tensor& tensor);
-  at::Tensor receive(at::IntArrayRef shape);
+  Turn turn_of(const Action& consumer) const;
+  void post_sends(const Turn& before);
+  void post_sends_of_this_action();
+  std::vector<at::Tensor> receive(const std::vector<std::vector<std::int64_t>>& shapes);
   void finish_sends(double before);
 
   Model& model_;

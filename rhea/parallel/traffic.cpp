@@ -43,7 +43,7 @@ double gathered(const Model& model, const RankShare& share, const TrafficOptions
                            : layers;
   // A tied table is gathered in float32.
   const double widened = shape.tied && share.tables > 0 ? table * (kGradientBytes - value_bytes(model)) : 0;
-  const double times = options.degrees.pipeline > 1 ? 1 : static_cast<double>(options.microbatches);
+  const double times = reshard == Reshard::kNever ? 1 : static_cast<double>(options.microbatches);
   return times * ((matrices + again) * value_bytes(model) + widened);
 }
 

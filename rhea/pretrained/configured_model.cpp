@@ -40,7 +40,7 @@ void override_shape(Gpt2Args& args, const ModelConfig& model) {
 void override_shape(DecoderArgs& args, const ModelConfig& model) {
   constexpr std::int64_t kMultiple = 32;  // a quantized block
   std::optional<ops::RopeOptions>& rope = args.kinds.front().rope;
-  if (args.kinds.size() > 1 || args.kinds.front().head_dim > 0 || !rope || rope->rotated > 0) {
+  if (args.embedding_scale != 1 || args.kinds.size() > 1 || args.kinds.front().head_dim > 0 || !rope || rope->rotated > 0) {
     fail_usage(
         "model.config: keys such as model.dim cannot resize this model, whose layers have settings of their own. Edit the file");
   }
@@ -55,6 +55,9 @@ void override_shape(DecoderArgs& args, const ModelConfig& model) {
   }
   if (before.head_dim * before.heads == before.dim) {
     args.head_dim = divided_head_dim(args.dim, args.heads);
+  }
+  if (args.head_dim % 2 != 0) {
+    fail_usage("model.dim / model.n_heads = {} must be even, for RoPE", args.head_dim);
   }
   if (args.dim != before.dim) {
     args.hidden_dim = ((before.hidden_dim * args.dim / before.dim) + kMultiple - 1) / kMultiple * kMultiple;

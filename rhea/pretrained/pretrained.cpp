@@ -28,6 +28,7 @@
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/recorded_prompt.h"
+#include "rhea/pretrained/result_step.h"
 
 namespace rhea {
 namespace {
@@ -114,6 +115,9 @@ Pretrained open_path(const fs::path& path) {
   }
   if (!fs::is_directory(path)) {
     fail_usage("{}: a model is a folder or a GGUF file, and this is neither", path.string());
+  }
+  if (fs::exists(path / kMirrorName) || (fs::exists(path / ".." / kMirrorName) && path.filename() != kBaseAdapterName)) {
+    fail_usage("{} is only a partial copy of a run, whose results are on the machine of rank 0", path.string());
   }
   reject_custom_model(path);
   if (fs::exists(path / kAdapterConfig)) {

@@ -12,6 +12,7 @@ namespace rhea {
 
 inline constexpr const char* kResultName = "result.json";
 inline constexpr const char* kAdapterName = "adapter";
+inline constexpr const char* kMirrorName = "mirror_of_rank_0";  // marks a partial copy of a run: see train/run/mirror.h
 inline constexpr const char* kModelName = "model";
 inline constexpr const char* kBaseAdapterName = "base_adapter";  // the copy of another run's adapter that this one started from
 

@@ -26,6 +26,17 @@ void warn_of_unused_muon_keys(const OptimizerConfig& config) {
 
 std::unique_ptr<Model> build_model(const PretrainConfig& config, std::int64_t tokenizer_vocab_size) {
   auto model = config.model.custom ? config.model.custom(config) : build_model(configured_model_args(config));
+  const ModelConfig& given = config.model;
+  const ModelShape& shape = model->shape();
+  for (const auto& [wanted, actual] : {std::pair(given.dim, shape.dim),
+                                       {given.n_layers, shape.layers},
+                                       {given.n_heads, shape.heads},
+                                       {given.n_kv_heads, shape.kv_heads}}) {
+    if (wanted > 0 && wanted != actual) {
+      fail_usage("this recipe's model has the size {} where a key of [model] asks for {}: build it from configured_model_args()",
+                 actual, wanted);
+    }
+  }
   if (tokenizer_vocab_size > model->shape().vocab_size) {
     fail_usage(
         "the tokenizer has vocabulary size {}, but the model only {}: set model.vocab_size={} or use another tokenizer.path",

@@ -33,7 +33,7 @@ struct DataParallelDegrees {
   int replicate = 1, shard = 1;
   int size() const { return replicate * shard; }  // the parts of the global batch
   // FSDP also shards over the context-parallel ranks.
-  int fsdp_size(int context_degree) const { return shard > 1 ? shard * context_degree : 1; }
+  int fsdp_size(int context_degree) const { return shard * context_degree; }
 };
 // With the -1 of the configuration worked out for this many ranks. Throws UsageError if they cannot be shared out so.
 DataParallelDegrees data_parallel_degrees(const ParallelismConfig& config, int all_ranks);

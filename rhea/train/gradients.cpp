@@ -272,6 +272,17 @@ double full_norm(const Model& model, const Layout& layout, const std::string& na
   return norm_over_ranks(model, layout, /*norm_type=*/2.0, select).item<double>();
 }
 
+at::Tensor sharded_randn(const Model& model, const std::string& name) {
+  const auto own = std::ranges::find(model.parameters(), name, &Parameter::name);
+  if (own == model.parameters().end() || !model.is_checkpointed(*own)) {
+    fail("sharded_randn: the model has no trainable parameter {:?}", name);
+  }
+  Parameter noise = *own;
+  noise.initializer = Initializer::normal(1);
+  materialize(noise, model.device(), ops::draw_seed());
+  return noise.kept().detach();
+}
+
 void clip_gradients(Model& model, double max_norm, double norm) {
   const std::vector<at::Tensor> gradients = gradients_of(trained_parameters(model));
   if (max_norm > 0 && std::ranges::none_of(model.parameters(), &Parameter::is_sharded) && is_norm_type(gradients, norm)) {

@@ -64,6 +64,10 @@ at::Tensor gradient_norm(const Model& model, const Layout& layout, double norm_t
 // tensor of their shape. A collective.
 double full_norm(const Model& model, const Layout& layout, const std::string& name, const at::Tensor& values);
 
+// Returns this rank's shard of standard normal noise for the parameter of this name. Unlike at::randn_like() of a shard, it does
+// not depend on the layout. All ranks call it.
+at::Tensor sharded_randn(const Model& model, const std::string& name);
+
 // Scales the gradients, whose norm is `norm`, so that it is at most max_norm. max_norm = 0: no limit.
 void clip_gradients(Model& model, double max_norm, double norm);
 

@@ -13,6 +13,8 @@
 #include "rhea/core/unfinished_status.h"
 #include "rhea/distributed/world.h"
 #include "rhea/pretrained/result_step.h"
+#include "rhea/train/checks/same_job.h"
+#include "rhea/train/run/mirror.h"
 #include "rhea/train/run/protect_inputs.h"
 #include "rhea/train/run/verify_checkpoints.h"
 #include "rhea/train/training_state.h"
@@ -119,8 +121,9 @@ void RunFolder::open() {
   }
   world_.wait_for_all();  // nobody looks before the folder has come to rest
   require_same_length(config_, world_);
+  require_same_settings(config_, world_);
   if (config_.checkpoint.enable) {
-    require_shared_folder(folder_, world_);
+    mirror_run_folder(config_, world_);
   }
   look_again();
 }
@@ -224,6 +227,7 @@ void RunFolder::begin(std::int64_t step) {
     } else {
       set_aside_run();
     }
+    fs::remove(folder_ / kMirrorName);
     keep_recipe_source(step);
   }
   began_ = true;

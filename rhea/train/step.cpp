@@ -48,6 +48,18 @@ std::string_view name_of(Update update) {
   return "";
 }
 
+// Sums `sums` and takes the maxima of `maxima` in one all-reduce, in which each rank has a row of its own for the latter.
+void all_reduce_together(ProcessGroup& ranks, std::vector<double>& sums, std::vector<double>& maxima) {
+  std::vector<double> own = sums;
+  own.resize(sums.size() + (ranks.size() * maxima.size()));
+  std::ranges::copy(maxima, &own[sums.size() + (ranks.rank() * maxima.size())]);
+  at::Tensor all = at::tensor(own, at::kDouble);
+  ranks.all_reduce(all, ReduceOp::kSum);
+  const at::Tensor largest = all.slice(0, std::ssize(sums)).view({ranks.size(), -1}).amax(0);
+  std::copy_n(all.const_data_ptr<double>(), sums.size(), sums.begin());
+  std::copy_n(largest.const_data_ptr<double>(), maxima.size(), maxima.begin());
+}
+
 }  // namespace
 
 StepTotals compute_global_losses(const StepLosses& losses, const at::Tensor& gradient_norm, double seconds,
@@ -59,13 +71,15 @@ StepTotals compute_global_losses(const StepLosses& losses, const at::Tensor& gra
   const bool diverged = !std::isfinite(loss_sum);
   const double labels = losses.weighted_labels > 0 ? losses.weighted_labels : static_cast<double>(losses.valid_labels);
   const double mean = losses.valid_labels > 0 && !diverged ? loss_sum / labels : kNone;
-  at::Tensor sums = at::tensor({loss_sum, static_cast<double>(losses.tokens)}, at::kDouble);
-  at::Tensor largest = at::tensor({mean, ops::on_host(norm).item<double>(), seconds, stop_requested() ? 1.0 : 0.0,
-                                   diverged ? static_cast<double>(ranks.rank()) : -1.0},
-                                  at::kDouble);
-  ranks.all_reduce(sums, ReduceOp::kSum);
-  ranks.all_reduce(largest, ReduceOp::kMax);
-  const double *sum = sums.const_data_ptr<double>(), *most = largest.const_data_ptr<double>();
+  std::vector<double> sum = {loss_sum, static_cast<double>(losses.tokens)};
+  std::ranges::transform(losses.metrics, std::back_inserter(sum), &NamedMetrics::value_type::second);
+  std::vector<double> most = {mean, ops::on_host(norm).item<double>(), seconds, stop_requested() ? 1.0 : 0.0,
+                              diverged ? static_cast<double>(ranks.rank()) : -1.0};
+  all_reduce_together(ranks, sum, most);
+  NamedMetrics metrics = losses.metrics;
+  for (std::size_t i = 0; i < metrics.size(); ++i) {
+    metrics[i].second = sum[2 + i] / static_cast<double>(losses.global_valid_labels);
+  }
   return {.loss = losses.global_valid_labels > 0 ? sum[0] / static_cast<double>(losses.global_valid_labels) : NAN,
           .max_loss = most[0],
           .gradient_norm = most[1],
@@ -74,7 +88,7 @@ StepTotals compute_global_losses(const StepLosses& losses, const at::Tensor& gra
           .diverged_rank = static_cast<std::int64_t>(most[4]),
           .seconds = most[2],
           .stop_requested = most[3] != 0,
-          .metrics = mean_metrics(losses.metrics, losses.global_valid_labels, ranks)};
+          .metrics = std::move(metrics)};
 }
 
 GlobalLosses compute_global_losses(const StepLosses& losses, const Layout& layout) {

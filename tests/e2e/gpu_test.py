@@ -303,6 +303,22 @@ def model_parallelism_runs_on_native_collectives(folder):
             require_one_synchronization(rank)
 
 
+@pytest.mark.parametrize(
+    ("ranks", "layout", "model"),
+    [
+        (2, [], []),
+        (2, ["data_parallel_shard_degree=2", "fsdp_reshard_after_forward=never"], []),
+        (2, ["expert_parallel_degree=2"], ["model.name=qwen3_moe", "model.flavor=debugmodel_tiny"]),
+        (3, ["pipeline_parallel_degree=3", "pipeline_parallel_schedule=Interleaved1F1B"], ["model.n_layers=4"]),
+    ],
+)
+def test_other_layouts_survive_blocking_sends_and_late_results(folder, ranks, layout, model):
+    arguments = pretraining(folder, "training.global_batch_size=8", *model)
+    (alone,) = launch(folder, *arguments, "job.device=cpu")
+    together = launch(folder, *arguments, *(f"parallelism.{setting}" for setting in layout), ranks=ranks)
+    require_close(together[0], alone, TOLERANCE["float32"])
+
+
 def without_nccl_gloo_carries_tensors(folder):
     """As under srun --gpus-per-task=1, where each rank sees only its own GPU."""
     arguments = pretraining(folder, FSDP, "training.global_batch_size=4")

@@ -53,9 +53,9 @@ void change_model(const auto& config, Model& model) {
       (config.has("freeze") ? parameter.kept() : parameter.tensor).set_requires_grad(false);
     }
   }
-  if (config.has("norms")) {
+  if (config.has("norms") || config.has("edit")) {
     at::Tensor& gain = std::ranges::find(model.parameters(), "norm.weight", &Parameter::name)->tensor;
-    gain = gain.clone().set_requires_grad(true);
+    gain = (2 * gain).set_requires_grad(config.has("norms"));
   }
   if (config.has("neftune") || config.has("scale")) {
     model.hooks().push_back({.part = [&](std::int64_t part, const at::Tensor& x, const Model::Context&, const Model::Body& next) {
@@ -91,7 +91,8 @@ void train_with_habits(const auto& config, TrainingRun& run, TrainableModel& mod
     for (const auto& [name, weight] : trained_parameters(*model)) {
       norms += full_norm(*model, model.layout(), name, weight.grad());
       if (config.has("noise")) {
-        weight.grad().add_(at::randn_like(weight), config.has("by_rank") ? run.context().world.rank() : 1);
+        weight.grad().add_(config.has("sharded") ? sharded_randn(*model, name) : at::randn_like(weight),
+                           config.has("by_rank") ? run.context().world.rank() : 1);
       }
     }
     StepTotals totals = compute_global_losses(run, losses);

@@ -98,9 +98,11 @@ def test_a_tensor_between_checkpointed_layers_is_an_error(mode):
     require_error(pretrain("run", "skip", f"activation_checkpoint.mode={mode}", check=False), "activation_checkpoint.mode=none")
 
 
-@pytest.mark.parametrize("precision", ["float32", "bfloat16"])
-def test_no_command_takes_a_changed_architecture_for_the_plain_one(precision):
-    result = pretrain("run", "skip", "checkpoint.interval=2", f"training.mixed_precision_param={precision}")
+@pytest.mark.parametrize("layout", [[], LAYOUTS["fsdp"]])
+def test_no_command_takes_a_changed_architecture_for_the_plain_one(layout):
+    result = pretrain(
+        "run", "skip", "checkpoint.interval=2", "training.mixed_precision_param=bfloat16", "optimizer.lr=8e-4", *layout
+    )
     assert len(tiny_base.warnings_of(result, "custom model")) == 1
     child = ["finetune", "model.path=run", "dataset.path=texts.jsonl", "job.dump_folder=child"]
     for command in (["export", "run", "model"], ["generate", "run/checkpoint/step-2", "a"], child):
@@ -126,8 +128,15 @@ def test_a_hook_ships_only_if_it_ends_with_training(settings):
     require_error(program.rhea("export", "run", "other", check=False), "custom model")
 
 
-def test_an_adapter_does_not_drop_trained_norms():
-    require_error(finetune("norms", check=False), "trains norm.weight")
+@pytest.mark.parametrize(("habit", "words"), [("norms", "trains norm.weight"), ("edit", "edits the frozen norm.weight")])
+def test_an_adapter_does_not_drop_changes_to_its_base(habit, words):
+    require_error(finetune(habit, check=False), words)
+
+
+def test_noise_does_not_depend_on_uneven_shards():
+    pretrain("alone", "noise,sharded", "model.vocab_size=301")
+    pretrain("sharded", "noise,sharded", "model.vocab_size=301", *LAYOUTS["fsdp"])
+    assert curves("sharded") == pytest.approx(curves("alone"), rel=1e-4)
 
 
 def test_an_error_names_the_line_of_the_recipe(tmp_path):

@@ -29,6 +29,7 @@ def ranks_must_share_the_folder(folder):
     for rank in "01":
         env = dict(os.environ, RANK=rank, LOCAL_RANK=rank, WORLD_SIZE="2", MASTER_ADDR="127.0.0.1", MASTER_PORT=str(port))
         command = [BIN / "rhea", "pretrain", *small(folder, job__dump_folder=f"{folder}/{rank}", training__steps=2)]
+        command.append("parallelism.data_parallel_shard_degree=2")
         ranks.append(subprocess.Popen(command, env=env, stderr=subprocess.PIPE, text=True))
     said = "".join(rank.communicate(timeout=120)[1] for rank in ranks)
     require(all(rank.returncode != 0 for rank in ranks) and "rank 1 does not see the files of rank 0" in said, said)

@@ -39,6 +39,25 @@ std::array<std::filesystem::path, 3> result_folders(const FinetuneConfig& config
       config.result_name(), difference, weights.string());
 }
 
+void check_written_folder(const FinetuneConfig& config, const std::string& name, const ModelProbe& probe, const Model& saved) {
+  const std::filesystem::path run = config.job.dump_folder;
+  const LogFilter said_before(LogFilter::Drops::kAll);
+  const auto written = load_frozen_model(open_pretrained((run / name).string()), saved);
+  const std::string difference = probe.difference(*written, /*is_rounded=*/name == kModelName || config.model.qat != "none");
+  if (difference.empty()) {
+    return;
+  }
+  const std::string cause = fmt::format("{}/ is not the trained model: their {}", name, difference);
+  std::filesystem::remove(run / "adapter.gguf");  // which cannot carry the mark
+  std::filesystem::remove(run / kResultName);     // so that a resume writes the results again
+  for (const std::filesystem::path& folder : result_folders(config)) {
+    if (std::filesystem::is_directory(folder)) {
+      write_file_atomically(folder / kCustomModelName, cause + "\n");
+    }
+  }
+  fail("{}. Do not use it. The run's checkpoints are kept", cause);
+}
+
 }  // namespace
 
 ModelProbe probe_before_saving(const FinetuneConfig& config, const FinetuneParts& parts) {
@@ -57,24 +76,12 @@ ModelProbe probe_before_saving(const FinetuneConfig& config, const FinetuneParts
 }
 
 void check_written_result(const FinetuneConfig& config, const ModelProbe& probe, const Model& saved) {
-  const std::filesystem::path run = config.job.dump_folder;
-  const char* name = config.adapter.is_none() ? kModelName : kAdapterName;
-  const LogFilter said_before(LogFilter::Drops::kAll);
-  const auto written = load_frozen_model(open_pretrained((run / name).string()), saved);
-  const std::string difference =
-      probe.difference(*written, /*is_rounded=*/config.adapter.is_none() || config.model.qat != "none");
-  if (difference.empty()) {
-    return;
+  if (!config.adapter.is_none()) {
+    check_written_folder(config, kAdapterName, probe, saved);
   }
-  const std::string cause = fmt::format("{}/ is not the trained model: their {}", name, difference);
-  std::filesystem::remove(run / "adapter.gguf");  // which cannot carry the mark
-  std::filesystem::remove(run / kResultName);     // so that a resume writes the results again
-  for (const std::filesystem::path& folder : result_folders(config)) {
-    if (std::filesystem::is_directory(folder)) {
-      write_file_atomically(folder / kCustomModelName, cause + "\n");
-    }
+  if (config.result_name() == kModelName) {
+    check_written_folder(config, kModelName, probe, saved);
   }
-  fail("{}. Do not use it. The run's checkpoints are kept", cause);
 }
 
 }  // namespace rhea

@@ -12,7 +12,7 @@ struct FinetuneParts;
 // the run and throws Error. A collective.
 ModelProbe probe_before_saving(const FinetuneConfig& config, const FinetuneParts& parts);
 
-// Loads adapter/ or model/ as a command would. If it differs, it marks the results and throws Error. `saved`: what was written.
+// Loads adapter/ and model/ as a command would. If one differs, it marks the results and throws Error. `saved`: what was written.
 void check_written_result(const FinetuneConfig& config, const ModelProbe& probe, const Model& saved);
 
 }  // namespace rhea

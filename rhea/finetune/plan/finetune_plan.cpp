@@ -11,6 +11,7 @@
 #include "rhea/finetune/plan/folder_rules.h"
 #include "rhea/finetune/prepare_model.h"
 #include "rhea/finetune/results.h"
+#include "rhea/train/checks/same_job.h"
 #include "rhea/train/plan/dry_run.h"
 #include "rhea/train/run/first_rank.h"
 
@@ -20,8 +21,12 @@
 namespace rhea {
 namespace {
 
-std::string hash_on_first_rank(const Pretrained& source, const World& world) {
-  return on_first_rank(world, [&source] { return weights_fingerprint(source, /*with_adapter=*/true); });
+// Each machine hashes its own copy once.
+std::string agreed_hash(const char* role, const Pretrained& source, const World& world) {
+  const bool hashes = world.rank() == 0 || world.local_rank() == 0;
+  const std::string hash = hashes ? weights_fingerprint(source, /*with_adapter=*/true) : "";
+  require_same_on_all_ranks(world, hashes ? fmt::format("{} = hash {}\n", role, hash) : "");
+  return on_first_rank(world, [&hash] { return std::string(hash); });
 }
 
 // Hashes the scripts that a reward command names. Its other files may be outputs.
@@ -64,15 +69,16 @@ FinetunePlan::FinetunePlan(const FinetuneConfig& config, const World& world, con
 void FinetunePlan::plan_teacher(bool needs_weights) {
   teacher_ = open_teacher(config(), *tokenizer_, needs_weights);
   if (needs_weights) {
-    checkpoint_files_[kTeacherFingerprintName] = checked_fingerprint(teacher_, *folder_, hash_on_first_rank(teacher_, world()));
+    checkpoint_files_[kTeacherFingerprintName] =
+        checked_fingerprint(teacher_, *folder_, agreed_hash("teacher", teacher_, world()));
   }
 }
 
 void FinetunePlan::plan_examples(const Model& shapes) {
   dataset_ = build_dataset(config().dataset, *tokenizer_);
   const bool needs_hash = folder_->access() == RunFolder::Access::kWrite || !folder_->start().checkpoints.empty();
-  provenance_ =
-      plan_finetune(config(), *folder_, base_, dataset_, *tokenizer_, needs_hash ? hash_on_first_rank(base_, world()) : "");
+  provenance_ = plan_finetune(config(), *folder_, base_, dataset_, *tokenizer_,
+                              needs_hash ? agreed_hash("base model", base_, world()) : "");
   checkpoint_files_[kProvenanceName] = provenance_json(provenance_);
   if (const std::optional<TableSpec>& table = folder_->spec().data.table) {
     checkpoint_files_[kTableSchemaName] = table_spec_json(*table);

@@ -8,6 +8,7 @@
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/progress.h"
+#include "rhea/train/run/mirror.h"
 #include "rhea/train/run_folder.h"
 
 #include <algorithm>
@@ -91,6 +92,7 @@ void BestWeights::keep_as_best(const EvalEntry& entry) {
 }
 
 void BestWeights::load_weights(const std::filesystem::path& checkpoint) {
+  update_mirrors(folder_, checkpoint.lexically_relative(folder_), parts_.world);
   restore_model(parts_.state, checkpoint);
   gather_weights(parts_.layout);  // no unsharded copy of the former weights may stay
   loaded_checksum_ = weight_checksum(parts_.state.model);

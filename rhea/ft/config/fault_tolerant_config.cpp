@@ -108,30 +108,6 @@ std::string learning_settings(const TrainConfig& config) {
   return text;
 }
 
-std::string differences(const std::string& own, const std::string& others) {
-  const auto values_of = [](const std::string& text) {
-    std::map<std::string, std::string> values;
-    std::istringstream lines(text);
-    for (std::string line; std::getline(lines, line);) {
-      const std::size_t sign = std::min(line.find(" = "), line.size());
-      values[line.substr(0, sign)] = line.substr(std::min(sign + 3, line.size()));
-    }
-    return values;
-  };
-  auto here = values_of(own), there = values_of(others);
-  std::string text;
-  for (const auto& [key, value] : there) {
-    here.try_emplace(key, "not a setting");
-  }
-  for (const auto& [key, value] : here) {
-    const std::string& other = there.try_emplace(key, "not a setting").first->second;
-    if (value != other) {
-      text += fmt::format("{}{} = {} (here {})", text.empty() ? "" : ", ", key, other, value);
-    }
-  }
-  return text;
-}
-
 void check_replica(const FaultToleranceConfig& config, const OptimizerConfig& optimizer, const char* plain_recipe) {
   if (!config.enable) {
     fail_usage("fault_tolerance.enable = false: to train without other replica groups, run the {} recipe", plain_recipe);

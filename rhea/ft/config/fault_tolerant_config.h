@@ -1,6 +1,7 @@
 // The configurations of the recipes for replica groups: that of pretrain, and who trains together.
 #pragma once
 
+#include "rhea/config/changed_settings.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/rules/rules.h"
 
@@ -49,9 +50,6 @@ bool configures_diloco(const std::filesystem::path& config);
 // paths.
 std::string shared_settings(const FaultTolerantConfig& config);
 std::string learning_settings(const TrainConfig& config);  // the same of any recipe
-// "optimizer.lr = 0.0008 (here 0.0001)" for each line in which another group's settings differ.
-std::string differences(const std::string& own, const std::string& others);
-
 // Throws UsageError naming the keys and numbers.
 void check(const FaultTolerantConfig& config);
 // The same, but dataset.path may be empty: for planning a run.

@@ -74,6 +74,9 @@ std::string difference_in_parameters(const Model& model, const Model& plain, boo
     if (ships_adapter && model.is_checkpointed(*own.at(wanted.name))) {
       return fmt::format("the recipe trains {}, which an adapter cannot hold. Use adapter.kind=none", wanted.name);
     }
+    if (model.was_edited(*own.at(wanted.name))) {
+      return fmt::format("the recipe edits the frozen {}, which an adapter cannot hold. Save that base first", wanted.name);
+    }
   }
   return {};
 }
@@ -124,7 +127,16 @@ ModelProbe probe_in_fp32(Model& model, const Layout& layout, std::int64_t length
   if (layout.exchange) {
     layout.exchange->build_units();  // in the dtype of training
   }
-  const auto restore = c10::make_scope_exit([&model, dtype = model.compute_dtype()] { model.set_compute_dtype(dtype); });
+  std::vector<bool> int16;
+  for (Parameter& parameter : model.parameters()) {
+    int16.push_back(std::exchange(parameter.int16_matmuls, false));
+  }
+  const auto restore = c10::make_scope_exit([&, dtype = model.compute_dtype()] {
+    model.set_compute_dtype(dtype);
+    for (std::size_t i = 0; i < int16.size(); ++i) {
+      model.parameters()[i].int16_matmuls = int16[i];
+    }
+  });
   model.set_compute_dtype(at::kFloat);
   return {model, layout, length};
 }
@@ -136,7 +148,6 @@ void borrow_weights(Model& plain, const Model& model, const Layout& layout) {
     parameter.tensor = at::empty({0}, at::TensorOptions(model.device()));
     parameter.blocks = source.blocks;
     parameter.token_rows = source.token_rows;
-    parameter.int16_matmuls = source.int16_matmuls && !source.is_trained();
   }
   for (Linear& linear : plain.linears()) {
     const auto source = std::ranges::find(model.linears(), linear.name, &Linear::name);
@@ -156,6 +167,7 @@ std::string compare_outputs(Model& model, Model& plain, const Layout& layout, st
     const std::string difference = probe.difference(plain);
     return difference.empty() ? "" : "without that the " + difference;
   } catch (const std::exception& error) {
+    layout.ranks->require_all();  // a lost rank is no fault of the model
     return "it fails on one sequence in fp32, outside training: " + reason_of(error);
   }
 }
@@ -182,7 +194,8 @@ std::string difference_from_plain(const TrainConfig& config, Model& model, const
   }
   const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
   const bool ships_adapter = finetune != nullptr && !finetune->adapter.is_none();
-  if (std::string difference = difference_in_parameters(model, *plain, ships_adapter); !difference.empty()) {
+  if (std::string difference = std::ranges::max(all_gather(ranks, difference_in_parameters(model, *plain, ships_adapter)));
+      !difference.empty()) {
     return difference;
   }
   release_weights(layout);  // which restores the hooks

@@ -52,7 +52,7 @@ void require_equal_replicas(const Model& model, ProcessGroup& ranks, std::int64_
       if (own[i].contradicts(other[i])) {
         fail(
             "step {}: {} differs between ranks {} and {}, so this step was not saved. All ranks must change gradients and "
-            "weights alike: all-reduce what depends on a rank's data or shard",
+            "weights alike: all-reduce what depends on a rank's data or shard, and draw noise for shards with sharded_randn()",
             step, model.parameters()[i].name, ranks.rank(), rank);
       }
     }

@@ -58,6 +58,15 @@ std::int64_t converted_head(const Model& model, const ModelShape& shape, const M
   return head.tensor.scalar_type() == options.compute_dtype ? 0 : elements;
 }
 
+// Under context parallelism, backward has gradients of all ranks' keys and values: for each query head, and twice in fp32.
+std::int64_t context_buffers(const ModelShape& shape, const MemoryPlanOptions& options, std::int64_t tokens) {
+  if (options.degrees.context == 1) {
+    return 0;
+  }
+  const std::int64_t of_head = 2 * tokens * options.degrees.context * shape.head_dim / options.degrees.tensor;
+  return of_head * (((shape.heads + shape.kv_heads) * compute_bytes(options)) + (2 * shape.kv_heads * kFp32Bytes));
+}
+
 }  // namespace
 
 std::int64_t gpu_kept_by_layer(const Model& model, const MemoryPlanOptions& options, std::int64_t tokens) {
@@ -69,7 +78,7 @@ std::int64_t gpu_layer_buffers(const Model& model, const ModelShape& shape, cons
                                std::int64_t tokens) {
   constexpr std::int64_t kDeltaRuleCopies = 10;  // of its input, in fp32
   const std::int64_t queries = tokens * shape.heads * shape.head_dim / options.degrees.tensor;
-  const std::int64_t attention = ops::attention_workspace_bytes(queries);
+  const std::int64_t attention = ops::attention_workspace_bytes(queries) + context_buffers(shape, options, tokens);
   const std::int64_t recurrent = tokens * kDeltaRuleCopies * delta_rule_width(model) * kFp32Bytes;
   const std::int64_t matrix = shape.dim * shape.hidden_dim * kFp32Bytes;  // a gradient, or a converted weight
   const std::int64_t feed_forward = 3 * tokens * shape.hidden_dim * compute_bytes(options) + matrix;

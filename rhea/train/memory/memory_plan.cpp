@@ -193,21 +193,9 @@ MuonBytes muon_bytes(const Model& model, const MemoryPlanOptions& options) {
   return bytes;
 }
 
-// Values for each token. On a GPU, context parallelism's attention keeps a row of its mask, and keys and values for each query
-// head instead of the gathered ones. A rank's two chunks see a little over half of the sequence on average.
-std::int64_t kept_for_dense_mask(const ModelShape& shape, const MemoryPlanOptions& options) {
-  if (!options.has_dense_mask) {
-    return 0;
-  }
-  const std::int64_t chunks = 2 * std::int64_t{options.degrees.context};
-  const std::int64_t repeated = (chunks + 1) * shape.heads * shape.head_dim / options.degrees.tensor;
-  const std::int64_t gathered = chunks * shape.kv_heads * shape.head_dim / options.degrees.tensor;
-  return (options.seq_len * (chunks + 1) / (2 * chunks)) + repeated - gathered;
-}
-
 // Values that a layer keeps for each token, unless it is recomputed.
 std::int64_t kept_per_token(const Model& model, const MemoryPlanOptions& options) {
-  const std::int64_t kept = kept_on_rank(model.shape(), options.degrees) + kept_for_dense_mask(model.shape(), options);
+  const std::int64_t kept = kept_on_rank(model.shape(), options.degrees);
   if (!options.is_on_gpu) {
     return kept;
   }
@@ -273,8 +261,7 @@ PassBuffers pass_buffers(const Model& model, const ModelShape& shape, const Memo
   const std::int64_t scored = num_tokens(options.validation_rows, options.seq_len) / options.degrees.context;
   const auto value_bytes = static_cast<std::int64_t>(c10::elementSize(options.compute_dtype));
   const std::int64_t recomputed = options.recompute_every > 0 ? tokens * kept_per_token(model, options) * value_bytes : 0;
-  const std::int64_t scored_layer =
-      scored * (kept_on_rank(model.shape(), options.degrees) + kept_for_dense_mask(shape, options)) * value_bytes;
+  const std::int64_t scored_layer = scored * kept_on_rank(model.shape(), options.degrees) * value_bytes;
   if (options.is_on_gpu) {
     return {.layer = recomputed + gpu_layer_buffers(model, shape, options, tokens),
             .loss = gpu_loss_buffers(model, shape, options, tokens, /*trains_head=*/options.frozen_parameters == 0),
@@ -400,7 +387,6 @@ MemoryPlanOptions memory_plan_options(const TrainConfig& config, const Model& mo
           .pipeline = parallel_options(config).pipeline,
           .microbatches = std::max<std::int64_t>(microbatches, 1),
           .frozen_shards = shards_frozen_weights(config, device) ? shards : 0,
-          .has_dense_mask = !device.is_cpu() && model_degrees.context > 1,
           .is_on_gpu = device.is_cuda(),
           .weight_dtype = trains_bfloat16 ? at::kBFloat16 : at::kFloat,
           .has_8bit_moments = config.optimizer.name == "AdamW8bit"};

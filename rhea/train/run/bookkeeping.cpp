@@ -8,6 +8,7 @@
 #include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/ops/random/generator.h"
 #include "rhea/train/build.h"
+#include "rhea/train/checks/same_job.h"
 #include "rhea/train/run/held_out.h"
 #include "rhea/train/run/released_evaluator.h"
 #include "rhea/train/run_folder.h"
@@ -25,6 +26,12 @@ RunFolder& with_identity(RunFolder& folder, const RunParts& parts) {
   if (!parts.config.dataset.streaming) {
     folder.identity().set_data(parts.state.loader, parts.validation);
   }
+  std::string inputs =
+      fmt::format("tokenizer = hash {:016x}\ndataset = {}\n", parts.tokenizer.hash(), parts.state.loader.position().stream);
+  for (const auto& [name, hash] : folder.identity().stamp()) {
+    inputs += fmt::format("{} = hash {}\n", name.substr(name.find('.') + 1), hash);
+  }
+  require_same_on_all_ranks(parts.world, inputs);
   return folder;
 }
 

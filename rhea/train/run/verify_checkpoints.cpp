@@ -47,17 +47,6 @@ std::string find_wrong_checksum(const fs::path& checkpoint, CompactIndex index, 
   }
 }
 
-// Waits a few seconds, and lists the folder to refresh the cache of a network file system.
-bool file_appears(const fs::path& folder, const std::string& name) {
-  for (int tries = 0; tries < 50; ++tries) {
-    if (fs::exists(folder / name) || std::ranges::count(names_in(folder), name) > 0) {
-      return true;
-    }
-    std::this_thread::sleep_for(std::chrono::milliseconds(100));
-  }
-  return false;
-}
-
 }  // namespace
 
 VerifiedCheckpoint verify_checkpoint(const fs::path& checkpoint, const World& world, bool model_only) {
@@ -91,28 +80,6 @@ VerifiedSteps verify_checkpoints(const fs::path& folder, std::int64_t load_step,
     can_resume |= !index->optimizer.empty();
   }
   return verified;
-}
-
-void require_shared_folder(const fs::path& folder, const World& world) {
-  if (world.size() == 1) {
-    return;
-  }
-  const std::string own = fmt::format(".probe-{}", std::chrono::system_clock::now().time_since_epoch().count());
-  if (world.rank() == 0) {
-    write_file(folder / own, "");
-  }
-  const bool is_visible = file_appears(folder, all_gather(world.group(), own).front());
-  world.wait_for_all();
-  const std::int64_t outsider = all_reduce(world.group(), std::int64_t{is_visible ? -1 : world.rank()}, ReduceOp::kMax);
-  if (world.rank() == 0) {
-    fs::remove(folder / own);
-  }
-  if (outsider >= 0) {
-    fail_usage(
-        "job.dump_folder = {}: rank {} does not see the files of rank 0. Checkpoints need one folder on a file system that all "
-        "ranks share",
-        folder.string(), outsider);
-  }
 }
 
 }  // namespace rhea

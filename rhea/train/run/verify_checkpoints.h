@@ -30,7 +30,4 @@ struct VerifiedSteps {
 // Verifies the checkpoints of a folder from the newest down to the first that can be resumed, and `load_step` if it is there.
 VerifiedSteps verify_checkpoints(const std::filesystem::path& folder, std::int64_t load_step, const World& world);
 
-// Throws UsageError unless every rank sees the files that rank 0 writes to `folder`.
-void require_shared_folder(const std::filesystem::path& folder, const World& world);
-
 }  // namespace rhea

@@ -44,6 +44,25 @@ std::shared_ptr<VarlenBatch> batch_of_documents(const at::Tensor& document_start
   return std::any_cast<std::shared_ptr<VarlenBatch>>(*slot);
 }
 
+std::shared_ptr<VarlenBatch> batch_of_chunk(const at::Tensor& document_starts, std::int64_t chunk, at::Device gpu) {
+  const auto starts = document_starts.accessor<std::int32_t, 2>();
+  const std::int64_t seq = starts.size(1);
+  std::vector<AttentionSpan> spans;
+  std::vector<std::int64_t> key_rows;
+  for (std::int64_t row = 0; row < starts.size(0); ++row) {
+    for (std::int64_t token = seq - chunk; token < seq; ++token) {
+      if (token == seq - chunk || starts[row][token] != starts[row][token - 1]) {
+        spans.emplace_back();
+      }
+      ++spans.back().queries;
+      for (std::int64_t& keys = spans.back().keys; starts[row][token] + keys <= token; ++keys) {
+        key_rows.push_back((row * seq) + starts[row][token] + keys);
+      }
+    }
+  }
+  return std::make_shared<VarlenBatch>(std::move(spans), to_device(at::tensor(key_rows, at::kLong), gpu));
+}
+
 std::shared_ptr<VarlenBatch> batch_of_tree(std::span<const std::int32_t> parents, at::Device gpu) {
   std::vector<AttentionSpan> spans;
   std::vector<std::int64_t> key_rows;

@@ -14,6 +14,9 @@ std::shared_ptr<VarlenBatch> batch_of_sequences(const at::Tensor& query, const a
 // Makes each packed document a span. Returns null if documents overlap. With a host copy (host_copy.h), it is built only once.
 std::shared_ptr<VarlenBatch> batch_of_documents(const at::Tensor& document_starts);
 
+// Makes a span of each document that reaches into the last `chunk` tokens, which alone are queries. The starts are on the host.
+std::shared_ptr<VarlenBatch> batch_of_chunk(const at::Tensor& document_starts, std::int64_t chunk, at::Device gpu);
+
 // Makes each run of tokens that continue each other a span, whose keys are their whole path from the root.
 std::shared_ptr<VarlenBatch> batch_of_tree(std::span<const std::int32_t> parents, at::Device gpu);
 
