@@ -35,7 +35,7 @@ case $option in
       exit 2
     fi
     ;;
-  --tests) packages+=(chromium iproute2 libreoffice-calc-nogui procps strace zstd) ;;
+  --tests) packages+=(chromium iproute2 libreoffice-calc-nogui nftables procps strace zstd) ;;
   --system) packages+=("${@:2}") ;;
   *)
     echo "usage: tools/setup.sh [--cuda | --tests | --system [PACKAGE...]]" >&2

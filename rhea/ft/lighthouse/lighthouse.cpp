@@ -68,11 +68,18 @@ HeartbeatAnswer Lighthouse::heartbeat(const std::string& replica_id, std::int64_
   }
   const auto& previous = attendance_.previous;
   const auto waits_to_join = [&](const Request& request) {
-    return !previous || !contains(previous->members, request.member.replica_id);
+    const std::string& id = request.member.replica_id;
+    return !previous ||
+           (!contains(previous->members, id) && attendance_.heartbeats.contains(id) && !links_.is_locked_out(id, attendance_));
   };
   return {.quorum_id = previous ? previous->id : 0,
           .somebody_waits = std::ranges::any_of(requests_, waits_to_join),
           .must_end = to_end_.contains(replica_id)};
+}
+
+void Lighthouse::set_unreachable(const std::string& replica_id, std::set<std::string> others) {
+  const std::lock_guard lock(mutex_);
+  links_.set(replica_id, std::move(others));
 }
 
 bool Lighthouse::end(const std::string& replica_id) {
@@ -145,11 +152,17 @@ void Lighthouse::decide() {
 std::vector<Lighthouse::Request> Lighthouse::take_answered() {
   const auto now = Clock::now();
   forget_silent(now);
+  links_.keep_only_live(attendance_);
   if (requests_.empty()) {
     reason_.clear();
     return {};
   }
-  Verdict verdict = decide_quorum(attendance_, policy_, now);
+  // Rhea's replicas train on while no lighthouse runs, so a new one must hear of them first. torchft's wait.
+  if (!attendance_.previous && now - started_ < policy_.heartbeat_timeout && !requests_.front().member.settings.empty()) {
+    reason_ = "the lighthouse has just started, and listens for replica groups that are training";
+    return {};
+  }
+  Verdict verdict = links_.decide(attendance_, policy_, now);
   reason_ = std::move(verdict.reason);
   if (verdict.members.empty()) {
     return {};

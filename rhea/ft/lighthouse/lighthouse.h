@@ -8,6 +8,7 @@
 // All functions may be called from any thread.
 #pragma once
 
+#include "rhea/ft/lighthouse/broken_links.h"
 #include "rhea/ft/lighthouse/port_watch.h"
 #include "rhea/ft/lighthouse/quorum.h"
 
@@ -64,6 +65,9 @@ class Lighthouse {
   // `step`: that the group has reached; 0: it does not tell.
   HeartbeatAnswer heartbeat(const std::string& replica_id, std::int64_t step = 0);
 
+  // Replaces the replicas that this one cannot connect to.
+  void set_unreachable(const std::string& replica_id, std::set<std::string> others);
+
   // Tells the group to end when it next shows a sign of life. False: there is none of that name.
   bool end(const std::string& replica_id);
 
@@ -86,6 +90,8 @@ class Lighthouse {
   mutable std::mutex mutex_;
   std::condition_variable_any ends_soon_;
   Attendance attendance_;
+  BrokenLinks links_;
+  const Clock::time_point started_ = Clock::now();
   std::map<std::string, Member> known_;             // what those that live said last
   std::map<std::string, Clock::time_point> ended_;  // whose last heartbeats may still be on their way
   std::set<std::string> to_end_;

@@ -55,7 +55,7 @@ const ft::Member* find_majority_member(const std::vector<const ft::Member*>& lea
 
 std::string describe_inputs(const std::filesystem::path& tokenizer, const TrainingState& state, const World& world,
                             const Layout& layout, bool compares_weights) {
-  std::string text = "replica protocol = 2\n";  // of the rendezvous and the checksums
+  std::string text = "replica protocol = 3\n";  // of the rendezvous and the checksums
   if (world.rank() == 0 && std::filesystem::exists(tokenizer)) {
     text += fmt::format("tokenizer = hash {:016x}\n", load_tokenizer(tokenizer)->hash());
   }
@@ -90,6 +90,10 @@ void require_same_inputs(const std::string& own_settings, const std::vector<cons
       fail("{} is rejected for its different settings or inputs: {}", ft::name_of(member.replica_id), found);
     }
   }
+}
+
+std::string settings_conflicts(const std::string& own, const std::string& other) {
+  return conflicts(own, other);
 }
 
 }  // namespace rhea

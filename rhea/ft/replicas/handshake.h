@@ -23,4 +23,7 @@ std::string describe_inputs(const std::filesystem::path& tokenizer, const Traini
 void require_same_inputs(const std::string& own_settings, const std::vector<const ft::Member*>& leaders,
                          const std::vector<ft::Member>& members);
 
+// Lists what differs between two handshakes; empty if the replicas may train together.
+std::string settings_conflicts(const std::string& own, const std::string& other);
+
 }  // namespace rhea

@@ -5,10 +5,13 @@
 #include "rhea/core/socket.h"
 #include "rhea/distributed/addresses.h"
 #include "rhea/distributed/store.h"
+#include "rhea/ft/replicas/link_watch.h"
 
 #include <chrono>
 #include <random>
 #include <utility>
+
+#include <c10/util/Logging.h>
 
 namespace rhea {
 
@@ -35,11 +38,15 @@ std::string unique_id(const std::string& name) {
 
 Network::Network(std::string lighthouse, const std::filesystem::path& folder, bool speaks)
     : lighthouse_address_(std::move(lighthouse)),
-      host_(find_route(parse_address(lighthouse_address_).host).from),
+      host_(find_own_address(parse_address(lighthouse_address_).host, parse_address(lighthouse_address_).port)),
       server_(ft::serve_checkpoints(host_, folder)) {
+  if (std::getenv("TORCH_CPP_LOG_LEVEL") == nullptr) {
+    FLAGS_caffe2_log_level = c10::GLOG_ERROR;  // c10d warns of each lost connection with a stack trace
+  }
   if (speaks) {
     store_ = std::make_unique<StoreServer>(serve_store(host_));
     lighthouse_ = ft::connect_lighthouse(lighthouse_address_);
+    links_ = std::make_unique<LinkWatch>(*lighthouse_);
   }
 }
 
@@ -60,8 +67,10 @@ std::optional<ft::Quorum> Network::ask(const ft::Member& member, const std::func
     if (was_connected != is_connected && ft::Clock::now() - asked > std::chrono::seconds(3)) {
       was_connected = is_connected;
       if (is_connected) {
-        log_info("waiting for other replica groups: the lighthouse at {} has no quorum yet (see its --min_replicas)",
-                 lighthouse_address_);
+        log_info(
+            "waiting for other replica groups: the lighthouse at {} has no quorum yet (see its --min_replicas, and its status "
+            "page)",
+            lighthouse_address_);
       } else {
         log_info("waiting for `rhea lighthouse` to run at {}", lighthouse_address_);
       }

@@ -14,6 +14,7 @@
 
 namespace rhea {
 
+class LinkWatch;
 struct StoreServer;
 
 // Of one that a group has told.
@@ -38,8 +39,9 @@ class Network {
   bool speaks() const { return lighthouse_ != nullptr; }
   void set_failed_step(std::int64_t step) const { server_->set_failed_step(step); }  // as CheckpointServer's
 
-  // The next two are for the rank that speaks. Where its group's store is: "host:port".
+  // The rest is for the rank that speaks. Where its group's store is: "host:port".
   std::string store_address() const;
+  LinkWatch& links() const { return *links_; }
   // As LighthouseClient's. Says so if it has to wait.
   std::optional<ft::Quorum> ask(const ft::Member& member, const std::function<bool()>& gives_up) const;
   bool must_ask_again(std::int64_t quorum_id, std::int64_t step) const { return lighthouse_->must_ask_again(quorum_id, step); }
@@ -49,6 +51,7 @@ class Network {
   std::unique_ptr<ft::CheckpointServer> server_;
   std::unique_ptr<StoreServer> store_;
   std::unique_ptr<ft::LighthouseClient> lighthouse_;
+  std::unique_ptr<LinkWatch> links_;
 };
 
 }  // namespace rhea

@@ -1,10 +1,12 @@
 #include "rhea/ft/replicas/replica_steps.h"
 
+#include "rhea/core/random.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
 #include "rhea/ft/replicas/save_claim.h"
 #include "rhea/models/model.h"
+#include "rhea/ops/random/generator.h"
 #include "rhea/optim/optimizer.h"
 #include "rhea/train/run_length.h"
 
@@ -31,6 +33,11 @@ void catch_up_clock(RunContext& run) {
   }
 }
 
+// A replica that replays an update must draw what the others drew.
+void seed_update(const RunContext& run) {
+  ops::seed_generators(run.world.device(), stream_key(run.config.debug.seed, fmt::format("update {}", run.state.progress.step)));
+}
+
 }  // namespace
 
 StepFunctions step_functions(RunContext& run, LrSchedule& schedule,
@@ -52,6 +59,7 @@ StepFunctions step_functions(RunContext& run, LrSchedule& schedule,
   };
   functions.update = [&run, update = std::move(update)](const StepTotals& totals) {
     Progress& progress = run.state.progress;
+    seed_update(run);
     advance(progress, totals, update(totals), run.state.model, run.config.training.seq_len);
     progress.stopped = false;  // it was another group that stopped
     progress.loss = run.log.is_due(progress, run.budget) ? totals.loss : progress.loss;
@@ -80,6 +88,7 @@ std::optional<StepTotals> compute_with_quorum(RunContext& run, Replicas& replica
       break;
     }
     if (const auto totals = replicas.attempt(*batches)) {
+      seed_update(run);
       return totals;
     }
     run.state.loader.seek(position);
@@ -94,7 +103,7 @@ void end_step(RunContext& run, const Replicas& replicas, ReplicaMesh& mesh, cons
   progress.stopped = replicas.is_leaving();
   log_step(run, losses, totals, lr);
   if (replicas.saves()) {
-    run.checkpointer.save_if_due(run.state);
+    mesh.alone([&run] { run.checkpointer.save_if_due(run.state); });  // which may run the model
   }
   mesh.alone([&run] { validate_if_due(run); });
   progress.stopped = replicas.is_leaving();  // a signal during validation takes effect once the other groups know of it

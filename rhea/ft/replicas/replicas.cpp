@@ -12,6 +12,7 @@
 #include "rhea/ft/config/fault_tolerant_config.h"
 #include "rhea/ft/replicas/checkpoint_watch.h"
 #include "rhea/ft/replicas/handshake.h"
+#include "rhea/ft/replicas/link_watch.h"
 #include "rhea/ft/replicas/network.h"
 #include "rhea/models/model.h"
 #include "rhea/train/mixed_precision.h"
@@ -242,7 +243,7 @@ bool Replicas::join(const Quorum& quorum) {
   if (checkpoints_) {  // before the rendezvous, whose success shows that the members have not trained on without this replica
     checkpoints_->note_later_steps(furthest(quorum).front()->step);
   }
-  const bool is_new = quorum_id_ == 0;
+  check_members(quorum);
   bool has_met = true;
   if (quorum.id != quorum_id_ || mesh_.met() == nullptr) {
     try {
@@ -250,7 +251,7 @@ bool Replicas::join(const Quorum& quorum) {
       log_info("{} replica group{} from step {} on: {}", quorum.members.size(), quorum.members.size() == 1 ? "" : "s",
                furthest(quorum).front()->step + 1, ft::names_of(quorum.members));
     } catch (const std::exception& error) {
-      if (is_new && dynamic_cast<const UsageError*>(&error) != nullptr) {
+      if (!has_joined_ && dynamic_cast<const UsageError*>(&error) != nullptr) {
         throw;  // it has other settings than those that train already; they go on without it
       }
       log_warning("the replica groups did not come together, and try again: {}", reason_of(error));
@@ -260,11 +261,14 @@ bool Replicas::join(const Quorum& quorum) {
   }
   world_.group().barrier();  // the rendezvous has a timeout of its own
   if (!all_say(has_met)) {
-    ++failed_rendezvous_;
     break_off();
+    const bool reaches_all = !network_->speaks() || stop_requested() || network_->links().probe(quorum.members);
+    world_.group().barrier();
+    failed_rendezvous_ += all_say(reaches_all) ? 1 : 0;  // more time helps only a slow one
     return false;
   }
   failed_rendezvous_ = 0;
+  has_joined_ = true;
   if (checkpoints_) {
     checkpoints_->require_none_intact();
   }
@@ -279,6 +283,7 @@ bool Replicas::join(const Quorum& quorum) {
 
 void Replicas::leave() {
   pulse_.reset();
+  stall_watch_.reset();
   mesh_.leave();
 }
 
@@ -316,6 +321,9 @@ void Replicas::meet(const Quorum& quorum) {
                  member.ranks, world_.size());
     }
   }
+  if (const Member& host = *furthest(quorum).front(); network_->speaks() && !network_->links().probe({host})) {
+    fail("{} does not accept connections at {}", ft::name_of(host.replica_id), host.store_address);
+  }
   std::vector<HostPort> processes;  // that must live
   std::ranges::transform(addresses_, std::back_inserter(processes), parse_address);
   std::ranges::transform(quorum.members, std::back_inserter(processes), parse_address, &Member::address);
@@ -329,12 +337,21 @@ void Replicas::meet(const Quorum& quorum) {
                              .dims = mesh_.dims(groups),
                              .address = network_->address(),
                              .gloo = {.addresses = {network_->host()}, .timeout = timeout, .waits_for_ever = listens}};
-  const auto check_peers = [&] { require_living(processes); };
+  const auto check_peers = [&, next_probe = Clock::now() + std::chrono::seconds(3)]() mutable {
+    require_living(processes);
+    if (network_->speaks() && Clock::now() > next_probe && !stop_requested()) {
+      next_probe += options_.timeout / 2;
+      if (!network_->links().probe(quorum.members)) {
+        fail("a replica does not accept connections");
+      }
+    }
+  };
   const int stride = mesh_.is_hierarchical() ? world_.size() : 1;
   mesh_.meet(meet_counterparts(meeting, check_peers, stride, rendezvous_timeout(meeting.size, failed_rendezvous_)));
   if (const PeerWatch* watch = mesh_.met()->ranks.watch()) {
     // A group that is stopped, or whose network is cut, would else be waited for until the timeout of a long step.
     pulse_ = std::make_unique<Pulse>(*watch, std::chrono::seconds(1));
+    watch_for_stalls(quorum, *watch);
   }
 }
 
@@ -479,6 +496,7 @@ std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatc
                   name_of_lost());
     }
   };
+  ++attempts_;
   if (!pass_barrier(warn_of_loss)) {  // one may have saved or validated for longer than a step may take
     return std::nullopt;
   }

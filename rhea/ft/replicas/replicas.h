@@ -33,6 +33,7 @@
 #include "rhea/train/step.h"
 #include "rhea/train/training_state.h"
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
@@ -121,6 +122,8 @@ class Replicas {
   bool join(const ft::Quorum& quorum);
   void meet(const ft::Quorum& quorum);
   const std::string& counterpart_address(std::size_t replica) const;
+  void check_members(const ft::Quorum& quorum);
+  void watch_for_stalls(const ft::Quorum& quorum, const PeerWatch& peers);
   void leave();
   void break_off();
   std::string name_of_lost() const;
@@ -154,6 +157,10 @@ class Replicas {
   std::int64_t copied_step_ = -1;                 // of the latest copy, which may still be written
   std::unique_ptr<CheckpointWatch> checkpoints_;  // null without a shared folder
   std::unique_ptr<Pulse> pulse_;
+  std::unique_ptr<Pulse> stall_watch_;
+  std::atomic<std::int64_t> attempts_ = 0;
+  bool has_joined_ = false;                   // any quorum
+  std::map<std::string, int> disagreements_;  // quorums in which a replica_id had other settings
   std::int64_t quorum_id_ = 0;
   std::int64_t failures_ = 0;            // attempts in a row
   int failed_rendezvous_ = 0;            // in a row

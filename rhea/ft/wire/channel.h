@@ -14,8 +14,9 @@ namespace rhea::ft {
 // `address`: "http://host:port".
 inline std::shared_ptr<grpc::Channel> connect(const std::string& address) {
   grpc::ChannelArguments arguments;
-  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // no proxy leads there, whatever the environment says
-  arguments.SetMaxReceiveMessageSize(-1);           // a quorum of thousands
+  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);          // no proxy leads there, whatever the environment says
+  arguments.SetMaxReceiveMessageSize(-1);                   // a quorum of thousands
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // a new channel is a new connection
   // A lighthouse that was away is found again soon.
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 50);
   arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 50);

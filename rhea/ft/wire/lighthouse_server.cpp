@@ -49,6 +49,8 @@ class LighthouseServer::Service final : public torchft::LighthouseService::Callb
     if (!is_allowed(*context)) {
       return refuse(*context);
     }
+    lighthouse_.set_unreachable(request->requester().replica_id(),
+                                {request->unreachable().begin(), request->unreachable().end()});
     return new QuorumCall(lighthouse_, *request, *response);
   }
 
@@ -57,6 +59,7 @@ class LighthouseServer::Service final : public torchft::LighthouseService::Callb
     if (!is_allowed(*context)) {
       return refuse(*context);
     }
+    lighthouse_.set_unreachable(request->replica_id(), {request->unreachable().begin(), request->unreachable().end()});
     const HeartbeatAnswer answer = lighthouse_.heartbeat(request->replica_id(), request->step());
     response->set_quorum_id(answer.quorum_id);
     response->set_somebody_waits(answer.somebody_waits);

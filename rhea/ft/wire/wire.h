@@ -19,11 +19,14 @@ class LighthouseClient {
   // The next quorum that the member is in. Waits as long as it takes, also for a lighthouse that is away. Nothing: `gives_up`
   // returned true, which is asked for every few milliseconds.
   virtual std::optional<Quorum> ask(const Member& member, const std::function<bool()>& gives_up) = 0;
-  // Whether the members of this quorum should ask for the next one: somebody waits to join them, or the lighthouse is torchft's,
-  // which does not tell. `step`: that this group has reached, for people.
+  // Whether the members of this quorum should ask for the next one: somebody waits to join them, another quorum has formed, or
+  // the lighthouse is torchft's, which does not tell. `step`: that this group has reached, for people.
   virtual bool must_ask_again(std::int64_t quorum_id, std::int64_t step) = 0;
   // Whether the last heartbeat, which ask() starts, has reached the lighthouse.
   virtual bool is_connected() = 0;
+
+  // Tells the lighthouse from now on which replicas this one cannot connect to. From any thread.
+  virtual void set_unreachable(const std::vector<std::string>& /*replica_ids*/) {}
 };
 
 // Serves the files of a folder's complete checkpoints: GET /step-N lists them with their sizes, GET /step-N/FILE is one. For

@@ -18,6 +18,7 @@ namespace {
 using std::chrono::milliseconds, std::chrono::system_clock;
 
 constexpr milliseconds kHeartbeat{100};
+constexpr milliseconds kReconnectAfter{3000};  // of silence: TCP's own retries soon come minutes apart
 
 // Without one, nothing.
 void add_token(grpc::ClientContext& context) {
@@ -28,7 +29,7 @@ void add_token(grpc::ClientContext& context) {
 
 class Client final : public LighthouseClient {
  public:
-  explicit Client(const std::string& address) : stub_(torchft::LighthouseService::NewStub(connect(address))) {}
+  explicit Client(const std::string& address) : address_(address), stub_(torchft::LighthouseService::NewStub(connect(address))) {}
 
   std::optional<Quorum> ask(const Member& member, const std::function<bool()>& gives_up) override {
     if (!heart_.joinable()) {
@@ -39,6 +40,7 @@ class Client final : public LighthouseClient {
     while (!gives_up()) {
       torchft::LighthouseQuorumResponse response;
       if (call(request, response, gives_up)) {
+        note_quorum(response.quorum().quorum_id());
         return to_quorum(response.quorum());
       }
       std::this_thread::sleep_for(milliseconds(20));  // the lighthouse has ended; another one may come
@@ -49,7 +51,7 @@ class Client final : public LighthouseClient {
   bool must_ask_again(std::int64_t quorum_id, std::int64_t step) override {
     const std::lock_guard lock(mutex_);
     step_ = step;
-    return !told_ || (told_->somebody_waits() && (told_->quorum_id() == quorum_id || told_->quorum_id() == 0));
+    return !told_ || told_->somebody_waits() || (told_->quorum_id() != quorum_id && told_->quorum_id() != 0);
   }
 
   bool is_connected() override {
@@ -57,21 +59,48 @@ class Client final : public LighthouseClient {
     return is_connected_;
   }
 
+  void set_unreachable(const std::vector<std::string>& replica_ids) override {
+    const std::lock_guard lock(mutex_);
+    unreachable_ = replica_ids;
+  }
+
  private:
+  using Stub = std::shared_ptr<torchft::LighthouseService::Stub>;
+
+  Stub current_stub() {
+    const std::lock_guard lock(mutex_);
+    return stub_;
+  }
+
+  // What earlier heartbeats have heard is out of date.
+  void note_quorum(std::int64_t id) {
+    const std::lock_guard lock(mutex_);
+    ++answers_;
+    if (told_) {
+      told_->set_quorum_id(id);
+      told_->set_somebody_waits(false);
+    }
+  }
+
   // False: it failed, or was given up.
-  bool call(const torchft::LighthouseQuorumRequest& request, torchft::LighthouseQuorumResponse& response,
+  bool call(torchft::LighthouseQuorumRequest request, torchft::LighthouseQuorumResponse& response,
             const std::function<bool()>& gives_up) {
     grpc::ClientContext context;
     add_token(context);
     context.set_wait_for_ready(true);
     grpc::CompletionQueue queue;
     grpc::Status status;
-    const auto reader = stub_->AsyncQuorum(&context, request, &queue);
+    const Stub stub = current_stub();
+    {
+      const std::lock_guard lock(mutex_);
+      request.mutable_unreachable()->Assign(unreachable_.begin(), unreachable_.end());
+    }
+    const auto reader = stub->AsyncQuorum(&context, request, &queue);
     reader->Finish(&response, &status, nullptr);
     void* tag = nullptr;
     bool ok = false;
     while (queue.AsyncNext(&tag, &ok, system_clock::now() + milliseconds(20)) == grpc::CompletionQueue::TIMEOUT) {
-      if (gives_up()) {
+      if (gives_up() || current_stub() != stub) {
         context.TryCancel();
       }
     }
@@ -84,9 +113,12 @@ class Client final : public LighthouseClient {
   void beat(const std::stop_token& stop, const std::string& replica_id) {
     torchft::LighthouseHeartbeatRequest request;
     request.set_replica_id(replica_id);
+    Clock::time_point last_contact = Clock::now();
     std::unique_lock lock(mutex_);
     while (!changed_.wait_for(lock, stop, kHeartbeat, [&stop] { return stop.stop_requested(); })) {
       request.set_step(step_);
+      request.mutable_unreachable()->Assign(unreachable_.begin(), unreachable_.end());
+      const std::int64_t answers = answers_;
       lock.unlock();
       grpc::ClientContext context;
       add_token(context);
@@ -100,12 +132,21 @@ class Client final : public LighthouseClient {
       lock.lock();
       is_connected_ = arrived;
       if (arrived) {
+        last_contact = Clock::now();
+      } else if (Clock::now() - last_contact > kReconnectAfter) {
+        stub_ = torchft::LighthouseService::NewStub(connect(address_));
+        last_contact = Clock::now();
+      }
+      if (arrived && answers == answers_) {
         told_ = response.has_quorum_id() ? std::optional(response) : std::nullopt;
       }
     }
   }
 
-  std::unique_ptr<torchft::LighthouseService::Stub> stub_;
+  std::string address_;
+  Stub stub_;  // only beat() replaces it
+  std::vector<std::string> unreachable_;
+  std::int64_t answers_ = 0;
   std::mutex mutex_;
   std::condition_variable_any changed_;
   bool is_connected_ = false;

@@ -1,0 +1,66 @@
+#include "rhea/ft/replicas/link_watch.h"
+
+#include "rhea/core/log.h"
+#include "rhea/core/socket.h"
+#include "rhea/ft/replicas/network.h"
+#include "rhea/ft/wire/wire.h"
+
+#include <future>
+
+namespace rhea {
+namespace {
+
+std::vector<bool> connect_to_stores(const std::vector<ft::Member>& members) {
+  constexpr std::chrono::milliseconds kPatience{3500};  // TCP tries three times
+  std::vector<std::future<bool>> attempts;
+  for (const ft::Member& member : members) {
+    const HostPort store = parse_host_port(member.store_address).value_or(HostPort());
+    attempts.push_back(std::async(std::launch::async, can_connect, store.host, store.port, kPatience));
+  }
+  std::vector<bool> reached;
+  std::ranges::transform(attempts, std::back_inserter(reached), &std::future<bool>::get);
+  return reached;
+}
+
+}  // namespace
+
+LinkWatch::LinkWatch(ft::LighthouseClient& lighthouse)
+    : lighthouse_(&lighthouse), pulse_(std::chrono::seconds(1), [this](std::chrono::seconds /*waited*/) { probe_again(); }) {}
+
+bool LinkWatch::probe(const std::vector<ft::Member>& members) {
+  const std::vector<bool> reached = connect_to_stores(members);
+  const std::scoped_lock lock(mutex_);
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    const std::string name = ft::name_of(members[i].replica_id);
+    if (reached[i]) {
+      unreachable_.erase(members[i].replica_id);
+    } else if (unreachable_.try_emplace(members[i].replica_id, members[i]).second) {
+      log_warning(
+          "cannot connect to {} at {}, so only one of the two can train for now. Replicas need all TCP ports of each other", name,
+          members[i].store_address);
+    }
+  }
+  std::vector<std::string> ids;
+  std::ranges::transform(unreachable_, std::back_inserter(ids), [](const auto& entry) { return entry.first; });
+  lighthouse_->set_unreachable(ids);
+  return std::ranges::count(reached, false) == 0;
+}
+
+void LinkWatch::probe_again() {
+  std::vector<ft::Member> members;
+  {
+    const std::scoped_lock lock(mutex_);
+    std::ranges::transform(unreachable_, std::back_inserter(members), [](const auto& entry) { return entry.second; });
+  }
+  probe(members);
+}
+
+void LinkWatch::forget_replaced(const std::vector<ft::Member>& members) {
+  const std::scoped_lock lock(mutex_);
+  for (const ft::Member& member : members) {
+    std::erase_if(unreachable_,
+                  [&member](const auto& entry) { return ft::name_of(entry.first) == ft::name_of(member.replica_id); });
+  }
+}
+
+}  // namespace rhea

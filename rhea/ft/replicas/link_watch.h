@@ -1,0 +1,34 @@
+// Finds the replicas that this one cannot connect to, so that the lighthouse keeps them apart until the link is back.
+#pragma once
+
+#include "rhea/distributed/pulse.h"
+#include "rhea/ft/lighthouse/quorum.h"
+
+#include <map>
+
+namespace rhea {
+namespace ft {
+class LighthouseClient;
+}
+
+// All members may be called from any thread.
+class LinkWatch {
+ public:
+  explicit LinkWatch(ft::LighthouseClient& lighthouse);
+
+  // Connects to the store of each, for a few seconds at most. Returns false if one does not accept.
+  bool probe(const std::vector<ft::Member>& members);
+
+  // Stops probing earlier processes of these replicas, which this one has just met.
+  void forget_replaced(const std::vector<ft::Member>& members);
+
+ private:
+  void probe_again();
+
+  ft::LighthouseClient* lighthouse_;
+  std::mutex mutex_;
+  std::map<std::string, ft::Member> unreachable_;  // by replica_id
+  Pulse pulse_;
+};
+
+}  // namespace rhea

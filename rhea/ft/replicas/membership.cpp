@@ -1,0 +1,52 @@
+// How a replica keeps clear of members that it cannot train with.
+
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/distributed/addresses.h"
+#include "rhea/distributed/pulse.h"
+#include "rhea/ft/replicas/handshake.h"
+#include "rhea/ft/replicas/link_watch.h"
+#include "rhea/ft/replicas/network.h"
+#include "rhea/ft/replicas/replicas.h"
+
+namespace rhea {
+
+// A newcomer that is outvoted exits at once. One that comes back with other settings therefore belongs to a running job, which
+// wins even if it is behind. Of two running jobs, the one that is behind leaves.
+void Replicas::check_members(const ft::Quorum& quorum) {
+  constexpr int kMostOfRunningJob = 5;
+  for (const ft::Member& member : quorum.members) {
+    const std::string name = ft::name_of(member.replica_id);
+    const std::string found = settings_conflicts(handshake_, member.settings);
+    const int times = found.empty() ? 0 : ++disagreements_[member.replica_id];
+    if (has_joined_ ? times > kMostOfRunningJob && member.step >= state_.progress.step : times > 1) {
+      fail_usage("{} trains with different settings or inputs: {}. Give each job its own lighthouse", name, found);
+    }
+    if (name == options_.name && member.replica_id != replica_id_ && found.empty() && quorum.id != quorum_id_) {
+      log_warning(
+          "the process at {} is {} too. Give each replica its own fault_tolerance.replica_id, and each job its own lighthouse",
+          member.store_address, name);
+    }
+    if (is_loopback(network_->host()) && !is_loopback(parse_address(member.store_address).host) && quorum.id != quorum_id_) {
+      log_warning("this replica listens only on loopback, but {} is at {}. If that is another machine, set GLOO_SOCKET_IFNAME",
+                  name, member.store_address);
+    }
+  }
+}
+
+// The peer watch connects each rank only to the first, so it misses a cut between two others, and a barrier has no timeout.
+void Replicas::watch_for_stalls(const ft::Quorum& quorum, const PeerWatch& peers) {
+  if (!network_->speaks()) {
+    return;
+  }
+  network_->links().forget_replaced(quorum.members);
+  const auto check = [this, &peers, members = quorum.members, seen = attempts_.load()](std::chrono::seconds /*waited*/) mutable {
+    const bool has_stalled = std::exchange(seen, attempts_.load()) == attempts_;
+    if (has_stalled && !network_->links().probe(members)) {
+      peers.break_off();
+    }
+  };
+  stall_watch_ = std::make_unique<Pulse>(std::max(options_.timeout / 4, std::chrono::seconds(2)), check);
+}
+
+}  // namespace rhea

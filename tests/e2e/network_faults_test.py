@@ -1,0 +1,105 @@
+"""Three replicas and a lighthouse on hosts of their own, through random faults. rhea/ft/README.md has what must hold."""
+
+import collections
+import contextlib
+import random
+import re
+import time
+
+import pytest
+from finetune_replicas_test import FinetuneJob, prepare
+from hosts import make_hosts
+from program import repeats
+from replica_job import Job
+
+pytestmark = pytest.mark.scalable
+
+TIMEOUT = 20
+LIGHTHOUSE = 3
+RECIPES = ["pretrain_fault_tolerant", "pretrain_diloco", "finetune_fault_tolerant"]
+
+
+def start_job(folder, hosts, recipe, min_replicas):
+    prefixes = {None: hosts.prefix(LIGHTHOUSE)} | {number: hosts.prefix(number) for number in range(3)}
+    placed = {"recipe": recipe, "host": hosts.addresses[LIGHTHOUSE], "prefixes": prefixes}
+    if recipe.startswith("finetune"):
+        settings = [*prepare(folder), "dataset.epochs=0", "validation.enable=false", f"comm.train_timeout_seconds={TIMEOUT}"]
+        return type("Placed", (FinetuneJob,), placed)(folder, "job", settings, min_replicas=min_replicas)
+    own = {"fault_tolerance__sync_steps": 2} if recipe == "pretrain_diloco" else {}
+    return type("Placed", (Job,), placed)(folder, "job", 3, min_replicas=min_replicas, comm__train_timeout_seconds=TIMEOUT, **own)
+
+
+def require_progress(job, replicas):
+    goal, start = max(map(job.step, range(3))) + 3, time.monotonic()
+    alive = [number for number in range(3) if job.processes[number].returncode != -9]
+    job.wait_for(lambda: sum(job.step(number) >= goal for number in range(3)) >= replicas, f"step {goal}", alive)
+    assert time.monotonic() - start < 2 * TIMEOUT, "\n".join(map(job.tail, range(3)))
+
+
+def kill_and_rejoin(job, _hosts, victim):
+    job.kill(victim)
+    require_progress(job, 2)
+    job.processes[victim] = job.start(victim)
+
+
+def join_while_the_lighthouse_is_down(job, _hosts, victim):
+    job.kill(victim)
+    require_progress(job, 2)
+    job.lighthouse.kill()
+    job.lighthouse.wait()
+    logged = len(job.log(victim))
+    job.processes[victim] = job.start(victim)
+    job.wait_for(lambda: "waiting for `rhea lighthouse`" in job.log(victim)[logged:], "a word about the wait")
+    job.start_lighthouse()
+
+
+def cut_one_way(job, hosts, victim):
+    hosts.drop(victim, f"ip saddr {hosts.addresses[(victim + 1) % 3]}")
+    require_progress(job, 2)
+    assert "cannot connect to replica-" in "".join(map(job.log, range(3)))
+
+
+def cut_off(job, hosts, victim):
+    hosts.drop(victim)
+    require_progress(job, 2)
+
+
+def join_from_behind_a_firewall(job, hosts, victim):
+    hosts.drop(victim, "ct state new")
+    kill_and_rejoin(job, hosts, victim)
+    logged = len(job.log(victim))
+    job.wait_for(lambda: re.search("did not come together|from step", job.log(victim)[logged:]), "its first rendezvous")
+    require_progress(job, 2)
+
+
+def check_one_history(job):
+    """A cut may leave one replica alone with a last step, which the others then compute again. Two in a row are a split."""
+    results = collections.defaultdict(set)
+    for number in range(3):
+        quorum = None
+        for members, step in re.findall(r"(from step \d+ on: .*)|INFO +step: +(\d+)", job.log(number)):
+            quorum = members or quorum
+            if step:
+                results[int(step)].add(quorum)
+    repeated = {step for step, quorums in results.items() if len(quorums) > 1}
+    assert results and not {step for step in repeated if step + 1 in repeated}
+    job.require_equal_weights()
+
+
+@pytest.mark.parametrize("seed", range(repeats(2, 100)))
+def test_history(folder, seed):
+    generator = random.Random(seed)
+    has_majority = seed % 4 != 1  # which partitions need
+    cuts = [cut_one_way, cut_off, join_from_behind_a_firewall] if has_majority else []
+    faults = generator.sample([kill_and_rejoin, join_while_the_lighthouse_is_down, *cuts], 2)
+    with make_hosts(4) as hosts, contextlib.ExitStack() as stack:
+        job = start_job(folder, hosts, RECIPES[seed % 3], min_replicas=2 if has_majority else 1)
+        stack.callback(job.end)
+        job.wait_for_steps()
+        for fault in faults if seed > 0 else [cut_one_way]:
+            victim = generator.randrange(3)
+            print(fault.__name__, victim)
+            fault(job, hosts, victim)
+            hosts.mend()
+            require_progress(job, 3)
+        check_one_history(job)
