@@ -27,6 +27,15 @@ require() {
   fi
 }
 
+# The pinned torch has no wheel for later versions. tools/setup.sh then takes Python from conda-forge.
+require_python_with_torch() {
+  local version latest=3.14
+  version=$(/usr/bin/python3 --version 2>/dev/null | first_version)
+  if [ -z "${RHEA_TORCH_DIR:-}${RHEA_PYTHON:-}" ] && ! printf '%s\n' "$version" "$latest" | sort -CV; then
+    problems+=("python3 $version is too new for the pinned torch: $latest or older is required")
+  fi
+}
+
 require_libraries() {
   local library
   for library in "$@"; do
@@ -39,6 +48,7 @@ case $(uname -sm) in
     require cmake 3.25 cmake --version
     require g++ 12 "${CXX:-g++}" --version
     require python3 3.11 /usr/bin/python3 --version
+    require_python_with_torch
     require libcurl4-openssl-dev 7.85 pkg-config --modversion libcurl
     if ! has_apt; then
       require ninja 1.10 ninja --version

@@ -13,7 +13,7 @@
 #   RHEA_TORCH_DIR   a libtorch that is there already: the folder with include/ and lib/. Only --tests then installs torch.
 #   RHEA_PYTHON      or a Python whose torch package is to be used (a CUDA wheel, for example). The same.
 #   RHEA_PIP_ARGS    more arguments for pip. If they or pip's configuration name an index, torch comes from there.
-#                    Otherwise it is PyPI's CUDA build with an NVIDIA driver, and else the CPU build if its index answers.
+#                    Otherwise it is the CUDA build that fits the NVIDIA driver and GPUs, or the CPU build if its index answers.
 #
 # A checkout keeps its toolchain and its torch. To choose again, or after moving it, remove .toolchain, .venv and build.
 # To call the conda toolchain's cmake or ninja yourself, source tools/toolchain.sh.
@@ -24,6 +24,7 @@ cd "$(dirname "$0")/.."
 trap 'exit 130' INT # pip reports Ctrl-C as an ordinary failure, which would start a fallback
 
 cpu_index=https://download.pytorch.org/whl/cpu
+cuda12_index=https://download.pytorch.org/whl/cu126
 option=${1:-}
 own_torch=${RHEA_TORCH_DIR:-}${RHEA_PYTHON:-}
 mapfile -t packages <tools/debian-packages.txt
@@ -119,7 +120,7 @@ install_toolchain() {
     conda) install_conda_toolchain ;;
     any)
       if ! install_packages 2>/dev/null; then
-        echo "setup: the system's packages are missing or too old, and cannot be installed (tools/setup.sh --system says why)"
+        echo "setup: the system's packages are missing or unsuitable, and cannot be installed (tools/setup.sh --system says why)"
         install_conda_toolchain
       fi
       ;;
@@ -194,8 +195,14 @@ has_own_index() {
     grep -qE '(^|\s)(-i|-f|--index|--extra-index|--find-links|--no-index)' <<<"${RHEA_PIP_ARGS:-}"
 }
 
+# Such an index has one build, so the user has chosen.
+names_pytorch_index() {
+  [[ "${RHEA_PIP_ARGS:-} $(PIP_QUIET=0 .venv/bin/python -m pip config list)" =~ /whl/(cpu|cu|rocm|xpu) ]] &&
+    [[ ${RHEA_PIP_ARGS:-} != *"--extra-index-url $cuda12_index"* ]]
+}
+
 try_cpu_torch() {
-  echo "setup: no NVIDIA driver found, so using torch's CPU build. For the CUDA build (several GB), run: tools/setup.sh --cuda"
+  echo "setup: no usable NVIDIA driver found, so using torch's CPU build. For the CUDA build (several GB), run: tools/setup.sh --cuda"
   if ! pip_install .venv --no-deps --index-url "$cpu_index" --retries 0 --timeout 10 -r "$1" 2>.venv/cpu-torch.log; then
     sed -n '$s/^\(ERROR: \)\?/setup: pip says: /p' .venv/cpu-torch.log
     echo "setup: could not get torch from $cpu_index, so using PyPI's CUDA build, which also runs on a CPU"
@@ -203,20 +210,62 @@ try_cpu_torch() {
 }
 
 install_default_torch() {
-  if ! has_nvidia_driver && ! has_own_index; then
+  if ! has_own_index; then
     try_cpu_torch "$1"
   fi
   install_wheels "$@" # after the CPU build, this adds only its dependencies
 }
 
-# Whether --cuda was given, now or in an earlier run.
-wants_cuda() {
-  [ "$option" = --cuda ] || compgen -G '.venv/requirements-cuda.txt.*.installed' >/dev/null
+was_installed() {
+  compgen -G ".venv/$1.*.installed" >/dev/null
+}
+
+# Prints the requirements of the CUDA build that runs here, if there is one. CUDA 13 needs driver 580 and compute capability 7.5.
+# CUDA 12.6 needs driver 525, and torch builds it for 5.0 to 9.0.
+fitting_cuda_requirements() {
+  { nvidia-smi --query-gpu=driver_version,compute_cap --format=csv,noheader 2>/dev/null || true; } | awk -F', ' '
+    $2 + 0 > 0 && ($1 + 0 < 580 || $2 + 0 < 7.5) { lacks_13 = 1 }
+    $2 + 0 > 0 && ($1 + 0 < 525 || $2 + 0 < 5 || $2 + 0 > 9) { lacks_12 = 1 }
+    END {
+      if (!lacks_13) print "requirements-cuda.txt"
+      else if (!lacks_12) print "requirements-cuda12.txt"
+    }'
+}
+
+# Prints the requirements of this checkout's torch.
+choose_torch() {
+  local file fitting
+  for file in requirements-cuda12.txt requirements-cuda.txt requirements.txt; do
+    if [ "$option" != --cuda ] && was_installed "$file"; then
+      echo "$file"
+      return
+    fi
+  done
+  if [ "$option" = --cuda ] || { has_nvidia_driver && ! names_pytorch_index; }; then
+    fitting=$(fitting_cuda_requirements)
+    [ -n "$fitting" ] || echo "setup: no build of torch runs on this NVIDIA driver and GPU. Update the driver, then use --cuda" >&2
+    [ -n "$fitting" ] || [ "$option" != --cuda ] || return 1
+  fi
+  echo "${fitting:-requirements.txt}"
+}
+
+install_cuda_torch() {
+  local index=()
+  if [[ $1 == *cuda12* ]] && ! has_own_index; then
+    index=(--extra-index-url "$cuda12_index")
+  fi
+  if ! pip_install "$2" "${index[@]}" -r "$1"; then
+    [[ $1 != *cuda12* ]] || echo "setup: this machine needs torch for CUDA 12. Set RHEA_PIP_ARGS='--extra-index-url $cuda12_index'" >&2
+    return 1
+  fi
+  rm -f "$2"/requirements-cuda*.installed
 }
 
 install_torch() {
-  if wants_cuda; then
-    install_once requirements-cuda.txt .venv "torch's CUDA build" install_wheels
+  local file
+  file=$(choose_torch)
+  if [ "$file" != requirements.txt ]; then
+    install_once "$file" .venv "torch's CUDA build" install_cuda_torch
   else
     install_once requirements.txt .venv torch install_default_torch
   fi

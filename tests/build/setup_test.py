@@ -107,10 +107,24 @@ def test_ctrl_c_does_not_fall_back(checkout):
     assert len(checkout.pip_calls("requirements.txt")) == 1
 
 
-def test_pypi_with_a_driver(checkout):
-    checkout.add_script("bin/nvidia-smi")
-    assert "CPU build" not in checkout.run()
-    assert checkout.pip_calls("requirements.txt") and not checkout.pip_calls(CPU_INDEX)
+@pytest.mark.parametrize(
+    ("gpus", "file", "index"),
+    [
+        ("", "requirements-cuda.txt", None),
+        ("580.65.06, 12.0", "requirements-cuda.txt", None),
+        ("580.65.06, 8.9\n580.65.06, 7.0", "requirements-cuda12.txt", "cu126"),
+        ("535.183.01, 9.0", "requirements-cuda12.txt", "cu126"),
+        ("570.86.10, 12.0", "requirements.txt", "cpu"),
+    ],
+)
+def test_the_build_fits_the_driver_and_gpus(checkout, gpus, file, index):
+    checkout.add_script("bin/nvidia-smi", f"echo '{gpus}'")
+    assert ("Update the driver" in checkout.run()) == (index == "cpu")
+    call = checkout.pip_calls(file)[0]
+    assert f"whl/{index}" in call if index else "index" not in call
+    (checkout.root / "bin/nvidia-smi").unlink()  # as on a login node
+    checkout.run()
+    assert not checkout.pip_calls()
 
 
 @pytest.mark.parametrize(
