@@ -49,7 +49,7 @@ class Communicator {
 
   ~Communicator() {
     on_loss_.reset();
-    if (std::uncaught_exceptions() > 0 || watch_->lost(std::chrono::seconds(0))) {
+    if (std::uncaught_exceptions() > 0 || is_aborted()) {
       abort_in_background(std::move(backend_));  // the other ranks may never finish their work
       return;
     }
@@ -64,6 +64,7 @@ class Communicator {
   Communicator& operator=(const Communicator&) = delete;
 
   c10d::Backend* operator->() const { return backend_.get(); }
+  [[nodiscard]] bool is_aborted() const { return static_cast<bool>(watch_->lost(std::chrono::seconds(0))); }
 
  private:
   c10::intrusive_ptr<c10d::Backend> backend_;
@@ -167,6 +168,10 @@ class NativeGroup : public ProcessGroup {
   void require_all() const override { control_->require_all(); }
 
   void all_reduce(at::Tensor& tensor, ReduceOp op) override {
+    if (is_control(tensor) && tensor.scalar_type() == at::kDouble && op == ReduceOp::kSum) {
+      sum_on_device(tensor);
+      return;
+    }
     if (is_control(tensor)) {
       return control_->all_reduce(tensor, op);
     }
@@ -267,6 +272,19 @@ class NativeGroup : public ProcessGroup {
   static constexpr int kSender = 0, kReceiver = 1;  // their ranks in a channel
 
   bool is_control(const at::Tensor& tensor) const { return tensor.device().type() != device_.type(); }
+
+  // Also counts the ranks, since an aborted all-reduce returns without an error.
+  void sum_on_device(const at::Tensor& tensor) {
+    const at::Tensor terms = at::constant_pad_nd(tensor.detach().flatten(), {1, 0}, /*value=*/1);
+    const at::Tensor pinned = at::empty(terms.sizes(), terms.options().pinned_memory(true)).copy_(terms);
+    at::Tensor sums = pinned.to(device_, at::kDouble, /*non_blocking=*/true);
+    all_reduce(sums, ReduceOp::kSum);
+    name_failures("all-reduce", [&] {
+      sums = sums.cpu();
+      TORCH_CHECK(sums[0].item<double>() == size() && !backend_.is_aborted(), "it was aborted");
+    });
+    tensor.detach().copy_(sums.slice(0, 1).view_as(tensor));
+  }
 
   const Communicator& channel(Channel key) {
     if (!channels_.contains(key)) {

@@ -1,7 +1,8 @@
 // A process group on the native collectives of a c10d backend: NCCL on GPUs, and Gloo, which runs the same code, on CPUs.
 //
-// Tensors of the backend's device go through it. Control messages (barriers, and CPU tensors beside a GPU) go through a Gloo
-// group. The backend chooses the order of a sum, so results agree across layouts within a tolerance, not bitwise.
+// Tensors of the backend's device go through it. So do sums of fp64 CPU tensors, such as a step's counts and losses, for
+// which the host waits. Barriers, and other CPU tensors beside a GPU, go through a Gloo group.
+// The backend chooses the order of a sum, so results agree across layouts within a tolerance, not bitwise.
 // With NCCL, Pending::wait() makes the current CUDA stream wait, not the host.
 #pragma once
 

@@ -1,6 +1,7 @@
 #include "rhea/ops/grouped_linear.h"
 
 #include "rhea/core/error.h"
+#include "rhea/ops/device/grouped_matmul.h"
 #include "rhea/ops/linear.h"
 #include "rhea/ops/weight_gemm.h"
 
@@ -34,6 +35,18 @@ std::vector<Group> groups_of(const Weight& stacked, std::span<const std::int64_t
   return groups;
 }
 
+at::Tensor in_one_launch(const at::Tensor& x, const at::Tensor& weights, const std::vector<std::int64_t>& counts,
+                         const std::function<at::Tensor()>& saved_x) {
+  const at::Tensor matrices = weights.detach();
+  auto backward = [=, wants_x = needs_gradient({x}), dtype = gradient_dtype(weights, x.scalar_type())](at::TensorList grads) {
+    const at::Tensor grad = grads[0].contiguous();
+    return std::vector{wants_x ? grouped_matmul(grad, matrices, counts) : at::Tensor(),
+                       saved_x ? grouped_weight_gradient(grad, saved_x(), counts).to(dtype) : at::Tensor()};
+  };
+  return with_gradient("grouped_linear", {x, weights}, {grouped_matmul(x.detach(), matrices.mT(), counts)},
+                       std::move(backward))[0];
+}
+
 }  // namespace
 
 at::Tensor grouped_linear(const Recomputable& x, const Weight& weights, std::span<const std::int64_t> counts) {
@@ -45,6 +58,13 @@ at::Tensor grouped_linear(const Recomputable& x, const Weight& weights, std::spa
     fail("grouped_linear: expected x [rows, in], weights [groups, out, in] and counts that sum to rows; got {}, {} and {}",
          rows.sizes(), weights.tensor.sizes(), counts);
   }
+  std::function<at::Tensor()> saved_x;
+  if (needs_gradient({weights.tensor})) {
+    saved_x = x.recompute ? x.recompute : [kept = x.tensor.detach()] { return kept; };
+  }
+  if (has_grouped_matmul(rows, weights)) {
+    return in_one_launch(x.tensor, weights.tensor, {counts.begin(), counts.end()}, saved_x);
+  }
   const std::vector<Group> groups = groups_of(stacked, counts);
   const at::ScalarType dtype = rows.scalar_type();
   const at::Tensor y = at::empty({rows.size(0), stacked.rows() / std::ssize(counts)}, rows.options());
@@ -52,10 +72,6 @@ at::Tensor grouped_linear(const Recomputable& x, const Weight& weights, std::spa
     // linear() has the kernels for the few rows of a decode step.
     group.of(y).copy_(is_inference() ? linear(group.of(rows), group.weight)
                                      : multiply_by_transposed(group.of(rows), group.weight, dtype));
-  }
-  std::function<at::Tensor()> saved_x;
-  if (needs_gradient({weights.tensor})) {
-    saved_x = x.recompute ? x.recompute : [kept = x.tensor.detach()] { return kept; };
   }
   auto backward = [=, wants_x = needs_gradient({x.tensor}), in = rows.size(1), of_weights = gradient_dtype(weights.tensor, dtype),
                    weight_shape = weights.tensor.sizes().vec()](at::TensorList grad_outputs) {

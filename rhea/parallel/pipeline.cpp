@@ -69,6 +69,7 @@ void PipelineRunner::run(int microbatches, const Forward& forward) {
   const auto leave = c10::make_scope_exit([this] { step_ = nullptr; });
   for (const Action& action : schedule[group_.rank()]) {
     step.action = action;
+    step.passes_of_action = 0;
     post_sends(turn_of(action));
     if (action.stage == (action.is_backward ? last_stage() : 0)) {  // it receives nothing
       post_sends_of_this_action();
@@ -96,6 +97,9 @@ at::Tensor PipelineRunner::run_part(std::int64_t part, const at::Tensor& x, cons
   const PipelineStage& stage = stages_[action.stage];
   if (!stage.has(part)) {
     return part < stage.first_part ? x : at::Tensor();
+  }
+  if (part == stage.first_part && ++step_->passes_of_action > 1) {
+    step_->has_several_passes = true;
   }
   at::Tensor input = x;
   if (part == stage.first_part && part > 0) {
@@ -174,7 +178,9 @@ std::vector<at::Tensor> PipelineRunner::receive(const std::vector<std::vector<st
     tensors.push_back(at::empty(shape, at::TensorOptions(model_.compute_dtype()).device(model_.device())));
     arriving.push_back(group_.recv(tensors.back(), producer % group_.size(), action.is_backward ? kGradientTag : kActivationTag));
   }
-  post_sends_of_this_action();
+  if (action.is_backward || !step_->has_several_passes) {  // else further receives of this action must come first
+    post_sends_of_this_action();
+  }
   std::ranges::for_each(arriving, &Pending::wait);
   return tensors;
 }

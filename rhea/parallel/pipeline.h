@@ -47,6 +47,8 @@ class PipelineRunner {
   struct Step {
     Timeline timeline;
     Action action = {};
+    int passes_of_action = 0;
+    bool has_several_passes = false;                                 // the loss runs the model more than once
     std::map<std::pair<int, int>, std::vector<Pass>> passes = {};    // by stage and microbatch, until their backward pass
     std::map<int, at::Tensor> losses = {};                           // by microbatch
     std::multimap<Turn, std::pair<Action, at::Tensor>> outbox = {};  // with their consumers

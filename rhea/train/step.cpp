@@ -66,7 +66,7 @@ StepTotals compute_global_losses(const StepLosses& losses, const at::Tensor& gra
                                  const Layout& layout) {
   constexpr double kNone = -std::numeric_limits<double>::infinity();
   ProcessGroup& ranks = *layout.ranks;
-  const at::Tensor norm = ops::with_host_copy(gradient_norm);  // arrives with the loss: the step's one synchronization
+  const at::Tensor norm = ops::with_host_copy(gradient_norm);  // arrives with the loss
   const auto loss_sum = losses.loss_sum.item<double>();
   const bool diverged = !std::isfinite(loss_sum);
   const double labels = losses.weighted_labels > 0 ? losses.weighted_labels : static_cast<double>(losses.valid_labels);
@@ -74,7 +74,7 @@ StepTotals compute_global_losses(const StepLosses& losses, const at::Tensor& gra
   std::vector<double> sum = {loss_sum, static_cast<double>(losses.tokens)};
   std::ranges::transform(losses.metrics, std::back_inserter(sum), &NamedMetrics::value_type::second);
   std::vector<double> most = {mean, ops::on_host(norm).item<double>(), seconds, stop_requested() ? 1.0 : 0.0,
-                              diverged ? static_cast<double>(ranks.rank()) : -1.0};
+                              diverged ? ranks.rank() + 1.0 : 0.0};
   all_reduce_together(ranks, sum, most);
   NamedMetrics metrics = losses.metrics;
   for (std::size_t i = 0; i < metrics.size(); ++i) {
@@ -85,7 +85,7 @@ StepTotals compute_global_losses(const StepLosses& losses, const at::Tensor& gra
           .gradient_norm = most[1],
           .valid_labels = losses.global_valid_labels,
           .tokens = static_cast<std::int64_t>(sum[1]),
-          .diverged_rank = static_cast<std::int64_t>(most[4]),
+          .diverged_rank = static_cast<std::int64_t>(most[4]) - 1,
           .seconds = most[2],
           .stop_requested = most[3] != 0,
           .metrics = std::move(metrics)};

@@ -4,9 +4,12 @@
 #include "rhea/ops/attention.h"
 #include "rhea/ops/cross_entropy.h"
 #include "rhea/ops/device/fusions/fusion.h"
+#include "rhea/ops/device/grouped_matmul.h"
 #include "rhea/ops/device/host_copy.h"
+#include "rhea/ops/device/kernels/launch.h"
 #include "rhea/ops/device/self_check.h"
 #include "rhea/ops/fp32_linear.h"
+#include "rhea/ops/grouped_linear.h"
 #include "rhea/ops/linear.h"
 #include "rhea/ops/norm.h"
 #include "rhea/ops/paged_attention.h"
@@ -81,6 +84,16 @@ class GpuOps : public testing::TestWithParam<at::ScalarType> {
 at::Tensor starts_every(std::int64_t length, const at::Tensor& like) {
   const at::Tensor position = at::arange(like.size(1), at::kInt).repeat({like.size(0), 1});
   return to_device(position - position.remainder(length), like.device());
+}
+
+TEST_P(GpuOps, GroupedLinear) {
+  for (const std::vector<std::int64_t>& counts : Shapes{{5, 1, 9, 6}, {0, 20, 0, 1}}) {
+    expect_like_cpu({{21, 40}}, {{4, 24, 40}}, [&counts](const Tensors& x) {
+      const bool has_kernel = x[0].scalar_type() == at::kBFloat16 && compute_capability(0) == 90;
+      EXPECT_EQ(has_grouped_matmul(x[0], x[1]), has_kernel);
+      return grouped_linear(x[0], x[1], counts);
+    });
+  }
 }
 
 TEST_P(GpuOps, Norms) {

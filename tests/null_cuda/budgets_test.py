@@ -6,7 +6,7 @@ import re
 import tempfile
 
 import pytest
-from counts import UPDATE
+from counts import OPTIMIZER_STEP, UPDATE
 from null_runtime import GIB, Process, program, start_ranks
 from program import BIN, require
 from replica_job import start_lighthouse
@@ -167,7 +167,25 @@ def runs_fit_their_plans(folder):
             continue
         run = require_plan_holds(folder, label, command, **device)
         require("Warning:" not in run.output(), run.output())  # of libtorch
-        require_at_most("synchronizations", run.counts().training_step().synchronizations, synchronizations)
+        global_sums = 2 if "ranks" in device else 0
+        require_at_most("synchronizations", run.counts().training_step().synchronizations, synchronizations + global_sums)
+
+
+@pytest.mark.parametrize("dimension", ["data_parallel_replicate", "data_parallel_shard", "tensor_parallel", "pipeline_parallel"])
+def test_a_dense_step_makes_no_gloo_call(folder, dimension):
+    command = training(folder, "pretrain", *TINY, f"parallelism.{dimension}_degree=2", "metrics.log_freq=10")
+    counts = first_steps(folder, command, ranks=2, steps=10)[0].counts()
+    assert counts.of("gloo") and not counts.third_step().of("gloo")
+
+
+@pytest.mark.parametrize("kind", ["lora", "none"])
+def test_launches_do_not_grow_with_the_experts(folder, kind):
+    launches = []
+    for name in "16 experts", "experts":
+        run = require_plan_holds(folder, name, finetuning(folder, name, f"adapter.kind={kind}"), capability=90)
+        step = run.counts().training_step()
+        launches.append(step.launches - sum(count for op, count, _ in step.ops if op in OPTIMIZER_STEP))
+    require_at_most("launches with four times the experts", launches[1], launches[0])
 
 
 def uneven_data_fits_the_plan(folder):

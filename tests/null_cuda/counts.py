@@ -4,6 +4,7 @@ kernel NAME                      a launch, copy or memset
 gemm FLOPS BYTES ELEMENT_BYTES   a launch through cuBLAS
 op NAME LAUNCHES BYTES           the op or fused kernel that made the launches before it, and the size of its inputs and outputs
 nccl NAME, sync                  a collective; the host waits for the device
+gloo NAME                        a message or collective on the host
 communicator                     NCCL has made one
 reserved BYTES GPU, full         after cudaMalloc() or cuMemCreate(); one of them has failed
 allocated BYTES                  a new peak of the caching allocator's tensors

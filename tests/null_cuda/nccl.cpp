@@ -66,11 +66,15 @@ NULL_CUDA_SUCCEEDS(ncclCommFinalize)
 
 extern "C" {
 
-// A sum of one int32 is right if all ranks have the same, as when they count themselves.
-int ncclAllReduce(const int* from, int* to, std::size_t count, int type, int /*op*/, const Communicator* communicator) {
+// Sums of one int32 or of doubles are right if all ranks have the same, as when they count themselves.
+int ncclAllReduce(const void* from, void* to, std::size_t count, int type, int /*op*/, const Communicator* communicator) {
   constexpr int kInt32 = 2;
+  constexpr int kFloat64 = 8;
   if (type == kInt32 && count == 1) {
-    *to = *from * communicator->size;
+    *static_cast<int*>(to) = *static_cast<const int*>(from) * communicator->size;
+  }
+  for (std::size_t i = 0; type == kFloat64 && i < count; ++i) {
+    static_cast<double*>(to)[i] = static_cast<const double*>(from)[i] * communicator->size;
   }
   return enqueue("AllReduce");
 }

@@ -173,6 +173,16 @@ void end_op(const at::RecordFunction& function, at::ObserverContext* context) {
 [[maybe_unused]] const at::CallbackHandle kCallback = at::addGlobalCallback(
     at::RecordFunctionCallback(begin_op, end_op).needsInputs(true).needsOutputs(true).scopes({at::RecordScope::FUNCTION}));
 
+std::unique_ptr<at::ObserverContext> log_gloo_call(const at::RecordFunction& function) {
+  if (std::string_view(function.name()).starts_with("gloo:")) {
+    log_event("gloo " + std::string(name_of(function)));
+  }
+  return nullptr;
+}
+
+[[maybe_unused]] const at::CallbackHandle kGlooCallback =
+    at::addGlobalCallback(at::RecordFunctionCallback(log_gloo_call).scopes({at::RecordScope::USER_SCOPE}));
+
 // Returns the definition that a function of this library hides.
 template <class Function>
 Function* hidden_by(Function* own) {

@@ -33,6 +33,7 @@ MODELS = {
     "8B": ("llama", sizes(32, 4096, 14336, 32, 8, 128256, tied=False)),
     "gemma": ("gemma3_text", sizes(26, 1152, 6912, 4, 1, 262144, head_dim=256, sliding_window=512)),
     "experts": ("olmoe", sizes(4, 2048, 1024, 16, 16, 50304, tied=False, num_experts=64, num_experts_per_tok=8)),
+    "16 experts": ("olmoe", sizes(4, 2048, 1024, 16, 16, 50304, tied=False, num_experts=16, num_experts_per_tok=8)),
     "conv": ("lfm2", sizes(16, 2048, 12288, 32, 8, 65536, full_attn_idxs=[2, 5, 8, 10, 12, 14])),
     "delta": ("qwen3_5_text", sizes(8, 2048, 6144, 8, 2, 248320, linear_num_value_heads=16)),
 }

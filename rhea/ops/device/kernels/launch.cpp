@@ -56,14 +56,7 @@ class CudaFunction {
 };
 
 std::string architecture_option(int gpu) {
-  constexpr int kCapabilityMajor = 75;
-  constexpr int kCapabilityMinor = 76;
-  const CudaFunction<int*, int, int> get_attribute("cudaDeviceGetAttribute");
-  int major = 0;
-  int minor = 0;
-  get_attribute(&major, kCapabilityMajor, gpu);
-  get_attribute(&minor, kCapabilityMinor, gpu);
-  return fmt::format("--gpu-architecture=sm_{}{}", major, minor);
+  return fmt::format("--gpu-architecture=sm_{}", compute_capability(gpu));
 }
 
 const char* kernel_element_name(at::ScalarType dtype) {
@@ -140,6 +133,17 @@ void launch_kernel(const char* source, const char* kernel, const c10::TensorOpti
   void* const stream = c10::impl::getDeviceGuardImpl(gpu.type())->getStream(gpu).native_handle();
   const auto blocks = static_cast<unsigned>((threads + kThreadsPerBlock - 1) / kThreadsPerBlock);
   launch(function, blocks, 1, 1, kThreadsPerBlock, 1, 1, 0, stream, &arguments, nullptr);
+}
+
+int compute_capability(int gpu) {
+  constexpr int kCapabilityMajor = 75;
+  constexpr int kCapabilityMinor = 76;
+  const CudaFunction<int*, int, int> get_attribute("cudaDeviceGetAttribute");
+  int major = 0;
+  int minor = 0;
+  get_attribute(&major, kCapabilityMajor, gpu);
+  get_attribute(&minor, kCapabilityMinor, gpu);
+  return (10 * major) + minor;
 }
 
 }  // namespace rhea::ops

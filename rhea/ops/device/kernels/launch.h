@@ -16,4 +16,7 @@ namespace rhea::ops {
 void launch_kernel(const char* source, const char* kernel, const c10::TensorOptions& element, std::int64_t threads,
                    const void* arguments);
 
+// Returns 90 for compute capability 9.0.
+int compute_capability(int gpu);
+
 }  // namespace rhea::ops
