@@ -99,6 +99,10 @@ std::string changes_of_model(const TrainConfig& before, const TrainConfig& now, 
 }
 
 std::string differences(const std::string& own, const std::string& others) {
+  return differences(own, others, "here");
+}
+
+std::string differences(const std::string& own, const std::string& others, std::string_view place_of_own) {
   const auto values_of = [](const std::string& text) {
     std::map<std::string, std::string> values;
     std::istringstream lines(text);
@@ -116,7 +120,7 @@ std::string differences(const std::string& own, const std::string& others) {
   for (const auto& [key, value] : here) {
     const std::string& other = there.try_emplace(key, "not a setting").first->second;
     if (value != other) {
-      text += fmt::format("{}{} = {} (here {})", text.empty() ? "" : ", ", key, other, value);
+      text += fmt::format("{}{} = {} ({} {})", text.empty() ? "" : ", ", key, other, place_of_own, value);
     }
   }
   return text;

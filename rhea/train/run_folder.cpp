@@ -120,10 +120,14 @@ void RunFolder::open() {
     lock();
   }
   world_.wait_for_all();  // nobody looks before the folder has come to rest
-  require_same_length(config_, world_);
-  require_same_settings(config_, world_);
-  if (config_.checkpoint.enable) {
-    mirror_run_folder(config_, world_);
+  require_same_checkpoints(config_, world_);
+  const bool is_mirrored = config_.checkpoint.enable && mirror_run_folder(config_, world_);
+  try {
+    require_same_length(config_, world_);
+    require_same_settings(config_, world_);
+  } catch (const UsageError& error) {
+    fail_usage("{}{}", error.what(),
+               is_mirrored ? ". Or run it again: only now do all machines have the run's saved settings" : "");
   }
   look_again();
 }

@@ -1,6 +1,7 @@
 """DDP on machines that share no files: each rank has a working directory with its own copy of the inputs."""
 
 import os
+import shutil
 import subprocess
 
 import pytest
@@ -29,7 +30,7 @@ def test_a_run_resumes_and_ships_its_best_weights(machines, tmp_path):
     shared = tiny_base.prepare(tmp_path / "shared")
     for folder in [*machines, shared]:
         tiny_base.write_chats(folder / "other.jsonl", count=4, question="And {}?", answer="Qzx wvk jjj")
-    settings = ["validation.path=other.jsonl", "eval.freq=2", "eval.keep_best=true", "eval.metric=loss", "optimizer.lr=0.05"]
+    settings = ["validation.path=other.jsonl", "eval.freq=2", "eval.keep_best=true", "eval.metric=loss", "optimizer.lr=0.5"]
     for steps in 4, 12:
         for folders in [shared, shared], machines:
             statuses, said = train(folders, *settings, f"training.steps={steps}")
@@ -52,3 +53,27 @@ def test_ranks_that_differ_are_rejected(machines, difference):
         machines, "checkpoint.enable=false", second=["optimizer.lr=0.05"] if difference == "optimizer.lr" else []
     )
     assert 2 in statuses and 0 not in statuses and f"rank 1 has different settings or inputs: {difference} = " in said
+
+
+def test_a_resume_with_saved_settings_other_data_and_a_lost_disk(machines):
+    settings = [
+        "eval.freq=2",
+        "eval.keep_best=true",
+        "eval.metric=loss",
+        "checkpoint.keep_latest_k=0",
+        "validation.path=other.jsonl",
+    ]
+    for machine in machines:
+        tiny_base.write_chats(machine / "other.jsonl", count=4, question="And {}?")
+    assert train(machines, *settings, "training.steps=8", "optimizer.lr=0.003")[0] == [0, 0]
+    for machine in machines:
+        tiny_base.write_chats(machine / "chats.jsonl", answer="Yep.")
+    settings += ["training.steps=10", "checkpoint.exclude_from_loading=data"]
+    assert "run it again" in train(machines, *settings)[1]
+    statuses, said = train(machines, *settings)
+    assert statuses == [0, 0], said
+
+    shutil.rmtree(machines[0] / "run")
+    last_copy = tiny_base.contents(machines[1] / "run")
+    assert "rank 1 has a later checkpoint" in train(machines, *settings)[1]
+    assert tiny_base.contents(machines[1] / "run") == last_copy

@@ -153,8 +153,10 @@ FoundSelection BestWeights::find_selection() const {
   for (const std::int64_t step : steps_on_first_rank(parts_.world, list_complete_steps, checkpoints)) {
     found.weights.push_back({.step = step, .path = checkpoints / step_folder_name(step)});
   }
-  std::erase_if(found.weights,
-                [this](const SavedWeights& weights) { return parts_.checkpointer.identity().has_other_data_than(weights.path); });
+  std::erase_if(found.weights, [this](const SavedWeights& weights) {
+    const auto judge = [&] { return parts_.checkpointer.identity().has_other_data_than(weights.path) ? "other data" : ""; };
+    return !on_first_rank(parts_.world, judge).empty();
+  });
   return found;
 }
 

@@ -17,11 +17,11 @@ void require_same_on_all_ranks(const World& world, const std::string& lines) {
     return;
   }
   const std::string first = on_first_rank(world, [&lines] { return lines; });
-  const std::vector<std::string> found = all_gather(world.group(), lines.empty() ? "" : differences(first, lines));
+  const std::vector<std::string> found = all_gather(world.group(), lines.empty() ? "" : differences(first, lines, "on rank 0"));
   for (std::size_t rank = 0; rank < found.size(); ++rank) {
     if (!found[rank].empty()) {
-      fail_usage("rank 0: rank {} has different settings or inputs: {}. Give all machines the same command, base model and data",
-                 rank, found[rank]);
+      fail_usage("rank {} has different settings or inputs: {}. Give all machines the same command, base model and data", rank,
+                 found[rank]);
     }
   }
 }
@@ -37,6 +37,12 @@ void require_same_settings(const TrainConfig& config, const World& world) {
     }
   }
   require_same_on_all_ranks(world, lines);
+}
+
+void require_same_checkpoints(const TrainConfig& config, const World& world) {
+  const CheckpointConfig& checkpoint = config.checkpoint;
+  require_same_on_all_ranks(world, fmt::format("checkpoint.enable = {}\ncheckpoint.folder = {}\ncheckpoint.load_step = {}\n",
+                                               checkpoint.enable, checkpoint.folder, checkpoint.load_step));
 }
 
 }  // namespace rhea

@@ -129,6 +129,18 @@ void mirror_checkpoints(const fs::path& run, const CheckpointConfig& config, con
   }
 }
 
+// After rank 0 has lost its disk, a mirror is the last copy.
+void protect_newer_mirrors(const fs::path& run, const CheckpointConfig& config, bool is_outside, const World& world) {
+  const auto newest = [](const std::vector<std::int64_t>& steps) { return steps.empty() ? -1 : std::ranges::max(steps); };
+  const std::int64_t of_first = newest(steps_on_first_rank(world, list_steps, run / config.folder));
+  const bool is_ahead = is_outside && newest(list_complete_steps(run / config.folder)) > of_first;
+  if (const std::int64_t rank = last_rank_where(is_ahead, world); rank >= 0) {
+    fail_usage(
+        "job.dump_folder = {}: rank {} has a later checkpoint than rank 0. Make that machine rank 0, or move its folder away",
+        run.string(), rank);
+  }
+}
+
 }  // namespace
 
 void update_mirrors(const fs::path& run, const fs::path& entry, const World& world) {
@@ -146,7 +158,7 @@ void update_mirrors(const fs::path& run, const fs::path& entry, const World& wor
   world.wait_for_all();
 }
 
-void mirror_run_folder(const TrainConfig& config, const World& world) {
+bool mirror_run_folder(const TrainConfig& config, const World& world) {
   constexpr std::array kEntries = {"config.toml", "run_spec.json", "metrics.jsonl", "table_schema.json",
                                    "tokenizer",   "best",          "eval",          kResultName,
                                    kAdapterName,  "adapter.gguf",  kModelName,      kBaseAdapterName};
@@ -154,7 +166,7 @@ void mirror_run_folder(const TrainConfig& config, const World& world) {
   const bool is_outside = world.size() > 1 && !sees_first_ranks_folder(run, world);
   const std::int64_t outsider = last_rank_where(is_outside, world);
   if (outsider < 0) {
-    return;
+    return false;
   }
   if (data_parallel_degrees(config.parallelism, world.size()).replicate < world.size() ||
       config.checkpoint.folder.starts_with("..") || config.checkpoint.folder.starts_with('/')) {
@@ -169,6 +181,7 @@ void mirror_run_folder(const TrainConfig& config, const World& world) {
     fail_usage("job.dump_folder = {}: rank {} has a run of its own there. Make that machine rank 0, or move its folder away",
                run.string(), rank);
   }
+  protect_newer_mirrors(run, config.checkpoint, is_outside, world);
   log_info("the ranks do not share {}, so checkpoints and results are on the machine of rank 0", run.string());
   if (is_outside) {
     fs::create_directories(run);
@@ -179,6 +192,7 @@ void mirror_run_folder(const TrainConfig& config, const World& world) {
   for (const char* name : kEntries) {
     update_mirrors(run, name, world);
   }
+  return last_rank_where(world.rank() == 0 && fs::exists(run / "config.toml"), world) == 0;
 }
 
 }  // namespace rhea
