@@ -63,6 +63,9 @@ void serve(const Options& options) {
   std::signal(SIGPIPE, SIG_IGN);
   setenv("GRPC_VERBOSITY", "NONE", /*overwrite=*/0);  // what goes wrong is said below
   ft::Lighthouse lighthouse(options.policy, options.tick);
+  if (options.port == 0) {
+    lighthouse.assume_new_job();
+  }
   const std::string address = fmt::format("{}:{}", options.host, options.port);
   const ft::LighthouseServer server(lighthouse, address);
   const ft::StatusServer status(lighthouse, parse_host_port(address)->host, options.status_port);

@@ -49,6 +49,7 @@ class Job:
     host, port = "localhost", 0  # of the lighthouse
     recipe = "pretrain_fault_tolerant"
     lighthouse_options = []
+    restarts_lighthouse = False  # which then needs a reserved port, and listens before its first quorum
     prefixes = {}  # of the commands that start a group (its number) or the lighthouse (None)
 
     def __init__(self, folder, name, groups, steps=10**6, min_replicas=1, ranks=1, started=None, **overrides):
@@ -64,7 +65,8 @@ class Job:
 
     def start_lighthouse(self):
         """At the port that it had before."""
-        self.port = self.port or reserve_port()
+        if self.restarts_lighthouse:
+            self.port = self.port or reserve_port()
         self.lighthouse, self.port = start_lighthouse(f"{self.folder}-lighthouse.log", f"--min_replicas={self.min_replicas}", f"--bind={self.host}:{self.port}", *self.lighthouse_options, prefix=self.prefixes.get(None, []))
 
     def page(self):
@@ -179,3 +181,7 @@ class Job:
         self.lighthouse.wait()
         self.require_equal_weights()
         return tensors(self.checkpoints()[-1])
+
+
+class RestartingJob(Job):
+    restarts_lighthouse = True

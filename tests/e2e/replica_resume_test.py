@@ -1,11 +1,11 @@
 """A replica that comes late continues the job's steps and training time."""
 
-from replica_job import LIMIT, Job
+from replica_job import LIMIT, Job, RestartingJob
 
 
 def hide_checkpoint(folder, steps):
     """Lets replica 0 train and end. Returns the job, and its checkpoint, which is moved out of the shared folder."""
-    job = Job(folder, "job", 2, started=1, lr_scheduler__total_steps=10**6)
+    job = RestartingJob(folder, "job", 2, started=1, lr_scheduler__total_steps=10**6)
     job.wait_for_steps(steps=steps)
     job.processes[0].terminate()
     assert job.processes[0].wait(LIMIT) == 0

@@ -14,7 +14,7 @@ import urllib.request
 
 import pytest
 from program import as_root, losses, metrics, require, rhea, tensors, tiny, write_texts
-from replica_job import LIMIT, LONG, Job
+from replica_job import LIMIT, LONG, Job, RestartingJob
 
 pytestmark = pytest.mark.scalable
 
@@ -164,7 +164,7 @@ def the_page_ends_a_group(folder):
 
 def steps_do_not_need_the_lighthouse(folder):
     """Only who comes back does."""
-    job = Job(folder, "alone", 2)
+    job = RestartingJob(folder, "alone", 2)
     job.wait_for(lambda: min(job.step(0), job.step(1)) > 10, "the first steps")
     for number in range(5 if LONG else 1):
         job.lighthouse.kill()

@@ -35,8 +35,8 @@ bool BrokenLinks::is_locked_out(const std::string& replica_id, const Attendance&
   });
 }
 
-// Grows a set from the replica that is furthest ahead and best connected. A cut can leave one replica alone with the last step,
-// so those one step behind are tried too.
+// Grows a set from each replica that is furthest ahead, and takes the largest. A cut can leave one replica alone with the last
+// step, so those one step behind are tried too.
 Verdict BrokenLinks::connected_members(std::vector<Member> members, std::size_t fewest) const {
   std::map<std::string, std::int64_t> broken;
   for (const Member& member : members) {
@@ -44,6 +44,7 @@ Verdict BrokenLinks::connected_members(std::vector<Member> members, std::size_t 
   }
   std::ranges::stable_sort(members, std::greater(),
                            [&broken](const Member& member) { return std::pair(member.step, -broken.at(member.replica_id)); });
+  std::vector<Member> largest;
   for (const Member& first : members) {
     std::vector<Member> chosen = {first};
     for (const Member& member : members) {
@@ -51,10 +52,13 @@ Verdict BrokenLinks::connected_members(std::vector<Member> members, std::size_t 
         chosen.push_back(member);
       }
     }
-    if (chosen.size() >= fewest && first.step >= members.front().step - 1) {
-      std::ranges::sort(chosen, {}, &Member::replica_id);
-      return {.members = chosen};
+    if (chosen.size() > largest.size() && first.step >= members.front().step - 1) {
+      largest = chosen;
     }
+  }
+  if (largest.size() >= fewest) {
+    std::ranges::sort(largest, {}, &Member::replica_id);
+    return {.members = largest};
   }
   return {.reason = fmt::format("fewer than {} replica groups reach each other and the newest state (--min_replicas)", fewest)};
 }

@@ -62,6 +62,9 @@ HeartbeatAnswer Lighthouse::heartbeat(const std::string& replica_id, std::int64_
   const std::lock_guard lock(mutex_);
   if (!ended_.contains(replica_id)) {
     attendance_.heartbeats[replica_id] = Clock::now();
+    if (step > 0) {  // it may have asked only an earlier lighthouse
+      known_.try_emplace(replica_id, Member{.replica_id = replica_id});
+    }
   }
   if (const auto known = known_.find(replica_id); known != known_.end()) {
     known->second.step = std::max(known->second.step, step);
@@ -75,6 +78,11 @@ HeartbeatAnswer Lighthouse::heartbeat(const std::string& replica_id, std::int64_
   return {.quorum_id = previous ? previous->id : 0,
           .somebody_waits = std::ranges::any_of(requests_, waits_to_join),
           .must_end = to_end_.contains(replica_id)};
+}
+
+void Lighthouse::assume_new_job() {
+  const std::lock_guard lock(mutex_);
+  listens_until_ = Clock::now();
 }
 
 void Lighthouse::set_unreachable(const std::string& replica_id, std::set<std::string> others) {
@@ -148,6 +156,30 @@ void Lighthouse::decide() {
   }
 }
 
+Verdict Lighthouse::find_members(Clock::time_point now) {
+  // Rhea's replicas train on while no lighthouse runs, so a new one must hear of them first. torchft's wait.
+  if (!attendance_.previous && now < listens_until_ && !requests_.front().member.settings.empty()) {
+    return {.reason = "the lighthouse has just started, and listens for replica groups that are training"};
+  }
+  for (auto& [replica_id, asking] : attendance_.asking) {
+    if (links_.is_locked_out(replica_id, attendance_)) {
+      asking.since = now;  // its wait must not use up the others' join timeout
+    }
+  }
+  Verdict verdict = links_.decide(attendance_, policy_, now);
+  if (verdict.members.empty() || verdict.members.front().settings.empty()) {
+    return verdict;
+  }
+  const std::int64_t next_step = std::ranges::max(verdict.members, {}, &Member::step).step + 1;
+  for (const auto& [replica_id, member] : known_) {
+    if (member.step > next_step && !attendance_.asking.contains(replica_id)) {
+      return {.reason =
+                  fmt::format("{} is ahead, at step {}, and busy. End it to go on without it", name_of(replica_id), member.step)};
+    }
+  }
+  return verdict;
+}
+
 // The requests that a new quorum answers; none while there is no quorum.
 std::vector<Lighthouse::Request> Lighthouse::take_answered() {
   const auto now = Clock::now();
@@ -157,12 +189,7 @@ std::vector<Lighthouse::Request> Lighthouse::take_answered() {
     reason_.clear();
     return {};
   }
-  // Rhea's replicas train on while no lighthouse runs, so a new one must hear of them first. torchft's wait.
-  if (!attendance_.previous && now - started_ < policy_.heartbeat_timeout && !requests_.front().member.settings.empty()) {
-    reason_ = "the lighthouse has just started, and listens for replica groups that are training";
-    return {};
-  }
-  Verdict verdict = links_.decide(attendance_, policy_, now);
+  Verdict verdict = find_members(now);
   reason_ = std::move(verdict.reason);
   if (verdict.members.empty()) {
     return {};

@@ -65,6 +65,9 @@ class Lighthouse {
   // `step`: that the group has reached; 0: it does not tell.
   HeartbeatAnswer heartbeat(const std::string& replica_id, std::int64_t step = 0);
 
+  // For a lighthouse on a new port, which no running replica can know: it need not listen for them before its first quorum.
+  void assume_new_job();
+
   // Replaces the replicas that this one cannot connect to.
   void set_unreachable(const std::string& replica_id, std::set<std::string> others);
 
@@ -82,6 +85,7 @@ class Lighthouse {
   void run(const std::stop_token& stop, std::chrono::milliseconds tick);
   void lose(const std::string& replica_id);
   void decide();
+  Verdict find_members(Clock::time_point now);
   std::vector<Request> take_answered();
   void forget_silent(Clock::time_point now);
   void note(std::string event);
@@ -91,7 +95,7 @@ class Lighthouse {
   std::condition_variable_any ends_soon_;
   Attendance attendance_;
   BrokenLinks links_;
-  const Clock::time_point started_ = Clock::now();
+  Clock::time_point listens_until_ = Clock::now() + policy_.heartbeat_timeout;
   std::map<std::string, Member> known_;             // what those that live said last
   std::map<std::string, Clock::time_point> ended_;  // whose last heartbeats may still be on their way
   std::set<std::string> to_end_;

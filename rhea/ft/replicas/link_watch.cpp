@@ -28,16 +28,19 @@ LinkWatch::LinkWatch(ft::LighthouseClient& lighthouse)
     : lighthouse_(&lighthouse), pulse_(std::chrono::seconds(1), [this](std::chrono::seconds /*waited*/) { probe_again(); }) {}
 
 bool LinkWatch::probe(const std::vector<ft::Member>& members) {
+  return update_links(members, /*adds_failures=*/true);
+}
+
+bool LinkWatch::update_links(const std::vector<ft::Member>& members, bool adds_failures) {
   const std::vector<bool> reached = connect_to_stores(members);
   const std::scoped_lock lock(mutex_);
   for (std::size_t i = 0; i < members.size(); ++i) {
     const std::string name = ft::name_of(members[i].replica_id);
     if (reached[i]) {
       unreachable_.erase(members[i].replica_id);
-    } else if (unreachable_.try_emplace(members[i].replica_id, members[i]).second) {
-      log_warning(
-          "cannot connect to {} at {}, so only one of the two can train for now. Replicas need all TCP ports of each other", name,
-          members[i].store_address);
+    } else if (adds_failures && unreachable_.try_emplace(members[i].replica_id, members[i]).second) {
+      log_warning("cannot connect to {} at {}. If it is running, check the network: replicas need all TCP ports of each other",
+                  name, members[i].store_address);
     }
   }
   std::vector<std::string> ids;
@@ -52,7 +55,7 @@ void LinkWatch::probe_again() {
     const std::scoped_lock lock(mutex_);
     std::ranges::transform(unreachable_, std::back_inserter(members), [](const auto& entry) { return entry.second; });
   }
-  probe(members);
+  update_links(members, /*adds_failures=*/false);  // one may have been forgotten meanwhile
 }
 
 void LinkWatch::forget_replaced(const std::vector<ft::Member>& members) {

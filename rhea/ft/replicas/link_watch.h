@@ -23,6 +23,7 @@ class LinkWatch {
   void forget_replaced(const std::vector<ft::Member>& members);
 
  private:
+  bool update_links(const std::vector<ft::Member>& members, bool adds_failures);
   void probe_again();
 
   ft::LighthouseClient* lighthouse_;

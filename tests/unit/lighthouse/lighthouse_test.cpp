@@ -62,6 +62,30 @@ TEST(Lighthouse, TellsMembersWhenSomebodyWaitsToJoinThem) {
   EXPECT_FALSE(answer.somebody_waits);
 }
 
+TEST(Lighthouse, NoQuorumFormsBehindABusyReplica) {
+  Lighthouse lighthouse({.min_replicas = 1, .join_timeout = seconds(0)});
+  ask(lighthouse, {.replica_id = "a"}).get();
+  lighthouse.heartbeat("a", /*step=*/7);
+  auto second = ask(lighthouse, {.replica_id = "b", .settings = "of Rhea"});
+  const auto third = ask(lighthouse, {.replica_id = "c", .settings = "of Rhea"});
+  ASSERT_TRUE(lighthouse.status().reason.starts_with("a is ahead, at step 7"));
+  ask(lighthouse, {.replica_id = "a", .step = 7, .settings = "of Rhea"}).get();
+  EXPECT_EQ(names(second.get()), "abc");
+}
+
+TEST(Lighthouse, TheLargestConnectedSetGoesOn) {
+  Lighthouse lighthouse({.min_replicas = 1});
+  for (const char* name : {"a", "b", "c"}) {
+    lighthouse.heartbeat(name);
+  }
+  lighthouse.set_unreachable("a", {"b", "c"});
+  const auto isolated = ask(lighthouse, {.replica_id = "a", .step = 8});
+  auto second = ask(lighthouse, {.replica_id = "b", .step = 7});
+  const auto third = ask(lighthouse, {.replica_id = "c", .step = 7});
+  ASSERT_EQ(second.wait_for(seconds(5)), std::future_status::ready);
+  EXPECT_EQ(names(second.get()), "bc");
+}
+
 TEST(Lighthouse, SaysWhatIsMissing) {
   Lighthouse lighthouse({.min_replicas = 2});
   const std::future<Quorum> waits = ask(lighthouse, {.replica_id = "<b>"});
