@@ -10,7 +10,7 @@ using namespace rhea;
 
 namespace {
 
-// Takes the local steps of one round, each on `per_step` microbatches.
+// Takes local steps, each on `per_step` microbatches.
 StepLosses train_locally(TrainingRun& run, std::span<const Microbatch> round, std::size_t per_step, double max_norm) {
   std::vector<StepLosses> steps;
   StepTotals totals;
@@ -40,8 +40,8 @@ void pretrain(const DilocoConfig& given) {
   StepLosses losses;
   const std::size_t per_step = microbatches_of_local_step(config, world.size());
   const auto compute = [&](std::span<const Microbatch> round) {
-    const auto local_steps = [&] { return train_locally(run, round, per_step, config.training.max_norm); };
-    losses = weights.compute_pseudo_gradients(run.progress().step, replica_mesh, local_steps);
+    const auto local_steps = [&](auto part) { return train_locally(run, part, per_step, config.training.max_norm); };
+    losses = weights.compute_pseudo_gradients(run.progress().step, replica_mesh, round, per_step, local_steps);
     return compute_global_losses(run, losses);
   };
   const auto update = [&](const StepTotals& /*totals*/) {

@@ -22,6 +22,8 @@ LAYERS = [
 ]
 LEVEL = {module: level for level, modules in enumerate(LAYERS) for module in modules}
 INCLUDE = re.compile(r'#include\s+[<"]rhea/([a-z_]+)/')
+# They convert the keys of earlier runs and of another trainer, whatever their recipe.
+READERS_OF_ANY_CONFIG = {"rhea/config/spec/upgrade.cpp", "rhea/config/translate/torchtitan.cpp"}
 FAULT_TOLERANCE = re.compile(r"\b(lighthouse|quorum|torchft|fault_tolerance)\b", re.IGNORECASE)
 
 
@@ -43,7 +45,7 @@ def main():
         if module not in LEVEL:
             problems.append(f"{path}: '{module}' is not a module")
             continue
-        if module != "ft" and FAULT_TOLERANCE.search(re.sub(r"//.*", "", text)):
+        if module != "ft" and path not in READERS_OF_ANY_CONFIG and FAULT_TOLERANCE.search(re.sub(r"//.*", "", text)):
             problems.append(f"{path}: names fault tolerance, which only rhea/ft knows about")
         for other in INCLUDE.findall(text):
             if other != module:

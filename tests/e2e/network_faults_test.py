@@ -19,13 +19,15 @@ LIGHTHOUSE = 3
 RECIPES = ["pretrain_fault_tolerant", "pretrain_diloco", "finetune_fault_tolerant"]
 
 
-def start_job(folder, hosts, recipe, min_replicas):
+def start_job(folder, hosts, recipe, min_replicas, overlaps):
     prefixes = {None: hosts.prefix(LIGHTHOUSE)} | {number: hosts.prefix(number) for number in range(3)}
-    placed = {"recipe": recipe, "host": hosts.addresses[LIGHTHOUSE], "prefixes": prefixes}
+    placed = {"recipe": recipe, "host": hosts.addresses[LIGHTHOUSE], "prefixes": prefixes, "restarts_lighthouse": True}
     if recipe.startswith("finetune"):
         settings = [*prepare(folder), "dataset.epochs=0", "validation.enable=false", f"comm.train_timeout_seconds={TIMEOUT}"]
         return type("Placed", (FinetuneJob,), placed)(folder, "job", settings, min_replicas=min_replicas)
     own = {"fault_tolerance__sync_steps": 2} if recipe == "pretrain_diloco" else {}
+    if own and overlaps:
+        own |= {"fault_tolerance__fragment_sync_delay": 1, "fault_tolerance__should_quantize": "true"}
     return type("Placed", (Job,), placed)(folder, "job", 3, min_replicas=min_replicas, comm__train_timeout_seconds=TIMEOUT, **own)
 
 
@@ -93,7 +95,7 @@ def test_history(folder, seed):
     cuts = [cut_one_way, cut_off, join_from_behind_a_firewall] if has_majority else []
     faults = generator.sample([kill_and_rejoin, join_while_the_lighthouse_is_down, *cuts], 2)
     with make_hosts(4) as hosts, contextlib.ExitStack() as stack:
-        job = start_job(folder, hosts, RECIPES[seed % 3], min_replicas=2 if has_majority else 1)
+        job = start_job(folder, hosts, RECIPES[seed % 3], min_replicas=2 if has_majority else 1, overlaps=seed % 2 == 1)
         stack.callback(job.end)
         job.wait_for_steps()
         for fault in faults if seed > 0 else [cut_one_way]:

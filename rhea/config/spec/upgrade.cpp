@@ -16,6 +16,9 @@ SavedSettings implied_settings(const RunSpec& spec) {
   if (is_saved && std::ranges::count(kChatFormats, spec.setting("dataset.format")) > 0) {
     implied["dataset.thinking"] = R"("verbatim")";
   }
+  if (spec.settings.contains("fault_tolerance.num_fragments") && spec.setting("fault_tolerance.num_fragments") != "1") {
+    implied["fault_tolerance.fragment_by"] = R"("tensors")";
+  }
   std::erase_if(implied, [&spec](const auto& entry) { return spec.settings.contains(entry.first); });
   return implied;
 }

@@ -83,6 +83,20 @@ void DilocoConfig::declare(KeyTable& keys) {
   keys.add("outer_lr", &outer_lr, "learning rate of the outer optimizer; 1 with outer_momentum=0: Local SGD", greater_than(0));
   keys.add("outer_momentum", &outer_momentum, "Nesterov momentum of the outer optimizer",
            {.least = 0, .most = 1, .below_most = true});
+  keys.add("fragment_by", &fragment_by, "what the fragments have equally much of. A tensor is never split",
+           one_of({"bytes", "tensors"}));
+  keys.add("fragment_sync_delay", &fragment_sync_delay,
+           "inner steps at the end of a round that overlap its all-reduce. Their changes are averaged in a later round, so a "
+           "checkpoint lacks them",
+           at_least(0));
+  keys.add("should_quantize", &should_quantize, "all-reduce the pseudo-gradients in 8 bits");
+}
+
+int DilocoConfig::copies_of_weights() const {
+  if (fragment_sync_delay > 0) {
+    return 4;
+  }
+  return num_fragments > 1 ? 3 : 2;
 }
 
 std::size_t microbatches_of_local_step(const DilocoConfig& config, int ranks) {
@@ -152,8 +166,13 @@ void check(const FaultTolerantConfig& config) {
 
 void check_plan(const FaultTolerantConfig& config) {
   check_plan(static_cast<const PretrainConfig&>(config));
+  const auto* diloco = dynamic_cast<const DilocoConfig*>(&config);
+  const bool is_diloco = diloco != nullptr;
+  if (is_diloco && diloco->fragment_sync_delay >= config.fault_tolerance.sync_steps) {
+    fail_usage("fault_tolerance.fragment_sync_delay = {} must be less than fault_tolerance.sync_steps = {}",
+               diloco->fragment_sync_delay, config.fault_tolerance.sync_steps);
+  }
   // DiLoCo's replicas share only the outer update, which is elementwise.
-  const bool is_diloco = dynamic_cast<const DilocoConfig*>(&config) != nullptr;
   check_replica(config.fault_tolerance, is_diloco ? OptimizerConfig() : config.optimizer, "pretrain");
   check_rules(RunFeatures(config), is_diloco ? "pretrain_diloco" : config.job.recipe, replica_rules());
 }

@@ -34,9 +34,12 @@ struct DilocoConfig : FaultTolerantConfig {
   std::int64_t num_fragments = 1;
   double outer_lr = 0.7;
   double outer_momentum = 0.9;
+  std::string fragment_by = "bytes";
+  std::int64_t fragment_sync_delay = 0;
+  bool should_quantize = false;
   void declare(KeyTable& keys) override;
   std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<DilocoConfig>(); }
-  int copies_of_weights() const override { return num_fragments > 1 ? 3 : 2; }
+  int copies_of_weights() const override;
 };
 
 // Of each rank, in a step that its group makes alone.
@@ -50,6 +53,7 @@ bool configures_diloco(const std::filesystem::path& config);
 // paths.
 std::string shared_settings(const FaultTolerantConfig& config);
 std::string learning_settings(const TrainConfig& config);  // the same of any recipe
+
 // Throws UsageError naming the keys and numbers.
 void check(const FaultTolerantConfig& config);
 // The same, but dataset.path may be empty: for planning a run.

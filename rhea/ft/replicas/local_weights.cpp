@@ -1,8 +1,11 @@
 #include "rhea/ft/replicas/local_weights.h"
 
+#include "rhea/core/error.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
+#include "rhea/ft/groups/int8_all_reduce.h"
 #include "rhea/ft/replicas/replica_mesh.h"
+#include "rhea/models/model.h"
 #include "rhea/optim/optimizer.h"
 
 #include <ATen/TensorOperators.h>
@@ -10,6 +13,9 @@
 #include <ATen/ops/zeros_like.h>
 #include <c10/core/GradMode.h>
 
+#include <algorithm>
+#include <array>
+#include <future>
 #include <utility>
 
 namespace rhea {
@@ -38,11 +44,44 @@ void copy_into(const std::vector<at::Tensor>& weights, const std::vector<at::Ten
   }
 }
 
+// Uses the full shapes, so that all ranks agree. By bytes, the largest remaining tensor goes to the smallest fragment.
+std::vector<std::int64_t> assign_fragments(const Model& model, const DilocoConfig& config) {
+  std::vector<std::pair<std::int64_t, std::int64_t>> sizes_and_indices;
+  for (const Parameter& parameter : model.parameters()) {
+    if (parameter.is_trained()) {
+      sizes_and_indices.emplace_back(parameter.numel(), std::ssize(sizes_and_indices));
+    }
+  }
+  std::ranges::sort(sizes_and_indices, std::greater());
+  std::vector<std::int64_t> fragment_of(sizes_and_indices.size());
+  std::vector<std::int64_t> totals(config.num_fragments);
+  for (const auto& [size, index] : sizes_and_indices) {
+    const std::int64_t smallest = std::ranges::min_element(totals) - totals.begin();
+    fragment_of[index] = config.fragment_by == "bytes" ? smallest : index * config.num_fragments / std::ssize(fragment_of);
+    totals[fragment_of[index]] += size;
+  }
+  return fragment_of;
+}
+
+StepLosses train_alone(ReplicaMesh& mesh, const std::function<StepLosses()>& make_steps) {
+  StepLosses losses;
+  mesh.alone([&] { losses = make_steps(); });
+  return losses;
+}
+
+StepLosses with_labels_of_quorum(StepLosses losses, ReplicaMesh& mesh) {
+  losses.global_valid_labels = all_reduce(mesh.groups().ranks, losses.valid_labels, ReduceOp::kSum);
+  return losses;
+}
+
 }  // namespace
 
 LocalWeights::LocalWeights(const Model& model, const DilocoConfig& config)
     : weights_(weights_of(model)),
       fragments_(config.num_fragments),
+      fragment_of_(assign_fragments(model, config)),
+      delay_(config.fragment_sync_delay),
+      quantizes_(config.should_quantize),
       outer_lr_(config.outer_lr),
       outer_optimizer_(build_optimizer(
           {.name = "SGD", .weight_decay = 0, .momentum = config.outer_momentum, .nesterov = config.outer_momentum > 0},
@@ -50,9 +89,8 @@ LocalWeights::LocalWeights(const Model& model, const DilocoConfig& config)
 
 LocalWeights::~LocalWeights() = default;
 
-// Neighbouring layers are in one fragment.
 bool LocalWeights::is_in_fragment(std::size_t parameter, std::int64_t round) const {
-  return static_cast<std::int64_t>(parameter) * fragments_ / std::ssize(weights_) == round % fragments_;
+  return fragment_of_[parameter] == round % fragments_;
 }
 
 void LocalWeights::train(std::int64_t round, const std::function<StepLosses()>& make_steps) {
@@ -77,7 +115,7 @@ void LocalWeights::leave_own_weights(std::vector<at::Tensor> agreed) {
   for (std::size_t i = 0; i < weights_.size(); ++i) {
     if (trained_) {
       changes_.push_back(is_in_fragment(i, *trained_) ? agreed[i] - weights_[i] : at::Tensor());
-      if (fragments_ > 1) {
+      if (fragments_ > 1 || delay_ > 0) {
         own_.push_back(weights_[i].detach().clone());
       }
     }
@@ -93,34 +131,69 @@ void LocalWeights::forget() {
   losses_ = {.loss_sum = at::zeros({}, weights_.front().options().requires_grad(false))};
 }
 
-StepLosses LocalWeights::average_changes(ProcessGroup& replicas) {
+// Reads nothing that local steps write.
+LocalWeights::Average LocalWeights::all_reduce_changes(ProcessGroup& replicas, std::int64_t labels) const {
   replicas.barrier();  // one may have trained for longer than the timeout of a message
   // A group that comes back does not know the others' round, and may have trained in an earlier one.
   const std::int64_t round = all_reduce(replicas, trained_.value_or(0), ReduceOp::kMax);
-  if (trained_ != round) {
-    forget();
-  }
-  const std::int64_t all_labels = all_reduce(replicas, losses_.global_valid_labels, ReduceOp::kSum);
-  const double share = all_labels > 0 ? static_cast<double>(losses_.global_valid_labels) / static_cast<double>(all_labels) : 0.0;
-  std::vector<at::Tensor> gradients;
+  const bool contributes = trained_ == round;
+  const std::int64_t all_labels = all_reduce(replicas, contributes ? labels : 0, ReduceOp::kSum);
+  const double share = all_labels > 0 ? static_cast<double>(labels) / static_cast<double>(all_labels) : 0.0;
+  Average average{.round = round, .gradients = std::vector<at::Tensor>(weights_.size())};
+  std::vector<at::Tensor> of_fragment;
   for (std::size_t i = 0; i < weights_.size(); ++i) {
-    at::Tensor& gradient = weights_[i].mutable_grad();
-    gradient = at::Tensor();
     if (is_in_fragment(i, round)) {
-      gradient = trained_ ? changes_[i] * share : at::zeros_like(weights_[i]).detach();
-      gradients.push_back(gradient);
+      average.gradients[i] = contributes ? changes_[i] * share : at::zeros_like(weights_[i]).detach();
+      of_fragment.push_back(average.gradients[i]);
     }
   }
-  all_reduce_sum(replicas, gradients);
+  if (quantizes_) {
+    all_reduce_in_int8(replicas, of_fragment);
+  } else {
+    all_reduce_sum(replicas, of_fragment);
+  }
+  return average;
+}
+
+void LocalWeights::set_gradients(const Average& average) {
+  if (trained_ != average.round) {
+    forget();
+  }
+  for (std::size_t i = 0; i < weights_.size(); ++i) {
+    weights_[i].mutable_grad() = average.gradients[i];
+  }
+}
+
+StepLosses LocalWeights::average_changes(ProcessGroup& replicas) {
+  if (delay_ > 0) {
+    fail_usage("fault_tolerance.fragment_sync_delay needs a recipe that passes its microbatches to compute_pseudo_gradients()");
+  }
+  for (const at::Tensor& weight : weights_) {
+    weight.mutable_grad().reset();  // makes room
+  }
+  set_gradients(all_reduce_changes(replicas, losses_.global_valid_labels));
   return losses_;
 }
 
+void LocalWeights::swap_with_own_weights() {
+  const c10::NoGradGuard no_grad;
+  for (std::size_t i = 0; i < weights_.size(); ++i) {
+    weights_[i].copy_(std::exchange(own_[i], weights_[i].clone()));
+  }
+}
+
 void LocalWeights::update() {
-  outer_optimizer_->step(outer_lr_);
+  const c10::NoGradGuard no_grad;
+  std::vector<std::size_t> averaged;
   for (std::size_t i = 0; i < own_.size(); ++i) {
-    if (is_in_fragment(i, *trained_)) {
-      own_[i].copy_(weights_[i].detach());
+    if (trained_ && is_in_fragment(i, *trained_)) {
+      averaged.push_back(i);
+      own_[i].sub_(weights_[i]).add_(changes_[i]);  // what changed during the all-reduce: without a delay, exactly 0
     }
+  }
+  outer_optimizer_->step(outer_lr_);
+  for (const std::size_t i : averaged) {
+    own_[i].add_(weights_[i]);
   }
   next_round_ = trained_.value_or(0) + 1;
   trained_.reset();
@@ -129,14 +202,28 @@ void LocalWeights::update() {
 
 StepLosses LocalWeights::compute_pseudo_gradients(std::int64_t round, ReplicaMesh& mesh,
                                                   const std::function<StepLosses()>& make_steps) {
-  StepLosses losses;
-  train(round, [&] {
-    mesh.alone([&] { losses = make_steps(); });
-    return losses;
-  });
-  losses = average_changes(mesh.groups().replicas);
-  losses.global_valid_labels = all_reduce(mesh.groups().ranks, losses.valid_labels, ReduceOp::kSum);
-  return losses;
+  train(round, [&] { return train_alone(mesh, make_steps); });
+  return with_labels_of_quorum(average_changes(quantizes_ ? mesh.counterparts() : mesh.groups().replicas), mesh);
+}
+
+StepLosses LocalWeights::compute_pseudo_gradients(std::int64_t round, ReplicaMesh& mesh, std::span<const Microbatch> microbatches,
+                                                  std::size_t per_step, const LocalSteps& make_steps) {
+  if (delay_ == 0) {
+    return compute_pseudo_gradients(round, mesh, [&] { return make_steps(microbatches); });
+  }
+  const std::size_t steps = (microbatches.size() + per_step - 1) / per_step;
+  const std::size_t early = steps > delay_ ? (steps - delay_) * per_step : microbatches.size();
+  const bool is_retry = trained_ == round;
+  train(round, [&] { return train_alone(mesh, [&] { return make_steps(microbatches.first(early)); }); });
+  std::future<Average> average = std::async(std::launch::async, &LocalWeights::all_reduce_changes, this,
+                                            std::ref(mesh.counterparts()), losses_.global_valid_labels);
+  if (trained_ && !is_retry && early < microbatches.size()) {
+    swap_with_own_weights();
+    losses_ = sum_of(std::array{losses_, train_alone(mesh, [&] { return make_steps(microbatches.subspan(early)); })});
+    swap_with_own_weights();
+  }
+  set_gradients(average.get());
+  return with_labels_of_quorum(losses_, mesh);
 }
 
 }  // namespace rhea

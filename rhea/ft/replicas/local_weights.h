@@ -43,20 +43,36 @@ class LocalWeights {
   StepLosses average_changes(ProcessGroup& replicas);
   // Does both: trains without the other groups, then averages with the mesh's current quorum.
   StepLosses compute_pseudo_gradients(std::int64_t round, ReplicaMesh& mesh, const std::function<StepLosses()>& make_steps);
+  // The same for a round's microbatches, of which a local step takes `per_step`. The last fault_tolerance.fragment_sync_delay
+  // steps run during the all-reduce, and their changes are added to the new agreed weights. The other forms reject that key.
+  using LocalSteps = std::function<StepLosses(std::span<const Microbatch>)>;
+  StepLosses compute_pseudo_gradients(std::int64_t round, ReplicaMesh& mesh, std::span<const Microbatch> microbatches,
+                                      std::size_t per_step, const LocalSteps& make_steps);
   void update();
 
   Optimizer& outer_optimizer() { return *outer_optimizer_; }  // of the agreed weights
 
  private:
+  struct Average {
+    std::int64_t round = 0;
+    std::vector<at::Tensor> gradients;  // undefined outside the round's fragment
+  };
+
+  [[nodiscard]] Average all_reduce_changes(ProcessGroup& replicas, std::int64_t labels) const;
+  void set_gradients(const Average& average);
+  void swap_with_own_weights();
   void leave_own_weights(std::vector<at::Tensor> agreed);
   void forget();
   bool is_in_fragment(std::size_t parameter, std::int64_t round) const;
 
   const std::vector<at::Tensor> weights_;  // the model's
   const std::int64_t fragments_;
+  const std::vector<std::int64_t> fragment_of_;  // each weight
+  const std::size_t delay_;
+  const bool quantizes_;
   const double outer_lr_;
   std::unique_ptr<Optimizer> outer_optimizer_;
-  std::vector<at::Tensor> own_;          // with several fragments: where the group goes on
+  std::vector<at::Tensor> own_;          // with several fragments or a delay: where the group goes on
   std::int64_t next_round_ = 0;          // of own_
   std::vector<at::Tensor> changes_;      // agreed - own, of the fragment
   StepLosses losses_;                    // behind changes_

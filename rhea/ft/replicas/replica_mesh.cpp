@@ -1,5 +1,6 @@
 #include "rhea/ft/replicas/replica_mesh.h"
 
+#include "rhea/core/error.h"
 #include "rhea/distributed/world.h"
 #include "rhea/ft/groups/cross_replica_group.h"
 #include "rhea/ft/groups/hierarchical_group.h"
@@ -94,6 +95,16 @@ void ReplicaMesh::alone(const std::function<void()>& work) {
   switch_to(inner_);
   work();
   switch_to_quorum();
+}
+
+ProcessGroup& ReplicaMesh::counterparts() {
+  if (inner_.ranks.size() > 1 && !is_hierarchical_) {
+    fail_usage("fault_tolerance.should_quantize and fragment_sync_delay need ReplicaTopology::kHierarchical in the recipe");
+  }
+  if (quorum_ == nullptr || (is_hierarchical_ && !has_only_counterparts(*met_))) {
+    return *this_rank_;
+  }
+  return *quorum_;
 }
 
 }  // namespace rhea

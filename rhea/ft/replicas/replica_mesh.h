@@ -45,6 +45,9 @@ class ReplicaMesh {
 
   // For work that each group does for itself while the others may come and go: what it sends stays in this group.
   void alone(const std::function<void()>& work);
+  // Returns this rank and the same rank of the quorum's other replicas. Another thread may use the group during alone().
+  // Throws UsageError for replicas of several ranks in a flat mesh.
+  ProcessGroup& counterparts();
 
   void meet(std::unique_ptr<MetRanks> met);
   void leave();
@@ -63,6 +66,7 @@ class ReplicaMesh {
   bool is_hierarchical_;
   std::unique_ptr<MetRanks> met_;
   std::unique_ptr<CrossReplicaGroup> quorum_;  // the ranks of met_, if several
+  std::shared_ptr<ProcessGroup> this_rank_ = single_rank_group();
   std::unique_ptr<HierarchicalGroup> all_, shards_, replicas_, tensor_, context_, pipeline_, experts_, expert_shards_;
 };
 

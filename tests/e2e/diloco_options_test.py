@@ -1,0 +1,52 @@
+"""DiLoCo's fragments, its 8-bit all-reduce and the overlap of that with training."""
+
+import numpy as np
+import pytest
+from diloco_test import DilocoJob
+from program import rhea, tensors, tiny
+
+LOCAL_SGD = {
+    "optimizer__name": "SGD",
+    "optimizer__lr": 0.5,
+    "lr_scheduler__warmup_steps": 0,
+    "lr_scheduler__decay_ratio": 0,
+    "checkpoint__interval": 1,
+    "checkpoint__keep_latest_k": 0,
+}
+PLAIN_AVERAGE = {"fault_tolerance__outer_lr": 1, "fault_tolerance__outer_momentum": 0}
+
+
+def weights_of(checkpoint):
+    found = sorted(tensors(checkpoint).items())
+    return np.concatenate([np.frombuffer(data, np.float32) for name, data in found if name.startswith("model:")])
+
+
+def train(folder, name, replicas, rounds, **settings):
+    """Returns the weights after each round."""
+    job = DilocoJob(folder, name, replicas, rounds, min_replicas=replicas, **LOCAL_SGD, **PLAIN_AVERAGE, **settings)
+    job.finish()
+    return [weights_of(checkpoint) for checkpoint in job.checkpoints()]
+
+
+def test_delayed_steps_count_in_the_next_round(folder):
+    """One replica of Local SGD is plain SGD, and its agreed weights are as many steps behind as the delay."""
+    rhea("pretrain", *tiny(folder, **LOCAL_SGD, training__steps=8, checkpoint__enable="true"))
+    found = train(folder, "delayed", 1, 3, fault_tolerance__sync_steps=3, fault_tolerance__fragment_sync_delay=1)
+    for weights, step in zip(found, (2, 5, 8), strict=True):
+        assert np.abs(weights - weights_of(f"{folder}/run/checkpoint/step-{step}")).max() < 1e-5
+
+
+@pytest.mark.parametrize(("replicas", "ranks"), [(3, 1), pytest.param(2, 2, marks=pytest.mark.long)])
+def test_eight_bits_only_round_the_average(folder, replicas, ranks):
+    settings = {"fault_tolerance__sync_steps": 2, "fault_tolerance__fragment_sync_delay": 1}
+    settings |= {"ranks": ranks, "parallelism__data_parallel_shard_degree": ranks}
+    exact = train(folder, "exact", replicas, 2, **settings)
+    rounded = train(folder, "rounded", replicas, 2, **settings, fault_tolerance__should_quantize="true")
+    assert 0 < np.linalg.norm(rounded[0] - exact[0]) < 0.02 * np.linalg.norm(exact[1] - exact[0])
+
+
+def test_fragments_have_equal_bytes(folder):
+    found = train(folder, "fragments", 1, 4, fault_tolerance__sync_steps=1, fault_tolerance__num_fragments=3)
+    changed = np.diff(found, axis=0) != 0
+    assert changed.sum(axis=0).max() == 1
+    assert changed.mean(axis=1) == pytest.approx([1 / 3] * 3, abs=0.02)
