@@ -1,8 +1,5 @@
 // Llama in one file, to edit: pretrain.cpp with its own attention, MLP and block, on Rhea's fused ops.
-//
-//   rhea cp llama my_llama.cpp
-//   rhea run my_llama.cpp --config llama3/small dataset.path=my_texts/ model.n_layers=4
-//
+// Copy it with `rhea cp llama my_llama.cpp`, and start it with `rhea run my_llama.cpp` and the arguments of `rhea pretrain`.
 // It runs under DDP, FSDP and activation checkpointing. While it computes the built-in Llama, every command opens its runs.
 
 #include <rhea/ops/activation.h>
@@ -11,8 +8,6 @@
 #include <rhea/recipe.h>
 
 #include <ATen/ops/dropout.h>
-
-#include <cmath>
 
 using namespace rhea;
 
@@ -36,20 +31,19 @@ class Llama : public Model {
  public:
   // Declares shapes only. Rhea then shards and initializes the parameters, and takes their layers from their names.
   explicit Llama(const DecoderArgs& args) : Model(decoder_shape(args)), args_(args) {
-    const auto head_init = Initializer::truncated_normal(1 / std::sqrt(args.dim), 3);
-    embedding_ =
-        &add_parameter("tok_embeddings.weight", {args.vocab_size, args.dim}, args.tied ? head_init : Initializer::normal(1));
+    const auto head = Initializer::truncated_normal(1 / std::sqrt(args.dim), 3);
+    embedding_ = &add_parameter("tok_embeddings.weight", {args.vocab_size, args.dim}, args.tied ? head : Initializer::normal(1));
     for (std::int64_t i = 0; i < args.layers; ++i) {
       layers_.push_back(add_block(i));
     }
     norm_ = &add_parameter("norm.weight", {args.dim}, Initializer::ones());
-    output_ = args.tied ? embedding_ : &add_parameter("output.weight", {args.vocab_size, args.dim}, head_init);
+    output_ = args.tied ? embedding_ : &add_parameter("output.weight", {args.vocab_size, args.dim}, head);
     std::tie(cos_, sin_) = ops::rope_tables(args.head_dim, args.max_seq_len, args.kinds[0].rope.value_or(ops::RopeOptions()));
   }
 
   [[nodiscard]] const Parameter& output_weight() const override { return *output_; }
 
- protected:
+ private:
   // x: [batch, seq, dim]. The output of a norm is Recomputable: a linear layer need not keep it for backward.
   at::Tensor attention(std::int64_t i, const ops::Recomputable& x, const Context& context) {
     const TransformerBlock& layer = layers_[i];
@@ -84,7 +78,6 @@ class Llama : public Model {
   [[nodiscard]] at::Tensor final_norm(const at::Tensor& x) const override { return norm(x, *norm_); }
   [[nodiscard]] const Parameter* lookup_table() const override { return args_.tied ? nullptr : embedding_; }
 
- private:
   TransformerBlock add_block(std::int64_t i) {
     const std::string name = "layers." + std::to_string(i);
     const auto inner = Initializer::normal(0.02);
@@ -138,7 +131,6 @@ void pretrain(const PretrainConfig& config) {
     clip_gradients(*model, config.training.max_norm, totals.gradient_norm);
     const double lr = run.learning_rate();
     const Update update = run_optimizer_step(run, lr, totals);
-
     end_step(run, losses, totals, update, lr);  // log, checkpoint, validate
   }
   end_run(run);

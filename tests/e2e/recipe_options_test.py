@@ -67,6 +67,7 @@ optimizer.embedding_lr_ratio=3
 {SPIKY} optimizer.skip_loss_zscore=0.01
 {SPIKY} optimizer.skip_grad_norm_zscore=0.01
 lr_scheduler.warmup_steps=3
+lr_scheduler.warmup_steps=3 lr_scheduler.warmup_from_zero=true
 lr_scheduler.total_steps=50
 lr_scheduler.decay_ratio=0.3
 lr_scheduler.decay_type=sqrt

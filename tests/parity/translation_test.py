@@ -26,7 +26,8 @@ checkpointer:
   output_dir: ${output_dir}
   model_type: LLAMA3
 resume_from_checkpoint: false
-dataset: {_component_: torchtune.datasets.instruct_dataset, source: json, data_files: rows.jsonl, column_map: {input: q, output: a}}
+dataset: {_component_: torchtune.datasets.instruct_dataset, source: json, data_files: rows.jsonl,
+  column_map: {input: q, output: a}}
 seed: null
 shuffle: false
 epochs: 2
