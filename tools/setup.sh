@@ -195,14 +195,15 @@ has_own_index() {
     grep -qE '(^|\s)(-i|-f|--index|--extra-index|--find-links|--no-index)' <<<"${RHEA_PIP_ARGS:-}"
 }
 
-# Such an index has one build, so the user has chosen.
-names_pytorch_index() {
-  [[ "${RHEA_PIP_ARGS:-} $(PIP_QUIET=0 .venv/bin/python -m pip config list)" =~ /whl/(cpu|cu|rocm|xpu) ]] &&
-    [[ ${RHEA_PIP_ARGS:-} != *"--extra-index-url $cuda12_index"* ]]
+# Prints the build of a PyTorch index that the user has named, such as cu126.
+named_torch_build() {
+  if [[ "${RHEA_PIP_ARGS:-} $(PIP_QUIET=0 .venv/bin/python -m pip config list)" =~ /whl/(cpu|cu[0-9]+|rocm|xpu) ]]; then
+    echo "${BASH_REMATCH[1]}"
+  fi
 }
 
 try_cpu_torch() {
-  echo "setup: no usable NVIDIA driver found, so using torch's CPU build. For the CUDA build (several GB), run: tools/setup.sh --cuda"
+  echo "setup: no usable NVIDIA GPU, so using torch's CPU build. For the CUDA build (several GB), run: tools/setup.sh --cuda"
   if ! pip_install .venv --no-deps --index-url "$cpu_index" --retries 0 --timeout 10 -r "$1" 2>.venv/cpu-torch.log; then
     sed -n '$s/^\(ERROR: \)\?/setup: pip says: /p' .venv/cpu-torch.log
     echo "setup: could not get torch from $cpu_index, so using PyPI's CUDA build, which also runs on a CPU"
@@ -220,33 +221,64 @@ was_installed() {
   compgen -G ".venv/$1.*.installed" >/dev/null
 }
 
-# Prints the requirements of the CUDA build that runs here, if there is one. CUDA 13 needs driver 580 and compute capability 7.5.
+# Prints "DRIVER, CAPABILITY" for each GPU. Old drivers do not know the capability.
+list_gpus() {
+  local fields
+  for fields in driver_version,compute_cap driver_version; do
+    nvidia-smi --query-gpu="$fields" --format=csv,noheader 2>/dev/null | grep '^[0-9]' && break
+  done
+  return 0
+}
+
+# Prints the requirements of the build that runs here. CUDA 13 needs driver 580 and compute capability 7.5.
 # CUDA 12.6 needs driver 525, and torch builds it for 5.0 to 9.0.
-fitting_cuda_requirements() {
-  { nvidia-smi --query-gpu=driver_version,compute_cap --format=csv,noheader 2>/dev/null || true; } | awk -F', ' '
-    $2 + 0 > 0 && ($1 + 0 < 580 || $2 + 0 < 7.5) { lacks_13 = 1 }
-    $2 + 0 > 0 && ($1 + 0 < 525 || $2 + 0 < 5 || $2 + 0 > 9) { lacks_12 = 1 }
+fitting_requirements() {
+  list_gpus | awk -F', ' '
+    { driver = $1 + 0; capability = $2 + 0 }
+    driver < 580 || (capability && capability < 7.5) { lacks_13 = 1 }
+    driver < 525 || (capability && capability < 5) || capability > 9 { lacks_12 = 1 }
     END {
       if (!lacks_13) print "requirements-cuda.txt"
       else if (!lacks_12) print "requirements-cuda12.txt"
+      else print "requirements.txt"
     }'
 }
 
-# Prints the requirements of this checkout's torch.
-choose_torch() {
-  local file fitting
+installed_requirements() {
+  local file
   for file in requirements-cuda12.txt requirements-cuda.txt requirements.txt; do
-    if [ "$option" != --cuda ] && was_installed "$file"; then
+    if was_installed "$file"; then
       echo "$file"
       return
     fi
   done
-  if [ "$option" = --cuda ] || { has_nvidia_driver && ! names_pytorch_index; }; then
-    fitting=$(fitting_cuda_requirements)
-    [ -n "$fitting" ] || echo "setup: no build of torch runs on this NVIDIA driver and GPU. Update the driver, then use --cuda" >&2
-    [ -n "$fitting" ] || [ "$option" != --cuda ] || return 1
+}
+
+# Prints the requirements of this checkout's torch.
+choose_torch() {
+  local installed
+  installed=$(installed_requirements)
+  if [ -n "$installed" ] && [ "$option" != --cuda ]; then
+    echo "$installed"
+  elif [ "$(named_torch_build)" = cu126 ]; then
+    echo requirements-cuda12.txt
+  elif [[ $installed == *cuda* ]] && [ -z "$(list_gpus)" ]; then # a login node
+    echo "$installed"
+  elif [ "$option" = --cuda ] || { has_nvidia_driver && [ -z "$(named_torch_build)" ]; }; then
+    fitting_requirements
+  else
+    echo requirements.txt
   fi
-  echo "${fitting:-requirements.txt}"
+}
+
+# The wheels of two CUDA versions share folders, and the build would mix their headers.
+remove_cuda_wheels() {
+  local wheels
+  mapfile -t wheels < <(compgen -G '.venv/lib/*/site-packages/nvidia_*.dist-info' | sed 's|.*/||; s|-.*||')
+  if [ "${#wheels[@]}" -gt 0 ]; then
+    rm -f .venv/requirements{,-cuda,-cuda12}.txt.*.installed
+    .venv/bin/python -m pip uninstall --quiet --yes torch "${wheels[@]}"
+  fi
 }
 
 install_cuda_torch() {
@@ -254,19 +286,26 @@ install_cuda_torch() {
   if [[ $1 == *cuda12* ]] && ! has_own_index; then
     index=(--extra-index-url "$cuda12_index")
   fi
-  if ! pip_install "$2" "${index[@]}" -r "$1"; then
-    [[ $1 != *cuda12* ]] || echo "setup: this machine needs torch for CUDA 12. Set RHEA_PIP_ARGS='--extra-index-url $cuda12_index'" >&2
-    return 1
+  if [[ $1 == *cuda12* ]] || was_installed requirements-cuda12.txt; then
+    pip_install "$2" "${index[@]}" --dry-run --no-deps -r "$1" || return 1 # keeps the old build if the new one is not to be had
+    remove_cuda_wheels
   fi
-  rm -f "$2"/requirements-cuda*.installed
+  pip_install "$2" "${index[@]}" -r "$1"
 }
 
 install_torch() {
   local file
   file=$(choose_torch)
-  if [ "$file" != requirements.txt ]; then
-    install_once "$file" .venv "torch's CUDA build" install_cuda_torch
-  else
+  if [ "$file" = requirements.txt ] && [ "$(fitting_requirements)" = requirements.txt ]; then
+    echo "setup: no build of torch runs on this NVIDIA driver and GPU. Update the driver to use it" >&2
+    [ "$option" != --cuda ] || exit 1
+  fi
+  if [ "$file" != requirements.txt ] && ! install_once "$file" .venv "torch's CUDA build" install_cuda_torch; then
+    [[ $file != *cuda12* ]] || echo "setup: for this GPU, run: RHEA_PIP_ARGS='--extra-index-url $cuda12_index' $0 --cuda" >&2
+    [ "$option" != --cuda ] || exit 1
+    file=requirements.txt
+  fi
+  if [ "$file" = requirements.txt ]; then
     install_once requirements.txt .venv torch install_default_torch
   fi
   if has_nvidia_driver && compgen -G '.venv/lib/*/site-packages/torch-*+cpu.dist-info' >/dev/null; then

@@ -114,6 +114,7 @@ def test_ctrl_c_does_not_fall_back(checkout):
         ("580.65.06, 12.0", "requirements-cuda.txt", None),
         ("580.65.06, 8.9\n580.65.06, 7.0", "requirements-cuda12.txt", "cu126"),
         ("535.183.01, 9.0", "requirements-cuda12.txt", "cu126"),
+        ("470.256.02", "requirements.txt", "cpu"),
         ("570.86.10, 12.0", "requirements.txt", "cpu"),
     ],
 )
@@ -145,6 +146,19 @@ def test_index_in_pip_config_is_kept(checkout, key):
 def test_index_is_read_from_the_real_pip(checkout):
     checkout.run(REAL_PYTHON=sys.executable, PIP_CONFIG_FILE=os.devnull, PIP_INDEX_URL="file:///wheels", PIP_QUIET="1")
     assert not checkout.pip_calls(CPU_INDEX)
+
+
+def test_an_old_gpu_without_its_index_trains_on_the_cpu_until_asked(checkout):
+    checkout.add_script("bin/nvidia-smi", "echo 550.54, 7.0")
+    assert "RHEA_PIP_ARGS=" in checkout.run(FAIL_ON="cuda12") and checkout.pip_calls("requirements.txt")
+    (checkout.root / ".venv/lib/python3.11/site-packages/nvidia_nccl_cu13-2.29.7.dist-info").mkdir(parents=True)
+    checkout.run("--cuda", FAIL_ON="cuda12", status=1)
+    assert not checkout.pip_calls("uninstall")
+    checkout.run("--cuda")
+    assert checkout.pip_calls("--yes torch nvidia_nccl_cu13")
+    checkout.add_script("bin/nvidia-smi")
+    checkout.run("--cuda")
+    assert not checkout.pip_calls()
 
 
 def test_switch_to_cuda(checkout):
