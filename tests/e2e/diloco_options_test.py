@@ -1,9 +1,13 @@
 """DiLoCo's fragments, its 8-bit all-reduce and the overlap of that with training."""
 
+import json
+import pathlib
+import shutil
+
 import numpy as np
 import pytest
 from diloco_test import DilocoJob
-from program import rhea, tensors, tiny
+from program import ROOT, rhea, tensors, tiny
 
 LOCAL_SGD = {
     "optimizer__name": "SGD",
@@ -50,3 +54,13 @@ def test_fragments_have_equal_bytes(folder):
     changed = np.diff(found, axis=0) != 0
     assert changed.sum(axis=0).max() == 1
     assert changed.mean(axis=1) == pytest.approx([1 / 3] * 3, abs=0.02)
+
+
+def test_a_released_run_keeps_its_fragments(folder):
+    """The fixture has the first checkpoint of such a job, and the last loss after that release had resumed it."""
+    shutil.unpack_archive(ROOT / "tests/data/versions/3d9d9048/diloco.tar.xz", folder)
+    recorded = json.loads(pathlib.Path(folder, "resumed.json").read_text())
+    job = DilocoJob(folder, "run", 1, steps=5, **recorded["settings"])
+    job.finish()
+    assert "after step 1" in job.log(0)
+    assert job.logged(0)[5]["loss"] == pytest.approx(recorded["last_loss"], rel=1e-4)

@@ -2,6 +2,7 @@
 
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/resolve.h"
+#include "rhea/config/spec/upgrade.h"
 
 #include <algorithm>
 #include <array>
@@ -60,6 +61,7 @@ void adopt_loaded_run(TrainConfig& config, KeyTable& keys, const LoadedRun& load
     read_saved_config(saved, *loaded.spec);
     if (loaded.resumes) {
       keep_reading_rules(keys, saved, loaded.spec->config.path.string());
+      keep_earlier_arithmetic(keys, *loaded.spec);
       spec = loaded.spec->data;
       spec.is_resumed = true;
     }

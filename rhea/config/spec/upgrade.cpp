@@ -8,6 +8,8 @@
 namespace rhea {
 namespace {
 
+constexpr const char* kFragmentBy = "fault_tolerance.fragment_by";
+
 // A saved config has every key of its release, so a missing one tells the age.
 SavedSettings implied_settings(const RunSpec& spec) {
   constexpr auto kChatFormats = std::to_array<std::string_view>({R"("auto")", R"("chat")", R"("preference")", R"("prompt")"});
@@ -17,7 +19,7 @@ SavedSettings implied_settings(const RunSpec& spec) {
     implied["dataset.thinking"] = R"("verbatim")";
   }
   if (spec.settings.contains("fault_tolerance.num_fragments") && spec.setting("fault_tolerance.num_fragments") != "1") {
-    implied["fault_tolerance.fragment_by"] = R"("tensors")";
+    implied[kFragmentBy] = R"("tensors")";
   }
   std::erase_if(implied, [&spec](const auto& entry) { return spec.settings.contains(entry.first); });
   return implied;
@@ -78,6 +80,12 @@ void upgrade_run(RunSpec& spec) {
 DatasetSpec upgrade_description(const DatasetConfig& described) {
   const bool is_recent = described.reader_version > 1 || !described.outputs.empty();
   return {.measures_answers = is_recent, .checks_prompt_columns = is_recent};
+}
+
+void keep_earlier_arithmetic(KeyTable& keys, const RunSpec& saved) {
+  if (saved.settings.contains(kFragmentBy) && keys.has_key(kFragmentBy) && !keys.is_given(kFragmentBy)) {
+    apply_settings(keys, {{kFragmentBy, saved.settings.at(kFragmentBy)}});
+  }
 }
 
 }  // namespace rhea

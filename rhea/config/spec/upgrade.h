@@ -13,4 +13,7 @@ void upgrade_run(RunSpec& spec);
 // Returns the spec of a model whose description has none.
 DatasetSpec upgrade_description(const DatasetConfig& described);
 
+// Gives a resumed run the saved value of a setting whose default has changed, unless the user has set it.
+void keep_earlier_arithmetic(KeyTable& keys, const RunSpec& saved);
+
 }  // namespace rhea

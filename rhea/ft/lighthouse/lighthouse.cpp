@@ -170,9 +170,9 @@ Verdict Lighthouse::find_members(Clock::time_point now) {
   if (verdict.members.empty() || verdict.members.front().settings.empty()) {
     return verdict;
   }
-  const std::int64_t next_step = std::ranges::max(verdict.members, {}, &Member::step).step + 1;
+  const std::int64_t newest = std::ranges::max(verdict.members, {}, &Member::step).step;
   for (const auto& [replica_id, member] : known_) {
-    if (member.step > next_step && !attendance_.asking.contains(replica_id)) {
+    if (member.step > newest && !attendance_.asking.contains(replica_id)) {
       return {.reason =
                   fmt::format("{} is ahead, at step {}, and busy. End it to go on without it", name_of(replica_id), member.step)};
     }

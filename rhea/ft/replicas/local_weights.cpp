@@ -1,6 +1,7 @@
 #include "rhea/ft/replicas/local_weights.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
 #include "rhea/ft/groups/int8_all_reduce.h"
@@ -51,6 +52,12 @@ std::vector<std::int64_t> assign_fragments(const Model& model, const DilocoConfi
     if (parameter.is_trained()) {
       sizes_and_indices.emplace_back(parameter.numel(), std::ssize(sizes_and_indices));
     }
+  }
+  const std::int64_t most = std::min<std::int64_t>(std::ssize(sizes_and_indices), config.training.steps);
+  if (most > 0 && config.num_fragments > most) {
+    log_warning(
+        "fault_tolerance.num_fragments = {} is more than the tensors or the rounds, so some rounds or tensors train nothing",
+        config.num_fragments);
   }
   std::ranges::sort(sizes_and_indices, std::greater());
   std::vector<std::int64_t> fragment_of(sizes_and_indices.size());
@@ -175,6 +182,18 @@ StepLosses LocalWeights::average_changes(ProcessGroup& replicas) {
   return losses_;
 }
 
+// When another replica is lost, only some ranks of this one may have learned that their round is over.
+bool LocalWeights::agree_on_retry(std::int64_t round, ReplicaMesh& mesh) {
+  bool all_have_trained = trained_ == round;
+  mesh.alone([&] {
+    all_have_trained = all_reduce(mesh.groups().ranks, static_cast<std::int64_t>(all_have_trained), ReduceOp::kMin) != 0;
+  });
+  if (trained_ == round && !all_have_trained) {
+    forget();
+  }
+  return all_have_trained;
+}
+
 void LocalWeights::swap_with_own_weights() {
   const c10::NoGradGuard no_grad;
   for (std::size_t i = 0; i < weights_.size(); ++i) {
@@ -202,6 +221,7 @@ void LocalWeights::update() {
 
 StepLosses LocalWeights::compute_pseudo_gradients(std::int64_t round, ReplicaMesh& mesh,
                                                   const std::function<StepLosses()>& make_steps) {
+  agree_on_retry(round, mesh);
   train(round, [&] { return train_alone(mesh, make_steps); });
   return with_labels_of_quorum(average_changes(quantizes_ ? mesh.counterparts() : mesh.groups().replicas), mesh);
 }
@@ -213,7 +233,7 @@ StepLosses LocalWeights::compute_pseudo_gradients(std::int64_t round, ReplicaMes
   }
   const std::size_t steps = (microbatches.size() + per_step - 1) / per_step;
   const std::size_t early = steps > delay_ ? (steps - delay_) * per_step : microbatches.size();
-  const bool is_retry = trained_ == round;
+  const bool is_retry = agree_on_retry(round, mesh);
   train(round, [&] { return train_alone(mesh, [&] { return make_steps(microbatches.first(early)); }); });
   std::future<Average> average = std::async(std::launch::async, &LocalWeights::all_reduce_changes, this,
                                             std::ref(mesh.counterparts()), losses_.global_valid_labels);
@@ -223,6 +243,7 @@ StepLosses LocalWeights::compute_pseudo_gradients(std::int64_t round, ReplicaMes
     swap_with_own_weights();
   }
   set_gradients(average.get());
+  mesh.groups().ranks.barrier();  // which has no timeout, for the delayed steps of a slow replica
   return with_labels_of_quorum(losses_, mesh);
 }
 

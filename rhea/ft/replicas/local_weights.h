@@ -60,6 +60,7 @@ class LocalWeights {
 
   [[nodiscard]] Average all_reduce_changes(ProcessGroup& replicas, std::int64_t labels) const;
   void set_gradients(const Average& average);
+  bool agree_on_retry(std::int64_t round, ReplicaMesh& mesh);
   void swap_with_own_weights();
   void leave_own_weights(std::vector<at::Tensor> agreed);
   void forget();

@@ -44,7 +44,8 @@ class Network {
   LinkWatch& links() const { return *links_; }
   // As LighthouseClient's. Says so if it has to wait.
   std::optional<ft::Quorum> ask(const ft::Member& member, const std::function<bool()>& gives_up) const;
-  bool must_ask_again(std::int64_t quorum_id, std::int64_t step) const { return lighthouse_->must_ask_again(quorum_id, step); }
+  bool must_ask_again(std::int64_t quorum_id) const { return lighthouse_->must_ask_again(quorum_id); }
+  void set_committed_step(std::int64_t step) const { lighthouse_->set_committed_step(step); }
 
  private:
   std::string lighthouse_address_, host_;

@@ -535,6 +535,9 @@ std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatc
     ++failures_;
     return std::nullopt;
   }
+  if (network_->speaks() && !source_) {
+    network_->set_committed_step(state_.progress.step + 1);
+  }
   is_leaving_ = vote[1] != 0;
   failures_ = 0;
   if (!copies_->is_writing()) {
@@ -547,8 +550,7 @@ std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatc
 std::optional<ChecksumMismatch> Replicas::agree(Wish wish, std::int64_t batch) {
   // A group that gets its state has to begin again with each quorum, so the next one waits for it.
   const bool somebody_listens = workers_ < std::ssize(names_);
-  const bool somebody_waits =
-      network_->speaks() && network_->must_ask_again(quorum_id_, state_.progress.step + 1) && !somebody_listens;
+  const bool somebody_waits = network_->speaks() && network_->must_ask_again(quorum_id_) && !somebody_listens;
   // A replica leaves before it saves, so its checkpoint may appear after the quorum has formed.
   const bool may_be_behind = checkpoints_ && !source_ && checkpoints_->has_new_step(state_.progress.step + 1);
   if (somebody_waits || may_be_behind) {

@@ -20,8 +20,10 @@ class LighthouseClient {
   // returned true, which is asked for every few milliseconds.
   virtual std::optional<Quorum> ask(const Member& member, const std::function<bool()>& gives_up) = 0;
   // Whether the members of this quorum should ask for the next one: somebody waits to join them, another quorum has formed, or
-  // the lighthouse is torchft's, which does not tell. `step`: that this group has reached, for people.
-  virtual bool must_ask_again(std::int64_t quorum_id, std::int64_t step) = 0;
+  // the lighthouse is torchft's, which does not tell.
+  virtual bool must_ask_again(std::int64_t quorum_id) = 0;
+  // The next heartbeats carry it.
+  virtual void set_committed_step(std::int64_t step) = 0;
   // Whether the last heartbeat, which ask() starts, has reached the lighthouse.
   virtual bool is_connected() = 0;
 

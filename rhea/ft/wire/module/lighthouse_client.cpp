@@ -48,9 +48,13 @@ class Client final : public LighthouseClient {
     return std::nullopt;
   }
 
-  bool must_ask_again(std::int64_t quorum_id, std::int64_t step) override {
+  void set_committed_step(std::int64_t step) override {
     const std::lock_guard lock(mutex_);
     step_ = step;
+  }
+
+  bool must_ask_again(std::int64_t quorum_id) override {
+    const std::lock_guard lock(mutex_);
     return !told_ || told_->somebody_waits() || (told_->quorum_id() != quorum_id && told_->quorum_id() != 0);
   }
 
