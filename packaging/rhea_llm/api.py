@@ -1,8 +1,7 @@
-"""One function per recipe.
+"""One function per recipe. With `recipe=`, your own .cpp file or program runs instead of the built-in one.
 
 Keyword arguments are the config's sections, as in `training={"steps": 100}`, or `config` and `nproc`, as on the command line.
 `validation_data` is held-out data; `inputs` and `outputs` are a table's columns. The same `output` again resumes the run there.
-`recipe` is the path of your own .cpp recipe or program, which runs instead of the built-in one.
 """
 
 import os
@@ -18,8 +17,7 @@ from rhea_llm.reward import Rewards
 from rhea_llm.run import Run
 from rhea_llm.settings import flatten, overrides
 
-# A name on the hub, a path or a Run; or the [model] section.
-Model: TypeAlias = StrPath | Mapping[str, Any]
+Model: TypeAlias = StrPath | Mapping[str, Any]  # a name on the hub, a path or a Run; or the [model] section
 Models: TypeAlias = StrPath | Sequence[StrPath]
 
 

@@ -40,6 +40,9 @@ def test_a_run_resumes_and_ships_its_best_weights(machines, tmp_path):
         assert (machines[0] / "run" / name).read_bytes() == (shared / "run" / name).read_bytes()
     tiny_base.require_error(rhea("export", machines[1] / "run", tmp_path / "stale", check=False), "machine of rank 0")
 
+    statuses, said = train(machines, *settings, "training.steps=12")
+    assert statuses == [0, 0] and "nothing to do" in said
+
     before = tiny_base.contents(machines[0] / "run")
     assert "has a run of its own" in train(machines[::-1], *settings, "training.steps=14")[1]
     assert tiny_base.contents(machines[0] / "run") == before

@@ -120,10 +120,14 @@ def test_a_rank_holds_only_its_own_sequences(folder):
     assert peak_mib(2) < 0.7 * peak_mib(1)
 
 
-def test_a_rank_with_other_tokens_stops_its_replica(folder, monkeypatch):
+@pytest.mark.parametrize(
+    ("streams", "message"),
+    [("false", "rank 1 has different settings or inputs"), ("true", "step 1: batch checksum mismatch between ranks 0 and 1")],
+)
+def test_a_rank_with_other_tokens_stops_its_replica(folder, monkeypatch, streams, message):
     """Two working directories stand for two hosts. Swapped words keep the documents' lengths."""
     write_tokenizer(pathlib.Path(folder))
-    job = Job(folder, "job", 1, steps=3, started=0, tokenizer__path=f"{folder}/tokenizer.json")
+    job = Job(folder, "job", 1, steps=3, started=0, tokenizer__path=f"{folder}/tokenizer.json", dataset__streaming=streams)
     for text, environment in zip(["a b c " * 50, "a c b " * 50], rank_environments(2), strict=True):
         host = pathlib.Path(folder, f"host-{environment['RANK']}")
         host.mkdir()
@@ -131,5 +135,5 @@ def test_a_rank_with_other_tokens_stops_its_replica(folder, monkeypatch):
         monkeypatch.chdir(host)
         job.processes.append(job.start(0, "dataset.path=own.jsonl", "dataset.cache_folder=cache", **environment))
     assert [process.wait(LIMIT) for process in job.processes] == [2, 2], job.tail(0)
-    assert "step 1: batch checksum mismatch between ranks 0 and 1" in job.log(0)
+    assert message in job.log(0), job.tail(0)
     job.end()

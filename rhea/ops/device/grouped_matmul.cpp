@@ -1,5 +1,6 @@
 #include "rhea/ops/device/grouped_matmul.h"
 
+#include "rhea/core/log.h"
 #include "rhea/ops/device/capabilities.h"
 #include "rhea/ops/device/difference.h"
 #include "rhea/ops/device/host_copy.h"
@@ -23,8 +24,6 @@ at::Tensor counts_as_tensor(std::span<const std::int64_t> counts) {
 }
 
 void try_grouped_matmul(at::Device gpu) {
-  const int major = compute_capability(gpu.index()) / 10;
-  TORCH_CHECK(major == 9 || major == 10, "libtorch would synchronize, and loop over the groups");
   constexpr std::array<std::int64_t, 3> kCounts = {3, 0, 13};
   constexpr double kRounding = 1e-2;
   const at::Tensor x = check_values("x", {16, 16}).to(at::kBFloat16);
@@ -34,6 +33,16 @@ void try_grouped_matmul(at::Device gpu) {
     return grouped_weight_gradient(grouped_matmul(y, matrices.to(device), kCounts), x.to(device), kCounts);
   };
   TORCH_CHECK(relative_difference(compute_on(gpu), compute_on(at::kCPU)) <= kRounding, "it differs from the CPU");
+}
+
+// On other GPUs, libtorch would synchronize and loop over the groups.
+bool has_grouped_kernel(at::Device gpu) {
+  const auto check_gpu = [gpu] {
+    TORCH_CHECK(compute_capability(gpu.index()) / 10 == 9 || compute_capability(gpu.index()) / 10 == 10);
+  };
+  const auto warn = [](const std::string& reason) { log_warning("experts do not use grouped matmuls: {}", reason); };
+  return passes_trial({.kernel = "grouped_mm's GPU", .gpu = gpu.index()}, check_gpu) &&
+         passes_trial({.kernel = "grouped_mm", .gpu = gpu.index()}, [gpu] { try_grouped_matmul(gpu); }, warn);
 }
 
 }  // namespace
@@ -49,7 +58,7 @@ bool has_grouped_matmul(const at::Tensor& x, const Weight& weights) {
   constexpr std::int64_t kMostGroups = 1023;  // of the kernel
   const at::Tensor& stack = weights.tensor;
   return is_aligned(x) && is_aligned(stack) && stack.size(1) % kAlignment == 0 && stack.size(0) <= kMostGroups &&
-         passes_trial({.kernel = "grouped_mm", .gpu = x.device().index()}, [&x] { try_grouped_matmul(x.device()); });
+         has_grouped_kernel(x.device());
 }
 
 at::Tensor grouped_matmul(const at::Tensor& x, const at::Tensor& matrices, std::span<const std::int64_t> counts) {

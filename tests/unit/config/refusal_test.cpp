@@ -1,4 +1,5 @@
 // Wrong configurations and what each is told: the whole message, since a part of it would not show that the rest helps.
+#include "rhea/config/finetune_config.h"
 #include "rhea/config/generate_config.h"
 #include "rhea/config/other_trainers.h"
 #include "tests/unit/config/parse_helpers.h"
@@ -235,11 +236,15 @@ TEST(Refusal, OfNamesThatResembleAKey) {
 
 TEST(Refusal, KnowsTheNamesOfOtherTrainers) {
   PretrainConfig pretrain;
+  FinetuneConfig finetune;
   GenerateConfig generate;
   for (const ForeignNames& foreign : foreign_names()) {
     KeyTable table = key_table_of(pretrain);
     if (!table.has_key(foreign.key())) {
       table = key_table_of(generate);
+    }
+    if (!table.has_key(foreign.key())) {
+      table = key_table_of(finetune);
     }
     ASSERT_TRUE(table.has_key(foreign.key())) << foreign.names << " lead to " << foreign.setting;
     if (foreign.setting.find('=') < foreign.setting.size() - 1) {
