@@ -24,6 +24,8 @@
 #include <cmath>
 #include <vector>
 #include "rhea/config/spec/run_spec.h"
+#include "rhea/config/table_schema.h"
+#include "rhea/core/files.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/optim/optimizer.h"
 #include "rhea/pretrained/custom_model.h"
@@ -136,6 +138,10 @@ std::optional<std::int64_t> Checkpointer::load(const TrainingState& state) {
   }
   if (!start.resumes) {
     return std::nullopt;
+  }
+  const fs::path schema = fs::path(config_.job.dump_folder) / kTableSchemaName;
+  if (folder_.is_writer() && spec().data.table && fs::exists(schema)) {
+    write_file_atomically(schema, table_spec_json(*spec().data.table));
   }
   saved_step_ = state.progress.step;
   saved_weights_ = weight_checksum(state.model);

@@ -63,7 +63,7 @@ std::vector<std::string> words_after(const std::string& text, const std::string&
 // Returns the folder, or else the name on the hub that would be downloaded into it.
 std::string take_model_path(Translation& t, const std::string& section, const std::string& text) {
   const std::string format = take_component(t, section);
-  const std::string folder = t.take(section + ".checkpoint_dir");
+  std::string folder = t.take(section + ".checkpoint_dir");
   if (format != "FullModelHFCheckpointer" || folder.empty()) {
     t.needs_edit(fmt::format("{} ({}): name a Hugging Face folder, a GGUF file or a model on the hub", section, format));
   }

@@ -147,9 +147,11 @@ void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dat
     warn_of_unseen_labels(config, folder, table);
   }
   folder.spec().data.table = table;
-  if (folder.is_writer()) {
+  const std::filesystem::path file = std::filesystem::path(config.job.dump_folder) / kTableSchemaName;
+  const bool may_be_rejected = folder.start().resumes && std::filesystem::exists(file);  // Checkpointer::load() then replaces it
+  if (folder.is_writer() && !may_be_rejected) {
     std::filesystem::create_directories(config.job.dump_folder);
-    write_file_atomically(std::filesystem::path(config.job.dump_folder) / kTableSchemaName, table_spec_json(table));
+    write_file_atomically(file, table_spec_json(table));
   }
 }
 

@@ -9,6 +9,7 @@
 #include "rhea/parallel/pipeline.h"
 
 #include <ATen/ops/empty.h>
+#include <c10/core/GradMode.h>
 #include <fmt/format.h>
 
 #include <cmath>
