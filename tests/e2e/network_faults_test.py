@@ -23,7 +23,9 @@ def start_job(folder, hosts, recipe, min_replicas, overlaps):
     prefixes = {None: hosts.prefix(LIGHTHOUSE)} | {number: hosts.prefix(number) for number in range(3)}
     placed = {"recipe": recipe, "host": hosts.addresses[LIGHTHOUSE], "prefixes": prefixes, "restarts_lighthouse": True}
     if recipe.startswith("finetune"):
-        settings = [*prepare(folder), "dataset.epochs=0", "validation.enable=false", f"comm.train_timeout_seconds={TIMEOUT}"]
+        settings = [setting for setting in prepare(folder) if not setting.startswith(("eval.", "validation."))]
+        settings += ["dataset.epochs=0", "training.steps=1000000", "validation.enable=false"]
+        settings.append(f"comm.train_timeout_seconds={TIMEOUT}")
         return type("Placed", (FinetuneJob,), placed)(folder, "job", settings, min_replicas=min_replicas)
     own = {"fault_tolerance__sync_steps": 2} if recipe == "pretrain_diloco" else {}
     if own and overlaps:
