@@ -22,7 +22,6 @@ def read_scores(run: Path) -> dict[str, dict[str, float]]:
 
 
 def read_config(run: Path) -> dict[str, dict[str, Any]]:
-    """Returns nothing for a folder without a run."""
     path = run / "config.toml"
     return tomllib.loads(path.read_text(encoding="utf-8")) if path.exists() else {}
 
