@@ -11,6 +11,7 @@
 #include "rhea/data/table/table_records.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/train/build_dataset.h"
+#include "rhea/train/builders/dataset.h"
 
 #include <cstdlib>
 
@@ -94,18 +95,20 @@ void visit_numbered_rows(const DatasetConfig& dataset, const NumberedVisitor& vi
 }
 
 // The documents are the rows in their order, without those that were skipped.
-std::vector<SourceRecord> records_of_table(const Task& task, const DatasetConfig& config, const Tokenizer& tokenizer) {
-  const Dataset dataset = build_dataset(config, tokenizer);
-  const auto examples = examples_by_place(task, dataset.corpora);
+std::vector<SourceRecord> records_of_table(const Task& task, const DatasetConfig& config, const Tokenizer& tokenizer,
+                                           const Corpora& open) {
+  const Corpora corpora = open.empty() ? build_dataset(config, tokenizer).corpora : open;
+  const auto format = build_format(resolve_format(config), tokenizer);
+  const auto examples = examples_by_place(task, corpora);
   std::vector<SourceRecord> records(task.size);
   DocumentPlace next = {0, 0};
   visit_numbered_rows(config, [&](const JsonView& record, const SourceFile& file, std::int64_t row) {
-    if (next.first == dataset.corpora.size()) {
+    if (next.first == corpora.size()) {
       return false;
     }
-    const TokenCorpus& corpus = *dataset.corpora[next.first];
+    const TokenCorpus& corpus = *corpora[next.first];
     PromptHashes hashes;
-    dataset.format->hash_prompt(record, hashes);
+    format->hash_prompt(record, hashes);
     if (hashes.example != corpus.prompt_hashes(next.second).example) {
       return true;
     }
@@ -135,13 +138,14 @@ std::vector<SourceRecord> records_of_chats(const Task& task, DatasetConfig datas
 
 }  // namespace
 
-std::vector<SourceRecord> records_of_examples(const Task& task, const DatasetConfig& dataset, const Tokenizer& tokenizer) {
+std::vector<SourceRecord> records_of_examples(const Task& task, const DatasetConfig& dataset, const Tokenizer& tokenizer,
+                                              const Corpora& open) {
   if (!has_responses(task) || !(is_table(dataset) || is_small_and_local(dataset))) {
     return {};
   }
   try {
     const LogFilter said_before(LogFilter::Drops::kAll);
-    return is_table(dataset) ? records_of_table(task, dataset, tokenizer) : records_of_chats(task, dataset, tokenizer);
+    return is_table(dataset) ? records_of_table(task, dataset, tokenizer, open) : records_of_chats(task, dataset, tokenizer);
   } catch (const Error& error) {
     log_info("examples.jsonl gets no columns of the records: {}", error.what());
     return {};

@@ -138,8 +138,10 @@ ResultDetails details_of_run(const HeldOutScorer& scorer, const ShippedAnswers& 
   const Tokenizer& tokenizer = scorer.parts().tokenizer;
   const TrainConfig& config = scorer.training();
   const DatasetConfig trained = as_trained(config.dataset, scorer.parts().checkpointer.spec().data);
+  const DataLoader* validation = scorer.parts().validation;
+  const Corpora corpora = validation != nullptr ? validation->corpora() : Corpora();
   ResultDetails details{.nearest = copy_nearest_examples(sample_of_training(scorer, task.end_tokens), task, tokenizer),
-                        .records = records_of_examples(task, validation_dataset(trained, config.validation), tokenizer)};
+                        .records = records_of_examples(task, validation_dataset(trained, config.validation), tokenizer, corpora)};
   if (const ScoredWeights& tuned = scorer.latest(); answers.are_exact && !tuned.confidences.empty()) {
     details.confidence[1] = report_confidence(answers.calibration, {.outcomes = tuned.outcomes, .confidences = tuned.confidences},
                                               [](std::uint64_t /*example*/) { return true; });
