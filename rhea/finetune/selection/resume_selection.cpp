@@ -154,8 +154,7 @@ FoundSelection BestWeights::find_selection() const {
     found.weights.push_back({.step = step, .path = checkpoints / step_folder_name(step)});
   }
   std::erase_if(found.weights, [this](const SavedWeights& weights) {
-    const auto judge = [&] { return parts_.checkpointer.identity().has_other_data_than(weights.path) ? "other data" : ""; };
-    return !on_first_rank(parts_.world, judge).empty();
+    return is_true_on_first_rank(parts_.world, [&] { return parts_.checkpointer.identity().has_other_data_than(weights.path); });
   });
   return found;
 }

@@ -23,6 +23,12 @@ std::string on_first_rank(const World& world, const std::function<std::string()>
   return {static_cast<const char*>(bytes.const_data_ptr()), bytes.nbytes()};
 }
 
+bool is_true_on_first_rank(const World& world, const std::function<bool()>& condition) {
+  const std::int64_t own = world.rank() == 0 && condition() ? 1 : 0;
+  world.wait_for_all();
+  return all_reduce(world.group(), own, ReduceOp::kMax) > 0;
+}
+
 std::vector<std::int64_t> steps_on_first_rank(const World& world, ListSteps list, const std::filesystem::path& folder) {
   std::istringstream text(on_first_rank(world, [&] { return fmt::format("{}", fmt::join(list(folder), " ")); }));
   return {std::istream_iterator<std::int64_t>(text), {}};

@@ -13,6 +13,7 @@ class World;
 
 // Calls `work` on rank 0 and broadcasts its result. If it throws, rank 0 must end the job.
 std::string on_first_rank(const World& world, const std::function<std::string()>& work);
+bool is_true_on_first_rank(const World& world, const std::function<bool()>& condition);
 
 // Broadcasts the result of list_steps() or list_complete_steps().
 using ListSteps = std::vector<std::int64_t> (*)(const std::filesystem::path& folder);

@@ -306,9 +306,8 @@ void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_ove
         unused_name(folder_.parent_path(), folder_.filename().string()).string(), limit_of(reason));
   }
   const bool has_moved_inputs = !training_changes(checkpoint, config_, /*inputs_may_move=*/false).empty();
-  const char* const work = lacks_results || has_moved_inputs ? "results" : "";
-  if (!on_first_rank(world_, [work] { return work; }).empty()) {  // other machines may have other paths
-    return;                                                       // the results are written again
+  if (is_true_on_first_rank(world_, [&] { return lacks_results || has_moved_inputs; })) {  // other machines may have other paths
+    return;                                                                                // the results are written again
   }
   const RunIdentity::Check held_out = identity_.check(RunIdentity::Part::kHeldOut, RunIdentity::of_results(folder_));
   const bool is_scored_on_file = compares_inputs(checkpoint) && config_.validation.enable && !config_.validation.path.empty();
