@@ -116,46 +116,28 @@ bool has_token_kernel(const at::Tensor& query, const at::Tensor& key, const at::
          query.is_contiguous() && key.strides() == value.strides() && key.stride(3) == 1;
 }
 
-// One query [batch, 1, heads, head_dim]: nothing but two passes over the cache. Each task is one key head and one part of the
-// tokens.
+// One query [batch, 1, heads, head_dim].
 at::Tensor token_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value) {
   const WorkScope scope(Work::kAttention, [&] {
     return WorkAmount{.flops = 4.0 * static_cast<double>(query.numel()) * static_cast<double>(key.size(1))};
   });
-  constexpr std::int64_t kGrain = 1 << 14;  // products a thread should at least have
-  constexpr std::int64_t kTokens = cpu::kTokensPerPart;
-  const std::int64_t kv_heads = key.size(2), head_dim = query.size(3), group = query.size(2) / kv_heads, tokens = key.size(1);
-  const std::int64_t rows = query.size(0) * query.size(2), parts = (tokens + kTokens - 1) / kTokens;
+  const std::int64_t kv_heads = key.size(2), head_dim = query.size(3), group = query.size(2) / kv_heads;
   at::Tensor result = at::empty(query.sizes(), query.options());
-  const at::Tensor sums = at::empty({rows, parts, head_dim}, query.options().dtype(at::kFloat));
-  std::vector<cpu::PartWeights> weights(static_cast<std::size_t>(rows * parts));
   cpu::with_element_type(query.scalar_type(), [&]<class T>(T) {
-    const auto attend = [&](std::int64_t kv_row, std::int64_t part) {
-      const std::int64_t first = part * kTokens;
-      const std::int64_t from = kv_row / kv_heads * key.stride(0) + first * key.stride(1) + kv_row % kv_heads * key.stride(2);
-      for (std::int64_t row = kv_row * group; row < (kv_row + 1) * group; ++row) {
-        weights[row * parts + part] = cpu::attend_part<T>({.tokens = std::min(tokens - first, kTokens),
-                                                           .head_dim = head_dim,
-                                                           .query = query.const_data_ptr<T>() + row * head_dim,
-                                                           .keys = key.const_data_ptr<T>() + from,
-                                                           .values = value.const_data_ptr<T>() + from,
-                                                           .row_stride = key.stride(1)},
-                                                          sums.mutable_data_ptr<float>() + (row * parts + part) * head_dim);
-      }
-    };
-    const std::int64_t grain = std::max<std::int64_t>(kGrain / (head_dim * std::min(tokens, kTokens) * group), 1);
-    const cpu::Stage attend_parts = cpu::range_stage(rows / group * parts, grain, [&](std::int64_t begin, std::int64_t end) {
-      for (std::int64_t i = begin; i < end; ++i) {
-        attend(i / parts, i % parts);
-      }
-    });
-    const cpu::Stage merge = cpu::range_stage(rows, kGrain / (parts * head_dim), [&](std::int64_t begin, std::int64_t end) {
-      for (std::int64_t row = begin; row < end; ++row) {
-        cpu::merge_parts<T>(parts, weights.data() + row * parts, head_dim, sums.const_data_ptr<float>() + row * parts * head_dim,
-                            result.mutable_data_ptr<T>() + row * head_dim);
-      }
-    });
-    cpu::run_stages({attend_parts, merge});
+    std::vector<cpu::TokenAttention<T>> problems;
+    for (std::int64_t i = 0; i < query.size(0) * kv_heads; ++i) {
+      const std::int64_t from = i / kv_heads * key.stride(0) + i % kv_heads * key.stride(2);
+      problems.push_back({.tokens = key.size(1),
+                          .queries = 1,
+                          .heads = group,
+                          .head_dim = head_dim,
+                          .query = query.const_data_ptr<T>() + i * group * head_dim,
+                          .output = result.mutable_data_ptr<T>() + i * group * head_dim,
+                          .keys = key.const_data_ptr<T>() + from,
+                          .values = value.const_data_ptr<T>() + from,
+                          .row_stride = key.stride(1)});
+    }
+    cpu::attend_tokens(problems);
   });
   return result;
 }

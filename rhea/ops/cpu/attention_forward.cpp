@@ -15,9 +15,7 @@ HWY_BEFORE_NAMESPACE();
 namespace rhea::ops::cpu {
 namespace HWY_NAMESPACE {
 
-// What is known of kBlock queries so far. Scores are finite, so a maximum of kNothing says that no key was seen.
-constexpr float kNothing = -1e30F;
-
+// What is known of kBlock queries so far.
 struct Running {
   HWY_ALIGN float maxima[kBlock];  // of the scores
   HWY_ALIGN float sums[kBlock];    // of the exponentials
@@ -98,7 +96,7 @@ class Forward {
       transpose_tile<kWords>(work_ + (panel * kBlock + row) * kWords, queries_ + i * kPanel * kWords, kPanel);
     }
     Running running;
-    std::fill_n(running.maxima, kBlock, kNothing);
+    std::fill_n(running.maxima, kBlock, kNoScore);
     std::fill_n(running.sums, kBlock, 0.0F);
     std::fill_n(outputs_, panels_ * kBlock * kPanel, 0.0F);
 

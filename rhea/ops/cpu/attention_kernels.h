@@ -14,6 +14,9 @@ inline constexpr int kBlock = 64;      // queries of a block
 inline constexpr int kKeyBlock = 128;  // keys of a block in backward
 inline constexpr int kChunk = 128;     // keys that forward looks at before it rescales
 
+// Scores are finite, so this maximum says that no key was seen.
+inline constexpr float kNoScore = -1e30F;
+
 constexpr std::int64_t padded(std::int64_t n, std::int64_t multiple) {
   return (n + multiple - 1) / multiple * multiple;
 }
