@@ -39,6 +39,11 @@ bool has_avx512_vnni() {
   return supported;
 }
 
+bool has_avx_vnni() {
+  static const bool supported = !__builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avxvnni");
+  return supported;
+}
+
 bool has_amx() {
   static const bool supported = multiplies_bfloat16() && __builtin_cpu_supports("amx-bf16");
   return supported;
@@ -49,6 +54,10 @@ bool lacks_avx512_kernels() {
 }
 #else
 bool lacks_avx512_kernels() {
+  return false;
+}
+
+bool has_avx_vnni() {
   return false;
 }
 

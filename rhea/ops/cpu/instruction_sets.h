@@ -30,6 +30,9 @@ bool has_amx();
 // Whether it also accumulates int16 dot products in one instruction (AVX512-VNNI).
 bool has_avx512_vnni();
 
+// Whether it has that instruction without AVX-512 (AVX-VNNI), as Intel's laptops do.
+bool has_avx_vnni();
+
 // Returns whether the CPU has AVX-512 but this build has no kernels for it.
 bool lacks_avx512_kernels();
 

@@ -243,20 +243,27 @@ HWY_INLINE void start_panel(const TileTerm& term, std::int64_t rows, std::int64_
   }
 }
 
-// Adds the product of one block of a tile and a panel to sums [kRows, kChunk].
-template <bool vnni>
-HWY_NOINLINE void add_block(Int16Operand tile, Int16Operand panel, std::int64_t depth, float* sums) {
+// Adds the product of one block of a tile and a panel to the first `count` rows of sums [kRows, kChunk], or a few more.
+template <bool vnni, int rows = kRows>
+HWY_NOINLINE void add_block(Int16Operand tile, Int16Operand panel, std::int64_t depth, std::int64_t count, float* sums) {
+  if constexpr (constexpr int kFewer = rows - kRows / 3; kFewer > 0) {
+    if (count <= kFewer) {
+      return add_block<vnni, kFewer>(tile, panel, depth, count, sums);
+    }
+  }
   const Lanes d;
-  constexpr std::int64_t kAhead = 1024;  // tiles come from the last-level cache, one after the other
-  PairAccumulators<vnni, 2 * kRows> products;
+  constexpr std::int64_t kAhead = 1024;       // tiles come from the last-level cache, one after the other
+  constexpr std::int64_t kPanelAhead = 2048;  // those of a PackedWeight come from memory
+  PairAccumulators<vnni, 2 * rows> products;
   const std::int16_t* b = panel.steps;
   for (const std::int16_t* a = tile.steps; a < tile.steps + depth * kRows; a += kRows * kGroup) {
 #pragma GCC unroll 16
     for (std::int64_t k = 0; k < kGroup; k += 2, b += 2 * kPanel) {
       prefetch<sizeof(*a) * 2 * kRows>(reinterpret_cast<const std::uint8_t*>(a + k * kRows + kAhead));
+      prefetch<sizeof(*b) * 2 * kPanel>(reinterpret_cast<const std::uint8_t*>(b + kPanelAhead));
       const Pairs left = hn::LoadU(PairLanes(), b), right = hn::LoadU(PairLanes(), b + kPanel);
 #pragma GCC unroll 12
-      for (int i = 0; i < kRows; ++i) {
+      for (int i = 0; i < rows; ++i) {
         const Pairs x = broadcast_pair(a + i * kGroup + k);
         products.add(2 * i, left, x);
         products.add(2 * i + 1, right, x);
@@ -264,7 +271,7 @@ HWY_NOINLINE void add_block(Int16Operand tile, Int16Operand panel, std::int64_t 
     }
   }
 #pragma GCC unroll 24
-  for (int i = 0; i < 2 * kRows; ++i) {
+  for (int i = 0; i < 2 * rows; ++i) {
     float* to = sums + i / 2 * kChunk + i % 2 * kLanes;
     const Floats scale = hn::Mul(hn::Set(d, tile.scales[i / 2]), hn::LoadU(d, panel.scales + i % 2 * kLanes));
     hn::StoreU(hn::MulAdd(hn::ConvertTo(d, products.total(i)), scale, hn::LoadU(d, to)), d, to);
@@ -298,7 +305,7 @@ void multiply_chunk(Int16Operand tile, Int16Operand chunk, const InnerRange& ran
     for (std::int64_t column = 0; column < target.columns; column += kPanel) {
       add_block<vnni>({tile.steps + block * range.depth * kRows, tile.scales + block * kRows},
                       {column_start(chunk, range, column, block), chunk.scales + block * kChunk + column},
-                      depth_of_block(range, block), sums[0] + column);
+                      depth_of_block(range, block), target.rows, sums[0] + column);
     }
   }
   for (std::int64_t row = 0; row < target.rows; ++row) {
@@ -308,9 +315,8 @@ void multiply_chunk(Int16Operand tile, Int16Operand chunk, const InnerRange& ran
 
 const Int16Kernels* int16_kernels_of() {
   static constexpr Int16Kernels kPortable{kRows, pack_tile, pack_weight_rows, pack_weight_columns, multiply_chunk<false>};
-  static constexpr Int16Kernels kVnni{kRows, pack_tile, pack_weight_rows, pack_weight_columns,
-                                      multiply_chunk<HWY_TARGET == HWY_AVX3>};
-  return has_avx512_vnni() ? &kVnni : &kPortable;
+  static constexpr Int16Kernels kVnni{kRows, pack_tile, pack_weight_rows, pack_weight_columns, multiply_chunk<kHasVnniForm>};
+  return runs_vnni() ? &kVnni : &kPortable;
 }
 
 #endif

@@ -8,6 +8,7 @@
 #endif
 
 #include "rhea/ops/cpu/blocks-inl.h"
+#include "rhea/ops/cpu/instruction_sets.h"
 
 #if HWY_TARGET != HWY_SCALAR
 HWY_BEFORE_NAMESPACE();
@@ -33,7 +34,14 @@ HWY_INLINE void materialize([[maybe_unused]] V& v) {
 #endif
 }
 
-// `count` vectors that accumulate the dot products of pairs in int32. `vnni` requires AVX512-VNNI.
+inline constexpr bool kHasVnniForm = HWY_TARGET == HWY_AVX3 || HWY_TARGET == HWY_AVX2;
+
+// Tells whether the CPU has VNNI for this target's vectors.
+inline bool runs_vnni() {
+  return HWY_TARGET == HWY_AVX3 ? has_avx512_vnni() : has_avx_vnni();
+}
+
+// `count` vectors that accumulate the dot products of pairs in int32. `vnni` requires runs_vnni().
 template <bool vnni, int count>
 class PairAccumulators {
  public:
@@ -49,6 +57,12 @@ class PairAccumulators {
 #if HWY_TARGET == HWY_AVX3
     if constexpr (vnni) {  // Highway has this instruction only in a target that would recompile every kernel
       asm("vpdpwssd %2, %1, %0" : "+v"(sum.raw) : "v"(a.raw), "v"(b.raw));
+      first_[i] = sum;
+      return;
+    }
+#elif HWY_TARGET == HWY_AVX2
+    if constexpr (vnni) {  // without the prefix, the assembler writes AVX-512's encoding
+      asm("%{vex%} vpdpwssd %2, %1, %0" : "+x"(sum.raw) : "x"(a.raw), "x"(b.raw));
       first_[i] = sum;
       return;
     }

@@ -223,8 +223,8 @@ void multiply_quantized(const WeightRows& weight, std::int64_t begin, std::int64
 template <GgmlType type>
 const QuantizedKernels* kernels_for() {
   static constexpr QuantizedKernels kPortable{quantize_row, multiply_quantized<type, false>};
-  static constexpr QuantizedKernels kVnni{quantize_row, multiply_quantized<type, HWY_TARGET == HWY_AVX3>};
-  return has_avx512_vnni() ? &kVnni : &kPortable;
+  static constexpr QuantizedKernels kVnni{quantize_row, multiply_quantized<type, kHasVnniForm>};
+  return runs_vnni() ? &kVnni : &kPortable;
 }
 
 const QuantizedKernels* quantized_kernels_of(GgmlType type) {

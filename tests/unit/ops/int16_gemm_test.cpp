@@ -1,11 +1,13 @@
 #include "rhea/ops/cpu/int16_gemm.h"
 
 #include "compare.h"
+#include "rhea/ops/cpu/matmul/packed_weight.h"
 #include "rhea/ops/cross_entropy.h"
 #include "rhea/ops/embedding.h"
 #include "rhea/ops/linear.h"
 #include "rhea/ops/reference.h"
 #include "rhea/ops/weight_gemm.h"
+#include "simulated_team.h"
 
 #include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
@@ -43,6 +45,26 @@ Weight int16_weight(const at::Tensor& matrix) {
 
 at::Tensor int16_gemm(const at::Tensor& a, const at::Tensor& b, bool transposed, const LowRankTerm* term = nullptr) {
   return (transposed ? multiply_by_transposed : multiply_by)(a, int16_weight(b), at::kFloat, term);
+}
+
+TEST(PackedWeight, MatchesFloat64AndComputesEachRowAlone) {
+  for (const auto& sizes : {std::array<std::int64_t, 3>{9, 5, 3}, {170, 333, 130}, {13, 4200, 70}}) {
+    const auto [m, k, n] = sizes;
+    const at::Tensor x = random_tensor({m, k}, 1);
+    const at::Tensor weight = random_tensor({n, k}, 2, at::kBFloat16);
+    const LowRank adapter{.down = random_tensor({3, k}, 3), .up = random_tensor({n, 3}, 4), .scale = 0.7};
+    const at::Tensor expected = exact_product(x, (weight + (0.7 * exact_product(adapter.up, adapter.down))).t());
+    on_each_int16_kernel([&] {
+      const at::Tensor all = cpu::PackedWeight(weight, &adapter).multiply(x);
+      EXPECT_LE(relative_error(all, expected), kInt16Tolerance);
+      EXPECT_TRUE(cpu::PackedWeight(weight, nullptr).multiply(x).equal(int16_gemm(x, weight, /*transposed=*/true)));
+      const cpu::SimulatedTeam team(5);
+      const cpu::PackedWeight packed(weight, &adapter);
+      for (std::int64_t rows = 1; rows <= 9; ++rows) {
+        EXPECT_TRUE(packed.multiply(x.slice(0, -rows)).equal(all.slice(0, -rows))) << rows;
+      }
+    });
+  }
 }
 
 // Partial tiles, chunks and blocks, and more than one range of the inner dimension.
