@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <fstream>
 
 namespace rhea {
 namespace {
@@ -38,6 +39,24 @@ void unmap_pages(const at::Tensor& view) {
   if (!is_copy) {
     unmap_range(view.const_data_ptr(), view.nbytes());
   }
+}
+
+ReadOnlyMappings::ReadOnlyMappings() {
+  std::ifstream maps("/proc/self/maps");
+  std::uintptr_t begin = 0;
+  std::uintptr_t end = 0;
+  char dash = 0;
+  for (std::string rest; maps >> std::hex >> begin >> dash >> end && std::getline(maps, rest);) {
+    if (rest.starts_with(" r--") && rest.find('/') != std::string::npos) {
+      ranges_.emplace_back(begin, end);
+    }
+  }
+}
+
+bool ReadOnlyMappings::contains(const at::Tensor& tensor) const {
+  const auto begin = std::bit_cast<std::uintptr_t>(tensor.const_data_ptr());
+  return std::ranges::any_of(ranges_,
+                             [&](const auto& range) { return range.first <= begin && begin + tensor.nbytes() <= range.second; });
 }
 
 }  // namespace rhea

@@ -4,6 +4,8 @@
 #include <ATen/core/Tensor.h>
 
 #include <cstdint>
+#include <utility>
+#include <vector>
 
 namespace rhea {
 
@@ -15,5 +17,16 @@ std::uint64_t xxh64_of_file(const MappedFile& file);
 // Unmaps the pages behind a tensor from SafetensorsFile::view(). It stays readable, and they stay in the page cache for other
 // ranks.
 void unmap_pages(const at::Tensor& view);
+
+// The files that the process has mapped read-only. For tensors of unknown origin, whose memory unmap_pages() could destroy.
+class ReadOnlyMappings {
+ public:
+  ReadOnlyMappings();
+
+  [[nodiscard]] bool contains(const at::Tensor& tensor) const;
+
+ private:
+  std::vector<std::pair<std::uintptr_t, std::uintptr_t>> ranges_;
+};
 
 }  // namespace rhea

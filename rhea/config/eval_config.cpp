@@ -149,7 +149,7 @@ void EvalSection::declare(KeyTable& keys) {
            at_least(0));
   keys.add("dtype", &dtype,
            "precision of activations and matmuls, as training.mixed_precision_param; auto: the fastest on this device; "
-           "default: float32 on a CPU, and auto on a GPU",
+           "default: as rhea predict chooses",
            one_of({"float32", "bfloat16", "int16", "auto", "default"}));
   keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));
 }

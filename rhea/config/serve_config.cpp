@@ -13,8 +13,10 @@ void ServeConfig::declare(KeyTable& keys) {
   keys.add("names", &names, "the id of each model in the API; empty: as written in serve.models");
   keys.add("with_base", &with_base, "also serve the base model of each fine-tuning run and adapter");
   keys.add("template", &chat_template, "the chat template of all models, as in chat.template; empty: each model's own");
-  keys.add("dtype", &dtype, "precision of activations and matmuls; auto: float32 on a CPU, and the fastest on a GPU",
-           one_of({"auto", "float32", "bfloat16"}));
+  keys.add("dtype", &dtype,
+           "precision of activations and matmuls; auto: on a CPU int16 if the run was scored in it, else float32; the fastest on "
+           "a GPU",
+           one_of({"auto", "float32", "bfloat16", "int16"}));
   keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));
   keys.add("host", &host, "the address to listen on; 0.0.0.0 accepts connections from other machines");
   keys.add("port", &port, "the port to listen on; 0: any free port", between(0, 65535));
@@ -31,8 +33,9 @@ void ServeConfig::declare(KeyTable& keys) {
   keys.add("max_body_mib", &max_body_mib, "the largest request body; larger ones get status 413", between(1, 1024));
   keys.add("max_receive_seconds", &max_receive_seconds,
            "the time in which a request's headers and body must arrive; slower ones get status 408", between(1, 3600));
-  keys.add("cache_mib", &cache_mib, "KV cache of all models together; less preempts sequences sooner and limits the context",
-           between(1, 1 << 24));
+  keys.add("cache_mib", &cache_mib,
+           "KV cache of all models together; less preempts sequences sooner and limits the context. 0: by the free memory",
+           between(0, 1 << 24));
 }
 
 void check(const ServeConfig& config) {

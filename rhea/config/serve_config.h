@@ -28,7 +28,7 @@ struct ServeConfig {
   std::int64_t max_batch = 32;
   std::int64_t max_requests = 64;
   std::int64_t max_body_mib = 4;
-  std::int64_t cache_mib = 2048;
+  std::int64_t cache_mib = 0;
   std::int64_t max_receive_seconds = 30;
 
   void declare(KeyTable& keys);

@@ -7,6 +7,7 @@
 #include "rhea/distributed/process_group.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/finetune/frozen_model.h"
+#include "rhea/inference/cache_size.h"
 #include "rhea/models/model.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/tokenizers/text_stream.h"
@@ -52,7 +53,7 @@ std::vector<Tokens> responses_of(EvaluatedModel evaluated, const Task& task, con
   const auto evaluated_first = evaluated.outcomes.first(std::min(prompts.size(), evaluated.outcomes.size()));
   std::vector<Outcome> outcomes(evaluated_first.begin(), evaluated_first.end());
   if (outcomes.size() < prompts.size() || task.constrain || !std::ranges::all_of(outcomes, is_long_enough)) {
-    const RunTaskOptions options{.cache_tokens = std::ssize(prompts) * evaluated.model.shape().max_seq_len, .title = "answering"};
+    const RunTaskOptions options{.cache_tokens = training_cache_tokens(evaluated.model, {}), .title = "answering"};
     outcomes = run_task(evaluated.model, tokenizer, prompts_task(prompts, task.end_tokens, length), *single_rank_group(), options)
                    .value_or(std::vector<Outcome>());
   }

@@ -14,6 +14,7 @@
 #include "rhea/inference/grammar/response_shape.h"
 #include "rhea/metrics/run_files.h"
 #include "rhea/pretrained/inference_defaults.h"
+#include "rhea/pretrained/int16_inference.h"
 #include "rhea/train/mixed_precision.h"
 
 namespace rhea {
@@ -75,6 +76,13 @@ NearestExamples nearest_examples_of_run(const Candidate& candidate, const Descri
   }
 }
 
+bool evaluates_in_int16(const std::string& dtype, const Model& model, const Description& trained) {
+  if (dtype == "auto") {
+    return model.compute_dtype() == at::kFloat && gains_from_int16(model);
+  }
+  return infers_in_int16(dtype, model, trained.dataset);
+}
+
 }  // namespace
 
 Results score_models(const EvalConfig& config, std::span<const Candidate> candidates, const World& world) {
@@ -91,6 +99,12 @@ Results score_models(const EvalConfig& config, std::span<const Candidate> candid
   for (const auto& [name, source, tokenizer, task] : candidates) {
     const auto model = load_for_inference(source, dtype_name, world.device(), config.eval.context);
     const MixedPrecision precision(config.eval.dtype, *model, world.device());
+    const Description trained = describe_again(source);
+    const bool is_base = results.models().size() + config.eval.models.size() < candidates.size();
+    std::optional<Int16Inference> int16;
+    if (evaluates_in_int16(config.eval.dtype, *model, is_base ? describe_again(candidates.back().source) : trained)) {
+      int16.emplace(*model);
+    }
     auto responses = run_task_with_confidence(
         *model, *tokenizer, task, world.group(),
         {.batch_size = config.eval.batch_size, .title = name, .teacher = teacher.get(), .json_schema = schema});
@@ -100,8 +114,6 @@ Results score_models(const EvalConfig& config, std::span<const Candidate> candid
     if (reward) {
       add_reward_scores(*reward, task, *tokenizer, responses->outcomes);
     }
-    const Description trained = describe_again(source);
-    const bool is_base = results.models().size() + config.eval.models.size() < candidates.size();
     if (trained.has_exact_answers && !is_base && !reward && !responses->confidences.empty()) {
       details.confidence[results.models().size()] = confidence_of_model(config, name, trained, *responses);
     }

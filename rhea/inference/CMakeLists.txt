@@ -1,4 +1,4 @@
-rhea_module(inference TORCH LINK rhea_models rhea_chat nlohmann_json::nlohmann_json)
+rhea_module(inference TORCH LINK rhea_models rhea_chat rhea_metrics nlohmann_json::nlohmann_json)
 
 # librhea_xgrammar.so: loaded at the first schema. It shares nothing with its host but interfaces.
 if(TARGET xgrammar)

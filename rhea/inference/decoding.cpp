@@ -1,6 +1,7 @@
 #include "rhea/inference/decoding.h"
 
 #include "rhea/core/error.h"
+#include "rhea/ops/cpu/task_queue.h"
 
 #include <algorithm>
 #include <cmath>
@@ -94,6 +95,30 @@ std::optional<std::int32_t> sample_in_grammar(std::span<float> logits, const Sam
   return state.accept(likeliest) ? std::optional(likeliest) : std::nullopt;
 }
 
+bool wants_logprobs(const Verification& verification) {
+  return verification.request->logprobs || verification.request->top_logprobs > 0;
+}
+
+void verify_proposal(Verification& verification, const at::Tensor& logits, std::int64_t vocab_size, const Logprobs* logprobs) {
+  const Request& request = *verification.request;
+  TokenIds output(verification.output.begin(), verification.output.end());
+  for (std::int64_t i = 0; i <= std::ssize(verification.proposed); ++i) {
+    if (i > 0 && output.back() != verification.proposed[i - 1]) {
+      return;
+    }
+    const std::int64_t row = verification.first_row + i;
+    const std::span own(logits.mutable_data_ptr<float>() + row * logits.stride(0), vocab_size);
+    const std::optional<std::int32_t> id = next_token(request, output, own, verification.state);
+    if (!id) {
+      verification.is_stuck = true;
+      return;
+    }
+    output.push_back(*id);
+    verification.sampled.push_back(logprobs != nullptr ? logprobs->score(row, *id, request.top_logprobs)
+                                                       : ScoredToken{.id = *id});
+  }
+}
+
 }  // namespace
 
 void check_request(const Request& request, std::int64_t context, std::int64_t vocab_size) {
@@ -159,6 +184,13 @@ std::optional<std::int32_t> next_token(const Request& request, std::span<const s
   std::vector<float> subset(allowed.size());
   std::ranges::transform(allowed, subset.begin(), [logits](std::int32_t token) { return logits[token]; });
   return allowed[sample_token(subset, request.sampling, /*draw=*/output.size())];
+}
+
+void sample_and_verify(std::span<Verification> verifications, const at::Tensor& logits, std::int64_t vocab_size) {
+  const auto logprobs = std::ranges::any_of(verifications, wants_logprobs) ? std::make_unique<Logprobs>(logits) : nullptr;
+  ops::cpu::run_tasks(std::ssize(verifications), [&](std::int64_t i, int /*worker*/) {
+    verify_proposal(verifications[i], logits, vocab_size, wants_logprobs(verifications[i]) ? logprobs.get() : nullptr);
+  });
 }
 
 std::int64_t finished_choice(const Request& request, std::span<const std::int32_t> output) {

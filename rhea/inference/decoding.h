@@ -32,6 +32,21 @@ class Logprobs {
 std::optional<std::int32_t> next_token(const Request& request, std::span<const std::int32_t> output, std::span<float> logits,
                                        GrammarState* state);
 
+// One request's part of a decoding step. It has a row of logits after its output, and one after each proposed token.
+struct Verification {
+  const Request* request = nullptr;
+  std::span<const std::int32_t> output = {};
+  std::span<const std::int32_t> proposed = {};
+  GrammarState* state = nullptr;
+  std::int64_t first_row = 0;
+
+  std::vector<ScoredToken> sampled = {};
+  bool is_stuck = false;  // no token can continue the grammar after these
+};
+
+// Samples each request's rows in turn, until a token is not the proposed one. Overwrites the logits, which are on the CPU.
+void sample_and_verify(std::span<Verification> verifications, const at::Tensor& logits, std::int64_t vocab_size);
+
 // Returns the index of the choice that equals `output`, or -1.
 std::int64_t finished_choice(const Request& request, std::span<const std::int32_t> output);
 

@@ -1,12 +1,13 @@
 #include "rhea/inference/engine.h"
 
 #include "rhea/core/error.h"
+#include "rhea/inference/cache_size.h"
 #include "rhea/inference/decoding.h"
+#include "rhea/inference/drafter.h"
 #include "rhea/inference/prefix_cache.h"
 #include "rhea/models/model.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/ops/cpu/task_queue.h"
-#include "rhea/ops/device/capabilities.h"
 #include "rhea/ops/device/host_copy.h"
 
 #include <ATen/core/LegacyTypeDispatch.h>
@@ -14,7 +15,6 @@
 #include <c10/core/GradMode.h>
 
 #include <algorithm>
-#include <bit>
 #include <deque>
 #include <map>
 #include <utility>
@@ -26,27 +26,10 @@ std::int64_t cache_capacity(const Model& model, const EngineOptions& options) {
   if (options.max_requests < 1 || options.step_tokens < 1 || options.cache_tokens < 0 || options.idle_tokens < 0) {
     fail_usage("EngineOptions: max_requests and step_tokens must be positive, cache_tokens and idle_tokens not negative");
   }
-  if (options.cache_tokens > 0) {
-    return options.cache_tokens;
-  }
-  constexpr std::int64_t kDefaultBytes = std::int64_t{2} << 30;
-  const std::int64_t context = model.shape().max_seq_len;
-  const std::int64_t tokens = std::min(options.max_requests * context, kDefaultBytes / cache_bytes_per_token(model));
-  if (!model.device().is_cuda()) {
-    return tokens;
-  }
-  // During training, a GPU may have only the memory of the activations left. The cache grows by doubling.
-  const auto fitting = static_cast<std::uint64_t>(ops::available_gpu_bytes(model.device()) / 2 / cache_bytes_per_token(model));
-  return std::min(tokens, std::max(context, static_cast<std::int64_t>(std::bit_floor(fitting))));
+  return options.cache_tokens > 0 ? options.cache_tokens : fit_cache_tokens(model, options);
 }
 
 }  // namespace
-
-std::int64_t cache_bytes_per_token(const Model& model) {
-  const ModelShape& shape = model.shape();
-  const auto element = static_cast<std::int64_t>(at::elementSize(model.compute_dtype()));
-  return (2 * shape.kv_width.value_or(0) + shape.dim) * element;
-}
 
 class Engine::Scheduler {
   struct Sequence {
@@ -58,10 +41,11 @@ class Engine::Scheduler {
     bool has_reported_prompt = false, was_preempted = false, is_finished = false;
     bool has_draft = false;  // in `tokens`
     std::unique_ptr<GrammarState> grammar_state = nullptr;
+    std::vector<std::int32_t> proposed = {};  // to follow `tokens`; they have slots until the step ends
 
     [[nodiscard]] bool only_scores() const { return has_draft || request.max_new_tokens == 0; }
     [[nodiscard]] std::size_t tokens_to_compute() const { return tokens.size() - (only_scores() ? 1 : 0); }
-    [[nodiscard]] bool is_computed() const { return slots.size() == tokens_to_compute(); }
+    [[nodiscard]] bool is_computed() const { return slots.size() >= tokens_to_compute(); }
     [[nodiscard]] std::span<const std::int32_t> output() const { return std::span(tokens).subspan(request.prompt.size()); }
   };
 
@@ -155,6 +139,7 @@ class Engine::Scheduler {
         break;  // it would be preempted at once
       }
       schedule_sequence(index, pass);
+      schedule_proposal(index, pass);
     }
     return pass;
   }
@@ -173,10 +158,38 @@ class Engine::Scheduler {
       if (std::ssize(pass.tokens) == options_.step_tokens || !free_a_slot(index)) {
         return;
       }
-      prefixes_.insert(sequence.slots, key);
-      pass.tokens.push_back(token);
-      pass.positions.push_back(static_cast<std::int32_t>(position));
-      pass.sequence_ids.push_back(index);
+      add_to_pass(index, token, key, pass);
+    }
+  }
+
+  void add_to_pass(std::int32_t index, std::int32_t token, std::int32_t key, ForwardPass& pass) {
+    PrefixCache::Path& slots = running_[index].slots;
+    pass.tokens.push_back(token);
+    pass.positions.push_back(static_cast<std::int32_t>(slots.size()));
+    pass.sequence_ids.push_back(index);
+    prefixes_.insert(slots, key);
+  }
+
+  // A GPU's decode kernel takes one token per sequence, and a recurrent state cannot go back.
+  [[nodiscard]] bool speculates(const Request& request) const {
+    return model_.device().is_cpu() && !model_.shape().is_recurrent && request.choices.empty();
+  }
+
+  // Leaves a token of the pass and a slot for each other request.
+  void schedule_proposal(std::int32_t index, ForwardPass& pass) {
+    Sequence& sequence = running_[index];
+    if (!speculates(sequence.request) || sequence.only_scores() || !sequence.is_computed()) {
+      return;
+    }
+    const std::int64_t room = std::min(options_.step_tokens - std::ssize(pass.tokens), prefixes_.available());
+    const std::int64_t most = std::min({room - std::ssize(running_), context() - std::ssize(sequence.tokens),
+                                        sequence.request.max_new_tokens - std::ssize(sequence.output()) - 1});
+    sequence.proposed = drafter_.propose(sequence.request, sequence.tokens, most, std::ssize(running_));
+    std::erase_if(sequence.proposed, [this](std::int32_t token) { return token >= vocab_size_; });
+    for (const std::int32_t token : sequence.proposed) {
+      if (!prefixes_.reuse(sequence.slots, token)) {
+        add_to_pass(index, token, token, pass);
+      }
     }
   }
 
@@ -247,7 +260,6 @@ class Engine::Scheduler {
 
   void decode() {
     std::vector<Sequence*> ready;
-    std::vector<std::int32_t> slots;
     for (Sequence& sequence : running_) {
       if (!sequence.is_computed()) {
         continue;
@@ -261,20 +273,49 @@ class Engine::Scheduler {
       }
       if (!sequence.is_finished && sequence.is_computed()) {
         ready.push_back(&sequence);
-        slots.push_back(sequence.slots.back());
       }
     }
-    if (ready.empty()) {
-      return;
+    // Proposals add little to the memory of the logits.
+    const std::size_t block = std::max<std::size_t>(32, ready.size());
+    for (auto next = ready.begin(); next != ready.end();) {
+      const auto first = next;
+      for (std::size_t rows = 0; next != ready.end() && rows < block; ++next) {
+        rows += 1 + (*next)->proposed.size();
+      }
+      decode_block({first, next});
     }
-    const std::vector<std::optional<ScoredToken>> tokens = sample(ready, logits_at(slots).cpu());
+  }
+
+  void decode_block(std::span<Sequence* const> ready) {
+    std::vector<std::int32_t> slots;
+    std::vector<Verification> verifications;
+    for (const Sequence* sequence : ready) {
+      verifications.push_back({.request = &sequence->request,
+                               .output = sequence->output(),
+                               .proposed = sequence->proposed,
+                               .state = sequence->grammar_state.get(),
+                               .first_row = std::ssize(slots)});
+      slots.insert(slots.end(), sequence->slots.end() - 1 - std::ssize(sequence->proposed), sequence->slots.end());
+    }
+    sample_and_verify(verifications, logits_at(slots).cpu(), vocab_size_);
     for (std::size_t i = 0; i < ready.size(); ++i) {
-      if (const std::optional<ScoredToken>& token = tokens[i]) {
-        append_token(*ready[i], *token);
-      } else {
-        ready[i]->is_finished = true;
-      }
+      accept_sampled(*ready[i], verifications[i]);
     }
+  }
+
+  void accept_sampled(Sequence& sequence, const Verification& verification) {
+    for (const ScoredToken& token : verification.sampled) {
+      if (sequence.is_finished) {
+        break;
+      }
+      if (speculates(sequence.request)) {
+        drafter_.observe(sequence.request, sequence.tokens, token.id);
+      }
+      append_token(sequence, token);
+    }
+    sequence.is_finished = sequence.is_finished || verification.is_stuck;
+    sequence.proposed.clear();
+    prefixes_.shorten(sequence.slots, sequence.tokens.size() - 1);
   }
 
   // Outputs the draft up to its first wrong token, and frees the slots of the rest.
@@ -288,24 +329,6 @@ class Engine::Scheduler {
       append_token(sequence, token);
     }
     prefixes_.shorten(sequence.slots, sequence.tokens.size());
-  }
-
-  [[nodiscard]] std::vector<std::optional<ScoredToken>> sample(const std::vector<Sequence*>& ready,
-                                                               const at::Tensor& logits) const {
-    const auto wants_logprobs = [](const Sequence* sequence) {
-      return sequence->request.logprobs || sequence->request.top_logprobs > 0;
-    };
-    const auto logprobs = std::ranges::any_of(ready, wants_logprobs) ? std::make_unique<Logprobs>(logits) : nullptr;
-    std::vector<std::optional<ScoredToken>> tokens(ready.size());
-    auto* rows = logits.mutable_data_ptr<float>();
-    ops::cpu::run_tasks(std::ssize(ready), [&](std::int64_t i, int /*worker*/) {
-      const Request& request = ready[i]->request;
-      const std::span row(rows + i * logits.stride(0), vocab_size_);
-      if (const auto id = next_token(request, ready[i]->output(), row, ready[i]->grammar_state.get())) {
-        tokens[i] = wants_logprobs(ready[i]) ? logprobs->score(i, *id, request.top_logprobs) : ScoredToken{.id = *id};
-      }
-    });
-    return tokens;
   }
 
   void append_token(Sequence& sequence, const ScoredToken& token) const {
@@ -338,6 +361,7 @@ class Engine::Scheduler {
   EngineOptions options_;
   std::int64_t capacity_, vocab_size_;
   PrefixCache prefixes_;
+  Drafter drafter_;
   PagedKvCache kv_cache_;
   at::Tensor hidden_states_;  // [slots, dim], so that a cached token never runs through the model again for its logits
   std::deque<Sequence> waiting_;

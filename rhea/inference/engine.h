@@ -5,8 +5,13 @@
 //   while (engine.step()) {}
 //
 // Each step() is one forward pass over the next tokens of all running requests. Requests join and leave between steps. Tokens
-// with the same prefix are computed once, whichever requests they belong to. A request's result does not depend on the other
-// requests, except for floating-point summation order. Use an Engine from one thread; callbacks run inside step().
+// with the same prefix are computed once, whichever requests they belong to. On a CPU, a step also verifies the tokens
+// that are likely to follow (speculative decoding).
+//
+// A request's result depends neither on those nor on the other requests, except for floating-point summation order. In fp32 on a
+// CPU, with the default step_tokens and without experts or recurrent layers, it is bitwise the same.
+//
+// Use an Engine from one thread; callbacks run inside step().
 #pragma once
 
 #include "rhea/inference/sampling.h"
@@ -26,7 +31,7 @@ struct EngineOptions {
   std::int64_t max_requests = 32;  // that run at once; the others wait in order of submission
   std::int64_t step_tokens = 512;  // per forward pass; longer prompts are prefilled in chunks
   // KV cache capacity in tokens; memory is touched only as it fills. When it is full, the newest request is preempted and
-  // recomputed later. 0: max_requests full contexts, limited to 2 GiB and, beyond one context, to half of a GPU's free memory.
+  // recomputed later. 0: max_requests full contexts, as far as they fit in half of the free memory, or one in 80% of it.
   std::int64_t cache_tokens = 0;
   std::int64_t idle_tokens = 1024;  // of finished requests that stay cached for later ones; the least recently used go first
   std::int64_t vocab_size = 0;      // sample only ids below this, where the tokenizer has fewer than the model; 0: all

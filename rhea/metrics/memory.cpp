@@ -7,6 +7,9 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
+#include <cstdlib>
+#include <cstring>
 #include <fstream>
 #include <limits>
 #include <sstream>
@@ -80,6 +83,18 @@ double free_of_resource(decltype(RLIMIT_AS) resource, double used) {
 
 double peak_memory_gib() {
   return status_bytes("VmHWM:") / kGiB;
+}
+
+int ranks_on_this_machine(int otherwise) {
+  // srun's "4(x2)" means 4 on each of two machines.
+  for (const char* name : {"LOCAL_WORLD_SIZE", "OMPI_COMM_WORLD_LOCAL_SIZE", "MPI_LOCALNRANKS", "SLURM_TASKS_PER_NODE"}) {
+    const char* text = std::getenv(name);
+    int ranks = 0;
+    if (text != nullptr && std::from_chars(text, text + std::strlen(text), ranks).ec == std::errc() && ranks > 0) {
+      return ranks;
+    }
+  }
+  return otherwise;
 }
 
 FreeMemory free_memory(int processes, int threads) {

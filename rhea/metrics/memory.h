@@ -18,6 +18,9 @@ struct FreeMemory {
   std::string limit = {};  // for people, empty where it is the machine itself: "ulimit -v"
 };
 
+// How many ranks are on this machine, as torchrun, `rhea run --nproc`, mpirun and srun say; `otherwise` where nothing does.
+int ranks_on_this_machine(int otherwise);
+
 // For each of `processes` processes like this one on the machine: they share what the machine and their control groups have left.
 // `ulimit -v` and `-d` hold for each alone, and count what `threads` threads still to be started reserve.
 FreeMemory free_memory(int processes, int threads = 0);

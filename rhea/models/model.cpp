@@ -119,7 +119,8 @@ at::Tensor Model::attend(std::int64_t layer, const at::Tensor& query, const at::
 
 at::Tensor Model::logits(const at::Tensor& hidden_states) const {
   const ops::Weight head = output_weight().weight();
-  const at::Tensor all = ops::fp32_linear(hidden_states, full_head(head));
+  const bool is_replaced = head_matmul_ && !c10::GradMode::is_enabled();
+  const at::Tensor all = is_replaced ? head_matmul_(hidden_states) : ops::fp32_linear(hidden_states, full_head(head));
   const auto& replaced = head.token_rows;
   const at::Tensor uncapped =
       replaced ? all.index_copy(-1, replaced->ids, hidden_states.to(at::kFloat).matmul(replaced->values.t())) : all;

@@ -110,6 +110,8 @@ class Model {
 
   // [..., dim] -> [..., vocab] in fp32.
   at::Tensor logits(const at::Tensor& hidden_states) const;
+  // Runs instead of the head's matmul in logits(), as Linear::replacement does in a layer. Empty: none.
+  void replace_head_matmul(std::function<at::Tensor(const at::Tensor&)> matmul) { head_matmul_ = std::move(matmul); }
 
   // Sum of cross entropy over labels [batch, seq] that are not -100, as an fp32 scalar. Logits never exist whole.
   at::Tensor loss_sum(const ModelInputs& inputs, const at::Tensor& labels);
@@ -261,6 +263,7 @@ class Model {
   at::ScalarType compute_dtype_ = at::kFloat;
   std::int64_t recompute_every_ = 0;
   std::vector<Hooks> hooks_;
+  std::function<at::Tensor(const at::Tensor&)> head_matmul_;
   std::optional<std::int64_t> unit_;
   bool is_training_ = false;
   std::shared_ptr<AuxiliaryLoss> offered_auxiliary_loss_;

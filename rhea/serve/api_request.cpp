@@ -6,6 +6,7 @@
 #include "rhea/chat/thought_marks.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
+#include "rhea/serve/model_resources.h"
 #include "rhea/serve/parameters.h"
 #include "rhea/serve/predict/trained_task.h"
 #include "rhea/serve/structured/request_shape.h"
@@ -36,8 +37,8 @@ struct ChatPrompt {
 void reject_long_text(std::string_view field, const ServedModel& model, std::string_view text) {
   if (exceeds_context(model, text)) {
     reject_parameter(field,
-                     fmt::format("the prompt of {} bytes has more tokens than the maximum context length, which is {}",
-                                 text.size(), model.context),
+                     fmt::format("the prompt of {} bytes has more tokens than the maximum context length, which is {}{}",
+                                 text.size(), model.context, cache_limit_note(model)),
                      "context_length_exceeded");
   }
 }
@@ -265,7 +266,9 @@ void add_sequences(ApiRequest& request, Request sequence, Tokens prompt) {
     reject_parameter(field, "the prompt has no tokens");
   }
   if (length > context) {
-    reject_parameter(field, fmt::format("the prompt has {} tokens, but the maximum context length is {}", length, context),
+    reject_parameter(field,
+                     fmt::format("the prompt has {} tokens, but the maximum context length is {}{}", length, context,
+                                 cache_limit_note(*request.model)),
                      "context_length_exceeded");
   }
   sequence.prompt = std::move(prompt);

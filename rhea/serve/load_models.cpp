@@ -4,12 +4,14 @@
 #include "rhea/core/error.h"
 #include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
+#include "rhea/inference/cache_size.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/description.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/shared_weights.h"
 #include "rhea/serve/json.h"
+#include "rhea/serve/model_resources.h"
 #include "rhea/serve/predict/trained_task.h"
 
 #include <algorithm>
@@ -108,27 +110,38 @@ std::unique_ptr<Model> load_own_weights(const ServeConfig& config, const Pretrai
   return load_for_inference(source, config.dtype, device, std::min(config.context, longest));
 }
 
-void start_engine(const ServeConfig& config, std::int64_t cache_bytes, ServedModel& served) {
+void start_engine(const ServeConfig& config, std::int64_t engines, ServedModel& served) {
   constexpr std::int64_t kIdleTokens = 8192;  // keeps the history of a few chats between their turns
   const ModelShape& shape = served.model->shape();
+  served.vocab_size = std::min(served.tokenizer->vocab_size(), shape.vocab_size);
+  EngineOptions options{.max_requests = config.max_batch, .idle_tokens = kIdleTokens, .vocab_size = served.vocab_size};
   const std::int64_t token_bytes = cache_bytes_per_token(*served.model);
-  const std::int64_t cache_tokens = std::min(cache_bytes / token_bytes, config.max_batch * shape.max_seq_len + kIdleTokens);
-  if (cache_tokens < 2) {
+  if (config.cache_mib > 0) {
+    options.cache_tokens =
+        std::min((config.cache_mib << 20) / engines / token_bytes, wanted_cache_tokens(*served.model, options));
+  } else {
+    options.cache_tokens = fit_cache_tokens(*served.model, options, engines);
+  }
+  if (options.cache_tokens < 2) {
     fail_usage("serve.cache_mib = {} is too small: a token of {} takes {} bytes", config.cache_mib, served.name, token_bytes);
   }
   if (shape.is_recurrent) {
     log_info("{}: prefix caching is off: the model has recurrent layers", served.name);
   }
-  served.vocab_size = std::min(served.tokenizer->vocab_size(), shape.vocab_size);
-  served.engine = std::make_unique<Engine>(*served.model, EngineOptions{.max_requests = config.max_batch,
-                                                                        .cache_tokens = cache_tokens,
-                                                                        .idle_tokens = kIdleTokens,
-                                                                        .vocab_size = served.vocab_size});
+  served.engine = std::make_unique<Engine>(*served.model, options);
   served.context = config.context > 0 ? std::min(config.context, served.engine->context()) : served.engine->context();
+}
+
+// Merging each of them would take a copy of the base.
+bool has_sibling_adapter(const NamedSource& named, const std::vector<NamedSource>& sources) {
+  return std::ranges::any_of(sources, [&](const NamedSource& other) {
+    return &other != &named && !other.source.adapter.empty() && has_same_base_weights(other.source, named.source);
+  });
 }
 
 std::vector<ServedModel> load_sources(const ServeConfig& config, const std::vector<NamedSource>& sources, at::Device device) {
   std::vector<ServedModel> models;
+  std::vector<std::string> owners;
   for (const NamedSource& named : sources) {
     const Pretrained& source = named.source;
     ServedModel& served = models.emplace_back();
@@ -150,9 +163,14 @@ std::vector<ServedModel> load_sources(const ServeConfig& config, const std::vect
     const ServedModel& owner = models[first - sources.begin()];
     served.model = owner.model ? load_model_sharing(source, *owner.model) : load_own_weights(config, source, device);
     freeze_adapter(*served.model);
-    start_engine(config, (config.cache_mib << 20) / std::ssize(sources), served);
-    log_info("{}: {} tokens of context{}", served.name, served.context,
-             &owner == &served ? "" : ", sharing the weights of " + owner.name);
+    if (config.dtype != "auto" || !has_sibling_adapter(named, sources)) {
+      choose_precision(served, config.dtype, source);
+    }
+    owners.push_back(&owner == &served ? "" : ", sharing the weights of " + owner.name);
+  }
+  for (std::size_t i = 0; i < models.size(); ++i) {  // the caches share what all weights have left
+    start_engine(config, std::ssize(models), models[i]);
+    log_info("{}: {} tokens of context{}", models[i].name, models[i].context, owners[i]);
   }
   return models;
 }

@@ -10,7 +10,7 @@
 
 namespace rhea::serve {
 
-// Loads serve.models and then their base models, each with an engine and an equal part of serve.cache_mib. A base and its
+// Loads serve.models and then their base models, each with an engine and an equal part of the KV cache. A base and its
 // adapters share one copy of the weights.
 std::vector<ServedModel> load_models(const ServeConfig& config, at::Device device);
 

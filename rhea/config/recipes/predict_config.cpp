@@ -25,8 +25,10 @@ void PredictConfig::declare(KeyTable& keys) {
   keys.add("seed", &seed, "row i samples with this seed + i", at_least(0));
   keys.add("batch_size", &batch_size, "sequences that run at once; a larger batch is faster and takes more memory",
            between(1, 4096));
-  keys.add("dtype", &dtype, "precision of activations and matmuls; auto: float32 on a CPU, and the fastest on a GPU",
-           one_of({"auto", "float32", "bfloat16"}));
+  keys.add("dtype", &dtype,
+           "precision of activations and matmuls; auto: on a CPU int16 if the run was scored in it, else float32; the fastest on "
+           "a GPU",
+           one_of({"auto", "float32", "bfloat16", "int16"}));
   keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));
 
   keys.section("dataset", "The rows to answer");

@@ -18,6 +18,7 @@ void visit_shared_members(auto& data, const auto& visit) {
   visit("parent_column_map", data.parent_column_map);
   visit("measures_answers", data.measures_answers);
   visit("checks_prompt_columns", data.checks_prompt_columns);
+  visit("scores_in_int16", data.scores_in_int16);
 }
 
 void visit_members(DatasetSpec& data, const auto& visit) {

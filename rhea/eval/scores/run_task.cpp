@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/json_text.h"
+#include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/eval/confidence/task_confidence.h"
@@ -10,6 +11,7 @@
 #include "rhea/eval/scores/task_progress.h"
 #include "rhea/eval/scores/teacher_kl.h"
 #include "rhea/eval/table_decoding.h"
+#include "rhea/inference/cache_size.h"
 #include "rhea/inference/grammar/grammar_compiler.h"
 #include "rhea/models/model.h"
 #include "rhea/tokenizers/tokenizer.h"
@@ -55,9 +57,9 @@ class TaskRun {
         tokenizer_(&tokenizer),
         grammars_(tokenizer, task.end_tokens),
         judge_(task, tokenizer),
-        engine_(
-            model,
-            {.max_requests = options.batch_size, .cache_tokens = options.cache_tokens, .vocab_size = tokenizer.vocab_size()}) {
+        engine_(model,
+                {.max_requests = options.batch_size, .cache_tokens = options.cache_tokens, .vocab_size = tokenizer.vocab_size()}),
+        why_context_is_short_(options.cache_tokens == 0 ? why_context_is_short(model, engine_.context()) : "") {
     for (const auto& [label, tokens] : task.labels) {
       if (task.constrain) {
         label_tokens_.push_back(tokens);
@@ -97,7 +99,24 @@ class TaskRun {
     std::int64_t requests = 0, finished = 0;
   };
 
+  // A lack of memory must not truncate a prompt. Shorter windows still score all of a text.
+  void require_whole_example(const Example& example) {
+    std::int64_t longest = std::ssize(example.prompt) + (example.scored.empty() ? example.max_new_tokens : 0);
+    for (const Continuation& scored : example.scored) {
+      longest = std::max(longest, std::ssize(scored.tokens));
+    }
+    if (longest <= engine_.context() || why_context_is_short_.empty()) {
+      return;
+    }
+    if (task_->kind != TaskKind::kText) {
+      fail("example {} is too long: {}. In rhea eval, a lower eval.context truncates it", example.index + 1,
+           why_context_is_short_);
+    }
+    log_warning("texts are scored in shorter windows: {}", std::exchange(why_context_is_short_, ""));
+  }
+
   void submit(std::int64_t place, Example example) {
+    require_whole_example(example);
     const auto open = std::make_shared<OpenExample>(OpenExample{.place = place, .example = std::move(example)});
     const bool generates = options_.generates && open->example.max_new_tokens > 0;
     open->results.logprobs.resize(open->example.scored.size());
@@ -220,6 +239,7 @@ class TaskRun {
   GrammarCompiler grammars_;
   Judge judge_;
   Engine engine_;
+  std::string why_context_is_short_;
   std::vector<std::vector<std::int32_t>> label_tokens_;  // empty: unconstrained
   std::vector<Outcome> outcomes_;
   std::vector<Confidence> confidences_;

@@ -18,6 +18,7 @@
 #include "rhea/eval/tasks/task.h"
 #include "rhea/finetune/grpo/reward_program.h"
 #include "rhea/finetune/plan/finetune_plan.h"
+#include "rhea/pretrained/int16_inference.h"
 #include "rhea/pretrained/pretrained.h"
 
 #include <algorithm>
@@ -97,15 +98,11 @@ bool check_references(const DataLoader& loader, const Reward& reward, const Toke
 }
 
 RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base, const RunContext& run) {
-  const Model& model = run.state.model;
-  const MemoryPlan plan = plan_memory(model, memory_plan_options(run.config, model, run.world.size(), run.world.device()));
-  const std::int64_t cache_tokens = (plan.activations + plan.buffers) / cache_bytes_per_token(model);
   return {.group_size = config.group_size,
           .max_new_tokens = config.max_new_tokens,
           .temperature = config.temperature,
           .end_tokens = base.end_tokens,
           .engine = {.max_requests = config.rollout_batch_size,
-                     .cache_tokens = std::max(cache_tokens, run.config.training.seq_len),
                      .idle_tokens = run.config.training.seq_len,
                      .vocab_size = run.tokenizer.vocab_size()}};
 }
@@ -121,7 +118,9 @@ std::vector<Rollout> sample_rollouts(RunContext& run, std::span<const Batch> pro
   gather_weights(run.layout);  // completions of unequal length cannot meet in collectives
   const std::uint64_t seed =
       stream_key(static_cast<std::uint64_t>(run.config.debug.seed), fmt::format("rollouts of step {}", run.state.progress.step));
-  return complete_prompts(run.state.model, run.tokenizer, own, options, seed);
+  Model& model = run.state.model;
+  const auto int16 = model.compute_dtype() == at::kFloat ? use_scoring_precision(model, run.config.dataset) : nullptr;
+  return complete_prompts(model, run.tokenizer, own, options, seed);
 }
 
 void score_rollouts(RunContext& run, std::span<Rollout> rollouts, const Reward& reward, const DataPosition& position) {

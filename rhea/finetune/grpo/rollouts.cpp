@@ -1,9 +1,12 @@
 #include "rhea/finetune/grpo/rollouts.h"
 
 #include "rhea/chat/thought_marks.h"
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
 #include "rhea/core/random.h"
 #include "rhea/data/loader/batch.h"
 #include "rhea/eval/tasks/answers.h"
+#include "rhea/inference/cache_size.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/tokenizers/text_stream.h"
 
@@ -58,7 +61,11 @@ std::vector<Rollout> read_prompts(const Microbatch& sequences, std::int64_t firs
 
 std::vector<Rollout> complete_prompts(Model& model, const Tokenizer& tokenizer, std::span<const Rollout> prompts,
                                       const RolloutOptions& options, std::uint64_t seed) {
-  Engine engine(model, options.engine);  // its cache must not outlive these weights
+  EngineOptions sized = options.engine;
+  if (sized.cache_tokens == 0) {
+    sized.cache_tokens = training_cache_tokens(model, sized);
+  }
+  Engine engine(model, sized);  // its cache must not outlive these weights
   std::vector<Rollout> rollouts;
   for (const Rollout& prompt : prompts) {
     for (std::int64_t member = 0; member < options.group_size; ++member) {
@@ -74,6 +81,9 @@ std::vector<Rollout> complete_prompts(Model& model, const Tokenizer& tokenizer, 
     }
   }
   while (engine.step()) {
+  }
+  if (options.engine.cache_tokens == 0 && engine.stats().preemptions > 0) {
+    log_warning("the KV cache ran out of memory, so completions were computed twice. Lower grpo.rollout_batch_size");
   }
   return rollouts;
 }

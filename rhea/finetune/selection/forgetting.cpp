@@ -11,6 +11,8 @@
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/scores/results.h"
+#include "rhea/inference/cache_size.h"
+#include "rhea/pretrained/int16_inference.h"
 #include "rhea/train/build_dataset.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/run/held_out.h"
@@ -82,8 +84,11 @@ std::string compare_on_task(const Task& task, const FinetuneConfig& config, cons
                             Model& tuned) {
   Results results;
   for (const auto& [name, model] : {std::pair("base", &untuned), std::pair("tuned", &tuned)}) {
-    auto outcomes =
-        run_task(*model, tokenizer, task, *single_rank_group(), {.batch_size = config.eval.batch_size, .title = name});
+    const auto int16 = use_scoring_precision(*model, config.dataset);
+    const RunTaskOptions options{.batch_size = config.eval.batch_size,
+                                 .cache_tokens = training_cache_tokens(*model, {.max_requests = config.eval.batch_size}),
+                                 .title = name};
+    auto outcomes = run_task(*model, tokenizer, task, *single_rank_group(), options);
     if (!outcomes) {
       return {};
     }

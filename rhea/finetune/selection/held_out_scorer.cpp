@@ -11,6 +11,8 @@
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/finetune/selection/selection_files.h"
+#include "rhea/inference/cache_size.h"
+#include "rhea/pretrained/int16_inference.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/run_folder.h"
@@ -146,16 +148,19 @@ bool HeldOutScorer::resumes_on_task_loss() const {
          (history.back().scorer == id_.scorer || history.back().scorer.empty());
 }
 
-Scoring HeldOutScorer::prepare_scoring(Model& model, const Task& task, const std::string& title, bool generates) {
-  constexpr std::int64_t kCachedSequences = 8;  // take less memory than the activations of one sequence in training
+std::unique_ptr<Int16Inference> HeldOutScorer::prepare_weights(Model& model) {
   if (&model == &parts_.state.model) {
     gather_weights(parts_.layout);
   }
+  return use_scoring_precision(model, training_->dataset);
+}
+
+Scoring HeldOutScorer::prepare_scoring(Model& model, const Task& task, const std::string& title, bool generates) {
   return {.tokenizer = parts_.tokenizer,
           .task = task,
           .ranks = *parts_.layout.ranks,
           .options = {.batch_size = setup_.config.batch_size,
-                      .cache_tokens = kCachedSequences * training_->training.seq_len,
+                      .cache_tokens = training_cache_tokens(model, {.max_requests = setup_.config.batch_size}),
                       .generates = generates,
                       .title = "evaluating " + title,
                       .on_progress = parts_.log.show_activity("evaluating")}};
@@ -163,6 +168,7 @@ Scoring HeldOutScorer::prepare_scoring(Model& model, const Task& task, const std
 
 // Returns no outcomes if a signal came.
 TaskResponses HeldOutScorer::run(Model& model, const Task& task, const std::string& title, bool generates) {
+  const auto int16 = prepare_weights(model);
   const Scoring scoring = prepare_scoring(model, task, title, generates);
   TaskResponses responses;
   if (setup_.metric.score && generates) {
@@ -179,6 +185,7 @@ TaskResponses HeldOutScorer::run(Model& model, const Task& task, const std::stri
 const ScoredWeights& HeldOutScorer::latest_with_confidence() {
   if (latest_.confidences.empty() && !latest_.outcomes.empty() && !latest_.outcomes.front().generated.empty()) {
     Model& model = parts_.state.model;
+    const auto int16 = prepare_weights(model);
     TaskResponses again = responses_with_confidence(model, prepare_scoring(model, *task(), "the confidence", /*generates=*/true));
     if (std::ranges::equal(again.outcomes, latest_.outcomes, {}, &Outcome::generated, &Outcome::generated)) {
       latest_.confidences = std::move(again.confidences);

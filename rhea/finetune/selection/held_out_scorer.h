@@ -7,6 +7,8 @@
 
 namespace rhea {
 
+class Int16Inference;
+
 // Returns the task of a validation set. Throws UsageError for settings that do not fit it.
 Task held_out_task(const EvaluatorConfig& config, const Pretrained& base, const DataLoader& validation,
                    const Tokenizer& tokenizer, bool keeps_prompts = false);
@@ -64,6 +66,7 @@ class HeldOutScorer {
   [[nodiscard]] std::int64_t tokens() const;
 
  private:
+  std::unique_ptr<Int16Inference> prepare_weights(Model& model);
   Scoring prepare_scoring(Model& model, const Task& task, const std::string& title, bool generates);
   TaskResponses run(Model& model, const Task& task, const std::string& title, bool generates = true);
   bool add_validation_loss(ScoredWeights& scores, Model& model, const Layout& layout);

@@ -70,6 +70,9 @@ class CopyGrammar : public Grammar {
   explicit CopyGrammar(CopyRules rules) : rules_(std::make_shared<const CopyRules>(std::move(rules))) {}
 
   [[nodiscard]] std::unique_ptr<GrammarState> start() const override { return std::make_unique<CopyState>(rules_); }
+  [[nodiscard]] const SchemaExamples* examples() const override {
+    return rules_->grammar ? rules_->grammar->examples() : nullptr;
+  }
 
  private:
   std::shared_ptr<const CopyRules> rules_;

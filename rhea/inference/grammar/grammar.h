@@ -7,6 +7,8 @@
 
 namespace rhea {
 
+struct SchemaExamples;
+
 // The position of one sequence in a grammar. One thread at a time.
 class GrammarState {
  public:
@@ -30,6 +32,8 @@ class Grammar {
   virtual ~Grammar() = default;
 
   [[nodiscard]] virtual std::unique_ptr<GrammarState> start() const = 0;
+  // Returns what the engine drafts tokens from, or null.
+  [[nodiscard]] virtual const SchemaExamples* examples() const { return nullptr; }
 };
 
 }  // namespace rhea

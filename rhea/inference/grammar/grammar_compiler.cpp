@@ -9,6 +9,7 @@
 #include "rhea/inference/grammar/copy_grammar.h"
 #include "rhea/inference/grammar/grammar_backend.h"
 #include "rhea/inference/grammar/json_schema.h"
+#include "rhea/inference/grammar/schema_examples.h"
 #include "rhea/inference/grammar/structural_tag.h"
 #include "rhea/tokenizers/token_decoder.h"
 
@@ -113,13 +114,13 @@ struct GrammarCompiler::State {
     return found->second;
   }
 
-  std::shared_ptr<const Grammar> add(OpenGrammarBackend open, const std::string& tag) {
+  std::shared_ptr<const Grammar> add(OpenGrammarBackend open, const std::string& tag, const std::string& schema) {
     const std::scoped_lock lock(mutex);
     if (!compile) {
       open(writable_tokens(*tokenizer), end_tokens, compile);
     }
     try {
-      recent.emplace_front(tag, compile(tag));
+      recent.emplace_front(tag, with_examples(compile(tag), schema, *tokenizer));
     } catch (const std::exception& error) {
       fail_usage("the schema cannot be enforced: {}", elide_middle(printable(error.what()), 300));
     }
@@ -127,13 +128,14 @@ struct GrammarCompiler::State {
     return recent.front().second;
   }
 
-  std::shared_ptr<const Grammar> find_or_add(const std::string& tag) {
+  std::shared_ptr<const Grammar> find_or_add(const ResponseShape& shape) {
+    const std::string tag = structural_tag(shape);
     if (auto grammar = find(tag)) {
       return grammar;
     }
     const OpenGrammarBackend open = load_grammar_backend();
     require_quick_compilation(open, tag);
-    return add(open, tag);
+    return add(open, tag, shape.json_schema);
   }
 };
 
@@ -150,7 +152,7 @@ std::shared_ptr<const Grammar> GrammarCompiler::compile(const ResponseShape& sha
     fail_usage("constrained decoding needs a model with an EOS token");
   }
   try {
-    return state_->find_or_add(structural_tag(shape));
+    return state_->find_or_add(shape);
   } catch (const UsageError&) {
     if (std::ranges::all_of(shape.tools, &ToolSchema::is_strict)) {
       throw;
@@ -160,7 +162,7 @@ std::shared_ptr<const Grammar> GrammarCompiler::compile(const ResponseShape& sha
   for (ToolSchema& tool : loose.tools) {
     tool.parameters = tool.is_strict ? tool.parameters : loosened_schema(tool.parameters);
   }
-  return state_->find_or_add(structural_tag(loose));
+  return state_->find_or_add(loose);
 }
 
 std::shared_ptr<const Grammar> GrammarCompiler::compile_with_copies(const ResponseShape& shape,

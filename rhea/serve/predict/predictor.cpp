@@ -7,6 +7,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/inference/cache_size.h"
 #include "rhea/serve/choice_decoder.h"
 #include "rhea/serve/load_models.h"
 #include "rhea/serve/predict/trained_task.h"
@@ -114,6 +115,9 @@ Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
     request.prompt = model_.chat ? serve::encode_text(model_, text, /*with_bos=*/false) : encode_text_prompt(model_, text);
   }
   if (request.prompt.empty() || std::ssize(request.prompt) > model_.context) {
+    if (const std::string why = why_context_is_short(*model_.model, model_.context); !why.empty()) {
+      fail("the prompt is too long: {}", why);
+    }
     fail("the prompt is longer than the model's context of {} tokens", model_.context);
   }
   request.max_new_tokens = config_.max_new_tokens;
@@ -168,7 +172,9 @@ std::optional<std::vector<ScoredPrediction>> Predictor::predict_scored(const std
                                                                        const std::function<void()>& on_row) const {
   std::vector<ScoredPrediction> predictions(rows.size());
   std::deque<OpenRow> open_rows(rows.size());
-  Engine engine(*model_.model, {.max_requests = config_.batch_size, .vocab_size = model_.vocab_size});
+  EngineOptions options{.max_requests = config_.batch_size, .vocab_size = model_.vocab_size};
+  options.cache_tokens = std::max(fit_cache_tokens(*model_.model, options), model_.context);  // which was measured at the start
+  Engine engine(*model_.model, options);
   for (std::size_t i = 0; i < rows.size(); ++i) {
     try {
       Request request = request_of(rows[i], open_rows[i]);

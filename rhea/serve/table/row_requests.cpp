@@ -6,6 +6,7 @@
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/table/table_example.h"
+#include "rhea/serve/model_resources.h"
 #include "rhea/serve/parameters.h"
 #include "rhea/serve/predict/trained_task.h"
 
@@ -43,7 +44,8 @@ void add_row_sequence(ApiRequest& request, const ChatFormat& chat, const JsonVie
     sequence.prompt = encode_text(model, text, /*with_bos=*/false);
   }
   if (sequence.prompt.empty() || std::ssize(sequence.prompt) > model.context) {
-    reject_parameter(row.key(), fmt::format("the row is longer than the context of {} tokens", model.context),
+    reject_parameter(row.key(),
+                     fmt::format("the row is longer than the context of {} tokens{}", model.context, cache_limit_note(model)),
                      "context_length_exceeded");
   }
   sequence.max_new_tokens = std::min(sequence.max_new_tokens, model.context - std::ssize(sequence.prompt) + 1);

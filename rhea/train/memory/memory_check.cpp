@@ -235,18 +235,6 @@ RunPlace place_of(const World& world, std::int64_t loaded = 0) {
 
 }  // namespace
 
-int ranks_on_this_machine(int otherwise) {
-  // srun's "4(x2)" means 4 on each of two machines.
-  for (const char* name : {"LOCAL_WORLD_SIZE", "OMPI_COMM_WORLD_LOCAL_SIZE", "MPI_LOCALNRANKS", "SLURM_TASKS_PER_NODE"}) {
-    const char* text = std::getenv(name);
-    int ranks = 0;
-    if (text != nullptr && std::from_chars(text, text + std::strlen(text), ranks).ec == std::errc() && ranks > 0) {
-      return ranks;
-    }
-  }
-  return otherwise;
-}
-
 double free_bytes_per_rank(const World& world) {
   return place_of(world).free.bytes;
 }

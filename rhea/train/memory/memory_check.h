@@ -28,9 +28,6 @@ RunPlace run_place_here(int ranks, int ranks_here, at::Device device);
 // Returns the least free memory that any rank has. A collective.
 double free_bytes_per_rank(const World& world);
 
-// How many ranks are on this machine, as torchrun, `rhea run --nproc`, mpirun and srun say; `otherwise` where nothing does.
-int ranks_on_this_machine(int otherwise);
-
 // The overrides nearest to `config` with which it fits, as they are typed: "training.local_batch_size=400". Tried in this order:
 // the model shared by more ranks, smaller batches, all layers recomputed, checkpoints saved without a copy, shorter rows, a
 // smaller size of the model, the largest that fits. Empty: not even the smallest does.

@@ -1,6 +1,7 @@
 #include "rhea/inference/engine.h"
 
 #include "rhea/core/error.h"
+#include "rhea/inference/cache_size.h"
 #include "rhea/inference/generate.h"
 #include "tests/unit/models/tiny_models.h"
 
@@ -136,6 +137,53 @@ TEST_P(EngineOfModel, MatchesAPlainForwardPassHoweverItSchedules) {
 
 INSTANTIATE_TEST_SUITE_P(Models, EngineOfModel, testing::Values("llama", "window", "odd_heads", "gpt2"),
                          [](const auto& tested) { return tested.param; });
+
+// Returns the number of steps.
+int run_alone(Model& model, const EngineOptions& options, Request request, std::vector<std::pair<int, float>>& output) {
+  request.logprobs = true;
+  request.on_token = [&output](const ScoredToken& token) {
+    output.emplace_back(token.id, token.logprob);
+    return true;
+  };
+  Engine engine(model, options);
+  engine.submit(request);
+  int steps = 0;
+  while (engine.step()) {
+    ++steps;
+  }
+  return steps;
+}
+
+// The bias makes the output repeat itself. A step of one token has no room for a proposal.
+TEST(Engine, ProposalsSaveStepsAndChangeNoBit) {
+  for (const char* kind : {"llama", "window", "gpt2"}) {
+    const auto model = tiny_model(kind);
+    for (const double temperature : {0.0, 1.0}) {
+      const Request request{.prompt = prompt_of(156, 1),
+                            .max_new_tokens = 200,
+                            .sampling = {.temperature = temperature},
+                            .frequency_penalty = 0.02,
+                            .logit_bias = {{4, 12.0F}, {9, 10.0F}}};
+      std::vector<std::pair<int, float>> plain;
+      std::vector<std::pair<int, float>> speculated;
+      run_alone(*model, {.step_tokens = 1}, request, plain);
+      EXPECT_LT(run_alone(*model, {}, request, speculated), 75) << kind;
+      EXPECT_EQ(plain.size(), 101);
+      EXPECT_EQ(speculated, plain) << kind;
+    }
+  }
+}
+
+// SmolLM2-1.7B's cache takes 392 KiB per token, and 3.06 GiB for its context.
+TEST(CacheSize, GivesTheFullContextIfItFits) {
+  constexpr std::int64_t kGib = 1 << 30;
+  const Decoder model(DecoderArgs{
+      .dim = 2048, .layers = 24, .heads = 32, .kv_heads = 32, .hidden_dim = 8192, .vocab_size = 49152, .max_seq_len = 8192});
+  EXPECT_EQ(cache_tokens_within(3 * kGib, model, {}), 6144);
+  EXPECT_EQ(cache_tokens_within(4 * kGib, model, {}), 8192);
+  EXPECT_EQ(cache_tokens_within(20 * kGib, model, {}), 26624);
+  EXPECT_EQ(cache_tokens_within(20 * kGib, model, {.max_requests = 2, .idle_tokens = 0}), 16384);
+}
 
 TEST(Engine, SamplesWithEachRequestsSeedAsGenerateDoes) {
   const auto model = tiny_model("llama");

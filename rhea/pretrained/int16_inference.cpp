@@ -1,0 +1,158 @@
+#include "rhea/pretrained/int16_inference.h"
+
+#include "rhea/checkpoint/mapped_pages.h"
+#include "rhea/config/spec/dataset_spec.h"
+#include "rhea/core/error.h"
+#include "rhea/inference/cache_size.h"
+#include "rhea/models/model.h"
+#include "rhea/ops/cpu/instruction_sets.h"
+#include "rhea/ops/cpu/int16_gemm.h"
+#include "rhea/ops/cpu/matmul/packed_weight.h"
+#include "rhea/ops/cpu/prepare_cpu.h"
+#include "rhea/ops/weight_gemm.h"
+
+#include <c10/core/GradMode.h>
+
+#include <algorithm>
+#include <optional>
+
+namespace rhea {
+namespace {
+
+bool can_pack_matrix(const Parameter& matrix) {
+  const at::Tensor& tensor = matrix.tensor;
+  const bool is_whole = tensor.dim() == 2 && tensor.sizes() == matrix.shape && tensor.storage().nbytes() > 0;
+  return is_whole && !matrix.blocks && !matrix.parametrization && matrix.stored_weight().has_kernels();
+}
+
+bool can_pack_layer(const Linear& linear) {
+  return !linear.replacement && linear.slices == 1 && can_pack_matrix(*linear.weight);
+}
+
+std::int64_t packed_bytes(const Model& model) {
+  std::int64_t values = can_pack_matrix(model.output_weight()) ? model.output_weight().numel() : 0;
+  for (const Linear& linear : model.linears()) {
+    values += can_pack_layer(linear) ? linear.weight->numel() : 0;
+  }
+  return 2 * values;
+}
+
+class Int16Matmul {
+ public:
+  Int16Matmul(const Parameter& matrix, std::shared_ptr<const ops::LowRank> adapter)
+      : weight_(matrix.stored_weight().detached()), adapter_(std::move(adapter)) {}
+
+  void keep_packed(const ReadOnlyMappings& mappings) {
+    packed_.emplace(weight_, adapter_.get());
+    if (mappings.contains(weight_.tensor)) {
+      unmap_pages(weight_.tensor);
+    }
+  }
+
+  at::Tensor operator()(const at::Tensor& x) const {
+    if (packed_) {
+      return packed_->multiply(x);
+    }
+    if (adapter_) {
+      return ops::cpu::PackedWeight(weight_, adapter_.get()).multiply(x);
+    }
+    ops::Weight weight = weight_;
+    weight.int16_matmuls = true;  // packs a panel at a time
+    at::DimVector sizes(x.sizes());
+    sizes.back() = weight.rows();
+    return ops::multiply_by_transposed(x.reshape({-1, weight.columns()}), weight, at::kFloat).view(sizes);
+  }
+
+  [[nodiscard]] const ops::LowRank* adapter() const { return adapter_.get(); }
+
+ private:
+  ops::Weight weight_;
+  std::shared_ptr<const ops::LowRank> adapter_;
+  std::optional<ops::cpu::PackedWeight> packed_;
+};
+
+// A recipe's own metric may want gradients, or take the adapter off.
+at::Tensor run_int16_layer(const Linear& linear, const Int16Matmul& matmul, const ops::Recomputable& x) {
+  const at::Tensor bias = linear.bias != nullptr ? linear.bias->tensor : at::Tensor();
+  if (c10::GradMode::is_enabled() || linear.addition.get() != matmul.adapter()) {
+    return ops::linear(x, linear.weight->weight(), bias, linear.addition.get());
+  }
+  const at::Tensor y = matmul(x.tensor);
+  return bias.defined() ? y.add_(bias) : y;
+}
+
+}  // namespace
+
+// Once packed, int16 also gains with AVX-512 that lacks VNNI. Narrow layers spend the gain on quantizing their inputs.
+bool gains_from_int16(const Model& model) {
+  constexpr std::int64_t kLeastWidth = 256;
+  return model.device().is_cpu() && model.shape().dim >= kLeastWidth &&
+         (ops::cpu::int16_gemm_is_faster() || ops::cpu::has_avx512());
+}
+
+bool infers_in_int16(std::string_view dtype, const Model& model, const DatasetConfig& trained) {
+  if (dtype == "auto" || dtype == "default") {
+    return spec_of(trained).scores_in_int16 && gains_from_int16(model);
+  }
+  return dtype == "int16";
+}
+
+// Weights that are being trained stay beside their copy, which a run's memory plan does not count.
+bool has_memory_to_pack(const Model& model) {
+  const bool is_trained = std::ranges::any_of(model.linears(), [](const Linear& linear) { return linear.weight->is_trained(); });
+  const std::int64_t needed = (is_trained ? 8 : 2) * packed_bytes(model);
+  return needed <= free_bytes_for_inference(model.device(), needed);
+}
+
+std::unique_ptr<Int16Inference> use_scoring_precision(Model& model, const DatasetConfig& run) {
+  return infers_in_int16("auto", model, run) ? std::make_unique<Int16Inference>(model) : nullptr;
+}
+
+Int16Inference::Int16Inference(Model& model) : model_(&model), dtype_(model.compute_dtype()) {
+  if (!model.device().is_cpu() || !ops::cpu::has_int16_gemm()) {
+    fail_usage("the dtype int16 needs a CPU with SIMD instructions: use auto on this device");
+  }
+  replace_matmuls();
+  model.set_compute_dtype(at::kFloat);
+  for (Parameter& parameter : model.parameters()) {
+    if (std::exchange(parameter.int16_matmuls, false)) {  // with which a row's rounding depends on the size of its batch
+      had_int16_matmuls_.push_back(&parameter);
+    }
+  }
+}
+
+void Int16Inference::replace_matmuls() {
+  const ReadOnlyMappings mappings;
+  const bool keeps_packed = has_memory_to_pack(*model_);
+  const auto matmul_of = [&](const Parameter& matrix, const std::shared_ptr<const ops::LowRank>& adapter) {
+    Int16Matmul matmul(matrix, adapter);
+    if (keeps_packed) {
+      matmul.keep_packed(mappings);
+    }
+    return matmul;
+  };
+  // The head is the largest matrix, so it is packed before the others take memory.
+  if (const Parameter& head = model_->output_weight(); can_pack_matrix(head)) {
+    model_->replace_head_matmul(matmul_of(head, /*adapter=*/nullptr));
+  }
+  for (Linear& linear : model_->linears()) {
+    if (can_pack_layer(linear)) {
+      linear.replacement = std::bind_front(run_int16_layer, std::cref(linear), matmul_of(*linear.weight, linear.addition));
+      replaced_.push_back(&linear);
+    }
+  }
+}
+
+Int16Inference::~Int16Inference() {
+  for (Linear* linear : replaced_) {
+    linear->replacement = nullptr;
+  }
+  for (Parameter* parameter : had_int16_matmuls_) {
+    parameter->int16_matmuls = true;
+  }
+  model_->replace_head_matmul(nullptr);
+  model_->set_compute_dtype(dtype_);
+  ops::cpu::trim_large_blocks();  // the files are mapped again
+}
+
+}  // namespace rhea

@@ -1,0 +1,47 @@
+#include "rhea/serve/model_resources.h"
+
+#include "rhea/core/log.h"
+#include "rhea/core/log_filter.h"
+#include "rhea/inference/cache_size.h"
+#include "rhea/pretrained/description.h"
+#include "rhea/pretrained/int16_inference.h"
+
+namespace rhea::serve {
+namespace {
+
+struct Int16Model {
+  explicit Int16Model(std::shared_ptr<Model> loaded) : model(std::move(loaded)), int16(*model) {}
+
+  std::shared_ptr<Model> model;
+  Int16Inference int16;
+};
+
+DatasetConfig dataset_of_model(const Pretrained& source) {
+  const LogFilter said_elsewhere(LogFilter::Drops::kAll);
+  return describe_model(source).dataset;
+}
+
+}  // namespace
+
+void choose_precision(ServedModel& served, std::string_view dtype, const Pretrained& source) {
+  if (!infers_in_int16(dtype, *served.model, dataset_of_model(source))) {
+    return;
+  }
+  if (dtype == "auto" && !has_memory_to_pack(*served.model)) {
+    log_warning("{} runs in float32, because there is too little memory for its weights in int16", served.name);
+    return;
+  }
+  log_info("{}: the precision is int16", served.name);
+  const auto owner = std::make_shared<Int16Model>(served.model);
+  served.model = std::shared_ptr<Model>(owner, owner->model.get());
+}
+
+std::string cache_limit_note(const ServedModel& served) {
+  if (!served.engine || served.engine->context() > served.context) {
+    return {};
+  }
+  const std::string why = why_context_is_short(*served.model, served.context);
+  return why.empty() ? "" : ": " + why + ". If serve.cache_mib is set, raise it";
+}
+
+}  // namespace rhea::serve

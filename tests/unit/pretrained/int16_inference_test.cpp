@@ -1,0 +1,42 @@
+#include "rhea/pretrained/int16_inference.h"
+
+#include "rhea/peft/lora.h"
+#include "tests/unit/models/tiny_models.h"
+
+#include <ATen/ops/arange.h>
+#include <ATen/ops/from_blob.h>
+#include <c10/core/GradMode.h>
+#include <gtest/gtest.h>
+
+namespace rhea {
+namespace {
+
+at::Tensor logits_of_counting(Model& model) {
+  return model.logits(model.hidden_states({at::arange(40, at::kLong).unsqueeze(0), {}}));
+}
+
+// GPT-2 has biases. The borrowed memory looks like a mapped file to libtorch, and must survive.
+TEST(Int16Inference, ComputesTheAdaptedModelAndRestoresIt) {
+  const c10::NoGradGuard no_grad;
+  for (const auto& [kind, use_dora] : {std::pair("llama", false), {"gpt2", true}}) {
+    const auto model = tiny_model(kind);
+    add_lora(*model, {.rank = 4, .use_dora = use_dora}, 1);
+    for (const Parameter& parameter : model->parameters()) {
+      parameter.tensor.add_(at::arange(parameter.numel(), at::kFloat).sin().view(parameter.shape), 0.03);
+    }
+    Parameter& borrowed = *model->linears().front().weight;
+    const at::Tensor owner = borrowed.tensor;
+    borrowed.tensor = at::from_blob(owner.mutable_data_ptr(), owner.sizes(), owner.options());
+    const at::Tensor exact = logits_of_counting(*model);
+    {
+      const Int16Inference int16(*model);
+      const auto error = logits_of_counting(*model).sub(exact).norm().div(exact.norm()).item<float>();
+      EXPECT_GT(error, 1e-5);
+      EXPECT_LT(error, 1e-3);
+    }
+    EXPECT_TRUE(logits_of_counting(*model).equal(exact));
+  }
+}
+
+}  // namespace
+}  // namespace rhea
