@@ -44,7 +44,12 @@ class Int16Matmul {
 
   void keep_packed(const ReadOnlyMappings& mappings) {
     packed_.emplace(weight_, adapter_.get());
-    if (mappings.contains(weight_.tensor)) {
+    is_mapped_ = mappings.contains(weight_.tensor);
+    unmap_source();
+  }
+
+  void unmap_source() const {
+    if (is_mapped_) {
       unmap_pages(weight_.tensor);
     }
   }
@@ -69,6 +74,7 @@ class Int16Matmul {
   ops::Weight weight_;
   std::shared_ptr<const ops::LowRank> adapter_;
   std::optional<ops::cpu::PackedWeight> packed_;
+  bool is_mapped_ = false;
 };
 
 // A recipe's own metric may want gradients, or take the adapter off.
@@ -133,7 +139,10 @@ void Int16Inference::replace_matmuls() {
   };
   // The head is the largest matrix, so it is packed before the others take memory.
   if (const Parameter& head = model_->output_weight(); can_pack_matrix(head)) {
-    model_->replace_head_matmul(matmul_of(head, /*adapter=*/nullptr));
+    model_->replace_head_matmul([matmul = matmul_of(head, /*adapter=*/nullptr)](const at::Tensor& x) {
+      matmul.unmap_source();  // which the lookups of a tied embedding map again
+      return matmul(x);
+    });
   }
   for (Linear& linear : model_->linears()) {
     if (can_pack_layer(linear)) {

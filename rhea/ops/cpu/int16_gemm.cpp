@@ -58,12 +58,17 @@ class Int16Tiles final : public TileKernel {
     const std::int64_t rank = rank_of(part);
     const float* left = part.operands.left.at<float>(step.tile.row, 0);
     const auto* right = reinterpret_cast<const float*>(step.packed_panel + (kColumns * bytes));
+    const std::int64_t tiles = at::divup(step.tile.rows, kernels.tile_rows);
     for (std::int64_t row = 0; row < step.tile.rows; row += kernels.tile_rows) {
-      const TileTarget target{.data = static_cast<float*>(step.result) + (row * step.result_stride),
-                              .stride = step.result_stride,
-                              .rows = std::min(kernels.tile_rows, step.tile.rows - row),
-                              .columns = step.tile.columns,
-                              .accumulate = step.initial != nullptr};
+      TileTarget target{.data = static_cast<float*>(step.result) + (row * step.result_stride),
+                        .stride = step.result_stride,
+                        .rows = std::min(kernels.tile_rows, step.tile.rows - row),
+                        .columns = step.tile.columns,
+                        .accumulate = step.initial != nullptr};
+      if (step.lookahead.count == 1 && tiles > 1) {  // the next panel of a PackedWeight
+        target.ahead = step.lookahead.first + (row / kernels.tile_rows * step.lookahead.bytes / tiles);
+        target.ahead_parts = tiles;
+      }
       kernels.multiply(operand_at(step.packed_rows + (row * bytes), kernels.tile_rows, range),
                        operand_at(step.packed_panel, kColumns, range), range, {left + (row * rank), right, rank}, target);
     }

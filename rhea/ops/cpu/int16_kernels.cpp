@@ -243,12 +243,19 @@ HWY_INLINE void start_panel(const TileTerm& term, std::int64_t rows, std::int64_
   }
 }
 
+// Advances by `step` bytes for each pair of the inner dimension.
+struct SpreadPrefetch {
+  const char* next;
+  std::int64_t step;
+};
+
 // Adds the product of one block of a tile and a panel to the first `count` rows of sums [kRows, kChunk], or a few more.
 template <bool vnni, int rows = kRows>
-HWY_NOINLINE void add_block(Int16Operand tile, Int16Operand panel, std::int64_t depth, std::int64_t count, float* sums) {
+HWY_NOINLINE void add_block(Int16Operand tile, Int16Operand panel, std::int64_t depth, std::int64_t count, SpreadPrefetch ahead,
+                            float* sums) {
   if constexpr (constexpr int kFewer = rows - kRows / 3; kFewer > 0) {
     if (count <= kFewer) {
-      return add_block<vnni, kFewer>(tile, panel, depth, count, sums);
+      return add_block<vnni, kFewer>(tile, panel, depth, count, ahead, sums);
     }
   }
   const Lanes d;
@@ -261,6 +268,8 @@ HWY_NOINLINE void add_block(Int16Operand tile, Int16Operand panel, std::int64_t 
     for (std::int64_t k = 0; k < kGroup; k += 2, b += 2 * kPanel) {
       prefetch<sizeof(*a) * 2 * kRows>(reinterpret_cast<const std::uint8_t*>(a + k * kRows + kAhead));
       prefetch<sizeof(*b) * 2 * kPanel>(reinterpret_cast<const std::uint8_t*>(b + kPanelAhead));
+      __builtin_prefetch(ahead.next, 0, 2);
+      ahead.next += ahead.step;
       const Pairs left = hn::LoadU(PairLanes(), b), right = hn::LoadU(PairLanes(), b + kPanel);
 #pragma GCC unroll 12
       for (int i = 0; i < rows; ++i) {
@@ -300,12 +309,17 @@ void multiply_chunk(Int16Operand tile, Int16Operand chunk, const InnerRange& ran
     }
     start_panel(term, target.rows, column, sums[0]);
   }
+  SpreadPrefetch ahead{reinterpret_cast<const char*>(sums), 0};
+  if (target.ahead != nullptr) {
+    ahead = {target.ahead, (4 * kPanel + target.ahead_parts - 1) / target.ahead_parts};
+  }
   // A block of the tile stays in the L1 cache for all panels.
   for (std::int64_t block = 0; block < range.blocks; ++block) {
     for (std::int64_t column = 0; column < target.columns; column += kPanel) {
       add_block<vnni>({tile.steps + block * range.depth * kRows, tile.scales + block * kRows},
                       {column_start(chunk, range, column, block), chunk.scales + block * kChunk + column},
-                      depth_of_block(range, block), target.rows, sums[0] + column);
+                      depth_of_block(range, block), target.rows, ahead, sums[0] + column);
+      ahead.next += ahead.step * range.depth / 2;
     }
   }
   for (std::int64_t row = 0; row < target.rows; ++row) {

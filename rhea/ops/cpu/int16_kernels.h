@@ -34,6 +34,9 @@ struct TileTarget {
   float* data;
   std::int64_t stride, rows, columns;
   bool accumulate;
+  // Memory to prefetch meanwhile: as many bytes as the chunk has, divided by `ahead_parts`.
+  const char* ahead = nullptr;
+  std::int64_t ahead_parts = 1;
 };
 
 struct Int16Kernels {

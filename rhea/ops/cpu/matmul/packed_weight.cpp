@@ -102,17 +102,21 @@ void PackedWeight::pack_tile(const Activations& x, std::int64_t row) const {
   }
 }
 
-void PackedWeight::multiply_block(const Activations& x, const MatrixBlock& block, const MatrixView& y) const {
+void PackedWeight::multiply_block(const Activations& x, const MatrixBlock& block, const MatrixView& y, bool prefetches) const {
   std::byte* panel = first_byte(panels_) + (block.column / shape_.columns * panel_bytes_);
   auto* result = y.at<float>(block.row, block.column);
   for (const Part& part : parts_) {
-    const TileStep step{.tile = block,
-                        .packed_rows = x.packed_row(part, block.row),
-                        .packed_panel = panel + part.panel_offset,
-                        .initial = part.first == 0 ? nullptr : result,
-                        .initial_stride = outputs_,
-                        .result = result,
-                        .result_stride = outputs_};
+    TileStep step{.tile = block,
+                  .packed_rows = x.packed_row(part, block.row),
+                  .packed_panel = panel + part.panel_offset,
+                  .initial = part.first == 0 ? nullptr : result,
+                  .initial_stride = outputs_,
+                  .result = result,
+                  .result_stride = outputs_};
+    if (prefetches) {
+      const std::int64_t bytes = int16_tiles().panel_bytes(x.gemm_part(part));
+      step.lookahead = {.first = reinterpret_cast<const char*>(step.packed_panel + bytes), .count = 1, .bytes = bytes};
+    }
     int16_tiles().multiply(x.gemm_part(part), step);
   }
 }
@@ -143,12 +147,13 @@ at::Tensor PackedWeight::multiply(const at::Tensor& x) const {
   const MatrixView y = view_of(result.view({count, outputs_}));
   const std::int64_t step = even_part(count, kBlockRows, shape_.row_multiple);
   const std::int64_t panels = at::divup(outputs_, shape_.columns);
-  run_ranges(at::divup(count, step) * panels, 1, [&](std::int64_t begin, std::int64_t end) {
+  const std::int64_t grain = std::clamp<std::int64_t>(panels / num_workers(), 1, 8);  // a task begins with cache misses
+  run_ranges(at::divup(count, step) * panels, grain, [&](std::int64_t begin, std::int64_t end) {
     for (std::int64_t i = begin; i < end; ++i) {
       MatrixBlock block{.row = i / panels * step, .column = i % panels * shape_.columns};
       block.rows = std::min(step, count - block.row);
       block.columns = std::min(shape_.columns, outputs_ - block.column);
-      multiply_block(activations, block, y);
+      multiply_block(activations, block, y, /*prefetches=*/i + 1 < end);
     }
   });
   return result;

@@ -28,7 +28,7 @@ class PackedWeight {
 
   void pack_panel(std::int64_t panel, const MatrixView& rows);
   void pack_tile(const Activations& x, std::int64_t row) const;
-  void multiply_block(const Activations& x, const MatrixBlock& block, const MatrixView& y) const;
+  void multiply_block(const Activations& x, const MatrixBlock& block, const MatrixView& y, bool prefetches) const;
 
   TileShape shape_;
   std::int64_t outputs_;
