@@ -103,11 +103,54 @@ class Backward {
       if (saved != nullptr) {
         keep_grad_scores_at(saved_scores(saved, query));
       }
+      if (has_wide_tiles(query, key)) {
+        run_unmasked(query, sums, /*adds_to_queries=*/saved == nullptr);
+        continue;
+      }
       const Seen seen = make_tiles(query, key);
       add_to_keys_and_values(query, seen, sums);
       for (std::int64_t row = 0; saved == nullptr && row < kBlock; row += kPanel) {
         sum_over_keys(query + row, row, seen[row / kPanel]);
       }
+    }
+  }
+
+  [[nodiscard]] bool has_wide_tiles(std::int64_t query, std::int64_t key) const {
+    return kHasWideTiles<Words> && panels_ % kWide == 0 && is_unmasked(problem_, query, key);
+  }
+
+  void run_unmasked(std::int64_t query, float* sums, bool adds_to_queries) {
+    const Lane d;
+    const Vec factor = hn::Set(d, scale_ * std::numbers::log2e_v<float>);
+    const std::int64_t block = query * panels_ * kPanel;
+    dot_block(keys_, queries_.transposed + block, panels_, probabilities_);
+    dot_block(values_, grad_outputs_.transposed + block, panels_, grad_scores_);
+    for (std::int64_t row = 0; row < kBlock; row += kPanel) {
+      const Vec log_sum_exp = hn::Load(d, log_sum_exp_ + query + row), delta = hn::Load(d, deltas_ + query + row);
+      float *probabilities = probabilities_ + row * kKeyBlock, *grad_scores = grad_scores_ + row * kKeyBlock;
+      for (std::int64_t i = 0; i < kKeyBlock * kPanel; i += kPanel) {
+        const Vec probability = exp2(d, hn::MulSub(hn::Load(d, probabilities + i), factor, log_sum_exp));
+        hn::Store(probability, d, probabilities + i);
+        hn::Store(hn::Mul(probability, hn::Sub(hn::Load(d, grad_scores + i), delta)), d, grad_scores + i);
+      }
+    }
+    sum_block_over_queries(probabilities_, grad_outputs_, query, sums + block_floats());
+    sum_block_over_queries(grad_scores_, queries_, query, sums);
+    if (adds_to_queries) {
+      sum_block_over_keys(keys_transposed_, grad_scores_, panels_, grad_queries_ + block);
+    }
+  }
+
+  void sum_block_over_queries(const float* from, const Tokens& tokens, std::int64_t query, float* to) const {
+    for (std::int64_t panel = 0; panel < panels_; panel += kWide) {
+      multiply_wide<kPanel, true>({.rows = kKeyBlock,
+                                   .parts = kWide,
+                                   .a = from,
+                                   .a_part_stride = kKeyBlock * kPanel,
+                                   .b = tokens.by_token + by_token_at(panel, query),
+                                   .b_panel_stride = rows_ * kPanel,
+                                   .c = to + panel * kKeyBlock * kPanel,
+                                   .c_panel_stride = kKeyBlock * kPanel});
     }
   }
 

@@ -102,11 +102,39 @@ class Forward {
 
     const std::int64_t begin = first_key(p.document_starts, first, p.seq) / kChunk * kChunk;
     for (std::int64_t chunk = begin; chunk < first + count; chunk += kChunk) {
+      if (kHasWideTiles<Words> && is_unmasked(p, first, chunk)) {
+        run_unmasked(chunk, running);
+        continue;
+      }
       for (std::int64_t row = 0; row < count; row += kPanel) {
         run_panel(first + row, row, chunk, running);
       }
     }
     finish_block(head, first, count, running);
+  }
+
+  // Does what run_panel() does, for the whole block.
+  void run_unmasked(std::int64_t chunk, Running& running) {
+    const Lane d;
+    HWY_ALIGN float all_scores[kBlock * kChunk];
+    dot_block(keys_ + chunk * panels_ * kPanel, queries_, panels_, all_scores);
+    for (std::int64_t row = 0; row < kBlock; row += kPanel) {
+      float* scores = all_scores + row * kChunk;
+      Vec maxima[kVectors];
+      maxima[0] = hn::Load(d, running.maxima + row);
+      for (std::int64_t key = 0; key < kChunk; key += kTile) {
+        Tile tile;
+        load(tile, scores + key * kPanel);
+        maxima[0] = hn::Max(maxima[0], largest(tile, 0));
+      }
+      const Vec scale = rescale(maxima[0], running, row);
+      make_exponentials(scores, kChunk, maxima, running.sums + row, scores);
+      for (std::int64_t column = 0; column < panels_ * kPanel; ++column) {
+        float* output = outputs_ + (row * panels_ + column) * kPanel;
+        hn::Store(hn::Mul(hn::Load(d, output), scale), d, output);
+      }
+    }
+    sum_block_over_keys(values_of(chunk), all_scores, panels_, outputs_);
   }
 
   // 16 queries from t, which are row `row` of their block, with the keys of a chunk.

@@ -168,9 +168,90 @@ HWY_INLINE void dot_tile(Tile& tile, const float* rows, std::int64_t panel_strid
   }
 }
 
+// With AVX-512, a tile of one panel loads a word for each multiplication, which limits its speed. So blocks without a mask use
+// tiles of four rows by four panels. Their sums have the same order.
+inline constexpr int kWide = kBlock / kPanel;
+template <class Words>
+inline constexpr bool kHasWideTiles = kVectors == 1 && Words::kElements == 1;
+
+// c[panel][row][:] += sum over parts and k < 16 of a[part][row][k] * b[panel][16 part + k][:], for kWide panels.
+struct WideProduct {
+  std::int64_t rows, parts;
+  const float* a;
+  std::int64_t a_part_stride;
+  const float* b;
+  std::int64_t b_panel_stride;
+  float* c;
+  std::int64_t c_panel_stride;
+};
+
+template <int kRowStride, bool kAccumulates>
+HWY_NOINLINE void multiply_wide(WideProduct p) {
+  const Lane d;
+  for (std::int64_t row = 0; row < p.rows; row += kWide, p.a += kWide * kRowStride, p.c += kWide * kPanel) {
+    Vec sums[kWide * kWide];
+#pragma GCC unroll 16
+    for (int i = 0; i < kWide * kWide; ++i) {
+      sums[i] = kAccumulates ? hn::Load(d, p.c + i % kWide * p.c_panel_stride + i / kWide * kPanel) : hn::Zero(d);
+    }
+    for (std::int64_t part = 0; part < p.parts; ++part) {
+      const float *a = p.a + part * p.a_part_stride, *b = p.b + part * kPanel * kPanel;
+#pragma GCC unroll 4
+      for (int k = 0; k < kPanel; ++k) {
+#pragma GCC unroll 16
+        for (int i = 0; i < kWide * kWide; ++i) {
+          const Vec factor = hn::Set(d, a[i / kWide * kRowStride + k]);
+          sums[i] = hn::MulAdd(factor, hn::Load(d, b + i % kWide * p.b_panel_stride + k * kPanel), sums[i]);
+        }
+      }
+    }
+#pragma GCC unroll 16
+    for (int i = 0; i < kWide * kWide; ++i) {
+      hn::Store(sums[i], d, p.c + i % kWide * p.c_panel_stride + i / kWide * kPanel);
+    }
+  }
+}
+
+// scores [kWide][kChunk][16] = the dot products of a chunk of packed rows with a block of transposed ones.
+HWY_INLINE void dot_block(const float* rows, const float* transposed, std::int64_t panels, float* scores) {
+  multiply_wide<kPanel, false>({.rows = kChunk,
+                                .parts = panels,
+                                .a = rows,
+                                .a_part_stride = kChunk * kPanel,
+                                .b = transposed,
+                                .b_panel_stride = panels * kPanel * kPanel,
+                                .c = scores,
+                                .c_panel_stride = kChunk * kPanel});
+}
+
+// sums [kWide][head_dim][16] += columns [head_dim][kChunk] scores. Half of the scores fit in the L1 cache.
+HWY_INLINE void sum_block_over_keys(const float* columns, const float* scores, std::int64_t panels, float* sums) {
+  for (std::int64_t key = 0; key < kChunk; key += kChunk / 2) {
+    multiply_wide<kChunk, true>({.rows = panels * kPanel,
+                                 .parts = kChunk / 2 / kPanel,
+                                 .a = columns + key,
+                                 .a_part_stride = kPanel,
+                                 .b = scores + key * kPanel,
+                                 .b_panel_stride = kChunk * kPanel,
+                                 .c = sums,
+                                 .c_panel_stride = panels * kPanel * kPanel});
+  }
+}
+
 // The first key that query t may see. Rows of padding behave like the last token.
 HWY_INLINE std::int64_t first_key(const std::int32_t* document_starts, std::int64_t t, std::int64_t seq) {
   return document_starts == nullptr ? 0 : document_starts[t < seq ? t : seq - 1];
+}
+
+// Whether all kBlock queries from `query` exist and see all kChunk keys from `key`.
+HWY_INLINE bool is_unmasked(const auto& problem, std::int64_t query, std::int64_t key) {
+  const std::int64_t end = query + kBlock;
+  if (key + kChunk > query || end > problem.seq || first_key(problem.document_starts, end - 1, problem.seq) > key) {
+    return false;
+  }
+  const TreeMask& tree = problem.tree;
+  return tree.key_ends == nullptr || (*std::min_element(tree.key_ends + key, tree.key_ends + key + kChunk) >= end &&
+                                      *std::max_element(tree.first_keys + query, tree.first_keys + end) <= key);
 }
 
 // Which of 16 queries may see a key.

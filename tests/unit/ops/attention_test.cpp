@@ -3,12 +3,15 @@
 #include "compare.h"
 #include "rhea/core/error.h"
 #include "rhea/ops/reference.h"
+#include "rhea/ops/tree_attention.h"
 
 #include <ATen/Parallel.h>
+#include <ATen/ops/arange.h>
 #include <ATen/ops/cat.h>
 #include <ATen/ops/tensor.h>
 #include <ATen/ops/zeros.h>
 #include <gtest/gtest.h>
+#include <numeric>
 
 namespace rhea::ops {
 namespace {
@@ -60,7 +63,7 @@ TEST_P(Attention, MatchesTheReferenceInBf16) {
 
 TEST_P(Attention, KeepsDocumentsApart) {
   const Shape& s = GetParam();
-  for (const std::int64_t length : {1, 7, 64, 100}) {
+  for (const std::int64_t length : {1, 7, 64, 100, 200}) {
     const at::Tensor starts = documents(s.batch, s.seq, length);
     expect_matches(op, plain, fused_inputs(s, at::kFloat, starts), kTolerance);
     expect_matches(op, plain, fused_inputs(s, at::kBFloat16, starts), 2 * kBFloat16Tolerance);
@@ -80,6 +83,22 @@ INSTANTIATE_TEST_SUITE_P(Shapes, Attention,
                            const Shape& s = parameter.param;
                            return fmt::format("b{}t{}h{}kv{}d{}", s.batch, s.seq, s.heads, s.kv_heads, s.head_dim);
                          });
+
+// A trunk of 200 tokens with two branches of 330: long enough for blocks that need no mask, next to those that do.
+TEST(AttentionUse, LongBranchesOfATreeSeeOnlyTheirAncestors) {
+  std::vector<std::int32_t> parents(860);
+  std::iota(parents.begin(), parents.end(), -1);
+  parents[530] = 199;
+  for (const std::int64_t window : {0, 300}) {
+    const Op second_branch = [&](const auto& in) { return tree_attention(in[0], in[1], in[2], parents, window).slice(1, 530); };
+    const Op alone = [&](const auto& in) {
+      const auto path = [](const at::Tensor& x) { return at::cat({x.slice(1, 0, 200), x.slice(1, 530)}, 1); };
+      const at::Tensor starts = at::arange(530, at::kInt).sub(window > 0 ? window - 1 : 530).clamp_min(0).unsqueeze(0);
+      return reference::causal_attention(path(in[0]), path(in[1]), path(in[2]), starts).slice(1, 200);
+    };
+    expect_matches(second_branch, alone, fused_inputs({1, 860, 2, 1, 64}, at::kFloat), kTolerance);
+  }
+}
 
 TEST(AttentionUse, GivesNothingFromAnEmptyBatch) {
   const auto in = fused_inputs({0, 8, 2, 2, 16}, at::kFloat);
