@@ -83,7 +83,7 @@ void ChoiceDecoder::finish(bool hit_length_limit) {
     answer_->finish();
   }
   if (options_.row != nullptr) {
-    row_tokens_.reason = hit_length_limit ? FinishReason::kLength : FinishReason::kEndToken;
+    row_tokens_.reason = hit_length_limit || stops_.has_stopped() ? FinishReason::kLength : FinishReason::kEndToken;
     delta_.row = finish_row(*options_.row, tokenizer_, row_tokens_, is_greedy_, row_text_);
     delta_.content += options_.row->client ? row_text_ : "";
   }

@@ -74,6 +74,15 @@ def test_a_recipe_with_its_own_metric_is_scored_in_int16(wide):
     assert evaluate("run", "again") == reference_logprobs("run/eval")
 
 
+def test_a_row_that_a_stop_string_ends_is_cut_off(wide):
+    train("run", "base", "train.csv", "dataset.inputs=body", "dataset.outputs=team,subject")
+    with serve("run") as server:
+        reply = server.call("/v1/chat/completions", {"messages": [{"role": "user", "content": "No. 3 parcel"}], "stop": [":"]})
+    row = reply["choices"][0]["row"]
+    assert row["cut_off"]
+    assert row["confidence"] == 0
+
+
 def test_a_float32_run_stays_in_float32(wide):
     train("run", "base", "train.csv", *SCORED)
     assert (
