@@ -27,7 +27,7 @@ const SchemaNode& member_of(const SchemaNode& schema, const std::string& name) {
 }
 
 std::optional<SchemaPointer> reference_target(const SchemaNode& schema, const SchemaNode& root) {
-  const SchemaNode& reference = member_of(schema, "$ref");
+  const SchemaNode reference = member_of(schema, "$ref");
   if (!reference.is_string() || !reference.get<std::string>().starts_with('#')) {
     return std::nullopt;
   }
