@@ -9,7 +9,7 @@
 // that are likely to follow (speculative decoding).
 //
 // A request's result depends neither on those nor on the other requests, except for floating-point summation order. In fp32 on a
-// CPU, with the default step_tokens and without experts or recurrent layers, it is bitwise the same.
+// CPU, with the default step_tokens and without experts, recurrent layers or trainable tokens, it is bitwise the same.
 //
 // Use an Engine from one thread; callbacks run inside step().
 #pragma once

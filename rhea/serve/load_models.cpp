@@ -9,6 +9,7 @@
 #include "rhea/pretrained/description.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/inference_defaults.h"
+#include "rhea/pretrained/int16_inference.h"
 #include "rhea/pretrained/shared_weights.h"
 #include "rhea/serve/json.h"
 #include "rhea/serve/model_resources.h"
@@ -165,12 +166,14 @@ std::vector<ServedModel> load_sources(const ServeConfig& config, const std::vect
     freeze_adapter(*served.model);
     if (config.dtype != "auto" || !has_sibling_adapter(named, sources)) {
       choose_precision(served, config.dtype, source);
+    } else if (!source.adapter.empty() && gains_from_int16(*served.model)) {
+      log_info("{}: the precision is float32. The dtype int16 is faster, but takes a copy of the base per adapter", served.name);
     }
     owners.push_back(&owner == &served ? "" : ", sharing the weights of " + owner.name);
   }
   for (std::size_t i = 0; i < models.size(); ++i) {  // the caches share what all weights have left
     start_engine(config, std::ssize(models), models[i]);
-    log_info("{}: {} tokens of context{}", models[i].name, models[i].context, owners[i]);
+    log_info("{}: {} tokens of context{}{}", models[i].name, models[i].context, owners[i], cache_limit_note(models[i]));
   }
   return models;
 }

@@ -41,7 +41,8 @@ std::string cache_limit_note(const ServedModel& served) {
     return {};
   }
   const std::string why = why_context_is_short(*served.model, served.context);
-  return why.empty() ? "" : ": " + why + ". If serve.cache_mib is set, raise it";
+  return why.empty() ? ""
+                     : ": " + why + ". If serve.cache_mib is set, raise that instead: all served models and their bases share it";
 }
 
 }  // namespace rhea::serve

@@ -177,8 +177,14 @@ TEST(Engine, ProposalsSaveStepsAndChangeNoBit) {
 // SmolLM2-1.7B's cache takes 392 KiB per token, and 3.06 GiB for its context.
 TEST(CacheSize, GivesTheFullContextIfItFits) {
   constexpr std::int64_t kGib = 1 << 30;
-  const Decoder model(DecoderArgs{
-      .dim = 2048, .layers = 24, .heads = 32, .kv_heads = 32, .head_dim = 64, .hidden_dim = 8192, .vocab_size = 49152, .max_seq_len = 8192});
+  const Decoder model(DecoderArgs{.dim = 2048,
+                                  .layers = 24,
+                                  .heads = 32,
+                                  .kv_heads = 32,
+                                  .head_dim = 64,
+                                  .hidden_dim = 8192,
+                                  .vocab_size = 49152,
+                                  .max_seq_len = 8192});
   EXPECT_EQ(cache_tokens_within(3 * kGib, model, {}), 6144);
   EXPECT_EQ(cache_tokens_within(4 * kGib, model, {}), 8192);
   EXPECT_EQ(cache_tokens_within(20 * kGib, model, {}), 26624);
