@@ -1,5 +1,6 @@
 #include "rhea/finetune/export/result_check.h"
 
+#include "rhea/checkpoint/mapped_pages.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/distributed/world.h"
@@ -39,10 +40,22 @@ std::array<std::filesystem::path, 3> result_folders(const FinetuneConfig& config
       config.result_name(), difference, weights.string());
 }
 
+// The written model maps the base's files again, and the process's memory would count their pages twice.
+void unmap_frozen_weights(const Model& model) {
+  const ReadOnlyMappings mappings;
+  for (const Parameter& parameter : model.parameters()) {
+    const at::Tensor& tensor = parameter.tensor;
+    if (tensor.is_cpu() && !tensor.storage().resizable() && mappings.contains(tensor)) {
+      unmap_pages(tensor);
+    }
+  }
+}
+
 void check_written_folder(const FinetuneConfig& config, const std::string& name, const ModelProbe& probe, const Model& saved) {
   const std::filesystem::path run = config.job.dump_folder;
   const LogFilter said_before(LogFilter::Drops::kAll);
   const auto written = load_frozen_model(open_pretrained((run / name).string()), saved);
+  unmap_frozen_weights(saved);
   const std::string difference = probe.difference(*written, /*is_rounded=*/name == kModelName || config.model.qat != "none");
   if (difference.empty()) {
     return;
