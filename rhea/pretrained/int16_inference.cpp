@@ -40,10 +40,11 @@ std::int64_t packed_bytes(const Model& model) {
 class Int16Matmul {
  public:
   Int16Matmul(const Parameter& matrix, std::shared_ptr<const ops::LowRank> adapter)
-      : weight_(matrix.stored_weight().detached()), adapter_(std::move(adapter)) {}
+      : matrix_(&matrix), weight_(matrix.stored_weight().detached()), adapter_(std::move(adapter)) {}
 
   void keep_packed(const ReadOnlyMappings& mappings) {
     packed_.emplace(weight_, adapter_.get());
+    packed_version_ = version();
     is_mapped_ = mappings.contains(weight_.tensor);
     unmap_source();
   }
@@ -55,13 +56,13 @@ class Int16Matmul {
   }
 
   at::Tensor operator()(const at::Tensor& x) const {
-    if (packed_) {
+    if (packed_ && version() == packed_version_ && matrix_->tensor.is_alias_of(weight_.tensor)) {
       return packed_->multiply(x);
     }
+    ops::Weight weight = matrix_->stored_weight().detached();
     if (adapter_) {
-      return ops::cpu::PackedWeight(weight_, adapter_.get()).multiply(x);
+      return ops::cpu::PackedWeight(weight, adapter_.get()).multiply(x);
     }
-    ops::Weight weight = weight_;
     weight.int16_matmuls = true;  // packs a panel at a time
     at::DimVector sizes(x.sizes());
     sizes.back() = weight.rows();
@@ -71,9 +72,16 @@ class Int16Matmul {
   [[nodiscard]] const ops::LowRank* adapter() const { return adapter_.get(); }
 
  private:
+  // A recipe's own metric may swap in other weights, such as their moving average.
+  [[nodiscard]] std::int64_t version() const {
+    return matrix_->tensor._version() + (adapter_ ? adapter_->down._version() + adapter_->up._version() : 0);
+  }
+
+  const Parameter* matrix_;
   ops::Weight weight_;
   std::shared_ptr<const ops::LowRank> adapter_;
   std::optional<ops::cpu::PackedWeight> packed_;
+  std::int64_t packed_version_ = 0;
   bool is_mapped_ = false;
 };
 

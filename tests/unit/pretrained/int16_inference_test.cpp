@@ -38,5 +38,17 @@ TEST(Int16Inference, ComputesTheAdaptedModelAndRestoresIt) {
   }
 }
 
+TEST(Int16Inference, FollowsWeightsThatChange) {
+  const c10::NoGradGuard no_grad;
+  const auto model = tiny_model("llama");
+  add_lora(*model, {.rank = 4}, 1);
+  auto int16 = std::make_unique<Int16Inference>(*model);
+  model->linears().back().addition->up.fill_(0.5);
+  const at::Tensor changed = logits_of_counting(*model);
+  int16.reset();
+  int16 = std::make_unique<Int16Inference>(*model);
+  EXPECT_TRUE(changed.equal(logits_of_counting(*model)));
+}
+
 }  // namespace
 }  // namespace rhea
