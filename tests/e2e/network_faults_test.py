@@ -77,16 +77,14 @@ def join_from_behind_a_firewall(job, hosts, victim):
 
 
 def check_one_history(job):
-    """A cut may leave one replica alone with a last step, which the others then compute again. Two in a row are a split."""
     results = collections.defaultdict(set)
     for number in range(3):
-        quorum = None
-        for members, step in re.findall(r"(from step \d+ on: .*)|INFO +step: +(\d+)", job.log(number)):
-            quorum = members or quorum
-            if step:
-                results[int(step)].add(quorum)
-    repeated = {step for step, quorums in results.items() if len(quorums) > 1}
-    assert results and not {step for step in repeated if step + 1 in repeated}
+        for step, result in re.findall(r"INFO +step: +(\d+) +(loss: +\S+ +grad_norm: +\S+)", job.log(number)):
+            results["log", step].add(result)  # also of killed processes
+        for step, line in job.logged(number).items():
+            results["all digits", step].add((line["loss"], line["grad_norm"]))
+    assert results
+    assert not {step: found for step, found in results.items() if len(found) > 1}
     job.require_equal_weights()
 
 

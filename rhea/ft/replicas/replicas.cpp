@@ -14,6 +14,7 @@
 #include "rhea/ft/replicas/handshake.h"
 #include "rhea/ft/replicas/link_watch.h"
 #include "rhea/ft/replicas/network.h"
+#include "rhea/ft/replicas/undecided_step.h"
 #include "rhea/models/model.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/progress.h"
@@ -128,7 +129,8 @@ Replicas::Replicas(ReplicaOptions options, const World& world, ReplicaMesh& mesh
       layout_(layout),
       state_(state),
       functions_(std::move(functions)),
-      replica_id_(all_gather(world.group(), unique_id(options_.name)).front()) {
+      replica_id_(all_gather(world.group(), unique_id(options_.name)).front()),
+      undecided_(std::make_unique<UndecidedStep>()) {
   options_.folder /= fmt::format("rank-{}", world.rank());
   std::filesystem::remove_all(options_.folder);  // of an earlier process
   std::filesystem::create_directories(options_.folder);
@@ -312,6 +314,7 @@ std::string Replicas::name_of_lost() const {
 void Replicas::meet(const Quorum& quorum) {
   leave();
   quorum_id_ = quorum.id;
+  must_poll_ = true;
   const int groups = static_cast<int>(quorum.members.size());
   const int place = static_cast<int>(ft::place_of(quorum.members, replica_id_));
   require_same_inputs(handshake_, furthest(quorum), quorum.members);
@@ -449,7 +452,13 @@ bool Replicas::try_with_quorum(const std::function<void()>& collectives, const s
 // A barrier of all replicas. When one is lost, some ranks may pass it while others fail, so this replica's ranks agree on the
 // outcome. Otherwise they would go on into different collectives among themselves, such as those of DiLoCo's local steps.
 bool Replicas::pass_barrier(const std::function<void()>& warn_of_loss) {
-  const bool has_passed = all_say(try_with_quorum([this] { layout_.ranks->barrier(); }, warn_of_loss));
+  const auto wait = [this] {
+    layout_.ranks->barrier();
+    if (std::exchange(must_poll_, false)) {
+      undecided_->poll(*layout_.ranks, source_ ? -1 : state_.progress.step + 1, static_cast<std::int64_t>(place_));
+    }
+  };
+  const bool has_passed = all_say(try_with_quorum(wait, warn_of_loss));
   if (!has_passed) {
     break_off();
   }
@@ -502,9 +511,12 @@ std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatc
   }
   std::optional<ChecksumMismatch> mismatch;
   bool leaves = false;
-  std::optional<StepTotals> totals;
+  bool has_gradients = false;
+  StepTotals totals;
   const auto compute = [&] {
     totals = functions_.add_up(microbatches);
+    undecided_->adopt(mesh_.groups().replicas, state_.model, totals);
+    has_gradients = !mesh_.has_failed();
     leaves = stop_requested();
     mismatch = agree(leaves ? std::max(wish, Wish::kNextQuorum) : wish, batch);
     const bool has_all_checksums = !mesh_.has_failed();
@@ -516,13 +528,17 @@ std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatc
       mismatch.reset();
     }
   };
-  if (!try_with_quorum(compute, warn_of_loss)) {
-    totals.reset();
-  }
+  const bool has_voted = try_with_quorum(compute, warn_of_loss);
   // One rank of this replica may have got all messages, and another not.
-  at::Tensor votes = at::tensor({totals ? 0 : 1, leaves ? 1 : 0, mismatch ? 0 : 1}, at::kLong);
+  at::Tensor votes =
+      at::tensor({has_voted ? 0 : 1, leaves ? 1 : 0, mismatch ? 0 : 1, has_gradients && !mismatch ? 0 : 1}, at::kLong);
   world_.group().all_reduce(votes, ReduceOp::kMax);
   const auto* const vote = votes.const_data_ptr<std::int64_t>();
+  if (vote[0] == 0 || vote[2] == 0) {
+    undecided_->forget();
+  } else if (vote[3] == 0 && !source_) {
+    undecided_->keep(state_.progress.step + 1, state_.model, totals);
+  }
   if (vote[2] == 0) {
     resolve(*mismatch);
   }

@@ -51,6 +51,7 @@ class Pulse;
 class CheckpointManager;
 class CheckpointWatch;
 class Network;
+class UndecidedStep;
 class World;
 struct FaultToleranceConfig;
 struct FaultTolerantConfig;
@@ -156,6 +157,8 @@ class Replicas {
   std::unique_ptr<CheckpointManager> copies_;
   std::int64_t copied_step_ = -1;                 // of the latest copy, which may still be written
   std::unique_ptr<CheckpointWatch> checkpoints_;  // null without a shared folder
+  std::unique_ptr<UndecidedStep> undecided_;
+  bool must_poll_ = false;  // for an undecided step: once after each rendezvous
   std::unique_ptr<Pulse> pulse_;
   std::unique_ptr<Pulse> stall_watch_;
   std::atomic<std::int64_t> attempts_ = 0;
