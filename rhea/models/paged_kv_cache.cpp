@@ -12,6 +12,19 @@
 #include <cstring>
 
 namespace rhea {
+namespace {
+
+// A CPU decodes one KV head at a time, and streams its slots faster if no other head lies between them.
+at::Tensor new_pool(std::int64_t slots, const at::Tensor& rows) {
+  if (rows.is_cpu() && rows.dim() == 3) {
+    return at::empty({rows.size(1), slots, rows.size(2)}, rows.options()).transpose(0, 1);
+  }
+  std::vector<std::int64_t> sizes = rows.sizes().vec();
+  sizes[0] = slots;
+  return at::empty(sizes, rows.options());
+}
+
+}  // namespace
 
 void PagedKvCache::begin_pass(Sequences sequences, const at::Tensor& sequence_ids, const at::Tensor& positions) {
   const at::Tensor id_tensor = ops::on_host(sequence_ids), position_tensor = ops::on_host(positions);
@@ -56,9 +69,7 @@ std::vector<RecurrentSegment> PagedKvCache::advance_states(Sequences sequences) 
 
 void PagedKvCache::store(at::Tensor& pool, const at::Tensor& rows) const {
   if (!pool.defined() || pool.size(0) < num_slots_) {
-    std::vector<std::int64_t> sizes = rows.sizes().vec();
-    sizes[0] = static_cast<std::int64_t>(std::bit_ceil(static_cast<std::uint64_t>(num_slots_)));
-    const at::Tensor larger = at::empty(sizes, rows.options());
+    const at::Tensor larger = new_pool(static_cast<std::int64_t>(std::bit_ceil(static_cast<std::uint64_t>(num_slots_))), rows);
     if (pool.defined()) {
       larger.narrow(0, 0, pool.size(0)).copy_(pool);
     }
@@ -71,11 +82,16 @@ void PagedKvCache::store(at::Tensor& pool, const at::Tensor& rows) const {
   const at::Tensor source = rows.contiguous();     // index_copy_ would take longer than a decode step's attention
   constexpr std::int64_t kBytesPerTask = 1 << 14;  // new slots take page faults
   const auto bytes = static_cast<std::int64_t>(source.nbytes() / written_.size());
+  const std::int64_t pieces = pool.is_contiguous() ? 1 : pool.size(1);
+  const std::int64_t piece = bytes / pieces;
+  const std::int64_t slots = pool.size(0);
   const auto* from = static_cast<const char*>(source.const_data_ptr());
   auto* to = static_cast<char*>(pool.mutable_data_ptr());
   ops::cpu::run_ranges(std::ssize(written_), kBytesPerTask / bytes, [&](std::int64_t begin, std::int64_t end) {
     for (std::int64_t t = begin; t < end; ++t) {
-      std::memcpy(to + written_[t] * bytes, from + t * bytes, bytes);
+      for (std::int64_t i = 0; i < pieces; ++i) {
+        std::memcpy(to + (i * slots + written_[t]) * piece, from + t * bytes + i * piece, piece);
+      }
     }
   });
 }

@@ -33,13 +33,21 @@ bool prefers_blocks(const PagedSegment& segment) {
   return segment.queries >= 24 && segment.queries * std::ssize(segment.slots) >= 4096;
 }
 
+// Returns [1, slots, kv_heads, head_dim]. index_select() is fast only in the order of memory.
+at::Tensor gather_slots(const at::Tensor& pool, const at::Tensor& index) {
+  if (pool.is_contiguous()) {
+    return pool.index_select(0, index).unsqueeze(0);
+  }
+  return pool.transpose(0, 1).index_select(1, index).transpose(0, 1).unsqueeze(0);
+}
+
 void attend_gathered(const PagedTensors& all, const PagedSegment& segment, std::int64_t window) {
   // Chunks of keys begin at the same positions wherever the segment does, so that the sums keep their order.
   const std::size_t hidden = segment.slots.size() - segment.visible_slots(window).size();
   const Slots slots = segment.slots.subspan(hidden / cpu::kChunk * cpu::kChunk);
   const at::Tensor index = at::tensor(at::ArrayRef<std::int32_t>(slots.data(), slots.size()), at::kInt).to(all.keys.device());
   const at::Tensor query = all.query.narrow(0, segment.first_query, segment.queries).unsqueeze(0);
-  const at::Tensor key = all.keys.index_select(0, index).unsqueeze(0), value = all.values.index_select(0, index).unsqueeze(0);
+  const at::Tensor key = gather_slots(all.keys, index), value = gather_slots(all.values, index);
   const at::Tensor output = all.output.narrow(0, segment.first_query, segment.queries).unsqueeze(0);
   if (!cpu::has_kernels_for(query)) {
     output.copy_(cached_attention(query, key, value, window));
@@ -65,9 +73,9 @@ void attend_in_place(const PagedTensors& all, std::span<const PagedSegment> segm
                           .query = all.query.const_data_ptr<T>() + offset,
                           .output = all.output.mutable_data_ptr<T>() + offset,
                           .query_stride = heads * head_dim,
-                          .keys = all.keys.const_data_ptr<T>() + kv_head * head_dim,
-                          .values = all.values.const_data_ptr<T>() + kv_head * head_dim,
-                          .row_stride = kv_heads * head_dim,
+                          .keys = all.keys.const_data_ptr<T>() + kv_head * all.keys.stride(1),
+                          .values = all.values.const_data_ptr<T>() + kv_head * all.keys.stride(1),
+                          .row_stride = all.keys.stride(0),
                           .slots = segment.slots.data()});
     }
   }

@@ -20,9 +20,10 @@ struct PagedSegment {
   [[nodiscard]] std::span<const std::int32_t> visible_slots(std::int64_t window) const;
 };
 
-// query [queries, heads, head_dim]; keys, values [slots, kv_heads, head_dim], contiguous. The segments cover all queries in
-// order, and their slots exist. A token sees the last `window` tokens, itself included; 0: all. Returns [queries, heads,
-// head_dim]. On a GPU, `layout` keeps the uploaded indices for further calls with the same segments and window.
+// query [queries, heads, head_dim]; keys, values [slots, kv_heads, head_dim], contiguous, or on a CPU both stored head by head.
+// The segments cover all queries in order, and their slots exist. A token sees the last `window` tokens, itself included; 0: all.
+// Returns [queries, heads, head_dim]. On a GPU, `layout` keeps the uploaded indices for further calls with the same segments and
+// window.
 at::Tensor paged_attention(const at::Tensor& query, const at::Tensor& keys, const at::Tensor& values,
                            std::span<const PagedSegment> segments, std::int64_t window = 0,
                            std::shared_ptr<VarlenBatch>* layout = nullptr);

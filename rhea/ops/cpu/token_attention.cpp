@@ -169,14 +169,21 @@ class GroupAttention {
     }
   }
 
-  // Slots are scattered, so the hardware prefetches neither the next keys nor the values.
+  // Slots may be scattered, so this prefetches the next keys and these values, in the order of their addresses.
   void transpose_keys(std::int64_t first, float* to) const {
+    const std::int64_t* prefetched_row = offsets_ + first;
+    std::int64_t prefetched_column = 0;
     for (std::int64_t column = 0; column < p_.head_dim; column += kPanel) {
       HWY_ALIGN float panel[kPanel * kPanel];
-      const T *keys = p_.keys + column, *values = p_.values + column;
+      const T* keys = p_.keys + column;
       for (std::int64_t key = 0; key < kPanel; ++key) {
-        __builtin_prefetch(keys + offsets_[first + key + kKeysAhead], 0, 2);
-        __builtin_prefetch(values + offsets_[first + key], 0, 2);
+        __builtin_prefetch(p_.keys + prefetched_row[kKeysAhead] + prefetched_column, 0, 2);
+        __builtin_prefetch(p_.values + prefetched_row[0] + prefetched_column, 0, 2);
+        prefetched_column += kPanel;
+        if (prefetched_column == p_.head_dim) {
+          prefetched_column = 0;
+          ++prefetched_row;
+        }
         for (std::int64_t i = 0; i < kPanel; i += kLanes) {
           hn::Store(load_floats(Lanes(), keys + offsets_[first + key] + i), Lanes(), panel + key * kPanel + i);
         }
