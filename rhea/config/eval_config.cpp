@@ -150,7 +150,7 @@ void EvalSection::declare(KeyTable& keys) {
   keys.add("dtype", &dtype,
            "precision of activations and matmuls, as training.mixed_precision_param; auto: the fastest on this device; "
            "default: as rhea predict chooses",
-           one_of({"float32", "bfloat16", "int16", "auto", "default"}));
+           one_of({"float32", "bfloat16", "int16", "int8", "auto", "default"}));
   keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));
 }
 

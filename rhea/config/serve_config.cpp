@@ -16,7 +16,7 @@ void ServeConfig::declare(KeyTable& keys) {
   keys.add("dtype", &dtype,
            "precision of activations and matmuls; auto: on a CPU int16 if the run was scored in it, else float32; the fastest on "
            "a GPU",
-           one_of({"auto", "float32", "bfloat16", "int16"}));
+           one_of({"auto", "float32", "bfloat16", "int16", "int8"}));
   keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));
   keys.add("host", &host, "the address to listen on; 0.0.0.0 accepts connections from other machines");
   keys.add("port", &port, "the port to listen on; 0: any free port", between(0, 65535));

@@ -14,7 +14,7 @@
 #include "rhea/inference/grammar/response_shape.h"
 #include "rhea/metrics/run_files.h"
 #include "rhea/pretrained/inference_defaults.h"
-#include "rhea/pretrained/int16_inference.h"
+#include "rhea/pretrained/integer_inference.h"
 #include "rhea/train/mixed_precision.h"
 
 namespace rhea {
@@ -76,11 +76,11 @@ NearestExamples nearest_examples_of_run(const Candidate& candidate, const Descri
   }
 }
 
-bool evaluates_in_int16(const std::string& dtype, const Model& model, const Description& trained) {
+bool evaluates_in_integers(const std::string& dtype, const Model& model, const Description& trained) {
   if (dtype == "auto") {
     return model.compute_dtype() == at::kFloat && gains_from_int16(model);
   }
-  return infers_in_int16(dtype, model, trained.dataset);
+  return infers_in_integers(dtype, model, trained.dataset);
 }
 
 }  // namespace
@@ -101,9 +101,9 @@ Results score_models(const EvalConfig& config, std::span<const Candidate> candid
     const MixedPrecision precision(config.eval.dtype, *model, world.device());
     const Description trained = describe_again(source);
     const bool is_base = results.models().size() + config.eval.models.size() < candidates.size();
-    std::optional<Int16Inference> int16;
-    if (evaluates_in_int16(config.eval.dtype, *model, is_base ? describe_again(candidates.back().source) : trained)) {
-      int16.emplace(*model);
+    std::optional<IntegerInference> int16;
+    if (evaluates_in_integers(config.eval.dtype, *model, is_base ? describe_again(candidates.back().source) : trained)) {
+      int16.emplace(*model, config.eval.dtype);
     }
     auto responses = run_task_with_confidence(
         *model, *tokenizer, task, world.group(),

@@ -4,6 +4,7 @@
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/instruction_sets.h"
 #include "rhea/ops/cpu/int16_gemm.h"
+#include "rhea/ops/cpu/int8/int8_gemm.h"
 #include "rhea/ops/cpu/lora/skinny_gemm.h"
 #include "rhea/ops/cpu/matmul/float_tiles.h"
 #include "rhea/ops/device/capabilities.h"
@@ -18,7 +19,7 @@
 namespace rhea::ops {
 namespace {
 
-enum class GemmBackend { kAten, kInt16Tiles, kSkinny, kFloatTiles };
+enum class GemmBackend { kAten, kInt8Tiles, kInt16Tiles, kSkinny, kFloatTiles };
 
 // `is_alone`: nothing else is added to the same result.
 GemmBackend choose_backend(const Matmul& matmul, at::ScalarType dtype, bool is_alone) {
@@ -30,7 +31,7 @@ GemmBackend choose_backend(const Matmul& matmul, at::ScalarType dtype, bool is_a
     return GemmBackend::kAten;
   }
   if (matmul.b.int16_matmuls && a.scalar_type() == at::kFloat && dtype == at::kFloat && cpu::has_int16_gemm()) {
-    return GemmBackend::kInt16Tiles;
+    return matmul.is_int8 ? GemmBackend::kInt8Tiles : GemmBackend::kInt16Tiles;
   }
   if (is_alone && !matmul.term.left.defined() && cpu::is_skinny(a, b, matmul.transposed)) {
     return GemmBackend::kSkinny;
@@ -65,6 +66,13 @@ cpu::GemmOperands operands_of(cpu::MatmulRegion& region, const Matmul& matmul, G
   return operands;
 }
 
+const cpu::TileKernel& tiles_of(GemmBackend backend, at::ScalarType dtype) {
+  if (backend == GemmBackend::kFloatTiles) {
+    return *float_tiles_for(dtype);
+  }
+  return backend == GemmBackend::kInt8Tiles ? cpu::int8_tiles() : cpu::int16_tiles();
+}
+
 void add_gemm_tasks(cpu::MatmulRegion& region, GemmBackend backend, std::span<const Matmul> matmuls, const at::Tensor& result,
                     bool accumulate) {
   std::vector<cpu::GemmOperands> products;
@@ -76,9 +84,7 @@ void add_gemm_tasks(cpu::MatmulRegion& region, GemmBackend backend, std::span<co
     cpu::add_skinny_gemm(region, products[0].a, products[0].b, region.view(result));
     return;
   }
-  const cpu::TileKernel& kernel =
-      backend == GemmBackend::kInt16Tiles ? cpu::int16_tiles() : *float_tiles_for(matmuls[0].a.scalar_type());
-  cpu::add_tiled_gemm(region, kernel, products, region.view(result), accumulate);
+  cpu::add_tiled_gemm(region, tiles_of(backend, matmuls[0].a.scalar_type()), products, region.view(result), accumulate);
 }
 
 // Returns false, and does nothing, if the matmul is one for ATen.

@@ -27,6 +27,7 @@ struct Matmul {
   Weight b;
   bool transposed = false;
   LowRankTerm term = {};  // may be undefined
+  bool is_int8 = false;   // where it would be int16. Needs cpu::has_int8_gemm()
 
   std::int64_t columns() const { return transposed ? b.rows() : b.columns(); }
   double flops() const;

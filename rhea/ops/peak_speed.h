@@ -14,8 +14,9 @@ namespace rhea::ops {
 // bf16 arithmetic is measured in fp32, which is how our ops compute it there.
 double measure_gemm_peak(c10::Device device, c10::ScalarType dtype);
 
-// The same for the int16 matmuls of frozen weights, on the CPU.
+// The same for the integer matmuls of frozen weights, on the CPU.
 double measure_int16_gemm_peak();
+double measure_int8_gemm_peak();
 
 // Bytes a second of the best of a few a += 0.5 b over fp32 arrays far larger than caches, with the present number of threads: 12
 // bytes an element, two read and one written. In place, unlike McCalpin's STREAM triad, whose target is also read by processors

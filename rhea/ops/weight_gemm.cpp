@@ -71,7 +71,7 @@ at::Tensor multiply_dequantized(const at::Tensor& a, const Weight& weight, bool 
 }
 
 at::Tensor multiply_without_queue(const Matmul& matmul, at::ScalarType dtype) {
-  const auto& [a, weight, transposed, low_rank] = matmul;
+  const auto& [a, weight, transposed, low_rank, is_int8] = matmul;
   const LowRankTerm* term = low_rank.left.defined() ? &low_rank : nullptr;
   if (is_read_whole(a, weight)) {
     return multiply(a, transposed ? weight.tensor.t() : weight.tensor, dtype, term);

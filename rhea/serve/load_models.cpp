@@ -9,7 +9,7 @@
 #include "rhea/pretrained/description.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/inference_defaults.h"
-#include "rhea/pretrained/int16_inference.h"
+#include "rhea/pretrained/integer_inference.h"
 #include "rhea/pretrained/shared_weights.h"
 #include "rhea/serve/json.h"
 #include "rhea/serve/model_resources.h"

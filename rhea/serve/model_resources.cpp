@@ -4,16 +4,16 @@
 #include "rhea/core/log_filter.h"
 #include "rhea/inference/cache_size.h"
 #include "rhea/pretrained/description.h"
-#include "rhea/pretrained/int16_inference.h"
+#include "rhea/pretrained/integer_inference.h"
 
 namespace rhea::serve {
 namespace {
 
-struct Int16Model {
-  explicit Int16Model(std::shared_ptr<Model> loaded) : model(std::move(loaded)), int16(*model) {}
+struct IntegerModel {
+  IntegerModel(std::shared_ptr<Model> loaded, std::string_view dtype) : model(std::move(loaded)), inference(*model, dtype) {}
 
   std::shared_ptr<Model> model;
-  Int16Inference int16;
+  IntegerInference inference;
 };
 
 DatasetConfig dataset_of_model(const Pretrained& source) {
@@ -24,15 +24,15 @@ DatasetConfig dataset_of_model(const Pretrained& source) {
 }  // namespace
 
 void choose_precision(ServedModel& served, std::string_view dtype, const Pretrained& source) {
-  if (!infers_in_int16(dtype, *served.model, dataset_of_model(source))) {
+  if (!infers_in_integers(dtype, *served.model, dataset_of_model(source))) {
     return;
   }
   if (dtype == "auto" && !has_memory_to_pack(*served.model)) {
     log_warning("{} runs in float32, because there is too little memory for its weights in int16", served.name);
     return;
   }
-  log_info("{}: the precision is int16", served.name);
-  const auto owner = std::make_shared<Int16Model>(served.model);
+  log_info("{}: the precision is {}", served.name, dtype == "auto" ? "int16" : dtype);
+  const auto owner = std::make_shared<IntegerModel>(served.model, dtype);
   served.model = std::shared_ptr<Model>(owner, owner->model.get());
 }
 

@@ -9,7 +9,7 @@ struct Pretrained;
 
 namespace rhea::serve {
 
-// Makes the model compute in int16 if infers_in_int16() says so. With little memory, "auto" warns and keeps fp32.
+// Makes the model compute in integers if infers_in_integers() says so. With little memory, "auto" warns and keeps fp32.
 void choose_precision(ServedModel& served, std::string_view dtype, const Pretrained& source);
 
 // Returns what an error about a long prompt adds if the KV cache limits the context; else nothing.

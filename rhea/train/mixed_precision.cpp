@@ -3,10 +3,12 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/distributed/process_group.h"
+#include "rhea/models/blocks/int8_layer.h"
 #include "rhea/models/gpu_dtype.h"
 #include "rhea/models/model.h"
 #include "rhea/ops/cpu/instruction_sets.h"
 #include "rhea/ops/cpu/int16_gemm.h"
+#include "rhea/ops/cpu/int8/int8_gemm.h"
 #include "rhea/ops/device/capabilities.h"
 #include "rhea/ops/device/host_copy.h"
 
@@ -16,7 +18,7 @@ namespace rhea {
 namespace {
 
 at::ScalarType dtype_of(std::string_view name) {
-  if (name == "float32" || name == "int16") {
+  if (name == "float32" || name == "int16" || name == "int8") {
     return at::kFloat;
   }
   if (name == "bfloat16") {
@@ -25,7 +27,7 @@ at::ScalarType dtype_of(std::string_view name) {
   if (name == "float16") {
     return at::kHalf;
   }
-  fail_usage("training.mixed_precision_param = \"{}\": expected float32, bfloat16, float16, int16 or auto", name);
+  fail_usage("training.mixed_precision_param = \"{}\": expected float32, bfloat16, float16, int16, int8 or auto", name);
 }
 
 at::ScalarType choose_dtype(std::string_view name, const Model& model, at::Device device) {
@@ -67,9 +69,13 @@ MixedPrecision::MixedPrecision(std::string_view name, Model& model, at::Device d
   if (chosen == "int16" && (device.is_cuda() || !ops::cpu::has_int16_gemm())) {
     fail_usage("training.mixed_precision_param=int16 needs a CPU with SIMD instructions: use auto on this device");
   }
+  if (chosen == "int8") {
+    ops::cpu::require_int8_gemm(device);
+  }
+  set_int8_training(model, chosen == "int8");
   model.set_compute_dtype(choose_dtype(name, model, device));
   for (Parameter& parameter : model.parameters()) {
-    parameter.int16_matmuls = chosen == "int16";
+    parameter.int16_matmuls = chosen == "int16" || chosen == "int8";
   }
   if (model.compute_dtype() == at::kHalf) {
     scaler_.emplace(LossScaleOptions{}, device);

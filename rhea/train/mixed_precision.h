@@ -17,8 +17,8 @@ class ProcessGroup;
 
 class MixedPrecision {
  public:
-  // "float32", "bfloat16", "float16", "int16" or "auto" (UsageError else); only float16 scales the loss. Sets the model's compute
-  // dtype. int16 is float32 with int16 matmuls for frozen weights, on CPUs only; auto is the fastest on the device.
+  // "float32", "bfloat16", "float16", "int16", "int8" or "auto" (UsageError else); only float16 scales the loss. Sets the model's
+  // compute dtype. int16 and int8 are float32 with integer matmuls for frozen weights, on CPUs only; auto goes by the device.
   // The model may still be on the meta device; `device` is where it will compute.
   // Without a loss scale all functions below are no-ops.
   MixedPrecision(std::string_view name, Model& model, at::Device device);

@@ -14,6 +14,7 @@
 #include "rhea/distributed/world.h"
 #include "rhea/metrics/plot.h"
 #include "rhea/metrics/tracker_process.h"
+#include "rhea/models/blocks/int8_layer.h"
 #include "rhea/models/gpu_dtype.h"
 #include "rhea/models/model.h"
 #include "rhea/ops/peak_speed.h"
@@ -39,9 +40,12 @@ namespace {
 namespace fs = std::filesystem;
 
 // The device's peak: from its data sheet, or measured where there is none.
-double peak_of(const World& world, at::ScalarType dtype, bool int16) {
+double peak_of(const World& world, at::ScalarType dtype, bool int16, bool int8) {
   if (!world.device().is_cpu()) {
     return peak_flops(world.device_name()).value_or(-1.0);
+  }
+  if (int8) {
+    return ops::measure_int8_gemm_peak();
   }
   return int16 ? ops::measure_int16_gemm_peak() : ops::measure_gemm_peak(world.device(), dtype);
 }
@@ -158,8 +162,8 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
                std::optional<std::int64_t> resumed_step)
     : config_(config),
       world_(world),
-      peak_flops_([&world, dtype = model.compute_dtype(), int16 = uses_int16_matmuls(model)] {
-        return world.rank() == 0 ? peak_of(world, dtype, int16) : -1.0;
+      peak_flops_([&world, dtype = model.compute_dtype(), int16 = uses_int16_matmuls(model), int8 = trains_in_int8(model)] {
+        return world.rank() == 0 ? peak_of(world, dtype, int16, int8) : -1.0;
       }),
       plan_(plan_run_memory(config, model, world.size(), world.device())),
       resumed_step_(resumed_step),

@@ -29,6 +29,7 @@ def workshop(tmp_path_factory):
     with contextlib.chdir(tmp_path_factory.mktemp("pairs")):
         make_base("narrow")
         make_base("wide", dim=128, tied=False)
+        make_base("widest", dim=256, tied=False)  # infers in int16
         fields = {"texts": ["text"], "chats": ["prompt", "completion"], "pairs": ["prompt", "chosen", "rejected"]}
         for name, keys in fields.items():
             text = "the quick brown fox " if name == "texts" else ""
@@ -118,12 +119,14 @@ def has_changed_weights(folder):
 
 
 def problem_of(names, folder, number):
-    """Some rows also read a table, start from a fine-tune, or run a recipe with its own key."""
+    """Some rows also read a table, start from a fine-tune, infer in int16, or run a recipe with its own key."""
     recipe, settings = command_of(names, folder)
     settings += ["checkpoint.interval=1", "checkpoint.keep_latest_k=0"]
     prefers_table = number % 2 == 1
     if number % 3 == 0:
         settings = [setting.replace("model.path=wide", "model.path=parent") for setting in settings]
+    if number % 3 == 1:
+        settings = [re.sub("=wide$", "=widest", setting).replace("param=float32", "param=auto") for setting in settings]
     program = BIN / "own_key_runner" if recipe == "finetune" and number % 4 < 2 else recipe
     if prefers_table and recipe.startswith(("finetune", "distill")):
         settings = [setting.replace("chats.jsonl", "table.csv") for setting in settings] + TABLE.split()

@@ -5,6 +5,7 @@ import fcntl
 import itertools
 import json
 import os
+import platform
 import random
 import re
 import shlex
@@ -13,7 +14,7 @@ import threading
 
 from grpo_setup import write_records
 from program import BIN, with_fork_server
-from tiny_base import make_base
+from tiny_base import DIM, make_base
 
 FAULT_TOLERANT = "finetune_fault_tolerant"
 HANG_SECONDS = 60
@@ -60,7 +61,11 @@ class Project:
             self.settings["mine.unused"] = 1
         self.child_recipe = "dpo" if seed // 4 % 2 else "finetune"
         self.examples = {}
-        make_base(folder / "base", tied=False)
+        self.is_wide = seed % 8 == 5  # enough to infer in int16
+        if self.is_wide:
+            has_int8 = self.recipe != "grpo" and "adapter.kind" not in self.settings and platform.machine() == "x86_64"
+            self.settings["training.mixed_precision_param"] = "int8" if has_int8 else "auto"
+        make_base(folder / "base", tied=False, dim=256 if self.is_wide else DIM)
         self.write_examples("train.jsonl", self.new_examples(range(40), "abcd"))
         self.write_examples("valid.jsonl", self.new_examples(range(900, 910), "abcd"))
 

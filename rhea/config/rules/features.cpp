@@ -33,6 +33,7 @@ void RunFeatures::add_compute(const TrainConfig& config) {
   add(kBf16Weights, "training.dtype=bfloat16", config.training.dtype == "bfloat16");
   add(kFloat16, "training.mixed_precision_param=float16", config.training.mixed_precision_param == "float16");
   add(kInt16, "training.mixed_precision_param=int16", config.training.mixed_precision_param == "int16");
+  add(kInt8, "training.mixed_precision_param=int8", config.training.mixed_precision_param == "int8");
 
   const OptimizerConfig& optimizer = config.optimizer;
   add(kAdamW8bit, "optimizer.name=AdamW8bit", optimizer.name == "AdamW8bit");

@@ -63,6 +63,8 @@ enum class RunFeature : std::uint8_t {
   kFrozenEmbeddings,
   kCutMomentBlocks,
   kCutQuantizedBlocks,
+  // Appended, so that the others keep their values
+  kInt8,
 };
 
 class RunFeatures {

@@ -62,7 +62,7 @@ struct DatasetSpec {
   bool knows_trained_examples = true;  // of all runs that the weights have been through
   bool measures_answers = true;        // exact ones then decode greedily, and get a calibrated confidence
   bool checks_prompt_columns = true;   // in the files that the model predicts
-  bool scores_in_int16 = false;        // where that gains: see pretrained/int16_inference.h
+  bool scores_in_int16 = false;        // where that gains: see pretrained/integer_inference.h
 
   // The rest is not saved.
   bool is_resumed = false;    // all of the above is what the run saved

@@ -18,7 +18,7 @@
 #include "rhea/eval/tasks/task.h"
 #include "rhea/finetune/grpo/reward_program.h"
 #include "rhea/finetune/plan/finetune_plan.h"
-#include "rhea/pretrained/int16_inference.h"
+#include "rhea/pretrained/integer_inference.h"
 #include "rhea/pretrained/pretrained.h"
 
 #include <algorithm>

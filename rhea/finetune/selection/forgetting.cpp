@@ -12,7 +12,7 @@
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/scores/results.h"
 #include "rhea/inference/cache_size.h"
-#include "rhea/pretrained/int16_inference.h"
+#include "rhea/pretrained/integer_inference.h"
 #include "rhea/train/build_dataset.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/run/held_out.h"

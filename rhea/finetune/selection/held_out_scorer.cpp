@@ -12,7 +12,7 @@
 #include "rhea/eval/table_decoding.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/inference/cache_size.h"
-#include "rhea/pretrained/int16_inference.h"
+#include "rhea/pretrained/integer_inference.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/run_folder.h"
@@ -148,7 +148,7 @@ bool HeldOutScorer::resumes_on_task_loss() const {
          (history.back().scorer == id_.scorer || history.back().scorer.empty());
 }
 
-std::unique_ptr<Int16Inference> HeldOutScorer::prepare_weights(Model& model) {
+std::unique_ptr<IntegerInference> HeldOutScorer::prepare_weights(Model& model) {
   if (&model == &parts_.state.model) {
     gather_weights(parts_.layout);
   }

@@ -7,7 +7,7 @@
 
 namespace rhea {
 
-class Int16Inference;
+class IntegerInference;
 
 // Returns the task of a validation set. Throws UsageError for settings that do not fit it.
 Task held_out_task(const EvaluatorConfig& config, const Pretrained& base, const DataLoader& validation,
@@ -66,7 +66,7 @@ class HeldOutScorer {
   [[nodiscard]] std::int64_t tokens() const;
 
  private:
-  std::unique_ptr<Int16Inference> prepare_weights(Model& model);
+  std::unique_ptr<IntegerInference> prepare_weights(Model& model);
   Scoring prepare_scoring(Model& model, const Task& task, const std::string& title, bool generates);
   TaskResponses run(Model& model, const Task& task, const std::string& title, bool generates = true);
   bool add_validation_loss(ScoredWeights& scores, Model& model, const Layout& layout);

@@ -11,6 +11,7 @@
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/finetune/selection/selection_files.h"
+#include "rhea/models/blocks/int8_layer.h"
 #include "rhea/models/model.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/train/mixed_precision.h"
@@ -54,8 +55,10 @@ void adopt_best_weights(const fs::path& state, const fs::path& best) {
 }
 
 std::string describe_base(const Provenance& plan, const Model& model) {
-  const std::string precision =
-      uses_int16_matmuls(model) ? "int16" : std::string(c10::getDtypeNames(model.compute_dtype()).first);
+  std::string precision(c10::getDtypeNames(model.compute_dtype()).first);
+  if (uses_int16_matmuls(model)) {
+    precision = trains_in_int8(model) ? "int8" : "int16";
+  }
   return fmt::format("the base model's fingerprint = {}\ntraining.mixed_precision_param = {}\n", plan.base_fingerprint,
                      precision);
 }

@@ -45,10 +45,6 @@ struct Magnitudes {
   }
 };
 
-HWY_INLINE Floats reciprocal_or_zero(Floats step) {
-  return hn::IfThenElseZero(hn::Gt(step, hn::Set(Lanes(), 1e-37F)), hn::Div(hn::Set(Lanes(), 1.0F), step));
-}
-
 // Rounds values that are within int16's range. Highway would spend three more instructions on saturation.
 HWY_INLINE hn::Vec<IntLanes> nearest_step(Floats x) {
 #if HWY_TARGET == HWY_AVX2
@@ -284,18 +280,6 @@ HWY_NOINLINE void add_block(Int16Operand tile, Int16Operand panel, std::int64_t 
     float* to = sums + i / 2 * kChunk + i % 2 * kLanes;
     const Floats scale = hn::Mul(hn::Set(d, tile.scales[i / 2]), hn::LoadU(d, panel.scales + i % 2 * kLanes));
     hn::StoreU(hn::MulAdd(hn::ConvertTo(d, products.total(i)), scale, hn::LoadU(d, to)), d, to);
-  }
-}
-
-HWY_INLINE void store_row(const float* sums, std::int64_t count, bool accumulate, float* to) {
-  const Lanes d;
-  std::int64_t i = 0;
-#pragma GCC unroll 4
-  for (; i + kLanes <= count; i += kLanes) {
-    hn::StoreU(accumulate ? hn::Add(hn::Load(d, sums + i), hn::LoadU(d, to + i)) : hn::Load(d, sums + i), d, to + i);
-  }
-  for (; i < count; ++i) {
-    to[i] = accumulate ? sums[i] + to[i] : sums[i];
   }
 }
 

@@ -109,6 +109,22 @@ HWY_INLINE void load_transposed(const std::uint8_t* from, std::int64_t stride, W
   out[3] = hn::BitCast(d, hn::InterleaveUpper(wide, up01, up23));
 }
 
+HWY_INLINE Floats reciprocal_or_zero(Floats step) {
+  return hn::IfThenElseZero(hn::Gt(step, hn::Set(Lanes(), 1e-37F)), hn::Div(hn::Set(Lanes(), 1.0F), step));
+}
+
+HWY_INLINE void store_row(const float* sums, std::int64_t count, bool accumulate, float* to) {
+  const Lanes d;
+  std::int64_t i = 0;
+#pragma GCC unroll 4
+  for (; i + kLanes <= count; i += kLanes) {
+    hn::StoreU(accumulate ? hn::Add(hn::Load(d, sums + i), hn::LoadU(d, to + i)) : hn::Load(d, sums + i), d, to + i);
+  }
+  for (; i < count; ++i) {
+    to[i] = accumulate ? sums[i] + to[i] : sums[i];
+  }
+}
+
 // NOLINTNEXTLINE(google-readability-namespace-comments)
 }  // namespace HWY_NAMESPACE
 }  // namespace rhea::ops::cpu

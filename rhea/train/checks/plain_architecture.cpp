@@ -5,6 +5,7 @@
 #include "rhea/core/error.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/distributed/torch_error.h"
+#include "rhea/models/blocks/int8_layer.h"
 #include "rhea/models/build_model.h"
 #include "rhea/models/decoder.h"
 #include "rhea/models/gpt2.h"
@@ -91,7 +92,7 @@ std::vector<std::string> changes_of_recipe(const TrainConfig& config, Model& mod
   if (model.hooks().size() > count_hooks(layout)) {
     changes.emplace_back("adds hooks");
   }
-  if (std::ranges::any_of(model.linears(), [](const Linear& linear) { return linear.replacement != nullptr; }) ||
+  if (std::ranges::any_of(model.linears(), is_replaced) ||
       std::ranges::any_of(model.parameters(), [](const Parameter& parameter) { return parameter.parametrization != nullptr; })) {
     changes.emplace_back("replaces or parametrizes layers");
   }

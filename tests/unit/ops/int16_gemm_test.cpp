@@ -55,11 +55,12 @@ TEST(PackedWeight, MatchesFloat64AndComputesEachRowAlone) {
     const LowRank adapter{.down = random_tensor({3, k}, 3), .up = random_tensor({n, 3}, 4), .scale = 0.7};
     const at::Tensor expected = exact_product(x, (weight + (0.7 * exact_product(adapter.up, adapter.down))).t());
     on_each_int16_kernel([&] {
-      const at::Tensor all = cpu::PackedWeight(weight, &adapter).multiply(x);
+      const at::Tensor all = cpu::PackedWeight(cpu::int16_tiles(), weight, &adapter).multiply(x);
       EXPECT_LE(relative_error(all, expected), kInt16Tolerance);
-      EXPECT_TRUE(cpu::PackedWeight(weight, nullptr).multiply(x).equal(int16_gemm(x, weight, /*transposed=*/true)));
+      EXPECT_TRUE(
+          cpu::PackedWeight(cpu::int16_tiles(), weight, nullptr).multiply(x).equal(int16_gemm(x, weight, /*transposed=*/true)));
       const cpu::SimulatedTeam team(5);
-      const cpu::PackedWeight packed(weight, &adapter);
+      const cpu::PackedWeight packed(cpu::int16_tiles(), weight, &adapter);
       for (std::int64_t rows = 1; rows <= 9; ++rows) {
         EXPECT_TRUE(packed.multiply(x.slice(0, -rows)).equal(all.slice(0, -rows))) << rows;
       }

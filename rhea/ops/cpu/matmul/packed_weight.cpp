@@ -1,7 +1,6 @@
 #include "rhea/ops/cpu/matmul/packed_weight.h"
 
 #include "rhea/ops/cpu/elements.h"
-#include "rhea/ops/cpu/int16_gemm.h"
 #include "rhea/ops/dora/magnitude.h"
 #include "rhea/ops/gemm.h"
 
@@ -64,18 +63,21 @@ struct PackedWeight::Activations {
   }
 
   [[nodiscard]] std::byte* packed_row(const Part& part, std::int64_t row) const {
-    return packed + (padded_rows * part.row_offset) + (row * int16_tiles().row_bytes(gemm_part(part)));
+    return packed + (padded_rows * part.row_offset) + (row * part.row_bytes);
   }
 };
 
-PackedWeight::PackedWeight(const Weight& weight, const LowRank* adapter)
-    : shape_(int16_tiles().shape()), outputs_(weight.rows()), inputs_(weight.columns()) {
+PackedWeight::PackedWeight(const TileKernel& kernel, const Weight& weight, const LowRank* adapter)
+    : kernel_(&kernel), shape_(kernel.shape()), outputs_(weight.rows()), inputs_(weight.columns()) {
   const c10::NoGradGuard no_grad;
-  const TileKernel& kernel = int16_tiles();
   const std::int64_t depth = kernel.part_depth(inputs_);
   for (std::int64_t first = 0; first < inputs_; first += depth) {
     const GemmPart part{.operands = {}, .first = first, .depth = std::min(depth, inputs_ - first)};
-    parts_.push_back({.first = first, .depth = part.depth, .panel_offset = panel_bytes_, .row_offset = row_bytes_});
+    parts_.push_back({.first = first,
+                      .depth = part.depth,
+                      .panel_offset = panel_bytes_,
+                      .row_offset = row_bytes_,
+                      .row_bytes = kernel.row_bytes(part)});
     panel_bytes_ += kernel.panel_bytes(part);
     row_bytes_ += kernel.row_bytes(part);
   }
@@ -92,13 +94,13 @@ PackedWeight::PackedWeight(const Weight& weight, const LowRank* adapter)
 void PackedWeight::pack_panel(std::int64_t panel, const MatrixView& rows) {
   for (const Part& part : parts_) {
     const GemmPart packed{.operands = {.a = {}, .b = rows.transposed()}, .first = part.first, .depth = part.depth};
-    int16_tiles().pack_panel(packed, 0, rows.rows, first_byte(panels_) + (panel * panel_bytes_) + part.panel_offset);
+    kernel_->pack_panel(packed, 0, rows.rows, first_byte(panels_) + (panel * panel_bytes_) + part.panel_offset);
   }
 }
 
 void PackedWeight::pack_tile(const Activations& x, std::int64_t row) const {
   for (const Part& part : parts_) {
-    int16_tiles().pack_rows(x.gemm_part(part), row, std::min(shape_.row_multiple, x.rows.rows - row), x.packed_row(part, row));
+    kernel_->pack_rows(x.gemm_part(part), row, std::min(shape_.row_multiple, x.rows.rows - row), x.packed_row(part, row));
   }
 }
 
@@ -114,10 +116,10 @@ void PackedWeight::multiply_block(const Activations& x, const MatrixBlock& block
                   .result = result,
                   .result_stride = outputs_};
     if (prefetches) {
-      const std::int64_t bytes = int16_tiles().panel_bytes(x.gemm_part(part));
+      const std::int64_t bytes = kernel_->panel_bytes(x.gemm_part(part));
       step.lookahead = {.first = reinterpret_cast<const char*>(step.packed_panel + bytes), .count = 1, .bytes = bytes};
     }
-    int16_tiles().multiply(x.gemm_part(part), step);
+    kernel_->multiply(x.gemm_part(part), step);
   }
 }
 

@@ -1,4 +1,4 @@
-// A weight that is merged with its adapter and packed for the int16 kernels once, instead of at each matmul. No gradients.
+// A weight that is merged with its adapter and packed for an integer kernel once, instead of at each matmul. No gradients.
 #pragma once
 
 #include "rhea/ops/cpu/matmul/tiled_gemm.h"
@@ -10,8 +10,8 @@ namespace rhea::ops::cpu {
 
 class PackedWeight {
  public:
-  // Needs has_int16_gemm() and Weight::has_kernels(). The adapter may be null.
-  PackedWeight(const Weight& weight, const LowRank* adapter);
+  // Takes int16_tiles() or int8_tiles(), and needs Weight::has_kernels(). The adapter may be null.
+  PackedWeight(const TileKernel& kernel, const Weight& weight, const LowRank* adapter);
 
   // x [..., in] -> [..., out], both fp32. Each row is bitwise independent of the other rows and of the number of threads.
   [[nodiscard]] at::Tensor multiply(const at::Tensor& x) const;
@@ -23,6 +23,7 @@ class PackedWeight {
     std::int64_t depth = 0;
     std::int64_t panel_offset = 0;
     std::int64_t row_offset = 0;
+    std::int64_t row_bytes = 0;
   };
   struct Activations;
 
@@ -30,6 +31,7 @@ class PackedWeight {
   void pack_tile(const Activations& x, std::int64_t row) const;
   void multiply_block(const Activations& x, const MatrixBlock& block, const MatrixView& y, bool prefetches) const;
 
+  const TileKernel* kernel_;
   TileShape shape_;
   std::int64_t outputs_;
   std::int64_t inputs_;

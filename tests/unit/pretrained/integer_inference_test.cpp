@@ -1,4 +1,4 @@
-#include "rhea/pretrained/int16_inference.h"
+#include "rhea/pretrained/integer_inference.h"
 
 #include "rhea/peft/lora.h"
 #include "tests/unit/models/tiny_models.h"
@@ -16,7 +16,7 @@ at::Tensor logits_of_counting(Model& model) {
 }
 
 // GPT-2 has biases. The borrowed memory looks like a mapped file to libtorch, and must survive.
-TEST(Int16Inference, ComputesTheAdaptedModelAndRestoresIt) {
+TEST(IntegerInference, ComputesTheAdaptedModelAndRestoresIt) {
   const c10::NoGradGuard no_grad;
   for (const auto& [kind, use_dora] : {std::pair("llama", false), {"gpt2", true}}) {
     const auto model = tiny_model(kind);
@@ -29,7 +29,7 @@ TEST(Int16Inference, ComputesTheAdaptedModelAndRestoresIt) {
     borrowed.tensor = at::from_blob(owner.mutable_data_ptr(), owner.sizes(), owner.options());
     const at::Tensor exact = logits_of_counting(*model);
     {
-      const Int16Inference int16(*model);
+      const IntegerInference int16(*model);
       const auto error = logits_of_counting(*model).sub(exact).norm().div(exact.norm()).item<float>();
       EXPECT_GT(error, 1e-5);
       EXPECT_LT(error, 1e-3);
@@ -38,15 +38,15 @@ TEST(Int16Inference, ComputesTheAdaptedModelAndRestoresIt) {
   }
 }
 
-TEST(Int16Inference, FollowsWeightsThatChange) {
+TEST(IntegerInference, FollowsWeightsThatChange) {
   const c10::NoGradGuard no_grad;
   const auto model = tiny_model("llama");
   add_lora(*model, {.rank = 4}, 1);
-  auto int16 = std::make_unique<Int16Inference>(*model);
+  auto int16 = std::make_unique<IntegerInference>(*model);
   model->linears().back().addition->up.fill_(0.5);
   const at::Tensor changed = logits_of_counting(*model);
   int16.reset();
-  int16 = std::make_unique<Int16Inference>(*model);
+  int16 = std::make_unique<IntegerInference>(*model);
   EXPECT_TRUE(changed.equal(logits_of_counting(*model)));
 }
 

@@ -1,12 +1,14 @@
-#include "rhea/pretrained/int16_inference.h"
+#include "rhea/pretrained/integer_inference.h"
 
 #include "rhea/checkpoint/mapped_pages.h"
 #include "rhea/config/spec/dataset_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/inference/cache_size.h"
+#include "rhea/models/blocks/int8_layer.h"
 #include "rhea/models/model.h"
 #include "rhea/ops/cpu/instruction_sets.h"
 #include "rhea/ops/cpu/int16_gemm.h"
+#include "rhea/ops/cpu/int8/int8_gemm.h"
 #include "rhea/ops/cpu/matmul/packed_weight.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/ops/weight_gemm.h"
@@ -26,7 +28,7 @@ bool can_pack_matrix(const Parameter& matrix) {
 }
 
 bool can_pack_layer(const Linear& linear) {
-  return !linear.replacement && linear.slices == 1 && can_pack_matrix(*linear.weight);
+  return !is_replaced(linear) && linear.slices == 1 && can_pack_matrix(*linear.weight);
 }
 
 std::int64_t packed_bytes(const Model& model) {
@@ -37,13 +39,16 @@ std::int64_t packed_bytes(const Model& model) {
   return 2 * values;
 }
 
-class Int16Matmul {
+class PackedMatmul {
  public:
-  Int16Matmul(const Parameter& matrix, std::shared_ptr<const ops::LowRank> adapter)
-      : matrix_(&matrix), weight_(matrix.stored_weight().detached()), adapter_(std::move(adapter)) {}
+  PackedMatmul(const Parameter& matrix, std::shared_ptr<const ops::LowRank> adapter, bool is_int8)
+      : kernel_(is_int8 ? &ops::cpu::int8_tiles() : &ops::cpu::int16_tiles()),
+        matrix_(&matrix),
+        weight_(matrix.stored_weight().detached()),
+        adapter_(std::move(adapter)) {}
 
   void keep_packed(const ReadOnlyMappings& mappings) {
-    packed_.emplace(weight_, adapter_.get());
+    packed_.emplace(*kernel_, weight_, adapter_.get());
     packed_version_ = version();
     is_mapped_ = mappings.contains(weight_.tensor);
     unmap_source();
@@ -60,8 +65,8 @@ class Int16Matmul {
       return packed_->multiply(x);
     }
     ops::Weight weight = matrix_->stored_weight().detached();
-    if (adapter_) {
-      return ops::cpu::PackedWeight(weight, adapter_.get()).multiply(x);
+    if (adapter_ || kernel_ != &ops::cpu::int16_tiles()) {
+      return ops::cpu::PackedWeight(*kernel_, weight, adapter_.get()).multiply(x);
     }
     weight.int16_matmuls = true;  // packs a panel at a time
     at::DimVector sizes(x.sizes());
@@ -77,6 +82,7 @@ class Int16Matmul {
     return matrix_->tensor._version() + (adapter_ ? adapter_->down._version() + adapter_->up._version() : 0);
   }
 
+  const ops::cpu::TileKernel* kernel_;
   const Parameter* matrix_;
   ops::Weight weight_;
   std::shared_ptr<const ops::LowRank> adapter_;
@@ -86,7 +92,7 @@ class Int16Matmul {
 };
 
 // A recipe's own metric may want gradients, or take the adapter off.
-at::Tensor run_int16_layer(const Linear& linear, const Int16Matmul& matmul, const ops::Recomputable& x) {
+at::Tensor run_packed_layer(const Linear& linear, const PackedMatmul& matmul, const ops::Recomputable& x) {
   const at::Tensor bias = linear.bias != nullptr ? linear.bias->tensor : at::Tensor();
   if (c10::GradMode::is_enabled() || linear.addition.get() != matmul.adapter()) {
     return ops::linear(x, linear.weight->weight(), bias, linear.addition.get());
@@ -104,11 +110,11 @@ bool gains_from_int16(const Model& model) {
          (ops::cpu::int16_gemm_is_faster() || ops::cpu::has_avx512());
 }
 
-bool infers_in_int16(std::string_view dtype, const Model& model, const DatasetConfig& trained) {
+bool infers_in_integers(std::string_view dtype, const Model& model, const DatasetConfig& trained) {
   if (dtype == "auto" || dtype == "default") {
     return spec_of(trained).scores_in_int16 && gains_from_int16(model);
   }
-  return dtype == "int16";
+  return dtype == "int16" || dtype == "int8";
 }
 
 // Weights that are being trained stay beside their copy, which a run's memory plan does not count.
@@ -118,15 +124,22 @@ bool has_memory_to_pack(const Model& model) {
   return needed <= free_bytes_for_inference(model.device(), needed);
 }
 
-std::unique_ptr<Int16Inference> use_scoring_precision(Model& model, const DatasetConfig& run) {
-  return infers_in_int16("auto", model, run) ? std::make_unique<Int16Inference>(model) : nullptr;
+std::unique_ptr<IntegerInference> use_scoring_precision(Model& model, const DatasetConfig& run) {
+  return infers_in_integers("auto", model, run) ? std::make_unique<IntegerInference>(model) : nullptr;
 }
 
-Int16Inference::Int16Inference(Model& model) : model_(&model), dtype_(model.compute_dtype()) {
+IntegerInference::IntegerInference(Model& model, std::string_view dtype)
+    : model_(&model), dtype_(model.compute_dtype()), trained_in_int8_(trains_in_int8(model)) {
+  if (dtype == "int8") {
+    ops::cpu::require_int8_gemm(model.device());
+    if (std::ranges::none_of(model.linears(), can_pack_layer)) {
+      fail_usage("the dtype int8 is for unquantized weights: use auto for this model");
+    }
+  }
   if (!model.device().is_cpu() || !ops::cpu::has_int16_gemm()) {
     fail_usage("the dtype int16 needs a CPU with SIMD instructions: use auto on this device");
   }
-  replace_matmuls();
+  replace_matmuls(dtype == "int8");
   model.set_compute_dtype(at::kFloat);
   for (Parameter& parameter : model.parameters()) {
     if (std::exchange(parameter.int16_matmuls, false)) {  // with which a row's rounding depends on the size of its batch
@@ -135,11 +148,11 @@ Int16Inference::Int16Inference(Model& model) : model_(&model), dtype_(model.comp
   }
 }
 
-void Int16Inference::replace_matmuls() {
+void IntegerInference::replace_matmuls(bool layers_in_int8) {
   const ReadOnlyMappings mappings;
   const bool keeps_packed = has_memory_to_pack(*model_);
-  const auto matmul_of = [&](const Parameter& matrix, const std::shared_ptr<const ops::LowRank>& adapter) {
-    Int16Matmul matmul(matrix, adapter);
+  const auto matmul_of = [&](const Parameter& matrix, const std::shared_ptr<const ops::LowRank>& adapter, bool is_int8) {
+    PackedMatmul matmul(matrix, adapter, is_int8);
     if (keeps_packed) {
       matmul.keep_packed(mappings);
     }
@@ -147,26 +160,28 @@ void Int16Inference::replace_matmuls() {
   };
   // The head is the largest matrix, so it is packed before the others take memory.
   if (const Parameter& head = model_->output_weight(); can_pack_matrix(head)) {
-    model_->replace_head_matmul([matmul = matmul_of(head, /*adapter=*/nullptr)](const at::Tensor& x) {
+    model_->replace_head_matmul([matmul = matmul_of(head, /*adapter=*/nullptr, /*is_int8=*/false)](const at::Tensor& x) {
       matmul.unmap_source();  // which the lookups of a tied embedding map again
       return matmul(x);
     });
   }
   for (Linear& linear : model_->linears()) {
     if (can_pack_layer(linear)) {
-      linear.replacement = std::bind_front(run_int16_layer, std::cref(linear), matmul_of(*linear.weight, linear.addition));
+      linear.replacement =
+          std::bind_front(run_packed_layer, std::cref(linear), matmul_of(*linear.weight, linear.addition, layers_in_int8));
       replaced_.push_back(&linear);
     }
   }
 }
 
-Int16Inference::~Int16Inference() {
+IntegerInference::~IntegerInference() {
   for (Linear* linear : replaced_) {
     linear->replacement = nullptr;
   }
   for (Parameter* parameter : had_int16_matmuls_) {
     parameter->int16_matmuls = true;
   }
+  set_int8_training(*model_, trained_in_int8_);
   model_->replace_head_matmul(nullptr);
   model_->set_compute_dtype(dtype_);
   ops::cpu::trim_large_blocks();  // the files are mapped again

@@ -1,0 +1,131 @@
+#include "rhea/ops/cpu/int8/int8_gemm.h"
+
+#include "rhea/core/error.h"
+#include "rhea/ops/cpu/int8/int8_kernels.h"
+#include "rhea/ops/cpu/matmul/tiled_gemm.h"
+
+#include <ATen/Parallel.h>
+
+#include <algorithm>
+#include <array>
+
+namespace rhea::ops::cpu {
+namespace {
+
+// The low-rank term follows the panel of the first part.
+class Int8Tiles final : public TileKernel {
+ public:
+  [[nodiscard]] TileShape shape() const override {
+    return {.columns = kPanel, .row_multiple = kStrip, .min_rows = 2 * kStrip, .may_narrow = false};
+  }
+
+  [[nodiscard]] std::int64_t part_depth(std::int64_t inner) const override {
+    return even_part(inner, kMaxPartDepth, Int8Kernels::kMaxDepth);
+  }
+
+  [[nodiscard]] std::int64_t row_bytes(const GemmPart& part) const override {
+    return at::divup(part.depth, block_depth(part)) * Int8Kernels::strip_bytes(block_depth(part)) / kStrip;
+  }
+
+  [[nodiscard]] std::int64_t panel_bytes(const GemmPart& part) const override {
+    return kPanel * (row_bytes(part) + (4 * rank_of(part)));
+  }
+
+  void pack_rows(const GemmPart& part, std::int64_t row, std::int64_t rows, std::byte* out) const override {
+    const Source tokens{part.operands.a.transposed(), row + rows, kStrip, int8_kernels()->pack_activations};
+    for (std::int64_t i = 0; i < rows; i += kStrip) {
+      pack_strips(part, tokens, row + i, kStrip, out + (i * row_bytes(part)));
+    }
+  }
+
+  void pack_panel(const GemmPart& part, std::int64_t column, std::int64_t columns, std::byte* out) const override {
+    const Source weight{part.operands.b, column + columns, kPanel, int8_kernels()->pack_weights};
+    const std::int64_t width = weight.matrix.is_transposed ? kStrip : kPanel;  // stored rows are read in long pieces
+    for (std::int64_t i = 0; i < kPanel; i += width) {
+      pack_strips(part, weight, column + i, width, out + (i / kStrip * Int8Kernels::strip_bytes(block_depth(part))));
+    }
+    if (const std::int64_t rank = rank_of(part); rank > 0) {
+      auto* right = reinterpret_cast<float*>(out + (kPanel * row_bytes(part)));
+      std::fill_n(right, rank * kPanel, 0.0F);
+      copy_block(part.operands.right, {0, rank, column, columns}, right, kPanel);
+    }
+  }
+
+  void multiply(const GemmPart& part, const TileStep& step) const override {
+    const Int8Kernels& kernels = *int8_kernels();
+    const std::int64_t depth = block_depth(part);
+    const std::int64_t blocks = at::divup(part.depth, depth);
+    const std::int64_t bytes = row_bytes(part);
+    const std::int64_t rank = rank_of(part);
+    const float* left = part.operands.left.at<float>(step.tile.row, 0);
+    const auto* right = reinterpret_cast<const float*>(step.packed_panel + (kPanel * bytes));
+    Prefetcher prefetcher(step.lookahead, blocks * at::divup(step.tile.rows, Int8Kernels::kRowsPerPrefetch));
+    for (std::int64_t row = 0; row < step.tile.rows; row += kStrip) {
+      const TileTarget target{.data = static_cast<float*>(step.result) + (row * step.result_stride),
+                              .stride = step.result_stride,
+                              .rows = std::min(kStrip, step.tile.rows - row),
+                              .columns = step.tile.columns,
+                              .accumulate = step.initial != nullptr};
+      kernels.multiply({step.packed_rows + (row * bytes), step.packed_panel, blocks, depth}, {left + (row * rank), right, rank},
+                       target, prefetcher);
+    }
+  }
+
+ private:
+  static constexpr std::int64_t kStrip = Int8Kernels::kStripWidth;
+  static constexpr std::int64_t kPanel = Int8Kernels::kPanelWidth;
+  static constexpr std::int64_t kMaxPartDepth = 2048;  // a panel then stays in the L2 cache
+
+  struct Source {
+    MatrixView matrix;              // its rows are the inner dimension
+    std::int64_t end_column = 0;    // later ones count as zeros
+    std::int64_t packed_width = 0;  // of a tile or a panel
+    Int8Kernels::PackStrip pack = nullptr;
+  };
+
+  static std::int64_t block_depth(const GemmPart& part) {
+    return even_part(part.depth, Int8Kernels::kMaxDepth, Int8Kernels::kRotation);
+  }
+
+  static std::int64_t rank_of(const GemmPart& part) { return part.first == 0 ? part.operands.left.columns : 0; }
+
+  // Packs `width` columns over all blocks of the part.
+  static void pack_strips(const GemmPart& part, const Source& source, std::int64_t column, std::int64_t width, std::byte* out) {
+    alignas(64) std::array<float, Int8Kernels::kMaxDepth * kPanel> values;
+    const std::int64_t depth = block_depth(part);
+    const std::int64_t bytes = Int8Kernels::strip_bytes(depth);
+    for (std::int64_t done = 0; done < part.depth; done += depth) {
+      const MatrixBlock block{part.first + done, std::min(depth, part.depth - done), column,
+                              std::min(width, source.end_column - column)};
+      if (block.rows < depth || block.columns < width) {
+        std::fill_n(values.data(), depth * width, 0.0F);
+      }
+      if (block.columns > 0) {
+        copy_block(source.matrix, block, values.data(), width);
+      }
+      for (std::int64_t i = 0; i < width; i += kStrip) {
+        source.pack(values.data() + i, width, depth, out + (i / kStrip * bytes));
+      }
+      out += source.packed_width / kStrip * bytes;
+    }
+  }
+};
+
+}  // namespace
+
+bool has_int8_gemm() {
+  return int8_kernels() != nullptr;
+}
+
+void require_int8_gemm(c10::Device device) {
+  if (device.is_cuda() || !has_int8_gemm()) {
+    fail_usage("the precision int8 needs an x86 CPU with AVX2: use auto on this device");
+  }
+}
+
+const TileKernel& int8_tiles() {
+  static const Int8Tiles tiles;
+  return tiles;
+}
+
+}  // namespace rhea::ops::cpu

@@ -1,0 +1,55 @@
+"""Training and inference in int8, against fp32."""
+
+import pathlib
+
+import numpy as np
+import pytest
+from fast_inference_test import SCORED, evaluate, reference_logprobs, wide  # noqa: F401
+from program import rhea, tensors
+from safetensors.numpy import load_file
+from ticket_runs import train
+
+pytestmark = pytest.mark.usefixtures("wide")
+
+INT8 = "training.mixed_precision_param=int8"
+
+
+def adapter_of(run, *settings, **options):
+    train(run, "base", "train.csv", *SCORED, *settings, **options)
+    return tensors(pathlib.Path(run) / "adapter")
+
+
+def first_gradient(run, *settings):
+    adapter_of(run, "optimizer.name=SGD", "training.steps=1", "training.global_batch_size=2", "training.max_norm=0", *settings)
+    weights = load_file(f"{run}/adapter/adapter_model.safetensors")
+    return np.concatenate([weights[name].ravel() for name in sorted(weights) if "lora_B" in name])
+
+
+@pytest.mark.parametrize("settings", ["", "model.quantize=q4_0", "--nproc=2 parallelism.data_parallel_shard_degree=2"])
+def test_the_gradient_is_near_that_of_float32(settings):
+    exact = first_gradient("exact", *settings.split())
+    error = np.linalg.norm(first_gradient("rounded", INT8, *settings.split()) - exact) / np.linalg.norm(exact)
+    assert 0.005 < error < 0.15
+
+
+def test_threads_recomputation_and_a_resume_keep_the_bits():
+    settings = [INT8, "lr_scheduler.total_steps=4", "eval.freq=1"]
+    whole = adapter_of("whole", *settings, "training.steps=4", env={"OMP_NUM_THREADS": "1"})
+    for steps in (2, 4):
+        parts = adapter_of(
+            "parts", *settings, f"training.steps={steps}", "activation_checkpoint.mode=full", env={"OMP_NUM_THREADS": "2"}
+        )
+    assert parts == whole
+
+
+def test_inference_is_in_int8_only_on_request():
+    adapter_of("run", INT8)
+    scored = reference_logprobs("run/eval")
+    assert evaluate("run", "default") == evaluate("run", "int16", "eval.dtype=int16") == scored
+    rounded = evaluate("run", "int8", "eval.dtype=int8")
+    assert rounded == evaluate("run", "alone", "eval.dtype=int8", "eval.batch_size=1") != scored
+    assert rounded == pytest.approx(scored, rel=0.05)
+    predict = ["dataset.path=test.csv", "predict.dtype=int8", "--verbose", "--output"]
+    assert "the precision is int8" in rhea("predict", "run", *predict, "rows.csv").stderr
+    rhea("export", "run", "small.gguf", "--type", "Q8_0")
+    assert "is for unquantized weights" in rhea("predict", "small.gguf", *predict, "other.csv", check=False).stderr
