@@ -25,6 +25,7 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <array>
 #include <cstdlib>
 #include <future>
 #include <iterator>
@@ -99,6 +100,14 @@ void require_same_batch(ProcessGroup& ranks, std::int64_t checksum, std::int64_t
           step, rank);
     }
   }
+}
+
+template <std::size_t count>
+std::array<bool, count> on_any_rank(ProcessGroup& ranks, std::array<bool, count> flags) {
+  at::Tensor reduced = at::tensor(std::vector<std::int64_t>(flags.begin(), flags.end()), at::kLong);
+  ranks.all_reduce(reduced, ReduceOp::kMax);
+  std::copy_n(reduced.const_data_ptr<std::int64_t>(), count, flags.begin());
+  return flags;
 }
 
 }  // namespace
@@ -372,6 +381,7 @@ void Replicas::hand_out_state(const Quorum& quorum) {
   const bool states_differ = state_.outer_optimizer != nullptr || functions_.files;
   const std::size_t at_once = states_differ ? 1 : std::min<std::size_t>(2, sources.size());
   workers_ = std::ssize(sources);
+  undecided_->set_quorum_step(sources.front()->step);
   if (source_ && source_->step > sources.front()->step) {
     log_warning("no live replica has step {}, so training continues from step {}", source_->step, sources.front()->step);
   }
@@ -455,7 +465,7 @@ bool Replicas::pass_barrier(const std::function<void()>& warn_of_loss) {
   const auto wait = [this] {
     layout_.ranks->barrier();
     if (std::exchange(must_poll_, false)) {
-      undecided_->poll(*layout_.ranks, source_ ? -1 : state_.progress.step + 1, static_cast<std::int64_t>(place_));
+      undecided_->poll(*layout_.ranks, static_cast<std::int64_t>(place_));
     }
   };
   const bool has_passed = all_say(try_with_quorum(wait, warn_of_loss));
@@ -515,7 +525,10 @@ std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatc
   StepTotals totals;
   const auto compute = [&] {
     totals = functions_.add_up(microbatches);
-    undecided_->adopt(mesh_.groups().replicas, state_.model, totals);
+    // After a deferred failure, the ranks of this replica may have gradients of different DiLoCo fragments.
+    if (undecided_->is_offered() && (!mesh_.is_hierarchical() || all_say(!mesh_.has_failed()))) {
+      undecided_->adopt(mesh_, state_.model, totals);
+    }
     has_gradients = !mesh_.has_failed();
     leaves = stop_requested();
     mismatch = agree(leaves ? std::max(wish, Wish::kNextQuorum) : wish, batch);
@@ -530,19 +543,17 @@ std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatc
   };
   const bool has_voted = try_with_quorum(compute, warn_of_loss);
   // One rank of this replica may have got all messages, and another not.
-  at::Tensor votes =
-      at::tensor({has_voted ? 0 : 1, leaves ? 1 : 0, mismatch ? 0 : 1, has_gradients && !mismatch ? 0 : 1}, at::kLong);
-  world_.group().all_reduce(votes, ReduceOp::kMax);
-  const auto* const vote = votes.const_data_ptr<std::int64_t>();
-  if (vote[0] == 0 || vote[2] == 0) {
-    undecided_->forget();
-  } else if (vote[3] == 0 && !source_) {
-    undecided_->keep(state_.progress.step + 1, state_.model, totals);
+  const auto [has_lost_vote, is_leaving, has_mismatch, lacks_mismatch, lacks_gradients] =
+      on_any_rank(world_.group(), std::array{!has_voted, leaves, mismatch.has_value(), !mismatch, !has_gradients});
+  if (has_mismatch) {
+    undecided_->reject();
+  } else if (has_lost_vote && !lacks_gradients) {
+    undecided_->keep(state_.model, totals);
   }
-  if (vote[2] == 0) {
+  if (mismatch && !lacks_mismatch) {
     resolve(*mismatch);
   }
-  if (vote[0] != 0) {
+  if (has_lost_vote) {
     break_off();
     return std::nullopt;
   }
@@ -554,7 +565,8 @@ std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatc
   if (network_->speaks() && !source_) {
     network_->set_committed_step(state_.progress.step + 1);
   }
-  is_leaving_ = vote[1] != 0;
+  undecided_->commit();
+  is_leaving_ = is_leaving;
   failures_ = 0;
   if (!copies_->is_writing()) {
     try_to_copy([&] { copies_->wait(); });

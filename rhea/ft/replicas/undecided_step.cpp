@@ -2,13 +2,13 @@
 
 #include "rhea/core/log.h"
 #include "rhea/distributed/process_group.h"
+#include "rhea/ft/replicas/replica_mesh.h"
 #include "rhea/train/gradients.h"
 
-#include <ATen/ops/full.h>
 #include <ATen/ops/tensor.h>
+#include <ATen/ops/zeros.h>
 
 #include <cmath>
-#include <limits>
 
 namespace rhea {
 namespace {
@@ -27,65 +27,55 @@ void set_totals(StepTotals& totals, const at::Tensor& values) {
   totals.tokens = values[4].item<std::int64_t>();
 }
 
-// A broadcast from all ranks whose `held` is defined, which have equal values.
-at::Tensor from_holders(ProcessGroup& replicas, const at::Tensor& held, const at::Tensor& like) {
-  const at::ScalarType dtype = c10::promoteTypes(like.scalar_type(), at::kFloat);
-  at::Tensor values = at::full(like.sizes(), -std::numeric_limits<double>::infinity(), like.options().dtype(dtype));
-  if (held.defined()) {
-    values.copy_(held);
-  }
-  replicas.all_reduce(values, ReduceOp::kMax);
-  return values;
-}
-
 }  // namespace
 
-void UndecidedStep::keep(std::int64_t step, const Model& model, const StepTotals& totals) {
-  forget();
+void UndecidedStep::commit() {
+  ++quorum_step_;
+  ++ballot_;
+  is_offered_ = false;
+  kept_ = {};
+}
+
+void UndecidedStep::keep(const Model& model, const StepTotals& totals) {
   if (!std::isfinite(totals.loss) || !std::isfinite(totals.gradient_norm)) {
     return;
   }
-  kept_ballot_ = ballot_;
-  kept_step_ = step;
-  totals_ = totals_as_tensor(totals);
+  kept_ = {.ballot = ballot_, .after_step = quorum_step_, .totals = totals_as_tensor(totals)};
   for (const NamedTensor& parameter : trained_parameters(model)) {
     const at::Tensor& gradient = parameter.tensor.grad();
-    gradients_.push_back(gradient.defined() ? gradient.to(at::kCPU, /*non_blocking=*/false, /*copy=*/true) : at::full({}, 0.0));
+    kept_.gradients.push_back(gradient.defined() ? gradient.to(at::kCPU, /*non_blocking=*/false, /*copy=*/true) : at::zeros({}));
   }
-}
-
-void UndecidedStep::forget() {
-  is_offered_ = false;
-  kept_ballot_ = kNone;
-  gradients_.clear();
 }
 
 // The sides of a partition without a majority may have equal ballots, so the replica's place breaks ties.
-void UndecidedStep::poll(ProcessGroup& quorum, std::int64_t step, std::int64_t place) {
-  const bool holds_step = kept_ballot_ != kNone && step == kept_step_;
-  const std::int64_t offer = holds_step ? (kept_ballot_ * quorum.size()) + place : kNone;
-  at::Tensor latest = at::tensor({ballot_, offer}, at::kLong);
+void UndecidedStep::poll(ProcessGroup& quorum, std::int64_t place) {
+  const std::int64_t offer = kept_.after_step == quorum_step_ ? (kept_.ballot * quorum.size()) + place : kNone;
+  at::Tensor latest = at::tensor({ballot_, offer, rejected_ballot_}, at::kLong);
   quorum.all_reduce(latest, ReduceOp::kMax);
   ballot_ = latest[0].item<std::int64_t>() + 1;
-  is_offered_ = latest[1].item<std::int64_t>() != kNone;
-  is_holder_ = latest[1].item<std::int64_t>() == offer;
+  const auto best_offer = latest[1].item<std::int64_t>();
+  rejected_ballot_ = latest[2].item<std::int64_t>();
+  is_offered_ = best_offer != kNone && best_offer / quorum.size() != rejected_ballot_;
+  is_holder_ = best_offer == offer;
 }
 
-void UndecidedStep::adopt(ProcessGroup& replicas, const Model& model, StepTotals& totals) const {
-  if (!is_offered_) {
-    return;
-  }
-  log_info("keeping the gradients of the earlier attempt, which a lost replica may have committed");
+// Broadcasts as a sum, which is bucketed. Adding -0 changes no bit.
+void UndecidedStep::adopt(ReplicaMesh& mesh, const Model& model, StepTotals& totals) const {
+  log_info("step {}: keeping the gradients of the earlier attempt, which a lost replica may have committed", quorum_step_ + 1);
+  ProcessGroup& same_shard = mesh.groups().replicas;
+  bool sends = false;
+  mesh.alone([&] { sends = is_holder_ && same_shard.rank() == 0; });
   const std::vector<NamedTensor> parameters = trained_parameters(model);
+  std::vector<at::Tensor> gradients;
   for (std::size_t i = 0; i < parameters.size(); ++i) {
     if (const at::Tensor& gradient = parameters[i].tensor.grad(); gradient.defined()) {
-      gradient.copy_(from_holders(replicas, is_holder_ ? gradients_[i] : at::Tensor(), gradient));
+      gradients.push_back(sends ? gradient.copy_(kept_.gradients[i]) : gradient.fill_(-0.0));
     }
   }
-  const at::Tensor adopted = from_holders(replicas, is_holder_ ? totals_ : at::Tensor(), totals_as_tensor(totals));
-  if (adopted.isfinite().all().item<bool>()) {  // else a replica was lost, and the attempt is discarded
-    set_totals(totals, adopted);
-  }
+  all_reduce_sum(same_shard, gradients);
+  at::Tensor adopted = sends ? kept_.totals.clone() : totals_as_tensor({});
+  same_shard.all_reduce(adopted, ReduceOp::kSum);
+  set_totals(totals, adopted);
 }
 
 }  // namespace rhea

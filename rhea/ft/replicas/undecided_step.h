@@ -12,28 +12,41 @@
 
 namespace rhea {
 
+class ReplicaMesh;
+
 class UndecidedStep {
  public:
-  // Copies the model's gradients to host memory. Does nothing for a step that makes no update.
-  void keep(std::int64_t step, const Model& model, const StepTotals& totals);
-  void forget();
+  // Sets the step that the new quorum has committed last. A replica that heals is behind it.
+  void set_quorum_step(std::int64_t step) { quorum_step_ = step; }
 
-  // Finds out whether a member of a new quorum holds this step. A replica that heals passes -1. A collective.
-  void poll(ProcessGroup& quorum, std::int64_t step, std::int64_t place);
+  // How an attempt ends. keep() copies the model's gradients to host memory, unless they are not finite.
+  void commit();
+  void reject() { rejected_ballot_ = ballot_; }  // for a checksum mismatch
+  void keep(const Model& model, const StepTotals& totals);
 
-  // If one does, replaces the retry's gradients and totals with that member's. A collective of the ranks with the same shard.
-  void adopt(ProcessGroup& replicas, const Model& model, StepTotals& totals) const;
+  // Finds out whether a member of a new quorum has kept its next step. A collective.
+  void poll(ProcessGroup& quorum, std::int64_t place);
+  [[nodiscard]] bool is_offered() const { return is_offered_; }
+
+  // Replaces the retry's gradients and totals with the offered ones. A collective.
+  void adopt(ReplicaMesh& mesh, const Model& model, StepTotals& totals) const;
 
  private:
   static constexpr std::int64_t kNone = -1;
 
-  std::int64_t ballot_ = 0;  // grows with each quorum, also through a restart of the lighthouse
+  struct Attempt {
+    std::int64_t ballot = kNone;
+    std::int64_t after_step = kNone;
+    at::Tensor totals = {};
+    std::vector<at::Tensor> gradients = {};
+  };
+
+  std::int64_t quorum_step_ = 0;
+  std::int64_t ballot_ = 0;  // grows with each quorum and each commit, also through a restart of the lighthouse
+  std::int64_t rejected_ballot_ = kNone;
   bool is_offered_ = false;
   bool is_holder_ = false;
-  std::int64_t kept_ballot_ = kNone;
-  std::int64_t kept_step_ = kNone;
-  at::Tensor totals_;
-  std::vector<at::Tensor> gradients_;
+  Attempt kept_;
 };
 
 }  // namespace rhea
