@@ -172,8 +172,8 @@ void TrainingConfig::declare(KeyTable& keys) {
            "For pre-training and full fine-tuning with AdamW or AdamW8bit",
            one_of({"float32", "bfloat16"}));
   keys.add("mixed_precision_param", &mixed_precision_param,
-           "precision of activations and matmuls. int16, int8: float32 with integer matmuls for "
-           "frozen weights, for LoRA on CPUs; auto: the fastest on this device, other than int8",
+           "precision of activations and matmuls. int16: float32 with int16 matmuls for "
+           "frozen weights, for LoRA on CPUs; int8: faster and coarser; auto: the fastest other one on this device",
            one_of({"float32", "bfloat16", "float16", "int16", "int8", "auto"}));
   keys.add("accumulate_unsharded", &accumulate_unsharded,
            "with sharded weights and several microbatches a step: sum the gradients over the ranks once a step instead of after "

@@ -23,6 +23,9 @@ void check_adapter_layout(const Model& model, const FinetuneConfig& config) {
   if (parallelism.tensor_parallel_degree > 1 && std::ranges::any_of(model.linears(), has_dora)) {
     fail_usage("DoRA cannot be used with parallelism.tensor_parallel_degree > 1: it needs the norms of full weight rows");
   }
+  if (config.training.mixed_precision_param == "int8" && std::ranges::any_of(model.linears(), has_dora)) {
+    fail_usage("DoRA cannot be used with the precision int8: such layers have no int8 matmuls. Use auto");
+  }
   for (const Linear& linear : model.linears()) {
     if (linear.split == TensorSplit::kRowwise && linear.weight->blocks) {  // throws if a slice cuts a block
       narrow_columns(linear.weight->weight(), rows_of_part(linear.weight->shape[1], 0, parallelism.tensor_parallel_degree),

@@ -1,6 +1,7 @@
 #include "rhea/finetune/score_models.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
@@ -104,6 +105,9 @@ Results score_models(const EvalConfig& config, std::span<const Candidate> candid
     std::optional<IntegerInference> int16;
     if (evaluates_in_integers(config.eval.dtype, *model, is_base ? describe_again(candidates.back().source) : trained)) {
       int16.emplace(*model, config.eval.dtype);
+    }
+    if (dtype_name == "int8") {
+      log_info("{}: the precision is int8", name);
     }
     auto responses = run_task_with_confidence(
         *model, *tokenizer, task, world.group(),

@@ -31,12 +31,13 @@ bool can_pack_layer(const Linear& linear) {
   return !is_replaced(linear) && linear.slices == 1 && can_pack_matrix(*linear.weight);
 }
 
-std::int64_t packed_bytes(const Model& model) {
-  std::int64_t values = can_pack_matrix(model.output_weight()) ? model.output_weight().numel() : 0;
+std::int64_t packed_bytes(const Model& model, bool layers_in_int8) {
+  const std::int64_t value_bytes = layers_in_int8 ? 1 : 2;
+  std::int64_t bytes = can_pack_matrix(model.output_weight()) ? 2 * model.output_weight().numel() : 0;
   for (const Linear& linear : model.linears()) {
-    values += can_pack_layer(linear) ? linear.weight->numel() : 0;
+    bytes += can_pack_layer(linear) ? value_bytes * linear.weight->numel() : 0;
   }
-  return 2 * values;
+  return bytes;
 }
 
 class PackedMatmul {
@@ -118,9 +119,9 @@ bool infers_in_integers(std::string_view dtype, const Model& model, const Datase
 }
 
 // Weights that are being trained stay beside their copy, which a run's memory plan does not count.
-bool has_memory_to_pack(const Model& model) {
+bool has_memory_to_pack(const Model& model, bool layers_in_int8) {
   const bool is_trained = std::ranges::any_of(model.linears(), [](const Linear& linear) { return linear.weight->is_trained(); });
-  const std::int64_t needed = (is_trained ? 8 : 2) * packed_bytes(model);
+  const std::int64_t needed = (is_trained ? 8 : 2) * packed_bytes(model, layers_in_int8);
   return needed <= free_bytes_for_inference(model.device(), needed);
 }
 
@@ -133,7 +134,7 @@ IntegerInference::IntegerInference(Model& model, std::string_view dtype)
   if (dtype == "int8") {
     ops::cpu::require_int8_gemm(model.device());
     if (std::ranges::none_of(model.linears(), can_pack_layer)) {
-      fail_usage("the dtype int8 is for unquantized weights: use auto for this model");
+      fail_usage("the dtype int8 is for unquantized weights: leave it out with a QLoRA or QAT run, or a quantized GGUF file");
     }
   }
   if (!model.device().is_cpu() || !ops::cpu::has_int16_gemm()) {
@@ -150,7 +151,7 @@ IntegerInference::IntegerInference(Model& model, std::string_view dtype)
 
 void IntegerInference::replace_matmuls(bool layers_in_int8) {
   const ReadOnlyMappings mappings;
-  const bool keeps_packed = has_memory_to_pack(*model_);
+  const bool keeps_packed = has_memory_to_pack(*model_, layers_in_int8);
   const auto matmul_of = [&](const Parameter& matrix, const std::shared_ptr<const ops::LowRank>& adapter, bool is_int8) {
     PackedMatmul matmul(matrix, adapter, is_int8);
     if (keeps_packed) {

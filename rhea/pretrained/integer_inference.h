@@ -24,7 +24,7 @@ bool gains_from_int16(const Model& model);
 // scored in it.
 bool infers_in_integers(std::string_view dtype, const Model& model, const DatasetConfig& trained);
 
-bool has_memory_to_pack(const Model& model);
+bool has_memory_to_pack(const Model& model, bool layers_in_int8);
 
 // While it exists, the weights must not change. Without has_memory_to_pack(), each matmul packs its weight again, which is slower
 // but gives the same bits. Throws UsageError on a device without the kernels.

@@ -27,12 +27,15 @@ void choose_precision(ServedModel& served, std::string_view dtype, const Pretrai
   if (!infers_in_integers(dtype, *served.model, dataset_of_model(source))) {
     return;
   }
-  if (dtype == "auto" && !has_memory_to_pack(*served.model)) {
-    log_warning("{} runs in float32, because there is too little memory for its weights in int16", served.name);
-    return;
+  if (!has_memory_to_pack(*served.model, dtype == "int8")) {
+    if (dtype == "auto") {
+      log_warning("{} runs in float32, because there is too little memory for its weights in int16", served.name);
+      return;
+    }
+    log_warning("{} runs slowly, because there is too little memory to keep its weights in {}", served.name, dtype);
   }
-  log_info("{}: the precision is {}", served.name, dtype == "auto" ? "int16" : dtype);
   const auto owner = std::make_shared<IntegerModel>(served.model, dtype);
+  log_info("{}: the precision is {}", served.name, dtype == "auto" ? "int16" : dtype);
   served.model = std::shared_ptr<Model>(owner, owner->model.get());
 }
 

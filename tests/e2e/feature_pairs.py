@@ -2,6 +2,7 @@
 
 import functools
 import itertools
+import platform
 import random
 
 from program import rhea
@@ -72,7 +73,8 @@ MODEL_FEATURES = {
 def rules():
     table = rhea("docs").stdout.partition("## What cannot be combined")[2]
     rows = [line[2:].split(" | ") for line in table.strip().splitlines()[2:]]
-    return [(subject, other) for subject, others, _ in rows for other in others.split("<br>")]
+    found = [(subject, other) for subject, others, _ in rows for other in others.split("<br>")]
+    return [rule for rule in found if platform.machine() == "x86_64" or "training.mixed_precision_param=int8" not in rule]
 
 
 @functools.cache

@@ -28,8 +28,11 @@ def first_gradient(run, *settings):
 @pytest.mark.parametrize("settings", ["", "model.quantize=q4_0", "--nproc=2 parallelism.data_parallel_shard_degree=2"])
 def test_the_gradient_is_near_that_of_float32(settings):
     exact = first_gradient("exact", *settings.split())
-    error = np.linalg.norm(first_gradient("rounded", INT8, *settings.split()) - exact) / np.linalg.norm(exact)
-    assert 0.005 < error < 0.15
+    error, error_of_bf16 = (
+        np.linalg.norm(first_gradient(name, f"training.mixed_precision_param={name}", *settings.split()) - exact)
+        for name in ("int8", "bfloat16")
+    )
+    assert 1 < error / error_of_bf16 < 6.5  # a matmul errs by 1.5% in int8, and by 0.23% in bf16
 
 
 def test_threads_recomputation_and_a_resume_keep_the_bits():
@@ -53,3 +56,11 @@ def test_inference_is_in_int8_only_on_request():
     assert "the precision is int8" in rhea("predict", "run", *predict, "rows.csv").stderr
     rhea("export", "run", "small.gguf", "--type", "Q8_0")
     assert "is for unquantized weights" in rhea("predict", "small.gguf", *predict, "other.csv", check=False).stderr
+
+
+def test_the_dora_of_a_parent_is_rejected():
+    adapter_of("parent", "adapter.kind=dora")
+    settings = ["dataset.path=train.csv", "job.dump_folder=child", "training.seq_len=256", INT8]
+    result = rhea("finetune", "model.path=parent", *settings, check=False)
+    assert result.returncode == 2
+    assert "no int8 matmuls" in result.stderr

@@ -61,7 +61,7 @@ class Project:
             self.settings["mine.unused"] = 1
         self.child_recipe = "dpo" if seed // 4 % 2 else "finetune"
         self.examples = {}
-        self.is_wide = seed % 8 == 5  # enough to infer in int16
+        self.is_wide = seed % 7 == 5  # enough to infer in int16
         if self.is_wide:
             has_int8 = self.recipe != "grpo" and "adapter.kind" not in self.settings and platform.machine() == "x86_64"
             self.settings["training.mixed_precision_param"] = "int8" if has_int8 else "auto"

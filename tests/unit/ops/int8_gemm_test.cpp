@@ -19,6 +19,9 @@ namespace {
 constexpr double kInt8Tolerance = 0.018;
 
 void on_each_int8_kernel(const std::function<void()>& check) {
+  if (!cpu::has_int8_gemm()) {
+    GTEST_SKIP() << "this CPU has no int8 kernels";
+  }
   on_each_instruction_set([&] {
     if (cpu::has_int8_gemm()) {
       check();
