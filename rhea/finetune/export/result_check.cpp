@@ -54,8 +54,8 @@ void unmap_frozen_weights(const Model& model) {
 void check_written_folder(const FinetuneConfig& config, const std::string& name, const ModelProbe& probe, const Model& saved) {
   const std::filesystem::path run = config.job.dump_folder;
   const LogFilter said_before(LogFilter::Drops::kAll);
-  const auto written = load_frozen_model(open_pretrained((run / name).string()), saved);
   unmap_frozen_weights(saved);
+  const auto written = load_frozen_model(open_pretrained((run / name).string()), saved);
   const std::string difference = probe.difference(*written, /*is_rounded=*/name == kModelName || config.model.qat != "none");
   if (difference.empty()) {
     return;
