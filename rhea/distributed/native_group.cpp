@@ -279,10 +279,9 @@ class NativeGroup : public ProcessGroup {
     const at::Tensor pinned = at::empty(terms.sizes(), terms.options().pinned_memory(true)).copy_(terms);
     at::Tensor sums = pinned.to(device_, at::kDouble, /*non_blocking=*/true);
     all_reduce(sums, ReduceOp::kSum);
-    name_failures("all-reduce", [&] {
-      sums = sums.cpu();
-      TORCH_CHECK(sums[0].item<double>() == size() && !backend_.is_aborted(), "it was aborted");
-    });
+    sums = sums.cpu();  // only the stream watch can tell whether this waits for another rank
+    name_failures("all-reduce",
+                  [&] { TORCH_CHECK(sums[0].item<double>() == size() && !backend_.is_aborted(), "it was aborted"); });
     tensor.detach().copy_(sums.slice(0, 1).view_as(tensor));
   }
 
