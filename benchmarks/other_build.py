@@ -37,12 +37,13 @@ def main() -> None:
     parser.add_argument("--other-run", type=Path, help="for the other build, if it cannot open that run")
     parser.add_argument("--table", type=Path, default=ROOT / "examples/requests/test.csv")
     parser.add_argument("--grpo-model", type=Path, default=MODEL)
+    parser.add_argument("--precision", default="auto", help="of this build, except in GRPO")
     arguments = parser.parse_args()
     os.environ["OMP_NUM_THREADS"] = "1"
     for name in arguments.works:
         with tempfile.TemporaryDirectory() as first, tempfile.TemporaryDirectory() as second, ThreadPoolExecutor(2) as pool:
             sides = [
-                works.Inputs(RHEA, Path(first), arguments.run, arguments.table),
+                works.Inputs(RHEA, Path(first), arguments.run, arguments.table, arguments.precision),
                 works.Inputs(arguments.other, Path(second), arguments.other_run or arguments.run, arguments.table),
             ]
             ours, theirs = pool.map(works_by_name(arguments.grpo_model)[name], sides)

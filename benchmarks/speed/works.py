@@ -28,6 +28,7 @@ class Inputs:
     folder: Path
     run: Path  # on a table whose input column is "request"
     table: Path
+    precision: str = "auto"
 
 
 def words(count: int, seed: int) -> str:
@@ -41,17 +42,21 @@ def requests_of(table: Path) -> list[str]:
 
 
 def train(inputs: Inputs, recipe: str, model: str | Path, records: list[dict[str, str]], *settings: str) -> Measurement:
+    """Times the steps alone."""
     folder = inputs.folder
     (folder / "data.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records))
     files = [f"dataset.path={folder}/data.jsonl", f"dataset.cache_folder={folder}/cache", f"job.dump_folder={folder}/run"]
-    return measure([inputs.rhea, recipe, f"model.path={model}", *files, *ONLY_STEPS, *settings])
+    run = measure([inputs.rhea, recipe, f"model.path={model}", *files, *ONLY_STEPS, *settings])
+    lines = map(json.loads, (folder / "run/metrics.jsonl").read_text().splitlines())
+    seconds = max(line["time"] for line in lines if "grad_norm" in line)
+    return replace(run, seconds=seconds, cpu_seconds=run.cpu_seconds * seconds / run.seconds)
 
 
 def lora_step(inputs: Inputs, model: str = MODEL, tokens: int = LONG) -> Measurement:
-    """The whole command, for one full sequence and rank 8."""
+    """One full sequence, and rank 8."""
     records = [{"text": words(tokens - 3, seed)} for seed in range(2)]
     settings = [f"training.seq_len={tokens}", "training.steps=1", "training.global_batch_size=1", "adapter.rank=8"]
-    return train(inputs, "finetune", model, records, *settings)
+    return train(inputs, "finetune", model, records, *settings, f"training.mixed_precision_param={inputs.precision}")
 
 
 def grpo_step(inputs: Inputs, model: Path, checkpointing: str) -> Measurement:
@@ -62,7 +67,8 @@ def grpo_step(inputs: Inputs, model: Path, checkpointing: str) -> Measurement:
 
 
 def predict(inputs: Inputs) -> Measurement:
-    return measure([inputs.rhea, "predict", inputs.run, f"dataset.path={inputs.table}", "--output", inputs.folder / "rows.csv"])
+    settings = [f"dataset.path={inputs.table}", f"predict.dtype={inputs.precision}"]
+    return measure([inputs.rhea, "predict", inputs.run, *settings, "--output", inputs.folder / "rows.csv"])
 
 
 @dataclass
@@ -88,7 +94,8 @@ class Server:
 @contextlib.contextmanager
 def serve(inputs: Inputs, model: str | Path) -> Iterator[Server]:
     log = inputs.folder / "log"
-    with log.open("w") as file, subprocess.Popen([inputs.rhea, "serve", model, "serve.port=0"], stderr=file) as process:
+    settings = ["serve.port=0", f"serve.dtype={inputs.precision}"]
+    with log.open("w") as file, subprocess.Popen([inputs.rhea, "serve", model, *settings], stderr=file) as process:
         try:
             while not (address := re.search(r"(http://127\.0\.0\.1:\d+)/", log.read_text())):
                 if process.poll() is not None:
