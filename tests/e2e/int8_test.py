@@ -32,7 +32,7 @@ def test_the_gradient_is_near_that_of_float32(settings):
         np.linalg.norm(first_gradient(name, f"training.mixed_precision_param={name}", *settings.split()) - exact)
         for name in ("int8", "bfloat16")
     )
-    assert 1 < error / error_of_bf16 < 6.5  # a matmul errs by 1.5% in int8, and by 0.23% in bf16
+    assert 1 < error / error_of_bf16 < 10  # a matmul errs by 1.5% in int8, 6.5 times as much as in bf16
 
 
 def test_threads_recomputation_and_a_resume_keep_the_bits():

@@ -12,6 +12,7 @@ from table_paths import check_every_path
 from tiny_base import read_lines
 
 LOSS_TOLERANCE = 1e-4  # all is fp32, but merging an adapter and batching change the order of sums
+INT16_LOSS_TOLERANCE = 1e-3  # another order of sums flips some roundings
 
 
 def has_results(run):
@@ -56,25 +57,34 @@ def predict(project, model, records, *settings):
     return [comparable(line["said"]) for line in read_lines(project.folder / output)]
 
 
+def responds_as_scored(project, run, model, records, *settings):
+    """In int16, an export may break a near tie the other way. It must then agree with the run in fp32."""
+    if predict(project, model, records, *settings) == [comparable(response) for *_, response in scored_examples(run)]:
+        return True
+    if not project.is_wide or model == run:
+        return False
+    exact = [*settings, "predict.dtype=float32"]
+    return predict(project, model, records, *exact) == predict(project, run, records, *exact)
+
+
 def check_score(project, run, model):
     """The published scores are those of `model`. The loss also shows any difference in the prompt's tokens."""
     examples = scored_examples(run)
     records = [{"prompt": prompt, "response": reference} for prompt, reference, _ in examples]
     columns = "dataset.column_map=prompt=prompt,response=response"
     if project.recipe == "grpo":
-        responses = predict(project, model, records, columns)
-        assert responses == [comparable(response) for *_, response in examples], f"{model} lacks the rewarded responses"
+        assert responds_as_scored(project, run, model, records, columns), f"{model} lacks the rewarded responses"
         return
     loss = evaluate(project, model, f"dataset.path={project.write_file(records)}", columns)["loss"]
     published = scores_in(run / "eval")["loss"]
-    assert loss == pytest.approx(published, rel=LOSS_TOLERANCE), f"{model} has the loss {loss}, but {published} is published"
+    tolerance = INT16_LOSS_TOLERANCE if project.is_wide and model != run else LOSS_TOLERANCE
+    assert loss == pytest.approx(published, rel=tolerance), f"{model} has the loss {loss}, but {published} is published"
 
 
 def check_prompts(project, run, model):
     """On records with the training data's columns, `model` responds as it did in the run's own evaluation."""
-    examples = scored_examples(run)
-    responses = predict(project, model, [project.record(prompt, TOO_LONG) for prompt, *_ in examples])
-    assert responses == [comparable(response) for *_, response in examples], f"{model} is prompted differently from training"
+    records = [project.record(prompt, TOO_LONG) for prompt, *_ in scored_examples(run)]
+    assert responds_as_scored(project, run, model, records), f"{model} is prompted differently from training"
 
 
 def check_scores_are_current(project, run):

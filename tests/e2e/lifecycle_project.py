@@ -61,7 +61,8 @@ class Project:
             self.settings["mine.unused"] = 1
         self.child_recipe = "dpo" if seed // 4 % 2 else "finetune"
         self.examples = {}
-        self.is_wide = seed % 7 == 5  # enough to infer in int16
+        # Wide enough to infer in int16. Healing is compared with another layout, which needs fp32.
+        self.is_wide = seed % 7 == 5 and self.recipe != FAULT_TOLERANT
         if self.is_wide:
             has_int8 = self.recipe != "grpo" and "adapter.kind" not in self.settings and platform.machine() == "x86_64"
             self.settings["training.mixed_precision_param"] = "int8" if has_int8 else "auto"

@@ -37,8 +37,8 @@ def history(tmp_path, seed):
     print(f"seed {seed}:", *project.log, sep="\n")  # pytest shows it if the case fails
 
 
-# In history 167, a resume of a table run is rejected after its schema has widened.
-@pytest.mark.parametrize("seed", sorted({*range(repeats(24, 300)), 167}))
+# History 47 trains in int8. In history 167, a resume of a table run is rejected after its schema has widened.
+@pytest.mark.parametrize("seed", sorted({*range(repeats(24, 300)), 47, 167}))
 def test_history(history):
     for event in choose_events(history):
         history.project.log.append(f"# {event.__name__}")
