@@ -119,6 +119,8 @@ def completed(names):
     if not can_be_typed(names) or broken_rules(names) or ranks_of(names) > 4:
         return None
     have = implied(names)
+    if have >= {"pre-training", EXPERT, "dataset.weight_column"}:  # new experts have a load-balancing loss
+        return None
     for options in [list(RECIPES), *(options for cause, options in CHOICES if cause in have)]:
         if have.isdisjoint(options):
             return next(filter(None, (completed(names | {option}) for option in options)), None)
