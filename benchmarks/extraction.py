@@ -20,7 +20,7 @@ import tempfile
 from pathlib import Path
 
 from banking_task import MODEL
-from measure import RHEA, Measurement, measure
+from measure import RHEA, Measurement, measure, seconds_of_steps
 
 
 def train_with_trl(model: str, data: Path, folder: Path, batch_size: int, precision: str) -> None:
@@ -79,8 +79,7 @@ def run_rhea(model: str, data: Path, folder: Path, precision: str, steps_only: b
         ]
     )
     if steps_only:
-        lines = map(json.loads, (folder / "run/metrics.jsonl").read_text().splitlines())
-        run.seconds = max(line["time"] for line in lines if "grad_norm" in line)
+        run.seconds = seconds_of_steps(folder / "run")
     return run, [float(mfu) for mfu in re.findall(r"mfu: ([\d.]+)%", run.output)]
 
 

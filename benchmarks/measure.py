@@ -1,5 +1,6 @@
 """Runs a command to its end and measures it."""
 
+import json
 import os
 import subprocess
 import sys
@@ -34,3 +35,9 @@ def measure(command: Sequence[str | Path]) -> Measurement:
     if process.returncode != 0:
         sys.exit(f"{' '.join(map(str, command))} failed:\n{output}")
     return Measurement(seconds, usage.ru_maxrss / 2**20, output, usage.ru_utime + usage.ru_stime)
+
+
+def seconds_of_steps(run: Path) -> float:
+    """Returns a run's training time, without its start and its results."""
+    lines = map(json.loads, (run / "metrics.jsonl").read_text().splitlines())
+    return float(max(line["time"] for line in lines if "grad_norm" in line))

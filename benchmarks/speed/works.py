@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from banking_task import MODEL
-from measure import Measurement, measure
+from measure import Measurement, measure, seconds_of_steps
 
 LARGE_MODEL = "HuggingFaceTB/SmolLM2-1.7B-Instruct"
 LONG = 4096
@@ -47,8 +47,7 @@ def train(inputs: Inputs, recipe: str, model: str | Path, records: list[dict[str
     (folder / "data.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records))
     files = [f"dataset.path={folder}/data.jsonl", f"dataset.cache_folder={folder}/cache", f"job.dump_folder={folder}/run"]
     run = measure([inputs.rhea, recipe, f"model.path={model}", *files, *ONLY_STEPS, *settings])
-    lines = map(json.loads, (folder / "run/metrics.jsonl").read_text().splitlines())
-    seconds = max(line["time"] for line in lines if "grad_norm" in line)
+    seconds = seconds_of_steps(folder / "run")
     return replace(run, seconds=seconds, cpu_seconds=run.cpu_seconds * seconds / run.seconds)
 
 
