@@ -85,6 +85,11 @@ void Lighthouse::assume_new_job() {
   listens_until_ = Clock::now();
 }
 
+void Lighthouse::expect_running_replicas() {
+  const std::scoped_lock lock(mutex_);
+  expects_running_replicas_ = true;
+}
+
 void Lighthouse::set_unreachable(const std::string& replica_id, std::set<std::string> others) {
   const std::lock_guard lock(mutex_);
   links_.set(replica_id, std::move(others));
@@ -157,8 +162,9 @@ void Lighthouse::decide() {
 }
 
 Verdict Lighthouse::find_members(Clock::time_point now) {
-  // Rhea's replicas train on while no lighthouse runs, so a new one must hear of them first. torchft's wait.
-  if (!attendance_.previous && now < listens_until_ && !requests_.front().member.settings.empty()) {
+  // Rhea's replicas outlive a lighthouse, so a new one must hear of them before it lets a joiner train alone.
+  const bool listens = expects_running_replicas_ || !requests_.front().member.settings.empty();
+  if (!attendance_.previous && now < listens_until_ && listens) {
     return {.reason = "the lighthouse has just started, and listens for replica groups that are training"};
   }
   for (auto& [replica_id, asking] : attendance_.asking) {

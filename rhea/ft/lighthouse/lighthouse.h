@@ -67,6 +67,8 @@ class Lighthouse {
 
   // For a lighthouse on a new port, which no running replica can know: it need not listen for them before its first quorum.
   void assume_new_job();
+  // Makes any other lighthouse listen for them even if its members have no settings, as in pretrain_torchft.
+  void expect_running_replicas();
 
   // Replaces the replicas that this one cannot connect to.
   void set_unreachable(const std::string& replica_id, std::set<std::string> others);
@@ -96,6 +98,7 @@ class Lighthouse {
   Attendance attendance_;
   BrokenLinks links_;
   Clock::time_point listens_until_ = Clock::now() + policy_.heartbeat_timeout;
+  bool expects_running_replicas_ = false;
   std::map<std::string, Member> known_;             // what those that live said last
   std::map<std::string, Clock::time_point> ended_;  // whose last heartbeats may still be on their way
   std::set<std::string> to_end_;

@@ -51,6 +51,9 @@ class LighthouseServer::Service final : public torchft::LighthouseService::Callb
     }
     lighthouse_.set_unreachable(request->requester().replica_id(),
                                 {request->unreachable().begin(), request->unreachable().end()});
+    if (request->outlives_lighthouse()) {
+      lighthouse_.expect_running_replicas();
+    }
     return new QuorumCall(lighthouse_, *request, *response);
   }
 

@@ -37,6 +37,7 @@ class Client final : public LighthouseClient {
     }
     torchft::LighthouseQuorumRequest request;
     write(member, *request.mutable_requester());
+    request.set_outlives_lighthouse(true);
     while (!gives_up()) {
       torchft::LighthouseQuorumResponse response;
       if (call(request, response, gives_up)) {
