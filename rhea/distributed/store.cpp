@@ -17,6 +17,17 @@ std::shared_ptr<c10d::Store> with_prefix(const std::string& prefix, c10d::Store&
   return to_shared(c10::make_intrusive<c10d::PrefixStore>(prefix, c10::intrusive_ptr<c10d::Store>::reclaim_copy(&store)));
 }
 
+void set_value(c10d::Store& store, const std::string& key, const std::string& value) {
+  store.set(key, value);
+}
+
+std::optional<std::string> find_value(c10d::Store& store, const std::string& key) {
+  if (!store.check({key})) {
+    return std::nullopt;
+  }
+  return store.get_to_str(key);
+}
+
 StoreServer serve_store(const std::string& host) {
   c10d::TCPStoreOptions options;
   Socket listener = listen_at(host);  // c10d itself would listen on all interfaces

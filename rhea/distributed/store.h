@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace c10d {
@@ -12,6 +13,10 @@ namespace rhea {
 
 // A view of `store` that puts `prefix` before all keys, and keeps the store alive.
 std::shared_ptr<c10d::Store> with_prefix(const std::string& prefix, c10d::Store& store);
+
+// These throw c10d's errors. find_value() does not wait for a key that nobody has set.
+void set_value(c10d::Store& store, const std::string& key, const std::string& value);
+std::optional<std::string> find_value(c10d::Store& store, const std::string& key);
 
 struct StoreServer {
   std::shared_ptr<c10d::Store> store;

@@ -9,14 +9,14 @@ import time
 import pytest
 from finetune_replicas_test import FinetuneJob, prepare
 from hosts import make_hosts
-from program import repeats
+from program import repeats, tensors
 from replica_job import Job
 
 pytestmark = pytest.mark.scalable
 
 TIMEOUT = 20
 LIGHTHOUSE = 3
-RECIPES = ["pretrain_fault_tolerant", "pretrain_diloco", "finetune_fault_tolerant"]
+RECIPES = ["pretrain_fault_tolerant", "pretrain_diloco", "finetune_fault_tolerant", "pretrain_torchft"]
 
 
 def start_job(folder, hosts, recipe, min_replicas, overlaps):
@@ -30,6 +30,8 @@ def start_job(folder, hosts, recipe, min_replicas, overlaps):
     own = {"fault_tolerance__sync_steps": 2} if recipe == "pretrain_diloco" else {}
     if own and overlaps:
         own |= {"fault_tolerance__fragment_sync_delay": 1, "fault_tolerance__should_quantize": "true"}
+    if recipe == "pretrain_torchft":
+        own = {"checkpoint__interval": 10}
     return type("Placed", (Job,), placed)(folder, "job", 3, min_replicas=min_replicas, comm__train_timeout_seconds=TIMEOUT, **own)
 
 
@@ -88,14 +90,30 @@ def check_one_history(job):
     job.require_equal_weights()
 
 
+def check_torchft_history(job):
+    """Its replicas log losses of their own, and have no vote: one that is lost may have committed a step that the others retry."""
+    job.wait_for_steps(steps=20)
+    job.end()
+    logs = "".join(map(job.log, range(3)))
+    norms = collections.defaultdict(set)
+    for step, norm in re.findall(r"INFO +step: +(\d+) .*grad_norm: +(\S+)", logs):
+        norms[step].add(norm)
+    assert norms
+    assert {step for step, found in norms.items() if len(found) > 1} <= set(re.findall(r"step (\d+) is made again", logs))
+    saved = [{index.parent.name for index in job.run(number).glob("checkpoint/step-*0/index.json")} for number in range(3)]
+    latest = max(set.intersection(*saved), key=lambda name: int(name.removeprefix("step-")))
+    first, *others = (tensors(job.run(number) / "checkpoint" / latest) for number in range(3))
+    assert first and not [name for other in others for name in first if other[name] != first[name]]
+
+
 @pytest.mark.parametrize("seed", range(repeats(2, 100)))
 def test_history(folder, seed):
     generator = random.Random(seed)
-    has_majority = seed % 4 != 1  # which partitions need
+    has_majority = seed % 3 != 1  # which partitions need
     cuts = [cut_one_way, cut_off, join_from_behind_a_firewall] if has_majority else []
     faults = generator.sample([kill_and_rejoin, join_while_the_lighthouse_is_down, *cuts], 2)
     with make_hosts(4) as hosts, contextlib.ExitStack() as stack:
-        job = start_job(folder, hosts, RECIPES[seed % 3], min_replicas=2 if has_majority else 1, overlaps=seed % 2 == 1)
+        job = start_job(folder, hosts, RECIPES[seed % 4], min_replicas=2 if has_majority else 1, overlaps=seed % 8 == 1)
         stack.callback(job.end)
         job.wait_for_steps()
         for fault in faults if seed > 0 else [cut_one_way]:
@@ -104,4 +122,5 @@ def test_history(folder, seed):
             fault(job, hosts, victim)
             hosts.mend()
             require_progress(job, 3)
-        check_one_history(job)
+        check = check_torchft_history if job.recipe == "pretrain_torchft" else check_one_history
+        check(job)

@@ -31,6 +31,18 @@ bool LinkWatch::probe(const std::vector<ft::Member>& members) {
   return update_links(members, /*adds_failures=*/true);
 }
 
+std::unique_ptr<Pulse> LinkWatch::watch_for_stalls(const std::vector<ft::Member>& members,
+                                                   const std::atomic<std::int64_t>& attempts, const PeerWatch& peers,
+                                                   std::chrono::seconds timeout) {
+  const auto check = [this, members, &attempts, &peers, seen = attempts.load()](std::chrono::seconds /*waited*/) mutable {
+    const bool has_stalled = std::exchange(seen, attempts.load()) == attempts;
+    if (has_stalled && !probe(members)) {
+      peers.break_off();
+    }
+  };
+  return std::make_unique<Pulse>(std::max(timeout / 4, std::chrono::seconds(2)), check);
+}
+
 bool LinkWatch::update_links(const std::vector<ft::Member>& members, bool adds_failures) {
   const std::vector<bool> reached = connect_to_stores(members);
   const std::scoped_lock lock(mutex_);

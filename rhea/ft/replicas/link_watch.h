@@ -4,6 +4,7 @@
 #include "rhea/distributed/pulse.h"
 #include "rhea/ft/lighthouse/quorum.h"
 
+#include <atomic>
 #include <map>
 
 namespace rhea {
@@ -18,6 +19,12 @@ class LinkWatch {
 
   // Connects to the store of each, for a few seconds at most. Returns false if one does not accept.
   bool probe(const std::vector<ft::Member>& members);
+
+  // While the result lives, probes the members whenever `attempts` has not changed for a quarter of `timeout`, and breaks off
+  // `peers` if one is unreachable. Both must outlive the result.
+  [[nodiscard]] std::unique_ptr<Pulse> watch_for_stalls(const std::vector<ft::Member>& members,
+                                                        const std::atomic<std::int64_t>& attempts, const PeerWatch& peers,
+                                                        std::chrono::seconds timeout);
 
   // Stops probing earlier processes of these replicas, which this one has just met.
   void forget_replaced(const std::vector<ft::Member>& members);

@@ -40,13 +40,7 @@ void Replicas::watch_for_stalls(const ft::Quorum& quorum, const PeerWatch& peers
     return;
   }
   network_->links().forget_replaced(quorum.members);
-  const auto check = [this, &peers, members = quorum.members, seen = attempts_.load()](std::chrono::seconds /*waited*/) mutable {
-    const bool has_stalled = std::exchange(seen, attempts_.load()) == attempts_;
-    if (has_stalled && !network_->links().probe(members)) {
-      peers.break_off();
-    }
-  };
-  stall_watch_ = std::make_unique<Pulse>(std::max(options_.timeout / 4, std::chrono::seconds(2)), check);
+  stall_watch_ = network_->links().watch_for_stalls(quorum.members, attempts_, peers, options_.timeout);
 }
 
 }  // namespace rhea

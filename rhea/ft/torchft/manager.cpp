@@ -9,8 +9,11 @@
 #include "rhea/distributed/torch_error.h"
 #include "rhea/ft/groups/cross_replica_group.h"
 #include "rhea/ft/lighthouse/job_token.h"
+#include "rhea/ft/replicas/checksums.h"
+#include "rhea/ft/replicas/link_watch.h"
 #include "rhea/ft/replicas/replicas.h"
 #include "rhea/ft/replicas/run_while_living.h"
+#include "rhea/ft/torchft/rendezvous.h"
 #include "rhea/ft/torchft/state.h"
 #include "rhea/hub/http.h"
 #include "rhea/train/progress.h"
@@ -25,6 +28,19 @@
 namespace rhea {
 
 using ft::Assignment, ft::Member, ft::Quorum;
+
+namespace {
+
+// A Python replica may name a store on its loopback, which works while another one hosts the rendezvous. So probe the managers.
+std::vector<Member> probe_targets(const Quorum& quorum) {
+  std::vector<Member> members = quorum.members;
+  for (Member& member : members) {
+    member.store_address = member.address;
+  }
+  return members;
+}
+
+}  // namespace
 
 TorchftOptions torchft_options(const FaultTolerantConfig& config) {
   ReplicaOptions options = replica_options(config);
@@ -69,24 +85,29 @@ bool TorchftManager::begin_step() {
   workers_ = own.num_furthest;
   is_worker_ = own.is_furthest && !own.source;
   is_complete_ = true;
+  ++attempts_;
   if (quorum->id != quorum_id_ || !group_) {
     try {
       meet(*quorum, own);
     } catch (const std::exception& error) {
       leave(error);
+      if (!stop_requested()) {
+        network_.links().probe(probe_targets(*quorum));
+      }
       return true;
     }
   }
   if (!own.receivers.empty()) {
     hand_out_state();
   }
-  if (own.source) {
+  if (own.source && is_complete_) {
     get_state(quorum->members[*own.source]);
   }
   return true;
 }
 
 void TorchftManager::meet(const Quorum& quorum, const Assignment& own) {
+  stall_watch_.reset();
   watch_.reset();
   group_.reset();
   quorum_id_ = quorum.id;
@@ -110,18 +131,29 @@ void TorchftManager::meet(const Quorum& quorum, const Assignment& own) {
       others.back().host = find_route(others.back().host).to;
     }
   }
-  const auto connect = [store = parse_address(own.store_address), prefix = fmt::format("torchft/{}", quorum.id),
-                        rank = static_cast<int>(own.rank), size = static_cast<int>(quorum.members.size()),
-                        gloo = GlooOptions{.addresses = {network_.host()}, .timeout = options_.timeout, .watch = losses_}] {
-    return make_gloo_group(connect_store(store.host, store.port, prefix, gloo.timeout), "0", rank, size, gloo);
-  };
-  auto connected = run_while_living(connect, [&others, deadline = ft::Clock::now() + options_.timeout] {
+  stall_watch_ = network_.links().watch_for_stalls(probe_targets(quorum), attempts_, *losses_, options_.timeout);
+  connect(quorum, own, others);
+  network_.links().forget_replaced(quorum.members);
+}
+
+void TorchftManager::connect(const Quorum& quorum, const Assignment& own, const std::vector<HostPort>& others) {
+  const GlooOptions gloo{.addresses = {network_.host()}, .timeout = options_.timeout, .watch = losses_};
+  const std::int64_t checksum = model_ != nullptr && is_worker_ ? weight_checksum(*model_) : kNoChecksum;
+  const auto check_peers = [this, &others, deadline = ft::Clock::now() + options_.timeout] {
     require_living(others);
+    if (losses_->lost(std::chrono::seconds(0))) {
+      fail("a replica does not accept connections");
+    }
     if (ft::Clock::now() > deadline) {  // calls to the store of a stopped process have no timeout
       fail("the replicas did not connect within comm.train_timeout_seconds");
     }
-  });
-  group_ = std::make_shared<CrossReplicaGroup>(std::move(connected), *losses_, /*defers_errors=*/false);
+  };
+  TorchftRendezvous met = run_while_living([=] { return connect_torchft_quorum(quorum, own, gloo, checksum); }, check_peers);
+  group_ = std::make_shared<CrossReplicaGroup>(std::move(met.group), *losses_, /*defers_errors=*/false);
+  if (met.is_outvoted) {
+    is_complete_ = false;
+    log_warning("the replicas have different weights after step {}; this one discards the next step, and then heals", own.step);
+  }
 }
 
 void TorchftManager::hand_out_state() {

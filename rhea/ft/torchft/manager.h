@@ -30,8 +30,10 @@
 
 namespace rhea {
 
+class Model;
 class PeerWatch;
 class ProcessGroup;
+class Pulse;
 struct FaultTolerantConfig;
 
 struct TorchftOptions {
@@ -57,6 +59,10 @@ class TorchftManager {
   TorchftManager(const TorchftManager&) = delete;
   TorchftManager& operator=(const TorchftManager&) = delete;
 
+  // Makes Rhea's replicas compare these weights in each new quorum, and heal those that differ. The model must outlive this
+  // object.
+  void compare_weights(const Model& model) { model_ = &model; }
+
   // False: this process was asked to stop. Throws Error if the others have another model.
   bool begin_step();
   // Over the groups that take part. All groups do it for the same parameters in the same order. After a loss it does nothing.
@@ -66,6 +72,7 @@ class TorchftManager {
 
  private:
   void meet(const ft::Quorum& quorum, const ft::Assignment& own);
+  void connect(const ft::Quorum& quorum, const ft::Assignment& own, const std::vector<HostPort>& others);
   void hand_out_state();
   void get_state(const ft::Member& source);
   void download(const std::string& address, const std::filesystem::path& file) const;
@@ -86,6 +93,9 @@ class TorchftManager {
   std::atomic<bool> has_logged_loss_ = false;  // in this quorum
   std::shared_ptr<ProcessGroup> group_;        // null after a loss
   std::unique_ptr<ft::PortWatch> watch_;       // of the other groups
+  const Model* model_ = nullptr;
+  std::atomic<std::int64_t> attempts_ = 0;
+  std::unique_ptr<Pulse> stall_watch_;
 };
 
 struct RunContext;

@@ -1,0 +1,56 @@
+"""The replicas of pretrain_torchft end with one model, where torchft's protocol alone would let them diverge."""
+
+import signal
+
+import pytest
+from program import tensors
+from replica_job import Job
+
+
+class TorchftJob(Job):
+    recipe = "pretrain_torchft"
+
+
+class RestartingTorchftJob(TorchftJob):
+    restarts_lighthouse = True
+
+
+def wait_for_the_end(job):
+    job.wait_for(lambda: all(process.poll() == 0 for process in job.processes), "the end")
+
+
+def state(job, number, step):
+    return tensors(job.run(number) / f"checkpoint/step-{step}")
+
+
+@pytest.mark.parametrize(
+    ("sides", "healed"),
+    [([[0], [1]], [1, 2]), ([[0], [1, 2]], [0]), ([[0, 1, 2]], [])],
+    ids=["tie_and_joiner", "majority", "equal"],
+)
+def test_replicas_at_one_step_with_different_weights_heal(folder, sides, healed):
+    for side in sides:
+        job = TorchftJob(folder, "job", 3, steps=3, min_replicas=len(side), started=0)
+        job.processes = [job.start(number) for number in side]
+        wait_for_the_end(job)
+    job = TorchftJob(folder, "job", 3, steps=8, min_replicas=3)
+    wait_for_the_end(job)
+    first, *others = (state(job, number, 8) for number in range(3))
+    assert first and not [name for other in others for name in first if other[name] != first[name]]
+    assert [number for number in range(3) if "different weights after step 3" in job.log(number)] == healed
+
+
+def test_a_joiner_does_not_train_alone_under_a_restarted_lighthouse(folder):
+    job = RestartingTorchftJob(folder, "job", 2, started=1)
+    job.wait_for_steps()
+    job.lighthouse.kill()
+    job.lighthouse.wait()
+    job.processes.append(job.start(1))
+    job.wait_for(lambda: "waiting for `rhea lighthouse`" in job.log(1), "the joiner")
+    job.processes[0].send_signal(signal.SIGSTOP)  # so that the joiner asks first
+    reached = job.step(0)
+    job.start_lighthouse()
+    job.wait_for(lambda: job.step(1) or job.status()["reason"], "its request")
+    job.processes[0].send_signal(signal.SIGCONT)
+    job.wait_for_steps()
+    assert min(job.logged(1)) > reached
