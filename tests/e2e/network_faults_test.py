@@ -16,7 +16,7 @@ pytestmark = pytest.mark.scalable
 
 TIMEOUT = 20
 LIGHTHOUSE = 3
-RECIPES = ["pretrain_fault_tolerant", "pretrain_diloco", "finetune_fault_tolerant", "pretrain_torchft"]
+RECIPES = ["pretrain_fault_tolerant", "pretrain_diloco", "pretrain_torchft", "finetune_fault_tolerant"]
 
 
 def start_job(folder, hosts, recipe, min_replicas, overlaps):
@@ -106,7 +106,7 @@ def check_torchft_history(job):
     assert first and not [name for other in others for name in first if other[name] != first[name]]
 
 
-@pytest.mark.parametrize("seed", range(repeats(2, 100)))
+@pytest.mark.parametrize("seed", range(repeats(3, 100)))
 def test_history(folder, seed):
     generator = random.Random(seed)
     has_majority = seed % 3 != 1  # which partitions need
@@ -116,7 +116,7 @@ def test_history(folder, seed):
         job = start_job(folder, hosts, RECIPES[seed % 4], min_replicas=2 if has_majority else 1, overlaps=seed % 8 == 1)
         stack.callback(job.end)
         job.wait_for_steps()
-        for fault in faults if seed > 0 else [cut_one_way]:
+        for fault in [cut_one_way] if seed in (0, 2) else faults:
             victim = generator.randrange(3)
             print(fault.__name__, victim)
             fault(job, hosts, victim)

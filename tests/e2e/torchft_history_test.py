@@ -13,6 +13,7 @@ class TorchftJob(Job):
 
 class RestartingTorchftJob(TorchftJob):
     restarts_lighthouse = True
+    lighthouse_options = ("--heartbeat_timeout_ms=8000",)
 
 
 def wait_for_the_end(job):
@@ -38,6 +39,22 @@ def test_replicas_at_one_step_with_different_weights_heal(folder, sides, healed)
     first, *others = (state(job, number, 8) for number in range(3))
     assert first and not [name for other in others for name in first if other[name] != first[name]]
     assert [number for number in range(3) if "different weights after step 3" in job.log(number)] == healed
+    assert [number for number in range(3) if "got the state after step 4" in job.log(number)] == healed
+
+
+def test_a_replica_warns_if_the_others_finish_before_it_heals(folder):
+    for number in range(2):
+        job = TorchftJob(folder, "job", 2, steps=3, started=0)
+        job.processes = [job.start(number)]
+        wait_for_the_end(job)
+    job = RestartingTorchftJob(folder, "job", 2, steps=4, min_replicas=2)
+    job.wait_for(lambda: job.processes[0].poll() == 0, "the winner's end")
+    job.lighthouse.kill()
+    job.lighthouse.wait()
+    job.min_replicas = 1
+    job.start_lighthouse()
+    wait_for_the_end(job)
+    assert "no replica is left to heal from" in job.log(1)
 
 
 def test_a_joiner_does_not_train_alone_under_a_restarted_lighthouse(folder):

@@ -67,11 +67,11 @@ class Group:
         self.process.wait()
 
 
-def ours(folder, lighthouse, steps):
+def ours(folder, lighthouse, steps, *overrides):
     """Settings as those of torchft_group.py."""
     settings = tiny(folder, fault_tolerance__replica_id=0, training__steps=steps, training__max_norm=0, optimizer__lr=1e-3, lr_scheduler__warmup_steps=0,
                      lr_scheduler__decay_ratio=0, job__dump_folder=f"{folder}/ours", checkpoint__enable="true", checkpoint__interval=10**6)
-    return Group(folder, "ours", [BIN / "rhea", "run", "pretrain_torchft", *settings], lighthouse)
+    return Group(folder, "ours", [BIN / "rhea", "run", "pretrain_torchft", *settings, *overrides], lighthouse)
 
 
 def theirs(folder, lighthouse, name, log):
@@ -129,6 +129,20 @@ def under_our_lighthouse(folder):
 def under_torchfts_lighthouse(folder):
     """The Python group comes first in the quorum, and gives the others their first weights."""
     both_train_one_model(folder, "torchft", "a-python", python_starts=2 if LONG else 1)
+
+
+def test_a_slow_python_replica_is_not_taken_for_unreachable(folder):
+    with lighthouse_of("rhea", folder) as lighthouse:
+        python, last_step = theirs(folder, lighthouse, "python", "python")
+        python.wait_for("paused")
+        native = ours(folder, lighthouse, ENDLESS, "comm.train_timeout_seconds=10")
+        last_step.write_text(str(ENDLESS))
+        python.wait_for("^2$", count=3)
+        last_step.write_text("")
+        python.wait_for("paused", count=100)  # 5 s, in which its link is probed
+        assert "cannot connect" not in native.text()
+        last_step.write_text(str(ENDLESS))
+        python.wait_for("^2$", count=3)
 
 
 def two_of_ours_under_torchfts_lighthouse(folder):

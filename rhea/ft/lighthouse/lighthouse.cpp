@@ -163,8 +163,8 @@ void Lighthouse::decide() {
 
 Verdict Lighthouse::find_members(Clock::time_point now) {
   // Rhea's replicas outlive a lighthouse, so a new one must hear of them before it lets a joiner train alone.
-  const bool listens = expects_running_replicas_ || !requests_.front().member.settings.empty();
-  if (!attendance_.previous && now < listens_until_ && listens) {
+  const bool is_rhea_job = expects_running_replicas_ || !requests_.front().member.settings.empty();
+  if (!attendance_.previous && now < listens_until_ && is_rhea_job) {
     return {.reason = "the lighthouse has just started, and listens for replica groups that are training"};
   }
   for (auto& [replica_id, asking] : attendance_.asking) {
@@ -173,7 +173,7 @@ Verdict Lighthouse::find_members(Clock::time_point now) {
     }
   }
   Verdict verdict = links_.decide(attendance_, policy_, now);
-  if (verdict.members.empty() || verdict.members.front().settings.empty()) {
+  if (verdict.members.empty() || !is_rhea_job) {
     return verdict;
   }
   const std::int64_t newest = std::ranges::max(verdict.members, {}, &Member::step).step;

@@ -67,7 +67,7 @@ class Lighthouse {
 
   // For a lighthouse on a new port, which no running replica can know: it need not listen for them before its first quorum.
   void assume_new_job();
-  // Makes any other lighthouse listen for them even if its members have no settings, as in pretrain_torchft.
+  // Waits for replicas that may be ahead even if the members have no settings, as in pretrain_torchft.
   void expect_running_replicas();
 
   // Replaces the replicas that this one cannot connect to.

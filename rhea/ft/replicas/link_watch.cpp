@@ -1,7 +1,9 @@
 #include "rhea/ft/replicas/link_watch.h"
 
+#include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/socket.h"
+#include "rhea/distributed/addresses.h"
 #include "rhea/ft/replicas/network.h"
 #include "rhea/ft/wire/wire.h"
 
@@ -10,12 +12,21 @@
 namespace rhea {
 namespace {
 
-std::vector<bool> connect_to_stores(const std::vector<ft::Member>& members) {
+bool accepts_connections(const std::string& address) {
   constexpr std::chrono::milliseconds kPatience{3500};  // TCP tries three times
+  try {
+    const HostPort peer = parse_address(address);
+    return can_connect(find_route(peer.host).to, peer.port, kPatience);  // torchft's replicas advertise host names
+  } catch (const Error&) {
+    return false;
+  }
+}
+
+std::vector<bool> connect_to_stores(const std::vector<ft::Member>& members) {
   std::vector<std::future<bool>> attempts;
+  attempts.reserve(members.size());
   for (const ft::Member& member : members) {
-    const HostPort store = parse_host_port(member.store_address).value_or(HostPort());
-    attempts.push_back(std::async(std::launch::async, can_connect, store.host, store.port, kPatience));
+    attempts.push_back(std::async(std::launch::async, accepts_connections, member.store_address));
   }
   std::vector<bool> reached;
   std::ranges::transform(attempts, std::back_inserter(reached), &std::future<bool>::get);

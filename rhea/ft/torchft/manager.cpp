@@ -152,7 +152,10 @@ void TorchftManager::connect(const Quorum& quorum, const Assignment& own, const 
   group_ = std::make_shared<CrossReplicaGroup>(std::move(met.group), *losses_, /*defers_errors=*/false);
   if (met.is_outvoted) {
     is_complete_ = false;
-    log_warning("the replicas have different weights after step {}; this one discards the next step, and then heals", own.step);
+    must_heal_ = true;
+    is_worker_ = false;  // its gradients belong to other weights
+    log_warning("the replicas have different weights after step {}; this one discards step {}, and heals if the others train on",
+                own.step, own.step + 1);
   }
 }
 
@@ -190,6 +193,7 @@ void TorchftManager::get_state(const Member& source) {
     return;
   }
   std::filesystem::remove(file);
+  must_heal_ = false;
   log_info("got the state after step {} from {}", source.step, ft::name_of(source.replica_id));
 }
 
@@ -210,6 +214,7 @@ void TorchftManager::download(const std::string& address, const std::filesystem:
 void TorchftManager::leave(const std::exception& error) {
   is_complete_ = false;
   group_.reset();
+  stall_watch_.reset();
   log_warning("step {} is made again{}", progress_.step + 1, has_logged_loss_ ? "" : ": " + reason_of(error));
 }
 
@@ -237,9 +242,13 @@ bool TorchftManager::should_commit() {
     ++failures_;
     return false;
   }
+  if (std::exchange(must_heal_, false)) {
+    log_warning("no replica is left to heal from, so this one trains on with its own weights, which differ from theirs");
+  }
   failures_ = 0;
   ++progress_.step;
   progress_.batches += workers_;
+  network_.set_committed_step(progress_.step);
   return true;
 }
 

@@ -94,6 +94,7 @@ class TorchftManager {
   std::shared_ptr<ProcessGroup> group_;        // null after a loss
   std::unique_ptr<ft::PortWatch> watch_;       // of the other groups
   const Model* model_ = nullptr;
+  bool must_heal_ = false;  // its weights were outvoted
   std::atomic<std::int64_t> attempts_ = 0;
   std::unique_ptr<Pulse> stall_watch_;
 };

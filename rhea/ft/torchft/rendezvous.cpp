@@ -1,5 +1,6 @@
 #include "rhea/ft/torchft/rendezvous.h"
 
+#include "rhea/core/log.h"
 #include "rhea/distributed/store.h"
 #include "rhea/ft/replicas/checksums.h"
 #include "rhea/ft/replicas/network.h"
@@ -13,22 +14,33 @@ std::string checksum_key(std::size_t rank) {
   return fmt::format("rhea/weight_checksum/{}", rank);
 }
 
+struct Ballots {
+  std::vector<std::int64_t> checksums;
+  bool is_complete = true;
+};
+
 // Each replica sets its key before it connects, so all read the same. Python replicas set none.
-std::vector<std::int64_t> read_checksums(c10d::Store& store, std::size_t replicas) {
-  std::vector<std::int64_t> checksums(replicas, kNoChecksum);
+Ballots read_ballots(c10d::Store& store, std::size_t replicas) {
+  Ballots ballots;
   for (std::size_t rank = 0; rank < replicas; ++rank) {
-    if (const auto value = find_value(store, checksum_key(rank))) {
-      checksums[rank] = std::stoll(*value);
-    }
+    const auto value = find_value(store, checksum_key(rank));
+    ballots.checksums.push_back(value ? std::stoll(*value) : kNoChecksum);
+    ballots.is_complete = ballots.is_complete && value.has_value();
   }
-  return checksums;
+  return ballots;
 }
 
 // Each history is a valid one, so without a majority the first wins. A replica that is behind loses too: its source may have.
-bool loses_vote(const std::vector<std::int64_t>& checksums, std::size_t rank) {
+bool loses_vote(const Ballots& ballots, std::size_t rank) {
+  const std::vector<std::int64_t>& checksums = ballots.checksums;
   const auto mismatch = vote_on_checksums(ChecksumMismatch::Subject::kWeights, checksums, /*ranks_per_replica=*/1);
   if (!mismatch) {
     return false;
+  }
+  if (!ballots.is_complete) {
+    log_warning(
+        "weight checksums differ, perhaps only by rounding, and Python replicas send none. To be sure of one model, restart all "
+        "replicas but one without their checkpoints");
   }
   const std::size_t winner = mismatch->majority.empty() ? mismatch->minority.front() : mismatch->majority.front();
   return checksums[rank] != checksums[winner];
@@ -43,7 +55,7 @@ TorchftRendezvous connect_torchft_quorum(const ft::Quorum& quorum, const ft::Ass
   const std::size_t replicas = quorum.members.size();
   set_value(*store, checksum_key(own.rank), std::to_string(checksum));
   auto group = make_gloo_group(store, "0", static_cast<int>(own.rank), static_cast<int>(replicas), gloo);
-  return {.group = std::move(group), .is_outvoted = loses_vote(read_checksums(*store, replicas), own.rank)};
+  return {.group = std::move(group), .is_outvoted = loses_vote(read_ballots(*store, replicas), own.rank)};
 }
 
 }  // namespace rhea
