@@ -91,7 +91,7 @@ def check_one_history(job):
 
 
 def check_torchft_history(job):
-    """Its replicas log losses of their own, and have no vote: one that is lost may have committed a step that the others retry."""
+    """Its replicas log their own losses, and have no vote: a lost one may have committed a step that the others retry."""
     job.wait_for_steps(steps=20)
     job.end()
     logs = "".join(map(job.log, range(3)))

@@ -8,6 +8,7 @@
 #include "rhea/ft/replicas/link_watch.h"
 #include "rhea/ft/replicas/network.h"
 #include "rhea/ft/replicas/replicas.h"
+#include "rhea/train/progress.h"
 
 namespace rhea {
 
