@@ -26,7 +26,7 @@ void pretrain(const FaultTolerantConfig& given) {
   TrainingRun run(plan, loaders, model, *optimizer);  // restores them when the run resumes
 
   auto manager = std::make_unique<TorchftManager>(torchft_options(config), torchft_state_functions(run), run.progress().step);
-  manager->compare_weights(*model);
+  manager->compare_with_peers(run);
   const std::vector<NamedTensor> parameters = parameters_by_name(*model);
 
   while (should_continue_training(run)) {

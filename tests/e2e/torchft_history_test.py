@@ -57,6 +57,14 @@ def test_a_replica_warns_if_the_others_finish_before_it_heals(folder):
     assert "no replica is left to heal from" in job.log(1)
 
 
+def test_replicas_name_the_settings_that_make_them_diverge(folder):
+    job = TorchftJob(folder, "job", 2, steps=2, min_replicas=2, started=0)
+    job.processes = [job.start(0, "optimizer.lr=0.02"), job.start(1, "optimizer.lr=0.01", "debug.seed=7")]
+    wait_for_the_end(job)
+    assert "replica-1 has optimizer.lr = 0.01 (here 0.02). " in job.log(0)
+    assert "replica-0 has optimizer.lr = 0.02 (here 0.01). " in job.log(1)
+
+
 def test_a_joiner_does_not_train_alone_under_a_restarted_lighthouse(folder):
     job = RestartingTorchftJob(folder, "job", 2, started=1)
     job.wait_for_steps()

@@ -7,6 +7,7 @@
 #include "rhea/distributed/addresses.h"
 #include "rhea/distributed/gloo.h"
 #include "rhea/distributed/torch_error.h"
+#include "rhea/ft/config/fault_tolerant_config.h"
 #include "rhea/ft/groups/cross_replica_group.h"
 #include "rhea/ft/lighthouse/job_token.h"
 #include "rhea/ft/replicas/checksums.h"
@@ -16,13 +17,16 @@
 #include "rhea/ft/torchft/rendezvous.h"
 #include "rhea/ft/torchft/state.h"
 #include "rhea/hub/http.h"
+#include "rhea/tokenizers/tokenizer.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/run/bookkeeping.h"
 
 #include <ATen/ops/zeros_like.h>
 
 #include <algorithm>
+#include <array>
 #include <fstream>
+#include <sstream>
 #include <utility>
 
 namespace rhea {
@@ -38,6 +42,19 @@ std::vector<Member> probe_targets(const Quorum& quorum) {
     member.store_address = member.address;
   }
   return members;
+}
+
+// Replicas may differ in their data, batches and seeds, but not in these.
+std::string describe_updates(const RunContext& run) {
+  constexpr std::array kShared = {"optimizer.", "lr_scheduler.", "training.max_norm ", "training.steps "};
+  std::string text = fmt::format("tokenizer = hash {:016x}\n", run.tokenizer.hash());
+  std::istringstream lines(learning_settings(run.config));
+  for (std::string line; std::getline(lines, line);) {
+    if (std::ranges::any_of(kShared, [&line](const char* prefix) { return line.starts_with(prefix); })) {
+      text += line + "\n";
+    }
+  }
+  return text;
 }
 
 }  // namespace
@@ -63,6 +80,11 @@ TorchftManager::TorchftManager(TorchftOptions options, StateFunctions functions,
 TorchftManager::~TorchftManager() {
   std::error_code error;
   std::filesystem::remove_all(options_.folder, error);
+}
+
+void TorchftManager::compare_with_peers(const RunContext& run) {
+  model_ = &run.state.model;
+  update_settings_ = describe_updates(run);
 }
 
 bool TorchftManager::begin_step() {
@@ -148,7 +170,10 @@ void TorchftManager::connect(const Quorum& quorum, const Assignment& own, const 
       fail("the replicas did not connect within comm.train_timeout_seconds");
     }
   };
-  TorchftRendezvous met = run_while_living([=] { return connect_torchft_quorum(quorum, own, gloo, checksum); }, check_peers);
+  const auto rendezvous = [=, settings = update_settings_] {
+    return connect_torchft_quorum(quorum, own, gloo, checksum, settings);
+  };
+  TorchftRendezvous met = run_while_living(rendezvous, check_peers);
   group_ = std::make_shared<CrossReplicaGroup>(std::move(met.group), *losses_, /*defers_errors=*/false);
   if (met.is_outvoted) {
     is_complete_ = false;

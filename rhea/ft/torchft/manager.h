@@ -35,6 +35,7 @@ class PeerWatch;
 class ProcessGroup;
 class Pulse;
 struct FaultTolerantConfig;
+struct RunContext;
 
 struct TorchftOptions {
   std::string lighthouse;        // "http://host:port"
@@ -59,9 +60,9 @@ class TorchftManager {
   TorchftManager(const TorchftManager&) = delete;
   TorchftManager& operator=(const TorchftManager&) = delete;
 
-  // Makes Rhea's replicas compare these weights in each new quorum, and heal those that differ. The model must outlive this
-  // object.
-  void compare_weights(const Model& model) { model_ = &model; }
+  // In each new quorum, heals those of Rhea's replicas whose weights differ, and warns of settings that make them differ.
+  // The run must outlive this object.
+  void compare_with_peers(const RunContext& run);
 
   // False: this process was asked to stop. Throws Error if the others have another model.
   bool begin_step();
@@ -94,12 +95,11 @@ class TorchftManager {
   std::shared_ptr<ProcessGroup> group_;        // null after a loss
   std::unique_ptr<ft::PortWatch> watch_;       // of the other groups
   const Model* model_ = nullptr;
+  std::string update_settings_;
   bool must_heal_ = false;  // its weights were outvoted
   std::atomic<std::int64_t> attempts_ = 0;
   std::unique_ptr<Pulse> stall_watch_;
 };
-
-struct RunContext;
 
 // Returns the functions that send and heal the model, the optimizer and the step of this run.
 StateFunctions torchft_state_functions(RunContext& run);

@@ -3,6 +3,7 @@
 #include "rhea/core/log.h"
 #include "rhea/distributed/store.h"
 #include "rhea/ft/replicas/checksums.h"
+#include "rhea/ft/replicas/handshake.h"
 #include "rhea/ft/replicas/network.h"
 
 #include <fmt/format.h>
@@ -12,6 +13,20 @@ namespace {
 
 std::string checksum_key(std::size_t rank) {
   return fmt::format("rhea/weight_checksum/{}", rank);
+}
+
+std::string settings_key(std::size_t rank) {
+  return fmt::format("rhea/settings/{}", rank);
+}
+
+void warn_of_other_settings(c10d::Store& store, const ft::Quorum& quorum, const std::string& own) {
+  for (std::size_t rank = 0; rank < quorum.members.size(); ++rank) {
+    const std::string other = find_value(store, settings_key(rank)).value_or("");
+    if (!own.empty() && !other.empty() && other != own) {
+      log_warning("{} has {}. The replicas will train different models unless they get the same settings",
+                  ft::name_of(quorum.members[rank].replica_id), settings_conflicts(own, other));
+    }
+  }
 }
 
 struct Ballots {
@@ -49,12 +64,16 @@ bool loses_vote(const Ballots& ballots, std::size_t rank) {
 }  // namespace
 
 TorchftRendezvous connect_torchft_quorum(const ft::Quorum& quorum, const ft::Assignment& own, const GlooOptions& gloo,
-                                         std::int64_t checksum) {
+                                         std::int64_t checksum, const std::string& settings) {
   const HostPort address = parse_address(own.store_address);
   const auto store = connect_store(address.host, address.port, fmt::format("torchft/{}", quorum.id), gloo.timeout);
   const std::size_t replicas = quorum.members.size();
   set_value(*store, checksum_key(own.rank), std::to_string(checksum));
+  if (!settings.empty()) {
+    set_value(*store, settings_key(own.rank), settings);
+  }
   auto group = make_gloo_group(store, "0", static_cast<int>(own.rank), static_cast<int>(replicas), gloo);
+  warn_of_other_settings(*store, quorum, settings);
   return {.group = std::move(group), .is_outvoted = loses_vote(read_ballots(*store, replicas), own.rank)};
 }
 

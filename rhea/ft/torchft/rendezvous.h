@@ -15,8 +15,8 @@ struct TorchftRendezvous {
   bool is_outvoted = false;
 };
 
-// With kNoChecksum, this replica does not vote. Blocks until all members have connected.
+// With kNoChecksum, this replica does not vote. Empty settings are not compared. Blocks until all members have connected.
 TorchftRendezvous connect_torchft_quorum(const ft::Quorum& quorum, const ft::Assignment& own, const GlooOptions& gloo,
-                                         std::int64_t checksum);
+                                         std::int64_t checksum, const std::string& settings);
 
 }  // namespace rhea
