@@ -51,7 +51,7 @@ class FinetuneJob(Job):
         self.losses_at_kills.append({step: (line["loss"],) for step, line in self.logged(number).items()})
 
     def wait_for_the_end(self):
-        self.wait_for(lambda: all(process.poll() == 0 for process in self.processes), "the end")
+        self.wait_for_exits()
         self.require_equal_weights()
         self.end()
 

@@ -174,9 +174,12 @@ class Job:
         steps = [index.parent for index in self.folder.glob("checkpoint/step-*/index.json") if index.parent.name[5:].isdigit()]
         return sorted(steps, key=lambda step: int(step.name[5:]))
 
+    def wait_for_exits(self):
+        self.wait_for(lambda: all(process.poll() == 0 for process in self.processes), "the end")
+
     def finish(self):
         """The weights, which are those of all groups: they compare them."""
-        self.wait_for(lambda: all(process.poll() == 0 for process in self.processes), "the end")
+        self.wait_for_exits()
         self.lighthouse.terminate()
         self.lighthouse.wait()
         self.require_equal_weights()

@@ -16,10 +16,6 @@ class RestartingTorchftJob(TorchftJob):
     lighthouse_options = ("--heartbeat_timeout_ms=8000",)
 
 
-def wait_for_the_end(job):
-    job.wait_for(lambda: all(process.poll() == 0 for process in job.processes), "the end")
-
-
 def state(job, number, step):
     return tensors(job.run(number) / f"checkpoint/step-{step}")
 
@@ -33,9 +29,9 @@ def test_replicas_at_one_step_with_different_weights_heal(folder, sides, healed)
     for side in sides:
         job = TorchftJob(folder, "job", 3, steps=3, min_replicas=len(side), started=0)
         job.processes = [job.start(number) for number in side]
-        wait_for_the_end(job)
+        job.wait_for_exits()
     job = TorchftJob(folder, "job", 3, steps=8, min_replicas=3)
-    wait_for_the_end(job)
+    job.wait_for_exits()
     first, *others = (state(job, number, 8) for number in range(3))
     assert first and not [name for other in others for name in first if other[name] != first[name]]
     assert [number for number in range(3) if "different weights after step 3" in job.log(number)] == healed
@@ -46,21 +42,21 @@ def test_a_replica_warns_if_the_others_finish_before_it_heals(folder):
     for number in range(2):
         job = TorchftJob(folder, "job", 2, steps=3, started=0)
         job.processes = [job.start(number)]
-        wait_for_the_end(job)
+        job.wait_for_exits()
     job = RestartingTorchftJob(folder, "job", 2, steps=4, min_replicas=2)
     job.wait_for(lambda: job.processes[0].poll() == 0, "the winner's end")
     job.lighthouse.kill()
     job.lighthouse.wait()
     job.min_replicas = 1
     job.start_lighthouse()
-    wait_for_the_end(job)
+    job.wait_for_exits()
     assert "no replica is left to heal from" in job.log(1)
 
 
 def test_replicas_name_the_settings_that_make_them_diverge(folder):
     job = TorchftJob(folder, "job", 2, steps=2, min_replicas=2, started=0)
     job.processes = [job.start(0, "optimizer.lr=0.02"), job.start(1, "optimizer.lr=0.01", "debug.seed=7")]
-    wait_for_the_end(job)
+    job.wait_for_exits()
     assert "replica-1 has optimizer.lr = 0.01 (here 0.02). " in job.log(0)
     assert "replica-0 has optimizer.lr = 0.02 (here 0.01). " in job.log(1)
 
