@@ -168,14 +168,17 @@ HWY_NOINLINE void add_tiles(const PanelGroup& weight, const ActivationGroup* x, 
 }
 
 // Computes totals [count, kPanelRows]. The groups of a row of x are x_stride apart.
-template <GgmlType type, bool vnni>
-void multiply_panel(const WeightRows& panel, const ActivationGroup* x, std::int64_t x_stride, std::int64_t count, float* totals) {
+// `vnni` is no template parameter here, because the unrolled widen_block is slow to compile.
+template <GgmlType type>
+HWY_NOINLINE void multiply_panel(const WeightRows& panel, const ActivationGroup* x, std::int64_t x_stride, std::int64_t count,
+                                 bool vnni, float* totals) {
   constexpr GgmlBlock kBlock = ggml_block(type);
   constexpr std::int64_t kGroups = kBlock.elements / kGroup, kGroupBytes = kPanelRows * kBlock.bytes / kGroups;
   if (x_stride == 1) {
     for (int v = 0; v < kPanelVectors; ++v) {
       const WeightRows rows{panel.data + v * kLanes * panel.stride, panel.stride, panel.columns};
-      hn::Store(multiply_vector<type, vnni>(rows, x), Lanes(), totals + v * kLanes);
+      const Floats total = vnni ? multiply_vector<type, kHasVnniForm>(rows, x) : multiply_vector<type, false>(rows, x);
+      hn::Store(total, Lanes(), totals + v * kLanes);
     }
     return;
   }
@@ -189,18 +192,23 @@ void multiply_panel(const WeightRows& panel, const ActivationGroup* x, std::int6
     }
     for (const PanelGroup& group : groups) {
       prefetch<kGroupBytes>(next);
-      add_tiles<kScalesPerGroup<type>, !is_signed<type>, vnni>(group, x, count, totals);
+      if (vnni) {
+        add_tiles<kScalesPerGroup<type>, !is_signed<type>, kHasVnniForm>(group, x, count, totals);
+      } else {
+        add_tiles<kScalesPerGroup<type>, !is_signed<type>, false>(group, x, count, totals);
+      }
       next += kGroupBytes;
       x += x_stride;
     }
   }
 }
 
-template <GgmlType type, bool vnni>
+template <GgmlType type>
 void multiply_quantized(const WeightRows& weight, std::int64_t begin, std::int64_t end, const ActivationGroup* x,
                         std::int64_t count, float* y, std::int64_t y_stride) {
   alignas(64) float totals[kBatchRows * kPanelRows];
   std::vector<std::uint8_t> padded;
+  const bool vnni = runs_vnni();
   for (std::int64_t first = 0; first < count; first += kBatchRows) {
     const std::int64_t batch = std::min(kBatchRows, count - first);
     for (std::int64_t row = begin; row < end; row += kPanelRows) {
@@ -212,7 +220,7 @@ void multiply_quantized(const WeightRows& weight, std::int64_t begin, std::int64
         padded.resize(static_cast<std::size_t>(kPanelRows * weight.stride + row_bytes));
         panel.data = padded.data();
       }
-      multiply_panel<type, vnni>(panel, x + first, count, batch, totals);
+      multiply_panel<type>(panel, x + first, count, batch, vnni, totals);
       for (std::int64_t i = 0; i < batch; ++i) {
         std::copy_n(totals + i * kPanelRows, width, y + (first + i) * y_stride + row);
       }
@@ -222,9 +230,8 @@ void multiply_quantized(const WeightRows& weight, std::int64_t begin, std::int64
 
 template <GgmlType type>
 const QuantizedKernels* kernels_for() {
-  static constexpr QuantizedKernels kPortable{quantize_row, multiply_quantized<type, false>};
-  static constexpr QuantizedKernels kVnni{quantize_row, multiply_quantized<type, kHasVnniForm>};
-  return runs_vnni() ? &kVnni : &kPortable;
+  static constexpr QuantizedKernels kKernels{quantize_row, multiply_quantized<type>};
+  return &kKernels;
 }
 
 const QuantizedKernels* quantized_kernels_of(GgmlType type) {
