@@ -2,7 +2,7 @@
 
 #include "rhea/ops/cpu/instruction_sets.h"
 #include "rhea/ops/cpu/int16_kernels.h"
-#include "rhea/ops/cpu/matmul/tiled_gemm.h"
+#include "rhea/ops/cpu/matmul/integer_tiles.h"
 
 #include <ATen/Parallel.h>
 
@@ -11,7 +11,7 @@
 namespace rhea::ops::cpu {
 namespace {
 
-// A packed tile or panel holds its int16 values, then its scales. The low-rank term follows the panel of the first part.
+// A packed tile or panel holds its int16 values, then its scales.
 class Int16Tiles final : public TileKernel {
  public:
   [[nodiscard]] TileShape shape() const override { return {kColumns, int16_kernels()->tile_rows, 24}; }
@@ -24,7 +24,7 @@ class Int16Tiles final : public TileKernel {
   }
 
   [[nodiscard]] std::int64_t panel_bytes(const GemmPart& part) const override {
-    return kColumns * (row_bytes(part) + (4 * rank_of(part)));
+    return kColumns * (row_bytes(part) + (4 * term_rank(part)));
   }
 
   void pack_rows(const GemmPart& part, std::int64_t row, std::int64_t rows, std::byte* out) const override {
@@ -44,33 +44,23 @@ class Int16Tiles final : public TileKernel {
     const auto pack = b.is_transposed ? int16_kernels()->pack_weight_rows : int16_kernels()->pack_weight_columns;
     const WeightRows stored{b.data, b.stride, b.is_transposed ? b.rows : b.columns};
     pack(stored, weight_kernels(b.type), column, columns, range, operand_at(out, kColumns, range));
-    if (const std::int64_t rank = rank_of(part); rank > 0) {
-      auto* right = reinterpret_cast<float*>(out + (kColumns * row_bytes(part)));
-      std::fill_n(right, rank * kColumns, 0.0F);
-      copy_block(part.operands.right, {0, rank, column, columns}, right, kColumns);
-    }
+    pack_term(part, column, columns, kColumns, out + (kColumns * row_bytes(part)));
   }
 
   void multiply(const GemmPart& part, const TileStep& step) const override {
     const Int16Kernels& kernels = *int16_kernels();
     const InnerRange range = range_of(part);
     const std::int64_t bytes = row_bytes(part);
-    const std::int64_t rank = rank_of(part);
-    const float* left = part.operands.left.at<float>(step.tile.row, 0);
-    const auto* right = reinterpret_cast<const float*>(step.packed_panel + (kColumns * bytes));
     const std::int64_t tiles = at::divup(step.tile.rows, kernels.tile_rows);
     for (std::int64_t row = 0; row < step.tile.rows; row += kernels.tile_rows) {
-      TileTarget target{.data = static_cast<float*>(step.result) + (row * step.result_stride),
-                        .stride = step.result_stride,
-                        .rows = std::min(kernels.tile_rows, step.tile.rows - row),
-                        .columns = step.tile.columns,
-                        .accumulate = step.initial != nullptr};
+      TileTarget target = tile_target(step, row, kernels.tile_rows);
       if (step.lookahead.count == 1 && tiles > 1) {  // the next panel of a PackedWeight
         target.ahead = step.lookahead.first + (row / kernels.tile_rows * step.lookahead.bytes / tiles);
         target.ahead_parts = tiles;
       }
       kernels.multiply(operand_at(step.packed_rows + (row * bytes), kernels.tile_rows, range),
-                       operand_at(step.packed_panel, kColumns, range), range, {left + (row * rank), right, rank}, target);
+                       operand_at(step.packed_panel, kColumns, range), range, tile_term(part, step, row, kColumns * bytes),
+                       target);
     }
   }
 
@@ -82,8 +72,6 @@ class Int16Tiles final : public TileKernel {
     const std::int64_t depth = even_part(part.depth, InnerRange::kMaxDepth, 32);
     return {.first = part.first, .size = part.depth, .blocks = at::divup(part.depth, depth), .depth = depth};
   }
-
-  static std::int64_t rank_of(const GemmPart& part) { return part.first == 0 ? part.operands.left.columns : 0; }
 
   static Int16Operand operand_at(std::byte* packed, std::int64_t width, const InnerRange& range) {
     return {reinterpret_cast<std::int16_t*>(packed), reinterpret_cast<float*>(packed + (2 * width * range.blocks * range.depth))};

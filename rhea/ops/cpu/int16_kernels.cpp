@@ -209,36 +209,6 @@ void pack_weight_columns(const WeightRows& weight, const WeightKernels& reader, 
   }
 }
 
-// Writes one panel of the low-rank term to sums [kRows, kChunk].
-HWY_INLINE void start_panel(const TileTerm& term, std::int64_t rows, std::int64_t column, float* sums) {
-  const Lanes d;
-  constexpr int kSums = 2 * kRows;
-  Floats own[kSums];
-#pragma GCC unroll 24
-  for (Floats& sum : own) {
-    sum = hn::Zero(d);
-  }
-  const float* left[kRows];
-#pragma GCC unroll 12
-  for (std::int64_t i = 0; i < kRows; ++i) {
-    left[i] = term.left + (i < rows ? i : rows - 1) * term.rank;
-  }
-  for (std::int64_t r = 0; r < term.rank; ++r) {
-    const Floats low = hn::LoadU(d, term.right + r * kChunk + column);
-    const Floats high = hn::LoadU(d, term.right + r * kChunk + column + kLanes);
-#pragma GCC unroll 12
-    for (std::int64_t i = 0; i < kRows; ++i) {
-      const Floats x = hn::Set(d, left[i][r]);
-      own[2 * i] = hn::MulAdd(x, low, own[2 * i]);
-      own[2 * i + 1] = hn::MulAdd(x, high, own[2 * i + 1]);
-    }
-  }
-#pragma GCC unroll 24
-  for (std::int64_t i = 0; i < kSums; ++i) {
-    hn::Store(own[i], d, sums + i / 2 * kChunk + column + i % 2 * kLanes);
-  }
-}
-
 // Advances by `step` bytes for each pair of the inner dimension.
 struct SpreadPrefetch {
   const char* next;
@@ -291,7 +261,7 @@ void multiply_chunk(Int16Operand tile, Int16Operand chunk, const InnerRange& ran
     for (std::int64_t row = 0; row < target.rows; ++row) {
       prefetch<kPanel * sizeof(float)>(reinterpret_cast<const std::uint8_t*>(target.data + row * target.stride + column));
     }
-    start_panel(term, target.rows, column, sums[0]);
+    write_term<kRows, kPanel / kLanes, kChunk>(term, target.rows, column, sums[0]);
   }
   SpreadPrefetch ahead{reinterpret_cast<const char*>(sums), 0};
   if (target.ahead != nullptr) {

@@ -2,7 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/int8/int8_kernels.h"
-#include "rhea/ops/cpu/matmul/tiled_gemm.h"
+#include "rhea/ops/cpu/matmul/integer_tiles.h"
 
 #include <ATen/Parallel.h>
 
@@ -12,7 +12,6 @@
 namespace rhea::ops::cpu {
 namespace {
 
-// The low-rank term follows the panel of the first part.
 class Int8Tiles final : public TileKernel {
  public:
   [[nodiscard]] TileShape shape() const override {
@@ -28,7 +27,7 @@ class Int8Tiles final : public TileKernel {
   }
 
   [[nodiscard]] std::int64_t panel_bytes(const GemmPart& part) const override {
-    return kPanel * (row_bytes(part) + (4 * rank_of(part)));
+    return kPanel * (row_bytes(part) + (4 * term_rank(part)));
   }
 
   void pack_rows(const GemmPart& part, std::int64_t row, std::int64_t rows, std::byte* out) const override {
@@ -44,11 +43,7 @@ class Int8Tiles final : public TileKernel {
     for (std::int64_t i = 0; i < kPanel; i += width) {
       pack_strips(part, weight, column + i, width, out + (i / kStrip * Int8Kernels::strip_bytes(block_depth(part))));
     }
-    if (const std::int64_t rank = rank_of(part); rank > 0) {
-      auto* right = reinterpret_cast<float*>(out + (kPanel * row_bytes(part)));
-      std::fill_n(right, rank * kPanel, 0.0F);
-      copy_block(part.operands.right, {0, rank, column, columns}, right, kPanel);
-    }
+    pack_term(part, column, columns, kPanel, out + (kPanel * row_bytes(part)));
   }
 
   void multiply(const GemmPart& part, const TileStep& step) const override {
@@ -56,18 +51,11 @@ class Int8Tiles final : public TileKernel {
     const std::int64_t depth = block_depth(part);
     const std::int64_t blocks = at::divup(part.depth, depth);
     const std::int64_t bytes = row_bytes(part);
-    const std::int64_t rank = rank_of(part);
-    const float* left = part.operands.left.at<float>(step.tile.row, 0);
-    const auto* right = reinterpret_cast<const float*>(step.packed_panel + (kPanel * bytes));
     Prefetcher prefetcher(step.lookahead, blocks * at::divup(step.tile.rows, Int8Kernels::kRowsPerPrefetch));
     for (std::int64_t row = 0; row < step.tile.rows; row += kStrip) {
-      const TileTarget target{.data = static_cast<float*>(step.result) + (row * step.result_stride),
-                              .stride = step.result_stride,
-                              .rows = std::min(kStrip, step.tile.rows - row),
-                              .columns = step.tile.columns,
-                              .accumulate = step.initial != nullptr};
-      kernels.multiply({step.packed_rows + (row * bytes), step.packed_panel, blocks, depth}, {left + (row * rank), right, rank},
-                       target, prefetcher);
+      const TileTarget target = tile_target(step, row, kStrip);
+      kernels.multiply({step.packed_rows + (row * bytes), step.packed_panel, blocks, depth},
+                       tile_term(part, step, row, kPanel * bytes), target, prefetcher);
     }
   }
 
@@ -86,8 +74,6 @@ class Int8Tiles final : public TileKernel {
   static std::int64_t block_depth(const GemmPart& part) {
     return even_part(part.depth, Int8Kernels::kMaxDepth, Int8Kernels::kRotation);
   }
-
-  static std::int64_t rank_of(const GemmPart& part) { return part.first == 0 ? part.operands.left.columns : 0; }
 
   // Packs `width` columns over all blocks of the part.
   static void pack_strips(const GemmPart& part, const Source& source, std::int64_t column, std::int64_t width, std::byte* out) {

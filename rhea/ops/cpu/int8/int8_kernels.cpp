@@ -184,27 +184,6 @@ void pack_strip(const float* values, std::int64_t stride, std::int64_t depth, st
   }
 }
 
-// Writes the low-rank term of kRows rows to sums [kRows, kWidth]. Only `count` of the rows exist.
-HWY_INLINE void write_term(const TileTerm& term, std::int64_t count, float* sums) {
-  const Lanes d;
-  Floats own[kRows * kVectors];
-#pragma GCC unroll 16
-  for (Floats& sum : own) {
-    sum = hn::Zero(d);
-  }
-  for (std::int64_t r = 0; r < term.rank; ++r) {
-#pragma GCC unroll 16
-    for (std::int64_t i = 0; i < kRows * kVectors; ++i) {
-      const Floats left = hn::Set(d, term.left[(HWY_MIN(i / kVectors, count - 1) * term.rank) + r]);
-      own[i] = hn::MulAdd(left, hn::LoadU(d, term.right + (r * kWidth) + (i % kVectors * kLanes)), own[i]);
-    }
-  }
-#pragma GCC unroll 16
-  for (std::int64_t i = 0; i < kRows * kVectors; ++i) {
-    hn::Store(own[i], d, sums + (i / kVectors * kWidth) + (i % kVectors * kLanes));
-  }
-}
-
 template <bool vnni>
 HWY_INLINE void add_row(const std::int32_t* token, const std::int32_t* columns, std::int64_t next_vector, Quads* products) {
   Quads activations[kNarrowQuads];
@@ -254,7 +233,8 @@ void multiply_tile(const Int8Operands& operands, const TileTerm& term, const Til
   alignas(64) float sums[kStrip][kWidth];
   for (std::int64_t row = 0; row < target.rows; row += kRows) {
     for (std::int64_t column = 0; column < target.columns; column += kColumns) {
-      write_term({term.left + (row * term.rank), term.right + column, term.rank}, target.rows - row, sums[row] + column);
+      write_term<kRows, kVectors, kWidth>({term.left + (row * term.rank), term.right, term.rank}, target.rows - row, column,
+                                          sums[row]);
     }
   }
   const std::int64_t strip_words = Int8Kernels::strip_bytes(operands.depth) / 4;
