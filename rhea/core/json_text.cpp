@@ -24,6 +24,14 @@ nlohmann::ordered_json parse_ordered_json(std::string_view text) {
   return nlohmann::ordered_json::parse(text);
 }
 
+nlohmann::ordered_json parse_ordered_json(std::string_view text, const std::function<void(int)>& check_depth) {
+  using Json = nlohmann::ordered_json;
+  return Json::parse(text, [&check_depth](int depth, Json::parse_event_t /*event*/, Json& /*parsed*/) {
+    check_depth(depth);
+    return true;
+  });
+}
+
 std::string dump_json(const nlohmann::json& json, int indent, InvalidUtf8 invalid) {
   return json.dump(indent, ' ', /*ensure_ascii=*/false, error_handler(invalid));
 }

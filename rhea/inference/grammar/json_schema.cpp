@@ -285,14 +285,13 @@ SchemaJson with_parsed_schema(std::string_view text, const std::function<SchemaJ
   if (text.size() > kMaxSchemaBytes) {
     fail_usage("the schema has {} bytes; the limit is {}", text.size(), kMaxSchemaBytes);
   }
-  const auto limit_depth = [](int depth, SchemaJson::parse_event_t /*event*/, SchemaJson& /*parsed*/) {
+  const auto limit_depth = [](int depth) {
     if (depth > kMaxSchemaDepth) {
       fail_usage("the schema is nested more than {} levels deep", kMaxSchemaDepth);
     }
-    return true;
   };
   try {
-    return use(SchemaJson::parse(text, limit_depth));
+    return use(parse_ordered_json(text, limit_depth));
   } catch (const SchemaJson::exception& error) {
     const std::string_view message = error.what();
     fail_usage("the schema is invalid: {}", message.substr(message.find("] ") + 2));

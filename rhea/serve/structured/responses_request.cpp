@@ -1,5 +1,6 @@
 #include "rhea/serve/structured/responses_request.h"
 
+#include "rhea/core/json_text.h"
 #include "rhea/serve/json.h"
 #include "rhea/serve/parameters.h"
 
@@ -18,11 +19,10 @@ constexpr auto kOnlyInChats = std::to_array<std::string_view>({"messages", "n", 
 // Keeps the order of an object's members, and fails beyond a depth that nlohmann's recursion would not survive.
 Json copy_of(const JsonView& value) {
   constexpr int kMaxDepth = 128;
-  return Json::parse(value.to_json(), [&value](int depth, Json::parse_event_t /*event*/, Json& /*parsed*/) {
+  return parse_ordered_json(value.to_json(), [&value](int depth) {
     if (depth > kMaxDepth) {
       value.refuse("is nested more than {} levels deep", depth - 1);
     }
-    return true;
   });
 }
 
