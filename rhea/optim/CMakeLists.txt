@@ -1,1 +1,1 @@
-rhea_module(optim TORCH HOT LINK rhea_core rhea_ops)
+rhea_module(optim TORCH COLD LINK rhea_core rhea_ops)

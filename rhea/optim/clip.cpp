@@ -9,13 +9,13 @@
 #include <c10/core/GradMode.h>
 
 #include <algorithm>
-#include <array>
 #include <cmath>
 #include <numeric>
 
 #include "rhea/core/error.h"
 #include "rhea/core/work_meter.h"
 #include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/cpu/sum_of_squares.h"
 #include "rhea/ops/cpu/task_queue.h"
 #include "rhea/optim/tensor_tasks.h"
 
@@ -31,26 +31,6 @@ double num_bytes(at::TensorList tensors) {
   return bytes;
 }
 
-double square(float x) {
-  return static_cast<double>(x) * x;
-}
-
-template <class T>
-double sum_of_squares(const T* x, std::int64_t count) {
-  constexpr std::int64_t kLanes = 16;
-  std::array<double, kLanes> lanes{};
-  std::int64_t i = 0;
-  for (; i + kLanes <= count; i += kLanes) {
-    for (std::int64_t lane = 0; lane < kLanes; ++lane) {
-      lanes[lane] += square(x[i + lane]);
-    }
-  }
-  for (; i < count; ++i) {
-    lanes[0] += square(x[i]);
-  }
-  return std::accumulate(lanes.begin(), lanes.end(), 0.0);
-}
-
 // Returns the tasks that fill `sums`. Blocks have a fixed size, so that their total does not depend on the number of threads.
 ops::cpu::Stage square_blocks(const at::Tensor& gradient, std::vector<double>& sums) {
   static constexpr std::int64_t kBlock = 1 << 16;
@@ -60,10 +40,7 @@ ops::cpu::Stage square_blocks(const at::Tensor& gradient, std::vector<double>& s
   }
   sums.resize((gradient.numel() + kBlock - 1) / kBlock);
   const auto run = [values = gradient.contiguous(), &sums](std::int64_t block, int /*worker*/) {
-    ops::cpu::with_element_type(values.scalar_type(), [&]<class T>(T) {
-      sums[block] =
-          sum_of_squares(values.const_data_ptr<T>() + block * kBlock, std::min(kBlock, values.numel() - block * kBlock));
-    });
+    sums[block] = ops::cpu::sum_of_squares(values, block * kBlock, std::min(kBlock, values.numel() - block * kBlock));
   };
   return {.tasks = std::ssize(sums), .run = run, .waits = false};
 }
