@@ -33,6 +33,15 @@ std::string ApiError::json() const {
   return serialize({{"error", error}});
 }
 
+ApiError ApiError::renamed(std::string_view from, std::string_view to) const {
+  std::string message = what();
+  const std::size_t position = message.find(from);
+  if (!(parameter_ + ".").starts_with(fmt::format("{}.", from)) || position == std::string::npos) {
+    return *this;
+  }
+  return {http_status_, message.replace(position, from.size(), to), code_, std::string(to) + parameter_.substr(from.size())};
+}
+
 ApiError to_api_error(const std::exception_ptr& exception) {
   try {
     std::rethrow_exception(exception);

@@ -20,6 +20,8 @@ class ApiError : public Error {
 
   [[nodiscard]] int http_status() const { return http_status_; }
   [[nodiscard]] std::string json() const;
+  // If the error is about the parameter `from` or a member of it, returns it with `to` in that place.
+  [[nodiscard]] ApiError renamed(std::string_view from, std::string_view to) const;
 
  private:
   int http_status_;

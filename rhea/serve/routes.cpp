@@ -312,9 +312,13 @@ ApiRequest Routes::parse_completion(std::string_view path, std::string text) con
   if (!turn.owns_lock() && translated.chat.size() > MemoryLease::kSmallBytes) {
     turn = wait_for_turn();
   }
-  ApiRequest request = parse_request(Endpoint::kChat, parse_body(parser, translated.chat), models_, default_chat_tokens_);
-  request.output.responses_echo = std::move(translated.echo);
-  return request;
+  try {
+    ApiRequest request = parse_request(Endpoint::kChat, parse_body(parser, translated.chat), models_, default_chat_tokens_);
+    request.output.responses_echo = std::move(translated.echo);
+    return request;
+  } catch (const Error&) {
+    throw with_responses_parameter(to_api_error(std::current_exception()));
+  }
 }
 
 // These requests need no engine, so they take no place in its queue.

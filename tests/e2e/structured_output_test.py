@@ -230,6 +230,21 @@ def test_items_are_referenced_by_id(folder):
         assert "store=false" in server.error(400, RESPONSES, {"input": [{"id": item["id"]}]})
 
 
+def test_errors_name_the_parameters_of_the_responses_api(folder):
+    unenforceable = {"type": "json_schema", "name": "a", "schema": {"type": "object", "minProperties": 1}}
+    cases = [
+        ("input", {"input": "Hi! " * 20_000}),
+        ("text.format", {"text": {"format": unenforceable}}),
+        ("text.format", {"text": {"format": {"type": "json_schema", "name": "a"}}}),
+        ("max_output_tokens", {"max_output_tokens": "many"}),
+    ]
+    with serve_tiny_models(folder) as server:
+        for name, body in cases:
+            error = server.call(RESPONSES, {"input": "Hi"} | body, status=400)["error"]
+            assert error["param"] == name and f"{name}: " in error["message"]
+            assert (error["code"] == "context_length_exceeded") == (name == "input")
+
+
 def clients_work(folder):
     with serve_tiny_models(folder) as server:
         for model in ("tools", "plain"):

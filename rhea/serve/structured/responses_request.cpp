@@ -209,4 +209,19 @@ TranslatedRequest translate_responses_request(const JsonView& body, RecentItems&
   return {.chat = serialize(chat), .echo = serialize(repeated_parameters(body))};
 }
 
+ApiError with_responses_parameter(ApiError error) {
+  constexpr auto kNames = std::to_array<std::pair<std::string_view, std::string_view>>({
+      {"messages", "input"},
+      {"max_completion_tokens", "max_output_tokens"},
+      {"response_format.json_schema", "text.format"},
+      {"response_format", "text.format"},
+      {"verbosity", "text.verbosity"},
+      {"reasoning_effort", "reasoning.effort"},
+  });
+  for (const auto& [in_chat, in_responses] : kNames) {
+    error = error.renamed(in_chat, in_responses);
+  }
+  return error;
+}
+
 }  // namespace rhea::serve

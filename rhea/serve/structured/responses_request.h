@@ -3,6 +3,7 @@
 #pragma once
 
 #include "rhea/core/json_view.h"
+#include "rhea/serve/api_error.h"
 #include "rhea/serve/structured/recent_items.h"
 
 #include <string>
@@ -16,5 +17,8 @@ struct TranslatedRequest {
 
 // Throws Error or ApiError that names the field.
 TranslatedRequest translate_responses_request(const JsonView& body, RecentItems& recent, std::size_t max_referenced_bytes);
+
+// Makes an error about the translated request name the parameter that the client sent.
+ApiError with_responses_parameter(ApiError error);
 
 }  // namespace rhea::serve
