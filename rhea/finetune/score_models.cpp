@@ -106,9 +106,8 @@ Results score_models(const EvalConfig& config, std::span<const Candidate> candid
     if (evaluates_in_integers(config.eval.dtype, *model, is_base ? describe_again(candidates.back().source) : trained)) {
       int16.emplace(*model, config.eval.dtype);
     }
-    if (dtype_name == "int8") {
-      log_info("{}: the precision is int8", name);
-    }
+    const std::string integers = dtype_name == "int8" ? "int8" : "int16";
+    log_info("{}: the precision is {}", name, int16 ? integers : precision_name(*model));
     auto responses = run_task_with_confidence(
         *model, *tokenizer, task, world.group(),
         {.batch_size = config.eval.batch_size, .title = name, .teacher = teacher.get(), .json_schema = schema});

@@ -127,6 +127,13 @@ bool uses_int16_matmuls(const Model& model) {
                              [](const Parameter& parameter) { return parameter.stored_weight().int16_matmuls; });
 }
 
+std::string precision_name(const Model& model) {
+  if (uses_int16_matmuls(model)) {
+    return trains_in_int8(model) ? "int8" : "int16";
+  }
+  return std::string(c10::getDtypeNames(model.compute_dtype()).first);
+}
+
 void match_int16_matmuls(Model& frozen, const Model& trained) {
   const bool uses_int16 = uses_int16_matmuls(trained);
   for (Parameter& parameter : frozen.parameters()) {

@@ -7,6 +7,7 @@
 #include <ATen/core/Tensor.h>
 
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -52,6 +53,9 @@ void plan_precision(std::string_view name, Model& shapes, at::Device device);
 
 // Returns whether a frozen weight of the model is multiplied in int16.
 bool uses_int16_matmuls(const Model& model);
+
+// Returns the value of training.mixed_precision_param that is in effect.
+std::string precision_name(const Model& model);
 
 // Makes a frozen model round as `trained` does, so that the two can be compared.
 void match_int16_matmuls(Model& frozen, const Model& trained);

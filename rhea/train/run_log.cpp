@@ -179,6 +179,7 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
       write_file_atomically(folder / "tokenizer" / name, contents);
     }
     log_head(model);
+    log_detail("precision: {}", precision_name(model));
     warn_of_idle_frozen_weights(config.parallelism.frozen_weights, model);
     if (config.training.share_prefixes && (model.shape().is_recurrent || model.shape().has_auxiliary_loss)) {
       log_detail("prefix sharing is off: the model has {}",

@@ -58,6 +58,13 @@ def test_inference_is_in_int8_only_on_request():
     assert "is for unquantized weights" in rhea("predict", "small.gguf", *predict, "other.csv", check=False).stderr
 
 
+@pytest.mark.parametrize(("trained", "scored"), [("int8", "int16"), ("float32", "float32")])
+def test_the_logs_name_the_precision(trained, scored):
+    adapter_of("run", f"training.mixed_precision_param={trained}")
+    assert f"precision: {trained}" in pathlib.Path("run/rhea.log").read_text()
+    assert f"run: the precision is {scored}" in rhea("eval", "run", "dataset.path=test.csv").stderr
+
+
 def test_the_dora_of_a_parent_is_rejected():
     adapter_of("parent", "adapter.kind=dora")
     settings = ["dataset.path=train.csv", "job.dump_folder=child", "training.seq_len=256", INT8]

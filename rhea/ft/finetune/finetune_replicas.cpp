@@ -11,7 +11,6 @@
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/finetune/selection/selection_files.h"
-#include "rhea/models/blocks/int8_layer.h"
 #include "rhea/models/model.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/train/mixed_precision.h"
@@ -55,12 +54,8 @@ void adopt_best_weights(const fs::path& state, const fs::path& best) {
 }
 
 std::string describe_base(const Provenance& plan, const Model& model) {
-  std::string precision(c10::getDtypeNames(model.compute_dtype()).first);
-  if (uses_int16_matmuls(model)) {
-    precision = trains_in_int8(model) ? "int8" : "int16";
-  }
   return fmt::format("the base model's fingerprint = {}\ntraining.mixed_precision_param = {}\n", plan.base_fingerprint,
-                     precision);
+                     precision_name(model));
 }
 
 // Each replica decides from its own copy of these examples which step is best, and when to end.
