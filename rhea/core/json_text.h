@@ -14,7 +14,7 @@ namespace rhea {
 bool is_valid_json(std::string_view text);
 nlohmann::json parse_json(std::string_view text);
 nlohmann::ordered_json parse_ordered_json(std::string_view text);
-// Calls `check_depth` with the nesting depth of each value, so that it can throw.
+// Calls `check_depth` with the nesting depth as it goes, so that it can throw.
 nlohmann::ordered_json parse_ordered_json(std::string_view text, const std::function<void(int)>& check_depth);
 
 enum class InvalidUtf8 : std::uint8_t { kThrow, kReplace };

@@ -25,7 +25,7 @@ struct Int16Operand {
 // An fp32 low-rank product that is added to one tile of the result.
 struct TileTerm {
   const float* left;   // [rows of the target, rank]
-  const float* right;  // [rank, kChunkColumns]
+  const float* right;  // [rank, width of the panel]
   std::int64_t rank;
 };
 

@@ -1,4 +1,4 @@
-// Primitives of the int16 matmuls, in which each 32-bit lane holds two neighbors along the inner dimension. Included once per
+// Primitives of the integer matmuls. In int16, each 32-bit lane holds two neighbors along the inner dimension. Included once per
 // instruction set (Highway's scheme); empty for the scalar target.
 #if defined(RHEA_OPS_CPU_INT16_PAIRS_INL_H_) == defined(HWY_TARGET_TOGGLE)
 #ifdef RHEA_OPS_CPU_INT16_PAIRS_INL_H_

@@ -168,7 +168,7 @@ HWY_NOINLINE void add_tiles(const PanelGroup& weight, const ActivationGroup* x, 
 }
 
 // Computes totals [count, kPanelRows]. The groups of a row of x are x_stride apart.
-// `vnni` is no template parameter here, because the unrolled widen_block is slow to compile.
+// `vnni` is not a template parameter here, because the unrolled widen_block is slow to compile.
 template <GgmlType type>
 HWY_NOINLINE void multiply_panel(const WeightRows& panel, const ActivationGroup* x, std::int64_t x_stride, std::int64_t count,
                                  bool vnni, float* totals) {

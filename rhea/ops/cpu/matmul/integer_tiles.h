@@ -6,6 +6,8 @@
 #include "rhea/ops/cpu/matmul/tiled_gemm.h"
 
 #include <algorithm>
+#include <cstddef>
+#include <cstdint>
 
 namespace rhea::ops::cpu {
 
