@@ -14,11 +14,11 @@ double square(float x) {
 
 template <class T>
 double sum_squares_in_lanes(const T* x, std::int64_t count) {
-  constexpr std::int64_t kLanes = 16;
-  std::array<double, kLanes> lanes{};
+  constexpr std::int64_t kPartialSums = 16;
+  std::array<double, kPartialSums> lanes{};
   std::int64_t i = 0;
-  for (; i + kLanes <= count; i += kLanes) {
-    for (std::int64_t lane = 0; lane < kLanes; ++lane) {
+  for (; i + kPartialSums <= count; i += kPartialSums) {
+    for (std::int64_t lane = 0; lane < kPartialSums; ++lane) {
       lanes[lane] += square(x[i + lane]);
     }
   }
