@@ -14,7 +14,7 @@ std::string TokenDecoder::decode(std::int32_t token) {
   std::string text = tokenizer_.decode(before_);
   text.erase(0, text.starts_with(earlier) ? earlier.size() : 0);
   if (text.find_first_not_of(' ') != std::string::npos) {
-    before_ = {token};
+    before_.assign(1, token);
   }
   return text;
 }
