@@ -25,12 +25,12 @@ std::string cpu_line(std::string_view key) {
 std::string vector_instructions() {
   const std::string flags = " " + cpu_line("flags") + " ";
   std::string found;
-  for (const char* name : {"avx2", "avx512f", "avx512_bf16", "amx_bf16"}) {
+  for (const char* name : {"avx2", "avx_vnni", "avx512f", "avx512_vnni", "avx512_bf16", "amx_bf16"}) {
     if (flags.find(fmt::format(" {} ", name)) != std::string::npos) {
       found += (found.empty() ? "" : ", ") + std::string(name);
     }
   }
-  return found.empty() ? "none of avx2, avx512f, avx512_bf16, amx_bf16" : found;
+  return found.empty() ? "none of avx2, avx_vnni, avx512f, avx512_vnni, avx512_bf16, amx_bf16" : found;
 }
 
 std::string rendezvous() {
