@@ -2,11 +2,11 @@
 
 #include "rhea/core/work_meter.h"
 #include "rhea/ops/cpu/elements.h"
-#include "rhea/ops/cpu/instruction_sets.h"
 #include "rhea/ops/cpu/int16_gemm.h"
 #include "rhea/ops/cpu/int8/int8_gemm.h"
 #include "rhea/ops/cpu/lora/skinny_gemm.h"
-#include "rhea/ops/cpu/matmul/float_tiles.h"
+#include "rhea/ops/cpu/matmul/tiled_gemm.h"
+#include "rhea/ops/cpu/self_check/checked_kernels.h"
 #include "rhea/ops/device/capabilities.h"
 
 #include <ATen/ops/addmm.h>
@@ -190,22 +190,8 @@ WorkScope product_scope(const at::Tensor& a, std::int64_t columns, const LowRank
 
 }  // namespace
 
-const cpu::TileKernel* float_tiles_for([[maybe_unused]] at::ScalarType dtype) {
-#if defined(__x86_64__)
-  if (dtype == at::kBFloat16 && cpu::has_amx() && cpu::onednn_multiplies_bfloat16()) {
-    return &cpu::onednn_tiles(at::kBFloat16);
-  }
-  if (cpu::multiplies_bfloat16()) {
-    return &cpu::avx512_tiles(dtype);
-  }
-  if (cpu::has_avx512()) {
-    return &cpu::onednn_tiles(at::kFloat);
-  }
-  if (__builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma")) {
-    return &cpu::avx2_tiles();
-  }
-#endif
-  return nullptr;
+const cpu::TileKernel* float_tiles_for(at::ScalarType dtype) {
+  return dtype == at::kBFloat16 ? cpu::checked_bfloat16_tiles() : cpu::checked_float32_tiles();
 }
 
 double Matmul::flops() const {

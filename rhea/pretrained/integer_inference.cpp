@@ -107,7 +107,7 @@ at::Tensor run_packed_layer(const Linear& linear, const PackedMatmul& matmul, co
 // Once packed, int16 also gains with AVX-512 that lacks VNNI. Narrow layers spend the gain on quantizing their inputs.
 bool gains_from_int16(const Model& model) {
   constexpr std::int64_t kLeastWidth = 256;
-  return model.device().is_cpu() && model.shape().dim >= kLeastWidth &&
+  return model.device().is_cpu() && model.shape().dim >= kLeastWidth && ops::cpu::has_int16_gemm() &&
          (ops::cpu::int16_gemm_is_faster() || ops::cpu::has_avx512());
 }
 
@@ -137,9 +137,7 @@ IntegerInference::IntegerInference(Model& model, std::string_view dtype)
       fail_usage("the dtype int8 is for unquantized weights: leave it out with a QLoRA or QAT run, or a quantized GGUF file");
     }
   }
-  if (!model.device().is_cpu() || !ops::cpu::has_int16_gemm()) {
-    fail_usage("the dtype int16 needs a CPU with SIMD instructions: use auto on this device");
-  }
+  ops::cpu::require_int16_gemm(model.device(), "the dtype int16");
   replace_matmuls(dtype == "int8");
   model.set_compute_dtype(at::kFloat);
   for (Parameter& parameter : model.parameters()) {

@@ -66,8 +66,8 @@ std::string_view resolve_precision(std::string_view name, at::Device device) {
 
 MixedPrecision::MixedPrecision(std::string_view name, Model& model, at::Device device) {
   const std::string_view chosen = resolve_precision(name, device);
-  if (chosen == "int16" && (device.is_cuda() || !ops::cpu::has_int16_gemm())) {
-    fail_usage("training.mixed_precision_param=int16 needs a CPU with SIMD instructions: use auto on this device");
+  if (chosen == "int16") {
+    ops::cpu::require_int16_gemm(device, "training.mixed_precision_param=int16");
   }
   if (chosen == "int8") {
     ops::cpu::require_int8_gemm(device);

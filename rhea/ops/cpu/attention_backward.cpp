@@ -9,6 +9,7 @@
 #include <hwy/foreach_target.h>
 
 #include "rhea/ops/cpu/attention_tiles-inl.h"
+#include "rhea/ops/cpu/self_check/checked_kernels.h"
 
 #include <array>
 #include <cmath>
@@ -400,7 +401,7 @@ void backward_floats(const AttentionBackward<float>& problem, const AttentionPar
 
 void backward_bfloat16s(const AttentionBackward<at::BFloat16>& problem, const AttentionPart& part, float* scratch) {
 #ifdef RHEA_OPS_CPU_HAS_PAIRS
-  if (multiplies_bfloat16()) {
+  if (uses_bfloat16_instructions()) {
     return Backward<at::BFloat16, Pairs>(problem, scratch).run(part);
   }
 #endif

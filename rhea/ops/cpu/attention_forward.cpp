@@ -6,6 +6,7 @@
 #include <hwy/foreach_target.h>
 
 #include "rhea/ops/cpu/attention_tiles-inl.h"
+#include "rhea/ops/cpu/self_check/checked_kernels.h"
 
 #include <cmath>
 #include <limits>
@@ -273,7 +274,7 @@ void forward_floats(const AttentionForward<float>& problem, const AttentionPart&
 
 void forward_bfloat16s(const AttentionForward<at::BFloat16>& problem, const AttentionPart& part, float* scratch) {
 #ifdef RHEA_OPS_CPU_HAS_PAIRS
-  if (multiplies_bfloat16()) {
+  if (uses_bfloat16_instructions()) {
     return Forward<at::BFloat16, Pairs>(problem, scratch).run(part);
   }
 #endif

@@ -1,8 +1,10 @@
 #include "rhea/ops/cpu/int16_gemm.h"
 
+#include "rhea/core/error.h"
 #include "rhea/ops/cpu/instruction_sets.h"
 #include "rhea/ops/cpu/int16_kernels.h"
 #include "rhea/ops/cpu/matmul/integer_tiles.h"
+#include "rhea/ops/cpu/self_check/checked_kernels.h"
 
 #include <ATen/Parallel.h>
 
@@ -14,7 +16,9 @@ namespace {
 // A packed tile or panel holds its int16 values, then its scales.
 class Int16Tiles final : public TileKernel {
  public:
-  [[nodiscard]] TileShape shape() const override { return {kColumns, int16_kernels()->tile_rows, 24}; }
+  explicit Int16Tiles(bool allows_vnni) : allows_vnni_(allows_vnni) {}
+
+  [[nodiscard]] TileShape shape() const override { return {kColumns, int16_kernels(allows_vnni_)->tile_rows, 24}; }
 
   [[nodiscard]] std::int64_t part_depth(std::int64_t inner) const override { return even_part(inner, kMaxPartDepth, 32); }
 
@@ -28,7 +32,7 @@ class Int16Tiles final : public TileKernel {
   }
 
   void pack_rows(const GemmPart& part, std::int64_t row, std::int64_t rows, std::byte* out) const override {
-    const Int16Kernels& kernels = *int16_kernels();
+    const Int16Kernels& kernels = *int16_kernels(allows_vnni_);
     const MatrixView& a = part.operands.a;
     const InnerRange range = range_of(part);
     const std::int64_t bytes = row_bytes(part);
@@ -41,14 +45,15 @@ class Int16Tiles final : public TileKernel {
   void pack_panel(const GemmPart& part, std::int64_t column, std::int64_t columns, std::byte* out) const override {
     const MatrixView& b = part.operands.b;
     const InnerRange range = range_of(part);
-    const auto pack = b.is_transposed ? int16_kernels()->pack_weight_rows : int16_kernels()->pack_weight_columns;
+    const auto pack =
+        b.is_transposed ? int16_kernels(allows_vnni_)->pack_weight_rows : int16_kernels(allows_vnni_)->pack_weight_columns;
     const WeightRows stored{b.data, b.stride, b.is_transposed ? b.rows : b.columns};
     pack(stored, weight_kernels(b.type), column, columns, range, operand_at(out, kColumns, range));
     pack_term(part, column, columns, kColumns, out + (kColumns * row_bytes(part)));
   }
 
   void multiply(const GemmPart& part, const TileStep& step) const override {
-    const Int16Kernels& kernels = *int16_kernels();
+    const Int16Kernels& kernels = *int16_kernels(allows_vnni_);
     const InnerRange range = range_of(part);
     const std::int64_t bytes = row_bytes(part);
     const std::int64_t tiles = at::divup(step.tile.rows, kernels.tile_rows);
@@ -76,12 +81,23 @@ class Int16Tiles final : public TileKernel {
   static Int16Operand operand_at(std::byte* packed, std::int64_t width, const InnerRange& range) {
     return {reinterpret_cast<std::int16_t*>(packed), reinterpret_cast<float*>(packed + (2 * width * range.blocks * range.depth))};
   }
+
+  bool allows_vnni_;
 };
 
 }  // namespace
 
 bool has_int16_gemm() {
-  return int16_kernels() != nullptr;
+  return int16_kernels(/*allows_vnni=*/false) != nullptr && !int16_check().failed;
+}
+
+void require_int16_gemm(c10::Device device, std::string_view request) {
+  if (device.is_cuda() || int16_kernels(/*allows_vnni=*/false) == nullptr) {
+    fail_usage("{} needs a CPU with SIMD instructions: use auto on this device", request);
+  }
+  if (!has_int16_gemm()) {
+    fail("{} needs a matmul kernel that failed the self-check: use float32, or another machine", request);
+  }
 }
 
 bool int16_gemm_is_faster() {
@@ -96,8 +112,13 @@ bool int16_gemm_is_faster() {
 }
 
 const TileKernel& int16_tiles() {
-  static const Int16Tiles tiles;
-  return tiles;
+  return unchecked_int16_tiles(int16_check().allows_vnni);
+}
+
+const TileKernel& unchecked_int16_tiles(bool allows_vnni) {
+  static const Int16Tiles plain(/*allows_vnni=*/false);
+  static const Int16Tiles fastest(/*allows_vnni=*/true);
+  return allows_vnni ? fastest : plain;
 }
 
 }  // namespace rhea::ops::cpu

@@ -14,7 +14,7 @@ namespace rhea::ops::cpu {
 namespace HWY_NAMESPACE {
 #if HWY_TARGET == HWY_SCALAR
 
-const Int16Kernels* int16_kernels_of() {
+const Int16Kernels* int16_kernels_of(bool /*allows_vnni*/) {
   return nullptr;
 }
 
@@ -281,10 +281,10 @@ void multiply_chunk(Int16Operand tile, Int16Operand chunk, const InnerRange& ran
   }
 }
 
-const Int16Kernels* int16_kernels_of() {
+const Int16Kernels* int16_kernels_of(bool allows_vnni) {
   static constexpr Int16Kernels kPortable{kRows, pack_tile, pack_weight_rows, pack_weight_columns, multiply_chunk<false>};
   static constexpr Int16Kernels kVnni{kRows, pack_tile, pack_weight_rows, pack_weight_columns, multiply_chunk<kHasVnniForm>};
-  return runs_vnni() ? &kVnni : &kPortable;
+  return allows_vnni && runs_vnni() ? &kVnni : &kPortable;
 }
 
 #endif
@@ -298,8 +298,8 @@ namespace rhea::ops::cpu {
 
 HWY_EXPORT(int16_kernels_of);
 
-const Int16Kernels* int16_kernels() {
-  return HWY_DYNAMIC_DISPATCH(int16_kernels_of)();
+const Int16Kernels* int16_kernels(bool allows_vnni) {
+  return HWY_DYNAMIC_DISPATCH(int16_kernels_of)(allows_vnni);
 }
 
 }  // namespace rhea::ops::cpu

@@ -56,6 +56,6 @@ struct Int16Kernels {
 };
 
 // Returns the kernels for this CPU, or null if it has no supported SIMD instructions.
-const Int16Kernels* int16_kernels();
+const Int16Kernels* int16_kernels(bool allows_vnni);
 
 }  // namespace rhea::ops::cpu

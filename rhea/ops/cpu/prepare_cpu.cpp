@@ -4,6 +4,7 @@
 #include "rhea/core/process/cpus.h"
 #include "rhea/ops/cpu/instruction_sets.h"
 #include "rhea/ops/cpu/large_blocks.h"
+#include "rhea/ops/cpu/self_check/checked_kernels.h"
 
 #include <ATen/Context.h>
 #include <ATen/Parallel.h>
@@ -181,6 +182,7 @@ void prepare_cpu(int processes) {
   use_reusing_allocator();
   at::globalContext().setFlushDenormal(true);  // threads that are started later inherit it
   share_cores(processes);
+  check_matmul_kernels();
   if (lacks_avx512_kernels()) {
     log_info(
         "Rhea was built on a CPU without AVX-512. For faster CPU kernels here: RHEA_SIMD=all tools/build.sh release programs");

@@ -15,7 +15,7 @@ namespace rhea::ops::cpu {
 namespace HWY_NAMESPACE {
 #if HWY_TARGET == HWY_SCALAR
 
-const QuantizedKernels* quantized_kernels_of(GgmlType /*type*/) {
+const QuantizedKernels* quantized_kernels_of(GgmlType /*type*/, bool /*allows_vnni*/) {
   return nullptr;
 }
 
@@ -204,11 +204,10 @@ HWY_NOINLINE void multiply_panel(const WeightRows& panel, const ActivationGroup*
 }
 
 template <GgmlType type>
-void multiply_quantized(const WeightRows& weight, std::int64_t begin, std::int64_t end, const ActivationGroup* x,
-                        std::int64_t count, float* y, std::int64_t y_stride) {
+HWY_NOINLINE void multiply_quantized(bool vnni, const WeightRows& weight, std::int64_t begin, std::int64_t end,
+                                     const ActivationGroup* x, std::int64_t count, float* y, std::int64_t y_stride) {
   alignas(64) float totals[kBatchRows * kPanelRows];
   std::vector<std::uint8_t> padded;
-  const bool vnni = runs_vnni();
   for (std::int64_t first = 0; first < count; first += kBatchRows) {
     const std::int64_t batch = std::min(kBatchRows, count - first);
     for (std::int64_t row = begin; row < end; row += kPanelRows) {
@@ -228,22 +227,29 @@ void multiply_quantized(const WeightRows& weight, std::int64_t begin, std::int64
   }
 }
 
-template <GgmlType type>
-const QuantizedKernels* kernels_for() {
-  static constexpr QuantizedKernels kKernels{quantize_row, multiply_quantized<type>};
-  return &kKernels;
+template <GgmlType type, bool vnni>
+void multiply_in_form(const WeightRows& weight, std::int64_t begin, std::int64_t end, const ActivationGroup* x,
+                      std::int64_t count, float* y, std::int64_t y_stride) {
+  multiply_quantized<type>(vnni, weight, begin, end, x, count, y, y_stride);
 }
 
-const QuantizedKernels* quantized_kernels_of(GgmlType type) {
+template <GgmlType type>
+const QuantizedKernels* kernels_for(bool allows_vnni) {
+  static constexpr QuantizedKernels kPlain{quantize_row, multiply_in_form<type, false>};
+  static constexpr QuantizedKernels kVnni{quantize_row, multiply_in_form<type, true>};
+  return allows_vnni && runs_vnni() ? &kVnni : &kPlain;
+}
+
+const QuantizedKernels* quantized_kernels_of(GgmlType type, bool allows_vnni) {
   switch (type) {
-    case GgmlType::kQ4_0: return kernels_for<GgmlType::kQ4_0>();
-    case GgmlType::kQ4_1: return kernels_for<GgmlType::kQ4_1>();
-    case GgmlType::kQ5_0: return kernels_for<GgmlType::kQ5_0>();
-    case GgmlType::kQ5_1: return kernels_for<GgmlType::kQ5_1>();
-    case GgmlType::kQ8_0: return kernels_for<GgmlType::kQ8_0>();
-    case GgmlType::kQ4_K: return kernels_for<GgmlType::kQ4_K>();
-    case GgmlType::kQ5_K: return kernels_for<GgmlType::kQ5_K>();
-    case GgmlType::kQ6_K: return kernels_for<GgmlType::kQ6_K>();
+    case GgmlType::kQ4_0: return kernels_for<GgmlType::kQ4_0>(allows_vnni);
+    case GgmlType::kQ4_1: return kernels_for<GgmlType::kQ4_1>(allows_vnni);
+    case GgmlType::kQ5_0: return kernels_for<GgmlType::kQ5_0>(allows_vnni);
+    case GgmlType::kQ5_1: return kernels_for<GgmlType::kQ5_1>(allows_vnni);
+    case GgmlType::kQ8_0: return kernels_for<GgmlType::kQ8_0>(allows_vnni);
+    case GgmlType::kQ4_K: return kernels_for<GgmlType::kQ4_K>(allows_vnni);
+    case GgmlType::kQ5_K: return kernels_for<GgmlType::kQ5_K>(allows_vnni);
+    case GgmlType::kQ6_K: return kernels_for<GgmlType::kQ6_K>(allows_vnni);
     default: return nullptr;
   }
 }
@@ -259,8 +265,8 @@ namespace rhea::ops::cpu {
 
 HWY_EXPORT(quantized_kernels_of);
 
-const QuantizedKernels* quantized_kernels(GgmlType type) {
-  return HWY_DYNAMIC_DISPATCH(quantized_kernels_of)(type);
+const QuantizedKernels* quantized_kernels(GgmlType type, bool allows_vnni) {
+  return HWY_DYNAMIC_DISPATCH(quantized_kernels_of)(type, allows_vnni);
 }
 
 }  // namespace rhea::ops::cpu

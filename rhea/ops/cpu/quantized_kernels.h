@@ -27,6 +27,6 @@ struct QuantizedKernels {
 };
 
 // Returns the kernels for this CPU, or null if the type is not quantized or the CPU has no supported SIMD instructions.
-const QuantizedKernels* quantized_kernels(GgmlType type);
+const QuantizedKernels* quantized_kernels(GgmlType type, bool allows_vnni);
 
 }  // namespace rhea::ops::cpu

@@ -4,6 +4,7 @@
 #include "rhea/ops/cpu/lora/low_rank_kernel.h"
 #include "rhea/ops/cpu/matmul/tiled_gemm.h"
 #include "rhea/ops/cpu/quantized_kernels.h"
+#include "rhea/ops/cpu/self_check/checked_kernels.h"
 #include "rhea/ops/cpu/weight_kernels.h"
 #include "rhea/ops/gemm.h"
 #include "rhea/ops/gradient.h"
@@ -27,7 +28,7 @@ std::int64_t max_rows(const at::Tensor& x, const Weight& weight) {
   if (!is_inference()) {
     return 16;
   }
-  if (x.scalar_type() == at::kBFloat16 && multiplies_bfloat16()) {
+  if (x.scalar_type() == at::kBFloat16 && uses_bfloat16_instructions()) {
     return 64;
   }
   if (weight.int16_matmuls) {
@@ -82,7 +83,9 @@ class ThinMatmuls {
     if (adapter != nullptr) {
       add_down_projection(*adapter, output);
     }
-    if (const QuantizedKernels* kernels = quantized_kernels(weight.type())) {
+    const IntegerCheck check = quantized_check();
+    const QuantizedKernels* kernels = quantized_kernels(weight.type(), check.allows_vnni);
+    if (kernels != nullptr && !check.failed) {
       add_quantized(*kernels, weight.cpu_rows(), output);
     } else if (has_bfloat16_kernel(x_, weight)) {
       add_bfloat16(weight, output);
@@ -211,7 +214,7 @@ class ThinMatmuls {
 
 bool has_bfloat16_kernel(const at::Tensor& x, const Weight& weight) {
   return x.is_cpu() && x.scalar_type() == at::kBFloat16 && weight.tensor.scalar_type() == at::kBFloat16 && x.numel() > 0 &&
-         multiplies_bfloat16() && !has_amx();
+         uses_bfloat16_instructions() && !has_amx();
 }
 
 bool is_thin(const at::Tensor& x, const Weight& weight) {

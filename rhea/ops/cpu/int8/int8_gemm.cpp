@@ -1,8 +1,10 @@
 #include "rhea/ops/cpu/int8/int8_gemm.h"
 
 #include "rhea/core/error.h"
+#include "rhea/ops/cpu/int16_gemm.h"
 #include "rhea/ops/cpu/int8/int8_kernels.h"
 #include "rhea/ops/cpu/matmul/integer_tiles.h"
+#include "rhea/ops/cpu/self_check/checked_kernels.h"
 
 #include <ATen/Parallel.h>
 
@@ -14,6 +16,8 @@ namespace {
 
 class Int8Tiles final : public TileKernel {
  public:
+  explicit Int8Tiles(bool allows_vnni) : allows_vnni_(allows_vnni) {}
+
   [[nodiscard]] TileShape shape() const override {
     return {.columns = kPanel, .row_multiple = kStrip, .min_rows = 2 * kStrip, .may_narrow = false};
   }
@@ -31,14 +35,14 @@ class Int8Tiles final : public TileKernel {
   }
 
   void pack_rows(const GemmPart& part, std::int64_t row, std::int64_t rows, std::byte* out) const override {
-    const Source tokens{part.operands.a.transposed(), row + rows, kStrip, int8_kernels()->pack_activations};
+    const Source tokens{part.operands.a.transposed(), row + rows, kStrip, int8_kernels(allows_vnni_)->pack_activations};
     for (std::int64_t i = 0; i < rows; i += kStrip) {
       pack_strips(part, tokens, row + i, kStrip, out + (i * row_bytes(part)));
     }
   }
 
   void pack_panel(const GemmPart& part, std::int64_t column, std::int64_t columns, std::byte* out) const override {
-    const Source weight{part.operands.b, column + columns, kPanel, int8_kernels()->pack_weights};
+    const Source weight{part.operands.b, column + columns, kPanel, int8_kernels(allows_vnni_)->pack_weights};
     const std::int64_t width = weight.matrix.is_transposed ? kStrip : kPanel;  // stored rows are read in long pieces
     for (std::int64_t i = 0; i < kPanel; i += width) {
       pack_strips(part, weight, column + i, width, out + (i / kStrip * Int8Kernels::strip_bytes(block_depth(part))));
@@ -47,7 +51,7 @@ class Int8Tiles final : public TileKernel {
   }
 
   void multiply(const GemmPart& part, const TileStep& step) const override {
-    const Int8Kernels& kernels = *int8_kernels();
+    const Int8Kernels& kernels = *int8_kernels(allows_vnni_);
     const std::int64_t depth = block_depth(part);
     const std::int64_t blocks = at::divup(part.depth, depth);
     const std::int64_t bytes = row_bytes(part);
@@ -95,23 +99,33 @@ class Int8Tiles final : public TileKernel {
       out += source.packed_width / kStrip * bytes;
     }
   }
+
+  bool allows_vnni_;
 };
 
 }  // namespace
 
 bool has_int8_gemm() {
-  return int8_kernels() != nullptr;
+  return int8_kernels(/*allows_vnni=*/false) != nullptr && !int8_check().failed && has_int16_gemm();
 }
 
 void require_int8_gemm(c10::Device device) {
-  if (device.is_cuda() || !has_int8_gemm()) {
+  if (device.is_cuda() || int8_kernels(/*allows_vnni=*/false) == nullptr) {
     fail_usage("the precision int8 needs an x86 CPU with AVX2: use auto on this device");
+  }
+  if (!has_int8_gemm()) {
+    fail("the precision int8 needs a matmul kernel that failed the self-check: use float32, or another machine");
   }
 }
 
 const TileKernel& int8_tiles() {
-  static const Int8Tiles tiles;
-  return tiles;
+  return unchecked_int8_tiles(int8_check().allows_vnni);
+}
+
+const TileKernel& unchecked_int8_tiles(bool allows_vnni) {
+  static const Int8Tiles plain(/*allows_vnni=*/false);
+  static const Int8Tiles fastest(/*allows_vnni=*/true);
+  return allows_vnni ? fastest : plain;
 }
 
 }  // namespace rhea::ops::cpu

@@ -14,7 +14,7 @@ namespace rhea::ops::cpu {
 namespace HWY_NAMESPACE {
 #if HWY_TARGET != HWY_AVX3 && HWY_TARGET != HWY_AVX2
 
-const Int8Kernels* int8_kernels_of() {
+const Int8Kernels* int8_kernels_of(bool /*allows_vnni*/) {
   return nullptr;
 }
 
@@ -258,10 +258,10 @@ void multiply_tile(const Int8Operands& operands, const TileTerm& term, const Til
 
 }  // namespace
 
-const Int8Kernels* int8_kernels_of() {
+const Int8Kernels* int8_kernels_of(bool allows_vnni) {
   static constexpr Int8Kernels kPlain{pack_strip<false>, pack_strip<true>, multiply_tile<false>};
   static constexpr Int8Kernels kVnni{pack_strip<false>, pack_strip<true>, multiply_tile<true>};
-  return runs_vnni() ? &kVnni : &kPlain;
+  return allows_vnni && runs_vnni() ? &kVnni : &kPlain;
 }
 
 #endif
@@ -275,8 +275,8 @@ namespace rhea::ops::cpu {
 
 HWY_EXPORT(int8_kernels_of);
 
-const Int8Kernels* int8_kernels() {
-  return HWY_DYNAMIC_DISPATCH(int8_kernels_of)();
+const Int8Kernels* int8_kernels(bool allows_vnni) {
+  return HWY_DYNAMIC_DISPATCH(int8_kernels_of)(allows_vnni);
 }
 
 }  // namespace rhea::ops::cpu

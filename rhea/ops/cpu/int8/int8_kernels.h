@@ -41,6 +41,6 @@ struct Int8Kernels {
 };
 
 // Returns the kernels for this CPU, or null without AVX2. All of them give the same bits.
-const Int8Kernels* int8_kernels();
+const Int8Kernels* int8_kernels(bool allows_vnni);
 
 }  // namespace rhea::ops::cpu

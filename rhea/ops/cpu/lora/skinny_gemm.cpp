@@ -1,8 +1,8 @@
 #include "rhea/ops/cpu/lora/skinny_gemm.h"
 
 #include "rhea/ops/cpu/elements.h"
-#include "rhea/ops/cpu/instruction_sets.h"
 #include "rhea/ops/cpu/lora/skinny_kernels.h"
+#include "rhea/ops/cpu/self_check/checked_kernels.h"
 
 #include <ATen/Parallel.h>
 
@@ -94,7 +94,8 @@ void add_skinny_panel(MatmulRegion& region, const MatrixView& large, const Matri
 }  // namespace
 
 bool is_skinny(const at::Tensor& a, const at::Tensor& b, bool transposed) {
-  if (!has_kernels_for(a) || b.scalar_type() != a.scalar_type() || (a.scalar_type() == at::kBFloat16 && multiplies_bfloat16())) {
+  if (!has_kernels_for(a) || b.scalar_type() != a.scalar_type() ||
+      (a.scalar_type() == at::kBFloat16 && uses_bfloat16_instructions())) {
     return false;
   }
   return is_skinny_with(a, b.size(transposed ? 0 : 1)) || is_skinny_with(b, a.size(0));

@@ -32,7 +32,7 @@ class FloatTiles final : public TileKernel {
   std::int64_t max_depth_;
 };
 
-// These return a kernel whether or not this CPU can run it: rhea/ops/gemm.cpp chooses. `dtype` is fp32 or bf16.
+// These return a kernel whether or not this CPU can run it: self_check/checked_kernels.h chooses. `dtype` is fp32 or bf16.
 const TileKernel& onednn_tiles(at::ScalarType dtype);
 #if defined(__x86_64__)
 const TileKernel& avx512_tiles(at::ScalarType dtype);

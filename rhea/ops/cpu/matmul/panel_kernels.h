@@ -49,7 +49,4 @@ void multiply_panel_avx2(const PanelTask<float>& task);
 template <class T>
 void multiply_panel_onednn(const PanelTask<T>& task);
 
-// Tells whether it runs in bf16: oneDNN can be switched off, or left out of a build.
-bool onednn_multiplies_bfloat16();
-
 }  // namespace rhea::ops::cpu

@@ -73,19 +73,6 @@ void multiply_rows_onednn(const PanelTask<T>& task, std::int64_t first, std::int
   }
 }
 
-bool try_onednn_bfloat16() {
-  const std::array<at::BFloat16, 2> a = {1, 2};
-  const std::array<at::BFloat16, 2> b = {3, 4};
-  float c = 0;
-  try {
-    multiply_panel_onednn<at::BFloat16>(
-        {.rows = 1, .width = 1, .product = {a.data(), 2, b.data(), 2}, .result = &c, .result_stride = 1});
-  } catch (const c10::Error&) {
-    return false;
-  }
-  return c == 11;
-}
-
 }  // namespace
 
 template <class T>
@@ -100,10 +87,5 @@ void multiply_panel_onednn(const PanelTask<T>& task) {
 
 template void multiply_panel_onednn(const PanelTask<float>&);
 template void multiply_panel_onednn(const PanelTask<at::BFloat16>&);
-
-bool onednn_multiplies_bfloat16() {
-  static const bool runs = try_onednn_bfloat16();
-  return runs;
-}
 
 }  // namespace rhea::ops::cpu

@@ -1,0 +1,27 @@
+// Small matmuls of fixed random values, by a kernel and by a plain loop in fp64. They run on the caller's thread, without ATen's
+// operators or the task queue.
+#pragma once
+
+#include "rhea/core/ggml_type.h"
+
+#include <vector>
+
+namespace rhea::ops::cpu {
+
+class TileKernel;  // matmul/tiled_gemm.h
+
+struct SampleProducts {
+  std::vector<double> found;
+  std::vector<double> expected;
+
+  // Returns the largest difference, or infinity if a value is not finite. The products are scaled to a root mean square of 1.
+  [[nodiscard]] double largest_error() const;
+};
+
+// Multiplies as in forward and as in backward. Both types are fp32 or bf16.
+SampleProducts tile_samples(const TileKernel& kernel, GgmlType operand_type, GgmlType result_type);
+
+// Multiplies one row and several rows by each type that quantized_kernels.h has on this CPU.
+SampleProducts quantized_samples(bool allows_vnni);
+
+}  // namespace rhea::ops::cpu
