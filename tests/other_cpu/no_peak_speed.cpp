@@ -1,0 +1,21 @@
+// Takes the place of librhea.so's measurements of the peak speed, which only the logged MFU depends on. Emulated, their large
+// matmuls would take minutes, and would be counted as if the model had used the instructions.
+#include "rhea/ops/peak_speed.h"
+
+namespace rhea::ops {
+
+constexpr double kAssumedFlops = 1e9;
+
+double measure_gemm_peak(c10::Device /*device*/, c10::ScalarType /*dtype*/) {
+  return kAssumedFlops;
+}
+
+double measure_int16_gemm_peak() {
+  return kAssumedFlops;
+}
+
+double measure_int8_gemm_peak() {
+  return kAssumedFlops;
+}
+
+}  // namespace rhea::ops
