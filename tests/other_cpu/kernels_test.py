@@ -254,7 +254,10 @@ def test_training_in_a_failed_precision_is_an_error(precision, wrong, tmp_path):
 
 @pytest.mark.parametrize(("command", "dtype"), [("eval", "int8"), in_long_suite("predict", "int16")])
 def test_inference_in_a_failed_precision_is_an_error(command, dtype):
-    data = ["dataset.path=test.csv", "dataset.inputs=q", "dataset.outputs=a"]
+    data = ["dataset.path=test.csv", "dataset.inputs=q"]
+    if command == "eval":
+        data.append("dataset.outputs=a")
     settings = [f"{command}.dtype={dtype}", f"{command}.device=cpu", f"{command}.output={command}.csv"]
     result = rhea(command, "base", *data, *settings, env=with_wrong_kernels(dtype), check=False)
+    assert failed_kernels(result.stderr) == [dtype]
     require_error(result, f"{dtype} needs a matmul kernel that failed the self-check: use float32")
