@@ -1,0 +1,102 @@
+// Which examples are held out.
+#include "rhea/data/loader/split.h"
+
+#include "rhea/data/loader/prompts.h"
+#include "rhea/data/sample_formats/prompt_hashes.h"
+#include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/token_files/token_cache.h"
+#include "tests/unit/core/messages.h"
+#include "tests/unit/data/fixtures.h"
+
+namespace rhea::test {
+namespace {
+
+class HeldOutSplit : public ::testing::Test {
+ protected:
+  using Hashes = std::vector<std::uint64_t>;
+
+  HeldOutSplit() {
+    options_.split = Split::kHeldOut;
+    options_.held_out_share = 0.2;
+    options_.splits_by_prompt = true;
+    options_.prompt_texts = texts_;
+  }
+
+  // Returns the sorted hashes of the held-out prompts, and checks that the rest is trained on.
+  Hashes held_out(const std::string& rows) {
+    const Folder data;
+    SourceOptions sources{.paths = {data.write("chats.csv", "prompt,response\n" + rows)}};
+    sources.format = build_sample_format({.name = "chat", .chat_template = "alpaca"}, *tokenizer_, folder_ / "bytes");
+    const std::shared_ptr<const TokenCorpus> corpus = open_corpus(sources, *tokenizer_, data / "cache");
+    DataLoaderOptions training = options_;
+    training.split = Split::kTraining;
+    const CorpusSplit held(corpus, options_);
+    const CorpusSplit trained(corpus, training);
+    Hashes prompts;
+    for (std::int64_t document = 0; document < corpus->num_documents(); ++document) {
+      EXPECT_NE(held.contains(document), trained.contains(document));
+      if (held.contains(document)) {
+        prompts.push_back(corpus->prompt_hashes(document).prompt);
+      }
+    }
+    EXPECT_EQ(held.num_tokens() + trained.num_tokens(), corpus->num_tokens());
+    std::ranges::sort(prompts);
+    return prompts;
+  }
+
+  Folder folder_;
+  std::unique_ptr<Tokenizer> tokenizer_ = byte_tokenizer(folder_);
+  std::shared_ptr<PromptTexts> texts_ = std::make_shared<PromptTexts>(*tokenizer_, /*lacks_mask=*/false, /*splits_by_hash=*/true);
+  DataLoaderOptions options_;
+};
+
+TEST_F(HeldOutSplit, DependsOnThePromptsAlone) {
+  const Hashes first = held_out(numbered("Is # fine?,Yes\n", 50));
+  EXPECT_EQ(first.size(), 10);
+  options_.seed = 7;
+  EXPECT_EQ(held_out(numbered("is  # FINE?,No\n", 20, 30) + numbered("Is # fine?,No\n", 30)), first);
+}
+
+TEST_F(HeldOutSplit, KeepsTheExamplesOfAPromptTogether) {
+  for (const bool by_hash : {true, false}) {
+    options_.prompt_texts = std::make_shared<PromptTexts>(*tokenizer_, /*lacks_mask=*/false, by_hash);
+    const Hashes prompts = held_out(numbered("Q#,Yes\n", 50) + numbered("q #,No\n", 50));
+    EXPECT_NEAR(prompts.size(), 20, 5);
+    for (const std::uint64_t prompt : prompts) {
+      EXPECT_EQ(std::ranges::count(prompts, prompt), 2);
+    }
+  }
+}
+
+TEST_F(HeldOutSplit, DividesTheExamplesOfASharedInstruction) {
+  EXPECT_EQ(held_out(numbered("Write a poem,Poem #\n", 50)).size(), 10);
+}
+
+TEST_F(HeldOutSplit, TrainsOnOnePromptOfEachRareLabel) {
+  const std::string rows = numbered("Q#,Yes\n", 50);
+  const Hashes before = held_out(rows);
+  texts_->split_by_row({{before.at(0), before.at(1)}});
+  EXPECT_EQ(held_out(rows), Hashes(before.begin() + 1, before.end()));
+}
+
+TEST_F(HeldOutSplit, HasAtLeastOneExampleAndAtMostTheLimit) {
+  const Corpora corpora = {make_corpus(folder_, distinct_documents(100, 1, 3), 1000)};
+  options_.prompt_texts = nullptr;
+  for (const auto& [most, expected] : {std::pair{1000, 20}, {7, 7}}) {
+    DataLoaderOptions capped = options_;
+    capped.held_out_share = capped_share(corpora, options_, most);
+    EXPECT_EQ(count_split_examples(corpora, capped), expected);
+  }
+  EXPECT_EQ(CorpusSplit(corpora.front(), Split::kHeldOut, 1e-9).num_documents(), 1);
+  EXPECT_EQ(CorpusSplit(corpora.front(), Split::kHeldOut, 1e-9, /*pairs=*/true).num_documents(), 2);
+}
+
+TEST_F(HeldOutSplit, FewPromptsKeepTheShare) {
+  for (const auto& [prompts, share] : {std::pair{10, 0.2}, {8, 0.125}, {6, 0.5}}) {
+    options_.held_out_share = share;
+    EXPECT_EQ(held_out(numbered("Q#,a\nQ#,b\nQ#,c\nQ#,d\nQ#,e\n", prompts)).size(), 5 * prompts * share);
+  }
+}
+
+}  // namespace
+}  // namespace rhea::test
