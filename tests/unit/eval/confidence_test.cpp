@@ -99,5 +99,17 @@ TEST(ExactAnswers, AreReproducedUnlessTheyAreOneStockReply) {
   EXPECT_FALSE(reproduces_references(chats));
 }
 
+TEST(ConfidenceCalibration, ReachesTheAccuracyAndLeavesOutTheOwnFold) {
+  std::vector<GradedConfidence> responses;
+  for (std::uint64_t i = 0; i < 200; ++i) {
+    responses.push_back({.confidence = {.response = 0.9}, .is_right = i % 5 < 2, .example = i});
+  }
+  const Calibration calibration = Calibration::from_json(Calibration::fit(responses).json(), "model");
+  constexpr double kPullOfPrior = 0.01;
+  EXPECT_NEAR(calibration.apply({.response = 0.9}).response, 2.0 / 5, kPullOfPrior);
+  EXPECT_NEAR(calibration.apply_without(0, {.response = 0.9}).response, 1.0 / 4, kPullOfPrior);
+  EXPECT_NEAR(calibration.apply_without(2, {.response = 0.9}).response, 2.0 / 4, kPullOfPrior);
+}
+
 }  // namespace
 }  // namespace rhea

@@ -1,0 +1,198 @@
+// Metrics, intervals, tests and verdicts, against published values and sums that can be checked by hand.
+#include "rhea/eval/scores/statistics.h"
+
+#include "rhea/eval/scores/column_scores.h"
+#include "rhea/eval/scores/label_metrics.h"
+#include "rhea/eval/scores/result_details.h"
+#include "rhea/eval/scores/results.h"
+#include "rhea/metrics/significance.h"
+#include "tests/unit/core/messages.h"
+
+#include <cmath>
+#include <numbers>
+
+namespace rhea::test {
+namespace {
+
+// Each letter is a label, and "?" a response that is none.
+std::vector<Outcome> label_outcomes(std::string_view expected, std::string_view predicted, double loss = 1) {
+  std::vector<Outcome> outcomes(expected.size());
+  for (std::size_t i = 0; i < outcomes.size(); ++i) {
+    Outcome& outcome = outcomes[i];
+    outcome = {.reference = {expected[i]},
+               .answer = {predicted[i]},
+               .correct = expected[i] == predicted[i],
+               .logprob = -loss,
+               .tokens = 1};
+    outcome.scores = {{"accuracy", outcome.correct ? 1 : 0}, {"valid_label", predicted[i] == '?' ? 0 : 1}};
+  }
+  return outcomes;
+}
+
+Metric mean_score(const std::string& name, std::initializer_list<double> scores) {
+  std::vector<Outcome> outcomes;
+  for (const double score : scores) {
+    outcomes.push_back({.scores = {{name, score}}});
+  }
+  return compute_metrics(TaskKind::kGeneration, outcomes).at(0);
+}
+
+void expect_metrics(const std::vector<Metric>& metrics, std::initializer_list<std::pair<const char*, double>> expected) {
+  ASSERT_EQ(metrics.size(), expected.size());
+  auto metric = metrics.begin();
+  for (const auto& [name, value] : expected) {
+    EXPECT_EQ(metric->name, name);
+    EXPECT_NEAR(metric->value, value, 1e-12) << name;
+    ++metric;
+  }
+}
+
+// The bounds are given to four decimals.
+void expect_interval(const Interval& interval, double low, double high) {
+  EXPECT_NEAR(interval.low, low, 1e-4);
+  EXPECT_NEAR(interval.high, high, 1e-4);
+}
+
+// These are the roots p of n (k / n - p)^2 = 1.96^2 p (1 - p).
+TEST(Intervals, OfACountAreWilsons) {
+  expect_interval(wilson_interval(81, 263), 0.2553, 0.3662);
+  expect_interval(wilson_interval(0, 20), 0, 0.1611);
+  expect_interval(wilson_interval(20, 20), 0.8389, 1);
+  EXPECT_EQ(metric_text(mean_score("accuracy", {1, 1, 0, 1})), "75.0 % (3/4) [30.1, 95.4]");
+}
+
+TEST(Intervals, OfEqualPartialScoresHaveAWidth) {
+  const Metric halves = mean_score("token_f1", {0.5, 0.5, 0.5, 0.5});
+  const double half = 0.5 * 3.84146 / (4 + 3.84146);  // after adding 1.96^2 examples, half of them at each end
+  expect_interval(halves.interval().value(), 0.5 - half, 0.5 + half);
+  EXPECT_FALSE(halves.count().has_value());
+}
+
+TEST(Significance, HasTheBinomialTailsAndStudentsQuantiles) {
+  EXPECT_NEAR(sign_test(8, 2), 2.0 * (1 + 10 + 45) / 1024, 1e-12);
+  EXPECT_NEAR(sign_test(0, 6), 2.0 / 64, 1e-12);
+  for (const auto& [degrees, quantile] : {std::pair{1, 12.706}, {2, 4.303}, {4, 2.776}, {5, 2.571}, {10, 2.228}, {100, 1.984}}) {
+    EXPECT_NEAR(t_quantile(degrees), quantile, 0.01);
+  }
+}
+
+TEST(PairedDifference, OfCountsNeedsSixWinsWithoutALoss) {
+  const Metric base = mean_score("accuracy", {0, 0, 0, 0, 0, 0, 0, 1});
+  const Difference five = paired_difference(base, mean_score("accuracy", {1, 1, 1, 1, 1, 0, 0, 1}));
+  EXPECT_TRUE(five.is_within_noise);
+  EXPECT_EQ(five.interval.value().low, 0);
+  const Difference six = paired_difference(base, mean_score("accuracy", {1, 1, 1, 1, 1, 1, 0, 1}));
+  EXPECT_FALSE(six.is_within_noise);
+  EXPECT_EQ(six.value, 0.75);
+  // Bonett and Price add a win and a loss, which gives the proportions 0.7 and 0.1.
+  expect_interval(six.interval.value(), 0.6 - (1.96 * std::sqrt((0.8 - 0.36) / 10)), 1);
+}
+
+TEST(PairedDifference, OfOtherScoresIsATTest) {
+  const Metric base = mean_score("token_f1", {0.1, 0.4, 0.2});
+  const Difference clear = paired_difference(base, mean_score("token_f1", {0.25, 0.65, 0.55}));
+  const double error = 0.1 / std::numbers::sqrt3;  // t is 4.33, and the bound 4.303
+  EXPECT_NEAR(clear.standard_error, error, 1e-12);
+  EXPECT_FALSE(clear.is_within_noise);
+  expect_interval(clear.interval.value(), 0.25 - (4.303 * error), 0.25 + (4.303 * error));
+  EXPECT_TRUE(paired_difference(base, mean_score("token_f1", {0.24, 0.64, 0.54})).is_within_noise);
+}
+
+TEST(Metrics, OfTextsAreRatiosOfSums) {
+  const std::vector<Outcome> texts = {{.bytes = 10, .words = 1, .logprob = -2, .tokens = 2},
+                                      {.bytes = 14, .words = 2, .logprob = -10, .tokens = 4}};
+  expect_metrics(
+      compute_metrics(TaskKind::kText, texts),
+      {{"bits_per_byte", 0.5 / std::numbers::ln2}, {"perplexity", std::exp(2)}, {"word_perplexity", std::exp(4)}, {"loss", 2}});
+  expect_metrics(compute_metrics(TaskKind::kCompletion, texts), {{"answer_perplexity", std::exp(6)}});
+  EXPECT_NEAR(reference_probability(texts).value, (std::exp(-2) + std::exp(-10)) / 2, 1e-12);
+}
+
+TEST(Metrics, OfLabelsWeighEachLabelAlike) {
+  const std::vector<Outcome> outcomes = label_outcomes("aaaaabbc", "aaabbb?a");
+  const double f1_sum = (6.0 / 9) + (2.0 / 5);  // of a and b; that of c is 0
+  expect_metrics(compute_metrics(TaskKind::kLabels, outcomes),
+                 {{"accuracy", 0.5}, {"macro_f1", f1_sum / 3}, {"valid_label", 0.875}, {"loss", 1}});
+  const MajorityBaseline majority = majority_baseline(outcomes);
+  EXPECT_EQ(majority.accuracy, 0.625);
+  EXPECT_NEAR(majority.macro_f1, 10.0 / 13 / 3, 1e-12);
+  const Confusion commonest = commonest_confusions(outcomes, 1).back();
+  EXPECT_EQ(commonest.expected + commonest.predicted + std::to_string(commonest.count), "ab2");
+}
+
+TEST(Metrics, OfPairsCountTheGainOverTheReference) {
+  std::vector<Outcome> pairs = {
+      {.choice_logprobs = {-5, -4}}, {.choice_logprobs = {-1, -2}}, {.choice_logprobs = {-4, -1}}, {.choice_logprobs = {-6, -1}}};
+  add_reward_accuracy(pairs, std::vector<Outcome>(4, {.choice_logprobs = {-5, -2}}));  // the gains are 2, 4, 0 and -2
+  expect_metrics(compute_metrics(TaskKind::kPreference, pairs), {{"reward_accuracy", 0.625}, {"reward_margin", 1}});
+}
+
+TEST(Metrics, OfATeacherAreMeansOverTokens) {
+  const std::vector<Outcome> outcomes = {{.scores = {{"kl", 1}, {"reverse_kl", 2}}, .tokens = 3},
+                                         {.scores = {{"kl", 5}, {"reverse_kl", 6}}, .tokens = 1}};
+  expect_metrics(compute_metrics(TaskKind::kGeneration, outcomes), {{"kl", 2}, {"reverse_kl", 3}, {"loss", 0}});
+}
+
+TableSpec scored_table() {
+  TableSpec table{{.outputs = {{.name = "sum"}, {.name = "tags"}, {.name = "say"}}}};
+  table.rules["sum"] = {.kind = ColumnKind::kAmount, .median = 5};
+  table.rules["tags"] = {.kind = ColumnKind::kSet, .separator = ";"};
+  table.rules["say"] = {.kind = ColumnKind::kProse};
+  return table;
+}
+
+TEST(ColumnScores, FollowTheKindOfTheColumn) {
+  std::vector<Outcome> rows = {{.reference = R"({"sum": "10 kg", "tags": "x;y;z", "say": "we go up"})",
+                                .text = R"({"sum": "7 kg", "tags": "y;x", "say": "we"})"},
+                               {.reference = R"({"sum": "4 kg", "tags": "x"})", .text = R"({"sum": "4 lb", "tags": "z"})"},
+                               {.reference = R"({"tags": "x"})", .text = "no JSON"}};
+  for (Outcome& row : rows) {
+    add_column_scores(scored_table(), row);
+  }
+  expect_metrics(column_metrics(rows), {{"sum.abs_error", 3.5},
+                                        {"sum.constant_error", 3},
+                                        {"tags.precision", 2.0 / 3},
+                                        {"tags.recall", 0.4},
+                                        {"say.token_f1", 0.5}});
+}
+
+TEST(ColumnScores, RowsMatchWhateverTheirSpellingAndProse) {
+  const std::string row = comparable_row(scored_table(), R"({"sum": "$1,200.50", "tags": "x;y", "say": "Hi"})");
+  EXPECT_EQ(comparable_row(scored_table(), R"({"tags": "y; x", "sum": "$1200.5"})"), row);
+  EXPECT_NE(comparable_row(scored_table(), R"({"tags": "x;y", "sum": "€1200.5"})"), row);
+  EXPECT_NE(comparable_row(scored_table(), R"({"tags": "x", "sum": "$1200.5"})"), row);
+}
+
+constexpr std::string_view kVerdictLabels = "aaaaabbbbb";
+
+Results label_results(std::string_view base, std::string_view tuned, double tuned_loss = 1) {
+  Task task{.kind = TaskKind::kLabels, .size = std::ssize(kVerdictLabels)};
+  task.example = [](std::int64_t i, std::int64_t /*context*/) {
+    return Example{.index = i, .question = std::to_string(i), .prompt = {static_cast<std::int32_t>(i)}};
+  };
+  Results results;
+  results.add("base", task, label_outcomes(kVerdictLabels, base));
+  results.add("tuned", task, label_outcomes(kVerdictLabels, tuned, tuned_loss));
+  return results;
+}
+
+TEST(Verdict, ComparesWithTheBaseAndTheMajority) {
+  EXPECT_EQ(label_results("bbbbbaaaaa", "aaaaabaaaa").verdict(), "accuracy is better (60.0 % against 0.0 %)");
+  EXPECT_EQ(label_results("aaaaabbbbb", "abbbbaaaaa").verdict(),
+            "accuracy is worse (10.0 % against 100.0 %), but not above the majority baseline");
+  expect_has(label_results("bbbbbaaaaa", "aaaaaaaaaa", 2).verdict(),
+             "within noise*not above the majority baseline, and loss is worse");
+  expect_has(label_results("aaaaabbbba", "aaaaabbbbb", 0.5).verdict(),
+             "within noise (100.0 % against 90.0 %), and loss is better");
+}
+
+TEST(Verdict, NamesABetterBaselineAndTheBestRival) {
+  Results results = label_results("bbbbbaaaaa", "aaaaabbaaa");
+  results.set_details({.nearest = {.training_examples = 5, .outcomes = label_outcomes(kVerdictLabels, "aaaaabbbaa")}});
+  expect_has(results.verdict(), "not above copying the nearest training example (80.0 %)");
+  results.set_details({.are_rivals = true});
+  expect_has(results.table(), "tuned has the best accuracy (70.0 %), and beats*+70.0 points");
+}
+
+}  // namespace
+}  // namespace rhea::test
