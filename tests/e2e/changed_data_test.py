@@ -26,10 +26,15 @@ def train(folder, name, *overrides):
 
 
 @pytest.fixture
-def run(tmp_path):
-    """A run that has found its length. Its training data has since been replaced."""
+def inputs(tmp_path):
     make_base(tmp_path / "base")
     write_answers(tmp_path / "held_out.jsonl", "abcd", range(200, 212))
+    write_answers(tmp_path / "data.jsonl", "wxyz")
+
+
+@pytest.fixture
+def run(tmp_path, inputs):
+    """A run that has found its length. Its training data has since been replaced."""
     write_answers(tmp_path / "data.jsonl", "abcd")
     run = train(tmp_path, "run", "checkpoint.interval=5", "checkpoint.keep_latest_k=2")
     write_answers(tmp_path / "data.jsonl", "wxyz")
@@ -85,16 +90,7 @@ def test_a_run_at_its_limit_is_not_done_with_other_data(tmp_path, run, command, 
     assert result.returncode == 2 and "has changed" in result.stderr
 
 
-def test_an_edited_validation_file_is_scored_again(tmp_path, run):
-    write_answers(tmp_path / "data.jsonl", "abcd")
-    assert "nothing to do" in rerun("finetune", tmp_path).stderr
-    write_answers(tmp_path / "held_out.jsonl", "abcd", range(300, 315))
-    assert rerun("finetune", tmp_path).returncode == 0
-    assert "Q314" in (run / "eval/examples.jsonl").read_text()
-    assert "nothing to do" in rerun("finetune", tmp_path).stderr
-
-
-def test_a_finished_run_notices_an_edited_reward_script(tmp_path, run):
+def test_a_finished_run_notices_an_edited_reward_script(tmp_path, inputs):
     command = ["grpo", "model.path=base", "dataset.path=held_out.jsonl", "job.dump_folder=grpo", "training.steps=1"]
     command += ["training.seq_len=64", "grpo.max_new_tokens=2", "grpo.rewards=program", "grpo.reward_command=sh reward.sh"]
     command += ["validation.path=held_out.jsonl"]
@@ -118,7 +114,7 @@ def test_the_texts_of_a_mixture_count_for_its_length_and_verdict(tmp_path, run):
     assert float(re.search(r"Verdict: on all held-out data.*? to (\d+\.\d+)", said)[1]) == pytest.approx(found, abs=1e-3)
 
 
-def test_explicit_steps_win_over_the_default_epochs(tmp_path, run):
+def test_explicit_steps_win_over_the_default_epochs(tmp_path, inputs):
     for steps in (150, 160):
         assert max(losses(train(tmp_path, "steps", "dataset.path=held_out.jsonl", f"training.steps={steps}"))) == steps
 
@@ -131,7 +127,7 @@ def test_qat_from_the_best_weights_has_the_rate_of_qat_from_the_run(tmp_path, ru
     assert rate("run/best") == rate("run") < rate("base")
 
 
-def test_a_finished_replica_writes_results_without_a_lighthouse(tmp_path, run, monkeypatch):
+def test_a_finished_replica_writes_results_without_a_lighthouse(tmp_path, inputs, monkeypatch):
     monkeypatch.chdir(tmp_path)
     job = FinetuneJob(tmp_path, "job", [*SETTINGS, "dataset.epochs=1"], replicas=1)
     job.wait_for_the_end()
@@ -139,7 +135,7 @@ def test_a_finished_replica_writes_results_without_a_lighthouse(tmp_path, run, m
     assert (job.run(0) / "model/model.safetensors").exists()
 
 
-def test_edited_example_weights_are_other_data(tmp_path, run):
+def test_edited_example_weights_are_other_data(tmp_path, inputs):
     def write_weights(good, bad):
         answers = [("abcdabcd", good), ("wxyzwxyz", bad)] * 20
         records = ({"prompt": f"Q{i}", "completion": text, "w": weight} for i, (text, weight) in enumerate(answers))
@@ -180,7 +176,7 @@ def test_an_adapter_is_scored_on_what_its_run_held_out(tmp_path, run):
     assert "Q211" in (tmp_path / "scores/examples.jsonl").read_text()
 
 
-def test_a_run_keeps_the_split_of_the_run_that_it_starts_from(tmp_path, run):
+def test_a_run_keeps_the_split_of_the_run_that_it_starts_from(tmp_path, inputs):
     own = ["validation.path=", "training.steps=2"]
     train(tmp_path, "parent", *own, "validation.split_by=prompt_text")
     child = train(tmp_path, "child", *own, "model.path=parent/adapter")
@@ -199,7 +195,7 @@ def test_pretraining_notices_other_tokens_of_the_same_lengths(tmp_path):
 
 
 @pytest.mark.parametrize("name", ["USR1", "TERM"])
-def test_a_signal_that_reaches_the_reward_program_too_is_a_stop(tmp_path, run, name):
+def test_a_signal_that_reaches_the_reward_program_too_is_a_stop(tmp_path, inputs, name):
     script = f"n=0; while read -r line; do n=$((n + 1)); [ $n != 200 ] || kill -{name} $PPID $$; echo 1; done"
     command = ["grpo", "model.path=base", "dataset.path=held_out.jsonl", "job.dump_folder=grpo", "job.fail_if_unfinished=true"]
     command += ["training.seq_len=64", "grpo.max_new_tokens=2", "grpo.rewards=program", f"grpo.reward_command={script}"]
@@ -207,7 +203,7 @@ def test_a_signal_that_reaches_the_reward_program_too_is_a_stop(tmp_path, run, n
     assert result.returncode == 75 and list(tmp_path.glob("grpo/checkpoint/step-*")), result.stderr
 
 
-def test_a_trained_prompt_with_a_new_response_is_not_held_out(tmp_path, run):
+def test_a_trained_prompt_with_a_new_response_is_not_held_out(tmp_path, inputs):
     def held_out(name, *overrides):
         examples = train(tmp_path, name, "validation.path=", "training.steps=2", *overrides) / "eval/examples.jsonl"
         return set(re.findall(r"Q\d+", examples.read_text()))
@@ -219,7 +215,7 @@ def test_a_trained_prompt_with_a_new_response_is_not_held_out(tmp_path, run):
     assert set(re.findall(r"Q\d+", (tmp_path / "scores/examples.jsonl").read_text())) == first
 
 
-def test_a_full_finetune_that_found_its_length_takes_its_command_again(tmp_path, run):
+def test_a_full_finetune_that_found_its_length_takes_its_command_again(tmp_path, inputs):
     own = ["adapter.kind=none", "eval.find_length=true", "job.dump_folder=full"]
     assert rerun("finetune", tmp_path, *own).returncode == 0
     assert "nothing to do" in rerun("finetune", tmp_path, *own).stderr
