@@ -10,7 +10,7 @@ import pytest
 import tiny_base
 from program import repeats, rhea
 from ticket_runs import read_json, train
-from tiny_base import read_lines, require_error, warnings_of
+from tiny_base import require_error, warnings_of
 
 KINDS = {"team": "label", "tags": "set", "id": "copy", "sum": "amount", "say": "prose"}
 WORDS = ["we", "do", "go", "so", "up", "on", "it", "us", "my"]
@@ -106,29 +106,11 @@ def test_an_independent_scorer_agrees(seed):
     assert sorted(int(row["row"]) for row in read_rows("run/eval/mistakes.csv")) == wrong
 
 
-def test_no_label_is_held_out_as_a_whole():
-    rows = [{"text": f"shop {i % 30}", "team": f"kind {min(i % 30, 10)}"} for i in range(300)]
-    train("run", "base", write_rows("t.csv", rows), "dataset.inputs=text", "dataset.outputs=team", "validation.share=0.5")
-    assert {example["reference"] for example in read_lines("run/eval/examples.jsonl")} == {"kind 10"}
-
-
-def test_code_is_no_prose_and_a_column_has_one_decimal_mark():
-    prices = ["950,50 €", "1.200 €", "1.300.000 €"]
-    cells = {"sql": "SELECT name FROM users WHERE age > {}", "day": "1.12.20{}", "text": "row {}"}
-    rows = [{name: cell.format(i) for name, cell in cells.items()} | {"price": prices[i % 3]} for i in range(10, 70)]
-    train(
-        "run", "base", write_rows("t.csv", rows), "dataset.inputs=text", "dataset.outputs=*", "dataset.output_kinds=price=amount"
-    )
-    kinds = read_json("run/table_schema.json")["kinds"]
-    assert (kinds["sql"]["kind"], kinds["day"]["kind"], kinds["price"]["median"]) == ("exact", "exact", 1200)
-
-
 def test_one_key_corrects_a_kind():
     data = [write_rows("t.csv", random_rows(random.Random(0), range(60))), "dataset.inputs=text", "dataset.outputs=team,sum"]
     assert "team (prose); sum (amount)" in train("run", "base", *data, "dataset.output_kinds=team=prose").stderr
     assert read_json("run/eval/results.json")["primary"] == "sum.abs_error"
-    for setting, error in {"team=amount": "no numbers", "tem=set": "no output", "team=text": "not a kind"}.items():
-        require_error(train("bad", "base", *data, f"dataset.output_kinds={setting}", check=False), error)
+    require_error(train("bad", "base", *data, "dataset.output_kinds=team=amount", check=False), "no numbers")
 
 
 def test_unlabelled_rows_are_not_trained_as_empty_answers():

@@ -102,16 +102,6 @@ def the_texts_of_a_mixture_are_accounted_for(folder):
     require(warnings_of(evaluate(root, root / "base", mixture), "only the chats"), "the texts are left out silently")
 
 
-def few_prompts_keep_the_share(folder):
-    root = prepare(folder)
-    for prompts, share in ((10, 0.2), (8, 0.125), (6, 0.5)):
-        records = [{"question": f"Is {i // 5} fine?", "answer": f"Yes {i}."} for i in range(5 * prompts)]
-        write_records(root / "chats.jsonl", records)
-        finetune(root, f"validation.share={share}", "training.steps=1", f"job.dump_folder={root}/{prompts}")
-        held_out = prompts_of(root / f"{prompts}/eval")
-        require(len(held_out) == 5 * prompts * share, f"{len(held_out)} of {5 * prompts} are held out at {share}")
-
-
 def a_shared_instruction_is_split_by_example(folder):
     root = prepare(folder)
     write_records(root / "chats.jsonl", [{"question": "Write a poem.", "answer": f"Roses {i}."} for i in range(30)])

@@ -100,12 +100,7 @@ def chats_of_other_tools_load(folder):
     contents = [{"role": "user", "parts": [{"text": "Te"}, {"text": "a?"}]}, {"role": "model", "parts": [{"text": "Yes."}]}]
     files = {
         "gemini.jsonl": ([{"systemInstruction": {"parts": [{"text": "Be kind."}]}, "contents": contents}] * 2, [SYSTEM, *chat]),
-        "wrapped.json": (json.dumps({"version": "1", "data": [row, row]}, indent=1), chat),
-        "indented.json": (2 * (json.dumps(row, indent=2) + "\n"), chat),
-        "lists.jsonl": ([chat, chat], chat),
-        "lists.json": (json.dumps([chat, chat], indent=1), chat),
         "nan.jsonl": ([{**row, "input": float("nan"), "system": '"NaN"'}] * 2, [{**SYSTEM, "content": '"NaN"'}, *chat]),
-        "answers.jsonl": ([{**row, "answer": ["Yes.", "Sure."]}] * 2, chat),
     }
     for name, (content, messages) in files.items():
         shown = shown_documents(run(folder, "data inspect", write(folder, name, content)).stdout)

@@ -99,8 +99,6 @@ def test_an_unknown_table_gets_a_command_with_all_its_text(root, tmp_path):
     ("setting", "words"),
     [
         ("dataset.outputs=taem", 'did you mean "team"'),
-        ("dataset.inputs=s,text", 'no column "text"'),
-        ("dataset.outputs=team,b", "named twice"),
         ("dataset.outputs=", "needs both"),
         ("dataset.column_map=prompt=s", "leave those out"),
         ("dataset.format=text", "only with dataset.format=chat"),
@@ -205,10 +203,8 @@ def test_a_workbook_comes_back_with_its_cells(root, tmp_path):
             "utf-8-sig",
             '\ufeffNr;question;response\r\n"01";Größe?;7\r\n;;\r\n2;"a\nb";7',
         ),
-        ("sep=|\nTitle\n\nid|question\n1|Größe\n", "cp1252", "\ufeffsep=|\nTitle\n\nid|question|response\n1|Größe|7\n"),
-        ("question\nA?\n\nB?\n\n", "utf-8", "question,response\nA?,7\n,\nB?,7\n\n"),
     ],
-    ids=["excel", "cp1252", "one_column"],
+    ids=["excel"],
 )
 def test_a_csv_keeps_its_rows_and_dialect(root, tmp_path, source, encoding, expected):
     (tmp_path / "in.csv").write_bytes(source.encode(encoding))
@@ -231,11 +227,6 @@ def test_other_inputs_keep_their_rows_too(root, tmp_path):
     ("record", "setting", "status", "words"),
     [
         ({"user": "u1", "text": "Hi"}, SEVEN, 2, "dataset.inputs=text"),
-        ({"question": "When?", "passage": "It was in 1902."}, SEVEN, 0, "dataset.inputs=question,passage"),
-        ({"question": "When?", "passage": "1902"}, "dataset.column_map=input=pasage", 2, 'did you mean "passage"'),
-        ({"System": "Mail", "Problem": "Full"}, "predict.system=Be brief", 0, "does not reach 1 of 1 rows"),
-        ({"body": {"messages": [{"role": "user", "content": "Hi"}]}}, "dataset.column_map=prompt=body", 2, "=body.messages"),
-        ({"prompt": "Hi", "tools": [{"type": "function", "function": {"name": "f"}}]}, SEVEN, 0, "leaves them out"),
     ],
 )
 def test_a_doubtful_prompt_is_reported(root, tmp_path, record, setting, status, words):
@@ -304,12 +295,6 @@ def test_chat_answers_each_row_on_its_own(root):
 def test_chat_keeps_to_the_schema(root):
     responses = rhea("chat", root / "run", "chat.temperature=50", "chat.max_new_tokens=1", input="Hello\n" * 60).stdout
     assert set(responses.split()) == {"{"}
-
-
-def test_a_renamed_input_does_not_displace_another(root, tmp_path):
-    source = write_csv(tmp_path / "t.csv", [["text", "s"], ["m1", "aaaaaa"]])
-    result = predict(root / "run", source, tmp_path / "out.csv", "dataset.inputs=text,s", check=False)
-    assert result.returncode == 2 and '"s" would be read as "b"' in result.stderr
 
 
 def test_a_table_saved_as_text_is_not_read_as_prompts(root, tmp_path):

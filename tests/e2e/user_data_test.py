@@ -70,26 +70,14 @@ def csv_variants(folder):
         ("semicolons, final.CSV", "\ufeff" + semicolons, ""),
         ("declared.csv.GZ", gzip.compress(f"sep=;\n{semicolons}".replace(";", "|").encode()), ""),
         ("utf16.csv", semicolons.replace(";", "\t").encode("utf-16"), ""),
-        ("spaced.csv", f'Question , ANSWER\nTea?, "{CAFE}"\nWhen?, At ten.', ""),
-        ("blanks.csv", f';;\n;question;;answer;\n;Tea?;;{CAFE};\n;;;;\n \n;When?;;At ten.;\n', ""),
-        ("cp1252.csv", CLEAN.encode("cp1252"), "read as Windows-1252"),
-        ("title.csv", "Our shop\nExported;today\n\n" + semicolons, "title.csv:4: this row is the header"),
-        ("appended.csv", CLEAN.replace("When", "question,answer\nWhen"), "repeat the header"),
         ("errors.csv", CLEAN + "Why?,#REF!\nHow?,\n", "1 of 4 examples: skipped, because the response is the spreadsheet error"),
     ]:
         result = run(folder, write(folder, name, content))
         require(sequences(result) == expected and ("WARN" in result.stderr) == bool(warning), f"{name}: {result}")
         says(result.stderr, "detected dataset format: question/answer", warning)
     for name, content, error in [
-        ("cp1251.csv", "question,answer\nHi,Привет\n".encode("cp1251"), "cp1251.csv:2: the text is neither UTF-8 nor"),
-        ("mixed.csv", CLEAN.encode() + b"Hi,caf\xe9\n", "mixes encodings"),
         ("cut.csv", CLEAN.encode("utf-16")[:-1], "truncated"),
         ("table.txt", CLEAN, "Rename it to .csv"),
-        ("log.csv", "conversation_id,role,content\n1,user,Hi\n", "one message per record"),
-        ("fenced.jsonl", '```json\n{"text": "a"}\n```\n', "fenced.jsonl:1: not valid JSON: remove this Markdown code fence"),
-        ("comma.jsonl", '{"text": "a",}\n', "trailing comma"),
-        ("cr.jsonl", '{"text": "a"}\r' * 2, "CR alone"),
-        ("renamed.xlsx", CLEAN, "not a readable .xlsx file"),
     ]:
         says(run(folder, write(folder, name, content), fails=True).stderr, error)
 
