@@ -26,7 +26,7 @@ Lighthouse::Lighthouse(const QuorumPolicy& policy, std::chrono::milliseconds tic
   thread_ = std::jthread([this, tick](const std::stop_token& stop) { run(stop, tick); });
 }
 
-std::uint64_t Lighthouse::ask(Member member, Answer answer) {
+std::uint64_t Lighthouse::ask(Member member, Answer answer, std::uint64_t job) {
   watch_.watch(member.replica_id, member.address);
   std::uint64_t number = 0;
   {
@@ -34,6 +34,8 @@ std::uint64_t Lighthouse::ask(Member member, Answer answer) {
     const auto now = Clock::now();
     number = ++last_request_;
     ended_.erase(member.replica_id);
+    stragglers_.readmit(member.replica_id);
+    finished_.set_job(member.replica_id, job);
     attendance_.heartbeats[member.replica_id] = now;
     attendance_.asking[member.replica_id] = {.member = member, .since = now};
     known_[member.replica_id] = member;
@@ -58,9 +60,10 @@ bool Lighthouse::withdraw(std::uint64_t request) {
   return true;
 }
 
-HeartbeatAnswer Lighthouse::heartbeat(const std::string& replica_id, std::int64_t step) {
+HeartbeatAnswer Lighthouse::heartbeat(const std::string& replica_id, std::int64_t step, const ActivityReport& activity) {
   const std::lock_guard lock(mutex_);
-  if (!ended_.contains(replica_id)) {
+  stragglers_.report(replica_id, activity, Clock::now());
+  if (!ended_.contains(replica_id) && !stragglers_.left_behind().contains(replica_id)) {
     attendance_.heartbeats[replica_id] = Clock::now();
     if (step > 0) {  // it may have asked only an earlier lighthouse
       known_.try_emplace(replica_id, Member{.replica_id = replica_id});
@@ -77,7 +80,27 @@ HeartbeatAnswer Lighthouse::heartbeat(const std::string& replica_id, std::int64_
   };
   return {.quorum_id = previous ? previous->id : 0,
           .somebody_waits = std::ranges::any_of(requests_, waits_to_join),
-          .must_end = to_end_.contains(replica_id)};
+          .must_end = to_end_.contains(replica_id),
+          .left_behind = stragglers_.left_behind(),
+          .missed_end = missed_end(replica_id)};
+}
+
+std::int64_t Lighthouse::missed_end(const std::string& replica_id) const {
+  const auto asking = attendance_.asking.find(replica_id);
+  if (asking == attendance_.asking.end()) {
+    return 0;
+  }
+  return finished_.missed_end(asking->second.member, known_, Clock::now() - asking->second.since >= policy_.join_timeout);
+}
+
+void Lighthouse::finish(const std::string& replica_id, std::int64_t step, std::uint64_t job) {
+  const std::scoped_lock lock(mutex_);
+  std::set<std::string> running = stragglers_.left_behind();
+  for (const auto& [id, last] : attendance_.heartbeats) {
+    running.insert(id);
+  }
+  finished_.finish(job, {.replica_id = replica_id, .step = step}, std::move(running));
+  note(fmt::format("{} has finished at step {}", name_of(replica_id), step));
 }
 
 void Lighthouse::assume_new_job() {
@@ -109,6 +132,8 @@ bool Lighthouse::end(const std::string& replica_id) {
 void Lighthouse::run(const std::stop_token& stop, std::chrono::milliseconds tick) {
   std::unique_lock lock(mutex_);
   while (!ends_soon_.wait_for(lock, stop, tick, [&stop] { return stop.stop_requested(); })) {
+    leave_stragglers_behind(Clock::now());
+    finished_.keep_only_live(attendance_);
     lock.unlock();
     decide();
     lock.lock();
@@ -145,6 +170,17 @@ void Lighthouse::forget_silent(Clock::time_point now) {
   }
 }
 
+void Lighthouse::leave_stragglers_behind(Clock::time_point now) {
+  stragglers_.forget_silent_since(now - policy_.heartbeat_timeout);
+  for (const std::string& replica_id : stragglers_.leave_behind(known_, attendance_, policy_.min_replicas)) {
+    attendance_.heartbeats.erase(replica_id);
+    known_.erase(replica_id);
+    watch_.forget(replica_id);
+    ++losses_;
+    note(fmt::format("{} keeps the others waiting, and is left behind until it asks again", name_of(replica_id)));
+  }
+}
+
 void Lighthouse::decide() {
   std::vector<Request> answered;
   Quorum quorum;
@@ -176,6 +212,9 @@ Verdict Lighthouse::find_members(Clock::time_point now) {
   if (verdict.members.empty() || !is_rhea_job) {
     return verdict;
   }
+  if (finished_.would_repeat(verdict.members)) {
+    return {.reason = "their job has finished, and none of the replica groups that finished it has started again"};
+  }
   const std::int64_t newest = std::ranges::max(verdict.members, {}, &Member::step).step;
   for (const auto& [replica_id, member] : known_) {
     if (member.step > newest && !attendance_.asking.contains(replica_id)) {
@@ -205,6 +244,7 @@ std::vector<Lighthouse::Request> Lighthouse::take_answered() {
     note(fmt::format("quorum {}: {}", last_id_, names_of(verdict.members)));
   }
   ++quorums_;
+  finished_.note_quorum(verdict.members);
   attendance_.previous = {.id = last_id_, .members = std::move(verdict.members), .created = std::chrono::system_clock::now()};
   attendance_.asking.clear();
   const auto left_out = std::stable_partition(requests_.begin(), requests_.end(), [&](const Request& request) {

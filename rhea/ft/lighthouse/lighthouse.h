@@ -9,8 +9,10 @@
 #pragma once
 
 #include "rhea/ft/lighthouse/broken_links.h"
+#include "rhea/ft/lighthouse/finished_jobs.h"
 #include "rhea/ft/lighthouse/port_watch.h"
 #include "rhea/ft/lighthouse/quorum.h"
+#include "rhea/ft/lighthouse/stragglers.h"
 
 #include <condition_variable>
 #include <cstdint>
@@ -45,9 +47,11 @@ struct LighthouseStatus {
 };
 
 struct HeartbeatAnswer {
-  std::int64_t quorum_id = 0;   // the last one; 0: none yet
-  bool somebody_waits = false;  // to join it
-  bool must_end = false;        // somebody has asked for it
+  std::int64_t quorum_id = 0;              // the last one; 0: none yet
+  bool somebody_waits = false;             // to join it
+  bool must_end = false;                   // somebody has asked for it
+  std::set<std::string> left_behind = {};  // replicas that nobody should wait for
+  std::int64_t missed_end = 0;             // the step at which its job has finished without it; 0: it has not
 };
 
 class Lighthouse {
@@ -59,11 +63,14 @@ class Lighthouse {
   Lighthouse& operator=(const Lighthouse&) = delete;
 
   // Answers once, with the first quorum that the member is in, from whatever thread completes it. Counts as a heartbeat.
-  std::uint64_t ask(Member member, Answer answer);
+  // `job` is as in FinishedJobs.
+  std::uint64_t ask(Member member, Answer answer, std::uint64_t job = 0);
   // For a member that no longer waits. False: the answer is given or on its way.
   bool withdraw(std::uint64_t request);
   // `step`: that the group has reached; 0: it does not tell.
-  HeartbeatAnswer heartbeat(const std::string& replica_id, std::int64_t step = 0);
+  HeartbeatAnswer heartbeat(const std::string& replica_id, std::int64_t step = 0, const ActivityReport& activity = {});
+  // Notes that a replica has trained its job to the end.
+  void finish(const std::string& replica_id, std::int64_t step, std::uint64_t job);
 
   // For a lighthouse on a new port, which no running replica can know: it need not listen for them before its first quorum.
   void assume_new_job();
@@ -90,6 +97,8 @@ class Lighthouse {
   Verdict find_members(Clock::time_point now);
   std::vector<Request> take_answered();
   void forget_silent(Clock::time_point now);
+  void leave_stragglers_behind(Clock::time_point now);
+  std::int64_t missed_end(const std::string& replica_id) const;
   void note(std::string event);
 
   const QuorumPolicy policy_;
@@ -97,6 +106,8 @@ class Lighthouse {
   std::condition_variable_any ends_soon_;
   Attendance attendance_;
   BrokenLinks links_;
+  Stragglers stragglers_;
+  FinishedJobs finished_;
   Clock::time_point listens_until_ = Clock::now() + policy_.heartbeat_timeout;
   bool expects_running_replicas_ = false;
   std::map<std::string, Member> known_;             // what those that live said last
