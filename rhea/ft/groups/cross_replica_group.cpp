@@ -11,6 +11,10 @@ void CrossReplicaGroup::run(const std::function<void()>& collective) {
   if (has_failed_) {
     return;
   }
+  std::optional<ft::Activity::Wait> wait;
+  if (activity_ != nullptr) {
+    wait.emplace(*activity_);
+  }
   try {
     monitor_.run(collective);
   } catch (const Error& error) {

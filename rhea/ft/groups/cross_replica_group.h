@@ -7,6 +7,7 @@
 
 #include "rhea/distributed/process_group.h"
 #include "rhea/ft/groups/wait_monitor.h"
+#include "rhea/ft/lighthouse/activity.h"
 
 namespace rhea {
 
@@ -16,6 +17,8 @@ class CrossReplicaGroup final : public ProcessGroup {
   CrossReplicaGroup(std::shared_ptr<ProcessGroup> group, const PeerWatch& peers, bool defers_errors);
 
   [[nodiscard]] bool has_failed() const { return has_failed_; }
+  // `activity` must outlive this object.
+  void report_waits_to(ft::Activity& activity) { activity_ = &activity; }
 
   [[nodiscard]] int rank() const override { return group_->rank(); }
   [[nodiscard]] int size() const override { return group_->size(); }
@@ -36,6 +39,7 @@ class CrossReplicaGroup final : public ProcessGroup {
 
   std::shared_ptr<ProcessGroup> group_;
   WaitMonitor monitor_;
+  ft::Activity* activity_ = nullptr;
   bool defers_errors_;
   bool has_failed_ = false;
 };

@@ -20,10 +20,11 @@ class QuorumCall final : public grpc::ServerUnaryReactor {
       Finish({grpc::StatusCode::INVALID_ARGUMENT, "missing requester"});
       return;
     }
-    number_ = lighthouse.ask(to_member(request.requester()), [this, &response](const Quorum& quorum) {
+    const auto answer = [this, &response](const Quorum& quorum) {
       write(quorum, *response.mutable_quorum());
       Finish(grpc::Status::OK);
-    });
+    };
+    number_ = lighthouse.ask(to_member(request.requester()), answer, request.job());
   }
 
   void OnCancel() override {
@@ -63,7 +64,16 @@ class LighthouseServer::Service final : public torchft::LighthouseService::Callb
       return refuse(*context);
     }
     lighthouse_.set_unreachable(request->replica_id(), {request->unreachable().begin(), request->unreachable().end()});
-    const HeartbeatAnswer answer = lighthouse_.heartbeat(request->replica_id(), request->step());
+    if (request->finished_job() != 0) {
+      lighthouse_.finish(request->replica_id(), request->step(), request->finished_job());
+    }
+    const ActivityReport activity{.timeout = std::chrono::milliseconds(request->timeout_ms()),
+                                  .waiting = std::chrono::milliseconds(request->waiting_ms()),
+                                  .busy = std::chrono::milliseconds(request->busy_ms()),
+                                  .is_paused = request->is_paused()};
+    const HeartbeatAnswer answer = lighthouse_.heartbeat(request->replica_id(), request->step(), activity);
+    response->mutable_left_behind()->Assign(answer.left_behind.begin(), answer.left_behind.end());
+    response->set_missed_end(answer.missed_end);
     response->set_quorum_id(answer.quorum_id);
     response->set_somebody_waits(answer.somebody_waits);
     response->set_must_end(answer.must_end);

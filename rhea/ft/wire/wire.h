@@ -12,6 +12,8 @@
 
 namespace rhea::ft {
 
+class Activity;
+
 // Sends heartbeats from the first question on, as long as it lives.
 class LighthouseClient {
  public:
@@ -29,6 +31,18 @@ class LighthouseClient {
 
   // Tells the lighthouse from now on which replicas this one cannot connect to. From any thread.
   virtual void set_unreachable(const std::vector<std::string>& /*replica_ids*/) {}
+
+  // Makes the heartbeats report `activity`, which must outlive the client. Before the first ask().
+  virtual void report(const Activity& /*activity*/) {}
+  // Returns whether the lighthouse has given up waiting for one of these members. From any thread.
+  virtual bool has_left_behind(const std::vector<Member>& /*members*/) { return false; }
+
+  // Names the job in later requests, by a hash of its settings and inputs.
+  virtual void set_job(std::uint64_t /*job*/) {}
+  // Returns the step at which that job has finished without this replica, or 0. No quorum comes then.
+  virtual std::int64_t missed_end() { return 0; }
+  // Tells the lighthouse that the member has trained a job to its end. Gives up after a few seconds.
+  virtual void finish(const Member& /*member*/, std::uint64_t /*job*/) {}
 };
 
 // Serves the files of a folder's complete checkpoints: GET /step-N lists them with their sizes, GET /step-N/FILE is one. For
@@ -39,6 +53,8 @@ class CheckpointServer {
   virtual int port() const = 0;
   // GET /step-N answers 404 while a checkpoint may still come, and 507 for this step, whose save failed. -1: none.
   virtual void set_failed_step(std::int64_t step) = 0;
+  // Sets how long a download may stall, or wait for step-N/full. Before the first request.
+  virtual void set_timeout(std::chrono::seconds /*timeout*/) {}
 };
 
 // Tells groups of torchft's where a copy of this group's state is.

@@ -1,5 +1,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/ft/lighthouse/activity.h"
 #include "rhea/ft/wire/channel.h"
 #include "rhea/ft/wire/messages.h"
 #include "rhea/ft/wire/module/module.h"
@@ -7,6 +8,7 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <algorithm>
 #include <condition_variable>
 #include <cstdlib>
 #include <mutex>
@@ -27,6 +29,13 @@ void add_token(grpc::ClientContext& context) {
   }
 }
 
+void add_activity(const ActivityReport& activity, torchft::LighthouseHeartbeatRequest& request) {
+  request.set_timeout_ms(activity.timeout.count());
+  request.set_waiting_ms(activity.waiting.count());
+  request.set_busy_ms(activity.busy.count());
+  request.set_is_paused(activity.is_paused);
+}
+
 class Client final : public LighthouseClient {
  public:
   explicit Client(const std::string& address) : address_(address), stub_(torchft::LighthouseService::NewStub(connect(address))) {}
@@ -38,6 +47,7 @@ class Client final : public LighthouseClient {
     torchft::LighthouseQuorumRequest request;
     write(member, *request.mutable_requester());
     request.set_outlives_lighthouse(true);
+    request.set_job(job_);
     while (!gives_up()) {
       torchft::LighthouseQuorumResponse response;
       if (call(request, response, gives_up)) {
@@ -69,6 +79,35 @@ class Client final : public LighthouseClient {
     unreachable_ = replica_ids;
   }
 
+  void report(const Activity& activity) override { activity_ = &activity; }
+
+  bool has_left_behind(const std::vector<Member>& members) override {
+    const std::lock_guard lock(mutex_);
+    return told_ && std::ranges::any_of(told_->left_behind(), [&](const std::string& id) { return contains(members, id); });
+  }
+
+  void set_job(std::uint64_t job) override { job_ = job; }
+
+  std::int64_t missed_end() override {
+    const std::lock_guard lock(mutex_);
+    return missed_end_;
+  }
+
+  void finish(const Member& member, std::uint64_t job) override {
+    torchft::LighthouseHeartbeatRequest request;
+    request.set_replica_id(member.replica_id);
+    request.set_step(member.step);
+    request.set_finished_job(job);
+    grpc::ClientContext context;
+    add_token(context);
+    context.set_wait_for_ready(true);
+    context.set_deadline(system_clock::now() + kReconnectAfter);
+    torchft::LighthouseHeartbeatResponse response;
+    if (!current_stub()->Heartbeat(&context, request, &response).ok()) {
+      log_warning("the lighthouse does not answer, so it cannot tell a late replica that the job has finished");
+    }
+  }
+
  private:
   using Stub = std::shared_ptr<torchft::LighthouseService::Stub>;
 
@@ -81,9 +120,11 @@ class Client final : public LighthouseClient {
   void note_quorum(std::int64_t id) {
     const std::lock_guard lock(mutex_);
     ++answers_;
+    missed_end_ = 0;
     if (told_) {
       told_->set_quorum_id(id);
       told_->set_somebody_waits(false);
+      told_->clear_left_behind();
     }
   }
 
@@ -122,6 +163,9 @@ class Client final : public LighthouseClient {
     std::unique_lock lock(mutex_);
     while (!changed_.wait_for(lock, stop, kHeartbeat, [&stop] { return stop.stop_requested(); })) {
       request.set_step(step_);
+      if (activity_ != nullptr) {
+        add_activity(activity_->report(), request);
+      }
       request.mutable_unreachable()->Assign(unreachable_.begin(), unreachable_.end());
       const std::int64_t answers = answers_;
       lock.unlock();
@@ -144,6 +188,7 @@ class Client final : public LighthouseClient {
       }
       if (arrived && answers == answers_) {
         told_ = response.has_quorum_id() ? std::optional(response) : std::nullopt;
+        missed_end_ = std::max(missed_end_, response.missed_end());
       }
     }
   }
@@ -151,6 +196,9 @@ class Client final : public LighthouseClient {
   std::string address_;
   Stub stub_;  // only beat() replaces it
   std::vector<std::string> unreachable_;
+  const Activity* activity_ = nullptr;
+  std::uint64_t job_ = 0;
+  std::int64_t missed_end_ = 0;
   std::int64_t answers_ = 0;
   std::mutex mutex_;
   std::condition_variable_any changed_;
