@@ -19,7 +19,7 @@ inline constexpr std::int64_t kNoChecksum = -1;
 std::int64_t batch_checksum(std::span<const Batch> batches);
 
 struct ChecksumMismatch {
-  enum class Subject { kBatch, kWeights };
+  enum class Subject { kBatch, kWeights, kFrozenWeights };
   Subject subject;
   std::vector<std::size_t> majority = {};   // replica indices; empty unless more than half of the voters agree
   std::vector<std::size_t> minority = {};   // all other voters
