@@ -64,3 +64,7 @@ foreach(runner pretrained_runner gguf_runner)
   rhea_grouped_program(torch_runners new_family_${runner} parity/${runner}.cpp)
   target_link_libraries(new_family_${runner} PRIVATE new_family)
 endforeach()
+
+# It replaces functions of libc, so it shares no program with other runners.
+add_executable(sick_replica_runner e2e/sick_replica_runner.cpp)
+rhea_test_target(sick_replica_runner torch_tests rhea ${CMAKE_DL_LIBS})

@@ -40,6 +40,7 @@ class History:
             yield overrides
             return
         options = ["--min_replicas=1", "--bind=localhost:0", "--quorum_tick_ms=5", "--heartbeat_timeout_ms=60000"]
+        options.append("--join_timeout_ms=5000")  # after which a joiner learns that it is too late
         with self.project.start("lighthouse", *options, takes_signals=True) as lighthouse:
             port = re.search(r"listening at \S*:(\d+)", read_until(lighthouse, "listening at"))[1]
             yield [*overrides, f"fault_tolerance.lighthouse=http://localhost:{port}", "fault_tolerance.group_size=2"]
@@ -137,9 +138,10 @@ class History:
                     leader.send_signal(signal.SIGSTOP)
                     time.sleep(patience / 20)
                 leader.send_signal(signal.SIGCONT)
-                _, output = project.wait(joiner)
+                status, output = project.wait(joiner, statuses=(0, 2))
+                assert status == 0 or "the job has finished" in output, output
             project.wait(leader)
-        return "got the state" in output
+        return status == 0 and "got the state" in output
 
     def heal(self):
         """Starts a new job, which a second replica joins late. The history continues in the folder of that replica."""

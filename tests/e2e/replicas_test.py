@@ -16,7 +16,7 @@ import pytest
 from program import as_root, losses, metrics, require, rhea, tensors, tiny, write_texts
 from replica_job import LIMIT, LONG, Job, RestartingJob
 
-pytestmark = pytest.mark.scalable
+pytestmark = [pytest.mark.scalable, pytest.mark.timing]
 
 
 def without_failures_they_are_ranks(folder):
@@ -110,12 +110,12 @@ def another_group_gives_its_state(folder):
 
 @as_root
 def without_a_copy_the_rejoin_fails_at_once(folder):
-    """In float16 the source waits for the other group, instead of training on."""
+    """In float16 the source waits for the other group, instead of training on. No try waits for the copy."""
     for precision in ("float32", "float16"):
         job = Job(folder, precision, 2, started=1, training__mixed_precision_param=precision)
         job.wait_for_steps([0])
         with full_disk(job, 0):
-            job.processes.append(job.start(1))
+            job.processes.append(job.start(1, "comm.train_timeout_seconds=2"))
             require(job.processes[1].wait(LIMIT) == 1 and "could not save a copy" in job.log(1), job.tail(1))
         job.processes[1] = job.start(1)
         job.wait_for_steps()

@@ -6,6 +6,8 @@ import pytest
 from program import tensors
 from replica_job import Job
 
+pytestmark = pytest.mark.timing
+
 
 class TorchftJob(Job):
     recipe = "pretrain_torchft"
@@ -14,6 +16,10 @@ class TorchftJob(Job):
 class RestartingTorchftJob(TorchftJob):
     restarts_lighthouse = True
     lighthouse_options = ("--heartbeat_timeout_ms=8000",)
+
+
+class QuicklyRestartingJob(RestartingTorchftJob):
+    lighthouse_options = ("--heartbeat_timeout_ms=1000",)
 
 
 def state(job, number, step):
@@ -43,7 +49,8 @@ def test_a_replica_warns_if_the_others_finish_before_it_heals(folder):
         job = TorchftJob(folder, "job", 2, steps=3, started=0)
         job.processes = [job.start(number)]
         job.wait_for_exits()
-    job = RestartingTorchftJob(folder, "job", 2, steps=4, min_replicas=2)
+    job = QuicklyRestartingJob(folder, "job", 2, steps=4, min_replicas=2, started=1)
+    job.processes.append(job.start(1, "training.steps=5"))  # with the same length, it would learn that its job has finished
     job.wait_for(lambda: job.processes[0].poll() == 0, "the winner's end")
     job.lighthouse.kill()
     job.lighthouse.wait()

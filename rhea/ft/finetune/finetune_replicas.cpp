@@ -32,6 +32,11 @@ std::string best_copy_name(std::string_view name) {
   return fmt::format("{}{}{}", kBestPrefix, name, kCopySuffix);
 }
 
+// fs::copy_file also copies the permissions, which some file systems refuse.
+void copy_state_file(const fs::path& from, const fs::path& to) {
+  write_file(to, read_file(from));
+}
+
 void adopt_best_weights(const fs::path& state, const fs::path& best) {
   const fs::path index_copy = state / best_copy_name(kIndexName);
   std::int64_t step = -1;
@@ -40,9 +45,9 @@ void adopt_best_weights(const fs::path& state, const fs::path& best) {
     step = index.step;
     write_folder(best / step_folder_name(step), [&](const fs::path& unfinished) {
       for (const auto& [name, record] : index.files) {
-        fs::copy_file(state / best_copy_name(name), unfinished / name);
+        copy_state_file(state / best_copy_name(name), unfinished / name);
       }
-      fs::copy_file(index_copy, unfinished / kIndexName);
+      copy_state_file(index_copy, unfinished / kIndexName);
     });
   }
   for (const std::int64_t other : list_steps(best)) {
@@ -132,7 +137,11 @@ std::unique_ptr<Replicas> build_replicas(const FinetuneReplicaConfig& config, co
   };
   functions.files = [&evaluator] { return evaluator.files(); };
   functions.adopt_files = [&evaluator](const fs::path& state) { evaluator.adopt(state); };
-  return std::make_unique<Replicas>(std::move(options), run.world, mesh, run.layout, run.state, std::move(functions));
+  auto replicas = std::make_unique<Replicas>(std::move(options), run.world, mesh, run.layout, run.state, std::move(functions));
+  if (config.checkpoint.load_step >= 0) {
+    replicas->allow_repeating_steps();
+  }
+  return replicas;
 }
 
 }  // namespace rhea

@@ -11,6 +11,9 @@ namespace rhea {
 
 class World;
 
+// Returns whether the folder has a complete checkpoint of `step` or a later one. Warns and returns false if it cannot be read.
+bool has_checkpoint_since(const std::filesystem::path& folder, std::int64_t step);
+
 class CheckpointWatch {
  public:
   // `world` must outlive the watch.
@@ -24,6 +27,9 @@ class CheckpointWatch {
 
   // Returns whether a checkpoint after `step` has appeared that is not noted. Only rank 0 looks, at most once a second.
   bool has_new_step(std::int64_t step);
+
+  // Throws Stopped if the checkpoint of a finished job's last step appears within `timeout`. A collective.
+  void stop_once_saved(std::int64_t last_step, std::chrono::seconds timeout) const;
 
  private:
   std::filesystem::path folder_;

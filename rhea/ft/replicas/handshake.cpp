@@ -55,7 +55,7 @@ const ft::Member* find_majority_member(const std::vector<const ft::Member*>& lea
 
 std::string describe_inputs(const std::filesystem::path& tokenizer, const TrainingState& state, const World& world,
                             const Layout& layout, bool compares_weights) {
-  std::string text = "replica protocol = 4\n";  // of the rendezvous and the checksums
+  std::string text = "replica protocol = 5\n";  // of the rendezvous and the checksums
   if (world.rank() == 0 && std::filesystem::exists(tokenizer)) {
     text += fmt::format("tokenizer = hash {:016x}\n", load_tokenizer(tokenizer)->hash());
   }
@@ -94,6 +94,17 @@ void require_same_inputs(const std::string& own_settings, const std::vector<cons
 
 std::string settings_conflicts(const std::string& own, const std::string& other) {
   return conflicts(own, other);
+}
+
+std::uint64_t job_hash(const std::string& handshake) {
+  return xxh64(handshake.substr(0, handshake.rfind(kInitialWeights)));
+}
+
+void fail_as_late(std::int64_t last_step) {
+  fail_usage(
+      "the job has finished at step {} without this replica. Take the result from a replica that finished, or restart the "
+      "lighthouse to train these steps again",
+      last_step);
 }
 
 }  // namespace rhea

@@ -26,4 +26,10 @@ void require_same_inputs(const std::string& own_settings, const std::vector<cons
 // Lists what differs between two handshakes; empty if the replicas may train together.
 std::string settings_conflicts(const std::string& own, const std::string& other);
 
+// Returns what the lighthouse knows a job by. It does not depend on the step that a replica starts from.
+std::uint64_t job_hash(const std::string& handshake);
+
+// Throws UsageError, since a restart would not help a replica that has missed the end of its job.
+[[noreturn]] void fail_as_late(std::int64_t last_step);
+
 }  // namespace rhea

@@ -2,16 +2,23 @@
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/data_loader.h"
+#include "rhea/distributed/peer_watch.h"
 #include "rhea/distributed/world.h"
+#include "rhea/ft/lighthouse/activity.h"
+#include "rhea/ft/replicas/network.h"
 #include "rhea/ft/replicas/replicas.h"
 #include "rhea/ft/replicas/state_download.h"
 #include "rhea/train/gradients.h"
 #include "rhea/train/memory/device_memory.h"
 #include "rhea/train/memory/memory_check.h"
 
+#include <fmt/ranges.h>
+
+#include <algorithm>
 #include <deque>
 #include <exception>
 #include <filesystem>
+#include <thread>
 #include <utility>
 
 namespace rhea {
@@ -50,15 +57,19 @@ class Replicas::Healing {
         state_(replicas.state_),
         source_(*replicas.source_),
         most_bytes_(free_device_memory(state_.model.device(), ranks_on_this_machine(replicas.world_.size())).bytes / 2),
-        download_(source_.addresses, source_.step, replicas.options_.folder / "received") {}
+        download_(source_.addresses, source_.step, replicas.options_.folder / "received", replicas.options_.timeout) {}
 
   bool has_state() const { return has_state_; }
+  const std::string& problem() const { return problem_; }
 
   // Does what it can without keeping the others waiting, and returns what to ask of them after their next step.
   Wish advance() {
     constexpr std::size_t kUpdatesAtOnce = 3;  // as many as a replica makes while another one computes a step
     poll_data();
     take_state_if_ready();
+    if (!problem_.empty()) {
+      return Wish::kNextQuorum;
+    }
     replay(kUpdatesAtOnce);
     const double bytes = static_cast<double>(heard_.size() + 1) * bytes_of_gradients(state_.model);
     const bool is_full = !replicas_.all_say(bytes <= most_bytes_);
@@ -83,7 +94,7 @@ class Replicas::Healing {
 
   // Gets as far as possible before the next quorum.
   void finish(bool is_waited_for) {
-    if (is_waited_for && needs_state()) {
+    if (is_waited_for && needs_state() && wait_for_download()) {
       take_state();
     }
     take_state_if_ready();
@@ -96,13 +107,6 @@ class Replicas::Healing {
     }
   }
 
-  // A signal also ends the download, but the replica must go on to save what it has.
-  void require_download() const {
-    if (problem_ && !stop_requested()) {
-      std::rethrow_exception(problem_);
-    }
-  }
-
  private:
   // A step of the others.
   struct HeardStep {
@@ -110,7 +114,7 @@ class Replicas::Healing {
     std::vector<at::Tensor> gradients;  // summed over the groups, by parameter
   };
 
-  bool needs_state() const { return !has_state_ && !has_failed_ && !has_dropped_steps_; }
+  bool needs_state() const { return !has_state_ && problem_.empty() && !has_dropped_steps_; }
 
   void drop_steps() {
     heard_.clear();
@@ -135,25 +139,51 @@ class Replicas::Healing {
     }
   }
 
+  // The others wait as long as bytes arrive. Returns false if one of them is lost meanwhile.
+  bool wait_for_download() {
+    const PeerWatch& peers = *replicas_.mesh_.met()->ranks.watch();
+    while (!replicas_.all_say(download_.is_done())) {
+      if (!replicas_.all_say(!peers.lost(std::chrono::milliseconds(10)))) {
+        return false;
+      }
+      if (!replicas_.all_say(!download_.has_progressed())) {
+        replicas_.network_->activity().note_progress();
+      }
+    }
+    return true;
+  }
+
+  bool succeeds_on_all_ranks(const std::function<void()>& work) {
+    try {
+      work();
+    } catch (const std::exception& error) {
+      problem_ = error.what();
+    }
+    replicas_.world_.group().barrier();  // another rank may have more to do
+    problem_ = std::ranges::max(all_gather(replicas_.world_.group(), problem_));
+    return problem_.empty();
+  }
+
   void take_state() {
     std::filesystem::path checkpoint;
-    try {
-      checkpoint = download_.finish();
-    } catch (const std::exception&) {
-      problem_ = std::current_exception();
-    }
-    replicas_.world_.group().barrier();  // another rank may have more to wait for
-    has_failed_ = !replicas_.all_say(!problem_);
-    if (has_failed_) {
+    if (!succeeds_on_all_ranks([&] { checkpoint = download_.finish(); })) {
       return;
     }
-    restore_part(state_, checkpoint);
-    if (replicas_.functions_.adopt_files) {
-      replicas_.functions_.adopt_files(checkpoint);
+    const auto restore = [&] {
+      restore_part(state_, checkpoint);
+      if (replicas_.functions_.adopt_files) {
+        replicas_.functions_.adopt_files(checkpoint);
+      }
+    };
+    if (!succeeds_on_all_ranks(restore)) {
+      replicas_.discard_state();  // which is partly its own and partly the donor's
+      return;
     }
+    replicas_.failed_heals_ = 0;
     has_state_ = true;
     replicas_.has_other_weights_ = false;
-    log_info("got the state after step {} from {}; steps to replay: {}", source_.step, source_.names, heard_.size());
+    log_info("got the state after step {} from {}; steps to replay: {}", source_.step, fmt::join(source_.names, " and "),
+             heard_.size());
     replicas_.prefetch_stream();
     poll_data();
   }
@@ -167,6 +197,7 @@ class Replicas::Healing {
       put_gradients(state_.model, std::move(heard_.front().gradients));
       replicas_.functions_.update(heard_.front().totals);
       heard_.pop_front();
+      replicas_.network_->activity().note_progress();
       poll_data();
     }
   }
@@ -193,8 +224,7 @@ class Replicas::Healing {
   double most_bytes_;  // of buffered gradients
   StateDownload download_;
   std::deque<HeardStep> heard_;
-  std::exception_ptr problem_;  // of this rank's download
-  bool has_failed_ = false;     // the download of any rank
+  std::string problem_;  // why a rank could not fetch or restore the state
   bool has_state_ = false;
   bool has_data_ = true;            // no rank's loader waits for a stream
   bool has_dropped_steps_ = false;  // so the next quorum must send a newer state
@@ -218,14 +248,16 @@ void Replicas::wait_for_stream() const {
 
 // Returns when all ask for the next quorum, or a group was lost.
 void Replicas::listen() {
-  log_info("fetching the state after step {} from {}; buffering gradients for replay", source_->step, source_->names);
+  if (failed_heals_ > 0) {  // a damaged copy spoils every transfer that it has a part in
+    source_->addresses.resize(1);
+    source_->names.resize(1);
+  }
+  log_info("fetching the state after step {} from {}; buffering gradients for replay", source_->step,
+           fmt::join(source_->names, " and "));
   Healing healing(*this);
   while (mesh_.met() != nullptr && agreed_ == Wish::kNothing) {
     const Wish wish = healing.advance();
     if (const auto totals = add_up(share({}), wish)) {
-      if (!is_leaving()) {
-        healing.require_download();  // it is not that the source was lost
-      }
       healing.buffer(*totals);
     }
   }
@@ -233,11 +265,35 @@ void Replicas::listen() {
   healing.finish(is_waited_for);
   if (is_waited_for) {
     wait_for_all();
-    if (mesh_.met() != nullptr) {
-      healing.require_download();
-    }
   }
   failures_ += healing.has_state() ? 1 : 0;  // so that all meet again, with the timeout of groups that compute
+  if (!healing.problem().empty()) {
+    pause_after_failed_heal(healing.problem());
+  }
+}
+
+// Each try costs the others a rendezvous and a copy of their state, so they train without this replica in between.
+void Replicas::pause_after_failed_heal(const std::string& problem) {
+  constexpr std::int64_t kSpareTries = 2;  // beyond one for each donor
+  constexpr std::int64_t kMostDoublings = 6;
+  if (stop_requested_anywhere(world_.group())) {
+    return;  // a signal also ends the download, but the replica must go on to save what it has
+  }
+  const auto now = ft::Clock::now();
+  if (++failed_heals_ == 1) {
+    first_failed_heal_ = now;
+  }
+  if (all_say(failed_heals_ >= workers_ + kSpareTries && now - first_failed_heal_ > options_.timeout)) {
+    fail("healing failed {} times: {}", failed_heals_, problem);
+  }
+  log_warning("healing failed, and will be tried again: {}", problem);
+  const auto end = now + (std::chrono::milliseconds(500) * (1 << std::min(failed_heals_ - 1, kMostDoublings)));
+  network_->activity().set_paused(true);
+  while (all_say(ft::Clock::now() < end && !stop_requested())) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  }
+  network_->activity().set_paused(false);
+  leave();
 }
 
 }  // namespace rhea

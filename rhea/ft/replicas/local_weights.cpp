@@ -10,12 +10,14 @@
 #include "rhea/optim/optimizer.h"
 
 #include <ATen/TensorOperators.h>
+#include <ATen/ops/stack.h>
 #include <ATen/ops/zeros.h>
 #include <ATen/ops/zeros_like.h>
 #include <c10/core/GradMode.h>
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <future>
 #include <utility>
 
@@ -70,6 +72,22 @@ std::vector<std::int64_t> assign_fragments(const Model& model, const DilocoConfi
   return fragment_of;
 }
 
+// No loss has been computed with the weights of the last local step, and their average would spoil all replicas.
+void require_finite_changes(const std::vector<at::Tensor>& changes, std::int64_t round) {
+  std::vector<at::Tensor> sums;
+  for (const at::Tensor& change : changes) {
+    if (change.defined()) {
+      sums.push_back(change.sum());
+    }
+  }
+  if (!sums.empty() && !std::isfinite(at::stack(sums).sum().item<double>())) {
+    fail(
+        "step {}: this replica's weights have diverged to NaN or infinity. If the others train on, check its hardware; "
+        "otherwise lower optimizer.lr",
+        round + 1);
+  }
+}
+
 StepLosses train_alone(ReplicaMesh& mesh, const std::function<StepLosses()>& make_steps) {
   StepLosses losses;
   mesh.alone([&] { losses = make_steps(); });
@@ -115,6 +133,7 @@ void LocalWeights::train(std::int64_t round, const std::function<StepLosses()>& 
     trained_ = round;
   }
   leave_own_weights(std::move(agreed));
+  require_finite_changes(changes_, round);
 }
 
 void LocalWeights::leave_own_weights(std::vector<at::Tensor> agreed) {

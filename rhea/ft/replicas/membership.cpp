@@ -1,9 +1,12 @@
-// How a replica keeps clear of members that it cannot train with.
+// How a replica keeps clear of members that it cannot train with, and of a job that has finished.
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/distributed/addresses.h"
 #include "rhea/distributed/pulse.h"
+#include "rhea/distributed/world.h"
+#include "rhea/ft/groups/cross_replica_group.h"
+#include "rhea/ft/replicas/checkpoint_watch.h"
 #include "rhea/ft/replicas/handshake.h"
 #include "rhea/ft/replicas/link_watch.h"
 #include "rhea/ft/replicas/network.h"
@@ -42,6 +45,40 @@ void Replicas::watch_for_stalls(const ft::Quorum& quorum, const PeerWatch& peers
   }
   network_->links().forget_replaced(quorum.members);
   stall_watch_ = network_->links().watch_for_stalls(quorum.members, attempts_, peers, options_.timeout);
+}
+
+// Only the lighthouse knows whether the others can go on without a busy replica. Unlike break_off(), find_hanging() ends the
+// waits of all ranks.
+void Replicas::watch_for_hangs(const ft::Quorum& quorum, const PeerWatch& peers) {
+  mesh_.quorum_->report_waits_to(network_->activity());
+  const auto check = [this, &peers, members = quorum.members](std::chrono::seconds /*waited*/) {
+    if (network_->speaks() && network_->lighthouse().has_left_behind(members)) {
+      peers.find_hanging();
+    } else {
+      peers.find_silent();
+    }
+  };
+  pulse_ = std::make_unique<Pulse>(std::chrono::seconds(1), check);
+}
+
+void Replicas::require_unfinished_job() const {
+  const std::int64_t heard = network_->speaks() ? network_->lighthouse().missed_end() : 0;
+  const std::int64_t last_step = all_reduce(world_.group(), heard, ReduceOp::kMax);
+  if (last_step == 0) {
+    return;
+  }
+  if (checkpoints_) {
+    network_->activity().set_paused(true);
+    checkpoints_->stop_once_saved(last_step, options_.timeout);
+  }
+  fail_as_late(last_step);
+}
+
+void Replicas::report_finished_job() const {
+  const bool is_interrupted = std::uncaught_exceptions() > 0 || is_leaving_ || state_.progress.stopped;
+  if (has_joined_ && !is_interrupted && network_->speaks()) {
+    network_->lighthouse().finish(as_member(), job_hash(handshake_));
+  }
 }
 
 }  // namespace rhea

@@ -1,6 +1,7 @@
 // How a replica reacts to a checksum mismatch: continue, heal, or stop.
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/ft/replicas/network.h"
 #include "rhea/ft/replicas/replicas.h"
 #include "rhea/train/progress.h"
 
@@ -47,6 +48,14 @@ void Replicas::resolve(const ChecksumMismatch& mismatch) {
     log_warning("step {}: batch checksum mismatch on {}; retrying the step with the remaining replicas", step, outvoted);
     return;
   }
+  if (mismatch.subject == ChecksumMismatch::Subject::kFrozenWeights) {
+    const std::string problem = fmt::format("step {}: checksum mismatch of the frozen weights on {}", step, outvoted);
+    if (is_outvoted) {
+      fail_usage("{}. Check this machine's memory and its copy of the base model", problem);
+    }
+    log_warning("{}; retrying the step with the remaining replicas", problem);
+    return;
+  }
   if (is_tie) {
     stop_on_weight_tie(mismatch, names_, step);
   }
@@ -59,8 +68,16 @@ void Replicas::resolve(const ChecksumMismatch& mismatch) {
   }
   log_warning("{}; {}", problem, is_outvoted ? "restoring from a peer" : "retrying the step");
   if (is_outvoted) {
-    has_other_weights_ = true;
-    state_.progress.step = 0;  // rejoins like a new process, which also drops the pseudo-gradients of a DiLoCo round
+    discard_state();
+  }
+}
+
+// The replica rejoins like a new process, which also drops the pseudo-gradients of a DiLoCo round.
+void Replicas::discard_state() {
+  has_other_weights_ = true;
+  state_.progress.step = 0;
+  if (network_->speaks()) {
+    network_->set_committed_step(0);
   }
 }
 

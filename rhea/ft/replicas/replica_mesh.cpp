@@ -58,6 +58,7 @@ void ReplicaMesh::switch_to(const ParallelGroups& groups, ProcessGroup* outer) {
 }
 
 void ReplicaMesh::switch_to_quorum() {
+  is_alone_ = false;
   if (quorum_ == nullptr || has_only_counterparts(*met_)) {
     switch_to(inner_, quorum_.get());
     return;
@@ -92,8 +93,17 @@ bool ReplicaMesh::has_failed() const {
 }
 
 void ReplicaMesh::alone(const std::function<void()>& work) {
+  if (std::exchange(is_alone_, true)) {
+    work();
+    return;
+  }
   switch_to(inner_);
-  work();
+  try {
+    work();
+  } catch (...) {
+    switch_to_quorum();
+    throw;
+  }
   switch_to_quorum();
 }
 

@@ -58,12 +58,15 @@ class ReplicaMesh {
   bool has_failed() const;
 
  private:
+  friend class Replicas;
+
   void switch_to(const ParallelGroups& groups, ProcessGroup* outer = nullptr);
   void switch_to_quorum();
 
   const Mesh& own_;
   ParallelGroups inner_;
   bool is_hierarchical_;
+  bool is_alone_ = false;  // within alone()
   std::unique_ptr<MetRanks> met_;
   std::unique_ptr<CrossReplicaGroup> quorum_;  // the ranks of met_, if several
   std::shared_ptr<ProcessGroup> this_rank_ = single_rank_group();

@@ -77,6 +77,9 @@ std::unique_ptr<Replicas> build_replicas(const FaultTolerantConfig& config, RunC
   if (config.checkpoint.enable) {
     replicas->watch_checkpoints(std::filesystem::path(config.job.dump_folder) / config.checkpoint.folder);
   }
+  if (config.checkpoint.load_step >= 0) {
+    replicas->allow_repeating_steps();
+  }
   return replicas;
 }
 

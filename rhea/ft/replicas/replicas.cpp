@@ -10,9 +10,12 @@
 #include "rhea/distributed/torch_error.h"
 #include "rhea/distributed/world.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
+#include "rhea/ft/lighthouse/activity.h"
 #include "rhea/ft/replicas/checkpoint_watch.h"
+#include "rhea/ft/replicas/frozen_weights.h"
 #include "rhea/ft/replicas/handshake.h"
 #include "rhea/ft/replicas/link_watch.h"
+#include "rhea/ft/replicas/nan_search.h"
 #include "rhea/ft/replicas/network.h"
 #include "rhea/ft/replicas/undecided_step.h"
 #include "rhea/models/model.h"
@@ -53,7 +56,8 @@ std::vector<const Member*> furthest(const Quorum& quorum) {
 std::string to_text(const Quorum& quorum) {
   nlohmann::json members = nlohmann::json::array();
   for (const Member& member : quorum.members) {
-    members.push_back({member.replica_id, member.address, member.store_address, member.step, member.ranks, member.settings});
+    members.push_back({member.replica_id, member.address, member.store_address, member.step, member.ranks, member.settings,
+                       member.commit_failures});
   }
   return dump_json(nlohmann::json({quorum.id, members}));
 }
@@ -67,6 +71,7 @@ Quorum to_quorum(const std::string& text) {
                               .store_address = member[2],
                               .step = member[3],
                               .ranks = member[4],
+                              .commit_failures = member[6],
                               .settings = member[5]});
   }
   return quorum;
@@ -139,16 +144,19 @@ Replicas::Replicas(ReplicaOptions options, const World& world, ReplicaMesh& mesh
       state_(state),
       functions_(std::move(functions)),
       replica_id_(all_gather(world.group(), unique_id(options_.name)).front()),
-      undecided_(std::make_unique<UndecidedStep>()) {
+      undecided_(std::make_unique<UndecidedStep>()),
+      nan_search_(std::make_unique<NanSearch>()),
+      frozen_(std::make_unique<FrozenBallot>()) {
   options_.folder /= fmt::format("rank-{}", world.rank());
   std::filesystem::remove_all(options_.folder);  // of an earlier process
   std::filesystem::create_directories(options_.folder);
   copies_ = std::make_unique<CheckpointManager>(CheckpointOptions{.folder = options_.folder, .keep_latest_k = 1});
-  network_ = std::make_unique<Network>(options_.lighthouse, options_.folder, /*speaks=*/world.rank() == 0);
+  network_ = std::make_unique<Network>(options_.lighthouse, options_.folder, /*speaks=*/world.rank() == 0, options_.timeout);
   addresses_ = all_gather(world.group(), network_->address());
 }
 
 Replicas::~Replicas() {
+  report_finished_job();  // before a replica that heals notices the loss
   leave();
   network_.reset();
   copies_.reset();
@@ -195,6 +203,9 @@ bool Replicas::find_quorum() {
     const bool compares_weights = !options_.has_own_checkpoints || state_.progress.step == 0;
     const char* topology = world_.size() > 1 && !mesh_.is_hierarchical() ? "replica topology = flat\n" : "";
     handshake_ = options_.settings + topology + describe_inputs(options_.tokenizer, state_, world_, layout_, compares_weights);
+    if (network_->speaks() && !may_repeat_steps_) {
+      network_->lighthouse().set_job(job_hash(handshake_));
+    }
   }
   while (functions_.goes_on()) {
     if (agreed_ == Wish::kWaitForMe && mesh_.met() != nullptr) {
@@ -205,6 +216,7 @@ bool Replicas::find_quorum() {
     }
     const std::optional<Quorum> quorum = ask();
     if (!quorum) {
+      require_unfinished_job();
       is_leaving_ = true;
       return false;
     }
@@ -215,7 +227,7 @@ bool Replicas::find_quorum() {
   return false;
 }
 
-// Nothing: a rank of this replica was asked to stop.
+// Nothing: a rank of this replica was asked to stop, or the job has finished.
 std::optional<Quorum> Replicas::ask() {
   constexpr std::chrono::milliseconds kPoll{100};
   world_.group().barrier();  // which has no timeout
@@ -245,7 +257,7 @@ Member Replicas::as_member() const {
           .store_address = store,
           .step = state_.progress.step,
           .ranks = world_.size(),
-          .commit_failures = failures_,
+          .commit_failures = failed_heals_ > 0 ? failed_heals_ : failures_,  // which chooses the donor
           .settings = handshake_};
 }
 
@@ -255,6 +267,8 @@ bool Replicas::join(const Quorum& quorum) {
     checkpoints_->note_later_steps(furthest(quorum).front()->step);
   }
   check_members(quorum);
+  network_->set_failed_step(-1);  // before a member can ask for a new copy of that step
+  *nan_search_ = {};
   bool has_met = true;
   if (quorum.id != quorum_id_ || mesh_.met() == nullptr) {
     try {
@@ -321,6 +335,7 @@ std::string Replicas::name_of_lost() const {
 }
 
 void Replicas::meet(const Quorum& quorum) {
+  const ft::Activity::Wait wait(network_->activity());
   leave();
   quorum_id_ = quorum.id;
   must_poll_ = true;
@@ -362,7 +377,7 @@ void Replicas::meet(const Quorum& quorum) {
   mesh_.meet(meet_counterparts(meeting, check_peers, stride, rendezvous_timeout(meeting.size, failed_rendezvous_)));
   if (const PeerWatch* watch = mesh_.met()->ranks.watch()) {
     // A group that is stopped, or whose network is cut, would else be waited for until the timeout of a long step.
-    pulse_ = std::make_unique<Pulse>(*watch, std::chrono::seconds(1));
+    watch_for_hangs(quorum, *watch);
     watch_for_stalls(quorum, *watch);
   }
 }
@@ -373,7 +388,7 @@ const std::string& Replicas::counterpart_address(std::size_t replica) const {
 }
 
 // Groups that are behind get the state of those that are not: each from two at once, so that one may have a full
-// disk, and from others than the next one as far as there are enough.
+// disk, and from others than the next one as far as there are enough. Each failure moves a group on to the next donors.
 void Replicas::hand_out_state(const Quorum& quorum) {
   const std::vector<const Member*> sources = furthest(quorum);
   // Groups that train alone for some steps have states of their own for their optimizers, which do not fit together. Nor
@@ -388,7 +403,7 @@ void Replicas::hand_out_state(const Quorum& quorum) {
   source_.reset();
   names_.clear();
   place_ = ft::place_of(quorum.members, replica_id_);
-  auto given = static_cast<std::size_t>(quorum.id);  // others each time: one may have a full disk
+  std::size_t given = 0;
   std::int64_t worker = 0;
   bool is_source = false;
   for (const Member& member : quorum.members) {
@@ -404,10 +419,10 @@ void Replicas::hand_out_state(const Quorum& quorum) {
       source_ = Source{.step = sources.front()->step};
     }
     for (std::size_t i = 0; i < at_once; ++i) {
-      const Member& source = *sources[given++ % sources.size()];
+      const Member& source = *sources[(given++ + static_cast<std::size_t>(member.commit_failures)) % sources.size()];
       is_source = is_source || source.replica_id == replica_id_;
       if (member.replica_id == replica_id_) {
-        source_->names += (i == 0 ? "" : " and ") + ft::name_of(source.replica_id);
+        source_->names.push_back(ft::name_of(source.replica_id));
         source_->addresses.push_back(counterpart_address(ft::place_of(quorum.members, source.replica_id)));
       }
     }
@@ -415,11 +430,14 @@ void Replicas::hand_out_state(const Quorum& quorum) {
   if (has_other_weights_ && !source_) {
     fail("this replica's weights are corrupt and no peer can restore them. Restart it to resume from the last checkpoint");
   }
+  if (!source_) {
+    failed_heals_ = 0;
+  }
   saves_ = !source_ && number_ == 0;
   if (is_source) {
+    copied_step_ = -1;
     try_to_copy([&] { copies_->wait(); });  // an earlier copy's failure must not count against this one
     copied_step_ = state_.progress.step;
-    network_->set_failed_step(-1);
     try_to_copy([&] {
       Snapshot copy = gather_part(state_);
       if (functions_.files) {
@@ -484,7 +502,7 @@ void Replicas::wait_for_all() {
 
 bool Replicas::is_own(std::int64_t microbatch) const {
   const BatchDimInfo in_group = mesh_.own_batch_dim();
-  return microbatch % (workers_ * in_group.size) == (number_ * in_group.size) + in_group.rank;
+  return microbatch % (workers_ * in_group.size) == (nan_search_->part_of(number_) * in_group.size) + in_group.rank;
 }
 
 // The same number of microbatches for each rank, some of them empty.
@@ -517,6 +535,10 @@ std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatc
   };
   ++attempts_;
   if (!pass_barrier(warn_of_loss)) {  // one may have saved or validated for longer than a step may take
+    return std::nullopt;
+  }
+  if (nan_search_->is_probing()) {
+    probe_for_nan(microbatches, warn_of_loss);
     return std::nullopt;
   }
   std::optional<ChecksumMismatch> mismatch;
@@ -562,10 +584,14 @@ std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatc
     ++failures_;
     return std::nullopt;
   }
+  if (starts_nan_search(totals)) {
+    return std::nullopt;
+  }
   if (network_->speaks() && !source_) {
     network_->set_committed_step(state_.progress.step + 1);
   }
   undecided_->commit();
+  ++frozen_->age;
   is_leaving_ = is_leaving;
   failures_ = 0;
   if (!copies_->is_writing()) {
@@ -584,24 +610,38 @@ std::optional<ChecksumMismatch> Replicas::agree(Wish wish, std::int64_t batch) {
   if (somebody_waits || may_be_behind) {
     wish = std::max(wish, Wish::kNextQuorum);
   }
-  // One all-reduce carries the wish, then the batch checksum of every rank, then the weight checksum of every rank.
+  // One all-reduce carries these rows, each with a value of every rank, and then the wish.
+  enum Row : std::size_t { kBatch, kWeights, kFrozenChecksum, kFrozenFormat, kFrozenAge, kRows };
   const auto ranks_per_replica = static_cast<std::size_t>(world_.size());
   const std::size_t ranks = names_.size() * ranks_per_replica;
   const std::size_t rank = (place_ * ranks_per_replica) + static_cast<std::size_t>(world_.rank());
-  std::vector<std::int64_t> own(1 + 2 * ranks, kNoChecksum);
-  own.front() = static_cast<std::int64_t>(wish);
-  if (!source_ && workers_ > 1) {
-    own[1 + rank] = batch;
-    own[1 + ranks + rank] = weight_checksum(state_.model);
+  at::Tensor reduced = at::tensor(std::vector<std::int64_t>((kRows * ranks) + 1, kNoChecksum), at::kLong);
+  const std::span all(reduced.data_ptr<std::int64_t>(), static_cast<std::size_t>(reduced.numel()));
+  const auto row = [&](Row index) { return all.subspan(index * ranks, ranks); };
+  all.back() = static_cast<std::int64_t>(wish);
+  if (!source_ && (workers_ > 1 || frozen_->checksum == kNoChecksum)) {  // a replica that is alone gains age too
+    *frozen_ = next_frozen_ballot(state_.model, *frozen_);
   }
-  at::Tensor reduced = at::tensor(own, at::kLong);
+  if (!source_ && workers_ > 1) {
+    row(kBatch)[rank] = batch;
+    row(kWeights)[rank] = weight_checksum(state_.model);
+    row(kFrozenChecksum)[rank] = frozen_->checksum;
+    row(kFrozenFormat)[rank] = frozen_->format;
+    row(kFrozenAge)[rank] = frozen_->age;
+  }
   layout_.ranks->all_reduce(reduced, ReduceOp::kMax);
-  const std::span all(reduced.const_data_ptr<std::int64_t>(), own.size());
-  agreed_ = static_cast<Wish>(all.front());
-  if (auto mismatch = vote_on_checksums(ChecksumMismatch::Subject::kWeights, all.last(ranks), ranks_per_replica)) {
+  agreed_ = static_cast<Wish>(all.back());
+  std::vector<FrozenBallot> frozen;
+  for (std::size_t i = 0; i < ranks; ++i) {
+    frozen.push_back({.checksum = row(kFrozenChecksum)[i], .format = row(kFrozenFormat)[i], .age = row(kFrozenAge)[i]});
+  }
+  if (auto mismatch = vote_on_frozen_weights(frozen, ranks_per_replica)) {
     return mismatch;
   }
-  return vote_on_checksums(ChecksumMismatch::Subject::kBatch, all.subspan(1, ranks), ranks_per_replica);
+  if (auto mismatch = vote_on_checksums(ChecksumMismatch::Subject::kWeights, row(kWeights), ranks_per_replica)) {
+    return mismatch;
+  }
+  return vote_on_checksums(ChecksumMismatch::Subject::kBatch, row(kBatch), ranks_per_replica);
 }
 
 // Returns the platform of each replica's first rank.

@@ -50,11 +50,13 @@ namespace rhea {
 class Pulse;
 class CheckpointManager;
 class CheckpointWatch;
+class NanSearch;
 class Network;
 class UndecidedStep;
 class World;
 struct FaultToleranceConfig;
 struct FaultTolerantConfig;
+struct FrozenBallot;
 struct TrainConfig;
 
 struct ReplicaOptions {
@@ -63,7 +65,7 @@ struct ReplicaOptions {
   std::string settings;                  // shared_settings()
   std::int64_t microbatches;             // of a step, of all groups
   std::filesystem::path folder;          // for copies of the state that other groups ask for
-  std::chrono::seconds timeout;          // after which a group that hangs in a step counts as lost
+  std::chrono::seconds timeout;          // after which a group that hangs counts as lost
   std::filesystem::path tokenizer = {};  // the run's copy, which RunLog writes; hashed at the first step
   bool has_own_checkpoints = false;      // otherwise one group saves for all
 };
@@ -94,6 +96,9 @@ class Replicas {
 
   // Makes begin_step() throw Error once this shared folder has an intact checkpoint that is ahead of the whole quorum.
   void watch_checkpoints(const std::filesystem::path& folder);
+  // Lets this replica train steps of a job that has finished, as checkpoint.load_step asks. Otherwise begin_step() then throws:
+  // Stopped if the shared folder has the result, else UsageError.
+  void allow_repeating_steps() { may_repeat_steps_ = true; }
 
   // Waits for the groups that train the next step together, if others than in the last one. False: the run is over, or this
   // process was asked to stop.
@@ -125,11 +130,16 @@ class Replicas {
   const std::string& counterpart_address(std::size_t replica) const;
   void check_members(const ft::Quorum& quorum);
   void watch_for_stalls(const ft::Quorum& quorum, const PeerWatch& peers);
+  void watch_for_hangs(const ft::Quorum& quorum, const PeerWatch& peers);
+  void require_unfinished_job() const;
+  void report_finished_job() const;
   void leave();
   void break_off();
   std::string name_of_lost() const;
   void hand_out_state(const ft::Quorum& quorum);
   void listen();
+  void pause_after_failed_heal(const std::string& problem);
+  void discard_state();
   void prefetch_stream() const;
   void wait_for_stream() const;
   bool is_own(std::int64_t microbatch) const;
@@ -139,6 +149,8 @@ class Replicas {
   void wait_for_all();
   std::optional<ChecksumMismatch> agree(Wish wish, std::int64_t batch);
   std::vector<std::string> gather_platforms() const;
+  bool starts_nan_search(const StepTotals& totals);
+  void probe_for_nan(std::span<const Microbatch> microbatches, const std::function<void()>& warn_of_loss);
   void resolve(const ChecksumMismatch& mismatch);
   std::optional<StepTotals> add_up(std::span<const Microbatch> microbatches, Wish wish, std::int64_t batch = kNoChecksum);
   std::vector<Microbatch> share(std::span<const Batch> batches) const;
@@ -158,6 +170,11 @@ class Replicas {
   std::int64_t copied_step_ = -1;                 // of the latest copy, which may still be written
   std::unique_ptr<CheckpointWatch> checkpoints_;  // null without a shared folder
   std::unique_ptr<UndecidedStep> undecided_;
+  std::unique_ptr<NanSearch> nan_search_;
+  std::unique_ptr<FrozenBallot> frozen_;
+  std::int64_t failed_heals_ = 0;  // in a row
+  ft::Clock::time_point first_failed_heal_;
+  bool may_repeat_steps_ = false;
   bool must_poll_ = false;  // for an undecided step: once after each rendezvous
   std::unique_ptr<Pulse> pulse_;
   std::unique_ptr<Pulse> stall_watch_;
@@ -176,7 +193,7 @@ class Replicas {
   std::int64_t workers_ = 1;        // groups that share the rows; the others listen
   std::int64_t number_ = 0;         // of this one among them
   struct Source {
-    std::string names = {};
+    std::vector<std::string> names = {};
     std::vector<std::string> addresses = {};
     std::int64_t step;
   };

@@ -1,24 +1,17 @@
 #include "rhea/ft/replicas/save_claim.h"
 
-#include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/distributed/world.h"
+#include "rhea/ft/replicas/checkpoint_watch.h"
+#include "rhea/ft/replicas/transfer.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/run/bookkeeping.h"
 
 #include <thread>
 
 namespace rhea {
-namespace {
-
-bool has_checkpoint_since(const std::filesystem::path& folder, std::int64_t step) {
-  const auto reaches_step = [step](const std::vector<std::int64_t>& steps) { return !steps.empty() && steps.back() >= step; };
-  return reaches_step(list_steps(folder)) && reaches_step(list_complete_steps(folder));  // the first test reads no index
-}
-
-}  // namespace
 
 SaveClaim::SaveClaim(const RunContext& run, bool is_writer) {
   if (!run.config.checkpoint.enable || run.state.progress.step == 0) {
@@ -40,6 +33,7 @@ bool SaveClaim::claim(const RunContext& run, bool is_writer) {
   if (!is_writer) {
     std::this_thread::sleep_for(kPause);  // lets the writer go first
   }
+  const std::chrono::seconds patience(kTimeoutsPerSave * run.config.comm.train_timeout_seconds);
   for (int tries = 0;; ++tries) {
     const bool may_save = try_lock(folder.string() + ".lock");
     if (!saves_anyway && has_checkpoint_since(folder, progress.step)) {
@@ -48,6 +42,11 @@ bool SaveClaim::claim(const RunContext& run, bool is_writer) {
       return false;
     }
     if (may_save) {
+      return true;
+    }
+    if (tries * kPause > patience) {
+      log_warning("another replica has been saving to {} for {} s and may hang, so this one saves too", folder.string(),
+                  patience.count());
       return true;
     }
     if (tries % kTriesPerReport == 0) {

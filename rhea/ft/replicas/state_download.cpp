@@ -3,25 +3,23 @@
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/checkpoint/store.h"
 #include "rhea/core/error.h"
+#include "rhea/core/files.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/stop_signal.h"
-#include "rhea/ft/lighthouse/job_token.h"
-#include "rhea/hub/http.h"
+#include "rhea/ft/replicas/transfer.h"
 
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <fstream>
-#include <functional>
 #include <sstream>
 #include <thread>
 #include <utility>
 
 namespace rhea {
 
-StateDownload::StateDownload(std::vector<std::string> addresses, std::int64_t step, const std::filesystem::path& folder)
-    : folder_(folder / step_folder_name(step)) {
-  std::filesystem::remove_all(folder_);
+StateDownload::StateDownload(std::vector<std::string> addresses, std::int64_t step, const std::filesystem::path& folder,
+                             std::chrono::milliseconds timeout)
+    : folder_(folder / step_folder_name(step)), timeout_(timeout) {
   for (std::string& address : addresses) {
     address += "/" + step_folder_name(step);
   }
@@ -51,6 +49,7 @@ std::filesystem::path StateDownload::finish() {
 }
 
 void StateDownload::fetch(const std::vector<std::string>& addresses) {
+  std::filesystem::remove_all(folder_);
   std::vector<std::jthread> threads;
   for (const std::string& address : addresses) {
     threads.emplace_back([this, &address] {
@@ -71,58 +70,15 @@ void StateDownload::fetch(const std::vector<std::string>& addresses) {
 }
 
 void StateDownload::fetch_from(const std::string& address) {
-  constexpr std::chrono::minutes kToCopy{10};
-  HttpClient client;
-  const auto get = [&](const std::string& url, std::uint64_t first, std::uint64_t bytes, const auto& receive) {
-    return client.get({.url = url,
-                       .token = ft::job_token(),
-                       .first_byte = first,
-                       .bytes = bytes,
-                       .receive = [&](std::uint64_t, std::string_view received) { receive(received); },
-                       .gives_up = [this] { return ends_.load(); },
-                       .is_internal = true});
-  };
-  const auto require_complete = [](const std::string& url, const HttpReply& reply) {
-    if (reply.status == 403) {
-      fail("another replica group does not give its state: RHEA_JOB_TOKEN must be the same for all of the job");
-    }
-    if (reply.status == 507) {
-      fail("{}: that replica could not save a copy of its state; its log says why", url);
-    }
-    if (!reply.is_complete()) {
-      fail("{}: {}", url, reply.failure());
-    }
-  };
   const auto is_over = [this] {
     const std::lock_guard lock(mutex_);
-    return ends_ || (pieces_ && pieces_->empty());
+    return ends_ || (pieces_ && pieces_->empty() && under_way_ == 0);
   };
-
-  const auto begin = std::chrono::steady_clock::now();
-  std::string list;
-  HttpReply reply = get(address, 0, 0, [&](std::string_view bytes) { list += bytes; });
-  while (reply.status == 404) {  // the group is still making its copy
-    if (is_over()) {
-      return;
-    }
-    if (std::chrono::steady_clock::now() - begin > kToCopy) {
-      fail("{}: no copy of the state within {} minutes; the log of that group says why", address, kToCopy.count());
-    }
-    std::this_thread::sleep_for(std::chrono::milliseconds(5));
-    reply = get(address, 0, 0, [&](std::string_view bytes) { list += bytes; });
-  }
-  require_complete(address, reply);
-  plan(list);
+  PeerTransfer transfer({.timeout = timeout_, .gives_up = is_over, .on_progress = [this] { has_progressed_ = true; }});
+  plan(transfer.fetch_list(address));
   while (const std::optional<Piece> piece = take_piece()) {
     try {
-      const std::string url = address + "/" + piece->file;
-      std::fstream file(folder_ / piece->file, std::ios::binary | std::ios::in | std::ios::out);
-      file.seekp(static_cast<std::streamoff>(piece->first));
-      require_complete(url, get(url, piece->first, piece->bytes,
-                                [&](std::string_view bytes) { file.write(bytes.data(), std::ssize(bytes)); }));
-      if (!file.flush()) {
-        fail("{}: cannot write", (folder_ / piece->file).string());
-      }
+      transfer.fetch_range(address + "/" + piece->file, folder_ / piece->file, piece->first, piece->bytes);
     } catch (...) {
       give_back(piece);
       throw;
@@ -138,7 +94,7 @@ void StateDownload::plan(const std::string& list) {
   if (pieces_) {
     return;
   }
-  pieces_.emplace();
+  std::vector<Piece> pieces;
   std::istringstream lines(list);
   std::uint64_t bytes = 0, all = 0;
   std::filesystem::create_directories(folder_);
@@ -152,12 +108,13 @@ void StateDownload::plan(const std::string& list) {
       fail("{}: the disk is too full for the state of another group", folder_.string());
     }
     const std::filesystem::path path = folder_ / name;
-    std::ofstream(path, std::ios::binary).flush();
+    write_file(path, "");
     std::filesystem::resize_file(path, bytes);
     for (std::uint64_t first = 0; first < bytes; first += kPiece) {
-      pieces_->push_back({.file = name, .first = first, .bytes = std::min(kPiece, bytes - first)});
+      pieces.push_back({.file = name, .first = first, .bytes = std::min(kPiece, bytes - first)});
     }
   }
+  pieces_ = std::move(pieces);
 }
 
 // Nothing: all have come. While others are on their way, one may be given back.

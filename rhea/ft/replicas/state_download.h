@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <filesystem>
@@ -16,13 +17,16 @@ namespace rhea {
 class StateDownload {
  public:
   // What the groups at these addresses serve of their state after `step`, which is the same, into a folder of its own inside
-  // `folder`.
-  StateDownload(std::vector<std::string> addresses, std::int64_t step, const std::filesystem::path& folder);
+  // `folder`. A donor that sends nothing for `timeout` leaves its pieces to the others.
+  StateDownload(std::vector<std::string> addresses, std::int64_t step, const std::filesystem::path& folder,
+                std::chrono::milliseconds timeout);
   ~StateDownload();  // ends it, and removes what has come
   StateDownload(const StateDownload&) = delete;
   StateDownload& operator=(const StateDownload&) = delete;
 
   bool is_done() const;
+  // Returns whether a donor has answered since the last call.
+  bool has_progressed() { return has_progressed_.exchange(false); }
   // Waits for the whole checkpoint, whose checksums are right, and returns its folder. Once. Throws what went wrong.
   std::filesystem::path finish();
 
@@ -38,6 +42,8 @@ class StateDownload {
   void give_back(const std::optional<Piece>& piece);
 
   std::filesystem::path folder_;
+  std::chrono::milliseconds timeout_;
+  std::atomic<bool> has_progressed_ = false;
   std::atomic<bool> ends_ = false;
   std::mutex mutex_;  // of what follows
   std::condition_variable changed_;

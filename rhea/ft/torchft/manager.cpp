@@ -9,14 +9,14 @@
 #include "rhea/distributed/torch_error.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
 #include "rhea/ft/groups/cross_replica_group.h"
-#include "rhea/ft/lighthouse/job_token.h"
 #include "rhea/ft/replicas/checksums.h"
+#include "rhea/ft/replicas/handshake.h"
 #include "rhea/ft/replicas/link_watch.h"
 #include "rhea/ft/replicas/replicas.h"
 #include "rhea/ft/replicas/run_while_living.h"
+#include "rhea/ft/replicas/transfer.h"
 #include "rhea/ft/torchft/rendezvous.h"
 #include "rhea/ft/torchft/state.h"
-#include "rhea/hub/http.h"
 #include "rhea/tokenizers/tokenizer.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/run/bookkeeping.h"
@@ -25,7 +25,7 @@
 
 #include <algorithm>
 #include <array>
-#include <fstream>
+#include <cmath>
 #include <sstream>
 #include <utility>
 
@@ -72,19 +72,25 @@ TorchftManager::TorchftManager(TorchftOptions options, StateFunctions functions,
       functions_(std::move(functions)),
       progress_{.step = step},
       replica_id_(unique_id(options_.name)),
-      network_(options_.lighthouse, options_.folder, /*speaks=*/true),
+      network_(options_.lighthouse, options_.folder, /*speaks=*/true, options_.timeout),
       server_(ft::serve_manager(network_.host(), network_.address() + "/torchft/")) {
   std::filesystem::remove_all(options_.folder);  // of an earlier process
 }
 
 TorchftManager::~TorchftManager() {
+  if (run_ != nullptr && attempts_ > 0 && !run_->state.progress.stopped && std::uncaught_exceptions() == 0) {
+    network_.lighthouse().finish({.replica_id = replica_id_, .step = progress_.step}, job_hash(update_settings_));
+  }
   std::error_code error;
   std::filesystem::remove_all(options_.folder, error);
 }
 
 void TorchftManager::compare_with_peers(const RunContext& run) {
-  model_ = &run.state.model;
+  run_ = &run;
   update_settings_ = describe_updates(run);
+  if (run.config.checkpoint.load_step < 0) {
+    network_.lighthouse().set_job(job_hash(update_settings_));
+  }
 }
 
 bool TorchftManager::begin_step() {
@@ -95,6 +101,9 @@ bool TorchftManager::begin_step() {
                     .commit_failures = failures_};
   const auto quorum = network_.ask(self, [] { return stop_requested(); });
   if (!quorum) {
+    if (const std::int64_t last_step = network_.lighthouse().missed_end(); last_step > 0) {
+      fail_as_late(last_step);
+    }
     return false;
   }
   for (const Member& member : quorum->members) {
@@ -129,6 +138,7 @@ bool TorchftManager::begin_step() {
 }
 
 void TorchftManager::meet(const Quorum& quorum, const Assignment& own) {
+  const ft::Activity::Wait wait(network_.activity());
   stall_watch_.reset();
   watch_.reset();
   group_.reset();
@@ -160,7 +170,7 @@ void TorchftManager::meet(const Quorum& quorum, const Assignment& own) {
 
 void TorchftManager::connect(const Quorum& quorum, const Assignment& own, const std::vector<HostPort>& others) {
   const GlooOptions gloo{.addresses = {network_.host()}, .timeout = options_.timeout, .watch = losses_};
-  const std::int64_t checksum = model_ != nullptr && is_worker_ ? weight_checksum(*model_) : kNoChecksum;
+  const std::int64_t checksum = run_ != nullptr && is_worker_ ? weight_checksum(run_->state.model) : kNoChecksum;
   const auto check_peers = [this, &others, deadline = ft::Clock::now() + options_.timeout] {
     require_living(others);
     if (losses_->lost(std::chrono::seconds(0))) {
@@ -186,21 +196,23 @@ void TorchftManager::connect(const Quorum& quorum, const Assignment& own, const 
 
 void TorchftManager::hand_out_state() {
   const std::filesystem::path copy = options_.folder / step_folder_name(progress_.step) / "full";
-  if (std::filesystem::exists(copy)) {
-    return;
-  }
+  network_.set_failed_step(-1);
   try {
+    if (std::filesystem::exists(copy)) {
+      return;
+    }
     std::filesystem::remove_all(options_.folder);  // whoever reads an earlier one has it open
     functions_.save(copy, progress_);
   } catch (const std::exception& error) {
     log_warning("a group that comes back does not get its state from here: {}", error.what());
+    network_.set_failed_step(progress_.step);
   }
 }
 
 // Without it, this group still takes part in the sums, for the others' sake.
 void TorchftManager::get_state(const Member& source) {
   const std::filesystem::path file = options_.folder / "received";
-  std::filesystem::create_directories(options_.folder);
+  constexpr int kMostLoads = 3;
   try {
     download(ft::ask_where_state_is(source.address) + fmt::format("{}/full", source.step), file);
   } catch (const std::exception& error) {
@@ -210,29 +222,28 @@ void TorchftManager::get_state(const Member& source) {
   }
   try {
     progress_ = functions_.load(file);
-  } catch (const Error&) {
-    if (!losses_->lost(std::chrono::milliseconds(200))) {
+  } catch (const Error& error) {
+    if (++failed_loads_ >= kMostLoads && !losses_->lost(std::chrono::milliseconds(200))) {
       throw;  // the state is whole, and belongs to another model
     }
+    log_warning("cannot load the state of {}: {}", ft::name_of(source.replica_id), error.what());
     is_complete_ = false;
     return;
   }
-  std::filesystem::remove(file);
+  std::error_code ignored;  // it only takes space until the next download
+  std::filesystem::remove(file, ignored);
+  failed_loads_ = 0;
   must_heal_ = false;
   log_info("got the state after step {} from {}", source.step, ft::name_of(source.replica_id));
 }
 
 void TorchftManager::download(const std::string& address, const std::filesystem::path& file) const {
-  std::ofstream received(file, std::ios::binary);
-  const HttpReply reply = HttpClient().get(
-      {.url = address,
-       .token = ft::job_token(),
-       .receive = [&](std::uint64_t, std::string_view bytes) { received.write(bytes.data(), std::ssize(bytes)); },
-       .gives_up = [this] { return losses_->lost(std::chrono::seconds(0)).has_value(); },
-       .is_internal = true});
-  if (!reply.is_complete() || !received.flush()) {
-    fail("{}: {}", address, reply.failure());
-  }
+  std::filesystem::create_directories(file.parent_path());
+  std::filesystem::remove(file);
+  PeerTransfer transfer({.timeout = options_.timeout,
+                         .gives_up = [this] { return losses_->lost(std::chrono::seconds(0)).has_value(); },
+                         .on_progress = [this] { network_.activity().note_progress(); }});
+  transfer.fetch_range(address, file, /*first=*/0, /*bytes=*/0);
 }
 
 // The others notice, so that nobody waits.
@@ -254,7 +265,14 @@ void TorchftManager::average_gradient(const at::Tensor& parameter) {
   if (!is_worker_) {
     gradient.zero_();
   }
+  if (group_->size() > 1 && !std::isfinite(gradient.sum().item<double>())) {
+    fail(
+        "step {}: this replica's gradients have diverged to NaN or infinity. If the others train on, check its hardware and its "
+        "data; otherwise lower optimizer.lr",
+        progress_.step + 1);
+  }
   try {
+    const ft::Activity::Wait wait(network_.activity());
     group_->all_reduce(gradient, ReduceOp::kSum);
     gradient /= workers_;
   } catch (const Error& error) {

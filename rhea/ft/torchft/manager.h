@@ -64,9 +64,10 @@ class TorchftManager {
   // The run must outlive this object.
   void compare_with_peers(const RunContext& run);
 
-  // False: this process was asked to stop. Throws Error if the others have another model.
+  // False: this process was asked to stop. Throws Error if the others have another model, or have finished the job.
   bool begin_step();
   // Over the groups that take part. All groups do it for the same parameters in the same order. After a loss it does nothing.
+  // Throws Error instead of sending a gradient that is not finite.
   void average_gradient(const at::Tensor& parameter);
   // Whether all sums of the step have succeeded.
   bool should_commit();
@@ -94,7 +95,8 @@ class TorchftManager {
   std::atomic<bool> has_logged_loss_ = false;  // in this quorum
   std::shared_ptr<ProcessGroup> group_;        // null after a loss
   std::unique_ptr<ft::PortWatch> watch_;       // of the other groups
-  const Model* model_ = nullptr;
+  const RunContext* run_ = nullptr;
+  int failed_loads_ = 0;  // of a received state, in a row
   std::string update_settings_;
   bool must_heal_ = false;  // its weights were outvoted
   std::atomic<std::int64_t> attempts_ = 0;
