@@ -10,6 +10,8 @@ from finetune_replicas_test import FinetuneJob
 from program import losses, metrics, rhea, tensors
 from tiny_base import make_base
 
+pytestmark = pytest.mark.timing
+
 SETTINGS = """model.path=base dataset.path=data.jsonl dataset.cache_folder=cache training.seq_len=128 training.global_batch_size=2
     optimizer.lr=3e-3 training.mixed_precision_param=float32 result.answers=0 eval.max_new_tokens=1 metrics.log_freq=1""".split()
 

@@ -10,6 +10,8 @@ from program import losses, metrics, require
 from safetensors.numpy import load_file
 from tiny_base import exported, finetune, prepare, require_error, settings, warnings_of
 
+pytestmark = pytest.mark.timing
+
 # One step of plain SGD over all records: the change of the weights is the gradient.
 ONE_STEP = """adapter.kind=none adapter.train_tokens=none optimizer.name=SGD optimizer.lr=1 optimizer.weight_decay=0
     training.max_norm=0 training.steps=1 dataset.epochs=1 training.global_batch_size=32 validation.enable=false""".split()

@@ -10,7 +10,7 @@ import pytest
 from program import require, scratch, write_texts
 from replica_job import LONG, Job
 
-pytestmark = pytest.mark.scalable
+pytestmark = [pytest.mark.scalable, pytest.mark.timing]
 
 HUB = f"rhea-{os.getpid()}-hub"
 GROUPS = [f"rhea-{os.getpid()}-{number}" for number in range(4)]

@@ -9,6 +9,8 @@ import pytest
 from diloco_test import DilocoJob
 from program import ROOT, rhea, tensors, tiny
 
+pytestmark = pytest.mark.timing
+
 LOCAL_SGD = {
     "optimizer__name": "SGD",
     "optimizer__lr": 0.5,

@@ -10,7 +10,7 @@ import pytest
 from program import require, rhea, tensors, tiny
 from replica_job import LONG, Job
 
-pytestmark = pytest.mark.scalable
+pytestmark = [pytest.mark.scalable, pytest.mark.timing]
 
 
 class DilocoJob(Job):

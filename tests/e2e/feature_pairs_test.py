@@ -12,6 +12,8 @@ from program import BIN, metrics, rhea, tensors
 from replica_job import start_lighthouse
 from tiny_base import make_base
 
+pytestmark = pytest.mark.timing
+
 COMMON = """dataset.path=DATA dataset.cache_folder=cache training.steps=3 training.seq_len=64 training.local_batch_size=1
     training.global_batch_size=4 training.mixed_precision_param=float32 lr_scheduler.warmup_steps=1 metrics.final_plot=false"""
 OF_RECIPE = {

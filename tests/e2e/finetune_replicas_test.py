@@ -18,7 +18,7 @@ from program import LONG, losses, require, rhea
 from replica_job import Job
 from tiny_base import read_lines, require_error
 
-pytestmark = pytest.mark.scalable
+pytestmark = [pytest.mark.scalable, pytest.mark.timing]
 
 
 class FinetuneJob(Job):

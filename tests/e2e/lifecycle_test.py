@@ -9,7 +9,7 @@ from lifecycle_history import History
 from lifecycle_project import FAULT_TOLERANT, Project
 from program import repeats
 
-pytestmark = pytest.mark.scalable
+pytestmark = [pytest.mark.scalable, pytest.mark.timing]
 
 
 def choose_events(history):

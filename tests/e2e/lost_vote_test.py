@@ -4,6 +4,8 @@ import pytest
 from program import BIN
 from replica_job import Job
 
+pytestmark = pytest.mark.timing
+
 DILOCO = {"fault_tolerance__sync_steps": 2, "fault_tolerance__num_fragments": 2}
 DDP = {"ranks": 2, "parallelism__data_parallel_shard_degree": 1, "parallelism__data_parallel_replicate_degree": 2}
 FSDP = {"ranks": 2, "parallelism__data_parallel_shard_degree": 2, "training__global_batch_size": 16}

@@ -15,7 +15,7 @@ from program import BIN, LONG, losses, metrics, require, rhea, tensors, tiny, wa
 from replica_job import Job
 from sharded_test import require_close
 
-pytestmark = pytest.mark.scalable
+pytestmark = [pytest.mark.scalable, pytest.mark.timing]
 
 KEYS = {"dp": "data_parallel_replicate", "fsdp": "data_parallel_shard", "tp": "tensor_parallel", "pp": "pipeline_parallel",
         "cp": "context_parallel", "ep": "expert_parallel"}  # fmt: skip

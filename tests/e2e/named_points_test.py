@@ -5,8 +5,11 @@ The recipe is a frozen release of pretrain_fault_tolerant.cpp, which spells out 
 import os
 import pathlib
 
+import pytest
 from program import ROOT, require, rhea
 from replica_job import LIMIT, Job
+
+pytestmark = pytest.mark.timing
 
 # Each is the text in the recipe before which the group dies.
 POINTS = {

@@ -12,7 +12,7 @@ from hosts import make_hosts
 from program import repeats, tensors
 from replica_job import Job
 
-pytestmark = pytest.mark.scalable
+pytestmark = [pytest.mark.scalable, pytest.mark.timing]
 
 TIMEOUT = 20
 LIGHTHOUSE = 3

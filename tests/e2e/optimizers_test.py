@@ -9,7 +9,7 @@ from diloco_test import DilocoJob, weights
 from program import LONG, losses, require, rhea, tensors, tiny
 from sharded_test import LAYOUTS, SAVED, STEPS, require_close, train
 
-pytestmark = pytest.mark.scalable
+pytestmark = [pytest.mark.scalable, pytest.mark.timing]
 
 MUON = dict(optimizer__name="Muon")
 

@@ -9,6 +9,8 @@ from program import BIN, logged_step, rhea, tensors
 from safetensors.numpy import load_file
 from tiny_base import exported, prepare, same_weights, settings, write_chats
 
+pytestmark = pytest.mark.timing
+
 FULL = ["adapter.kind=none", "training.global_batch_size=2"]
 FSDP = ["--nproc=2", "parallelism.data_parallel_shard_degree=2"]
 

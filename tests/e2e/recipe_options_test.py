@@ -16,6 +16,8 @@ from program import BIN, metrics, require, reserve_port, rhea, scratch, tensors,
 from replica_job import start_lighthouse
 from tiny_base import CHATML, make_base
 
+pytestmark = pytest.mark.timing
+
 SGD, VALIDATE = "optimizer.name=SGD", "validation.enable=true"
 MUON = "optimizer.name=Muon"
 SPIKY = "training.steps=140 optimizer.lr=1e-9"  # fills the window of the outlier guard

@@ -7,8 +7,11 @@ import re
 import shutil
 import signal
 
+import pytest
 from program import losses, require, rhea, tensors, tiny
 from replica_job import LIMIT, Job
+
+pytestmark = pytest.mark.timing
 
 LOWEST_BIT, TOP_EXPONENT_BIT, SIGN_BIT = 0, 30, 31
 

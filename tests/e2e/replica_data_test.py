@@ -13,6 +13,8 @@ from tiny_base import write_tokenizer
 
 from hub_server import Hub, Repository, StoreHandler
 
+pytestmark = pytest.mark.timing
+
 
 class GatedStore(StoreHandler):
     def handle_path(self, path, query):

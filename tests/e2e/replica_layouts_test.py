@@ -8,7 +8,7 @@ import pytest
 from program import BIN, LONG, losses, repeats, reserve_port, rhea, tiny
 from replica_job import LIMIT, Job, rank_environments
 
-pytestmark = pytest.mark.scalable
+pytestmark = [pytest.mark.scalable, pytest.mark.timing]
 
 LAYOUTS = {
     "ddp": {"comm__collectives": "native"},

@@ -1,11 +1,20 @@
 """A replica that comes late continues the job's steps and training time."""
 
+import pytest
 from replica_job import LIMIT, Job, RestartingJob
+
+pytestmark = pytest.mark.timing
+
+
+class SoloJob(RestartingJob):
+    """One replica runs at a time, so a new lighthouse need not listen long for others."""
+
+    lighthouse_options = ("--heartbeat_timeout_ms=1000",)
 
 
 def hide_checkpoint(folder, steps):
     """Lets replica 0 train and end. Returns the job, and its checkpoint, which is moved out of the shared folder."""
-    job = RestartingJob(folder, "job", 2, started=1, lr_scheduler__total_steps=10**6)
+    job = SoloJob(folder, "job", 2, started=1, lr_scheduler__total_steps=10**6)
     job.wait_for_steps(steps=steps)
     job.processes[0].terminate()
     assert job.processes[0].wait(LIMIT) == 0

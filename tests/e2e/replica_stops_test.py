@@ -9,7 +9,7 @@ from finetune_replicas_test import FinetuneJob, prepare
 from program import LONG, rhea, tensors, tiny
 from replica_job import LIMIT, Job
 
-pytestmark = pytest.mark.scalable
+pytestmark = [pytest.mark.scalable, pytest.mark.timing]
 
 RECIPES = ["pretrain_fault_tolerant", "pretrain_diloco", "finetune_fault_tolerant", "pretrain_torchft"]
 NO_TIMEOUT = 10**4

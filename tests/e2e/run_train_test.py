@@ -6,9 +6,12 @@ import pathlib
 import shutil
 import subprocess
 
+import pytest
 from program import BIN, ROOT, losses, require, reserve_port, rhea, tiny
 from replica_job import start_lighthouse
 from server import wait_for
+
+pytestmark = pytest.mark.timing
 
 CONFIGS = ROOT / "configs/llama3"
 

@@ -8,6 +8,8 @@ import pytest
 from program import require, run_pytest, scratch, write_texts
 from replica_job import Job
 
+pytestmark = pytest.mark.timing
+
 SLOW, FAST = "100kbit", "1gbit"  # the state takes 45 s, or no time
 
 

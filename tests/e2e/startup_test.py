@@ -16,6 +16,8 @@ import pytest
 from program import BIN, logged_step, reserve_port, rhea, tiny, wait_until, wait_until_step
 from replica_job import start_lighthouse
 
+pytestmark = pytest.mark.timing
+
 FSDP = "parallelism.data_parallel_shard_degree=2"
 
 # Rank 0 first tries to take the job's port, as another program could.

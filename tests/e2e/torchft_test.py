@@ -14,7 +14,7 @@ import pytest
 from program import BIN, ROOT, require, tensors, tiny
 from replica_job import LONG, start_lighthouse
 
-pytestmark = pytest.mark.scalable
+pytestmark = [pytest.mark.scalable, pytest.mark.timing]
 
 LIMIT = 120
 ENDLESS = 10**6
