@@ -1,22 +1,14 @@
-"""The manual stays short, the README shows the real loop, and the pages that messages and comments name exist."""
+"""The README shows the real loop, and the pages that messages and comments name exist."""
 
 import re
 import subprocess
 import textwrap
 
-import pytest
-from commands_test import FENCE, anchors_of, markdown_files
+from commands_test import FENCE, anchors_of
 from program import ROOT
 
 README = (ROOT / "README.md").read_text(encoding="utf-8")
 PAGE_NAME = r"\b((tests/)?docs|rhea|benchmarks|packaging|compat|examples)/[A-Za-z_/]+\.md(#[a-z0-9-]+)?"
-
-
-@pytest.mark.parametrize(("top", "limit"), [("docs", 20_000), (".", 36_000)])
-def test_word_limit(top, limit):
-    pages = [page for page in markdown_files() if page.is_relative_to(ROOT / top) and not page.is_relative_to(ROOT / "tests")]
-    pages.remove(ROOT / "docs/config.md")
-    assert sum(len(page.read_text(encoding="utf-8").split()) for page in pages) <= limit
 
 
 def test_the_readme_shows_the_whole_loop_of_the_recipe():

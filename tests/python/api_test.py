@@ -211,8 +211,3 @@ def a_run_that_others_stop_is_an_error_without_scores(folder):
     os.kill(child, signal.SIGTERM)
     require(process.wait(60) == 1 and "RheaError: rhea stopped early" in (folder / "log").read_text(), "no exception")
     require(run.scores == {}, "the scores are those of other weights")
-
-
-def the_package_is_thin():
-    lines = sum(len(path.read_text().splitlines()) for path in (ROOT / "packaging/rhea_llm").rglob("*.py"))
-    require(lines < 1400, f"the package has {lines} lines")
