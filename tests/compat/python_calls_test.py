@@ -8,8 +8,10 @@ import pytest
 import tiny_base
 from program import BIN, ROOT, write_texts
 
+LATER_RELEASES = ["3d9d9048", "51d3e38b"]
 
-@pytest.mark.parametrize("release", ["ead3562", pytest.param("3d9d9048", marks=pytest.mark.long)])
+
+@pytest.mark.parametrize("release", ["ead3562", *(pytest.param(each, marks=pytest.mark.long) for each in LATER_RELEASES)])
 def test_documented_calls(tmp_path, release):
     tiny_base.prepare(tmp_path)
     tiny_base.make_base(tmp_path / "teacher", seed=1)

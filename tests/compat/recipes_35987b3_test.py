@@ -16,7 +16,7 @@ import tiny_base
 from program import BIN, ROOT, losses, require, rhea, tensors
 from server import CHAT, Server, user
 
-LATER_RELEASES = ["ead3562", "3d9d9048"]
+LATER_RELEASES = ["ead3562", "3d9d9048", "51d3e38b"]
 SELECTION = ["validation.enable=true", "eval.freq=2", "eval.keep_best=true", "eval.patience=2", "training.steps=12"]
 
 
@@ -185,7 +185,7 @@ def test_predict_matches(tmp_path, release):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("release", LATER_RELEASES)
+@pytest.mark.parametrize("release", ["ead3562", "3d9d9048"])
 def test_documented_loss_reads_columns(tmp_path, release):
     tiny_base.prepare(tmp_path)
     records = [{"prompt": f"Is {i} fine?", "response": "Yes.", "source": "forum", "votes": 5} for i in range(24)]
@@ -214,3 +214,15 @@ def test_recipe_tutorial_of_3d9d9048_ships_its_average(folder):
     require_falling_loss("my_finetune", f"{folder}/run")
     averages = {data for name, data in tensors(f"{folder}/run/checkpoint/step-20").items() if "recipe:ema" in name}
     assert averages & set(tensors(f"{folder}/run/adapter").values())
+
+
+def test_the_one_file_llama_of_51d3e38b_matches(folder):
+    run(frozen("51d3e38b", "llama"), *keys("51d3e38b", "pretrain"), *tiny(folder))
+    run("pretrain", *tiny(folder), f"job.dump_folder={folder}/built_in")
+    assert losses(f"{folder}/run")[20] == pytest.approx(losses(f"{folder}/built_in")[20], rel=1e-4)  # it fuses fewer operations
+
+
+@pytest.mark.long
+def test_library_tutorial_of_51d3e38b_trains(folder):
+    run_documented(folder, "51d3e38b", "my_llama", *tiny(folder))
+    require_falling_loss("my_llama", f"{folder}/run")

@@ -1,5 +1,6 @@
-"""Runs the rhea commands in 3d9d9048's manual, shortened as today's are, with tiny models from a local hub.
+"""Runs the rhea commands in the manuals of releases, shortened as today's are, with tiny models from a local hub.
 
+Each release lists the pages that have new commands.
 Left out are those that need the network or a GPU, and those that compile a program, which recipes_35987b3_test.py runs.
 """
 
@@ -15,7 +16,11 @@ from commands_test import Terminal, make_clone, start_hub
 
 pytestmark = pytest.mark.long
 
-PAGES = json.loads((program.ROOT / "tests/compat/3d9d9048/commands.json").read_text(encoding="utf-8"))
+PAGES = {
+    f"{release}/{name}": page
+    for release in ("3d9d9048", "51d3e38b")
+    for name, page in json.loads((program.ROOT / "tests/compat" / release / "commands.json").read_text(encoding="utf-8")).items()
+}
 
 
 @pytest.fixture(scope="module", autouse=True)
