@@ -5,6 +5,7 @@ import functools
 import json
 import os
 import pathlib
+import re
 import shutil
 import socket
 import struct
@@ -174,6 +175,19 @@ def wait_until_step(process, run, step, timeout=120):
     if logged_step(run) < step:
         process.kill()
         sys.exit(f"{run} reached step {logged_step(run)} instead of {step}; exit status {process.wait()}")
+
+
+def signal_after_step(command, step, number):
+    """Returns the exit status. The log's pipe holds about 30 lines, so even on a busy machine the run gets no further than that."""
+    with subprocess.Popen(command, stderr=subprocess.PIPE, bufsize=0, pipesize=4096) as process:
+        log = ""
+        while not re.search(rf"step: +{step}\b", log):
+            line = process.stderr.readline()
+            assert line, f"the run ended before step {step}:\n{log}"
+            log += line.decode(errors="replace")
+        process.send_signal(number)
+        process.stderr.read()
+        return process.wait()
 
 
 def tensors(checkpoint):

@@ -246,21 +246,21 @@ def write_csv(path, rows):
         csv.writer(file).writerows(rows)
 
 
-def write_table_base(workspace):
-    """Trains a base on the task with other labels. LoRA then has little to learn, so rounding errors stay small."""
+def write_table_base(workspace, rows, *columns):
+    """Trains a base on a similar table. LoRA then has little to learn, so rounding errors stay small."""
     cache = workspace.folder / "cache"
     base = tiny_base.make_base(cache / "random")
     config = json.loads((base / "config.json").read_text()) | {"max_position_embeddings": 2048}
     (base / "config.json").write_text(json.dumps(config))
-    write_csv(cache / "rows.csv", requests(2000, seed=0, intents=("rain", "book", "play")))
+    write_csv(cache / "rows.csv", rows)
     workspace.rhea("finetune", *TABLE, "model.path=cache/random", "dataset.path=cache/rows.csv", "job.dump_folder=cache/trained",
-                   "adapter.kind=none", "optimizer.lr=0.01", "training.steps=700", "validation.enable=false")
+                   "adapter.kind=none", "optimizer.lr=0.01", "training.steps=700", "validation.enable=false", *columns)
     shutil.copy(cache / "trained/model/model.safetensors", base)
     base.rename(workspace.folder / "table_base")
 
 
 def start_tables(workspace):
-    write_table_base(workspace)
+    write_table_base(workspace, requests(2000, seed=0, intents=("rain", "book", "play")))
     write_csv(workspace.folder / "requests.csv", requests(160, seed=1))
     write_csv(workspace.folder / "new.csv", (row[:2] for row in requests(12, seed=2)))
     workspace.rhea(*TRAIN_TABLE, "job.dump_folder=table")
@@ -341,20 +341,20 @@ def require_no_paths(folder, paths):
         require(not any(os.fsencode(path) in file.read_bytes() for path in paths), f"{file} names a path of this machine")
 
 
-def main(release):
+def main(release, train, finish):
     archive = VERSIONS / release / "runs.tar.xz"
     with scratch() as name:
         workspace, saved = Workspace(pathlib.Path(name) / "work"), pathlib.Path(name) / "saved"
         workspace.folder.mkdir()
         write_base(workspace.folder / "base", write_texts(workspace.folder, documents=40))
         write_chats(workspace.folder / "chats.jsonl")
-        runs = FIXTURES[release](workspace)
+        runs = train(workspace)
         left_out = shutil.ignore_patterns("cache", "own_state", "*.lock")  # locks name the host
         shutil.copytree(workspace.folder, saved, ignore=left_out)
         require_no_paths(saved, [ROOT, BIN.parents[1], name])
         expected = {run: finish(workspace, run) for run in runs}
-        adapted = next(expected[run] for run in ("lora", "weighted", "state") if run in runs)
-        require(workspace.generate("base") != adapted["text"], "the text would not show that the adapter is applied")
+        for run in {"lora", "weighted", "state"} & set(runs):
+            require(workspace.generate("base") != expected[run]["text"], "the text would not show that the adapter is applied")
         (saved / "expected.json").write_text(json.dumps(expected))
         archive.parent.mkdir(exist_ok=True)
         with tarfile.open(archive, "w:xz") as files:
@@ -362,4 +362,4 @@ def main(release):
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    main(sys.argv[1], FIXTURES[sys.argv[1]], finish)
