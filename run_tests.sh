@@ -1,54 +1,126 @@
 #!/usr/bin/env bash
-# Sets up, builds, lints and tests, then prints the failures, the slowest tests and the time of each phase.
+# Sets up, builds and tests, then prints the failures, the slowest tests and the time of each phase.
 #
-#   ./run_tests.sh                 the short suite
-#   ./run_tests.sh --long          then the long suite: full sizes, more repetitions, the live Hugging Face hub
-#   ./run_tests.sh -L fast         about a minute of tests
-#   ./run_tests.sh -R e2e.resume   the tests whose name matches. Those of the long suite begin with "long."
+#   ./run_tests.sh                 the core: unit tests, and a tiny run of each recipe and command
+#   ./run_tests.sh --full          also the linters, and the tiers "full" and "timing"
+#   ./run_tests.sh --long          all of that, then the long suite: full sizes, more repetitions, the Hugging Face hub
+#   ./run_tests.sh -L timing       one tier. "fast" means the core, and "slow" what --full adds to it
+#   ./run_tests.sh -R e2e.resume   the tests of any tier whose name matches. Those of the long suite begin with "long."
 #
-# Other arguments go to pytest, such as a file, -k WORD or --last-failed.
+# Other arguments go to pytest. A file, -k WORD, -m MARKER and --last-failed search all tiers, as -R does.
 set -euo pipefail
 cd "$(dirname "$0")"
 unset PYTHONDONTWRITEBYTECODE # the packages are installed without bytecode
 
+# CPU seconds on a 2 GHz Skylake, within which CI takes at most 45 minutes on two cores.
+declare -A cpu_budget=([core]=300 [full]=3200 [timing]=1100)
+
+usage_error() {
+  echo "run_tests.sh: $*" >&2
+  exit 2
+}
+
+label=
+with_full=
 with_long=
+has_selection=
 arguments=()
-for argument in "$@"; do
-  case $argument in
-    --long) with_long=1 ;;
+while [ "$#" -gt 0 ]; do
+  case $1 in
     -h | --help) exec sed -n '2,/^set /s/^# \?//p' run_tests.sh ;;
-    *) arguments+=("$argument") ;;
+    --full) with_full=1 ;;
+    --long) with_long=1 ;;
+    -L | --label)
+      [ -n "${2:-}" ] || usage_error "$1 needs the name of a tier"
+      label=$2
+      shift
+      ;;
+    -L*) label=${1#-L} ;;
+    --label=*) label=${1#*=} ;;
+    -R* | --tests-regex* | -k* | -m* | --lf | --last-failed)
+      has_selection=1
+      arguments+=("$1")
+      ;;
+    *)
+      if [[ $1 == *tests* && -e ${1%%::*} ]]; then
+        has_selection=1
+      fi
+      arguments+=("$1")
+      ;;
   esac
+  shift
 done
+
+case $label in
+  "")
+    tiers=(core)
+    [ -z "$with_full$with_long" ] || tiers=(core full timing)
+    [ -z "$has_selection" ] || tiers=(selected)
+    [ -z "$with_long" ] || tiers+=(long)
+    ;;
+  core | full | timing | long) tiers=("$label") ;;
+  fast) tiers=(core) ;;
+  slow) tiers=(full timing) ;;
+  *) usage_error "-L takes core, full, timing, long, fast or slow, not $label" ;;
+esac
 
 summary=
 trap 'printf "\nTime per phase:\n%s%6d s  total\n" "$summary" "$SECONDS"' EXIT
+trap 'exit 130' INT
 
-# phase NAME COMMAND...: runs the command and records its time and outcome.
+# phase NAME COMMAND...: runs the command and records its time and outcome. The command may set `remark`.
 phase() {
-  local name=$1 start=$SECONDS status=0
+  local name=$1 start=$SECONDS status=0 remark=
   shift
   echo "== $name (at $SECONDS s)"
   "$@" || status=$?
   [ "$status" = 0 ] || name+=": FAILED"
-  printf -v summary '%s%6d s  %s\n' "$summary" $((SECONDS - start)) "$name"
+  printf -v summary '%s%6d s  %s%s\n' "$summary" $((SECONDS - start)) "$name" "$remark"
   return "$status"
 }
 
-build_and_install_test_packages() {
+# build_and_install TARGET SETUP_OPTION
+build_and_install() {
   mkdir -p build
-  tools/setup.sh --tests >build/setup.log 2>&1 & # its lines would break the build's progress line
-  local installer=$! status=0 target=all
-  [ "${arguments[*]}" != "-L fast" ] || target=fast_tests
-  tools/build.sh release "$target" || status=$?
+  tools/setup.sh "$2" >build/setup.log 2>&1 & # its lines would break the build's progress line
+  local installer=$! status=0
+  tools/build.sh release "$1" || status=$?
   tail --lines=+1 --follow --sleep-interval=0.1 --pid="$installer" build/setup.log
   wait "$installer" && return "$status"
 }
 
+count_workers() {
+  local jobs
+  jobs=$(tools/count_jobs.sh)
+  if [ "$1" = long ]; then
+    echo 0 # one at a time, because several of them are whole builds
+  elif [ "$jobs" = 1 ]; then
+    echo 1
+  else
+    echo $((jobs + 1)) # tests of servers and timeouts spend much of their time waiting
+  fi
+}
+
+# describe_cpu_time TIER SECONDS
+describe_cpu_time() {
+  local budget=${cpu_budget[$1]:-}
+  if [ -z "$budget" ]; then
+    echo "$2 CPU s"
+  elif (($2 > budget)); then
+    echo "$2 CPU s, OVER its budget of $budget"
+  else
+    echo "$2 CPU s, within its budget of $budget"
+  fi
+}
+
 ran_tests=
-run_pytest() {
-  local status=0 nothing_selected=5
-  .venv/bin/pytest --durations=10 "$@" "${arguments[@]}" || status=$?
+run_tier() {
+  local tier=$1 status=0 nothing_selected=5 is_long=0 cpu_file=build/$1-tests.cpu
+  local options=(--durations=10 "--junitxml=build/$tier-tests.xml" "--numprocesses=$(count_workers "$tier")")
+  [ "$tier" = selected ] || options+=(-L "$tier")
+  [ "$tier" != long ] || is_long=1
+  RHEA_LONG=$is_long .venv/bin/python tools/cpu_time.py "$cpu_file" .venv/bin/pytest "${options[@]}" "${arguments[@]}" || status=$?
+  remark=" ($(describe_cpu_time "$tier" "$(cat "$cpu_file")"))"
   if [ "$status" != "$nothing_selected" ]; then
     ran_tests=1
     return "$status"
@@ -57,16 +129,16 @@ run_pytest() {
 
 phase setup tools/setup.sh
 source tools/toolchain.sh
-phase "build, test packages" build_and_install_test_packages
 failed=0
-phase lint tools/lint.sh || failed=1
-workers=$(tools/count_jobs.sh)
-[ "$workers" = 1 ] || workers=$((workers + 1)) # tests of servers and timeouts spend much of their time waiting
-RHEA_LONG=0 phase tests run_pytest --junitxml=build/tests.xml --numprocesses="$workers" || failed=1
-if [ -n "$with_long" ]; then
-  # One at a time, because several of them are whole builds.
-  RHEA_LONG=1 phase "long tests" run_pytest --junitxml=build/long-tests.xml || failed=1
+if [ "${tiers[*]}" = core ]; then
+  phase "build, test packages" build_and_install core_tests --core-tests
+else
+  phase "build, test packages" build_and_install all --tests
+  phase lint tools/lint.sh || failed=1
 fi
+for tier in "${tiers[@]}"; do
+  phase "$tier tests" run_tier "$tier" || failed=1
+done
 if [ -z "$ran_tests" ]; then
   echo "run_tests.sh: no test matches ${arguments[*]}. Names are AREA.FILE, and long.* needs --long." >&2
   failed=1

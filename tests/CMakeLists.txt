@@ -50,6 +50,7 @@ add_library(no_flock MODULE e2e/no_flock.cpp)
 if(NOT RHEA_SANITIZE) # a sanitizer's runtime must be the first library
   add_library(fork_server MODULE harness/fork_server.cpp)
   target_link_libraries(fork_server PRIVATE rhea_options ${CMAKE_DL_LIBS})
+  add_dependencies(core_tests fork_server)
 endif()
 
 # The family of examples/seed_oss.cpp. A program's own table of families takes the place of librhea.so's.

@@ -3,15 +3,18 @@
 # off, which is no failure. Whole builds, installations and downloads are left to ./run_tests.sh --long.
 #
 #   tools/long_slice.sh [DAY]    repeats the slice of that day number
+#
+# RHEA_SLICE_SECONDS sets another duration.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 source tools/toolchain.sh
 day=${1:-$(($(date +%s) / 86400))}
-seconds=300
+seconds=${RHEA_SLICE_SECONDS:-300}
 cut_off=124
 
 mapfile -t files < <(grep -lE 'mark\.(long|scalable)' tests/*/*_test.py | grep -vE '^tests/(build|install|harness)/' |
   xargs grep -L 'mark\.network' | LC_ALL=C sort)
+((seconds > 0)) || echo "no time is left for the long slice"
 failed=0
 for ((i = 0; i < ${#files[@]} && SECONDS < seconds; i++)); do
   file=${files[(day + i) % ${#files[@]}]}

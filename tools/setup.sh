@@ -5,12 +5,13 @@
 #
 #   tools/setup.sh          what building and training need
 #   tools/setup.sh --cuda   the same with torch's CUDA build, even without an NVIDIA driver. It replaces the CPU build.
-#   tools/setup.sh --tests  also what the tests compare with (PyTorch's Python side, transformers, Ollama, Chromium, ...)
+#   tools/setup.sh --core-tests  also the few packages of the core tests
+#   tools/setup.sh --tests  also what all other tests compare with (transformers, Ollama, Chromium, ...)
 #   tools/setup.sh --system [PACKAGE...]  only the Debian packages, which `pip install .` needs, and any further ones
 #
 # Environment:
 #   RHEA_TOOLCHAIN   system or conda: use only that source.
-#   RHEA_TORCH_DIR   a libtorch that is there already: the folder with include/ and lib/. Only --tests then installs torch.
+#   RHEA_TORCH_DIR   a libtorch that is there already: the folder with include/ and lib/. Only the tests then install torch.
 #   RHEA_PYTHON      or a Python whose torch package is to be used (a CUDA wheel, for example). The same.
 #   RHEA_PIP_ARGS    more arguments for pip. If they or pip's configuration name an index, torch comes from there.
 #                    Otherwise it is the CUDA build that fits the NVIDIA driver and GPUs, or the CPU build if its index answers.
@@ -29,7 +30,7 @@ option=${1:-}
 own_torch=${RHEA_TORCH_DIR:-}${RHEA_PYTHON:-}
 mapfile -t packages <tools/debian-packages.txt
 case $option in
-  "") ;;
+  "" | --core-tests) ;;
   --cuda)
     if [ -n "$own_torch" ]; then
       echo "setup: --cuda installs torch into .venv, but RHEA_TORCH_DIR or RHEA_PYTHON selects another one" >&2
@@ -39,7 +40,7 @@ case $option in
   --tests) packages+=(chromium iproute2 libreoffice-calc-nogui nftables procps strace zstd) ;;
   --system) packages+=("${@:2}") ;;
   *)
-    echo "usage: tools/setup.sh [--cuda | --tests | --system [PACKAGE...]]" >&2
+    echo "usage: tools/setup.sh [--cuda | --core-tests | --tests | --system [PACKAGE...]]" >&2
     exit 2
     ;;
 esac
@@ -329,6 +330,11 @@ install_wordnet() {
   fi
 }
 
+install_for_core_tests() {
+  install_once requirements-core-tests.txt .venv "the packages of the core tests" install_wheels
+  install_once requirements-templates.txt .venv/templates "published chat templates" unpack_wheels
+}
+
 install_for_tests() {
   install_once requirements-tests.txt .venv "the test packages" install_wheels
   install_once requirements-tokenizers.txt .venv/tokenizers "published tokenizers" unpack_wheels
@@ -347,10 +353,13 @@ install_toolchain
 make_venv .venv
 install_arrow
 # The tests import torch from .venv, whichever libtorch the build uses.
-if [ -z "$own_torch" ] || [ "$option" = --tests ]; then
+if [ -z "$own_torch" ] || [[ $option == *tests ]]; then
   install_torch
 fi
 install_wordnet
+if [[ $option == *tests ]]; then
+  install_for_core_tests | cat
+fi
 if [ "$option" = --tests ]; then
   install_for_tests | cat # on a terminal, pip would list hundreds of packages
 fi

@@ -1,4 +1,4 @@
-"""Builds Rhea against a CUDA build of torch, with NCCL, and runs the fast tests with it on the CPU. Needs no GPU or CUDA toolkit.
+"""Builds Rhea against a CUDA build of torch, with NCCL, and runs the core tests with it on the CPU. Needs no GPU or CUDA toolkit.
 
 RHEA_CUDA_PYTHON names a Python that has such a torch. Without it, the test installs one (5 GB) into build-cuda/venv.
 """
@@ -26,7 +26,7 @@ def output(*command):
 def build():
     log = output("cmake", "--preset", "release", "-B", BUILD, f"-DRHEA_PYTHON={cuda_python()}")
     require("NCCL: that of libtorch" in log, f"the NCCL module is not part of the build:\n{log}")
-    run("ninja", "-C", BUILD, "fast_tests", "test_distributed")
+    run("ninja", "-C", BUILD, "core_tests")
 
 
 def check_nccl_module():
@@ -49,6 +49,5 @@ def test_cuda_build(monkeypatch):
     monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "")
     build()
     check_nccl_module()
-    run_pytest("-L", "fast", RHEA_BIN=str(BUILD / "bin"), RHEA_LONG="0")
-    run(BUILD / "bin/test_distributed", "--gtest_brief=1", "--gtest_filter=NativeGroup.*")
+    run_pytest("-L", "core", RHEA_BIN=str(BUILD / "bin"), RHEA_LONG="0")
     check_two_ranks_train()

@@ -197,6 +197,15 @@ def test_test_packages_are_installed_once_without_bytecode(checkout):
     assert not checkout.pip_calls()
 
 
+def test_the_core_tests_install_little(checkout):
+    checkout.run()
+    checkout.run("--core-tests")
+    assert [call.rpartition("requirements-")[2].split()[0] for call in checkout.pip_calls()] == [
+        "core-tests.txt",
+        "templates.txt",
+    ]
+
+
 def test_changed_and_reverted_pins_are_installed(checkout):
     for version in 1, 2, 1:
         (checkout.root / "tools/requirements.txt").write_text(f"torch=={version}\n")

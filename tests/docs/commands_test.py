@@ -159,7 +159,7 @@ def make_clone(folder, cache):
         (folder / name).symlink_to(ROOT / name)
     for name, body in STAND_INS.items():
         write_program(folder / name, "#!/usr/bin/env bash\n" + body.format(root=ROOT) + "\n")
-    for name in ("count_jobs.sh", "dictionary_chats.sh", "larger_number.sh", "toolchain.sh", "wordnet_path.sh"):
+    for name in ("count_jobs.sh", "cpu_time.py", "dictionary_chats.sh", "larger_number.sh", "toolchain.sh", "wordnet_path.sh"):
         shutil.copy(ROOT / "tools" / name, folder / "tools")
     write_program(folder / "build/bin/rhea", RHEA.format(scratch=folder, cache=cache, rhea=BIN / "rhea"))
     write_venv(folder / ".venv")

@@ -98,7 +98,6 @@ class Request {
 
 // Greets the client, and later sends it the program's wait status. If the client goes away, the program is killed.
 [[noreturn]] void supervise(int connection) {
-  std::signal(SIGCHLD, SIG_DFL);
   dup2(STDOUT_FILENO, kListener);  // which must close when the server exits
   send(connection, "", 1, MSG_NOSIGNAL);
   const pid_t program = fork();
@@ -121,7 +120,6 @@ class Request {
 }
 
 int serve(int /*argc*/, char** /*argv*/, char** /*environment*/) {
-  std::signal(SIGCHLD, SIG_IGN);
   pollfd listener{kListener, POLLIN, 0};
   while (poll(&listener, 1, kIdleMilliseconds) > 0) {
     const int connection = accept(kListener, nullptr, nullptr);
@@ -129,6 +127,8 @@ int serve(int /*argc*/, char** /*argv*/, char** /*environment*/) {
       supervise(connection);
     }
     close(connection);
+    while (waitpid(-1, nullptr, WNOHANG) > 0) {  // ignoring SIGCHLD instead would hide their CPU time
+    }
   }
   _exit(0);
 }

@@ -35,6 +35,7 @@ def test_crashes():
 def test_hangs():
     time.sleep(60)
 
+@pytest.mark.timing
 @pytest.mark.scalable
 def test_scales():
     pass
@@ -43,6 +44,7 @@ def test_scales():
 def test_long():
     pass
 
+@pytest.mark.core
 @pytest.mark.NAMED("unit.core")
 def test_fast():
     pass
@@ -53,7 +55,7 @@ def test_fast():
 def outcomes(tmp_path):
     shutil.copytree(ROOT / "tests/harness", tmp_path / "tests/harness", ignore=shutil.ignore_patterns("*_test.py"))
     (tmp_path / "tests/e2e").mkdir()
-    for name in ("pytest.ini", "tests/conftest.py", "tests/fast.txt", "tests/e2e/program.py"):
+    for name in ("pytest.ini", "tests/conftest.py", "tests/e2e/program.py"):
         shutil.copy(ROOT / name, tmp_path / name)
     (tmp_path / "tests/e2e/some_test.py").write_text(CASES)
     (tmp_path / "tests/harness/unprefixed_cases.txt").write_text("e2e/some_test.py::exits\ne2e/some_test.py::inherits_nothing\n")
@@ -84,10 +86,18 @@ def test_a_failure_hides_no_other_case(outcomes, workers):
         (["-E", "e2e.some"], "0", {"test_fast"}),
         ([], "1", {"test_scales", "test_long"}),
         (["-R", "^long.e2e.some$"], "1", {"test_scales", "test_long"}),
+        (["-L", "core"], "0", {"test_fast"}),
+        (["-L", "timing"], "0", {"test_scales"}),
+        (["-L", "full"], "0", {"exits", "inherits_nothing", "test_crashes", "test_hangs"}),
     ],
 )
 def test_selection(outcomes, arguments, long, expected):
     assert outcomes(*arguments, long=long).keys() == expected
+
+
+def test_the_core_imports_no_other_file(outcomes, tmp_path):
+    (tmp_path / "tests/e2e/new_test.py").write_text("import a_package_that_is_not_installed")
+    assert outcomes("-L", "core") == {"test_fast": "PASSED"}
 
 
 @pytest.mark.parametrize("addition", ["def forgotten(): pass", "def test_scales(): pass", "exits = None", "test_scales = 1"])

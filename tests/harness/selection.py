@@ -1,15 +1,18 @@
 """A pytest plugin that selects tests by suite, name and label.
 
 tests/AREA/FILE_test.py has the name AREA.FILE, unless a marker `named` gives another. With RHEA_LONG=1, pytest runs the long
-suite instead of the short one, and names begin with "long.". The labels are fast (tests/fast.txt), slow and long.
+suite instead of the short one, and names begin with "long.".
+
+The short suite has three tiers, which -L selects. A test is in "full" unless it has the marker `core` or `timing`.
 """
 
 import argparse
 import re
 
-from program import LONG, ROOT
+from program import LONG
 
-FAST = (ROOT / "tests/fast.txt").read_text().splitlines()
+MARKED_TIERS = ["timing", "core"]  # a case that depends on timing leaves the core, even if its file is in it
+TIERS_OF_LABEL = {tier: {tier} for tier in ("core", "full", "timing", "long")} | {"fast": {"core"}, "slow": {"full", "timing"}}
 
 
 def regex(text):
@@ -22,7 +25,7 @@ def regex(text):
 def pytest_addoption(parser):
     parser.addoption("-R", "--tests-regex", type=regex, help="run the tests whose name matches, such as e2e.resume")
     parser.addoption("-E", "--exclude-regex", type=regex, help="leave out the tests whose name matches")
-    parser.addoption("-L", "--label", choices=["fast", "slow", "long"], help="run the tests with this label")
+    parser.addoption("-L", "--label", choices=list(TIERS_OF_LABEL), help="run the tests of this tier")
 
 
 def name_of_file(path):
@@ -34,15 +37,23 @@ def name_of_item(item):
     return marker.args[0] if marker else name_of_file(item.path)
 
 
-def label_of(name):
+def tier_of(item):
     if LONG:
         return "long"
-    return "fast" if name in FAST else "slow"
+    return next((tier for tier in MARKED_TIERS if item.get_closest_marker(tier)), "full")
 
 
-def is_selected(name, option):
-    if option.label and option.label != label_of(name):
-        return False
+def possible_tiers(source):
+    if LONG:
+        return {"long"}
+    return {"full", *(tier for tier in MARKED_TIERS if f"mark.{tier}" in source)}
+
+
+def has_selected_tier(tiers, option):
+    return option.label is None or bool(tiers & TIERS_OF_LABEL[option.label])
+
+
+def has_selected_name(name, option):
     full_name = f"long.{name}" if LONG else name
     if option.exclude_regex and option.exclude_regex.search(full_name):
         return False
@@ -55,19 +66,25 @@ def is_in_suite(item):
     return not LONG or bool(item.get_closest_marker("scalable"))
 
 
+def is_selected(item, option):
+    return is_in_suite(item) and has_selected_tier({tier_of(item)}, option) and has_selected_name(name_of_item(item), option)
+
+
 def pytest_ignore_collect(collection_path, config):
-    """Skips the imports of a file that cannot hold a selected test, which take up to ten seconds."""
+    """Skips a file that cannot hold a selected test. Its imports take up to ten seconds, or are not even installed."""
     if not collection_path.name.endswith("_test.py"):
         return None
     source = collection_path.read_text(encoding="utf-8")
+    if not has_selected_tier(possible_tiers(source), config.option):
+        return True
     literal_names = re.findall(r'\.named\("(.+?)"\)', source)
     computes_names = source.count(".named(") > len(literal_names)
-    if computes_names or any(is_selected(name, config.option) for name in [name_of_file(collection_path), *literal_names]):
+    if computes_names or any(has_selected_name(name, config.option) for name in [name_of_file(collection_path), *literal_names]):
         return None
     return True
 
 
 def pytest_collection_modifyitems(config, items):
-    dropped = {item for item in items if not (is_in_suite(item) and is_selected(name_of_item(item), config.option))}
+    dropped = {item for item in items if not is_selected(item, config.option)}
     config.hook.pytest_deselected(items=list(dropped))
     items[:] = [item for item in items if item not in dropped]

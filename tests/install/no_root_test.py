@@ -12,7 +12,7 @@ from program import BIN
 pytestmark = [pytest.mark.named("no_root"), pytest.mark.long, pytest.mark.timeout(7200), pytest.mark.network]
 
 NOBODY = "65534:65534"
-README_COMMANDS = ["RECIPE=finetune ./run_train.sh", "./run_train.sh training.steps=20", "./run_tests.sh -L fast"]
+README_COMMANDS = ["RECIPE=finetune ./run_train.sh", "./run_train.sh training.steps=20", "./run_tests.sh"]
 
 
 def test_the_readme_needs_no_root():

@@ -22,8 +22,6 @@ include(simd)
 target_compile_definitions(test_ops PRIVATE ${simd_definitions})
 target_link_libraries(test_ops PRIVATE PkgConfig::highway)
 
-# What `./run_tests.sh -L fast` needs.
-file(STRINGS ../fast.txt fast REGEX "^unit\\.")
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ../fast.txt)
-list(TRANSFORM fast REPLACE "^unit\\." test_)
-add_custom_target(fast_tests DEPENDS programs ${fast})
+# What the core tier needs.
+list(TRANSFORM modules PREPEND test_ OUTPUT_VARIABLE unit_tests)
+add_custom_target(core_tests DEPENDS programs ${unit_tests})

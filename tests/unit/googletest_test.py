@@ -23,6 +23,7 @@ def run(program, **variables):
         pytest.skip(f"{program} passed, but skipped {names}")
 
 
+@pytest.mark.core
 @pytest.mark.parametrize("module", [pytest.param(name, marks=pytest.mark.named(f"unit.{name}")) for name in MODULES])
 def test_module(module):
     run(f"test_{module}")

@@ -17,9 +17,9 @@ class UserData : public ::testing::Test {
     tokenizer_ = load_tokenizer(folder_ / "model");
   }
 
-  // Selects one of TRL's copies of published templates, which tools/setup.sh --tests installs.
+  // Selects one of TRL's copies of published templates, which tools/setup.sh --core-tests installs.
   void use_template(const std::string& name) {
-    options_.chat_template = ".venv/tokenizers/trl/chat_templates/" + name + ".jinja";
+    options_.chat_template = ".venv/templates/trl/chat_templates/" + name + ".jinja";
   }
 
   // Sets text_ and log_, and returns the targets, with "|" after each run of them.
