@@ -335,13 +335,16 @@ install_for_core_tests() {
   install_once requirements-templates.txt .venv/templates "published chat templates" unpack_wheels
 }
 
+# pip uses one core, so the trackers' own environment is installed beside the rest.
 install_for_tests() {
+  install_once requirements-trackers.txt .venv/trackers "MLflow and Weights & Biases" install_wheels &
+  local trackers=$!
   install_once requirements-tests.txt .venv "the test packages" install_wheels
   install_once requirements-tokenizers.txt .venv/tokenizers "published tokenizers" unpack_wheels
   install_once requirements-models.txt .venv/models "a small model" unpack_wheels
   install_once requirements-torchtune.txt .venv/torchtune "torchtune" unpack_wheels
-  install_once requirements-trackers.txt .venv/trackers "MLflow and Weights & Biases" install_wheels
   tools/install_ollama.sh
+  wait "$trackers"
 }
 
 if [ "$option" = --system ]; then
