@@ -108,7 +108,7 @@ elif [ "$1 $2" = "data inspect" ]; then
 elif {{ [ "$1" = generate ] || [ "$1 $2" = "run generate" ]; }} && [[ " $* " != *" --help "* ]]; then
   set -- "$@" generate.max_new_tokens=8
 fi
-exec "{rhea}" "$@"
+exec env {fork_server} "{rhea}" "$@"
 """
 
 # name: what stands in for it. {root} is the repository.
@@ -161,7 +161,9 @@ def make_clone(folder, cache):
         write_program(folder / name, "#!/usr/bin/env bash\n" + body.format(root=ROOT) + "\n")
     for name in ("count_jobs.sh", "cpu_time.py", "dictionary_chats.sh", "larger_number.sh", "toolchain.sh", "wordnet_path.sh"):
         shutil.copy(ROOT / "tools" / name, folder / "tools")
-    write_program(folder / "build/bin/rhea", RHEA.format(scratch=folder, cache=cache, rhea=BIN / "rhea"))
+    added = program.with_fork_server(os.environ).items() - os.environ.items()
+    fork_server = shlex.join(f"{name}={value}" for name, value in added)
+    write_program(folder / "build/bin/rhea", RHEA.format(scratch=folder, cache=cache, fork_server=fork_server, rhea=BIN / "rhea"))
     write_venv(folder / ".venv")
     write_lm_eval(folder)
     write_texts(folder)

@@ -109,14 +109,13 @@ def fill(disk, leave):
 
 
 def with_fork_server(environment):
-    """Returns the environment in which `rhea` forks a single rank from a loaded program (tests/harness/fork_server.cpp)."""
+    """Returns the environment in which `rhea` forks each rank from a loaded program (tests/harness/fork_server.cpp)."""
     library, session = BIN.parent / "lib/libfork_server.so", os.environ.get("RHEA_TEST_SESSION")
     if not session or not library.exists() or "LD_PRELOAD" in environment or environment.get("RHEA_FORK") == "0":
         return environment
     if {" ", ":"} & set(str(library)):  # LD_PRELOAD cannot name it
         return environment
-    shared = {name: value for name, value in sorted(environment.items()) if not name.startswith("PYTEST_")}
-    return shared | {"LD_PRELOAD": str(library), "RHEA_FORK_SERVERS": session}
+    return environment | {"LD_PRELOAD": str(library), "RHEA_FORK_SERVERS": session}
 
 
 def rhea(*arguments, check=True, timeout=300, env=None, cwd=None, input=None):

@@ -2,10 +2,11 @@
 // naming a private folder.
 //
 // Where `rhea` would replace itself with a program, it asks a server instead: a process of that program that has stopped before
-// main(). The server forks, and the fork runs main() with the client's arguments, working directory and standard streams. There
-// is one server for each program and environment. The first client starts it, and it exits when idle.
+// main(). The server forks, and the fork runs main() with the client's arguments, environment, working directory and standard
+// streams. There is one server for each program and each setting of the variables that libraries read while they load. The first
+// client starts it, and it exits when idle.
 //
-// Ranks and all other child processes start as usual. Signals and resource limits are not passed on.
+// The ranks of --nproc are clients too. SIGTERM is passed on, but no other signal, CPU affinity or resource limit.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -15,12 +16,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <csignal>
 #include <cstdlib>
 #include <cstring>
 #include <functional>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <vector>
 
@@ -31,14 +34,17 @@ using Descriptors = std::array<int, 4>;  // the standard streams and the working
 
 constexpr const char* kServerVariable = "RHEA_IS_FORK_SERVER";
 constexpr int kListener = STDIN_FILENO;  // in the server
-constexpr int kIdleMilliseconds = 15'000;
+constexpr int kIdleMillisecondsPerUse = 15'000;
+constexpr int kLongestIdleMilliseconds = 180'000;
+constexpr std::array kLoadTimePrefixes = {"ATEN_",   "CUDA_", "DNNL_", "GLIBC_",  "GOMP_",    "LD_",
+                                          "MALLOC_", "MKL_",  "OMP_",  "ONEDNN_", "PYTORCH_", "TORCH_"};
 constexpr std::size_t kLongestRequest = 1 << 16;
 
 // Both are written once, before main(), by a hook that has no other way to pass them on.
 Main program_main = nullptr;
 pid_t first_process = 0;
 
-// One packet: the arguments, each with its terminator, and the descriptors.
+// One packet: the descriptors, and the environment, an empty string and the arguments, each with its terminator.
 class Request {
  public:
   explicit Request(std::string& arguments) : data_{arguments.data(), arguments.size()} {
@@ -88,18 +94,22 @@ class Request {
     close(descriptor);
   }
   close(connection);
+  clearenv();
+  std::size_t at = 0;
+  for (; arguments[at] != '\0'; at = arguments.find('\0', at) + 1) {
+    putenv(&arguments[at]);
+  }
   std::vector<char*> argv;
-  for (std::size_t at = 0; at < size; at = arguments.find('\0', at) + 1) {
+  for (++at; at < size; at = arguments.find('\0', at) + 1) {
     argv.push_back(&arguments[at]);
   }
   argv.push_back(nullptr);
   std::exit(program_main(static_cast<int>(argv.size()) - 1, argv.data(), environ));
 }
 
-// Greets the client, and later sends it the program's wait status. If the client goes away, the program is killed.
+// Sends the client the program's process id, and later its wait status. If the client goes away, the program is killed.
 [[noreturn]] void supervise(int connection) {
   dup2(STDOUT_FILENO, kListener);  // which must close when the server exits
-  send(connection, "", 1, MSG_NOSIGNAL);
   const pid_t program = fork();
   if (program < 0) {
     _exit(1);
@@ -107,6 +117,7 @@ class Request {
   if (program == 0) {
     run_program(connection);
   }
+  send(connection, &program, sizeof(program), MSG_NOSIGNAL);
   std::thread([connection] {
     pollfd hangup{connection, POLLRDHUP, 0};
     poll(&hangup, 1, -1);
@@ -121,7 +132,9 @@ class Request {
 
 int serve(int /*argc*/, char** /*argv*/, char** /*environment*/) {
   pollfd listener{kListener, POLLIN, 0};
-  while (poll(&listener, 1, kIdleMilliseconds) > 0) {
+  int idle = kIdleMillisecondsPerUse;
+  while (poll(&listener, 1, idle) > 0) {
+    idle = std::min(idle + kIdleMillisecondsPerUse, kLongestIdleMilliseconds);
     const int connection = accept(kListener, nullptr, nullptr);
     if (connection >= 0 && fork() == 0) {
       supervise(connection);
@@ -137,6 +150,22 @@ std::string joined(char* const* strings) {
   std::string text;
   for (; *strings != nullptr; ++strings) {
     text.append(*strings, std::strlen(*strings) + 1);
+  }
+  return text;
+}
+
+std::string load_time_variables() {
+  std::vector<std::string_view> variables;
+  for (char* const* each = environ; *each != nullptr; ++each) {
+    const std::string_view variable = *each;
+    if (std::ranges::any_of(kLoadTimePrefixes, [variable](const char* prefix) { return variable.starts_with(prefix); })) {
+      variables.push_back(variable);
+    }
+  }
+  std::ranges::sort(variables);
+  std::string text;
+  for (const std::string_view variable : variables) {
+    text.append(variable).append("\n");
   }
   return text;
 }
@@ -164,16 +193,36 @@ void start_server(const char* program, const sockaddr_un& address) {
   close(listener);
 }
 
-// Returns a connection that a server has accepted, or -1.
-int connect_to(const sockaddr_un& address) {
+// Returns a connection that a server has accepted, or -1. `process` becomes the fork that will run the program.
+int connect_to(const sockaddr_un& address, pid_t& process) {
   const int connection = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
-  char greeting = 0;
   if (connect(connection, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0 &&
-      read(connection, &greeting, 1) == 1) {
+      read(connection, &process, sizeof(process)) == sizeof(process)) {
     return connection;
   }
   close(connection);
   return -1;
+}
+
+// When one rank has failed, the launcher stops the others with a SIGTERM that carries a value.
+void pass_on_sigterm(pid_t program) {
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGTERM);
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  std::thread([signals, program] {
+    while (true) {
+      siginfo_t request{};
+      if (sigwaitinfo(&signals, &request) != SIGTERM) {
+        continue;
+      }
+      if (request.si_code == SI_QUEUE) {
+        sigqueue(program, SIGTERM, request.si_value);
+      } else {
+        kill(program, SIGTERM);
+      }
+    }
+  }).detach();
 }
 
 [[noreturn]] void exit_as_the_program_does(int connection) {
@@ -191,19 +240,21 @@ int connect_to(const sockaddr_un& address) {
 
 // Returns only if no server can run the program.
 void run_in_server(const std::string& folder, const char* program, std::string arguments) {
-  const std::string path = folder + "/" + std::to_string(std::hash<std::string>()(program + joined(environ)));
+  const std::string path = folder + "/" + std::to_string(std::hash<std::string>()(program + load_time_variables()));
   sockaddr_un address{AF_UNIX, {}};
   if (path.size() >= sizeof(address.sun_path) || arguments.size() > kLongestRequest) {
     return;
   }
   path.copy(address.sun_path, path.size());
-  int connection = connect_to(address);
+  pid_t process = 0;
+  int connection = connect_to(address, process);
   if (connection < 0) {
     start_server(program, address);
-    connection = connect_to(address);
+    connection = connect_to(address, process);
   }
   const Descriptors descriptors = {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, open(".", O_PATH | O_CLOEXEC)};
   if (connection >= 0 && Request(arguments).send(connection, descriptors)) {
+    pass_on_sigterm(process);
     exit_as_the_program_does(connection);
   }
 }
@@ -212,9 +263,10 @@ void run_in_server(const std::string& folder, const char* program, std::string a
 
 extern "C" int execv(const char* program, char* const* argv) noexcept {
   const char* folder = std::getenv("RHEA_FORK_SERVERS");
-  const bool is_built_in = std::strstr(program, "/bin/rhea-") != nullptr;
-  if (folder != nullptr && is_built_in && getpid() == first_process && std::getenv("WORLD_SIZE") == nullptr) {
-    run_in_server(folder, program, joined(argv));
+  const bool is_built_in = std::strstr(program, "/bin/rhea-") != nullptr || std::string_view(program).ends_with("_runner");
+  const bool is_launcher_or_rank = getpid() == first_process || getppid() == first_process;
+  if (folder != nullptr && is_built_in && is_launcher_or_rank) {
+    run_in_server(folder, program, joined(environ) + '\0' + joined(argv));
   }
   return execve(program, argv, environ);
 }
