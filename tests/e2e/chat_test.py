@@ -11,6 +11,8 @@ import time
 import pytest
 from program import BIN, require, rhea, scratch
 
+pytestmark = pytest.mark.timing
+
 # One thread, or the two would wait for each other while other tests have the cores.
 GREEDY = ["chat.temperature=0", "chat.max_new_tokens=2000"]
 

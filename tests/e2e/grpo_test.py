@@ -168,6 +168,7 @@ def killed_runs_end_with_the_same_weights(folder):
     require(tensors(root / "run/adapter") == tensors(root / "killed/adapter") != {}, f"other weights after {kills} kills")
 
 
+@pytest.mark.timing
 def a_failing_program_saves_and_stops(folder):
     root = prepare(folder)
     options = [*with_program(root), "training.steps=12"]

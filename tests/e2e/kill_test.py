@@ -11,7 +11,7 @@ import time
 import pytest
 from program import BIN, logged_step, losses, repeats, require, rhea, scratch, tensors, tiny, wait_until_step, write_texts
 
-pytestmark = pytest.mark.scalable
+pytestmark = [pytest.mark.scalable, pytest.mark.timing]
 
 KILLS = repeats(short=9, long=50)
 STEPS = 100 + 10 * KILLS

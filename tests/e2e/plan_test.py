@@ -3,6 +3,7 @@ import re
 import subprocess
 import time
 
+import pytest
 from program import BIN, require, rhea, small
 
 GIB = 1 << 30
@@ -49,6 +50,7 @@ def traffic_is_as_planned(folder):
         require(abs(measured / planned - 1) < 0.03, f"{replicas} x {shards} {settings}: {planned:.0f} bytes planned, {measured:.0f} sent")
 
 
+@pytest.mark.timing
 def large_models_are_planned_at_once():
     """Without their data and tokenizers."""
     for model, memory in (("8B", 80), ("70B", 141)):

@@ -15,6 +15,8 @@ import pytest
 import tiny_base
 from program import BIN, ROOT, logged_step, rhea, tensors, tiny, wait_until, wait_until_step
 
+pytestmark = pytest.mark.timing
+
 DISTINCT = "job.fail_if_unfinished=true"
 
 

@@ -12,7 +12,7 @@ import time
 import pytest
 from program import BIN, LONG, ROOT, losses, metrics, repeats, require, reserve_port, rhea, small, tiny
 
-pytestmark = pytest.mark.scalable
+pytestmark = [pytest.mark.scalable, pytest.mark.timing]
 
 # What may take this long hangs.
 LIMIT = 60

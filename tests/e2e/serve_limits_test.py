@@ -13,7 +13,7 @@ from program import LONG, require, rhea
 from safetensors.numpy import load_file, save_file
 from server import CHAT, TEXT, edit_json, serve, user, wait_for
 
-pytestmark = [pytest.mark.named("serve.limits"), pytest.mark.scalable]
+pytestmark = [pytest.mark.named("serve.limits"), pytest.mark.scalable, pytest.mark.timing]
 
 HELLO = {"messages": user("Hello"), "max_tokens": 4}
 ENDLESS = {"prompt": "Hi", "max_tokens": 1_000_000, "ignore_eos": True}

@@ -1,8 +1,11 @@
 """What precedes the first step is not training time, which training.max_seconds limits."""
 
+import pytest
 from grpo_setup import write_records
 from program import metrics, require, rhea
 from tiny_base import prepare, settings
+
+pytestmark = pytest.mark.timing
 
 
 def dpo(folder, pairs, *overrides):

@@ -14,7 +14,7 @@ import time
 import pytest
 from program import BIN, logged_step, losses, repeats, require, rhea, tensors, tiny
 
-pytestmark = pytest.mark.scalable
+pytestmark = [pytest.mark.scalable, pytest.mark.timing]
 
 STEPS_BETWEEN = 12  # two stops, at most
 SPARE_STEPS = 40  # the run must still be training when the last stop comes

@@ -305,6 +305,7 @@ def test_the_unread_rest_of_a_file_may_be_repaired(stream):
     assert len(set(scores(stream, "run"))) == logged_step(stream.folder / "run") == 30
 
 
+@pytest.mark.timing
 def test_the_first_wait_shows_progress_and_is_no_training_time(tmp_path):
     stream = Stream(tmp_path, {"a.jsonl": large_file("a.jsonl", size=150_000)})
     stream.hub.slow = 1.5

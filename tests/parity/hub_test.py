@@ -245,6 +245,7 @@ def withheld_and_expired_tokens(runner, hub, home):
     refused(rhea(runner, hub, home, "model", "org/gated"), "run `hf auth login` again")
 
 
+@pytest.mark.timing
 def rate_limits_are_waited_out(runner, hub, home):
     hub.limited_until = time.time() + 1.9
     download(runner, hub, home, "model", "org/model")
