@@ -29,6 +29,12 @@ def test_module(module):
     run(f"test_{module}")
 
 
+@pytest.mark.long
+@pytest.mark.named("unit.parallel")
+def test_layouts_over_more_steps():
+    run("test_parallel")
+
+
 @pytest.mark.named("compat.deprecated")
 def test_deprecated_api():
     run("test_compat")

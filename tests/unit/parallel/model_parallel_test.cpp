@@ -20,6 +20,7 @@
 #include <ATen/ops/equal.h>
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <map>
 #include <optional>
 #include <string>
@@ -30,6 +31,12 @@ namespace {
 
 constexpr std::int64_t kRows = 12, kOddVocab = 97;
 constexpr double kMaxNorm = 0.1;
+
+// Wrong gradients show in the first step, and state that is wrongly carried over in the next few.
+std::int64_t steps_of_this_suite() {
+  const char* is_long = std::getenv("RHEA_LONG");
+  return is_long != nullptr && std::string(is_long) == "1" ? 20 : 4;
+}
 
 struct Row {
   std::string name;
@@ -42,7 +49,7 @@ struct Row {
   std::int64_t recompute_every = 0;
   bool accumulate_unsharded = false;
   std::string precision = "float32";
-  std::int64_t steps = 20;
+  std::int64_t steps = steps_of_this_suite();
 
   int ranks() const { return replicate * shard * tensor * pipeline * context * expert; }
 };
