@@ -12,7 +12,7 @@ import pytest
 from processes import kill_with_descendants
 from program import BIN, LONG, ROOT, scratch, write_texts
 
-pytest_plugins = ["selection", "isolation"]
+pytest_plugins = ["selection", "isolation", "scheduling"]
 
 os.environ["RHEA_BIN"] = str(BIN)
 # Tests run in parallel, so each gets one thread, and idle threads must not spin.
