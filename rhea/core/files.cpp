@@ -2,6 +2,8 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/host_name.h"
+#include "rhea/core/process/bus_error.h"
+#include "rhea/core/storage.h"
 
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -34,7 +36,12 @@ std::string advice(int error, const fs::path& path) {
 
 [[noreturn]] void fail_errno(const fs::path& path, std::string_view what) {
   const int error = errno;
-  fail("{}: {}: {}{}", path.string(), what, std::strerror(error), advice(error, path));
+  fail_io(error, fmt::format("{}: {}: {}{}", path.string(), what, std::strerror(error), advice(error, path)));
+}
+
+// As on pipes, devices and some mounts.
+bool is_unsupported_sync(int error) {
+  return error == EINVAL || error == ENOTSUP || error == ENOSYS;
 }
 
 Descriptor open_file(const fs::path& path, int flags, std::string_view what) {
@@ -81,14 +88,7 @@ void reject_lfs_pointer(const Descriptor& file, std::uint64_t size, const fs::pa
   }
 }
 
-}  // namespace
-
-Descriptor open_for_reading(const fs::path& path) {
-  // A pipe must be refused, not waited for: without O_NONBLOCK open() hangs until somebody writes to it.
-  return open_file(path, O_RDONLY | O_NONBLOCK, "cannot read");
-}
-
-std::string read_file(const fs::path& path, std::uint64_t max_bytes) {
+std::string read_file_once(const fs::path& path, std::uint64_t max_bytes) {
   const Descriptor file = open_for_reading(path);
   const std::uint64_t size = regular_file_size(file, path);
   if (size > max_bytes) {
@@ -114,10 +114,24 @@ std::string read_file(const fs::path& path, std::uint64_t max_bytes) {
   return bytes;
 }
 
-void write_file_atomically(const fs::path& path, std::string_view bytes) {
-  write_file_atomically(path, [&](FileWriter& writer) { writer.write(bytes); });
+}  // namespace
+
+Descriptor open_for_reading(const fs::path& path) {
+  // A pipe must be refused, not waited for: without O_NONBLOCK open() hangs until somebody writes to it.
+  return open_file(path, O_RDONLY | O_NONBLOCK, "cannot read");
 }
 
+std::string read_file(const fs::path& path, std::uint64_t max_bytes) {
+  std::string bytes;
+  retry_storage([&] { bytes = read_file_once(path, max_bytes); });
+  return bytes;
+}
+
+void write_file_atomically(const fs::path& path, std::string_view bytes) {
+  retry_storage([&] { write_file_atomically(path, [&](FileWriter& writer) { writer.write(bytes); }); });
+}
+
+// Does not retry, because `write` need not be repeatable.
 void write_file_atomically(const fs::path& path, const std::function<void(FileWriter&)>& write) {
   if (path.has_parent_path()) {
     make_folder(path.parent_path());
@@ -138,29 +152,41 @@ void write_file_atomically(const fs::path& path, const std::function<void(FileWr
 }
 
 void write_file(const fs::path& path, std::string_view bytes) {
-  FileWriter file(path);
-  file.write(bytes);
-  file.close();
+  retry_storage([&] {
+    FileWriter file(path);
+    file.write(bytes);
+    file.close();
+  });
 }
 
 void make_folder(const fs::path& path) {
-  std::error_code error;
-  fs::create_directories(path, error);
-  if (error) {
-    errno = error.value();
-    fail_errno(path, "cannot create the folder");
-  }
-  if (!fs::is_directory(path, error)) {
+  retry_storage([&] {
+    std::error_code error;
+    fs::create_directories(path, error);
+    if (error) {
+      errno = error.value();
+      fail_errno(path, "cannot create the folder");
+    }
+  });
+  if (file_type_of(path) != fs::file_type::directory) {
     fail("{}: cannot create the folder: a file of that name exists", path.string());
   }
 }
 
 std::vector<std::string> names_in(const std::filesystem::path& folder) {
   std::vector<std::string> names;
-  std::error_code error;
-  for (std::filesystem::directory_iterator entry(folder, error), end; !error && entry != end; entry.increment(error)) {
-    names.push_back(entry->path().filename().string());
-  }
+  retry_storage([&] {
+    names.clear();
+    std::error_code error;
+    for (fs::directory_iterator entry(folder, error), end; !error && entry != end; entry.increment(error)) {
+      names.push_back(entry->path().filename().string());
+    }
+    const int code = error.value();
+    if (is_storage_fault(code) || (code == EACCES && path_exists(folder))) {
+      errno = code;
+      fail_errno(folder, "cannot list the folder");
+    }
+  });
   std::sort(names.begin(), names.end());
   return names;
 }
@@ -171,16 +197,20 @@ void require_writable_folder(const fs::path& path, std::string_view purpose) {
     const fs::path probe = path / ".probe";
     write_file_atomically(probe, "probe");
     unlink(probe.c_str());
+  } catch (const StorageError& error) {
+    throw PersistentStorageError(fmt::format("{}: {}", purpose, error.what()), error.code());
   } catch (const Error& error) {
     fail_usage("{}: {}", purpose, error.what());
   }
 }
 
 void sync_folder(const fs::path& path) {
-  const Descriptor folder = open_file(path, O_RDONLY | O_DIRECTORY, "cannot open the folder");
-  if (fsync(folder.get()) != 0 && errno != EINVAL) {  // EINVAL: the file system does not support it
-    fail_errno(path, "cannot sync the folder");
-  }
+  retry_storage([&] {
+    const Descriptor folder = open_file(path, O_RDONLY | O_DIRECTORY, "cannot open the folder");
+    if (fsync(folder.get()) != 0 && !is_unsupported_sync(errno)) {
+      fail_errno(path, "cannot sync the folder");
+    }
+  });
 }
 
 std::string looked_for(const fs::path& path) {
@@ -214,7 +244,7 @@ void FileWriter::overwrite(std::uint64_t offset, const void* data, std::size_t b
 }
 
 void FileWriter::close() {
-  if (fsync(file_.get()) != 0 && errno != EINVAL && errno != EROFS) {  // EINVAL: a pipe or a device
+  if (fsync(file_.get()) != 0 && !is_unsupported_sync(errno) && errno != EROFS) {
     fail_errno(path_, "cannot write");
   }
   if (::close(file_.release()) != 0) {
@@ -223,17 +253,20 @@ void FileWriter::close() {
 }
 
 MappedFile::MappedFile(const fs::path& path) {
-  const Descriptor file = open_for_reading(path);
-  size_ = regular_file_size(file, path);
-  reject_lfs_pointer(file, size_, path);
-  if (size_ == 0) {
-    return;
-  }
-  void* data = mmap(nullptr, size_, PROT_READ, MAP_PRIVATE, file.get(), 0);
-  if (data == MAP_FAILED) {
-    fail_errno(path, "cannot map");
-  }
-  data_ = data;
+  explain_bus_errors();
+  retry_storage([&] {
+    const Descriptor file = open_for_reading(path);
+    size_ = regular_file_size(file, path);
+    reject_lfs_pointer(file, size_, path);
+    if (size_ == 0) {
+      return;
+    }
+    void* data = mmap(nullptr, size_, PROT_READ, MAP_PRIVATE, file.get(), 0);
+    if (data == MAP_FAILED) {
+      fail_errno(path, "cannot map");
+    }
+    data_ = data;
+  });
 }
 
 MappedFile::~MappedFile() {

@@ -2,6 +2,7 @@
 
 #include "rhea/core/files.h"
 #include "rhea/core/gguf_split.h"
+#include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 
 #include <fmt/ranges.h>
@@ -9,7 +10,6 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
-#include <fstream>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -442,13 +442,7 @@ const GgufValue& GgufFile::operator[](std::string_view key) const {
 }
 
 bool is_gguf(const std::filesystem::path& path) {
-  std::error_code error;
-  if (!std::filesystem::is_regular_file(path, error)) {
-    return false;
-  }
-  char start[kMagic.size()] = {};
-  std::ifstream(path, std::ios::binary).read(start, sizeof start);
-  return std::string_view(start, sizeof start) == kMagic;
+  return file_type_of(path) == std::filesystem::file_type::regular && read_beginning(path, kMagic.size()) == kMagic;
 }
 
 std::vector<std::string> gguf_split_paths(const std::string& path) {

@@ -7,6 +7,7 @@
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
+#include "rhea/core/storage.h"
 #include "rhea/hub/checksum.h"
 #include "rhea/hub/hub_name.h"
 
@@ -49,9 +50,20 @@ std::vector<std::string> ollama_stores() {
   return stores;
 }
 
+// The store of Ollama's service is often closed to other users.
+std::vector<std::string> names_in_store(const fs::path& folder) {
+  try {
+    return names_in(folder);
+  } catch (const StorageError&) {
+    throw;
+  } catch (const Error&) {
+    return {};
+  }
+}
+
 // Ignores case, as Ollama does. Returns an empty path if there is no such entry.
 fs::path find_entry(const fs::path& folder, const std::string& name) {
-  for (const std::string& entry : names_in(folder)) {
+  for (const std::string& entry : names_in_store(folder)) {
     if (lower_case(entry) == lower_case(name)) {
       return folder / entry;
     }
@@ -131,7 +143,7 @@ fs::path find_ollama_model(const std::string& name) {
     if (const fs::path manifest = find_manifest(store, *parsed); !manifest.empty()) {
       return weights_in_manifest(name, store, JsonFile(manifest));
     }
-    for (const std::string& tag : names_in(find_tags(store, *parsed))) {
+    for (const std::string& tag : names_in_store(find_tags(store, *parsed))) {
       installed += fmt::format("{}{}:{}", installed.empty() ? ". Installed: " : ", ", parsed->model, tag);
     }
   }
