@@ -4,6 +4,7 @@
 #include <rhea/core/error.h>
 #include <rhea/core/files.h>
 #include <rhea/core/log.h>
+#include <rhea/core/storage.h>
 #include <rhea/finetune/export/quantized_export.h>
 #include <rhea/inference/program.h>
 #include <rhea/peft/lora.h>
@@ -67,6 +68,8 @@ std::optional<Modelfile> plan_modelfile(const fs::path& gguf, const Pretrained& 
   std::string text;
   try {
     text = export_modelfile(source, prompt, "./" + gguf.filename().string());
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error& error) {
     log_warning("no .Modelfile for Ollama was written: {}", error.what());
     return std::nullopt;
@@ -83,15 +86,7 @@ std::optional<Modelfile> plan_modelfile(const fs::path& gguf, const Pretrained& 
   return Modelfile{.path = path, .text = text};
 }
 
-void move_into_place(const fs::path& staged, const fs::path& path) {
-  std::error_code error;
-  fs::rename(staged, path, error);
-  if (error) {
-    fail("cannot write {}: {}", path.string(), error.message());
-  }
-}
-
-// Writes both files or neither. The GGUF file appears last, because its presence is what makes a retry fail.
+// The GGUF file appears last, because its presence is what makes a retry fail.
 void write_gguf_files(const fs::path& gguf, const std::optional<Modelfile>& modelfile,
                       const std::function<void(const fs::path&)>& write_gguf) {
   const fs::path staging = begin_folder(gguf);
@@ -99,14 +94,15 @@ void write_gguf_files(const fs::path& gguf, const std::optional<Modelfile>& mode
   write_or_remove(staging, [&] {
     write_gguf(staged_gguf);
     if (!modelfile || fs::exists(modelfile->path)) {  // an existing one has the same text
-      move_into_place(staged_gguf, gguf);
+      rename_path(staged_gguf, gguf);
       return;
     }
     write_file(staging / "Modelfile", modelfile->text);
-    move_into_place(staging / "Modelfile", modelfile->path);
-    write_or_remove(modelfile->path, [&] { move_into_place(staged_gguf, gguf); });
+    rename_path(staging / "Modelfile", modelfile->path);
+    write_or_remove(modelfile->path, [&] { rename_path(staged_gguf, gguf); });
   });
-  fs::remove(staging);
+  std::error_code ignored;  // the export is complete
+  fs::remove(staging, ignored);
   sync_folder(staging.parent_path());
 }
 
@@ -168,11 +164,18 @@ void export_gguf(const Pretrained& source, const fs::path& destination, const Ex
   if (modelfile) {
     log_ollama_command(destination, modelfile->path);
   }
-  log_tool_support(source, prompt, destination);
-  if (is_quantized(type) && options.evaluates) {
-    check_quantized_export(source, destination, type, rounding);
+  try {
+    log_tool_support(source, prompt, destination);
+    if (is_quantized(type) && options.evaluates) {
+      check_quantized_export(source, destination, type, rounding);
+    }
+    describe_table_export(source, destination, options.evaluates);
+  } catch (const std::exception& error) {
+    if (storage_fault_of(error) == 0) {
+      throw;
+    }
+    log_warning("{} is complete, but was not checked: {}", destination.string(), error.what());  // a repeat would be refused
   }
-  describe_table_export(source, destination, options.evaluates);
 }
 
 void export_model(const std::string& name, const fs::path& destination, const ExportOptions& options) {

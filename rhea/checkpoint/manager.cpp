@@ -1,10 +1,12 @@
 #include "rhea/checkpoint/manager.h"
 
 #include "rhea/checkpoint/step_folders.h"
+#include "rhea/checkpoint/unrenamed.h"
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 #include "rhea/distributed/torch_error.h"
 
 #include <ATen/ops/empty.h>
@@ -60,18 +62,32 @@ void make_room(const CheckpointOptions& options, std::int64_t step, std::uint64_
   }
 }
 
+// Must not throw, because the other writers are already waiting for this one.
+void try_to_make_room(const CheckpointOptions& options, std::int64_t step, std::uint64_t needed) {
+  try {
+    remove_older_unrenamed_checkpoints(options.folder);
+    make_room(options, step, needed);
+  } catch (const std::exception& error) {
+    log_warning("cannot remove old checkpoints: {}", error.what());
+  }
+}
+
 void write(const CheckpointOptions& options, std::int64_t step, Snapshot snapshot) {
   snapshot.shard_bytes = options.shard_bytes;
   const bool is_first = options.writers->rank() == 0;
   try {
     const double bytes = all_reduce(*options.writers, static_cast<double>(bytes_of(snapshot)), ReduceOp::kSum);
     if (is_first) {
-      make_room(options, step, static_cast<std::uint64_t>(bytes));
+      try_to_make_room(options, step, static_cast<std::uint64_t>(bytes));
     }
     write_checkpoint(options.folder, step, snapshot, *options.writers);
   } catch (const std::exception& error) {  // the message may be read a step later and in another place
-    fail("cannot save the checkpoint of step {} in {}: {}. Older checkpoints are untouched.", step, options.folder.string(),
-         reason_of(error));
+    const std::string message = fmt::format("cannot save the checkpoint of step {} in {}: {}. Older checkpoints are untouched.",
+                                            step, options.folder.string(), reason_of(error));
+    if (const int code = storage_fault_of(error); code != 0) {
+      throw PersistentStorageError(message, code);
+    }
+    throw Error(message);
   }
   if (is_first) {
     remove_old_checkpoints(options.folder, step, options.keep_latest_k);

@@ -5,6 +5,7 @@
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 #include "rhea/ops/stochastic_rounding.h"
 
@@ -130,6 +131,21 @@ std::set<std::string> files_in_use(const CompactIndex& index) {
   return names;
 }
 
+std::uint64_t size_of_listed_file(const fs::path& path) {
+  std::uint64_t bytes = 0;
+  retry_storage([&] {
+    std::error_code error;
+    bytes = fs::file_size(path, error);
+    if (error == std::errc::not_supported) {
+      fail("{}: not a regular file", path.string());
+    }
+    if (error) {
+      fail_io(error.value(), fmt::format("{}: {}", path.string(), error.message()));
+    }
+  });
+  return bytes;
+}
+
 // Returns R for "SECTION-rankR-...", else 0. Never negative.
 int writer_of_file(std::string_view name) {
   constexpr std::string_view kMark = "-rank";
@@ -156,11 +172,7 @@ CompactIndex read_compact_index(const fs::path& step_folder) {
 CompactIndex read_complete_index(const fs::path& step_folder) {
   CompactIndex index = read_compact_index(step_folder);
   for (const auto& [name, record] : index.files) {
-    std::error_code error;
-    const std::uint64_t found = fs::file_size(step_folder / name, error);
-    if (error) {
-      fail("{}: {}", (step_folder / name).string(), error.message());
-    }
+    const std::uint64_t found = size_of_listed_file(step_folder / name);
     if (found != record.bytes) {
       fail("{}: expected {} bytes, found {}: the file was cut short or replaced", (step_folder / name).string(), record.bytes,
            found);
@@ -173,6 +185,8 @@ std::string why_incomplete(const fs::path& step_folder) {
   try {
     read_complete_index(step_folder);
     return "";
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error& error) {
     return error.what();
   }

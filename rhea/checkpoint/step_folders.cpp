@@ -4,12 +4,15 @@
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 
 #include <fmt/ranges.h>
 
 #include <algorithm>
 #include <system_error>
+#include <tuple>
 
 namespace rhea {
 namespace {
@@ -35,10 +38,9 @@ std::optional<std::int64_t> step_of(std::string_view name) {
 
 std::vector<std::int64_t> list_steps(const fs::path& folder) {
   std::vector<std::int64_t> steps;
-  std::error_code error;
   for (const std::string& name : names_in(folder)) {
     const auto step = step_of(name);
-    if (step && fs::is_directory(folder / name, error)) {
+    if (step && file_type_of(folder / name) == fs::file_type::directory) {
       steps.push_back(*step);
     }
   }
@@ -60,13 +62,17 @@ void remove_old_checkpoints(const fs::path& folder, std::int64_t step, std::int6
   if (keep == 0) {
     return;
   }
-  std::vector<std::int64_t> steps = list_complete_steps(folder);
-  std::erase_if(steps, [&](std::int64_t other) { return other > step; });
-  steps.resize(steps.size() - std::min(steps.size(), static_cast<std::size_t>(keep)));
-  for (const std::int64_t old : steps) {
-    if (!fs::exists(keep_marker(folder / step_folder_name(old)))) {
-      remove_whole_folder(folder / step_folder_name(old));
+  try {
+    std::vector<std::int64_t> steps = list_complete_steps(folder);
+    std::erase_if(steps, [&](std::int64_t other) { return other > step; });
+    steps.resize(steps.size() - std::min(steps.size(), static_cast<std::size_t>(keep)));
+    for (const std::int64_t old : steps) {
+      if (!path_exists(keep_marker(folder / step_folder_name(old)))) {
+        remove_whole_folder(folder / step_folder_name(old));
+      }
     }
+  } catch (const Error& error) {
+    log_warning("cannot remove old checkpoints: {}", error.what());
   }
 }
 
@@ -75,12 +81,13 @@ fs::path keep_marker(const fs::path& step_folder) {
 }
 
 fs::path resolve_checkpoint(const fs::path& path, std::string_view folder_name) {
-  std::error_code error;
-  if (!fs::is_directory(path, error)) {
+  if (file_type_of(path) != fs::file_type::directory) {
+    std::error_code error;
+    std::ignore = fs::status(path, error);
     fail_usage("{}: expected the folder of a run or of a checkpoint ({})", path.string(),
                error ? error.message() : "Not a directory");
   }
-  if (fs::exists(path / kIndexName, error)) {
+  if (path_exists(path / kIndexName)) {
     return path;
   }
   std::string broken;

@@ -8,6 +8,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
+#include "rhea/core/storage.h"
 #include "rhea/distributed/no_messages.h"
 #include "rhea/distributed/torch_error.h"
 
@@ -82,19 +83,36 @@ void write_texts(const fs::path& folder, const Snapshot& snapshot, CompactIndex&
   write_file(folder / kIndexName, text);
 }
 
-// Returns what each writer's work returned. If one has failed, all throw.
-std::vector<std::string> work_together(ProcessGroup& writers, const std::function<std::string()>& work) {
-  constexpr char kDone = '+', kFailed = '-';
-  std::string said;
+// The first byte of a writer's outcome. A failure continues with a byte for the errno of a storage fault, and the message.
+constexpr char kWriterDone = '+';
+constexpr char kWriterFailed = '-';
+constexpr char kWriterGaveUp = '!';  // it has retried already
+
+std::string outcome_of(const std::function<std::string()>& work) {
   try {
-    said = kDone + work();
+    return kWriterDone + work();
+  } catch (const PersistentStorageError& error) {
+    return std::string{kWriterGaveUp, static_cast<char>(error.code())} + error.what();
   } catch (const std::exception& error) {
-    said = kFailed + reason_of(error);
+    return std::string{kWriterFailed, static_cast<char>(storage_fault_of(error))} + reason_of(error);
   }
-  std::vector<std::string> all = all_gather(writers, said);
+}
+
+[[noreturn]] void throw_outcome(std::size_t writer, const std::string& outcome) {
+  const std::string message = fmt::format("rank {}: {}", writer, outcome.substr(2));
+  const int code = static_cast<unsigned char>(outcome[1]);
+  if (outcome.front() == kWriterGaveUp) {
+    throw PersistentStorageError(message, code);
+  }
+  fail_io(code, message);
+}
+
+// Returns what each writer's work returned. If one has failed, all throw the same error, so they agree on a retry.
+std::vector<std::string> work_together(ProcessGroup& writers, const std::function<std::string()>& work) {
+  std::vector<std::string> all = all_gather(writers, outcome_of(work));
   for (std::size_t writer = 0; writer < all.size(); ++writer) {
-    if (all[writer].front() == kFailed) {
-      fail("rank {}: {}", writer, all[writer].substr(1));
+    if (all[writer].front() != kWriterDone) {
+      throw_outcome(writer, all[writer]);
     }
     all[writer].erase(0, 1);
   }
@@ -103,7 +121,7 @@ std::vector<std::string> work_together(ProcessGroup& writers, const std::functio
 
 // The tensors of one of several writers.
 CompactIndex write_part(const fs::path& folder, std::int64_t step, const Snapshot& snapshot, int writer) {
-  if (!fs::exists(folder)) {
+  if (!path_exists(folder)) {
     fail("{}: rank 0 has made this folder, but it is not here: job.dump_folder must be on a disk that all ranks share",
          folder.string());
   }
@@ -203,7 +221,7 @@ void write_checkpoint(const fs::path& folder, std::int64_t step, const Snapshot&
   }
   const fs::path target = folder / step_folder_name(step);
   const bool is_first = writers.rank() == 0;
-  const fs::path unfinished = work_together(writers, [&] { return is_first ? begin_folder(target).string() : ""; }).front();
+  fs::path unfinished;
   const auto write = [&] {
     CompactIndex index;
     work_together(writers, [&] {
@@ -215,12 +233,24 @@ void write_checkpoint(const fs::path& folder, std::int64_t step, const Snapshot&
       if (is_first) {
         index.values_json = snapshot.values_json;
         write_texts(unfinished, snapshot, index);
-        finish_folder(unfinished, target);
       }
       return "";
     });
   };
-  is_first ? write_or_remove(unfinished, write) : write();
+  retry_storage([&] {
+    unfinished = work_together(writers, [&] { return is_first ? begin_folder(target).string() : ""; }).front();
+    if (is_first) {
+      write_or_remove(unfinished, write);  // so a full disk has room for the logs until the next attempt
+    } else {
+      write();
+    }
+  });
+  work_together(writers, [&] {
+    if (is_first) {
+      finish_folder(unfinished, target);
+    }
+    return "";
+  });
 }
 
 }  // namespace rhea

@@ -1,9 +1,11 @@
 #include "rhea/checkpoint/write_folder.h"
 
+#include "rhea/checkpoint/index.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/host_name.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 
 #include <fcntl.h>
@@ -59,11 +61,11 @@ bool is_leftover(const fs::path& folder, std::string_view name, const std::funct
   return id == getpid() || (kill(id, 0) != 0 && errno == ESRCH);
 }
 
-void move_to(const fs::path& from, const fs::path& to) {
-  std::error_code error;
-  fs::rename(from, to, error);
-  if (error) {
-    fail("cannot rename {} to {}: {}", from.string(), to.filename().string(), error.message());
+void move_into_place(const fs::path& finished, const fs::path& target) {
+  try {
+    rename_path(finished, target);
+  } catch (const RenameError& error) {
+    throw RenameError(fmt::format("{}. It is complete, and is kept under its temporary name", error.what()), error.code());
   }
 }
 
@@ -86,12 +88,52 @@ fs::path full_path(const fs::path& target) {
   return place.has_filename() ? place : place.parent_path();
 }
 
-// Where to write `path`, in a folder that is there, without what was left of earlier attempts.
+// Failures are warnings.
+void remove_leftovers_if(const fs::path& folder, const std::function<bool(const std::string& name)>& may_go) {
+  try {
+    for (const std::string& name : names_in(folder)) {
+      if (may_go(name)) {
+        remove_folder(folder / name);
+      }
+    }
+  } catch (const Error& error) {
+    log_warning("cannot remove unfinished files: {}", error.what());
+  }
+}
+
+// Where to write `path`, in a folder that is there. Of earlier attempts, only a checkpoint that got as far as its index stays,
+// because this attempt may fail.
 fs::path make_place_beside(const fs::path& path) {
+  const fs::path folder = path.parent_path();
   const std::string name = path.filename().string();
-  make_folder(path.parent_path());
-  remove_leftovers(path.parent_path(), [&](std::string_view other) { return other == name; });
-  return path.parent_path() / unfinished_name(name);
+  make_folder(folder);
+  remove_leftovers_if(folder, [&](const std::string& entry) {
+    return is_leftover(folder, entry, [&](std::string_view other) { return other == name; }) &&
+           !path_exists(folder / entry / kIndexName);
+  });
+  std::string unused = unfinished_name(name);
+  while (path_exists(folder / unused)) {
+    unused.insert(unused.rfind('-') + 1, "0");  // still the same pid
+  }
+  return folder / unused;
+}
+
+// For file systems that cannot exchange two folders.
+void replace_in_two_steps(const fs::path& finished, const fs::path& target, const fs::path& old) {
+  remove_folder(old);
+  try {
+    rename_path(target, old);
+  } catch (const RenameError& error) {
+    throw RenameError(fmt::format("{}. The new one is complete, and is kept as {}", error.what(), finished.string()),
+                      error.code());
+  }
+  try {
+    move_into_place(finished, target);
+  } catch (const Error&) {
+    std::error_code ignored;  // the first error is the one to tell
+    fs::rename(old, target, ignored);
+    throw;
+  }
 }
 
 }  // namespace
@@ -110,6 +152,8 @@ void finish_folder(const fs::path& folder, const fs::path& target) {
 void write_or_remove(const fs::path& unfinished, const std::function<void()>& write) {
   try {
     write();
+  } catch (const RenameError&) {
+    throw;  // it is complete, and may be the only copy
   } catch (...) {
     std::error_code ignored;  // the first error is the one to tell
     fs::remove_all(unfinished, ignored);
@@ -118,36 +162,37 @@ void write_or_remove(const fs::path& unfinished, const std::function<void()>& wr
 }
 
 void write_folder(const fs::path& target, const std::function<void(const fs::path&)>& write) {
-  const fs::path unfinished = begin_folder(target);
-  write_or_remove(unfinished, [&] {
-    write(unfinished);
-    finish_folder(unfinished, target);
+  fs::path unfinished;
+  retry_storage([&] {
+    unfinished = begin_folder(target);
+    write_or_remove(unfinished, [&] { write(unfinished); });
   });
+  finish_folder(unfinished, target);
 }
 
 void write_whole_file(const fs::path& target, const std::function<void(const fs::path&)>& write) {
   const fs::path path = full_path(target), unfinished = make_place_beside(path);
   write_or_remove(unfinished, [&] {
-    write(unfinished);
-    move_to(unfinished, path);
+    retry_storage([&] { write(unfinished); });
+    move_into_place(unfinished, path);
     sync_folder(path.parent_path());
   });
 }
 
 void replace_folder(const fs::path& finished, const fs::path& target, bool can_exchange) {
   fs::path old;
-  if (!fs::exists(target)) {
-    move_to(finished, target);
+  if (!path_exists(target)) {
+    move_into_place(finished, target);
   } else if (can_exchange && renameat2(AT_FDCWD, finished.c_str(), AT_FDCWD, target.c_str(), RENAME_EXCHANGE) == 0) {
     old = finished;
   } else {
     old = fs::path(target) += kReplaced;
-    fs::remove_all(old);
-    move_to(target, old);
-    move_to(finished, target);
+    replace_in_two_steps(finished, target, old);
   }
   sync_folder(target.parent_path());
-  fs::remove_all(old);
+  if (!old.empty()) {
+    remove_folder(old);
+  }
 }
 
 void restore_replaced_folders(const fs::path& folder) {
@@ -156,31 +201,27 @@ void restore_replaced_folders(const fs::path& folder) {
     if (old.extension() != kReplaced) {
       continue;
     }
-    if (fs::exists(target)) {
-      fs::remove_all(old);
+    if (path_exists(target)) {
+      remove_folder(old);
     } else {
-      move_to(old, target);
+      rename_path(old, target);
     }
   }
 }
 
 void remove_whole_folder(const fs::path& folder) {
   const fs::path doomed = folder.parent_path() / unfinished_name(folder.filename().string());
-  std::error_code error;
-  fs::rename(folder, doomed, error);
-  if (error) {
-    log_warning("cannot remove {}: {}", folder.string(), error.message());
+  try {
+    rename_path(folder, doomed);
+  } catch (const Error& error) {
+    log_warning("cannot remove {}: {}", folder.string(), error.what());
     return;
   }
   remove_folder(doomed);
 }
 
 void remove_leftovers(const fs::path& folder, const std::function<bool(std::string_view)>& is_ours) {
-  for (const std::string& name : names_in(folder)) {
-    if (is_leftover(folder, name, is_ours)) {
-      remove_folder(folder / name);
-    }
-  }
+  remove_leftovers_if(folder, [&](const std::string& name) { return is_leftover(folder, name, is_ours); });
 }
 
 }  // namespace rhea

@@ -8,11 +8,13 @@
 namespace rhea {
 
 // write(folder) fills a new one beside `target`, "NAME.tmp-HOST-PID", which then takes its
-// place as replace_folder() says. Throws Error, or what write() throws, with `target` as it was.
+// place as replace_folder() says. Throws Error, or what write() throws, with `target` as it was. After a storage fault,
+// write() is called again. A complete folder that cannot be renamed keeps its temporary name.
 void write_folder(const std::filesystem::path& target, const std::function<void(const std::filesystem::path& folder)>& write);
 
 // The same in three steps, for several writers: begin_folder() makes the new folder and returns its path, finish_folder() puts it
-// in its place. What happens in between, write_or_remove() calls: when write() throws, it removes `unfinished`.
+// in its place. What happens in between, write_or_remove() calls: when write() throws anything but a RenameError, it removes
+// `unfinished`.
 std::filesystem::path begin_folder(const std::filesystem::path& target);
 void write_or_remove(const std::filesystem::path& unfinished, const std::function<void()>& write);
 void finish_folder(const std::filesystem::path& folder, const std::filesystem::path& target);
