@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/random.h"
+#include "rhea/data/token_files/block_checksums.h"
 
 #include <charconv>
 
@@ -35,6 +36,7 @@ DocumentColumns::DocumentColumns(const std::filesystem::path& path, bool is_weig
     entries_.push_back(entry);
     rest.remove_prefix(line.size() + 1);
   }
+  BlockVerifier(path, file_->bytes(), ChecksummedFile::kCached).verify_all();
 }
 
 std::uint64_t DocumentColumns::hash_of_weights() const {

@@ -4,13 +4,13 @@
 #include "rhea/core/files.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/storage.h"
 #include "rhea/data/token_files/llmc_shard.h"
 
 #include <fmt/ranges.h>
 #include <simdjson.h>
 
 #include <charconv>
-#include <fstream>
 #include <set>
 #include <string_view>
 
@@ -75,9 +75,9 @@ std::string describe(const ShardRecord& record) {
 // As its header counts, which is checked when the shard is opened. 0 for what is not a shard.
 std::int64_t tokens_in(const fs::path& path) {
   ShardHeader header;
-  std::ifstream file(path, std::ios::binary);
-  file.read(reinterpret_cast<char*>(&header), sizeof(header));
-  return file ? header.num_tokens : 0;
+  const std::string bytes = read_beginning(path, sizeof(header));
+  bytes.copy(reinterpret_cast<char*>(&header), sizeof(header));
+  return bytes.size() == sizeof(header) ? header.num_tokens : 0;
 }
 
 }  // namespace
@@ -89,8 +89,7 @@ fs::path shard_path(const fs::path& folder, std::int64_t number) {
 std::optional<ShardRecord> read_shard_record(const fs::path& folder) {
   constexpr std::uint64_t kMostBytes = std::uint64_t{1} << 28;  // each file that was encoded has a line in it
   const fs::path path = folder / kShardRecordName;
-  std::error_code error;
-  if (!fs::exists(path, error)) {
+  if (!path_exists(path)) {
     return {};
   }
   simdjson::dom::parser parser;

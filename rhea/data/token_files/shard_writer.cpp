@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/storage.h"
 #include "rhea/core/utf8.h"
 #include "rhea/data/token_files/llmc_shard.h"
 
@@ -119,7 +120,8 @@ void ShardWriter::close_shard() {
   file_->close();
   file_.reset();
   const fs::path path = shard_path(folder_, record_.shards);
-  fs::rename(unfinished(path), path);
+  write_block_checksums(unfinished(path), block_checksums_of(path, ChecksummedFile::kShard));
+  rename_path(unfinished(path), path);
   sync_folder(folder_);
   ++record_.shards;
   record_.documents += std::exchange(open_documents_, 0);

@@ -4,6 +4,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/process/cpus.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/core/storage.h"
 #include "rhea/data/readers/kept_columns.h"
 #include "rhea/data/token_files/cache_files.h"
 #include "rhea/data/token_files/encode_corpus.h"
@@ -16,11 +17,11 @@
 
 #include <algorithm>
 #include <chrono>
-#include <fstream>
 #include <numeric>
 #include <optional>
 #include <random>
 #include <set>
+#include <sstream>
 
 namespace rhea {
 namespace {
@@ -85,16 +86,18 @@ struct FoundTokens {
 };
 
 FoundTokens look_for_tokens(const fs::path& path, std::uint64_t key, const SourceOptions& options, const IndexCache& cache) {
-  if (std::error_code ignored; !fs::exists(path, ignored)) {
+  if (!path_exists(path)) {
     return {};
   }
   try {
     auto file = open_cached(path, key, options, cache);
-    std::ifstream warnings(warnings_of(path));
-    for (std::string line; log_rank() == 0 && std::getline(warnings, line);) {
+    std::istringstream warnings(log_rank() == 0 && path_exists(warnings_of(path)) ? read_file(warnings_of(path)) : "");
+    for (std::string line; std::getline(warnings, line);) {
       log_warning("{}", line);
     }
     return {.file = std::move(file)};
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error& error) {
     return {.corruption = error.what()};
   }
@@ -133,10 +136,12 @@ TokenCounts write_cache(const fs::path& path, std::uint64_t key, DocumentReader&
                                                .kept_fields = kept_fields});
   if (columns != nullptr) {
     columns->close();
+    write_block_checksums(columns_of(path), block_checksums_of(columns_of(path), ChecksummedFile::kCached));
   }
   writer.close(report);
   write_file_atomically(warnings_of(path), fmt::format("{}", fmt::join(report.warnings, "\n")));
-  fs::rename(unfinished, path);
+  write_block_checksums(unfinished, block_checksums_of(path, ChecksummedFile::kCached));
+  rename_path(unfinished, path);
   sync_folder(path.parent_path());
   return {.documents = writer.num_documents(), .tokens = writer.num_tokens()};
 }
@@ -292,8 +297,7 @@ fs::path find_or_train_tokenizer(std::int64_t vocab_size, const SourceOptions& s
   const std::uint64_t key = hash_name(fmt::format("{}{} {} {}", describe(files, sources, version), train.vocab_size,
                                                   train.pattern, fmt::join(train.special_tokens, " ")));
   const fs::path path = cache_folder / fmt::format("tokenizer-{:016x}.json", key);
-  std::error_code ignored;
-  if (const auto lock = lock_unless_found_or_stopped(path, [&] { return fs::exists(path, ignored); })) {
+  if (const auto lock = lock_unless_found_or_stopped(path, [&] { return path_exists(path); })) {
     log_info("training a tokenizer with vocabulary size {} on {} into {}", train.vocab_size, name_of(sources), path.string());
     write_file_atomically(path, train_tokenizer(*open_documents(files, sources, version), train));
   }

@@ -38,6 +38,7 @@ std::vector<std::int64_t> with_tokens_and_hash(std::vector<std::int64_t> bounds)
 TokenFile::TokenFile(const std::filesystem::path& path, std::uint64_t key, DocumentColumns columns, const IndexCache& cache)
     : name_(path.string()),
       mapped_(std::make_unique<const MappedFile>(path)),
+      verifier_(path, mapped_->bytes(), ChecksummedFile::kCached),
       first_token_(mapped_->bytes().data()),
       columns_(std::move(columns)) {
   const auto bytes = mapped_->bytes();
@@ -105,12 +106,16 @@ void TokenFile::verify(const TokenFileTrailer& trailer, const IndexCache& cache)
   if (target_bits_ != nullptr && checks.targets_hash != trailer.targets_hash) {
     fail("{}: the loss mask is corrupt", name_);
   }
+  if (!cache.stores_results()) {  // the file is small, and can still be replaced without ending the run
+    verifier_.verify_all();
+  }
 }
 
 TokenFile::TokenFile(const std::filesystem::path& path, std::unique_ptr<const MappedFile> file, std::size_t first,
                      std::size_t bytes_per_token, const IndexCache& cache, const IndexCache::Build& find_bounds)
     : name_(path.string()),
       mapped_(std::move(file)),
+      verifier_(path, mapped_->bytes(), ChecksummedFile::kShard),
       first_token_(mapped_->bytes().data() + first),
       bytes_per_token_(bytes_per_token),
       stored_tokens_(static_cast<std::int64_t>((mapped_->bytes().size() - first) / bytes_per_token)) {
@@ -119,6 +124,7 @@ TokenFile::TokenFile(const std::filesystem::path& path, std::unique_ptr<const Ma
       throw_if_stop_requested();
       log_info("indexing the documents of {}", name_);
     }
+    verifier_.verify(mapped_->bytes().data(), mapped_->bytes().size());
     return with_tokens_and_hash(find_bounds());
   });
   const std::int64_t num_bounds = index_.size() - 2;
@@ -140,7 +146,20 @@ TokenFile::Extent TokenFile::extent_of(std::int64_t document) const {
 
 TokenSpan TokenFile::tokens(std::int64_t document) const {
   const Extent extent = extent_of(document);
-  return {first_token_ + (static_cast<std::size_t>(extent.first) * bytes_per_token_), extent.length, bytes_per_token_};
+  const std::byte* first = first_token_ + (static_cast<std::size_t>(extent.first) * bytes_per_token_);
+  if (!bounds_.empty()) {
+    verifier_.verify(&bounds_[document], 2 * sizeof(std::int64_t));
+  }
+  verifier_.verify(first, static_cast<std::size_t>(extent.length) * bytes_per_token_);
+  return {first, extent.length, bytes_per_token_};
+}
+
+TargetSpan TokenFile::targets(std::int64_t document) const {
+  const Extent extent = extent_of(document);
+  if (target_bits_ != nullptr) {
+    verifier_.verify(target_bits_ + (extent.first / 8), ((extent.first % 8) + extent.length + 7) / 8);
+  }
+  return {target_bits_, extent.first};
 }
 
 TokenFileWriter::TokenFileWriter(const std::filesystem::path& path, std::int64_t vocab_size, std::uint64_t key)

@@ -7,11 +7,14 @@
 //   targets    only if num_targets < num_tokens: one bit a token, the lowest of a byte first, 1 where the token is a
 //              target to train on, 0 where it is only read; then zero bits up to a multiple of 8 bytes
 //   trailer    TokenFileTrailer, 96 bytes
+//
+// Reading a document verifies its part of the file (block_checksums.h).
 #pragma once
 
 #include "rhea/core/files.h"
 #include "rhea/core/random.h"
 #include "rhea/data/cache/index_cache.h"
+#include "rhea/data/token_files/block_checksums.h"
 #include "rhea/data/token_files/document_columns.h"
 #include "rhea/data/token_files/token_corpus.h"
 
@@ -70,7 +73,7 @@ class TokenFile {
   const EncodingReport& report() const { return report_; }
   std::int64_t length(std::int64_t document) const { return extent_of(document).length; }
   TokenSpan tokens(std::int64_t document) const;
-  TargetSpan targets(std::int64_t document) const { return {target_bits_, extent_of(document).first}; }
+  TargetSpan targets(std::int64_t document) const;
   const DocumentColumns& columns() const { return columns_; }
 
  private:
@@ -83,6 +86,7 @@ class TokenFile {
 
   std::string name_;
   std::unique_ptr<const MappedFile> mapped_;
+  BlockVerifier verifier_;
   const std::byte* first_token_;
   std::size_t bytes_per_token_ = 0;
   std::int64_t stored_tokens_ = 0;             // separators included
