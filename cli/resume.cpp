@@ -33,10 +33,8 @@ void require_run(const fs::path& run) {
 }
 
 bool holds_checkpoint(const fs::path& folder) {
-  std::error_code error;
-  const fs::directory_iterator entries(folder, error);
-  return !error && std::any_of(begin(entries), end(entries), [](const fs::directory_entry& entry) {
-    return entry.path().filename().string().starts_with("step-") && fs::exists(entry.path() / "index.json");
+  return std::ranges::any_of(names_in(folder), [&folder](const std::string& name) {
+    return name.starts_with("step-") && fs::exists(folder / name / "index.json");
   });
 }
 

@@ -2,6 +2,7 @@
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 
 #include <fmt/ranges.h>
 
@@ -26,6 +27,8 @@ std::optional<LoadedSnapshot> CheckpointManager::load_latest() const {
   for (auto steps = list_steps(options_.folder); !steps.empty(); steps.pop_back()) {
     try {
       return LoadedSnapshot{.step = steps.back(), .snapshot = load(steps.back())};
+    } catch (const StorageError&) {
+      throw;
     } catch (const Error& error) {
       log_warning("skipping the corrupt checkpoint step-{}: {}", steps.back(), error.what());
     }

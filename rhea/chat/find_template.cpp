@@ -6,6 +6,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
 #include "rhea/core/json_view.h"
+#include "rhea/core/storage.h"
 
 #include <map>
 
@@ -40,6 +41,8 @@ ChatTemplate find_chat_template(const std::string& asked, const fs::path& tokeni
   }
   try {
     return load_chat_template(folder_of(tokenizer_path), asked);
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error& error) {
     if (const KnownTemplate* known = find_known_template(asked)) {
       return {asked, known->source};

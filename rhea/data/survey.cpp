@@ -1,6 +1,7 @@
 #include "rhea/data/survey.h"
 
 #include "rhea/core/stop_signal.h"
+#include "rhea/core/storage.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/earlier_outputs.h"
@@ -78,6 +79,8 @@ void survey_if_readable(DatasetConfig& dataset, bool with_table) {
     }
     dataset = std::move(surveyed);
   } catch (const Stopped&) {
+    throw;
+  } catch (const StorageError&) {
     throw;
   } catch (const Error&) {
     return;

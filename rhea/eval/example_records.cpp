@@ -2,6 +2,7 @@
 
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
+#include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/readers/split_records.h"
@@ -146,6 +147,8 @@ std::vector<SourceRecord> records_of_examples(const Task& task, const DatasetCon
   try {
     const LogFilter said_before(LogFilter::Drops::kAll);
     return is_table(dataset) ? records_of_table(task, dataset, tokenizer, open) : records_of_chats(task, dataset, tokenizer);
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error& error) {
     log_info("examples.jsonl gets no columns of the records: {}", error.what());
     return {};

@@ -6,6 +6,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/loader/token_hash.h"
@@ -127,6 +128,8 @@ std::optional<TrainedTexts> trained_texts(const fs::path& checkpoint, const std:
         texts.add(example);
       }
     }
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error&) {
     return std::nullopt;  // the files are no longer what the run read
   }

@@ -4,6 +4,7 @@
 #include "rhea/config/spec/upgrade.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/json_view.h"
+#include "rhea/core/storage.h"
 
 #include <sys/stat.h>
 
@@ -13,6 +14,8 @@ namespace {
 void read_spec_file(const std::filesystem::path& path, RunSpec& spec) {
   try {
     parse_run_spec(JsonFile(path).top(), spec);
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error& error) {
     fail("{}. Each of the run's checkpoints has a copy of {}", error.what(), kRunSpecName);
   }
@@ -50,6 +53,10 @@ RunSpec read_run_spec(const std::filesystem::path& config_toml) {
     spec.settings = read_toml_values(config_toml.string(), spec.config.text);
   }
   if (const auto file = config_toml.parent_path() / kRunSpecName; std::filesystem::exists(file)) {
+    if (spec.config.text.empty() && config_toml.filename() == "config.toml") {
+      fail("{} is empty. Replace it with the copy in one of the run's checkpoints, or delete it if there are none",
+           config_toml.string());
+    }
     read_spec_file(file, spec);
   }
   if (needs_upgrade(spec)) {
@@ -76,7 +83,7 @@ std::shared_ptr<const RunSpec> saved_run(const JobConfig& job, const std::filesy
 }
 
 std::shared_ptr<const RunSpec> find_saved_run(const JobConfig& job, const std::filesystem::path& folder) {
-  if (std::error_code ignored; !std::filesystem::exists(folder / "config.toml", ignored)) {
+  if (!path_exists(folder / "config.toml")) {
     return nullptr;
   }
   try {

@@ -1,6 +1,7 @@
 #include "rhea/data/files/byte_stream.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/storage.h"
 
 #include <cerrno>
 #include <cstdio>
@@ -15,19 +16,23 @@ class PlainStream : public ByteStream {
   explicit PlainStream(const std::filesystem::path& path)
       : path_(path.string()), file_(std::fopen(path.c_str(), "rbe"), &std::fclose) {
     if (file_ == nullptr) {
-      fail("{}: cannot be opened: {}", path_, std::generic_category().message(errno));
+      fail_to_be("opened", errno);
     }
   }
 
   std::size_t read(std::span<char> out) override {
     const std::size_t count = std::fread(out.data(), 1, out.size(), file_.get());
-    if (count == 0 && std::ferror(file_.get()) != 0) {
-      fail("{}: cannot be read: {}", path_, std::generic_category().message(errno));
+    if (std::ferror(file_.get()) != 0) {
+      fail_to_be("read", errno);
     }
     return count;
   }
 
  private:
+  [[noreturn]] void fail_to_be(std::string_view what, int code) const {
+    fail_io(code, fmt::format("{}: cannot be {}: {}", path_, what, std::generic_category().message(code)));
+  }
+
   std::string path_;
   std::unique_ptr<std::FILE, int (*)(std::FILE*)> file_;
 };

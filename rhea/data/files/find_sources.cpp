@@ -5,6 +5,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/core/storage.h"
 #include "rhea/data/files/byte_stream.h"
 #include "rhea/data/files/data_formats.h"
 #include "rhea/data/files/dataset_card.h"
@@ -35,12 +36,12 @@ SourceFile describe(const fs::path& path, ReaderVersion version) {
   std::error_code error;
   SourceFile file{path, kind_in_version(path, version), fs::file_size(path, error), 0};
   if (error) {
-    fail("{}: {}", path.string(), error.message());
+    fail_io(error.value(), fmt::format("{}: {}", path.string(), error.message()));
   }
   if (file.size >= 120 && file.size <= 140) {
     read_file(path);  // rejects a Git LFS pointer, which has this size
   }
-  const auto modified = fs::last_write_time(path, error).time_since_epoch();
+  const auto modified = fs::last_write_time(path).time_since_epoch();
   file.modified = std::chrono::duration_cast<std::chrono::nanoseconds>(modified).count();
   return file;
 }
@@ -71,12 +72,16 @@ bool skips_unfinished(const fs::path& file) {
 // The paths that match a pattern, in no order.
 std::vector<fs::path> expand_pattern(const std::string& pattern) {
   glob_t found{};
-  const int status = ::glob(pattern.c_str(), GLOB_NOSORT, nullptr, &found);
+  const auto aborts = [](const char* /*folder*/, int code) { return is_storage_fault(code) ? 1 : 0; };
+  const int status = ::glob(pattern.c_str(), GLOB_NOSORT, aborts, &found);
   std::vector<fs::path> paths;
   for (std::size_t i = 0; status == 0 && i < found.gl_pathc; ++i) {
     paths.emplace_back(found.gl_pathv[i]);
   }
   ::globfree(&found);
+  if (status == GLOB_ABORTED) {
+    throw StorageError(fmt::format("{}: cannot list a folder of this pattern. Check its disk", pattern), EIO);
+  }
   std::erase_if(paths, skips_unfinished);
   return paths;
 }
@@ -109,7 +114,7 @@ std::vector<fs::path> files_in(const fs::path& folder) {
     }
   }
   if (error) {
-    fail("{}: {}", folder.string(), error.message());
+    fail_io(error.value(), fmt::format("{}: {}", folder.string(), error.message()));
   }
   sort_files(files);
   return files;
@@ -150,6 +155,8 @@ std::shared_ptr<const HubDataset> list_subset(const std::string& path, const std
 void download_card(const HubDataset& dataset) {
   try {
     dataset.download({dataset.folder() / "README.md"});
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error& error) {
     throw_if_stop_requested();
     if (std::ranges::none_of(dataset.files(), [](const fs::path& file) { return fs::exists(file); })) {

@@ -1,6 +1,7 @@
 #include "rhea/data/streaming/slice_reader.h"
 
 #include "rhea/core/stop_signal.h"
+#include "rhea/core/storage.h"
 #include "rhea/data/readers/record_input.h"
 #include "rhea/hub/remote_file.h"
 
@@ -24,7 +25,8 @@ class SlicedFile {
     }
     local_.open(source_.path, std::ios::binary);
     if (!local_) {
-      fail("{}: cannot be opened: {}", source_.path.string(), std::strerror(errno));
+      const int code = errno;
+      fail_io(code, fmt::format("{}: cannot be opened: {}", source_.path.string(), std::strerror(code)));
     }
   }
 

@@ -1,5 +1,6 @@
 #include "rhea/data/table/file_columns.h"
 
+#include "rhea/core/storage.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/column_map.h"
@@ -16,6 +17,8 @@ bool has_known_layout(const DatasetConfig& dataset) {
   try {
     resolve_dataset(dataset);
     return true;
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error&) {
     return has_preference_fields(dataset_files(dataset, dataset.path), dataset.column_map);
   }

@@ -2,6 +2,7 @@
 
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 #include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/table_example.h"
@@ -49,14 +50,14 @@ SheetRow mistakes_header(const SheetRow& columns, const TableSpec& table) {
 void keep_edited_sheet(const std::filesystem::path& sheet) {
   namespace fs = std::filesystem;
   const fs::path scores = sheet.parent_path() / "results.json";
-  if (!fs::exists(sheet) || (fs::exists(scores) && fs::last_write_time(sheet) <= fs::last_write_time(scores))) {
+  if (fs::exists(scores) && fs::last_write_time(sheet) <= fs::last_write_time(scores)) {
     return;
   }
   fs::path kept = sheet;
   for (int number = 1; fs::exists(kept); ++number) {
     kept.replace_filename(fmt::format("mistakes-{}.csv", number));
   }
-  fs::rename(sheet, kept);
+  rename_path(sheet, kept);
   log_info("the earlier {} is now {}", kMistakesName, kept.string());
 }
 
@@ -83,7 +84,9 @@ void write_mistakes(const std::filesystem::path& folder, const TableSpec& table,
   for (const auto& [confidence, line] : lines) {
     text += line;
   }
-  keep_edited_sheet(folder / kMistakesName);
+  if (path_exists(folder / kMistakesName) && read_file(folder / kMistakesName) != text) {
+    keep_edited_sheet(folder / kMistakesName);
+  }
   write_file_atomically(folder / kMistakesName, text);
 }
 

@@ -1,8 +1,10 @@
 #include "rhea/eval/scores/results.h"
 
+#include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/json_text.h"
+#include "rhea/core/storage.h"
 #include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/mistakes_sheet.h"
@@ -278,11 +280,6 @@ std::string Results::example_line(std::size_t example) const {
 
 void Results::write(const std::filesystem::path& folder, std::optional<std::int64_t> step) const {
   const ModelResults& baseline = models_.at(0);
-  write_file_atomically(folder / "examples.jsonl", [&](FileWriter& file) {
-    for (std::size_t example = 0; example < baseline.outcomes.size(); ++example) {
-      file.write(example_line(example));
-    }
-  });
   if (table_ != nullptr && details().records.size() == baseline.outcomes.size()) {
     const std::size_t model = details().are_rivals ? ranking().front() : models_.size() - 1;
     const auto confidences =
@@ -321,7 +318,20 @@ void Results::write(const std::filesystem::path& folder, std::optional<std::int6
     json["models"][model]["confidence"] = coverage_json(models_.at(model).outcomes, reported, inputs_);
   }
   json.update(details_json());
-  write_file_atomically(folder / "results.json", json_text(json, 2));
+  const auto write_examples = [&](FileWriter& file) {
+    for (std::size_t example = 0; example < baseline.outcomes.size(); ++example) {
+      file.write(example_line(example));
+    }
+  };
+  const auto write_both = [&] {
+    retry_storage([&] { write_file_atomically(folder / "examples.jsonl", write_examples); });
+    write_file_atomically(folder / "results.json", json_text(json, 2));
+  };
+  if (path_exists(folder / "examples.jsonl")) {
+    write_both();
+  } else {
+    write_or_remove(folder / "examples.jsonl", write_both);  // alone, it would be taken for a file of the user's
+  }
 }
 
 }  // namespace rhea

@@ -1,5 +1,6 @@
 // Excel workbooks (ECMA-376): libzip unpacks the parts, and pugixml parses them. A worksheet is loaded into memory as a whole.
 #include "rhea/core/lower_case.h"
+#include "rhea/core/storage.h"
 #include "rhea/data/files/reader_version.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_formats.h"
@@ -139,9 +140,11 @@ class PrefixRemover : public pugi::xml_tree_walker {
 
 class XlsxArchive {
  public:
-  explicit XlsxArchive(std::string path)
-      : path_(std::move(path)), zip_(::zip_open(path_.c_str(), ZIP_RDONLY, nullptr), &::zip_discard) {
+  explicit XlsxArchive(std::string path) : path_(std::move(path)), zip_(nullptr, &::zip_discard) {
+    errno = 0;
+    zip_.reset(::zip_open(path_.c_str(), ZIP_RDONLY, nullptr));
     if (zip_ == nullptr) {
+      throw_if_storage_fault(errno);
       reject("it is truncated, password-protected or in another format");
     }
   }
@@ -170,10 +173,12 @@ class XlsxArchive {
     const std::unique_ptr<zip_file_t, int (*)(zip_file_t*)> file(::zip_fopen(zip_.get(), part.c_str(), ZIP_FL_NOCASE),
                                                                  &::zip_fclose);
     if (file == nullptr) {
+      throw_if_storage_fault(::zip_get_error(zip_.get()));
       reject(fmt::format("{}: {}", part, ::zip_strerror(zip_.get())));
     }
     std::string text, chunk(std::size_t{64} << 10, '\0');
     while (const zip_int64_t count = ::zip_fread(file.get(), chunk.data(), chunk.size())) {
+      throw_if_storage_fault(::zip_file_get_error(file.get()));
       if (count < 0 || text.size() + chunk.size() > kLargestXlsxPart) {
         reject(fmt::format("{}: {}", part, count < 0 ? ::zip_file_strerror(file.get()) : "larger than 1 GiB"));
       }
@@ -183,6 +188,18 @@ class XlsxArchive {
   }
 
  private:
+  void throw_if_storage_fault(int code) const {
+    if (is_storage_fault(code)) {
+      throw StorageError(fmt::format("{}: cannot be read: {}", path_, std::generic_category().message(code)), code);
+    }
+  }
+
+  void throw_if_storage_fault(const zip_error_t* error) const {
+    if (::zip_error_system_type(error) == ZIP_ET_SYS) {
+      throw_if_storage_fault(::zip_error_code_system(error));
+    }
+  }
+
   std::string path_;
   std::unique_ptr<zip_t, void (*)(zip_t*)> zip_;
 };
