@@ -10,6 +10,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log_details.h"
+#include "rhea/core/storage.h"
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/finetune/chat_tokens.h"
@@ -44,6 +45,8 @@ void keep_base_checkpoint(const fs::path& base, const std::string& run) {
     write_file(keep_marker(base),
                fmt::format("The base model of {}. Delete this file to let checkpoint.keep_latest_k remove it.\n",
                            fs::absolute(run).string()));
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error& error) {
     log_warning("{}. The fine-tune needs {}, so do not let its run delete it", error.what(), base.string());
   }
@@ -61,7 +64,7 @@ std::string keep_base_adapter(const fs::path& adapter, const fs::path& run, bool
         if (fs::is_regular_file(adapter / name)) {
           write_file(folder / name, read_file(adapter / name));
         } else if (name == kNamedTemplatesFolder) {
-          fs::copy(adapter / name, folder / name);
+          copy_contents(adapter / name, folder / name);
         }
       }
     });

@@ -7,6 +7,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log_details.h"
+#include "rhea/core/storage.h"
 #include "rhea/finetune/export/model_card.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/models/model.h"
@@ -16,6 +17,7 @@
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/gguf/write_error.h"
 #include "rhea/pretrained/pretrained.h"
+#include "rhea/pretrained/result_checksums.h"
 #include "rhea/pretrained/result_step.h"
 
 #include <algorithm>
@@ -39,6 +41,8 @@ bool write_gguf_adapter(const std::filesystem::path& path, const Model& model, c
   }
   try {
     save_gguf_adapter(path, model, base);
+  } catch (const StorageError&) {
+    throw;
   } catch (const WriteError& error) {
     fail("{}. To write the results again: rhea resume {}", error.what(), path.parent_path().string());
   } catch (const Error& error) {
@@ -71,7 +75,7 @@ void set_aside_scores(const std::filesystem::path& run, const ResultRecord& now)
   }
   for (const std::string name : {kEvalResultsName, kEvalExamplesName}) {
     if (std::filesystem::exists(run / name) && std::ranges::count(now.files, name) == 0) {
-      std::filesystem::rename(run / name, run / (name + ".earlier"));
+      rename_path(run / name, run / (name + ".earlier"));
     }
   }
 }
@@ -154,11 +158,13 @@ void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained
 
 void save_results(const FinetuneConfig& config, Model& model, const Pretrained& base, ResultRecord record) {
   save_results(config, model, base, std::move(record), ShippedAnswers(), config.dataset);
+  write_result_checksums(config.job.dump_folder);
 }
 
 void save_results(const FinetuneConfig& config, Model& model, const Pretrained& base, ResultRecord record,
                   const ShippedAnswers& answers, const DatasetConfig& trained_on) {
   const std::filesystem::path folder = config.job.dump_folder;
+  back_up_changed_results(folder);
   mark_as_being_replaced(folder);
   set_aside_scores(folder, record);
   Pretrained tuned = base;
@@ -209,6 +215,7 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
       record.settings[setting.name] = setting.value;
     }
   }
+  record.files.emplace_back(kChecksumsName);
   write_result_record(folder, record);
   if (!tuned.qat_type.empty()) {
     const DetailScope shown(/*is_detail=*/false);

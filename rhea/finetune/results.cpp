@@ -20,6 +20,7 @@
 #include "rhea/parallel/full_weights.h"
 #include "rhea/parallel/layout.h"
 #include "rhea/pretrained/pretrained.h"
+#include "rhea/pretrained/result_checksums.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/progress.h"
@@ -140,6 +141,9 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
     print_answers(config.result, model, base, parts.tokenizer, parts.validation);
   }
   const bool lacks_scores = evaluates && evaluator.base_outcomes().empty();
+  if (parts.world.rank() == 0 && !lacks_scores) {
+    write_result_checksums(config.job.dump_folder);
+  }
   set_exits_as_unfinished(config.job.fail_if_unfinished && lacks_scores);
 }
 

@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
+#include "rhea/core/storage.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/distributed/world.h"
@@ -34,6 +35,8 @@ std::set<std::uint64_t> calibration_examples(const Description& trained) {
       };
       read_json_lines(trained.run / kEvalExamplesName, add, [](std::size_t /*number*/, const Error& error) { throw error; });
     }
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error&) {
     examples.clear();
   }
@@ -72,6 +75,8 @@ NearestExamples nearest_examples_of_run(const Candidate& candidate, const Descri
   try {
     return copy_nearest_examples(training_task(trained, build, cache_folder, kMostNearestExamples), candidate.task,
                                  *candidate.tokenizer);
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error&) {
     return {};  // the files are no longer what the run read
   }

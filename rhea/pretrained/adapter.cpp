@@ -9,6 +9,7 @@
 #include "rhea/pretrained/hf/hf_folder.h"
 #include "rhea/pretrained/hf/tensor_names.h"
 #include "rhea/pretrained/long_rope.h"
+#include "rhea/pretrained/result_checksums.h"
 
 #include <algorithm>
 #include <map>
@@ -122,6 +123,7 @@ void load_adapter(Model& model, const Pretrained& source, bool verifies_base) {
   if (fs::exists(source.adapter / kIndexName)) {
     return load_checkpoint_adapter(model, source.adapter, verifies_base);
   }
+  report_changed_results(source.adapter);
   if (const auto provenance = read_provenance(source.adapter); provenance && verifies_base) {
     require_recorded_base(*provenance, source.adapter, source.base, weights_fingerprint(source, /*with_adapter=*/false));
   }

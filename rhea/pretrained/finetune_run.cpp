@@ -6,6 +6,7 @@
 #include "rhea/config/run_config.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/peft/lora.h"
 #include "rhea/peft/trainable_tokens.h"
@@ -68,6 +69,8 @@ Pretrained open_master_weights(const fs::path& checkpoint, Pretrained rounded) {
     master.generation = rounded.generation;
     master.base = rounded.base;  // which other programs can open
     return master;
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error& error) {
     log_warning("using the weights of {}, because the fp32 checkpoint does not open: {}", rounded.name, error.what());
     return rounded;

@@ -4,6 +4,7 @@
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/quantize_on_load.h"
+#include "rhea/pretrained/result_checksums.h"
 
 #include <ATen/ops/empty.h>
 #include <fmt/ranges.h>
@@ -60,6 +61,9 @@ void set_frozen(Parameter& parameter, const ops::Weight& weight, at::Device devi
 }
 
 void load_parameters(Model& model, const Pretrained& source, at::Device device, bool converts) {
+  if (!source.config.empty()) {
+    report_changed_results(source.config.parent_path());
+  }
   const WeightSource& weights = *source.weights;
   Differences differences;
   std::set<std::string> names;

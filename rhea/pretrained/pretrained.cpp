@@ -9,6 +9,7 @@
 #include "rhea/core/gguf_split.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 #include "rhea/hub/hub.h"
 #include "rhea/pretrained/description.h"
 #include "rhea/pretrained/end_tokens.h"
@@ -41,6 +42,8 @@ Pretrained open_adapter_base(const fs::path& folder, const std::string& base) {
   try {
     return open_pretrained(base_to_open(read_provenance(folder).value_or(Provenance()), base));
   } catch (const Stopped&) {
+    throw;
+  } catch (const StorageError&) {
     throw;
   } catch (const Error& error) {
     throw Error(

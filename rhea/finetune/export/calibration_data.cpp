@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 #include "rhea/eval/candidates.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
@@ -105,6 +106,8 @@ Task task_of_file(const std::string& path, const Description& trained, const Bui
   config.dataset.cache_folder = cache_folder_of(trained);
   try {
     return build(config_of_each_model(config, {trained}).front());
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error& error) {
     fail_usage("{}\n--calibration takes no dataset settings, only chats, the columns prompt and response, or text", error.what());
   }

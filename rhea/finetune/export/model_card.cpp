@@ -9,6 +9,7 @@
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/storage.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/table/table_dataset.h"
@@ -254,7 +255,7 @@ void remove_model_card(const std::filesystem::path& folder) {
     return;
   }
   const std::string kept = fmt::format("{}.README.{:08x}.md", folder.string(), static_cast<std::uint32_t>(xxh64(text)));
-  std::filesystem::rename(path, kept);
+  rename_path(path, kept);
   log_warning("{} gets a new model card. Your edited one is now {}", folder.string(), kept);
 }
 

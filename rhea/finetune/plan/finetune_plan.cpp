@@ -6,6 +6,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
+#include "rhea/core/storage.h"
 #include "rhea/finetune/base_model.h"
 #include "rhea/finetune/distill/teacher.h"
 #include "rhea/finetune/plan/folder_rules.h"
@@ -36,7 +37,7 @@ std::uint64_t hash_of_scripts(const GrpoSection& config) {
   for (std::string word; words >> std::quoted(word, '\'');) {
     const std::filesystem::path path = std::filesystem::path(config.reward_directory) / word;
     const bool is_script = word.ends_with(".py") || word.ends_with(".sh") || word.ends_with(".js");
-    if (std::error_code ignored; is_script && std::filesystem::is_regular_file(path, ignored)) {
+    if (is_script && file_type_of(path) == std::filesystem::file_type::regular) {
       text += read_file(path);
     }
   }

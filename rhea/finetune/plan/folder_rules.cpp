@@ -5,6 +5,7 @@
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/pretrained/provenance.h"
+#include "rhea/pretrained/result_checksums.h"
 #include "rhea/pretrained/result_step.h"
 
 #include <algorithm>
@@ -57,7 +58,8 @@ bool has_complete_results(const FinetuneConfig& config, const fs::path& checkpoi
     return false;
   }
   const std::vector<std::string> files = record->is_of_earlier_release() ? unlisted_files(checkpoint, config) : record->files;
-  return std::ranges::all_of(files, [&run](const std::string& name) { return fs::exists(run / name); });
+  return std::ranges::all_of(files, [&run](const std::string& name) { return fs::exists(run / name); }) &&
+         !has_damaged_results(run);
 }
 
 bool may_renew_patience(const ChangedSetting& change) {

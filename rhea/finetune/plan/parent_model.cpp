@@ -4,6 +4,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/core/storage.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
@@ -41,6 +42,8 @@ bool can_read_as(const DatasetConfig& inherited, const DatasetConfig& given, con
     return table && is_table(inherited) ? has_table_columns(given, *table) : has_mapped_columns(inherited);
   } catch (const Stopped&) {
     throw;
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error&) {
     return false;
   }
@@ -59,6 +62,8 @@ std::optional<ParentModel> read_parent_model(const std::string& name) {
     const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
     return parent_of_source(open_pretrained(name));
   } catch (const Stopped&) {
+    throw;
+  } catch (const StorageError&) {
     throw;
   } catch (const Error&) {
     return std::nullopt;

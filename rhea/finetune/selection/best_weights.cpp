@@ -1,6 +1,7 @@
 #include "rhea/finetune/selection/best_weights.h"
 
 #include "rhea/checkpoint/step_folders.h"
+#include "rhea/core/error.h"
 #include "rhea/core/log_details.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/scores/results.h"
@@ -9,6 +10,7 @@
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/run/mirror.h"
+#include "rhea/train/run/verify_checkpoints.h"
 #include "rhea/train/run_folder.h"
 
 #include <algorithm>
@@ -93,7 +95,12 @@ void BestWeights::keep_as_best(const EvalEntry& entry) {
 
 void BestWeights::load_weights(const std::filesystem::path& checkpoint) {
   update_mirrors(folder_, checkpoint.lexically_relative(folder_), parts_.world);
-  restore_model(parts_.state, checkpoint);
+  const VerifiedCheckpoint verified = verify_checkpoint(checkpoint, parts_.world, /*model_only=*/true);
+  if (!verified.problem.empty()) {
+    fail("{}. Restore {}, or delete it to choose among the other weights. Then: rhea resume {}", verified.problem,
+         checkpoint.string(), folder_.string());
+  }
+  restore_model(parts_.state, checkpoint, *verified.index);
   gather_weights(parts_.layout);  // no unsharded copy of the former weights may stay
   loaded_checksum_ = weight_checksum(parts_.state.model);
 }

@@ -4,6 +4,7 @@
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
+#include "rhea/core/storage.h"
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/distributed/process_group.h"
@@ -113,6 +114,8 @@ std::string score_parent_examples(const FinetuneConfig& config, const Pretrained
     }
     const Task task = untrained_parent_task(parent, config, base, parts);
     return task.size == 0 ? "" : compare_on_task(task, config, parts.tokenizer, untuned, tuned);
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error& error) {
     log_info("the held-out examples of {} are not scored: {}", config.model.path, error.what());
     return {};

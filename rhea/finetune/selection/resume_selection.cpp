@@ -11,6 +11,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/selection/best_weights.h"
 #include "rhea/finetune/selection/selection_files.h"
@@ -19,6 +20,7 @@
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/run/first_rank.h"
+#include "rhea/train/run/verify_checkpoints.h"
 #include "rhea/train/run_folder.h"
 
 #include <algorithm>
@@ -68,6 +70,15 @@ std::vector<SavedWeights> weights_in_best(const fs::path& folder, const World& w
     }
   }
   return found;
+}
+
+// A collective.
+bool are_corrupt(const SavedWeights& weights, const World& world) {
+  const std::string problem = verify_checkpoint(weights.path, world, /*model_only=*/true).problem;
+  if (!problem.empty()) {
+    log_warning("skipping the corrupt weights {}: {}", weights.path.string(), problem);
+  }
+  return !problem.empty();
 }
 
 // Returns the weights that could win by their recorded scores: those in best/step-N, and the best of the others.
@@ -149,6 +160,7 @@ FoundSelection BestWeights::find_selection() const {
     return found;
   }
   found.weights = weights_in_best(folder_ / kBestName, parts_.world);
+  std::erase_if(found.weights, [this](const SavedWeights& weights) { return are_corrupt(weights, parts_.world); });
   const fs::path checkpoints = folder_ / training_->checkpoint.folder;
   for (const std::int64_t step : steps_on_first_rank(parts_.world, list_complete_steps, checkpoints)) {
     found.weights.push_back({.step = step, .path = checkpoints / step_folder_name(step)});
@@ -275,7 +287,7 @@ void BestWeights::set_aside(const SavedWeights& weights, const std::string& suff
   if (suffix == kFormerSuffix) {
     write_file(weights.path / kFormerMarker, "");
   }
-  fs::rename(weights.path, aside);
+  rename_path(weights.path, aside);
   log_info("step {} is no longer the best of this run; its weights are now in {}", weights.step, aside.string());
 }
 

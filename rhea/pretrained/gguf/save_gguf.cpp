@@ -2,6 +2,7 @@
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 #include "rhea/ops/quantize.h"
 #include "rhea/pretrained/description.h"
 #include "rhea/pretrained/gguf/export_prompt.h"
@@ -182,6 +183,8 @@ bool holds(const fs::path& path, const ModelArgs& args) {
   try {
     const GgufFile file(path);
     return is_same_model(args, read_gguf_args(file, family_of_gguf(file), GgufOrigin::kJustWritten));
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error&) {  // a setting that this architecture does not have
     return false;
   }
@@ -209,7 +212,7 @@ std::vector<GgufTarget> add_model(GgufWriter& writer, const Model& model, const 
   return targets_of(model, args, format, types);
 }
 
-void write_and_read_back(const fs::path& path, GgufWriter& writer, const std::vector<GgufTarget>& targets, const ModelArgs& args,
+void write_and_read_back(const fs::path& path, GgufWriter writer, const std::vector<GgufTarget>& targets, const ModelArgs& args,
                          const std::string& name) {
   for (const GgufTarget& target : targets) {
     writer.add_tensor(target.name, target.shape, target.type);
