@@ -7,6 +7,7 @@
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 #include "rhea/distributed/pulse.h"
 #include "rhea/distributed/world.h"
 #include "rhea/models/model.h"
@@ -236,8 +237,8 @@ void Checkpointer::save_weights(const TrainingState& state, const fs::path& fold
   world_.group().barrier();
   for (const std::int64_t step : list_steps(folder)) {
     const fs::path later = folder / step_folder_name(step);
-    if (world_.rank() == 0 && step > state.progress.step && !fs::exists(keep_marker(later))) {  // from before a resume
-      fs::remove_all(later);
+    if (world_.rank() == 0 && step > state.progress.step && !path_exists(keep_marker(later))) {  // from before a resume
+      retry_storage([&later] { fs::remove_all(later); });
     }
   }
 }
@@ -299,9 +300,18 @@ std::string Checkpointer::finish(const TrainingState& state, bool run_is_complet
   const bool model_only = run_is_complete && config_.checkpoint.last_save_model_only;
   if (saved_step_ != state.progress.step || model_only) {
     require_finite(state.model, state.progress.step);
-    save(state, model_only);
+    try {
+      save(state, model_only);
+      wait_for_save(*manager_, world_, config_);
+    } catch (const StorageError& error) {
+      if (!error.is_disk_full() || model_only || !run_is_complete || config_.result_name().empty()) {
+        throw;
+      }
+      log_warning("{} Saving only the weights, without the optimizer state.", error.what());
+      save(state, /*model_only=*/true);
+      wait_for_save(*manager_, world_, config_);
+    }
   }
-  wait_for_save(*manager_, world_, config_);
   world_.group().barrier();  // a large model takes rank 0 long
   return path_of(state.progress.step).string();
 }

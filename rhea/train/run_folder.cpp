@@ -2,6 +2,7 @@
 
 #include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/step_folders.h"
+#include "rhea/checkpoint/unrenamed.h"
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
@@ -12,6 +13,7 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/unfinished_status.h"
 #include "rhea/distributed/world.h"
+#include "rhea/pretrained/result_checksums.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/checks/same_job.h"
 #include "rhea/train/run/mirror.h"
@@ -62,6 +64,22 @@ void require_same_length(const TrainConfig& config, const World& world) {
   if (std::ranges::count(all, own) != world.size()) {
     fail_usage("the ranks have different sequence lengths ({}), as their memory may differ: set training.seq_len",
                fmt::join(std::set(all.begin(), all.end()), ", "));
+  }
+}
+
+// Checks that the run will be able to save, and repairs what a storage fault has left.
+void prepare_storage(const TrainConfig& config, const fs::path& checkpoints) {
+  const fs::path folder = config.job.dump_folder;
+  const bool has_results = !config.result_name().empty();
+  if (config.checkpoint.enable || has_results) {
+    require_folder_renames(folder);
+  }
+  if (lies_within(checkpoints, folder)) {  // the lock keeps no writer out of another folder
+    recover_unrenamed_checkpoint(checkpoints);
+  }
+  if (has_results && !list_steps(checkpoints).empty()) {
+    restore_replaced_folders(folder / "best");
+    set_aside_damaged_record(folder);
   }
 }
 
@@ -118,6 +136,7 @@ void RunFolder::open() {
   }
   if (is_writer()) {
     lock();
+    prepare_storage(config_, checkpoints_);
   }
   world_.wait_for_all();  // nobody looks before the folder has come to rest
   require_same_checkpoints(config_, world_);
@@ -188,8 +207,9 @@ bool RunFolder::is_writer() const {
 
 void RunFolder::leave_no_trace() const {
   std::error_code ignored;
+  const bool is_new = fs::status(folder_ / "metrics.jsonl", ignored).type() == fs::file_type::not_found;
   // Without the files of an earlier run, protect_inputs() has seen that there was none.
-  if (lock_ != nullptr && made_lock_ && !config_.result_name().empty() && !fs::exists(folder_ / "metrics.jsonl")) {
+  if (lock_ != nullptr && made_lock_ && !config_.result_name().empty() && is_new) {
     fs::remove_all(folder_ / kBaseAdapterName, ignored);
   }
   if (lock_ != nullptr && made_lock_) {

@@ -6,6 +6,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/core/storage.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/mixed_layouts.h"
 #include "rhea/data/sample_formats/sample_format.h"
@@ -82,6 +83,8 @@ Corpora open_or_explain(const DatasetConfig& dataset,
   try {
     return open_corpora(dataset, open);
   } catch (const Stopped&) {
+    throw;
+  } catch (const StorageError&) {
     throw;
   } catch (const Error&) {
     if ((dataset.format == "chat" && !is_table(dataset)) || dataset.format == "text") {

@@ -5,7 +5,9 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 #include "rhea/distributed/world.h"
+#include "rhea/pretrained/result_checksums.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/build.h"
 #include "rhea/train/run/first_rank.h"
@@ -112,7 +114,7 @@ void broadcast_file(const fs::path& path, std::int64_t size, bool writes, const 
     fail("{}: cannot copy it from rank 0 to the other machines. Check the free space and the permissions", path.string());
   }
   if (writes) {
-    fs::rename(unfinished, path);
+    rename_path(unfinished, path);
   }
 }
 
@@ -159,9 +161,9 @@ void update_mirrors(const fs::path& run, const fs::path& entry, const World& wor
 }
 
 bool mirror_run_folder(const TrainConfig& config, const World& world) {
-  constexpr std::array kEntries = {"config.toml", "run_spec.json", "metrics.jsonl", "table_schema.json",
-                                   "tokenizer",   "best",          "eval",          kResultName,
-                                   kAdapterName,  "adapter.gguf",  kModelName,      kBaseAdapterName};
+  constexpr std::array kEntries = {"config.toml", "run_spec.json",  "metrics.jsonl", "table_schema.json", "tokenizer",
+                                   "best",        "eval",           kResultName,     kAdapterName,        "adapter.gguf",
+                                   kModelName,    kBaseAdapterName, kChecksumsName};
   const fs::path run = config.job.dump_folder;
   const bool is_outside = world.size() > 1 && !sees_first_ranks_folder(run, world);
   const std::int64_t outsider = last_rank_where(is_outside, world);

@@ -2,6 +2,7 @@
 
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
+#include "rhea/core/storage.h"
 #include "rhea/pretrained/result_step.h"
 
 #include <array>
@@ -30,16 +31,20 @@ void require_free_result_paths(const fs::path& folder) {
   }
 }
 
+bool is_same_file(const fs::path& a, const fs::path& b) {
+  return path_exists(a) && path_exists(b) && fs::equivalent(a, b);
+}
+
 }  // namespace
 
 bool lies_within(const fs::path& path, const fs::path& outer) {
   std::error_code ignored;
-  if (!fs::exists(path, ignored)) {
+  if (!path_exists(path)) {
     return false;
   }
   for (fs::path ancestor : {fs::canonical(path, ignored), fs::absolute(path).lexically_normal()}) {
     for (; ancestor.has_relative_path(); ancestor = ancestor.parent_path()) {
-      if (fs::equivalent(ancestor, outer, ignored)) {
+      if (is_same_file(ancestor, outer)) {
         return true;
       }
     }
@@ -72,7 +77,7 @@ void protect_inputs(const TrainConfig& config) {
   if (base.empty()) {
     return;
   }
-  if (std::error_code ignored; fs::equivalent(base, config.job.dump_folder, ignored)) {
+  if (is_same_file(base, config.job.dump_folder)) {
     fail_usage(
         "model.path and job.dump_folder are the same folder, so the run would overwrite its base model. Choose another "
         "job.dump_folder");

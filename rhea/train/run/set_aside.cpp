@@ -6,6 +6,8 @@
 #include "rhea/config/train_config.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
+#include "rhea/pretrained/result_checksums.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/run/protect_inputs.h"
 #include "rhea/train/run_folder.h"
@@ -35,10 +37,10 @@ void RunFolder::set_aside_steps(std::int64_t step) const {
   const fs::path aside = unused_name(checkpoints_, "left");
   make_folder(aside);
   if (fs::exists(folder_ / "metrics.jsonl")) {
-    fs::copy_file(folder_ / "metrics.jsonl", aside / "metrics.jsonl");
+    copy_contents(folder_ / "metrics.jsonl", aside / "metrics.jsonl");
   }
   for (const std::int64_t other : later) {
-    fs::rename(checkpoints_ / step_folder_name(other), aside / step_folder_name(other));
+    rename_path(checkpoints_ / step_folder_name(other), aside / step_folder_name(other));
     if (fs::exists(keep_marker(checkpoints_ / step_folder_name(other)))) {
       log_warning("keep {}: it is the base model of a fine-tune, whose adapter_config.json has to name this new path",
                   (aside / step_folder_name(other)).string());
@@ -63,9 +65,9 @@ void RunFolder::set_aside_run() const {
   make_folder(aside);
   for (const std::string& name :
        {std::string("config.toml"), std::string(kRunSpecName), std::string("metrics.jsonl"), std::string("tokenizer"),
-        std::string("adapter"), std::string("adapter.gguf"), std::string("model"), std::string(kResultName), std::string("eval"),
-        std::string("best"), std::string("completions"), std::string(kRecipeSourceName), config_.metrics.save_tb_folder,
-        config_.profiling.save_traces_folder}) {
+        std::string("adapter"), std::string("adapter.gguf"), std::string("model"), std::string(kResultName),
+        std::string(kChecksumsName), std::string("eval"), std::string("best"), std::string("completions"),
+        std::string(kRecipeSourceName), config_.metrics.save_tb_folder, config_.profiling.save_traces_folder}) {
     if (name.empty() || !fs::exists(folder_ / name)) {
       continue;
     }
@@ -77,12 +79,12 @@ void RunFolder::set_aside_run() const {
       continue;  // without a config.toml, no run wrote it
     }
     if (name == kRecipeSourceName) {
-      fs::copy(folder_ / name, aside / name);  // it may be the file that this run was compiled from
+      copy_contents(folder_ / name, aside / name);  // it may be the file that this run was compiled from
     } else if (lies_within(config_.tokenizer.path, folder_ / name) ||
                lies_within(config_.dataset.chat_template, folder_ / name)) {
-      fs::copy(folder_ / name, aside / name, fs::copy_options::recursive);
+      copy_contents(folder_ / name, aside / name);
     } else {
-      fs::rename(folder_ / name, aside / name);
+      rename_path(folder_ / name, aside / name);
     }
   }
   log_info("{} held files that this run would overwrite: they are now in {}", folder_.string(), aside.string());
@@ -99,7 +101,7 @@ void RunFolder::keep_recipe_source(std::int64_t step) const {
     while (fs::exists(earlier)) {
       earlier += ".earlier";
     }
-    fs::rename(copy, earlier);
+    rename_path(copy, earlier);
   }
   write_file_atomically(copy, source);
 }

@@ -10,6 +10,7 @@
 #include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/core/storage.h"
 #include "rhea/core/unfinished_status.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/pretrained/provenance.h"
@@ -330,6 +331,8 @@ std::vector<std::string> RunFolder::seek(DataLoader& loader) const {
     const auto values = parse_json(index_of(start_.checkpoints.front())->values_json);
     loader.seek(data_position_from_json(dump_json(values.at("data"))));
   } catch (const UsageError&) {
+    throw;
+  } catch (const StorageError&) {
     throw;
   } catch (const Error&) {
     // A repeated command does not reset the data position again, unless the data has changed again.

@@ -5,6 +5,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 #include "rhea/distributed/world.h"
 #include "rhea/train/run/first_rank.h"
 
@@ -24,6 +25,8 @@ VerifiedCheckpoint broadcast_index(const fs::path& checkpoint, const World& worl
     try {
       found.index = std::make_shared<const CompactIndex>(read_complete_index(checkpoint));
       return to_text(*found.index);  // compact, even if the file is of version 1
+    } catch (const StorageError&) {
+      throw;
     } catch (const Error& error) {
       found.problem = error.what();
       return std::string();
@@ -42,6 +45,8 @@ std::string find_wrong_checksum(const fs::path& checkpoint, CompactIndex index, 
   try {
     check_files(checkpoint, index, world.rank(), world.size());
     return "";
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error& error) {
     return error.what();
   }
