@@ -4,6 +4,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 #include "rhea/inference/cache_size.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/description.h"
@@ -29,6 +30,8 @@ struct NamedSource {
 std::optional<Pretrained> try_open_base(const Pretrained& source) {
   try {
     return open_base_model(source);
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error& error) {
     log_warning("serving {} without its base model: {}", source.name, error.what());
     return std::nullopt;
@@ -72,6 +75,8 @@ void load_chat_format(const ServeConfig& config, const Pretrained& source, Serve
     served.chat.emplace(
         with_training_defaults(find_chat_template(config.chat_template, source.tokenizer, "serve.template"), source),
         *served.tokenizer, special_token_variables(*served.tokenizer, source.tokenizer));
+  } catch (const StorageError&) {
+    throw;
   } catch (const Error& error) {
     if (!config.chat_template.empty()) {
       throw;

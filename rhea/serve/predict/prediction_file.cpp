@@ -5,6 +5,7 @@
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/serve/predict/prompt_reader.h"
@@ -78,7 +79,8 @@ void write_at(const fs::path& path, std::int64_t offset, std::string_view text) 
     offset += bytes;
   }
   if (!is_written || ::fsync(file.get()) != 0) {
-    fail("cannot write {}: {}", path.string(), std::generic_category().message(errno));
+    const int code = errno;
+    fail_io(code, fmt::format("cannot write {}: {}", path.string(), std::generic_category().message(code)));
   }
 }
 
@@ -122,6 +124,16 @@ std::string csv_record(const PromptRow& row, std::span<const std::string> column
 void require_absent(const fs::path& path) {
   if (fs::exists(fs::symlink_status(path))) {
     fail_usage("{} exists already, and rhea predict never overwrites. Name a new file", path.string());
+  }
+}
+
+// On NFS and FUSE, a folder cannot be removed while a file in it is open.
+void remove_locked_folder(const fs::path& folder, std::unique_ptr<FileLock> lock) {
+  lock.reset();
+  std::error_code error;
+  fs::remove_all(folder, error);
+  if (error) {
+    log_warning("cannot remove {}: {}", folder.string(), error.message());
   }
 }
 
@@ -204,7 +216,7 @@ void PredictionFile::append_scored(const std::vector<PromptRow>& rows, const std
 }
 
 void PredictionFile::commit(const std::string& text) {
-  write_at(folder_ / kRowsName, progress_.bytes, text);
+  retry_storage([&] { write_at(folder_ / kRowsName, progress_.bytes, text); });
   progress_.bytes += std::ssize(text);
   write_file_atomically(
       folder_ / kPredictionProgressName,
@@ -225,7 +237,9 @@ fs::path PredictionFile::write_table() const {
   require_same_input();
   table_->write(table, [&] {
     std::string line;
-    std::getline(saved, line);
+    if (!saved.is_open() || std::getline(saved, line).bad()) {
+      throw StorageError(fmt::format("{}: cannot read the saved responses", name), EIO);
+    }
     TableCopy::Cells cells;
     for (const JsonView& cell : parser.parse(name, line).items()) {
       cells.emplace_back(cell.string());
@@ -242,14 +256,17 @@ fs::path PredictionFile::write_table() const {
 
 void PredictionFile::finish() {
   if (progress_.unanswered == progress_.rows) {
-    fs::remove_all(folder_);
+    remove_locked_folder(folder_, std::move(lock_));
     fail("none of the {} rows got a response", progress_.rows);
   }
-  const fs::path finished = table_ ? write_table() : folder_ / kRowsName;
+  fs::path finished = folder_ / kRowsName;
+  if (table_) {
+    retry_storage([&] { finished = write_table(); });
+  }
   require_absent(path_);
-  fs::rename(finished, path_);
+  rename_path(finished, path_);
   sync_folder(fs::absolute(path_).parent_path());
-  fs::remove_all(folder_);
+  remove_locked_folder(folder_, std::move(lock_));
   if (progress_.unanswered > 0) {
     log_warning("{} of {} rows have no response", progress_.unanswered, progress_.rows);
   }

@@ -3,6 +3,7 @@
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
+#include "rhea/core/storage.h"
 #include "rhea/core/utf8.h"
 #include "rhea/data/files/text_encoding.h"
 #include "rhea/data/readers/tables/csv_text.h"
@@ -199,7 +200,8 @@ void TableCopy::write_csv(const std::filesystem::path& path, const std::function
   });
   file.close();
   if (!file) {
-    fail("cannot write {}: {}", path.string(), std::generic_category().message(errno));
+    const int code = errno;
+    fail_io(code, fmt::format("cannot write {}: {}", path.string(), std::generic_category().message(code)));
   }
 }
 

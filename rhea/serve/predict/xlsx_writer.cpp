@@ -1,11 +1,15 @@
 #include "rhea/serve/predict/xlsx_writer.h"
 
+#include "rhea/core/storage.h"
 #include "rhea/data/readers/tables/xlsx_edit.h"
+#include "rhea/serve/predict/xlsx_check.h"
 #include "rhea/tokenizers/text/pattern.h"
 
 #include <xlsxwriter.h>
 
 #include <array>
+#include <cerrno>
+#include <cstdio>
 
 namespace rhea {
 
@@ -30,12 +34,22 @@ void XlsxWriter::check(int status) const {
   }
 }
 
+void XlsxWriter::count_row(std::uint32_t row) {
+  if (row != last_row_) {
+    ++rows_;
+    last_row_ = row;
+  }
+}
+
 void XlsxWriter::set_width(std::size_t column, std::size_t characters) {
   const auto index = static_cast<lxw_col_t>(column);
   check(::worksheet_set_column(sheet_, index, index, static_cast<double>(characters), nullptr));
 }
 
 void XlsxWriter::write_text(std::uint32_t row, std::size_t column, const std::string& text, bool is_bold) {
+  if (!text.empty()) {
+    count_row(row);
+  }
   lxw_format* format = is_bold ? bold_ : nullptr;
   std::string escaped = escape_cell_text(text);
   if (!text.starts_with("<r>") || !text.ends_with("</r>")) {
@@ -64,6 +78,7 @@ lxw_format* XlsxWriter::number_format(const StoredNumber& number) {
 }
 
 void XlsxWriter::write_number(std::uint32_t row, std::size_t column, const StoredNumber& number) {
+  count_row(row);
   if (number.is_boolean) {
     check(::worksheet_write_boolean(sheet_, row, static_cast<lxw_col_t>(column), number.value != 0 ? 1 : 0, nullptr));
   } else {
@@ -71,8 +86,20 @@ void XlsxWriter::write_number(std::uint32_t row, std::size_t column, const Store
   }
 }
 
+// The library ignores failed writes to its temporary files. One in the middle of a long cell leaves valid XML, and shows only in
+// the stream's error flag or in errno.
 void XlsxWriter::close() {
-  check(::workbook_close(book_.release()));
+  const bool has_lost_rows = std::ferror(sheet_->optimize_tmpfile) != 0;
+  errno = 0;
+  const lxw_error status = ::workbook_close(book_.release());
+  const bool has_failed_write = errno == ENOSPC || errno == EDQUOT || errno == EIO;
+  if (has_lost_rows || has_failed_write || (status == LXW_NO_ERROR && !is_complete_workbook(path_, rows_))) {
+    throw StorageError(
+        fmt::format("cannot write {}: the disk is full or failing. A workbook needs free space for twice its uncompressed size",
+                    path_),
+        EIO);
+  }
+  check(status);
 }
 
 }  // namespace rhea

@@ -23,6 +23,7 @@ class XlsxWriter {
 
  private:
   void check(int status) const;
+  void count_row(std::uint32_t row);
   lxw_format* number_format(const StoredNumber& number);
 
   std::string path_;
@@ -30,6 +31,8 @@ class XlsxWriter {
   lxw_worksheet* sheet_ = nullptr;  // the workbook owns it and the formats
   lxw_format* bold_ = nullptr;
   std::map<int, lxw_format*> number_formats_;
+  std::int64_t rows_ = 0;  // that have a value
+  std::int64_t last_row_ = -1;
 };
 
 }  // namespace rhea
