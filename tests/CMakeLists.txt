@@ -47,6 +47,8 @@ add_executable(state_server_runner fuzz/state_server_runner.cpp ${CMAKE_SOURCE_D
 rhea_test_target(state_server_runner tests rhea_lighthouse)
 add_dependencies(state_server_runner rhea_wire_module)
 add_library(no_flock MODULE e2e/no_flock.cpp)
+add_library(faulty_storage MODULE e2e/faulty_storage.cpp)
+target_link_libraries(faulty_storage PRIVATE ${CMAKE_DL_LIBS})
 if(NOT RHEA_SANITIZE) # a sanitizer's runtime must be the first library
   add_library(fork_server MODULE harness/fork_server.cpp)
   target_link_libraries(fork_server PRIVATE rhea_options ${CMAKE_DL_LIBS})
