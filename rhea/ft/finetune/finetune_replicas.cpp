@@ -8,6 +8,7 @@
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/storage.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/finetune/selection/selection_files.h"
@@ -32,11 +33,6 @@ std::string best_copy_name(std::string_view name) {
   return fmt::format("{}{}{}", kBestPrefix, name, kCopySuffix);
 }
 
-// fs::copy_file also copies the permissions, which some file systems refuse.
-void copy_state_file(const fs::path& from, const fs::path& to) {
-  write_file(to, read_file(from));
-}
-
 void adopt_best_weights(const fs::path& state, const fs::path& best) {
   const fs::path index_copy = state / best_copy_name(kIndexName);
   std::int64_t step = -1;
@@ -45,9 +41,9 @@ void adopt_best_weights(const fs::path& state, const fs::path& best) {
     step = index.step;
     write_folder(best / step_folder_name(step), [&](const fs::path& unfinished) {
       for (const auto& [name, record] : index.files) {
-        copy_state_file(state / best_copy_name(name), unfinished / name);
+        copy_contents(state / best_copy_name(name), unfinished / name);
       }
-      copy_state_file(index_copy, unfinished / kIndexName);
+      copy_contents(index_copy, unfinished / kIndexName);
     });
   }
   for (const std::int64_t other : list_steps(best)) {
