@@ -2,7 +2,10 @@
 import pathlib
 import re
 
+import pytest
 from program import losses, require, rhea, scratch, tiny, write_texts
+
+pytestmark = pytest.mark.core
 
 WRITE = ["generate.max_new_tokens=5", "generate.temperature=0"]
 

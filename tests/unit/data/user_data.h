@@ -18,9 +18,7 @@ class UserData : public ::testing::Test {
   }
 
   // Selects one of TRL's copies of published templates, which tools/setup.sh --core-tests installs.
-  void use_template(const std::string& name) {
-    options_.chat_template = ".venv/templates/trl/chat_templates/" + name + ".jinja";
-  }
+  void use_template(const std::string& name) { options_.chat_template = ".venv/templates/trl/chat_templates/" + name + ".jinja"; }
 
   // Sets text_ and log_, and returns the targets, with "|" after each run of them.
   std::string read(const std::string& bytes, const std::string& name = "data.jsonl") {
