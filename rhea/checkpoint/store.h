@@ -39,7 +39,7 @@ std::uint64_t bytes_of(const Snapshot& snapshot);
 
 // Writes folder/step-N so that it is complete or absent whatever happens: writes step-N.tmp-HOST-PID beside it, fsyncs every file
 // and folder, renames it, and fsyncs the parent. Replaces an existing step-N. A shard has at most 4 GiB, but a larger tensor has
-// a shard of its own. Removes what it wrote before it throws Error.
+// a shard of its own. Removes what it wrote before it throws Error, unless only the rename has failed.
 void write_checkpoint(const std::filesystem::path& folder, std::int64_t step, const Snapshot& snapshot);
 // The same by all ranks of the group together: each writes its sharded tensors, and rank 0 the rest. They see the same folder.
 // When one cannot write, all throw Error that says which and why.

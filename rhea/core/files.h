@@ -38,7 +38,7 @@ void write_file(const std::filesystem::path& path, std::string_view bytes);
 // mkdir -p with a message that names what is in the way.
 void make_folder(const std::filesystem::path& path);
 
-// The names of what a folder holds, sorted; none if it cannot be read.
+// Returns the sorted names in a folder, and none if it does not exist. Throws Error if it cannot be read.
 std::vector<std::string> names_in(const std::filesystem::path& folder);
 
 // Creates the folder if needed and checks that files can be written in it. `purpose` names the setting for the message:
