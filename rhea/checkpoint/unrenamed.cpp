@@ -19,16 +19,32 @@ struct UnrenamedCheckpoint {
   fs::path path = {};
 };
 
+// Returns N for step-N.tmp-*, and else -1.
+std::int64_t step_of_unrenamed(std::string_view name) {
+  const std::size_t suffix = name.find(".tmp-");
+  return suffix == std::string_view::npos ? -1 : step_of(name.substr(0, suffix)).value_or(-1);
+}
+
 UnrenamedCheckpoint newest_unrenamed(const fs::path& folder) {
   UnrenamedCheckpoint newest;
   for (const std::string& name : names_in(folder)) {
-    const std::size_t suffix = name.find(".tmp-");
-    const std::int64_t step = step_of(name.substr(0, suffix)).value_or(-1);
-    if (suffix != std::string::npos && step > newest.step && why_incomplete(folder / name).empty()) {
+    const std::int64_t step = step_of_unrenamed(name);
+    if (step > newest.step && why_incomplete(folder / name).empty()) {
       newest = {.step = step, .path = folder / name};
     }
   }
   return newest;
+}
+
+// After a rollback, such a copy would be the newest checkpoint and bring the abandoned steps back.
+void remove_superseded_copies(const fs::path& folder) {
+  const std::vector<std::int64_t> complete = list_complete_steps(folder);
+  for (const std::string& name : names_in(folder)) {
+    const std::int64_t step = step_of_unrenamed(name);
+    if (step >= 0 && !complete.empty() && step <= complete.back()) {
+      retry_storage([&] { fs::remove_all(folder / name); });
+    }
+  }
 }
 
 }  // namespace
@@ -43,6 +59,7 @@ void recover_unrenamed_checkpoint(const fs::path& folder) {
     finish_folder(newest.path, folder / step_folder_name(newest.step));
     log_info("recovered the checkpoint of step {} from {}", newest.step, newest.path.string());
   }
+  remove_superseded_copies(folder);
 }
 
 void remove_older_unrenamed_checkpoints(const fs::path& folder) {

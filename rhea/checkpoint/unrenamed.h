@@ -5,7 +5,8 @@
 
 namespace rhea {
 
-// Renames the newest of them, if it is later than all other checkpoints. No process may be writing in the folder.
+// Renames the newest of them, if it is later than all other checkpoints, and removes the superseded ones. No process may be
+// writing in the folder.
 void recover_unrenamed_checkpoint(const std::filesystem::path& folder);
 
 // Removes those of earlier steps than the newest one, so that they do not fill the disk while renames keep failing.
