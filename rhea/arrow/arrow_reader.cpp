@@ -4,6 +4,8 @@
 #include "rhea/arrow/open_batches.h"
 #include "rhea/core/error.h"
 #include "rhea/core/json_string.h"
+#include "rhea/core/storage.h"
+#include "rhea/core/text.h"
 #include "rhea/data/files/reader_version.h"
 #include "rhea/data/readers/stored_records.h"
 
@@ -13,8 +15,24 @@
 
 #include <exception>
 
+#include <cstring>
+
 namespace rhea {
 namespace {
+
+// Arrow's exceptions keep the errno of a failed read only in their text.
+void throw_if_storage_fault(const std::string& path, std::string_view message) {
+  constexpr std::string_view kMark = "Detail: [errno ";
+  const std::size_t at = message.find(kMark);
+  if (at == std::string_view::npos) {
+    return;
+  }
+  message.remove_prefix(at + kMark.size());
+  const int code = parse_number<int>(message.substr(0, message.find(']'))).value_or(0);
+  if (is_storage_fault(code)) {
+    throw StorageError(fmt::format("{}: cannot read: {}", path, std::strerror(code)), code);
+  }
+}
 
 class ArrowReader : public ArrowRecordReader {
  public:
@@ -26,6 +44,7 @@ class ArrowReader : public ArrowRecordReader {
     } catch (const Error&) {
       throw;
     } catch (const std::exception& error) {
+      throw_if_storage_fault(path_, error.what());
       fail("{}: not a valid {} file: {}", path_, kind == SourceKind::kParquet ? "Parquet" : "Arrow", error.what());
     }
     rows_ = batches_.rows_before;
@@ -98,6 +117,7 @@ class ArrowReader : public ArrowRecordReader {
             path_, rows_, status.message());
       }
       if (!status.ok()) {
+        throw_if_storage_fault(path_, status.ToString());
         fail("{}: the data after row {} is corrupt: {}", path_, rows_, status.message());
       }
     } while (batch_ != nullptr && batch_->num_rows() == 0);

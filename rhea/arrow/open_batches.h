@@ -50,7 +50,8 @@ inline arrow::MemoryPool* bounded_pool() {
 template <class T>
 T require(arrow::Result<T> result) {
   if (!result.ok()) {
-    throw std::runtime_error(result.status().message());
+    const arrow::Status& status = result.status();
+    throw std::runtime_error(status.detail() ? status.ToString() : status.message());  // the detail has the errno
   }
   return std::move(result).ValueUnsafe();
 }
