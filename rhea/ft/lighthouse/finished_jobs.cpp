@@ -64,8 +64,8 @@ std::int64_t FinishedJobs::missed_end(const Member& member, const std::map<std::
   }
   bool may_go_on = !end->running.contains(member.replica_id);
   for (const auto& [id, other] : live) {
-    if (other.step == 0 && starts_anew(*end, other)) {
-      return 0;  // a new job waits for its replicas as long as it takes
+    if (other.step < end->step && starts_anew(*end, other)) {
+      return 0;  // a new job, or one that lost its last save, waits for its replicas as long as it takes
     }
     may_go_on = may_go_on || continues(*end, other);
   }

@@ -66,6 +66,8 @@ void CheckpointWatch::stop_once_saved(std::int64_t last_step, std::chrono::secon
   const auto on_any_rank = [this](bool flag) {
     return all_reduce(world_->group(), static_cast<std::int64_t>(flag), ReduceOp::kMax) != 0;
   };
+  log_info("the job has finished; waiting up to {} s for its last checkpoint in {}", timeout.count(),
+           folder_.lexically_normal().string());
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   while (!on_any_rank(stop_requested() || std::chrono::steady_clock::now() > deadline)) {
     if (on_any_rank(world_->rank() == 0 && has_checkpoint_since(folder_, last_step))) {

@@ -41,10 +41,10 @@ TEST_F(FinishedJob, StartsAnewWithAReplicaThatFinishedIt) {
   EXPECT_FALSE(jobs_.would_repeat({members[1]}));
 }
 
-TEST_F(FinishedJob, AFinisherThatLostItsLastSaveMayTrainButDoesNotWaitForever) {
+TEST_F(FinishedJob, AFinisherThatLostItsLastSaveWaitsForTheOthers) {
   const Member finisher = add("a:new", 50);
   EXPECT_FALSE(jobs_.would_repeat({finisher}));
-  EXPECT_EQ(jobs_.missed_end(finisher, live_, /*has_waited=*/true), 100);
+  EXPECT_EQ(jobs_.missed_end(finisher, live_, /*has_waited=*/true), 0);
 }
 
 TEST_F(FinishedJob, IsNoConcernOfAnotherJob) {
