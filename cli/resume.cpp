@@ -81,6 +81,10 @@ std::string available_recipe(const std::string& recipe, const fs::path& run) {
 int resume(Arguments& arguments) {
   require_run(arguments[0]);
   const fs::path folder = run_folder(arguments[0]), file = folder / "config.toml";
+  if (!fs::exists(file) && fs::exists(folder / "replica-0")) {
+    fail_usage("{} holds a job of replicas. Resume each of them, as in: rhea resume {}", folder.string(),
+               (folder / "replica-0").string());
+  }
   if (!fs::exists(file)) {
     fail_usage("{}: not a run's folder, because there is no config.toml in it; {}", folder.string(), usage_line(kResumeUsage));
   }

@@ -63,6 +63,7 @@ def test_two_torchft_replicas_share_their_gradients():
     for step in range(1, 5):
         assert first[step][0] != second[step][0]  # each logs the loss of its own batch
         assert first[step][1] == second[step][1] > 0
+    tiny_base.require_error(rhea("resume", "job-0", check=False), "rhea resume job-0/replica-0")
 
 
 def test_grpo_raises_the_reward():
