@@ -37,7 +37,7 @@ while [ "$#" -gt 0 ]; do
       ;;
     -L*) label=${1#-L} ;;
     --label=*) label=${1#*=} ;;
-    -R* | --tests-regex* | -k* | -m* | --lf | --last-failed)
+    -[Rkm]* | -[vxsq]*[Rkm] | --tests-regex* | --lf | --last-failed)
       has_selection=1
       arguments+=("$1")
       ;;
@@ -121,7 +121,7 @@ run_tier() {
   [ "$tier" != long ] || is_long=1
   RHEA_LONG=$is_long .venv/bin/python tools/cpu_time.py "$cpu_file" .venv/bin/pytest "${options[@]}" "${arguments[@]}" || status=$?
   remark=" ($(describe_cpu_time "$tier" "$(cat "$cpu_file")"))"
-  if [ "$status" != "$nothing_selected" ]; then
+  if [ "$status" != "$nothing_selected" ] || [ "${#arguments[@]}" = 0 ]; then # only a selection may leave a tier empty
     ran_tests=1
     return "$status"
   fi

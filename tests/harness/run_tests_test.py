@@ -38,6 +38,7 @@ def run_tests(tmp_path):
         ("--label=slow", ALL, ["full", "timing"]),
         ("--long", ALL, ["core", "full", "timing", "long"]),
         ("--long -R wheel", ALL, ["", "long"]),
+        ("-xk resume", ALL, [""]),
         ("-k resume", ALL, [""]),
         ("tests/some_test.py::case", ALL, [""]),
     ],
