@@ -59,12 +59,13 @@ void add_files_of(const std::filesystem::path& run, const std::string& folder, s
   }
 }
 
-// Keeps a record of the same step from vouching for files that are half old and half new.
+// Keeps a record of the same step, and its checksums, from vouching for files that are half old and half new.
 void mark_as_being_replaced(const std::filesystem::path& run) {
   if (auto record = read_result_record(run)) {
     record->is_being_replaced = true;
     write_result_record(run, *record);
   }
+  retry_storage([&run] { std::filesystem::remove(run / kChecksumsName); });
 }
 
 // Keeps the scores of other weights from standing beside results that are not evaluated. The history has them too.
@@ -164,7 +165,7 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
 void save_results(const FinetuneConfig& config, Model& model, const Pretrained& base, ResultRecord record,
                   const ShippedAnswers& answers, const DatasetConfig& trained_on) {
   const std::filesystem::path folder = config.job.dump_folder;
-  back_up_changed_results(folder);
+  const std::filesystem::path backup = back_up_changed_results(folder);
   mark_as_being_replaced(folder);
   set_aside_scores(folder, record);
   Pretrained tuned = base;
@@ -215,6 +216,7 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
       record.settings[setting.name] = setting.value;
     }
   }
+  settle_backup(folder, backup);
   record.files.emplace_back(kChecksumsName);
   write_result_record(folder, record);
   if (!tuned.qat_type.empty()) {

@@ -5,15 +5,21 @@
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/core/storage.h"
+#include "rhea/core/text.h"
 #include "rhea/pretrained/result_step.h"
 
 #include <algorithm>
+#include <array>
+#include <map>
+#include <optional>
 #include <sstream>
 
 namespace rhea {
 namespace {
 
 namespace fs = std::filesystem;
+
+constexpr std::array kResultsWithWeights = {kAdapterName, "adapter.gguf", kModelName};
 
 std::string checksum_of_result(const fs::path& file) {
   std::uint64_t digest = 0;
@@ -37,23 +43,113 @@ bool parses_as_result(const std::function<void()>& parse) {
   }
 }
 
-// Returns the existing files whose names begin with `prefix` and whose checksums differ.
-std::vector<std::string> changed_results(const fs::path& run, std::string_view prefix = "") {
-  std::vector<std::string> listed;
-  const auto read_list = [&] { listed = read_result_record(run).value_or(ResultRecord()).files; };
-  // An earlier release replaces the results without updating the checksums, and then does not list them.
-  if (!path_exists(run / kChecksumsName) || !parses_as_result(read_list) || std::ranges::count(listed, kChecksumsName) == 0) {
+fs::path damaged_record_of(const fs::path& run) {
+  return run / fmt::format("{}.damaged", kResultName);
+}
+
+struct ResultChecksums {
+  std::map<std::string, std::string> by_name = {};
+  bool is_malformed = false;
+};
+
+// An earlier release replaces the results without updating the checksums, and then does not list them.
+bool lists_checksums(const ResultRecord& record) {
+  return std::ranges::count(record.files, kChecksumsName) > 0;
+}
+
+ResultChecksums read_result_checksums(const fs::path& run) {
+  constexpr std::size_t kDigits = 16;
+  ResultRecord record;
+  const auto read_record = [&] { record = read_result_record(run).value_or(ResultRecord()); };
+  if (!path_exists(run / kChecksumsName) || !parses_as_result(read_record) || !lists_checksums(record)) {
     return {};
   }
-  std::vector<std::string> changed;
+  ResultChecksums checksums;
   std::istringstream lines(read_file(run / kChecksumsName));
-  for (std::string checksum, name; std::getline(lines >> checksum >> std::ws, name);) {
-    const bool is_wanted = name.starts_with(prefix) && name.find("..") == std::string::npos && fs::path(name).is_relative();
-    if (is_wanted && file_type_of(run / name) == fs::file_type::regular && checksum_of_result(run / name) != checksum) {
+  for (std::string line; std::getline(lines >> std::ws, line);) {
+    const std::string name(trimmed(std::string_view(line).substr(std::min(kDigits, line.size()))));
+    const bool is_inside = name.find("..") == std::string::npos && fs::path(name).is_relative();
+    if (is_inside && std::ranges::count(record.files, name) > 0) {
+      checksums.by_name[name] = line.substr(0, kDigits);
+    } else {
+      checksums.is_malformed = true;
+    }
+  }
+  checksums.is_malformed = checksums.is_malformed || checksums.by_name.empty();
+  return checksums;
+}
+
+bool is_result_file(const fs::path& path) {
+  return file_type_of(path) == fs::file_type::regular;
+}
+
+// Returns the existing files whose names begin with `prefix` and whose checksums differ.
+std::vector<std::string> changed_results(const fs::path& run, const ResultChecksums& checksums, std::string_view prefix = "") {
+  std::vector<std::string> changed;
+  for (const auto& [name, checksum] : checksums.by_name) {
+    if (name.starts_with(prefix) && is_result_file(run / name) && checksum_of_result(run / name) != checksum) {
       changed.push_back(name);
     }
   }
   return changed;
+}
+
+// Adds the file `name` of the run, or the files below that folder.
+void add_result_files(const fs::path& run, const std::string& name, std::vector<std::string>& files) {
+  if (is_result_file(run / name)) {
+    files.push_back(name);
+    return;
+  }
+  for (const std::string& entry : names_in(run / name)) {
+    add_result_files(run, fmt::format("{}/{}", name, entry), files);
+  }
+}
+
+std::vector<std::string> results_to_back_up(const fs::path& run) {
+  const std::optional<ResultRecord> record = read_result_record(run);
+  const bool had_checksums = record ? lists_checksums(*record) : path_exists(damaged_record_of(run));
+  if (!had_checksums || (record && record->is_being_replaced)) {  // the attempt that began to replace them has made the backup
+    return {};
+  }
+  const ResultChecksums checksums = read_result_checksums(run);
+  std::vector<std::string> present;
+  for (const char* result : kResultsWithWeights) {
+    const auto is_part = [result](const std::string& name) { return name.starts_with(result); };
+    if (!record || std::ranges::any_of(record->files, is_part)) {  // model/ may be the user's own
+      add_result_files(run, result, present);
+    }
+  }
+  std::vector<std::string> names = changed_results(run, checksums);
+  for (const std::string& name : present) {
+    const bool is_model_card = name == "adapter/README.md" || name == "model/README.md";  // remove_model_card() keeps edits
+    if (!checksums.by_name.contains(name) && !is_model_card) {
+      names.push_back(name);
+    }
+  }
+  return names;
+}
+
+// Results are replaced by renaming, so a link keeps the old contents and takes no space.
+void link_or_copy_result(const fs::path& from, const fs::path& to) {
+  make_folder(to.parent_path());
+  std::error_code error;
+  fs::create_hard_link(fs::canonical(from), to, error);
+  if (error) {
+    copy_contents(from, to);
+  }
+}
+
+// Removes the files that `current` has with the same contents, and the folders that this empties.
+void drop_equal_results(const fs::path& backup, const fs::path& current) {
+  std::error_code ignored;  // what stays only takes space
+  if (!is_result_file(backup)) {
+    for (const std::string& name : names_in(backup)) {
+      drop_equal_results(backup / name, current / name);
+    }
+    fs::remove(backup, ignored);
+  } else if (is_result_file(current) && checksum_of_result(backup) == checksum_of_result(current)) {
+    fs::remove(backup, ignored);
+  }
 }
 
 // Tells whether a changed file can be the work of a text editor.
@@ -68,13 +164,39 @@ bool looks_edited(const fs::path& file) {
   return !text.empty() && text.find('\0') == std::string::npos;
 }
 
+// Logs the edited files of a run's adapter/ or model/, and returns a message for each damaged one.
+std::vector<std::string> inspect_result_folder(const fs::path& folder) {
+  if (folder.empty() || !path_exists(folder / ".." / kChecksumsName)) {
+    return {};
+  }
+  const fs::path place = fs::canonical(folder);
+  const fs::path run = place.parent_path();
+  const std::string list = (run / kChecksumsName).string();
+  const ResultChecksums checksums = read_result_checksums(run);
+  std::vector<std::string> damage;
+  if (checksums.is_malformed) {
+    damage.push_back(
+        fmt::format("{} is damaged. To write it again: rhea resume {}. To do without checksums, delete it", list, run.string()));
+  }
+  for (const std::string& name : changed_results(run, checksums, place.filename().string() + "/")) {
+    if (looks_edited(run / name)) {
+      log_info("{} has changed since the run wrote it", (run / name).string());
+      continue;
+    }
+    damage.push_back(fmt::format(
+        "{} is damaged or was replaced: its checksum differs. To restore it: rhea resume {}. To keep it, delete its line in {}",
+        (run / name).string(), run.string(), list));
+  }
+  return damage;
+}
+
 }  // namespace
 
 void write_result_checksums(const fs::path& run) {
   const ResultRecord record = read_result_record(run).value_or(ResultRecord());
   std::string lines;
   for (const std::string& name : record.files) {
-    if (name != kChecksumsName && file_type_of(run / name) == fs::file_type::regular) {
+    if (name != kChecksumsName && is_result_file(run / name)) {
       lines += fmt::format("{}  {}\n", checksum_of_result(run / name), name);
     }
   }
@@ -82,46 +204,49 @@ void write_result_checksums(const fs::path& run) {
 }
 
 bool has_damaged_results(const fs::path& run) {
-  if (path_exists(run / kChecksumsName) && fs::is_empty(run / kChecksumsName)) {
-    return true;
-  }
-  return !std::ranges::all_of(changed_results(run), [&run](const std::string& name) { return looks_edited(run / name); });
+  const ResultChecksums checksums = read_result_checksums(run);
+  const auto is_edited = [&run](const std::string& name) { return looks_edited(run / name); };
+  return checksums.is_malformed || !std::ranges::all_of(changed_results(run, checksums), is_edited);
 }
 
 void report_changed_results(const fs::path& folder) {
-  if (!path_exists(folder / ".." / kChecksumsName)) {
-    return;
-  }
-  const fs::path place = fs::canonical(folder);
-  const fs::path run = place.parent_path();
-  for (const std::string& name : changed_results(run, place.filename().string() + "/")) {
-    if (looks_edited(run / name)) {
-      log_info("{} has changed since the run wrote it", (run / name).string());
-      continue;
-    }
-    log_warning(
-        "{} is damaged or was replaced: its checksum differs. To restore it: rhea resume {}. To keep it, delete its line in {}",
-        (run / name).string(), run.string(), kChecksumsName);
+  for (const std::string& damage : inspect_result_folder(folder)) {
+    log_warning("{}", damage);
   }
 }
 
-void back_up_changed_results(const fs::path& run) {
+void require_undamaged_results(const fs::path& folder) {
+  if (const std::vector<std::string> damage = inspect_result_folder(folder); !damage.empty()) {
+    throw Error(damage.front());
+  }
+}
+
+fs::path back_up_changed_results(const fs::path& run) {
   fs::path backup = run / "changed-1";
   for (int number = 2; path_exists(backup); ++number) {
     backup = run / fmt::format("changed-{}", number);
   }
-  for (const std::string& name : changed_results(run)) {
-    make_folder((backup / name).parent_path());
-    copy_contents(run / name, backup / name);
-    log_warning("{} was damaged or edited, and is written again. The changed file is now in {}", (run / name).string(),
-                backup.string());
+  for (const std::string& name : results_to_back_up(run)) {
+    link_or_copy_result(run / name, backup / name);
   }
-  retry_storage([&run] { fs::remove(run / kChecksumsName); });
+  return backup;
+}
+
+void settle_backup(const fs::path& run, const fs::path& backup) {
+  for (const char* result : kResultsWithWeights) {
+    drop_equal_results(backup / result, run / result);
+  }
+  if (names_in(backup).empty()) {
+    std::error_code ignored;
+    fs::remove(backup, ignored);
+    return;
+  }
+  log_warning("the earlier results had files that were damaged, edited or added. They are now in {}", backup.string());
 }
 
 void set_aside_damaged_record(const fs::path& run) {
   if (!parses_as_result([&run] { read_result_record(run); })) {
-    rename_path(run / kResultName, run / fmt::format("{}.damaged", kResultName));
+    rename_path(run / kResultName, damaged_record_of(run));
     log_warning("{} is damaged, so the results are written again", (run / kResultName).string());
   }
 }

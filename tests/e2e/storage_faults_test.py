@@ -3,13 +3,16 @@
 import errno
 import json
 import shutil
+import subprocess
 import zipfile
 
+import pyarrow.csv
+import pyarrow.parquet
 import pytest
 
 from faulty_storage import ATTEMPTS, FINETUNE, SHARDED, Fault, differences, result_files, run_in, run_with, write_inputs
 from program import as_root, fill, small_disk, tensors
-from tiny_base import warnings_of
+from tiny_base import require_error, warnings_of
 
 WEIGHTS = "run/adapter/adapter_model.safetensors"
 PREDICT = ["predict", "run", "dataset.path=new.csv", "--output"]
@@ -44,24 +47,32 @@ def flip_last_bit(path):
     path.write_bytes(data[:-1] + bytes([data[-1] ^ 1]))
 
 
-@pytest.mark.parametrize("fault", [
-    Fault("write", "run/best/*safetensors", count=2, code=errno.ENOSPC),
-    Fault("write", "run/eval/history*", count=2),
-    Fault("rename_folder", "run/checkpoint/step-4*", count=ATTEMPTS + 1),
-    Fault("write", "run/adapter.gguf*", count=2),
-    Fault("sync_folder", "*", code=errno.ENOTSUP),
-], ids=lambda fault: f"{fault.kind}-{fault.pattern}")
+@pytest.mark.parametrize(
+    "fault",
+    [
+        Fault("write", "run/best/*safetensors", count=2, code=errno.ENOSPC),
+        Fault("write", "run/eval/history*", count=2),
+        Fault("rename_folder", "run/checkpoint/step-4*", count=ATTEMPTS + 1),
+        Fault("write", "run/adapter.gguf*", count=2),
+        Fault("sync_folder", "*", code=errno.ENOTSUP),
+    ],
+    ids=lambda fault: f"{fault.kind}-{fault.pattern}",
+)
 def test_the_run_goes_on(untrained, fault):
     assert run_with(fault, untrained, *FINETUNE, check=True).is_hit
     assert not changes(untrained)
     assert not list(untrained.rglob("*.tmp-*"))
 
 
-@pytest.mark.parametrize("fault", [
-    Fault("write", "run/best/*", code=errno.ENOSPC),
-    Fault("rename", "run/adapter/README.md*", first=2),
-    Fault("read", "rows.csv", count=1),
-], ids=lambda fault: f"{fault.kind}-{fault.pattern}")
+@pytest.mark.parametrize(
+    "fault",
+    [
+        Fault("write", "run/best/*", code=errno.ENOSPC),
+        Fault("rename", "run/adapter/README.md*", first=2),
+        Fault("read", "rows.csv", count=1),
+    ],
+    ids=lambda fault: f"{fault.kind}-{fault.pattern}",
+)
 def test_the_run_fails_and_can_be_repeated(untrained, fault):
     assert run_with(fault, untrained, *FINETUNE).returncode == 1
     run_in(untrained, *FINETUNE)
@@ -101,11 +112,15 @@ def test_a_mount_without_folder_renames_is_refused_before_training(untrained):
     assert not (untrained / "run").exists()
 
 
-@pytest.mark.parametrize("fault", [
-    Fault("list", "run/checkpoint"),
-    Fault("stat", "run/checkpoint/step-4"),
-    Fault("read", "run/checkpoint/step-4/model*"),
-], ids=lambda fault: fault.kind)
+@pytest.mark.parametrize(
+    "fault",
+    [
+        Fault("list", "run/checkpoint"),
+        Fault("stat", "run/checkpoint/step-4"),
+        Fault("read", "run/checkpoint/step-4/model*"),
+    ],
+    ids=lambda fault: fault.kind,
+)
 def test_an_unreadable_checkpoint_is_not_overwritten(trained, fault):
     failed = run_with(fault, trained, *FINETUNE, "training.steps=6")
     assert failed.returncode == 1 and "Input/output error" in failed.stderr
@@ -116,6 +131,19 @@ def test_a_rollback_needs_no_chmod(trained):
     metrics = (trained / "run/metrics.jsonl").read_text()
     run_with(Fault("chmod", "*", code=errno.EPERM), trained, "resume", "run", "checkpoint.load_step=2", check=True)
     assert (trained / "run/checkpoint/left-1/metrics.jsonl").read_text() == metrics
+
+
+def test_a_copy_that_was_not_renamed_does_not_undo_a_rollback(trained):
+    shutil.copytree(trained / "run/checkpoint/step-4", trained / "run/checkpoint/step-4.tmp-elsewhere-1")
+    run_in(trained, "resume", "run", "checkpoint.load_step=2", "training.steps=3")
+    assert "after step 3" in run_in(trained, "resume", "run", "training.steps=5").stderr
+
+
+def test_an_unreadable_parquet_file_is_not_taken_for_an_invalid_one(untrained):
+    pyarrow.parquet.write_table(pyarrow.csv.read_csv(untrained / "rows.csv"), untrained / "rows.parquet")
+    for first in range(1, 7):
+        result = run_with(Fault("read", "rows.parquet", first=first), untrained, *FINETUNE, "dataset.path=rows.parquet")
+        assert result.returncode == 1 and "cannot read: Input/output error" in result.stderr.splitlines()[-1]
 
 
 def test_an_empty_config_is_named(trained):
@@ -143,7 +171,30 @@ def test_changed_weights_are_reported_rebuilt_and_kept(trained):
 def test_a_damaged_full_model_is_reported(untrained):
     run_in(untrained, *FINETUNE, "adapter.kind=none")
     flip_last_bit(untrained / "run/model/model.safetensors")
-    assert warnings_of(run_in(untrained, "export", "run", "copy"), "model.safetensors is damaged")
+    assert warnings_of(run_in(untrained, *PREDICT, "out.csv"), "model.safetensors is damaged")
+    require_error(run_in(untrained, "export", "run", "copy", check=False), "model.safetensors is damaged")
+
+
+@pytest.mark.parametrize("edit", [lambda text: text.replace("\n", "\r\n"), lambda text: "junk\n"], ids=["crlf", "junk"])
+def test_edited_checksums_hide_no_damage(trained, edit):
+    checksums = trained / "run/checksums.xxh64"
+    checksums.write_text(edit(checksums.read_text()))
+    flip_last_bit(trained / WEIGHTS)
+    require_error(run_in(trained, "export", "run", "copy", check=False), "is damaged")
+    run_in(trained, "resume", "run")
+    assert changes(trained) == ["run/changed-1/adapter/adapter_model.safetensors"]
+
+
+@pytest.mark.parametrize(
+    "script", ["sed -i /adapter_model/d checksums.xxh64; rm adapter.gguf", "rm checksums.xxh64", ": >result.json"]
+)
+def test_files_without_a_checksum_are_kept(trained, script):
+    flip_last_bit(trained / WEIGHTS)
+    own = {"adapter_model.safetensors": (trained / WEIGHTS).read_bytes(), "NOTES.txt": b"mine"}
+    (trained / "run/adapter/NOTES.txt").write_bytes(own["NOTES.txt"])
+    subprocess.run(script, shell=True, cwd=trained / "run", check=True)
+    assert warnings_of(run_in(trained, "resume", "run"), "changed-1")
+    assert {path.name: path.read_bytes() for path in trained.glob("run/changed-1/*/*")} == own
 
 
 @pytest.mark.parametrize("name", ["adapter/adapter_config.json", "eval/examples.jsonl", "result.json"])

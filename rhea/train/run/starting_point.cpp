@@ -251,7 +251,7 @@ void RunFolder::select_newest(const std::vector<std::int64_t>& steps, StartingPo
     }
   }
   fail_usage(
-      "{} holds only the weights (checkpoint.last_save_model_only): to train them further, add "
+      "{} holds only the weights (checkpoint.last_save_model_only, or a full disk): to train them further, add "
       "checkpoint.exclude_from_loading=optimizer",
       newest.string());
 }
