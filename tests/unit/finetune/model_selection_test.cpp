@@ -301,5 +301,15 @@ TEST(ModelSelection, ARollbackAbandonsLaterWeights) {
   EXPECT_EQ(plan.discarded.size(), 1U);
 }
 
+TEST(ModelSelection, ARollbackToTheBestStepKeepsItsWeightsAndScores) {
+  const EvalEntry best = entry_with(4, 1, 1);
+  FoundSelection found{.step = 4, .history = {best}, .weights = {{.step = 4, .scores = best, .place = Place::kBest}}};
+  found.is_rolled_back = true;
+  const SelectionPlan plan = plan_selection(found, kNow, kByAccuracy);
+  EXPECT_EQ(plan.candidates.size(), 1U);
+  EXPECT_EQ(lines_of(plan.history), std::vector{best.line});
+  EXPECT_TRUE(plan.discarded.empty());
+}
+
 }  // namespace
 }  // namespace rhea

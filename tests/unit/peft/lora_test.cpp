@@ -18,6 +18,7 @@
 #include <gtest/gtest.h>
 
 #include <cmath>
+#include <set>
 
 namespace rhea {
 namespace {
@@ -211,6 +212,23 @@ TEST(LoraDropout, DoesNotDependOnHowTheBatchIsCut) {
   expect_equal(with(kRows), whole);
   EXPECT_FALSE(at::equal(with(kRows, 8)[0], whole[0])) << "another step drops other elements";
   expect_equal(with(kRows, 7, 0), gradients(*model, uneven_rows(kRows)));
+}
+
+TEST(LoraDropout, EachSeedLayerAndRowHasItsOwnMask) {
+  const auto model = adapted_model();
+  const std::vector<std::uint64_t> rows = {11, 12, 13};
+  std::set<std::uint64_t> keys;
+  for (const std::uint64_t seed : {1U, 2U}) {
+    AdapterDropout dropout(*model, 0.25, seed, /*step=*/7);
+    dropout.begin_rows(rows);
+    for (const Linear& linear : model->linears()) {
+      const ops::Dropout& mask = linear.addition->dropout;
+      EXPECT_EQ(mask.probability, 0.25);
+      keys.insert(mask.row_keys.begin(), mask.row_keys.end());
+    }
+  }
+  EXPECT_EQ(keys.size(), 2 * model->linears().size() * rows.size());
+  EXPECT_EQ(model->linears().back().addition->dropout.probability, 0) << "validation has no dropout";
 }
 
 TEST(Lora, RefusesWhatCannotBe) {
