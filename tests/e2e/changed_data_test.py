@@ -10,8 +10,6 @@ from finetune_replicas_test import FinetuneJob
 from program import losses, metrics, rhea, tensors
 from tiny_base import make_base
 
-pytestmark = pytest.mark.timing
-
 SETTINGS = """model.path=base dataset.path=data.jsonl dataset.cache_folder=cache training.seq_len=128 training.global_batch_size=2
     optimizer.lr=3e-3 training.mixed_precision_param=float32 result.answers=0 eval.max_new_tokens=1 metrics.log_freq=1""".split()
 
@@ -92,6 +90,7 @@ def test_a_run_at_its_limit_is_not_done_with_other_data(tmp_path, run, command, 
     assert result.returncode == 2 and "has changed" in result.stderr
 
 
+@pytest.mark.core
 def test_a_finished_run_notices_an_edited_reward_script(tmp_path, inputs):
     command = ["grpo", "model.path=base", "dataset.path=held_out.jsonl", "job.dump_folder=grpo", "training.steps=1"]
     command += ["training.seq_len=64", "grpo.max_new_tokens=2", "grpo.rewards=program", "grpo.reward_command=sh reward.sh"]
@@ -129,6 +128,7 @@ def test_qat_from_the_best_weights_has_the_rate_of_qat_from_the_run(tmp_path, ru
     assert rate("run/best") == rate("run") < rate("base")
 
 
+@pytest.mark.timing
 def test_a_finished_replica_writes_results_without_a_lighthouse(tmp_path, inputs, monkeypatch):
     monkeypatch.chdir(tmp_path)
     job = FinetuneJob(tmp_path, "job", [*SETTINGS, "dataset.epochs=1"], replicas=1)
@@ -178,6 +178,7 @@ def test_an_adapter_is_scored_on_what_its_run_held_out(tmp_path, run):
     assert "Q211" in (tmp_path / "scores/examples.jsonl").read_text()
 
 
+@pytest.mark.core
 def test_a_run_keeps_the_split_of_the_run_that_it_starts_from(tmp_path, inputs):
     own = ["validation.path=", "training.steps=2"]
     train(tmp_path, "parent", *own, "validation.split_by=prompt_text")
@@ -185,6 +186,7 @@ def test_a_run_keeps_the_split_of_the_run_that_it_starts_from(tmp_path, inputs):
     assert 'split_by = "prompt_text"' in (child / "config.toml").read_text()
 
 
+@pytest.mark.core
 def test_pretraining_notices_other_tokens_of_the_same_lengths(tmp_path):
     make_base(tmp_path / "base")
     command = "pretrain model.flavor=debugmodel_tiny tokenizer.path=base dataset.path=text.txt training.seq_len=16".split()
@@ -197,6 +199,7 @@ def test_pretraining_notices_other_tokens_of_the_same_lengths(tmp_path):
 
 
 @pytest.mark.parametrize("name", ["USR1", "TERM"])
+@pytest.mark.timing
 def test_a_signal_that_reaches_the_reward_program_too_is_a_stop(tmp_path, inputs, name):
     script = f"n=0; while read -r line; do n=$((n + 1)); [ $n != 200 ] || kill -{name} $PPID $$; echo 1; done"
     command = ["grpo", "model.path=base", "dataset.path=held_out.jsonl", "job.dump_folder=grpo", "job.fail_if_unfinished=true"]

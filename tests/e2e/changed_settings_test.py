@@ -127,6 +127,7 @@ def a_finished_run_refuses_keys_that_change_training(folder):
     require(contents(root / "run") == before, "the finished run was changed")
 
 
+@pytest.mark.core
 def a_finished_run_rewrites_its_results(folder):
     root = prepare(folder)
     finetune(root, "validation.share=0.4", "eval.kind=generation")
@@ -143,6 +144,7 @@ def a_finished_run_rewrites_its_results(folder):
     require("nothing to do" in rhea("resume", run).stderr, "the results are written again without a change")
 
 
+@pytest.mark.core
 def a_continuing_run_names_every_changed_key(folder):
     root = prepare(folder)
     finetune(root)

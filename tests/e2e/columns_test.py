@@ -10,8 +10,6 @@ from program import losses, metrics, require
 from safetensors.numpy import load_file
 from tiny_base import exported, finetune, prepare, require_error, settings, warnings_of
 
-pytestmark = pytest.mark.timing
-
 # One step of plain SGD over all records: the change of the weights is the gradient.
 ONE_STEP = """adapter.kind=none adapter.train_tokens=none optimizer.name=SGD optimizer.lr=1 optimizer.weight_decay=0
     training.max_norm=0 training.steps=1 dataset.epochs=1 training.global_batch_size=32 validation.enable=false""".split()
@@ -59,6 +57,7 @@ def weights_leave_out_keep_and_double(folder):
     require_same_step("fractions in a CSV file", found, expected, start)
 
 
+@pytest.mark.core
 def weights_follow_labels_through_concatenation(folder):
     """All documents fit into one sequence, since a cut would depend on their order."""
     folder = prepare(folder)
@@ -97,6 +96,7 @@ def bad_weights_are_rejected(folder):
     require_error(finetune(folder, f"dataset.path={folder}/notes.txt", "dataset.weight_column=w", check=False), "need records")
 
 
+@pytest.mark.core
 def other_weights_are_other_data(folder):
     folder = prepare(folder)
     path = write(folder / "data.jsonl", [record(i) | {"w": 1} for i in range(18)])
@@ -145,6 +145,7 @@ def weighted_job(tmp_path):
     job.end()
 
 
+@pytest.mark.timing
 def test_a_replica_heals_with_weights(weighted_job):
     job = weighted_job
     job.wait_for_steps([0])

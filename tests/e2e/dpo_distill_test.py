@@ -93,6 +93,7 @@ def results_do_not_depend_on_the_split(folder):
             require(len(errors) >= 7 and max(errors) < 2e-5, f"{recipe} {own}: {values}")  # fp32 sums in another order
 
 
+@pytest.mark.core
 def the_reference_is_the_starting_model(folder):
     set_up(folder)
 

@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import tomllib
 
+import pytest
 from program import BIN, losses, metrics, require, rhea, tensors
 from terminal import on_terminal
 from tiny_base import prepare, read_lines, require_error, write_chats
@@ -62,6 +63,7 @@ def gain_per_doubling(checks):
     return 1 - ratio ** (1 / math.log2(step / half[-1][0]))
 
 
+@pytest.mark.core
 def the_rate_decays_from_the_plateau(folder):
     root = prepare_noise(folder)
     log = train(root, "run").stderr

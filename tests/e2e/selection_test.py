@@ -6,6 +6,7 @@ import re
 import shutil
 
 import grpo_setup
+import pytest
 from program import losses, require, rhea, tensors
 from tiny_base import exported, finetune, prepare, read_lines, require_error, same_weights
 
@@ -96,6 +97,7 @@ def the_resumed_weights_lose_to_better_ones(folder):
     require(min(found, key=found.get) == reported(run, "loss")[0] > 2, f"{reported(run, 'loss')} is not the best of {found}")
 
 
+@pytest.mark.core
 def the_best_weights_are_scored_again_on_other_examples(folder):
     """Their checkpoint is gone, so only best/ holds them."""
     root = prepare_answers(folder)
@@ -117,6 +119,7 @@ def the_best_weights_are_scored_again_on_other_examples(folder):
         require_history_set_aside(run, lines)
 
 
+@pytest.mark.core
 def unchanged_settings_keep_the_history(folder):
     root = prepare_answers(folder)
     run = train(root, *KEEP_BEST)
@@ -148,6 +151,7 @@ def a_changed_metric_selects_by_the_new_one(folder):
     require(tensors(run / "adapter") == last, "adapter/ does not hold the more accurate weights")
 
 
+@pytest.mark.core
 def the_best_by_an_earlier_metric_wins_again(folder):
     root, long_label = prepare_answers(folder), "not by a wide margin"
     write_answers(root / "test.csv", ["yes", "yes", long_label] * 3, question="Was {} fine?")
@@ -160,6 +164,7 @@ def the_best_by_an_earlier_metric_wins_again(folder):
     require(sorted(path.name for path in (run / "best").iterdir()) == ["step-24", "step-48.earlier"], "best/ has copies")
 
 
+@pytest.mark.core
 def weights_that_another_run_started_from_stay(folder):
     root = prepare_answers(folder)
     full = ["adapter.kind=none", *KEEP_BEST]
@@ -182,12 +187,14 @@ def a_rejected_resume_changes_nothing(folder):
     require_error(rhea("resume", run, *other_data, check=False), "other settings (dataset.path")
 
 
+@pytest.mark.core
 def a_run_that_stopped_early_needs_more_patience(folder):
     run = train(prepare_answers(folder), "eval.freq=4")
     rhea("resume", run, *RUIN, "eval.patience=1")
     require_error(rhea("resume", run, "optimizer.lr=1e-3", "training.steps=99", check=False), "raise eval.patience")
 
 
+@pytest.mark.core
 def training_past_an_early_stop_keeps_the_best(folder):
     run = train(prepare_answers(folder), "eval.freq=4")
     adapter = tensors(run / "adapter")
@@ -196,6 +203,7 @@ def training_past_an_early_stop_keeps_the_best(folder):
     require(max(losses(run)) == 24 and tensors(run / "adapter") == adapter, f"step {reported(run, 'loss')[0]} replaced the best")
 
 
+@pytest.mark.core
 def the_only_copy_of_the_best_weights_is_not_replaced(folder):
     run = train(prepare_answers(folder), *KEEP_BEST)
     rhea("resume", run, *RUIN)
@@ -207,6 +215,7 @@ def the_only_copy_of_the_best_weights_is_not_replaced(folder):
     require("no longer on disk" in rhea("resume", run, "training.steps=28").stderr, "the loss of the best weights is not named")
 
 
+@pytest.mark.core
 def scores_of_other_weights_are_set_aside(folder):
     run = train(prepare_answers(folder), "eval.kind=auto")
     rhea("resume", run, "training.steps=16", "eval.enable=false")

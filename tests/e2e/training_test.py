@@ -162,6 +162,7 @@ def budgets_end_the_run(folder):
         require(expected is None and 1 < steps < 10000 or steps == expected, f"{override} ended after step {steps}, not {expected}")
 
 
+@pytest.mark.core
 def says_when_nothing_was_trained(folder):
     """Rows so short that none of the first steps' has a target: warned of, and no line speaks of a loss."""
     path = pathlib.Path(folder) / "long.jsonl"
@@ -213,5 +214,6 @@ def writes_what_it_says(folder):
     require(losses(f"{folder}/again") == losses(run), "config.toml gives another run")
 
 
+@pytest.mark.core
 def test_resumes_on_other_ranks(folder):
     resumes_on_other_ranks(folder)

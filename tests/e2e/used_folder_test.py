@@ -9,6 +9,7 @@ import signal
 import subprocess
 import time
 
+import pytest
 from program import BIN, as_root, fill, losses, require, rhea, small_disk, tiny
 
 
@@ -44,6 +45,7 @@ def the_same_command_again(folder):
     require("after step 6" in said and max(losses(f"{folder}/run")) == 8, said)
 
 
+@pytest.mark.core
 def another_experiment(folder):
     run(folder)
     refused(folder, r"holds a finished run of 6 steps with other settings \(optimizer\.lr = 0\.001 .*job\.dump_folder", optimizer__lr=0.001)
@@ -56,6 +58,7 @@ def another_experiment(folder):
     require("continues with other settings: training.steps = 8 (was 6), optimizer.lr = 0.001 (was 0.0008)" in said, said)
 
 
+@pytest.mark.core
 def a_model_keeps_its_tokenizer(folder):
     """More data, resumed as the message advises; another start; another tokenizer: the words of an id stay what they were."""
     texts = pathlib.Path(folder) / "texts"
@@ -80,6 +83,7 @@ def a_model_keeps_its_tokenizer(folder):
     require((pathlib.Path(folder) / "third/tokenizer/tokenizer.json").read_bytes() != own, "the tokenizer that was asked for is not used")
 
 
+@pytest.mark.core
 def going_back_once(folder):
     run(folder)
     whole = losses(f"{folder}/run")
@@ -98,6 +102,7 @@ def going_back_once(folder):
     refused(folder, r"load_step = 3: .*no complete checkpoint of that step; there are: 14, 12", training__steps=16, checkpoint__load_step=3)
 
 
+@pytest.mark.core
 def another_place(folder):
     """The folder is moved, the command typed elsewhere, the data given by a relative path."""
     folder = pathlib.Path(folder)
@@ -123,6 +128,7 @@ def without_checkpoints(folder):
     require("earlier-1" in said and (pathlib.Path(folder) / "run/earlier-1/metrics.jsonl").read_bytes() == before, f"the earlier run's lines are gone:\n{said}")
 
 
+@pytest.mark.core
 def weights_only(folder):
     run(folder, checkpoint__last_save_model_only="true")
     require("nothing to do" in run(folder, checkpoint__last_save_model_only="true").stderr, "the same command does something")
@@ -134,6 +140,7 @@ def weights_only(folder):
     require(steps(f"{folder}/only") == [6, 8], steps(f"{folder}/only"))
 
 
+@pytest.mark.core
 def what_a_kill_leaves(folder):
     """On a disk that cannot exchange two folders, a checkpoint may be waiting under another name."""
     run(folder, checkpoint__interval=100)
