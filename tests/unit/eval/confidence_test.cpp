@@ -14,7 +14,7 @@ using DecodingStep = std::vector<std::pair<std::string, double>>;  // the chosen
 
 // Returns the confidence of the response, and then those of the fields.
 std::vector<double> confidences_of(const std::vector<DecodingStep>& steps, const std::vector<std::string>& fields,
-                                   FinishReason reason = FinishReason::kEndToken) {
+                                   FinishReason reason = FinishReason::kEndToken, const std::vector<std::string>& ignored = {}) {
   std::map<std::string, std::int32_t> vocab;
   Completion completion;
   completion.reason = reason;
@@ -27,7 +27,7 @@ std::vector<double> confidences_of(const std::vector<DecodingStep>& steps, const
   }
   const auto tokenizer = test::Folder().load(fmt::format(
       R"({{"model": {{"type": "BPE", "vocab": {}, "merges": []}}, "decoder": {{"type": "Fuse"}}}})", test::Json(vocab).dump()));
-  const Confidence confidence = raw_confidence(*tokenizer, completion, fields);
+  const Confidence confidence = raw_confidence(*tokenizer, completion, fields, ignored);
   std::vector<double> values = {confidence.response};
   for (const FieldConfidence& field : confidence.fields) {
     values.push_back(field.value);
@@ -52,6 +52,11 @@ TEST(RawConfidence, FindsTheEndOfAValue) {
   const std::vector<DecodingStep> steps = {
       {{R"({"a":[{"b":"\",}"}])", 0.5}}, {{R"(,"b":12)", 1}}, {{"}", 0.6}, {"0", 0.3}, {",", 0.1}}};
   expect_confidences(confidences_of(steps, {"a", "b"}), {0.3, 0.5, 0.7});
+}
+
+TEST(RawConfidence, LeavesOutTheValueOfAnIgnoredField) {
+  const std::vector<DecodingStep> steps = {{{R"({"a":1,)", 0.9}}, {{R"("say")", 0.8}}, {{R"(:"Hi")", 0.1}}, {{"}", 0.5}}};
+  expect_confidences(confidences_of(steps, {"a"}, FinishReason::kEndToken, {"say"}), {0.9 * 0.8 * 0.5, 0.9});
 }
 
 TEST(RawConfidence, KeepsTheProbabilityOfAForcedToken) {
@@ -86,6 +91,23 @@ TEST(ConfidenceCalibration, PromisesNoCertaintyAndNeedsEnoughExamples) {
   responses.pop_back();
   EXPECT_TRUE(Calibration::fit(responses).is_raw());
   EXPECT_THROW(Calibration::from_json(R"({"examples": 40})", "model"), Error);
+}
+
+TEST(ConfidenceCalibration, SkipsCutOffResponsesAndKeepsFieldsAsSureAsTheirResponse) {
+  Confidence raw{.response = 0.5, .fields = {{.name = "a", .is_present = true, .value = 0.5}, {.name = "b", .value = 0.5}}};
+  std::vector<GradedConfidence> responses(50);
+  for (int i = 0; i < 200; ++i) {
+    responses.push_back({.confidence = raw, .is_right = i < 100, .is_field_right = {i < 120, i < 160}});
+  }
+  const Calibration calibration = Calibration::fit(responses);
+  EXPECT_EQ(calibration.examples(), 200);
+  raw.fields.push_back({.name = "c", .value = 0.001});
+  const Confidence calibrated = calibration.apply(raw);
+  constexpr double kPullOfPrior = 0.01;
+  EXPECT_NEAR(calibrated.response, 0.5, kPullOfPrior);
+  EXPECT_NEAR(calibrated.fields.at(0).value, 0.6, kPullOfPrior);
+  EXPECT_NEAR(calibrated.fields.at(1).value, 0.8, kPullOfPrior);
+  EXPECT_EQ(calibrated.fields.at(2).value, calibrated.response);
 }
 
 TEST(ExactAnswers, AreReproducedUnlessTheyAreOneStockReply) {

@@ -5,6 +5,8 @@
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/results.h"
+#include "rhea/eval/scores/structured_scores.h"
+#include "rhea/eval/table_decoding.h"
 #include "rhea/metrics/significance.h"
 #include "tests/unit/core/messages.h"
 
@@ -120,6 +122,15 @@ TEST(Metrics, OfLabelsWeighEachLabelAlike) {
   EXPECT_EQ(commonest.expected + commonest.predicted + std::to_string(commonest.count), "ab2");
 }
 
+TEST(Metrics, MacroF1CountsUnexpectedLabelsAndDoubtsRareOnes) {
+  const Metric metric = macro_f1(label_outcomes("aa", "ab"));
+  EXPECT_NEAR(metric.value, 1.0 / 3, 1e-12);
+  EXPECT_NEAR(metric.standard_error(), 0.5 / (1.5 * 1.5), 1e-12);  // it is p / (1 + p) for the accuracy p = 0.5 +- 0.5
+  const double least_jaccard = 2 / (2 + 3.84146);
+  const double least_f1 = 2 * least_jaccard / (1 + least_jaccard);
+  expect_interval(macro_f1(label_outcomes("aabb", "aabb")).interval().value(), 1 - ((1 - least_f1) / std::numbers::sqrt2), 1);
+}
+
 TEST(Metrics, OfPairsCountTheGainOverTheReference) {
   std::vector<Outcome> pairs = {
       {.choice_logprobs = {-5, -4}}, {.choice_logprobs = {-1, -2}}, {.choice_logprobs = {-4, -1}}, {.choice_logprobs = {-6, -1}}};
@@ -156,11 +167,53 @@ TEST(ColumnScores, FollowTheKindOfTheColumn) {
                                         {"say.token_f1", 0.5}});
 }
 
+TEST(ColumnScores, CountInventedAndMissingCells) {
+  std::vector<Outcome> rows = {{.reference = R"({"sum": "-2", "say": "we"})", .text = R"({"sum": "1", "say": "we"})"},
+                               {.reference = R"({"tags": "x"})", .text = R"({"sum": "9", "tags": "x;x", "say": "we"})"},
+                               {.reference = R"({"sum": "6", "say": "we"})", .text = R"({"tags": "y"})"}};
+  for (Outcome& row : rows) {
+    add_column_scores(scored_table(), row);
+  }
+  expect_metrics(column_metrics(rows), {{"sum.abs_error", 4.5},
+                                        {"sum.constant_error", 4},
+                                        {"tags.precision", 0.5},
+                                        {"tags.recall", 1},
+                                        {"say.token_f1", 1.0 / 3}});
+  EXPECT_FALSE(column_metrics(rows).front().higher_is_better());
+}
+
+TEST(ColumnScores, ReadDecimalCommasOnBothSides) {
+  TableSpec table = scored_table();
+  table.rules["sum"].has_decimal_comma = true;
+  Outcome row{.reference = R"({"sum": "1,250"})", .text = R"({"sum": "1.000"})"};
+  add_column_scores(table, row);
+  EXPECT_EQ(row.scores.at("sum.abs_error"), 998.75);
+  EXPECT_EQ(comparable_row(table, row.reference), comparable_row(table, R"({"sum": "1,25"})"));
+}
+
 TEST(ColumnScores, RowsMatchWhateverTheirSpellingAndProse) {
   const std::string row = comparable_row(scored_table(), R"({"sum": "$1,200.50", "tags": "x;y", "say": "Hi"})");
   EXPECT_EQ(comparable_row(scored_table(), R"({"tags": "y; x", "sum": "$1200.5"})"), row);
   EXPECT_NE(comparable_row(scored_table(), R"({"tags": "x;y", "sum": "€1200.5"})"), row);
   EXPECT_NE(comparable_row(scored_table(), R"({"tags": "x", "sum": "$1200.5"})"), row);
+}
+
+// Returns the leading metric of one row.
+Metric row_headline(const TableSpec& table, const char* reference, const char* response) {
+  Task task{.kind = TaskKind::kGeneration, .has_literal_references = true};
+  task.matching.table = std::make_shared<const TableTask>(TableTask{.table = table, .decoder = {}});
+  std::vector<Outcome> rows = {{.reference = reference, .text = response}};
+  add_structured_scores(task, rows);
+  return compute_metrics(task, rows).at(0);
+}
+
+TEST(ColumnScores, LeadOnlyWhereNoCellCanBeExact) {
+  TableSpec table = scored_table();
+  expect_metrics({row_headline(table, R"({"tags": "x;y", "say": "we"})", R"({"tags": "y;x"})")}, {{"json_match", 1}});
+  table.outputs = {{.name = "tags"}};
+  expect_metrics({row_headline(table, "x;y", "y; x"), row_headline(table, "x;y", "x")}, {{"exact_match", 1}, {"exact_match", 0}});
+  table.outputs = {{.name = "sum"}, {.name = "say"}};
+  expect_metrics({row_headline(table, R"({"sum": "3"})", R"({"sum": "5"})")}, {{"sum.abs_error", 2}});
 }
 
 constexpr std::string_view kVerdictLabels = "aaaaabbbbb";
