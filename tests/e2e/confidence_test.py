@@ -11,11 +11,7 @@ import sys
 
 import numpy as np
 import pytest
-import xxhash
-from browser import screenshot
 from program import ROOT, rhea
-from scipy import optimize, special, stats
-from sklearn.feature_extraction.text import TfidfVectorizer
 from tiny_base import finetune, make_base, prepare, read_lines, warnings_of
 
 LEARN = ["adapter.kind=none", "optimizer.lr=1e-2", "optimizer.beta2=0.95", "training.steps=200", "checkpoint.interval=1000"]
@@ -68,22 +64,28 @@ def column(examples, model, name):
 
 
 def logit(raw):
-    return special.logit(np.clip(raw, 1e-12, 1 - 1e-6))
+    bounded = np.clip(raw, 1e-12, 1 - 1e-6)
+    return np.log(bounded / (1 - bounded))
+
+
+def sigmoid(logits):
+    return 1 / (1 + np.exp(-logits))
 
 
 def platt(raw, right):
-    """Returns the slope and the intercept, by scipy."""
+    """Returns the slope and the intercept, by coordinate descent."""
     targets = np.where(right, (right.sum() + 1) / (right.sum() + 2), 1 / ((~right).sum() + 2))
+    x, slope, intercept = logit(raw), 1, 0
+    for _ in range(2000):  # the priors are N(1, 1/4) and N(0, 4), and each step divides by a bound on the curvature
+        slope -= ((sigmoid(slope * x + intercept) - targets) @ x + 4 * (slope - 1)) / (x @ x / 4 + 4)
+        slope = max(slope, 0.05)
+        intercept -= ((sigmoid(slope * x + intercept) - targets).sum() + intercept / 4) / (len(x) / 4 + 1 / 4)
+    return [slope, intercept]
 
-    def loss(curve):
-        logits = curve[0] * logit(raw) + curve[1]
-        return (np.logaddexp(0, logits) - targets * logits).sum() - stats.norm.logpdf(curve, [1, 0], [0.5, 2]).sum()
 
-    return optimize.minimize(loss, [1, 0], bounds=[(0.05, None), (None, None)]).x
-
-
-def test_calibration_is_platt_scaling_and_never_scored_on_its_examples(root):
-    results, examples, _ = evaluate(root, "raw", "copy", "run", "dataset.path=held_out.jsonl")
+@pytest.mark.core
+def test_the_stored_curves_are_platts(root):
+    results, examples, _ = evaluate(root, "raw", "run", "dataset.path=held_out.jsonl")
     raw, right = column(examples, 0, "confidence"), column(examples, 0, "correct")
     # A reference also has the line end after its end token, which is all but certain.
     assert raw[right] == pytest.approx(np.exp(column(examples, 0, "logprob"))[right], rel=2e-3)
@@ -99,10 +101,22 @@ def test_calibration_is_platt_scaling_and_never_scored_on_its_examples(root):
     for kind, pairs in fields.items():
         assert list(curves[kind].values()) == pytest.approx(platt(*map(np.array, zip(*pairs, strict=True))), abs=2e-3)
 
+    assert results["models"][1]["confidence"]["cross_fitted"] == len(raw)
+    in_training = column(read_lines(root / "run/eval/examples.jsonl"), 1, "confidence")
+    assert column(examples, 1, "confidence") == pytest.approx(in_training, abs=2e-3)
+    slope, intercept = curves["response"].values()
+    assert in_training != pytest.approx(sigmoid(slope * logit(raw) + intercept), abs=2e-3)
+
+
+def test_calibration_is_platt_scaling_and_never_scored_on_its_examples(root):
+    import xxhash  # the core tier lacks it
+
+    results, examples, _ = evaluate(root, "raw", "copy", "run", "dataset.path=held_out.jsonl")
+    raw, right = column(examples, 0, "confidence"), column(examples, 0, "correct")
     folds = np.array([xxhash.xxh64_intdigest(f"{each['prompt']}\n{each['reference']}".encode()) % 5 for each in examples])
     slopes, intercepts = np.array([platt(raw[folds != fold], right[folds != fold]) for fold in range(5)])[folds].T
     for reported, model in (examples, 1), (examples, 2), (read_lines(root / "run/eval/examples.jsonl"), 1):
-        assert column(reported, model, "confidence") == pytest.approx(special.expit(slopes * logit(raw) + intercepts), abs=2e-3)
+        assert column(reported, model, "confidence") == pytest.approx(sigmoid(slopes * logit(raw) + intercepts), abs=2e-3)
     assert [model["confidence"]["calibration_examples"] for model in results["models"]] == [0, len(raw), len(raw)]
 
 
@@ -121,7 +135,7 @@ def test_a_table_with_repeated_rows_predicts_by_its_stored_curve(root):
     curve = provenance["description"].pop("result.calibration")["curves"]["response"]
     (root / "table/model/rhea.json").write_text(json.dumps(provenance))
     raw = confidences("raw.jsonl")
-    assert calibrated == pytest.approx(special.expit(curve["slope"] * logit(raw) + curve["intercept"]), abs=0.01)
+    assert calibrated == pytest.approx(sigmoid(curve["slope"] * logit(raw) + curve["intercept"]), abs=0.01)
     assert calibrated != pytest.approx(raw, abs=0.01)
 
 
@@ -138,6 +152,7 @@ def test_raw_confidence_is_the_probability_in_transformers(root):
         assert example["outputs"][-1]["confidence"] == pytest.approx(expected, rel=1e-4)  # fp32
 
 
+@pytest.mark.core
 def test_confident_responses_are_more_often_right(root):
     results, examples, said = evaluate(root, "run", "dataset.path=test.jsonl", "eval.with_base=false", "--nproc", "2")
     confidence, right = column(examples, 0, "confidence"), column(examples, 0, "correct")
@@ -148,19 +163,24 @@ def test_confident_responses_are_more_often_right(root):
     for row in reported["coverage"][1:]:
         kept = right[confidence >= row["threshold"]]
         assert (row["count"], row["correct"]) == (len(kept), kept.sum())
-        assert row["interval"] == pytest.approx(stats.binomtest(kept.sum(), len(kept)).proportion_ci(method="wilson"), abs=1e-4)
+        assert row["mean_confidence"] == pytest.approx(confidence[confidence >= row["threshold"]].mean())
+        spread = 1.96**2 / len(kept)
+        wilson = sorted(np.roots([1 + spread, -2 * kept.mean() - spread, kept.mean() ** 2]))
+        assert row["interval"] == pytest.approx(wilson, abs=1e-4)
         assert re.search(rf"above {row['threshold']}: +\d+ % of the rows +{100 * kept.mean():.1f} % right \[", said.stdout)
     for word, sure, unsure in ("ccc", "p", "t"), ("ddd", "t", "p"):
         fields = [example["outputs"][0]["field_confidence"] for example in examples if word in example["prompt"]]
         assert np.mean([each[sure] - each[unsure] for each in fields]) > 0.1
 
 
+@pytest.mark.core
 def test_the_length_of_the_references_does_not_lower_the_confidence(root):
     write_lines(root / "short.jsonl", [{"prompt": "4000 bbb bbb k1", "completion": "x"}])
     output = evaluate(root, "copy", "dataset.path=short.jsonl")[1][0]["outputs"][-1]
     assert output["cut_off"] and output["confidence"] > 0.5
 
 
+@pytest.mark.core
 def test_exports_are_greedy_and_quantized_ones_are_raw(root):
     for name in "F16", "Q8_0":
         (root / name).mkdir()
@@ -176,6 +196,8 @@ def test_exports_are_greedy_and_quantized_ones_are_raw(root):
 
 
 def test_nearest_example_is_that_of_scikit_learn(root):
+    from sklearn.feature_extraction.text import TfidfVectorizer  # the core tier lacks it
+
     training, examples = read_lines(root / "chats.jsonl"), read_lines(root / "run/eval/examples.jsonl")
     vectorizer = TfidfVectorizer(token_pattern=r"\w+")
     vectors = vectorizer.fit_transform(record["prompt"] for record in training)
@@ -193,6 +215,7 @@ def errors_of(folder):
     return json.loads(subprocess.check_output([sys.executable, "-c", code, folder], env=environment))
 
 
+@pytest.mark.core
 def test_errors_have_the_columns_of_their_records(root):
     records = {record["prompt"]: record for record in read_lines(root / "held_out.jsonl")}
     wrong = [example for example in read_lines(root / "run/eval/examples.jsonl") if not example["outputs"][1]["correct"]]
@@ -216,6 +239,8 @@ def test_the_best_of_three_is_tested_against_the_second(root):
 
 
 def test_the_report_leads_with_the_verdict(root, page):
+    from browser import screenshot  # the core tier lacks Playwright
+
     rhea("report", "run", cwd=root)
     page.goto((root / "report.html").as_uri())
     screenshot(page, "exact_answers")
@@ -239,6 +264,7 @@ def thai(i):
     return {"prompt": f"Describe thing {i}.", "completion": "".join(random.Random(i).choices("กขคงจมยรลว", k=8))}
 
 
+@pytest.mark.core
 @pytest.mark.parametrize(("record", "headline"), [(sql, "exact_match"), (prose, "token_f1"), (thai, "token_f1")])
 def test_the_answers_decide_headline_and_decoding(tmp_path, record, headline):
     write_lines(prepare(tmp_path) / "chats.jsonl", map(record, range(60)))
@@ -261,6 +287,7 @@ def test_an_earlier_run_keeps_headline_and_decoding(tmp_path):
     assert "do_sample" not in read_json(tmp_path / "run/adapter/generation_config.json")
 
 
+@pytest.mark.core
 def test_unscored_tool_calls_are_named(tmp_path):
     call = '<tool_call>{"name": "tide", "arguments": {}}</tool_call>'
     turns = [("user", "When?"), ("assistant", call), ("tool", "noon"), ("assistant", "At noon.")]

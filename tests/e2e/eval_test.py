@@ -7,8 +7,8 @@ import signal
 import subprocess
 
 import numpy as np
+import pytest
 from program import BIN, require, rhea, tensors, wait_until_step
-from scipy import stats
 from tiny_base import exported, finetune, make_base, prepare, same_weights, settings
 
 LEARN = ["training.steps=60", "optimizer.lr=1e-2", "validation.share=0.2"]
@@ -36,6 +36,8 @@ def evaluate(folder, *arguments, **options):
 
 def check_statistics(results, examples, metric):
     """Against scipy, from the per-example scores."""
+    from scipy import stats  # the core tier lacks it
+
     scores = np.array([[output["scores"][metric] for output in example["outputs"]] for example in examples])
     for model, column in zip(results["models"], scores.T, strict=True):
         own = model["metrics"][metric]
@@ -96,6 +98,7 @@ def a_fine_tune_is_compared_with_its_base(folder):
     require(all(entry["within_noise"] for entry in same["comparisons"]), same)
 
 
+@pytest.mark.core
 def every_format_gets_its_metrics(folder):
     prepare(folder)
     finetune(folder, "adapter.kind=none", "optimizer.lr=1e-3")
@@ -126,6 +129,7 @@ def every_format_gets_its_metrics(folder):
     require(example["reference"] == "Done" and example["outputs"][0]["tokens"] == 5, example)
 
 
+@pytest.mark.core
 def common_layouts_are_read(folder):
     prepare(folder)
     numbers, labelled = ["1", "2", "3"], {"text": ["1", "2", "3"], "label": ["x", "y", "z"]}
@@ -151,6 +155,7 @@ def common_layouts_are_read(folder):
     require("too optimistic" in log and "different labels" in log and results_in(f"{folder}/out")[0]["task"] == "labels", log)
 
 
+@pytest.mark.core
 def each_run_gets_its_own_prompts(folder):
     prepare(folder)
     data = f"dataset.path={write_labels(f'{folder}/labels.csv', count=12)}"

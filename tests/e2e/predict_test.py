@@ -4,6 +4,7 @@ import csv
 import json
 import subprocess
 
+import pytest
 import tiny_base
 from processes import peak_kib
 from program import BIN, require, rhea
@@ -27,6 +28,7 @@ def read_csv(path):
         return list(csv.DictReader(file))
 
 
+@pytest.mark.core
 def rows_keep_their_columns_and_get_the_servers_response(folder):
     root = tiny_base.prepare(folder)
     prompts = ["Is it fine?", 'A "b", c', "größe"]
@@ -53,6 +55,7 @@ def rows_keep_their_columns_and_get_the_servers_response(folder):
     require((first["id"], first["Question"], json.loads(first["meta"])) == ("1", prompts[1], rows[1]["meta"]), f"{first}")
 
 
+@pytest.mark.core
 def a_fine_tune_reads_its_columns_and_its_output_trains(folder):
     root = tiny_base.prepare(folder)
     write_rows(root / "chats.jsonl", [{"text": f"Is {i} fine?", "label": "Yes."} for i in range(24)])
@@ -76,6 +79,7 @@ def a_response_is_never_a_formula(folder):
         require({row["response"] for row in read_csv(root / f"{model}.csv")} == {cell}, (root / f"{model}.csv").read_text())
 
 
+@pytest.mark.core
 def bad_rows_are_reported_and_nothing_is_overwritten(folder):
     root = tiny_base.prepare(folder)
     write_rows(root / "rows.jsonl", [{"prompt": "Hi"}, {"id": 2}, {"prompt": "x" * 400}])

@@ -4,9 +4,12 @@ import json
 import math
 
 import grpo_setup
+import pytest
 from grpo_setup import write_records
 from program import metrics, require, rhea
 from tiny_base import CHATML, CHATML_WITH_BOS, finetune, make_base, prepare, read_lines, write_chats
+
+pytestmark = pytest.mark.core
 
 
 def evaluate(root, model, *overrides):
