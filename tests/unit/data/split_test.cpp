@@ -1,6 +1,7 @@
 // Which examples are held out.
 #include "rhea/data/loader/split.h"
 
+#include "rhea/data/loader/data_report.h"
 #include "rhea/data/loader/prompts.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/sample_format.h"
@@ -23,9 +24,9 @@ class HeldOutSplit : public ::testing::Test {
   }
 
   // Returns the sorted hashes of the held-out prompts, and checks that the rest is trained on.
-  Hashes held_out(const std::string& rows) {
+  Hashes held_out(const std::string& rows, const std::string& header = "prompt,response\n") {
     const Folder data;
-    SourceOptions sources{.paths = {data.write("chats.csv", "prompt,response\n" + rows)}};
+    SourceOptions sources{.paths = {data.write("chats.csv", header + rows)}};
     sources.format = build_sample_format({.name = "chat", .chat_template = "alpaca"}, *tokenizer_, folder_ / "bytes");
     const std::shared_ptr<const TokenCorpus> corpus = open_corpus(sources, *tokenizer_, data / "cache");
     DataLoaderOptions training = options_;
@@ -96,6 +97,54 @@ TEST_F(HeldOutSplit, FewPromptsKeepTheShare) {
     options_.held_out_share = share;
     EXPECT_EQ(held_out(numbered("Q#,a\nQ#,b\nQ#,c\nQ#,d\nQ#,e\n", prompts)).size(), 5 * prompts * share);
   }
+}
+
+TEST_F(HeldOutSplit, ASystemPromptCountsUnlessOverNineInTenShareIt) {
+  const auto with_system = [this](int count) {
+    return held_out(numbered("Q#,Yes,Be kind\n", count) + numbered("Q#,Yes,\n", 50 - count, count), "prompt,response,system\n");
+  };
+  EXPECT_EQ(with_system(46), with_system(0));
+  EXPECT_NE(with_system(45), with_system(0));
+}
+
+TEST_F(HeldOutSplit, DividesCopiesOfOneExample) {
+  EXPECT_EQ(held_out(numbered("Q,Yes\n", 20)).size(), 4);
+}
+
+TEST_F(HeldOutSplit, ALabelThatIsTrainedOnStaysHeldOutToo) {
+  const std::string rows = numbered("Q#,Yes\n", 50);
+  const Hashes before = held_out(rows);
+  Hashes everywhere;
+  for (int i = 0; i < 50; ++i) {
+    everywhere.push_back(hash_exchange(fmt::format("Q{}", i), "").prompt);
+  }
+  texts_->split_by_row({everywhere});
+  EXPECT_EQ(held_out(rows), before);
+}
+
+TEST_F(HeldOutSplit, ExcludesAPairAsAWhole) {
+  const auto corpus = make_corpus(folder_, distinct_documents(100, 1, 1), 1000);
+  options_.prompt_texts = nullptr;
+  options_.pairs = true;
+  const CorpusSplit before(corpus, options_);
+  std::int64_t chosen = 0;
+  while (!before.contains(chosen)) {
+    ++chosen;
+  }
+  options_.excluded = {document_hash(*corpus, chosen + 1)};
+  const CorpusSplit after(corpus, options_);
+  EXPECT_FALSE(after.contains(chosen) || after.contains(chosen + 1));
+  EXPECT_EQ(after.num_documents(), before.num_documents() - 2);
+  EXPECT_EQ(after.num_tokens(), before.num_tokens() - 2);
+}
+
+TEST(ValidationDuplicates, CountEachCopyAndOnlyWholePairs) {
+  const Folder first;
+  const Folder second;
+  const std::array training = {CorpusSplit(make_corpus(first, {{1}, {2}}, 9), Split::kAll, 0)};
+  const std::array validation = {CorpusSplit(make_corpus(second, {{1}, {2}, {2}, {1}, {1}, {3}}, 9), Split::kAll, 0)};
+  EXPECT_EQ(count_duplicates(training, validation, /*pairs=*/false), 5);
+  EXPECT_EQ(count_duplicates(training, validation, /*pairs=*/true), 1);
 }
 
 }  // namespace

@@ -200,5 +200,73 @@ TEST_F(DerivedTable, RecordsComeFromAllFilesInOrder) {
   EXPECT_EQ(empty_inputs(rows(), {.inputs = {"q", "r", "s"}}), Names{"r"});
 }
 
+TEST_F(DerivedTable, BorderlineCasesGetTheirKinds) {
+  for (const auto& [rows, kind] : {std::pair{numbered("a#,1\nb#,2\n", 10), "label"},
+                                   {numbered("a#,1\nb#,2\n", 9), "amount"},
+                                   {numbered("a#,1.5\nb#,2.5\n", 30), "amount"},
+                                   {numbered("a#,4912345#\n", 30, 10), "exact"},
+                                   {numbered("a#,49#\n", 30, 10), "amount"},
+                                   {numbered("a#,#.5\n", 9) + "b,ask\n", "amount"},
+                                   {numbered("a#,#.5\n", 8) + "b,ask\n", "exact"},
+                                   {numbered("to K#,K#\n", 10), "copy"},
+                                   {numbered("to K#,K#\n", 9), "exact"},
+                                   {numbered("to K#,K#\n", 99) + "b,typo\n", "copy"},
+                                   {numbered("to K#,K#\n", 98) + "b,typo\n", "exact"},
+                                   {numbered("a#,bills\n", 40) + "b,bilsl\nc,Bills\nd,bils\ne,NaN\nf,todo\n", "label"},
+                                   {numbered("a#,x; y\nb#,z; w\n", 30), "label"}}) {
+    EXPECT_EQ(name_of(derive("q,out\n" + rows).rule("out").kind), kind) << rows;
+  }
+}
+
+TEST_F(DerivedTable, AHeldOutRowDecidesTheTypeButNotTheMedian) {
+  held_out_ = {hash_exchange("secret", "").prompt};
+  const TableSpec table = derive("q,n\na,1\nb,3\nsecret,9.5\n");
+  EXPECT_TRUE(table.outputs.at(0).type == CellType::kNumber);
+  EXPECT_EQ(table.rule("n").median, 2);
+}
+
+TEST_F(DerivedTable, FurtherTrainingKeepsSeparatorsAndDecimalMarks) {
+  earlier_ = derive("q\ttags\tsum\n" + numbered("a#\ty; x\t#,5\nb#\tx\t#,25\nc#\ty\t#,75\n", 20), "t.tsv");
+  const TableSpec next = derive("q,tags,sum\nd,z;x,7\n");
+  EXPECT_EQ(next.rule("tags").labels, (Names{"x", "y", "z"}));
+  EXPECT_EQ(next.rule("tags").separator, "; ");
+  EXPECT_TRUE(next.rule("sum").has_decimal_comma);
+}
+
+TEST_F(DerivedTable, FurtherTrainingOnlyTakesConstraintsAway) {
+  earlier_ = derive("q,team,code,free\n" + numbered("to K#,post,K#,x#\n", 60));
+  const TableSpec next = derive("q,team,code,free\n" + numbered("at L#,t#,M#,L#\n", 60));
+  for (const auto& [name, before] : {std::pair{"team", "label"}, {"code", "copy"}, {"free", "exact"}}) {
+    EXPECT_EQ(name_of(earlier_.rule(name).kind), before);
+    EXPECT_EQ(name_of(next.rule(name).kind), "exact") << name;
+  }
+}
+
+TEST_F(DerivedTable, ANamedKindOpensOrClosesAColumn) {
+  dataset_.output_kinds = {"Team=exact"};
+  EXPECT_EQ(derive(teams_).outputs.at(0).values, Names());
+  dataset_.output_kinds = {"team=label"};
+  EXPECT_EQ(derive("q,team\na,y\nb,x\n").outputs.at(0).values, (Names{"x", "y"}));
+}
+
+TEST_F(DerivedTable, AnEmptyAnswerLetsEveryColumnBeEmpty) {
+  const std::string rows = "q,a,b\n" + numbered("q#,x,y\n", 60) + "Hi,,\n";
+  EXPECT_FALSE(derive(rows).outputs.at(0).may_be_empty);
+  dataset_.empty_rows = "answer";
+  EXPECT_TRUE(derive(rows).outputs.at(0).may_be_empty);
+}
+
+TEST_F(DerivedTable, ASplitColumnChoosesRowsAndIsNoOutput) {
+  dataset_.split = "Train";
+  const TableSpec table = derive("q,n,split\na,1,train\nb,3,TRAIN \nc,9,test\n");
+  EXPECT_EQ(table.output_names(), Names{"n"});
+  EXPECT_EQ(table.rule("n").median, 2);
+}
+
+TEST_F(DerivedTable, WeightsAndOutputsAreNoKey) {
+  dataset_.weight_column = "w";
+  EXPECT_EQ(derive("w,out,q\n" + numbered("#,b#,a#\n", 20)).key.columns, Names{"q"});
+}
+
 }  // namespace
 }  // namespace rhea::test

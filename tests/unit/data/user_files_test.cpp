@@ -84,5 +84,17 @@ TEST_F(UserData, BrokenTextsAreRejectedWithTheirPlace) {
   }
 }
 
+TEST_F(UserData, QuotesInTsvAreTextUnlessTheyEncloseTheCell) {
+  EXPECT_EQ(read("id\ttext\n1\t\"Fast\" it is not\n2\t\"a \"\"b\"\"\tc\"\n", "a.tsv"), "\"Fast\" it is not|a \"b\"\tc|");
+}
+
+TEST_F(UserData, NamedColumnsFindTheHeaderAndMustBeUnique) {
+  format_ = "chat";
+  options_.column_map = {"prompt=mail", "response=team"};
+  EXPECT_EQ(read("Author;Ann\nDay;1\nmail;team\nHi, you;post\n", "a.csv"), "post<|im_end|>\n|");
+  EXPECT_EQ(read("tag,mail,tag,team\n1,Hi,2,post\n", "a.csv"), "post<|im_end|>\n|");
+  EXPECT_SAYS(read("mail,team,team\nHi,a,b\n", "a.csv"), "two columns are called");
+}
+
 }  // namespace
 }  // namespace rhea::test
