@@ -10,14 +10,11 @@ import shlex
 import uuid
 import zipfile
 
-import datasets
 import pyarrow as pa
 import pyarrow.parquet as pq
-import pydantic
 import pytest
 from program import ROOT, rhea
 from record_files import assistant, run, scores, user, write
-from rhea_llm.data import paths_of
 from tiny_base import make_base, read_lines
 
 QWEN = f"dataset.chat_template={ROOT}/.venv/tokenizers/trl/chat_templates/qwen2_5.jinja"
@@ -37,6 +34,15 @@ def work(tmp_path):
     return tmp_path
 
 
+@pytest.fixture
+def datasets():
+    """The core tier lacks this library, which reads its environment at import."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("HF_HUB_OFFLINE", "1")
+        import datasets
+    return datasets
+
+
 def inspect(work, data, *settings, check=True):
     path = write(work, "a.jsonl", data) if isinstance(data, list) else f"dataset.path={data}"
     return run(work, "data inspect", path, "training.seq_len=2048", "--tokens", 2048, *settings, check=check)
@@ -54,6 +60,7 @@ def as_json(values):
     return sorted(map(json.dumps, values))
 
 
+@pytest.mark.core
 def test_lists_of_data_are_json(work):
     lists = [ENTITIES, [[0, 4, "CITY"]], [], [1, 2], [{"name": "Ada", "role": "CEO"}], [{"text": "Oslo", "type": "CITY"}]]
     lists.append([{"text": "Oslo"}, {"text": "Bergen"}])
@@ -74,6 +81,7 @@ def test_advice_makes_a_list_of_texts_the_response(work, prompt, response):
 
 
 @pytest.mark.parametrize("store_schema", [True, False])
+@pytest.mark.core
 def test_arrow_types(work, store_schema):
     key = uuid.UUID(int=2**127 + 1)
     members = [pa.array(['{\n"a": [{"b": null}]}'], pa.json_()), pa.array([key.bytes], pa.uuid()), pa.array([ENTITIES])]
@@ -87,7 +95,7 @@ def test_a_corrupt_json_cell_is_rejected(work):
     assert 'row 1: column "response"' in inspect(work, "a.parquet", check=False).stderr
 
 
-def test_class_labels_are_names_in_chats_and_numbers_in_tasks(work):
+def test_class_labels_are_names_in_chats_and_numbers_in_tasks(work, datasets):
     label = datasets.ClassLabel(names=["bad", "good"])
     data = datasets.Dataset.from_dict({"prompt": ["a", "b"], "label": [1, -1], "tags": [[1, 0], []]})
     data = data.cast_column("label", label).cast_column("tags", datasets.List(label))
@@ -130,6 +138,7 @@ def test_a_layout_equals_its_openai_form(work, record, openai):
     assert shown(inspect(work, [record], QWEN)) == shown(inspect(work, [openai], QWEN))
 
 
+@pytest.mark.core
 def test_a_folder_with_stray_files(work):
     line = b'{"prompt": "?", "response": "Yes."}\n'
     files = {"a.jsonl-00000-of-00001.gz": gzip.compress(line), "b.jsonl.zstd": pa.compress(line, "zstd", asbytes=True)}
@@ -149,6 +158,7 @@ def test_doubtful_files_give_a_warning(work):
     assert "a.csv:1: this row is read as the column's name" in result.stderr
 
 
+@pytest.mark.core
 def test_weights_as_people_write_them(work):
     chat = {"prompt": "?", "response": "Yes."}
     result = inspect(work, [chat, chat | {"w": "0,5"}, chat | {"w": "0,000"}], "dataset.weight_column=w")
@@ -189,7 +199,10 @@ def test_a_workbook_with_merged_cells_leading_zeros_group_titles_and_notes(work,
     assert targets(inspect(work, "a.xlsx", "dataset.column_map=response=zip")) == ["02138"] * 2
 
 
-def test_python_values(tmp_path):
+def test_python_values(tmp_path, datasets):
+    import pydantic
+    from rhea_llm.data import paths_of
+
     order = pydantic.create_model("Order", count=int)(count=2)
     point = dataclasses.make_dataclass("Point", ["x"])(enum.Enum("Size", {"BIG": "big"}).BIG)
     (path,) = paths_of([{"a": [order, point, {"b", "a"}, datetime.date(2024, 3, 1)]}, order], tmp_path)
@@ -224,6 +237,7 @@ def test_the_default_length_fits_a_pair(work):
     assert "training.seq_len = 2304, because" in rhea("dpo", "model.path=./base", data, *short, cwd=work).stderr
 
 
+@pytest.mark.core
 def test_a_null_is_empty_in_a_prompt_template(work):
     records = [{"a": "Tea", "b": None, "output": "Yes."}]
     assert "Tea():" in shown(inspect(work, records, "dataset.prompt_template={{ a }}({{ b }}):"))

@@ -80,6 +80,7 @@ def test_chats_give_a_table_model_another_task(tmp_path):
 
 
 @pytest.mark.parametrize("inputs", ["subject", "body"])
+@pytest.mark.core
 def test_a_trained_row_is_not_held_out_under_other_columns(tmp_path, inputs):
     table = write_tickets("grown.csv", range(309, 99, -1))
     result = train(tmp_path, "parent", table, f"dataset.inputs={inputs}", "dataset.outputs=team", "validation.share=0.5")
@@ -95,6 +96,7 @@ def test_rows_without_the_parents_key_are_not_checked(tmp_path):
 
 
 @pytest.mark.parametrize("numbers", [range(100, 300), range(340, 120, -1)], ids=["same", "edited"])
+@pytest.mark.core
 def test_runs_with_other_inputs_compare_on_the_rows_that_both_held_out(tmp_path, numbers):
     train(tmp_path, "base", write_tickets("other.csv", numbers), "dataset.inputs=subject", "dataset.outputs=team")
     evaluate("parent", tmp_path)

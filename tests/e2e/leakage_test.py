@@ -6,6 +6,7 @@ import re
 import shutil
 
 import grpo_setup
+import pytest
 from grpo_setup import write_records
 from program import require, rhea
 from tiny_base import finetune, prepare, read_lines, require_error, settings, warnings_of, write_chats
@@ -48,6 +49,7 @@ def one_prompt_stays_on_one_side(folder):
                 require(leaked > 0 and f" {leaked} of {len(held_out)} " in said[0], f"{leaked} leak, but: {said}")
 
 
+@pytest.mark.core
 def a_shared_greeting_is_not_the_prompt(folder):
     root = prepare(folder)
     forms = {"Is {}?": "Yes.", "is {}?": "No."}
@@ -123,6 +125,7 @@ def a_run_without_the_key_keeps_its_split(folder):
     require_error(rhea("resume", root / "run", "training.steps=6", "validation.split_by=prompt", check=False), "by prompt")
 
 
+@pytest.mark.core
 def trained_examples_are_counted_under_any_name(folder):
     root = prepare(folder)
     finetune(root, "validation.share=0.2")
@@ -192,6 +195,7 @@ def a_reference_that_removes_number_match_is_named(folder):
     require('not numbers, such as "many" in example 3' in result.stdout, result.stdout)
 
 
+@pytest.mark.core
 def examples_that_differ_before_the_last_message_are_new(folder):
     root = prepare(folder)
     for name, first in (("chats", 0), ("new", 100)):
@@ -230,6 +234,7 @@ def a_grpo_run_is_scored_by_its_rewards(folder):
     require([metrics["reward"] for metrics in metrics_of(root / "out")] == [0.25, 0.25], metrics_of(root / "out"))
 
 
+@pytest.mark.core
 def a_question_is_not_its_own_example(folder):
     root = prepare(folder)
     questions = [{"question": f"Is {i} odd?", "answer": "yes" if i % 2 else "no"} for i in range(4)]

@@ -3,7 +3,6 @@
 import pathlib
 
 import numpy as np
-import openpyxl
 import pytest
 import tiny_base
 from program import rhea
@@ -40,6 +39,8 @@ def test_quotes_in_tsv(cell, text):
 
 
 def test_east_asian_dates_and_times():
+    import openpyxl  # the core tier lacks it
+
     book = openpyxl.Workbook()
     book.active.append(["subject", "body", "team"])
     book.active.append([45691, 0.5, "x"])
@@ -50,6 +51,7 @@ def test_east_asian_dates_and_times():
     assert rows_read_from("t.xlsx") == [{"subject": "2025-02-03", "body": "12:00", "team": "x"}]
 
 
+@pytest.mark.core
 def test_a_folder_is_validated_on_its_own_file():
     pathlib.Path("data").mkdir()
     for name, first in ("train", 0), ("valid", 100), ("test", 200):
@@ -68,6 +70,7 @@ def test_a_split_column(settings, first):
     assert read_json("run/table_schema.json")["outputs"][0]["values"] == ["t0", "t1"]
 
 
+@pytest.mark.core
 def test_a_split_column_holds_beside_a_file_without_one():
     rows = [f'{i},"a\nb",' + ["post,train", "x,dev"][i % 2] for i in range(60)]
     paths = write("t.csv", "subject,body,team,split", *rows) + "," + write_tickets("more.csv", range(100, 130))
@@ -79,6 +82,8 @@ def test_a_split_column_holds_beside_a_file_without_one():
 
 
 def test_a_sheet_is_a_split():
+    import openpyxl  # the core tier lacks it
+
     book = openpyxl.Workbook(write_only=True)
     for name, numbers in ("train", range(9)), ("test", range(20, 24)):
         sheet = book.create_sheet(name)
@@ -89,6 +94,7 @@ def test_a_sheet_is_a_split():
     assert scored_rows("run/eval") == set(range(20, 24))
 
 
+@pytest.mark.core
 def test_nanogpt_tokens():
     ids = Tokenizer.from_file("base/tokenizer.json").encode("first, then the rest. " * 200).ids
     np.array(ids, np.uint16).tofile("train.bin")

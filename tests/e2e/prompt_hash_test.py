@@ -57,6 +57,7 @@ def test_pairs_are_split_like_chats(root):
     assert scored(root / "run/eval") == scored(root / "first/eval")
 
 
+@pytest.mark.core
 def test_plain_text_is_split_by_its_text(tmp_path):
     texts = [{"text": chat["prompt"]} for chat in chats()]
     train(prepare(tmp_path), "forward", texts)
@@ -69,6 +70,7 @@ def test_copies_of_one_example_are_still_split(tmp_path):
 
 
 @pytest.mark.parametrize("rows", [60, 61])
+@pytest.mark.core
 def test_another_split_under_another_template_holds_out_no_trained_example(root, rows):
     (root / "other.jinja").write_text("Chat: " + CHATML)
     other = [f"model.path={root}/first", f"dataset.chat_template={root}/other.jinja"]

@@ -3,6 +3,7 @@
 import json
 import pathlib
 
+import pytest
 from program import metrics, require, rhea, tiny
 from record_files import assistant, chatml, run, scores, shown_documents, user, write
 from tiny_base import require_error, warnings_of
@@ -21,6 +22,7 @@ def require_pairs(result, prompts):
     require(shown_documents(result.stdout) == expected, f"expected {expected}, got {shown_documents(result.stdout)}")
 
 
+@pytest.mark.core
 def pairs_of_other_trainers_load(folder):
     tea, chat = user("Tea?"), [user("Tea?"), assistant("Yes.")]
     openai = {"preferred_output": [assistant("Yes.")], "non_preferred_output": [assistant("No.")]}
@@ -52,6 +54,7 @@ def pairs_of_other_trainers_load(folder):
     require(not warnings_of(result, "unused"), result.stderr)
 
 
+@pytest.mark.core
 def a_map_names_nested_fields(folder):
     record = {"ask": {"Turns": ["Hi.", "Tea?"]}, "ranked": [{"text": "Yes."}, {"text": "No."}]}
     responses = "chosen=ranked[0].text,rejected=ranked.1.text"
@@ -61,6 +64,7 @@ def a_map_names_nested_fields(folder):
         require_error(run(folder, "validate", "job.recipe=dpo", "dataset.path=pairs.jsonl", columns, check=False), message)
 
 
+@pytest.mark.core
 def empty_cells_are_skipped_by_every_format(folder):
     result = inspect_pairs(folder, "prompt,chosen,rejected\nTea?,Yes.,No.\nA?,,No.\n,Yes.,No.\nB?,Yes.,#N/A\n")
     require_pairs(result, [[user("Tea?")]])
@@ -73,6 +77,7 @@ def empty_cells_are_skipped_by_every_format(folder):
     require([example["reference"] for example in scores(folder, quiz)] == ["y"], "empty cells are scored")
 
 
+@pytest.mark.core
 def a_text_that_only_stops_earlier_is_a_pair(folder):
     result = inspect_pairs(folder, [{"chosen": "It is hot", "rejected": "It is hot and bad"}], "dataset.format=preference_text")
     require(all(f"It is\u203a {rest}<|endoftext|>\n" in result.stdout for rest in ("hot", "hot and bad")), result.stdout)
@@ -89,12 +94,14 @@ def earlier_pair_runs_keep_their_tokens(folder):
     require(metrics(f"{folder}/run")[-1]["step"] == 2, resumed.stderr)
 
 
+@pytest.mark.core
 def unpaired_preferences_are_named(folder):
     data = write(folder, "kto.jsonl", [{"prompt": "Tea?", "completion": f"{i}.", "label": i > 0} for i in range(3)])
     require(warnings_of(run(folder, "data inspect", data), '1 of 3 examples: "label" is false'), "no warning")
     require_error(run(folder, "dpo", data, check=False), "unpaired preferences (KTO): single responses, 1 of 3 marked as bad")
 
 
+@pytest.mark.core
 def chats_of_other_tools_load(folder):
     chat, row = [user("Tea?"), assistant("Yes.")], {"question": "Tea?", "answer": "Yes."}
     contents = [{"role": "user", "parts": [{"text": "Te"}, {"text": "a?"}]}, {"role": "model", "parts": [{"text": "Yes."}]}]
@@ -107,6 +114,7 @@ def chats_of_other_tools_load(folder):
         require(shown == [chatml(*messages).strip()] * 2, f"{name}: {shown}")
 
 
+@pytest.mark.core
 def each_file_has_one_reading_of_its_answers(folder):
     options = {"B": "dog", "A": "cat"}
     files = {
@@ -138,6 +146,7 @@ def each_file_has_one_reading_of_its_answers(folder):
     require("choices" not in sums[0], sums)
 
 
+@pytest.mark.core
 def a_list_of_answers_is_the_reference(folder):
     answers = [["Köln", "it's Cologne"], ["8"]]
     data = write(folder, "lists.jsonl", [{"question": "?", "answer": answer} for answer in answers])
@@ -146,6 +155,7 @@ def a_list_of_answers_is_the_reference(folder):
         require([json.loads(example["reference"]) for example in examples] == answers, examples)
 
 
+@pytest.mark.core
 def chats_and_texts_train_together(folder):
     write(folder, "chats.jsonl", [{"question": f"Tea {i}?", "answer": "Yes."} for i in range(12)])
     write(folder, "notes.txt", "".join(f"# Note {i}\n" for i in range(12)))
@@ -200,6 +210,7 @@ def spreadsheet_habits_are_not_misread(folder):
     require(warnings_of(run(folder, "validate", *grpo, summed), "total row"), "the sum is a silent example")
 
 
+@pytest.mark.core
 def answers_count_as_numbered_columns_do(folder):
     for rows, references in (
         ("?,cat,dog,hen,2\n?,cat,dog,hen,1\n", ["dog", "cat"]),

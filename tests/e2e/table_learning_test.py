@@ -91,7 +91,10 @@ def test_a_null_is_no_field_in_the_scores(run):
     assert [field["expected"] for field in fields if field["name"] == "fro"] == [filled]
 
 
-def test_swapped_rows_stay_true_and_know_no_held_out_value(root, run):
+@pytest.mark.core
+def test_swapped_rows_stay_true_and_know_no_held_out_value(root, tmp_path):
+    run = tmp_path / "run"
+    rhea("finetune", *settings(root, root / "trips.csv", run, "validation.share=0.3", "eval.max_new_tokens=1"))
     rows = trained_rows(root, root / "trips.csv", "validation.enable=true", "validation.share=0.3")
     held_out = {example["prompt"] for example in read_lines(run / "eval/examples.jsonl")}
     training = [row for row in TRIPS if row["q"] not in held_out]
@@ -118,6 +121,7 @@ def test_swapped_rows_stay_true_and_know_no_held_out_value(root, run):
     ],
     ids=["turned_off", "label_follows_value", "twice", "overlap", "choice", "quoted_label", "comparison", "first_name"],
 )
+@pytest.mark.core
 def test_values_stay_where_a_swap_could_be_untrue(root, tmp_path, make_row, overrides):
     rows = [dict(zip("qab", row, strict=True)) for row in [*map(make_row, range(30)), ("none", "", "x")]]
     found = trained_rows(root, write_table(tmp_path / "t.csv", rows), *overrides)

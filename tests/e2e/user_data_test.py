@@ -9,6 +9,7 @@ import zipfile
 
 import pyarrow
 import pyarrow.parquet
+import pytest
 from program import ROOT, require, rhea
 
 QWEN3 = ROOT / ".venv/tokenizers/trl/chat_templates/qwen3.jinja"
@@ -62,6 +63,7 @@ def says(text, *parts):
         require(part in text, f"expected {part!r} in\n{text}")
 
 
+@pytest.mark.core
 def csv_variants(folder):
     expected = sequences(run(folder, write(folder, "clean.csv", CLEAN)))
     says(expected, f"user:Tea?<|im_end|>assistant:\u203a{CAFE}<|im_end|>")
@@ -115,6 +117,7 @@ def workbooks(folder):
         says(sequences(run(folder, both, f"dataset.subset={name}")), name)
 
 
+@pytest.mark.core
 def proposed_column_maps_work(folder):
     for content in ["text,category\nIN,OUT\n", 'Answer text,"Question, as asked"\nOUT,IN\n',
                     "ticket_id,agentReply,customer's words\n7,OUT,IN\n"]:
@@ -123,6 +126,7 @@ def proposed_column_maps_work(folder):
         says(sequences(run(folder, path, *proposal)), "user:IN<|im_end|>assistant:\u203aOUT<")
 
 
+@pytest.mark.core
 def plain_text(folder):
     for name, content in [("TEXTS.JSONL", '{"id": 1, "text": "Open at ten."}'), ("a.txt", "Open at ten.".encode("utf-16"))]:
         says(sequences(run(folder, write(folder, name, content))), "\u203aOpen at ten.<|end_of_text|>")
@@ -136,6 +140,7 @@ def parquet_tool_calls(folder):
     says(sequences(run(folder, "a.parquet", f"dataset.chat_template={QWEN3}")), r'{"a": "\":null"}}', '{"b": 2}}')
 
 
+@pytest.mark.core
 def subsets(folder):
     for name in ("all/train-0", "all/extra-0", "part/train-0"):
         write(folder, f"set/{name}.jsonl", json.dumps({"text": f"[{name}]"}))
@@ -165,6 +170,7 @@ def commands_agree(folder):
     says(run(folder, path, command=["validate"], fails=True).stderr, "dataset.chat_template=chatml")
 
 
+@pytest.mark.core
 def targets_are_not_misread(folder):
     user, assistant = ({"role": role, "content": role[0]} for role in ("user", "assistant"))
     cells = ",".join('"' + json.dumps([message]).replace('"', '""') + '"' for message in (user, assistant))
