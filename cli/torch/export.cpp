@@ -14,7 +14,6 @@
 #include <rhea/pretrained/gguf/export_prompt.h>
 #include <rhea/pretrained/gguf/gguf_model.h>
 #include <rhea/pretrained/gguf/tensor_types.h>
-#include <rhea/pretrained/result_checksums.h>
 
 #include <algorithm>
 #include <cctype>
@@ -182,8 +181,6 @@ void export_gguf(const Pretrained& source, const fs::path& destination, const Ex
 void export_model(const std::string& name, const fs::path& destination, const ExportOptions& options) {
   require_new_path(destination);
   const Pretrained source = open_pretrained(name);
-  require_undamaged_results(source.adapter);
-  require_undamaged_results(source.config.parent_path());
   warn_of_prompt_template(describe_model(source).dataset);
   if (source.sees_images) {
     log_warning("{} has an image encoder, which is not exported: the result is a text-only model", name);

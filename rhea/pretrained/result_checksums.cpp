@@ -164,32 +164,6 @@ bool looks_edited(const fs::path& file) {
   return !text.empty() && text.find('\0') == std::string::npos;
 }
 
-// Logs the edited files of a run's adapter/ or model/, and returns a message for each damaged one.
-std::vector<std::string> inspect_result_folder(const fs::path& folder) {
-  if (folder.empty() || !path_exists(folder / ".." / kChecksumsName)) {
-    return {};
-  }
-  const fs::path place = fs::canonical(folder);
-  const fs::path run = place.parent_path();
-  const std::string list = (run / kChecksumsName).string();
-  const ResultChecksums checksums = read_result_checksums(run);
-  std::vector<std::string> damage;
-  if (checksums.is_malformed) {
-    damage.push_back(
-        fmt::format("{} is damaged. To write it again: rhea resume {}. To do without checksums, delete it", list, run.string()));
-  }
-  for (const std::string& name : changed_results(run, checksums, place.filename().string() + "/")) {
-    if (looks_edited(run / name)) {
-      log_info("{} has changed since the run wrote it", (run / name).string());
-      continue;
-    }
-    damage.push_back(fmt::format(
-        "{} is damaged or was replaced: its checksum differs. To restore it: rhea resume {}. To keep it, delete its line in {}",
-        (run / name).string(), run.string(), list));
-  }
-  return damage;
-}
-
 }  // namespace
 
 void write_result_checksums(const fs::path& run) {
@@ -210,14 +184,24 @@ bool has_damaged_results(const fs::path& run) {
 }
 
 void report_changed_results(const fs::path& folder) {
-  for (const std::string& damage : inspect_result_folder(folder)) {
-    log_warning("{}", damage);
+  if (!path_exists(folder / ".." / kChecksumsName)) {
+    return;
   }
-}
-
-void require_undamaged_results(const fs::path& folder) {
-  if (const std::vector<std::string> damage = inspect_result_folder(folder); !damage.empty()) {
-    throw Error(damage.front());
+  const fs::path place = fs::canonical(folder);
+  const fs::path run = place.parent_path();
+  const std::string list = (run / kChecksumsName).string();
+  const ResultChecksums checksums = read_result_checksums(run);
+  if (checksums.is_malformed) {
+    log_warning("{} is damaged, so the model cannot be verified. To write both again: rhea resume {}", list, run.string());
+  }
+  for (const std::string& name : changed_results(run, checksums, place.filename().string() + "/")) {
+    if (looks_edited(run / name)) {
+      log_info("{} has changed since the run wrote it", (run / name).string());
+      continue;
+    }
+    log_warning(
+        "{} is damaged or was replaced: its checksum differs. To restore it: rhea resume {}. To keep it, delete its line in {}",
+        (run / name).string(), run.string(), list);
   }
 }
 

@@ -1,7 +1,7 @@
 // Checksums of a fine-tune's results, in the format of xxhsum. The file is written last, so it also marks them as complete.
 //
 // Users edit a result's text files, and may replace its weights. A checksum cannot tell that from damage, so a changed file is
-// never deleted, and only an export refuses it. It counts as damaged if it holds weights, or is text that is empty or malformed.
+// never refused and never deleted. It counts as damaged if it holds weights, or is text that is empty or malformed.
 #pragma once
 
 #include <filesystem>
@@ -17,9 +17,6 @@ bool has_damaged_results(const std::filesystem::path& run);
 
 // Logs the changed files of `folder`, if that is the adapter/ or model/ of a run.
 void report_changed_results(const std::filesystem::path& folder);
-
-// Throws Error if such a folder has a damaged file. For exports, which would carry the damage on without a checksum.
-void require_undamaged_results(const std::filesystem::path& folder);
 
 // Before the results are replaced: keeps each of their files that no checksum vouches for in a new changed-N/, and returns its
 // path. Those are the files that were damaged, edited or added, and all of them if the checksums or the record are lost.

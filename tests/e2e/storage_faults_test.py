@@ -12,7 +12,7 @@ import pytest
 
 from faulty_storage import ATTEMPTS, FINETUNE, SHARDED, Fault, differences, result_files, run_in, run_with, write_inputs
 from program import as_root, fill, small_disk, tensors
-from tiny_base import require_error, warnings_of
+from tiny_base import warnings_of
 
 WEIGHTS = "run/adapter/adapter_model.safetensors"
 PREDICT = ["predict", "run", "dataset.path=new.csv", "--output"]
@@ -172,7 +172,7 @@ def test_a_damaged_full_model_is_reported(untrained):
     run_in(untrained, *FINETUNE, "adapter.kind=none")
     flip_last_bit(untrained / "run/model/model.safetensors")
     assert warnings_of(run_in(untrained, *PREDICT, "out.csv"), "model.safetensors is damaged")
-    require_error(run_in(untrained, "export", "run", "copy", check=False), "model.safetensors is damaged")
+    assert warnings_of(run_in(untrained, "export", "run", "copy"), "model.safetensors is damaged")
 
 
 @pytest.mark.parametrize("edit", [lambda text: text.replace("\n", "\r\n"), lambda text: "junk\n"], ids=["crlf", "junk"])
@@ -180,7 +180,7 @@ def test_edited_checksums_hide_no_damage(trained, edit):
     checksums = trained / "run/checksums.xxh64"
     checksums.write_text(edit(checksums.read_text()))
     flip_last_bit(trained / WEIGHTS)
-    require_error(run_in(trained, "export", "run", "copy", check=False), "is damaged")
+    assert warnings_of(run_in(trained, "export", "run", "copy"), "is damaged")
     run_in(trained, "resume", "run")
     assert changes(trained) == ["run/changed-1/adapter/adapter_model.safetensors"]
 
