@@ -147,3 +147,12 @@ def test_a_new_run_takes_the_whole_state_or_the_weights():
 def test_which_checkpoints_stay(options, steps):
     train("run", 7, options)
     assert saved_steps("run") == steps
+
+
+def test_outliers_are_judged_by_the_loss_of_all_ranks():
+    options = "optimizer.skip_loss_zscore=0.3 optimizer.lr=1e-9 lr_scheduler.total_steps=200"
+    options += " training.seq_len=8 training.global_batch_size=4"
+    train("run", 150, f"{options} --nproc=2")
+    train("whole", 150, options)
+    assert curve("run", "skipped") == curve("whole", "skipped")
+    assert any(curve("run", "skipped"))

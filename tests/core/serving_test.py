@@ -261,3 +261,10 @@ def test_a_rows_own_system_message_wins(tmp_path, server):
     rows = predict(tmp_path, "base", [{"messages": own}, {"messages": user("Hi")}], *settings)
     served = [content(server, messages=messages, max_tokens=20) for messages in (own, given)]
     assert [row["said"] for row in rows] == [text.strip(" \t\r\n") for text in served]
+
+
+def test_predict_leaves_out_a_thought_that_the_prompt_opens(tmp_path):
+    opens_thought = TEMPLATE.replace(" if enable_thinking", "")
+    edit_json(make_base(tmp_path / "thinker", tied=False) / "tokenizer_config.json", chat_template=opens_thought)
+    (row,) = predict(tmp_path, tmp_path / "thinker", [{"prompt": "Hi"}], "predict.max_new_tokens=8")
+    assert not row["response"]

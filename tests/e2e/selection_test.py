@@ -287,3 +287,14 @@ def an_edited_reward_program_selects_the_weights(folder):
         script.write_text("while read -r line; do echo 0.25; done")
         rhea("resume", run, "training.steps=10", "eval.keep_best=true")
         require(history(run, "reward") == {5: 0.25, 10: 0.25}, f"{name}: stale rewards remain: {history(run, 'reward')}")
+
+
+@pytest.mark.core
+def test_scoring_the_best_weights_again_leaves_the_training_as_it_was(folder):
+    root = prepare_answers(folder)
+    run = train(root, *KEEP_BEST, "optimizer.lr=3e-3")
+    rhea("resume", run, *RUIN)
+    rescored = shutil.copytree(run, root / "rescored")
+    rhea("resume", run, "training.steps=25")
+    rhea("resume", rescored, "training.steps=25", "eval.max_examples=3")
+    assert losses(rescored) == losses(run)
