@@ -104,7 +104,8 @@ def another_group_gives_its_state(folder):
         job.wait_for_steps([1, 2])
         with full_disk(job, number):
             job.heal(0)
-        require("does not get its state from here" in job.log(number), "no copy has failed")
+            # The other donor may be done while this one still retries its save.
+            job.wait_for(lambda: "does not get its state from here" in job.log(number), "the failure of the copy")
     job.end()
 
 
