@@ -12,8 +12,8 @@ set -euo pipefail
 cd "$(dirname "$0")"
 unset PYTHONDONTWRITEBYTECODE # the packages are installed without bytecode
 
-# CPU seconds on a 2 GHz Skylake, within which CI takes at most 45 minutes on two cores.
-declare -A cpu_budget=([core]=300 [full]=3200 [timing]=1100)
+# CPU seconds on a 2 GHz Skylake. With warm compiler and linter caches, they keep CI within 45 minutes on two cores.
+declare -A cpu_budget=([core]=450 [full]=2900 [timing]=1200)
 
 usage_error() {
   echo "run_tests.sh: $*" >&2
