@@ -78,10 +78,10 @@ void RunFolder::set_aside_run() const {
     if (!fs::exists(aside / "config.toml") && name != "config.toml" && name != "tokenizer") {
       continue;  // without a config.toml, no run wrote it
     }
-    if (name == kRecipeSourceName) {
-      copy_contents(folder_ / name, aside / name);  // it may be the file that this run was compiled from
-    } else if (lies_within(config_.tokenizer.path, folder_ / name) ||
-               lies_within(config_.dataset.chat_template, folder_ / name)) {
+    // The recipe may be the file that this run was compiled from.
+    const bool may_be_an_input = name == kRecipeSourceName || lies_within(config_.tokenizer.path, folder_ / name) ||
+                                 lies_within(config_.dataset.chat_template, folder_ / name);
+    if (may_be_an_input) {
       copy_contents(folder_ / name, aside / name);
     } else {
       rename_path(folder_ / name, aside / name);

@@ -3,6 +3,8 @@
 #include "rhea/data/loader/preference_pairs.h"
 #include "tests/unit/data/fixtures.h"
 
+#include <algorithm>
+
 namespace rhea::test {
 namespace {
 

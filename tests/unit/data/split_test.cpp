@@ -9,6 +9,8 @@
 #include "tests/unit/core/messages.h"
 #include "tests/unit/data/fixtures.h"
 
+#include <algorithm>
+
 namespace rhea::test {
 namespace {
 

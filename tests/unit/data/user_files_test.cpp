@@ -35,10 +35,10 @@ TEST_F(UserData, VariantsOfJsonAreTheSameChats) {
   const std::string chat = R"([{"role": "user", "content": "Tea?"}, {"role": "assistant", "content": "Yes."}])";
   const std::string answers = R"({"question": "Tea?", "answer": ["Yes.", "Sure."]})";
   for (const UserFile& file : std::initializer_list<UserFile>{
-           {"wrapped.json", "{\n\"version\": \"1\",\n\"data\": [" + row + "," + row + "]\n}"},
+           {"wrapped.json", fmt::format("{{\n\"version\": \"1\",\n\"data\": [{0},{0}]\n}}", row)},
            {"indented.json", numbered(row + "\n", 2)},
            {"lists.jsonl", numbered(chat + "\n", 2)},
-           {"lists.json", "[\n" + chat + ",\n" + chat + "\n]"},
+           {"lists.json", fmt::format("[\n{0},\n{0}\n]", chat)},
            {"answers.jsonl", numbered(answers + "\n", 2)},
        }) {
     read(file.content, file.name);

@@ -75,7 +75,7 @@ TEST_F(Judging, RollingWindowsScoreEachTokenOnceWithTheLongestContext) {
       windows += i == window.score_from ? ">" : "";
       windows += std::to_string(window.tokens[i]);
     }
-    windows += " ";
+    windows += ' ';
   }
   EXPECT_EQ(windows, "0>123 3>456 456>7 ");
 }
