@@ -176,11 +176,11 @@ def test_a_damaged_full_model_is_reported(untrained):
 
 
 @pytest.mark.parametrize("edit", [lambda text: text.replace("\n", "\r\n"), lambda text: "junk\n"], ids=["crlf", "junk"])
-def test_edited_checksums_hide_no_damage(trained, edit):
+def test_edited_checksums_hide_no_damage(trained, edit, tmp_path):
     checksums = trained / "run/checksums.xxh64"
     checksums.write_text(edit(checksums.read_text()))
     flip_last_bit(trained / WEIGHTS)
-    assert warnings_of(run_in(trained, "export", "run", "copy"), "is damaged")
+    assert warnings_of(run_in(trained, "export", "run", tmp_path / "copy"), "is damaged")
     run_in(trained, "resume", "run")
     assert changes(trained) == ["run/changed-1/adapter/adapter_model.safetensors"]
 
