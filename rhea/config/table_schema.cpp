@@ -73,9 +73,10 @@ std::string column_rules_json(const TableSpec& table) {
   std::vector<std::string> members;
   members.reserve(table.rules.size());
   for (const auto& [name, rule] : table.rules) {
-    members.push_back(fmt::format(R"(  {}: {{"kind": "{}", "labels": {}, "separator": {}, "median": {}, "decimal_comma": {}}})",
-                                  json_string(name), name_of(rule.kind), json_array_of(rule.labels), json_string(rule.separator),
-                                  rule.median, rule.has_decimal_comma));
+    members.push_back(
+        fmt::format(R"(  {}: {{"kind": "{}", "labels": {}, "separator": {}, "median": {}, "decimal_comma": {}, "declared": {}}})",
+                    json_string(name), name_of(rule.kind), json_array_of(rule.labels), json_string(rule.separator), rule.median,
+                    rule.has_decimal_comma, rule.is_declared));
   }
   return fmt::format("{{\n{}\n}}", fmt::join(members, ",\n"));
 }
@@ -85,7 +86,8 @@ ColumnRule parse_column_rule(const JsonView& json) {
           .labels = texts_of_array(json["labels"]),
           .separator = std::string(json["separator"].string()),
           .median = json["median"].number(),
-          .has_decimal_comma = json.boolean("decimal_comma", false)};
+          .has_decimal_comma = json.boolean("decimal_comma", false),
+          .is_declared = json.boolean("declared", false)};
 }
 
 std::string describe_choices(const std::vector<std::string>& values) {

@@ -33,6 +33,7 @@ struct ColumnRule {
   std::string separator = {};            // between those; empty: they are a JSON array
   double median = 0;                     // of an amount in the training rows: the best constant guess
   bool has_decimal_comma = false;
+  bool is_declared = false;  // in dataset.output_kinds, of this run or of one that it started from; else the kind is a guess
 };
 
 std::set<std::string> labels_of_cell(std::string_view cell, std::string_view separator);

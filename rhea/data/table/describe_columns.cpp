@@ -136,6 +136,8 @@ void TableSurvey::describe_columns(TableSpec& table, const TableSpec& earlier,
       kind = survey.measured_kind(column, /*is_new=*/earlier.find_output(column.name) == nullptr);
     }
     table.rules[column.name] = survey.rule_of(kind, column.name, earlier.rule(column.name));
+    table.rules[column.name].is_declared =
+        named.contains(column.name) || (earlier.rule(column.name).is_declared && earlier.rule(column.name).kind == kind);
     if (ColumnRule& rule = table.rules[column.name]; rule.separator.empty() && column.type != CellType::kJson) {
       rule.labels.clear();  // Python's lists are not enforced
     }
