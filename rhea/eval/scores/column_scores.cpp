@@ -1,6 +1,7 @@
 #include "rhea/eval/scores/column_scores.h"
 
 #include "rhea/data/table/table_example.h"
+#include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/eval/scores/ratio_metric.h"
 #include "rhea/eval/tasks/answers.h"
@@ -18,7 +19,7 @@ namespace {
 struct ColumnRatio {
   const char* metric;
   const char* numerator;
-  const char* denominator;
+  const char* denominator;  // null: the number of rows
   bool is_fraction;
 };
 
@@ -28,6 +29,7 @@ constexpr auto kColumnRatios = std::to_array<ColumnRatio>({
     {.metric = ".precision", .numerator = ".labels_right", .denominator = ".labels_predicted", .is_fraction = true},
     {.metric = ".recall", .numerator = ".labels_right", .denominator = ".labels_expected", .is_fraction = true},
     {.metric = ".token_f1", .numerator = ".token_f1", .denominator = ".has_prose", .is_fraction = true},
+    {.metric = kLiteralMatch, .numerator = kLiteralMatch, .denominator = nullptr, .is_fraction = true},
 });
 
 using CellScores = std::map<std::string, double>;
@@ -62,67 +64,125 @@ CellScores cell_scores(const ColumnRule& rule, std::string_view expected, std::s
   }
 }
 
-std::string comparable_cell(const ColumnRule& rule, std::string_view cell) {
-  if (rule.kind == ColumnKind::kSet) {
-    return fmt::to_string(fmt::join(labels_of_cell(comparable_text(cell), rule.separator), ", "));
+ColumnKind declared_kind(const ColumnRule& rule) {
+  return rule.is_declared ? rule.kind : ColumnKind::kExact;
+}
+
+std::vector<std::string> outputs_declared_as(const TableSpec& table, ColumnKind kind) {
+  std::vector<std::string> names = table.output_names();
+  std::erase_if(names, [&](const std::string& name) { return declared_kind(table.rule(name)) != kind; });
+  return names;
+}
+
+std::string comparable_amount(const ColumnRule& rule, const std::string& cell) {
+  const std::optional<Amount> amount = parse_amount(cell, rule.has_decimal_comma);
+  return amount ? fmt::format("{}{}", amount->value, amount->unit) : cell;
+}
+
+std::string comparable_cell(const ColumnRule& rule, const std::string& cell) {
+  switch (declared_kind(rule)) {
+    case ColumnKind::kSet: return fmt::to_string(fmt::join(labels_of_cell(comparable_text(cell), rule.separator), ", "));
+    case ColumnKind::kAmount: return comparable_amount(rule, cell);
+    case ColumnKind::kProse: return {};
+    default: return cell;
   }
-  const std::optional<Amount> amount =
-      rule.kind == ColumnKind::kAmount ? parse_amount(cell, rule.has_decimal_comma) : std::nullopt;
-  return amount ? fmt::format("{}{}", amount->value, amount->unit) : std::string(cell);
+}
+
+Metric column_metric(const std::string& column, const ColumnRatio& ratio, std::span<const Outcome> outcomes) {
+  const auto score = [&column](const char* name) -> PerOutcome {
+    return [&column, name](const Outcome& outcome) { return name == nullptr ? 1 : outcome.scores.at(column + name); };
+  };
+  Metric metric = ratio_or_zero(column + ratio.metric, outcomes, score(ratio.numerator), score(ratio.denominator));
+  metric.is_fraction = ratio.is_fraction;
+  metric.is_binary = ratio.denominator == nullptr;
+  return metric;
 }
 
 }  // namespace
 
+bool can_forgive(ColumnKind kind) {
+  return kind == ColumnKind::kSet || kind == ColumnKind::kAmount || kind == ColumnKind::kProse;
+}
+
+bool is_all_declared_prose(const TableSpec& table) {
+  return outputs_declared_as(table, ColumnKind::kProse).size() == table.outputs.size();
+}
+
 std::string comparable_row(const TableSpec& table, const std::string& response) {
   auto cells = cells_of_response(table, response);
-  if (!cells || table.outputs_of_kind(ColumnKind::kProse).size() == table.outputs.size()) {
+  if (!cells || is_all_declared_prose(table)) {
     return response;
   }
   for (std::size_t i = 0; i < cells->size(); ++i) {
-    const ColumnRule& rule = table.rule(table.outputs[i].name);
-    (*cells)[i] = rule.kind == ColumnKind::kProse ? "" : comparable_cell(rule, (*cells)[i]);
+    (*cells)[i] = comparable_cell(table.rule(table.outputs[i].name), (*cells)[i]);
   }
   return table_response(table, "", *cells);
+}
+
+bool is_same_cell(const OutputColumn& column, const std::string& a, const std::string& b) {
+  if (a == b) {
+    return true;
+  }
+  const std::optional<JsonAnswer> first = read_json_answer("[" + cell_json(column.type, a) + "]");
+  const std::optional<JsonAnswer> second = read_json_answer("[" + cell_json(column.type, b) + "]");
+  return first && second && first->canonical == second->canonical;
 }
 
 void add_column_scores(const TableSpec& table, Outcome& outcome) {
   const std::vector<std::string> none(table.outputs.size());
   const std::vector<std::string> expected = cells_of_response(table, outcome.reference).value_or(none);
-  const std::vector<std::string> predicted = cells_of_response(table, outcome.text).value_or(none);
+  const std::optional<std::vector<std::string>> parsed = cells_of_response(table, outcome.text);
+  const std::vector<std::string> predicted = parsed.value_or(none);
   for (std::size_t i = 0; i < none.size(); ++i) {
-    const std::string& column = table.outputs[i].name;
-    for (const auto& [name, score] : cell_scores(table.rule(column), expected[i], predicted[i])) {
-      outcome.scores[fmt::format("{}.{}", column, name)] = score;
+    const OutputColumn& column = table.outputs[i];
+    const ColumnRule& rule = table.rule(column.name);
+    for (const auto& [name, score] : cell_scores(rule, expected[i], predicted[i])) {
+      outcome.scores[fmt::format("{}.{}", column.name, name)] = score;
+    }
+    if (none.size() > 1 || can_forgive(declared_kind(rule))) {  // else it is the row's match
+      outcome.scores[column.name + kLiteralMatch] = parsed && is_same_cell(column, expected[i], predicted[i]) ? 1 : 0;
     }
   }
 }
 
 bool is_column_score(std::string_view name) {
   return std::ranges::any_of(kColumnRatios, [name](const ColumnRatio& ratio) {
-    return name.ends_with(ratio.numerator) || name.ends_with(ratio.denominator);
+    return name.ends_with(ratio.numerator) || (ratio.denominator != nullptr && name.ends_with(ratio.denominator));
   });
 }
 
 std::vector<Metric> column_metrics(std::span<const Outcome> outcomes) {
   std::vector<Metric> metrics;
-  const auto score = [](const std::string& name) -> PerOutcome {
-    return [name](const Outcome& outcome) { return outcome.scores.at(name); };
-  };
   for (const ColumnRatio& ratio : kColumnRatios) {
     for (const auto& [name, value] : outcomes.front().scores) {
-      if (name.ends_with(ratio.denominator)) {
-        const std::string column = name.substr(0, name.rfind('.'));
-        metrics.push_back(ratio_or_zero(column + ratio.metric, outcomes, score(column + ratio.numerator), score(name)));
-        metrics.back().is_fraction = ratio.is_fraction;
+      if (name.ends_with(ratio.denominator != nullptr ? ratio.denominator : ratio.numerator)) {
+        metrics.push_back(column_metric(name.substr(0, name.rfind('.')), ratio, outcomes));
       }
     }
   }
   return metrics;
 }
 
-bool leads_with_column_metric(const TableSpec& table) {
-  return table.outputs_of_kind(ColumnKind::kAmount).size() + table.outputs_of_kind(ColumnKind::kProse).size() ==
-         table.outputs.size();
+std::vector<std::string> judging_column_metrics(const TableSpec& table) {
+  std::vector<std::string> names;
+  for (const std::string& column : table.output_names()) {
+    switch (declared_kind(table.rule(column))) {
+      case ColumnKind::kSet: names.insert(names.end(), {column + ".precision", column + ".recall"}); break;
+      case ColumnKind::kAmount: names.push_back(column + ".abs_error"); break;
+      case ColumnKind::kProse: names.push_back(column + ".token_f1"); break;
+      default: names.push_back(column + kLiteralMatch);
+    }
+  }
+  return names;
+}
+
+std::string leading_column_metric(const TableSpec& table) {
+  const std::vector<std::string> amounts = outputs_declared_as(table, ColumnKind::kAmount);
+  const std::vector<std::string> prose = outputs_declared_as(table, ColumnKind::kProse);
+  if (amounts.size() + prose.size() < table.outputs.size()) {
+    return {};
+  }
+  return amounts.empty() ? prose.at(0) + ".token_f1" : amounts.front() + ".abs_error";
 }
 
 }  // namespace rhea

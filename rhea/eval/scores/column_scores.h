@@ -1,9 +1,12 @@
-// Scores the cells of a table by their kinds. Their metrics are called COLUMN.NAME:
+// Scores the cells of a table. Their metrics are called COLUMN.NAME:
 //
+//   exact_match         of every kind: the cell is the same, or is empty in both
 //   token_f1            of prose, over the rows in which the reference or the response has any
 //   abs_error           of an amount, over the rows that have one. A response without a number of that unit counts as 0
 //   constant_error      the same for always answering the median of the training rows
 //   precision, recall   of a set, over the labels of all rows
+//
+// A guessed kind adds its metrics. Only a declared one changes what counts as right.
 #pragma once
 
 #include "rhea/config/spec/table_spec.h"
@@ -11,8 +14,19 @@
 
 namespace rhea {
 
-// Returns a response in the form in which equal answers are equal: sets are sorted, amounts spelled alike, and prose is left out.
+inline constexpr const char* kLiteralMatch = ".exact_match";
+
+// Tells whether a column that is declared to be of this kind accepts cells that differ from the reference.
+bool can_forgive(ColumnKind kind);
+
+bool is_all_declared_prose(const TableSpec& table);
+
+// Returns a response in the form in which equal answers are equal. Of the declared columns, sets are sorted, amounts spelled
+// alike, and prose is left out.
 std::string comparable_row(const TableSpec& table, const std::string& response);
+
+// Tells whether two cells have the same text, or the same JSON value in a column of that type.
+bool is_same_cell(const OutputColumn& column, const std::string& a, const std::string& b);
 
 void add_column_scores(const TableSpec& table, Outcome& outcome);
 
@@ -21,7 +35,11 @@ bool is_column_score(std::string_view name);
 
 std::vector<Metric> column_metrics(std::span<const Outcome> outcomes);
 
-// Tells whether a row's match is too strict for the headline, because it has only amounts and prose.
-bool leads_with_column_metric(const TableSpec& table);
+// Returns the metrics by which the columns are judged, in their order.
+std::vector<std::string> judging_column_metrics(const TableSpec& table);
+
+// Returns the metric that replaces the row's match as the headline, because all columns are declared amounts or prose; else
+// nothing.
+std::string leading_column_metric(const TableSpec& table);
 
 }  // namespace rhea

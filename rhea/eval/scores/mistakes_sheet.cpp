@@ -6,6 +6,7 @@
 #include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/table_example.h"
+#include "rhea/eval/scores/column_scores.h"
 
 #include <fmt/ranges.h>
 
@@ -70,7 +71,7 @@ void write_mistakes(const std::filesystem::path& folder, const TableSpec& table,
   JsonParser parser;
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     SourceRecord record = records[i];
-    if (outcomes[i].correct || record.json.empty()) {
+    if (outcomes[i].correct || is_all_declared_prose(table) || record.json.empty()) {
       continue;
     }
     SheetRow row = {record.file, std::to_string(record.row)};

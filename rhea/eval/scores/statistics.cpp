@@ -149,8 +149,13 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
 
 std::vector<Metric> compute_metrics(const Task& task, std::span<const Outcome> outcomes) {
   std::vector<Metric> metrics = compute_metrics(task.kind, outcomes);
-  if (task.matching.table != nullptr && leads_with_column_metric(task.matching.table->table)) {
-    std::ranges::stable_partition(metrics, [](const Metric& metric) { return is_column_score(metric.name); });
+  if (task.matching.table != nullptr && !task.matching.table->table.rules.empty()) {
+    const TableSpec& table = task.matching.table->table;
+    if (!is_all_declared_prose(table)) {
+      prefer_exact_match(metrics);
+    }
+    std::ranges::stable_partition(metrics,
+                                  [lead = leading_column_metric(table)](const Metric& metric) { return metric.name == lead; });
   }
   for (Metric& metric : metrics) {
     if (const auto own = task.own_scores.find(metric.name); own != task.own_scores.end()) {
@@ -159,6 +164,19 @@ std::vector<Metric> compute_metrics(const Task& task, std::span<const Outcome> o
   }
   std::ranges::stable_partition(metrics, [](const Metric& metric) { return metric.direction.has_value(); });
   return metrics;
+}
+
+const Metric* find_metric(std::span<const Metric> metrics, std::string_view name) {
+  const auto found = std::ranges::find(metrics, name, &Metric::name);
+  return found == metrics.end() ? nullptr : &*found;
+}
+
+void prefer_exact_match(std::span<Metric> metrics) {
+  const auto partial = std::ranges::find(metrics, "token_f1", &Metric::name);
+  const auto exact = std::ranges::find(partial, metrics.end(), "exact_match", &Metric::name);
+  if (exact != metrics.end()) {
+    std::iter_swap(partial, exact);
+  }
 }
 
 Metric reference_probability(std::span<const Outcome> outcomes) {

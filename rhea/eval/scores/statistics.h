@@ -38,6 +38,12 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
 // Also gives those their directions.
 std::vector<Metric> compute_metrics(const Task& task, std::span<const Outcome> outcomes);
 
+// Returns null if there is no such metric.
+const Metric* find_metric(std::span<const Metric> metrics, std::string_view name);
+
+// Puts exact_match before token_f1.
+void prefer_exact_match(std::span<Metric> metrics);
+
 // Returns the mean probability of a whole reference: the exact match to expect from sampling. It needs no generation, and is far
 // less noisy than a count of matches.
 Metric reference_probability(std::span<const Outcome> outcomes);

@@ -144,7 +144,7 @@ void score_row(const Task& task, Outcome& outcome) {
     outcome.scores.merge(row.scores);
     outcome.fields = std::move(row.fields);
   } else {
-    row.correct = outcome.correct || row.text == row.reference;
+    row.correct = outcome.correct || is_same_cell(table.outputs.front(), row.text, row.reference);
   }
   outcome.correct = row.correct;
   outcome.scores.erase("number_match");

@@ -8,6 +8,7 @@
 #include "rhea/data/loader/split.h"
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/distributed/world.h"
+#include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/finetune/selection/selection_files.h"
@@ -33,12 +34,14 @@ ScorerId identify_scorer(const Task& task, const RecipeMetric& metric, const Tra
     for (const Continuation& scored : example.scored) {
       examples += std::to_string(xxh64(fmt::to_string(fmt::join(scored.tokens, " "))));
     }
-    scorer += fmt::format(" {} {}", example.prompt.size(), example.max_new_tokens);
+    const bool selects_by_responses = task.kind != TaskKind::kPreference;
+    scorer += fmt::format(" {} {}", example.prompt.size(), selects_by_responses ? example.max_new_tokens : 0);
   }
   if (const auto& own = task.matching.table) {
     scorer += fmt::to_string(fmt::join(own->decoder.copied, " "));
     for (const auto& [name, rule] : own->table.rules) {
       scorer += name_of(rule.kind);
+      scorer += can_forgive(rule.kind) && !rule.is_declared ? " literally" : "";
     }
   }
   for (const Setting& setting : settings_of(training)) {

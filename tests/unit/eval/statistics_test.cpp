@@ -146,9 +146,9 @@ TEST(Metrics, OfATeacherAreMeansOverTokens) {
 
 TableSpec scored_table() {
   TableSpec table{{.outputs = {{.name = "sum"}, {.name = "tags"}, {.name = "say"}}}};
-  table.rules["sum"] = {.kind = ColumnKind::kAmount, .median = 5};
-  table.rules["tags"] = {.kind = ColumnKind::kSet, .separator = ";"};
-  table.rules["say"] = {.kind = ColumnKind::kProse};
+  table.rules["sum"] = {.kind = ColumnKind::kAmount, .median = 5, .is_declared = true};
+  table.rules["tags"] = {.kind = ColumnKind::kSet, .separator = ";", .is_declared = true};
+  table.rules["say"] = {.kind = ColumnKind::kProse, .is_declared = true};
   return table;
 }
 
@@ -164,7 +164,10 @@ TEST(ColumnScores, FollowTheKindOfTheColumn) {
                                         {"sum.constant_error", 3},
                                         {"tags.precision", 2.0 / 3},
                                         {"tags.recall", 0.4},
-                                        {"say.token_f1", 0.5}});
+                                        {"say.token_f1", 0.5},
+                                        {"say.exact_match", 1.0 / 3},
+                                        {"sum.exact_match", 0},
+                                        {"tags.exact_match", 0}});
 }
 
 TEST(ColumnScores, CountInventedAndMissingCells) {
@@ -178,7 +181,10 @@ TEST(ColumnScores, CountInventedAndMissingCells) {
                                         {"sum.constant_error", 4},
                                         {"tags.precision", 0.5},
                                         {"tags.recall", 1},
-                                        {"say.token_f1", 1.0 / 3}});
+                                        {"say.token_f1", 1.0 / 3},
+                                        {"say.exact_match", 1.0 / 3},
+                                        {"sum.exact_match", 0},
+                                        {"tags.exact_match", 1.0 / 3}});
   EXPECT_FALSE(column_metrics(rows).front().higher_is_better());
 }
 
