@@ -67,7 +67,8 @@ bool reproduces_references(std::span<const Outcome> held_out) {
   std::set<std::string_view> reproduced;  // a stock reply among prose counts once
   for (const Outcome& outcome : held_out) {
     references.insert(outcome.reference);
-    if (outcome.correct) {
+    const bool is_choice = !outcome.choice_logprobs.empty();  // whose `correct` is not about a response
+    if (is_choice ? outcome.answer == outcome.reference : outcome.correct) {
       reproduced.insert(outcome.reference);
     }
   }

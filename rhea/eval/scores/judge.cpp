@@ -37,7 +37,8 @@ void judge_pair(const Example& example, const std::vector<double>& logprobs, Out
   const auto mean = [&](std::size_t i) { return logprobs[i] / static_cast<double>(tokens(i)); };
   outcome.correct = logprobs[0] > logprobs[1];
   outcome.text = example.choices[outcome.correct ? 0 : 1];
-  outcome.scores = {{"accuracy", outcome.correct ? 1 : 0}, {"accuracy_norm", mean(0) > mean(1) ? 1 : 0}};
+  outcome.scores["accuracy"] = outcome.correct ? 1 : 0;
+  outcome.scores["accuracy_norm"] = mean(0) > mean(1) ? 1 : 0;
   outcome.choice_logprobs = logprobs;
   outcome.logprob = logprobs[0];
   outcome.tokens = tokens(0);
@@ -45,7 +46,11 @@ void judge_pair(const Example& example, const std::vector<double>& logprobs, Out
 
 }  // namespace
 
-Judge::Judge(const Task& task, const Tokenizer& tokenizer) : task_(&task), tokenizer_(&tokenizer), matcher_(task.matching) {
+Judge::Judge(const Task& task, const Tokenizer& tokenizer) : Judge(task) {
+  tokenizer_ = &tokenizer;
+}
+
+Judge::Judge(const Task& task) : task_(&task), matcher_(task.matching) {
   for (const auto& [label, tokens] : task.labels) {
     for (const std::string& spelling : task.has_literal_references ? std::vector{label} : accepted_answers(label)) {
       labels_.emplace(matcher_.normalized(spelling), label);
@@ -74,7 +79,10 @@ void Judge::judge_response(std::string_view opening, const Completion& response,
   }
   outcome.is_cut_off = response.reason == FinishReason::kLength;
   outcome.generated = std::move(ids);
+  judge_text(outcome);
+}
 
+void Judge::judge_text(Outcome& outcome) const {
   const std::string reference = task_->has_literal_references ? literal_reference(outcome.reference) : outcome.reference;
   const auto answers = matcher_.extract(outcome.text);
   const auto matches = [&](const std::optional<std::string>& answer) { return answer && matcher_.matches(*answer, reference); };
@@ -118,6 +126,9 @@ Outcome Judge::outcome(const Example& example, const ExampleResults& results) co
                   .logprob = std::accumulate(results.logprobs.begin(), results.logprobs.end(), 0.0),
                   .tokens = results.tokens,
                   .is_truncated = results.is_truncated};
+  if (results.response) {
+    judge_response(thought_opening(example), *results.response, outcome);
+  }
   if (task_->kind == TaskKind::kMultipleChoice) {
     judge_choices(example, results.logprobs, outcome);
   } else if (task_->kind == TaskKind::kPreference) {
@@ -125,8 +136,6 @@ Outcome Judge::outcome(const Example& example, const ExampleResults& results) co
   } else if (task_->kind == TaskKind::kCompletion) {
     outcome.correct = results.is_greedy;
     outcome.scores["acc"] = outcome.correct ? 1 : 0;
-  } else if (results.response) {
-    judge_response(thought_opening(example), *results.response, outcome);
   }
   return outcome;
 }

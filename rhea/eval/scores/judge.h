@@ -20,6 +20,8 @@ class Judge {
  public:
   // Both must outlive the judge.
   Judge(const Task& task, const Tokenizer& tokenizer);
+  // For judge_text() alone.
+  explicit Judge(const Task& task);
 
   // Returns the mark of the thought in which the example's response begins, or an empty string.
   [[nodiscard]] std::string_view thought_opening(const Example& example) const;
@@ -29,12 +31,15 @@ class Judge {
 
   [[nodiscard]] Outcome outcome(const Example& example, const ExampleResults& results) const;
 
+  // Scores the outcome's text against its reference.
+  void judge_text(Outcome& outcome) const;
+
  private:
   void judge_response(std::string_view opening, const Completion& response, Outcome& outcome) const;
   void judge_label(Outcome& outcome) const;
 
   const Task* task_;
-  const Tokenizer* tokenizer_;
+  const Tokenizer* tokenizer_ = nullptr;
   AnswerMatcher matcher_;
   std::map<std::string, std::string> labels_;  // by their normalized form
 };

@@ -206,13 +206,15 @@ Task preference_task(const Corpora& corpora, const DataLoaderOptions& options, c
             .dataset = corpora.front()->name(),
             .size = std::ssize(pairs),
             .end_tokens = std::move(end_tokens)};
-  task.example = [pairs = std::move(pairs), chats = ChatDocuments(options, tokenizer), ends = task.end_tokens](
-                     std::int64_t i, std::int64_t /*context*/) {
+  const ChatDocuments chats(options, tokenizer);
+  const std::int64_t limit = response_limit(task, config, chats, pairs);
+  task.example = [pairs = std::move(pairs), chats, ends = task.end_tokens, limit](std::int64_t i, std::int64_t /*context*/) {
     Example example = chats.example(pairs[i], ends);
     Example rejected = chats.example({.corpus = pairs[i].corpus, .number = pairs[i].number + 1}, ends);
     example.index /= 2;
     example.choices = {example.reference, rejected.reference};
     example.gold = 0;
+    example.max_new_tokens = limit;
     example.scored.push_back(std::move(rejected.scored.front()));
     return example;
   };

@@ -112,9 +112,10 @@ void check_generation_settings(const Task& task, const ScoringConfig& config) {
   const bool matches =
       !(match.extract + match.extract_last).empty() || !match.stop.empty() || !match.ignore.empty() || match.ignore_case;
   const bool generates = task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels;
-  if (!generates && (matches || config.max_new_tokens > 0 || config.kind == "generation" || config.kind == "labels")) {
+  const bool limits_nothing = config.max_new_tokens > 0 && task.kind != TaskKind::kPreference;
+  if (!generates && (matches || limits_nothing || config.kind == "generation" || config.kind == "labels")) {
     fail_usage(
-        "this task is of kind {}, which generates nothing: leave out eval.kind, eval.max_new_tokens and task.stop, extract, "
+        "this task is of kind {}, which matches no answers: leave out eval.kind, eval.max_new_tokens and task.stop, extract, "
         "extract_last, ignore and ignore_case",
         name_of(task.kind));
   }
