@@ -30,25 +30,6 @@ bool is_part_of_number(std::string_view text, std::size_t at) {
   return mark.find(text, at).has_value();
 }
 
-std::vector<std::string> sorted_words(std::string_view raw) {
-  const std::string text = comparable_text(to_valid_text(raw));
-  std::vector<std::string> words(1);
-  for_each_character(text, [&](const Character& character) {
-    if (is_white_space(character.code)) {
-      words.emplace_back();
-    } else if (is_punctuation(character.code)) {
-      words.back() += is_part_of_number(text, character.bytes.data() - text.data()) ? character.bytes : "";
-    } else if (is_written_without_spaces(character.code)) {
-      words.insert(words.end(), {std::string(character.bytes), ""});
-    } else {
-      append_lower_case(character.code, words.back());
-    }
-  });
-  std::erase_if(words, [](const std::string& word) { return word.empty() || word == "a" || word == "an" || word == "the"; });
-  std::ranges::sort(words);
-  return words;
-}
-
 std::optional<Regex> optional_regex(const std::string& pattern) {
   return pattern.empty() ? std::nullopt : std::optional(Regex(pattern));
 }
@@ -117,6 +98,25 @@ std::vector<std::string> words_of(std::string_view text) {
     }
   });
   std::erase(words, "");
+  return words;
+}
+
+std::vector<std::string> sorted_words(std::string_view raw) {
+  const std::string text = comparable_text(to_valid_text(raw));
+  std::vector<std::string> words(1);
+  for_each_character(text, [&](const Character& character) {
+    if (is_white_space(character.code)) {
+      words.emplace_back();
+    } else if (is_punctuation(character.code)) {
+      words.back() += is_part_of_number(text, character.bytes.data() - text.data()) ? character.bytes : "";
+    } else if (is_written_without_spaces(character.code)) {
+      words.insert(words.end(), {std::string(character.bytes), ""});
+    } else {
+      append_lower_case(character.code, words.back());
+    }
+  });
+  std::erase_if(words, [](const std::string& word) { return word.empty() || word == "a" || word == "an" || word == "the"; });
+  std::ranges::sort(words);
   return words;
 }
 

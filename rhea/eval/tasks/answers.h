@@ -24,6 +24,9 @@ std::string response_text(const Tokenizer& tokenizer, std::span<const std::int32
 // without spaces, each character counts as a word.
 double token_f1(std::string_view answer, std::string_view reference);
 
+// Returns the words that token_f1() compares.
+std::vector<std::string> sorted_words(std::string_view raw);
+
 // Returns the runs of letters and digits in lower case, or single characters in scripts without spaces.
 std::vector<std::string> words_of(std::string_view text);
 

@@ -1,0 +1,143 @@
+#include "rhea/eval/scores/response_checks.h"
+
+#include "rhea/core/random.h"
+#include "rhea/data/loader/shuffle.h"
+#include "rhea/eval/scores/distinct_inputs.h"
+#include "rhea/eval/scores/judge.h"
+#include "rhea/eval/scores/ratio_metric.h"
+#include "rhea/eval/scores/structured_scores.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <set>
+
+namespace rhea {
+namespace {
+
+using TextOfOutcome = std::function<std::string(const Outcome&)>;
+// Returns the response that `own` gets in a control.
+using BorrowResponse = std::function<std::string(const Outcome& own, const Outcome& other)>;
+
+double repeated_share(std::string_view text) {
+  constexpr std::int64_t kRun = 4;
+  const std::vector<std::string> words = words_of(text);
+  const std::int64_t runs = std::ssize(words) - kRun + 1;
+  std::set<std::vector<std::string_view>> distinct;
+  for (std::int64_t i = 0; i < runs; ++i) {
+    distinct.emplace(words.begin() + i, words.begin() + i + kRun);
+  }
+  return runs > 0 ? 1 - (static_cast<double>(distinct.size()) / static_cast<double>(runs)) : 0;
+}
+
+ResponseStyle style_of(std::span<const Outcome> outcomes, const TextOfOutcome& text, const PerOutcome& is_cut_off,
+                       std::span<const std::int64_t> inputs) {
+  const PerOutcome one = [](const Outcome& /*outcome*/) { return 1.0; };
+  const PerOutcome words = [&text](const Outcome& outcome) { return static_cast<double>(words_of(text(outcome)).size()); };
+  const PerOutcome repetition = [&text](const Outcome& outcome) { return repeated_share(text(outcome)); };
+  ResponseStyle style{.words = ratio_metric("words", outcomes, words, one),
+                      .repetition = ratio_metric("repetition", outcomes, repetition, one),
+                      .cut_off = ratio_metric("cut_off", outcomes, is_cut_off, one)};
+  style.cut_off.is_binary = true;
+  for (Metric* fault : {&style.repetition, &style.cut_off}) {
+    fault->is_fraction = true;
+    fault->direction = false;
+    count_by_input({fault, 1}, inputs);
+  }
+  return style;
+}
+
+// Both are sorted.
+std::vector<std::string> without_words(const std::vector<std::string>& words, const std::vector<std::string>& removed) {
+  std::vector<std::string> rest;
+  std::ranges::set_difference(words, removed, std::back_inserter(rest));
+  return rest;
+}
+
+std::string with_other_prompt(std::string_view response, std::string_view old_prompt, std::string_view new_prompt) {
+  const std::vector<std::string> before = sorted_words(old_prompt);
+  const std::vector<std::string> after = sorted_words(new_prompt);
+  const std::vector<std::string> form = without_words(sorted_words(response), without_words(before, after));
+  return fmt::format("{} {}", fmt::join(form, " "), fmt::join(without_words(after, before), " "));
+}
+
+// Each example borrows from the one that stands `shift` places further in a fixed random order.
+std::vector<Metric> shifted_metrics(const Task& task, std::span<const Outcome> outcomes, std::int64_t shift,
+                                    const BorrowResponse& borrow) {
+  const std::int64_t size = std::ssize(outcomes);
+  const Permutation order(stream_key(0, "control"), size);
+  const Judge judge(task);
+  std::vector<Outcome> shifted(size);
+  for (std::int64_t i = 0; i < size; ++i) {
+    const Outcome& own = outcomes[order(i)];
+    shifted[order(i)] = {.reference = own.reference, .text = borrow(own, outcomes[order((i + shift) % size)])};
+    judge.judge_text(shifted[order(i)]);
+  }
+  add_structured_scores(task, shifted);
+  return compute_metrics(task.kind, shifted);
+}
+
+void add_to_mean(Metric& mean, const Metric& part, double weight) {
+  mean.name = part.name;
+  mean.is_fraction = part.is_fraction;
+  mean.value += weight * part.value;
+  mean.deviations.resize(part.deviations.size());
+  for (std::size_t i = 0; i < part.deviations.size(); ++i) {
+    mean.deviations[i] += weight * part.deviations[i];
+  }
+}
+
+// A small set is shuffled several times, which takes the luck of the pairing out of its control.
+std::vector<Metric> control_metrics(const Task& task, std::span<const Outcome> outcomes, std::span<const std::int64_t> inputs,
+                                    const BorrowResponse& borrow) {
+  constexpr std::int64_t kPairs = 500;
+  const std::int64_t shifts = std::min(1 + (kPairs / std::ssize(outcomes)), std::ssize(outcomes) - 1);
+  std::vector<Metric> means;
+  for (std::int64_t shift = 1; shift <= shifts; ++shift) {
+    const std::vector<Metric> metrics = shifted_metrics(task, outcomes, shift, borrow);
+    means.resize(metrics.size());
+    for (std::size_t i = 0; i < metrics.size(); ++i) {
+      add_to_mean(means[i], metrics[i], 1 / static_cast<double>(shifts));
+    }
+  }
+  count_by_input(means, inputs);
+  return means;
+}
+
+}  // namespace
+
+const Metric* ResponseChecks::control(std::string_view metric) const {
+  const Metric* plain = find_metric(shuffled, metric);
+  const bool has_both = plain != nullptr && shuffled_with_prompt && shuffled_with_prompt->name == metric;
+  return has_both && shuffled_with_prompt->value > plain->value ? &*shuffled_with_prompt : plain;
+}
+
+const std::string& response_of(const Outcome& outcome, TaskKind kind) {
+  return kind == TaskKind::kPreference ? outcome.answer : outcome.text;
+}
+
+std::optional<ResponseChecks> check_responses(const Task& task, std::span<const Outcome> outcomes,
+                                              std::span<const std::int64_t> inputs) {
+  if (std::ranges::all_of(outcomes, [](const Outcome& outcome) { return outcome.generated.empty(); })) {
+    return std::nullopt;
+  }
+  const TextOfOutcome response = [&task](const Outcome& outcome) { return response_of(outcome, task.kind); };
+  const PerOutcome never = [](const Outcome& /*outcome*/) { return 0.0; };
+  ResponseChecks checks{.style = style_of(outcomes, response, &Outcome::is_cut_off, inputs),
+                        .style_of_references = style_of(outcomes, &Outcome::reference, never, inputs)};
+  const auto& scores = outcomes.front().scores;
+  if (outcomes.size() < 2 || !(scores.contains("exact_match") || scores.contains("accuracy"))) {
+    return checks;  // prompts for a reward may have no references
+  }
+  checks.shuffled =
+      control_metrics(task, outcomes, inputs, [&](const Outcome& /*own*/, const Outcome& other) { return response(other); });
+  if (scores.contains("token_f1") && !scores.contains("json_match")) {
+    const BorrowResponse adapt = [&](const Outcome& own, const Outcome& other) {
+      return with_other_prompt(response(other), other.question, own.question);
+    };
+    checks.shuffled_with_prompt = *find_metric(control_metrics(task, outcomes, inputs, adapt), "token_f1");
+  }
+  return checks;
+}
+
+}  // namespace rhea
