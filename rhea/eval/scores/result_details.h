@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/eval/confidence/task_confidence.h"
+#include "rhea/eval/general/general_answers.h"
 #include "rhea/eval/scores/mistakes_sheet.h"
 #include "rhea/eval/scores/nearest_example.h"
 
@@ -15,6 +16,7 @@ struct ResultDetails {
   std::string verdict = {};                // for results.json, like the advice
   std::vector<std::string> advice = {};
   bool compares_with_base = false;  // the table then ends with the verdict
+  GeneralAnswers general = {};
 };
 
 }  // namespace rhea

@@ -5,17 +5,20 @@
 #include "rhea/core/files.h"
 #include "rhea/core/json_text.h"
 #include "rhea/core/storage.h"
+#include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/distinct_inputs.h"
+#include "rhea/eval/scores/exact_answers.h"
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/mistakes_sheet.h"
+#include "rhea/eval/scores/response_checks.h"
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/structured_scores.h"
+#include "rhea/eval/scores/verdict.h"
 #include "rhea/eval/table_decoding.h"
 
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <numeric>
 
 namespace rhea {
 namespace {
@@ -82,6 +85,42 @@ ResultJson model_json(const ModelResults& model, TaskKind kind) {
   return json;
 }
 
+ResultJson checks_json(const ResponseChecks& checks) {
+  ResultJson json;
+  for (const Metric* metric : {&checks.style.words, &checks.style.repetition, &checks.style.cut_off}) {
+    json["responses"][metric->name] = metric->value;
+  }
+  for (const Metric& metric : checks.shuffled) {
+    json["controls"]["shuffled"][metric.name] = metric.value;
+  }
+  if (const std::optional<Metric>& metric = checks.shuffled_with_prompt) {
+    json["controls"]["shuffled_with_prompt"][metric->name] = metric->value;
+  }
+  return json;
+}
+
+ResultJson general_answers_json(const GeneralAnswers& answers) {
+  ResultJson json = {{"questions", answers.before.deviations.size()},
+                     {"base", answers.before.count().value_or(0)},
+                     {"tuned", answers.after.count().value_or(0)},
+                     {"summary", answers.text()},
+                     {"lost", ResultJson::array()}};
+  for (const LostAnswer& lost : answers.lost) {
+    json["lost"].push_back({{"prompt", lost.prompt}, {"base", lost.before}, {"tuned", lost.now}});
+  }
+  return json;
+}
+
+// Adds the change to `json`, which names the two models.
+ResultJson change_json(ResultJson json, const MetricChange& change) {
+  json["metric"] = change.after->name;
+  json["difference"] = change.difference.value;
+  json["stderr"] = change.difference.standard_error;
+  json["interval"] = interval_json(change.difference.interval);
+  json["within_noise"] = change.trend == Trend::kUntested ? ResultJson() : ResultJson(change.trend == Trend::kWithinNoise);
+  return json;
+}
+
 ResultJson output_json(const Outcome& outcome, TaskKind kind) {
   ResultJson json;
   if (kind != TaskKind::kText) {
@@ -90,7 +129,9 @@ ResultJson output_json(const Outcome& outcome, TaskKind kind) {
   if (kind != TaskKind::kText && !outcome.scores.contains("reward")) {  // no reward says what is correct
     json["correct"] = outcome.correct;
   }
-  if (!outcome.answer.empty() && outcome.answer != outcome.text) {
+  if (kind == TaskKind::kPreference && !outcome.generated.empty()) {
+    json["response"] = response_of(outcome, kind);
+  } else if (!outcome.answer.empty() && outcome.answer != outcome.text) {
     json["answer"] = outcome.answer;
   }
   if (outcome.tokens > 0) {
@@ -168,17 +209,19 @@ void Results::add(std::string name, const Task& task, std::vector<Outcome> outco
   count_by_input(metrics, inputs_);
   grade_by_number(outcomes, metrics);
   table_ = task.matching.table;
+  std::optional<ResponseChecks> checks = check_responses(task, outcomes, inputs_);
+  checks_.push_back(checks ? std::make_shared<const ResponseChecks>(std::move(*checks)) : nullptr);
   models_.push_back({.name = std::move(name), .outcomes = std::move(outcomes), .metrics = std::move(metrics)});
   keep_common_metrics(models_);
 }
 
 void Results::lead_with_exact_match() {
+  if (table_ != nullptr && is_all_declared_prose(table_->table)) {
+    return;
+  }
+  has_exact_answers_ = true;
   for (ModelResults& model : models_) {
-    const auto partial = std::ranges::find(model.metrics, "token_f1", &Metric::name);
-    const auto exact = std::ranges::find(partial, model.metrics.end(), "exact_match", &Metric::name);
-    if (exact != model.metrics.end()) {
-      std::iter_swap(partial, exact);
-    }
+    prefer_exact_match(model.metrics);
   }
 }
 
@@ -188,17 +231,16 @@ const ResultDetails& Results::details() const {
 }
 
 void Results::set_details(ResultDetails details) {
+  // Where one rival shows that the prompts determine the answers, nearly the same words are no longer nearly as good.
+  const auto is_exact = [](const ModelResults& model) { return reproduces_references(model.outcomes); };
+  if (details.are_rivals && std::ranges::any_of(models_, is_exact)) {
+    lead_with_exact_match();
+  }
   details_ = std::make_shared<const ResultDetails>(std::move(details));
 }
 
-std::vector<std::size_t> Results::ranking() const {
-  std::vector<std::size_t> order(models_.size());
-  std::iota(order.begin(), order.end(), 0);
-  std::ranges::stable_sort(order, {}, [this](std::size_t model) {
-    const Metric& primary = models_[model].metrics.at(0);
-    return primary.higher_is_better() ? -primary.value : primary.value;
-  });
-  return order;
+std::size_t Results::judged_model() const {
+  return details().are_rivals ? ranking().front() : models_.size() - 1;
 }
 
 std::optional<Metric> Results::nearest_metric() const {
@@ -229,25 +271,14 @@ nlohmann::ordered_json Results::details_json() const {
   }
   if (details().are_rivals) {
     const std::vector<std::size_t> order = ranking();
-    const Difference lead = paired_difference(models_[order.at(1)].metrics.front(), models_[order[0]].metrics.front());
     json["verdict"] = ranking_verdict();
-    json["best"] = {{"model", order[0]},
-                    {"second", order[1]},
-                    {"difference", lead.value},
-                    {"interval", interval_json(lead.interval)},
-                    {"within_noise", lead.is_within_noise}};
+    json["best"] = change_json({{"model", order.at(0)}, {"second", order.at(1)}}, deciding_change(order[1], order[0]));
   }
+  if (details().general.were_asked()) {
+    json["general_questions"] = general_answers_json(details().general);
+  }
+  json["is_prose"] = is_prose();
   return json;
-}
-
-std::optional<Difference> Results::difference(std::size_t model, std::size_t metric) const {
-  const ModelResults &baseline = models_.front(), &other = models_[model];
-  const std::string& name = baseline.metrics[metric].name;
-  if ((name == "loss" || name == "chosen_loss" || name == "perplexity") &&
-      !std::ranges::equal(baseline.outcomes, other.outcomes, {}, &Outcome::tokens, &Outcome::tokens)) {
-    return std::nullopt;
-  }
-  return paired_difference(baseline.metrics[metric], other.metrics.at(metric));
 }
 
 std::string Results::example_line(std::size_t example) const {
@@ -281,7 +312,7 @@ std::string Results::example_line(std::size_t example) const {
 void Results::write(const std::filesystem::path& folder, std::optional<std::int64_t> step) const {
   const ModelResults& baseline = models_.at(0);
   if (table_ != nullptr && details().records.size() == baseline.outcomes.size()) {
-    const std::size_t model = details().are_rivals ? ranking().front() : models_.size() - 1;
+    const std::size_t model = judged_model();
     const auto confidences =
         details().confidence.contains(model) ? details().confidence.at(model).confidences : std::vector<Confidence>();
     write_mistakes(folder, table_->table, models_[model].outcomes, confidences, details().records);
@@ -301,16 +332,13 @@ void Results::write(const std::filesystem::path& folder, std::optional<std::int6
   }
   for (std::size_t model = 0; model < models_.size(); ++model) {
     json["models"].push_back(model_json(models_[model], kind_));
+    if (checks_[model] != nullptr) {
+      json["models"].back().update(checks_json(*checks_[model]));
+    }
     for (std::size_t metric = 0; model > 0 && metric < baseline.metrics.size(); ++metric) {
-      if (const auto paired = difference(model, metric)) {
-        json["comparisons"].push_back(
-            {{"baseline", 0},
-             {"model", model},
-             {"metric", baseline.metrics[metric].name},
-             {"difference", paired->value},
-             {"stderr", paired->standard_error},
-             {"interval", interval_json(paired->interval)},
-             {"within_noise", baseline.outcomes.size() > 1 ? ResultJson(paired->is_within_noise) : ResultJson()}});
+      if (is_comparable(baseline.metrics[metric].name, baseline, models_[model])) {
+        const MetricChange change = MetricChange::between(baseline.metrics[metric], models_[model].metrics.at(metric));
+        json["comparisons"].push_back(change_json({{"baseline", 0}, {"model", model}}, change));
       }
     }
   }

@@ -3,13 +3,18 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/progress_bar.h"
 #include "rhea/eval/matching/reference.h"
+#include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/label_metrics.h"
+#include "rhea/eval/scores/metric_text.h"
+#include "rhea/eval/scores/response_checks.h"
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/results.h"
 #include "rhea/eval/scores/structured_scores.h"
+#include "rhea/eval/scores/verdict.h"
+#include "rhea/eval/table_decoding.h"
 #include "rhea/tokenizers/text/unicode.h"
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -60,33 +65,6 @@ std::string aligned_in_blocks(const TableRows& rows) {
   return text + aligned(block);
 }
 
-// Returns the interval if there is one, else the standard error, else nothing.
-std::string uncertainty_text(const std::optional<Interval>& interval, double error, bool is_fraction) {
-  if (!interval) {
-    return std::isnan(error) ? "" : fmt::format("± {:.2g}", error);
-  }
-  return is_fraction ? fmt::format("[{:.1f}, {:.1f}]", 100 * interval->low, 100 * interval->high)
-                     : fmt::format("[{:.3f}, {:.3f}]", interval->low, interval->high);
-}
-
-std::string uncertainty_text(const Metric& metric) {
-  return uncertainty_text(metric.interval(), metric.standard_error(), metric.is_fraction);
-}
-
-std::string number_text(const Metric& metric) {
-  return metric.is_fraction ? fmt::format("{:.1f} %", 100 * metric.value) : fmt::format("{:#.5g}", metric.value);
-}
-
-std::string value_text(const Metric& metric) {
-  const std::string value = number_text(metric);
-  const std::optional<std::int64_t> count = metric.count();
-  return count ? fmt::format("{} ({}/{})", value, *count, metric.deviations.size()) : value;
-}
-
-std::string with_uncertainty(const std::string& value, const std::string& uncertainty) {
-  return uncertainty.empty() ? value : value + " " + uncertainty;
-}
-
 // Intervals go below their values, which keeps the table narrow.
 void add_model_rows(const ModelResults& model, std::span<const std::size_t> metrics, TableRows& rows) {
   std::vector<std::string> values = {model.name};
@@ -107,7 +85,7 @@ std::string score_lines(const std::vector<ModelResults>& models, const std::func
   TableRows rows = {{"model"}};
   std::vector<std::size_t> shown;
   for (std::size_t i = 0; i < models.at(0).metrics.size(); ++i) {
-    if (const Metric& metric = models.front().metrics[i]; is_shown(metric)) {
+    if (const Metric& metric = models.front().metrics[i]; is_shown(metric) && !metric.name.ends_with(kLiteralMatch)) {
       rows.front().push_back(metric.name);
       shown.push_back(i);
     }
@@ -116,6 +94,58 @@ std::string score_lines(const std::vector<ModelResults>& models, const std::func
     add_model_rows(model, shown, rows);
   }
   return aligned_in_blocks(rows);
+}
+
+std::string literal_match_lines(const TableSpec& table, const std::vector<ModelResults>& models) {
+  TableRows rows = {{"column"}};
+  std::ranges::transform(models, std::back_inserter(rows.front()), &ModelResults::name);
+  for (const OutputColumn& column : table.outputs) {
+    std::vector<std::string>& row = rows.emplace_back(1, elide_middle(column.name, 40));
+    for (const ModelResults& model : models) {
+      const Metric* match = find_metric(model.metrics, column.name + kLiteralMatch);
+      if (match == nullptr) {
+        return {};
+      }
+      row.push_back(value_text(*match));
+    }
+  }
+  return "\nliteral match of each column:\n" + aligned_in_blocks(rows);
+}
+
+std::string guessed_kinds_line(const TableSpec& table) {
+  std::vector<std::string> kinds;
+  bool has_guess = false;
+  for (const auto& [name, rule] : table.rules) {
+    if (rule.is_declared || can_forgive(rule.kind)) {
+      kinds.push_back(fmt::format("{}={}", name, name_of(rule.kind)));
+      has_guess = has_guess || !rule.is_declared;
+    }
+  }
+  if (!has_guess) {
+    return {};
+  }
+  return fmt::format(
+      "a cell counts as right only if it matches literally. To score these columns by their kinds, add "
+      "'dataset.output_kinds={}'\n",
+      fmt::join(kinds, ","));
+}
+
+std::vector<std::string> style_row(const std::string& name, const ResponseStyle& style) {
+  return {name, fmt::format("{:.1f}", style.words.value), number_text(style.repetition), number_text(style.cut_off)};
+}
+
+std::string control_line(const ModelResults& model, const ResponseChecks& checks, TaskKind kind) {
+  const Metric* own = response_metric(model, kind);
+  const Metric* shuffled = own != nullptr ? find_metric(checks.shuffled, own->name) : nullptr;
+  if (shuffled == nullptr) {
+    return {};
+  }
+  std::string text =
+      fmt::format("form alone: against other examples' references, {} has {} {}", model.name, own->name, number_text(*shuffled));
+  if (const Metric* control = checks.control(own->name); control != shuffled) {
+    text += fmt::format(", or {} with the words of their prompts", number_text(*control));
+  }
+  return text + "\n";
 }
 
 std::string majority_line(std::span<const Outcome> outcomes) {
@@ -207,95 +237,24 @@ std::string coverage_lines(const ModelResults& model, const ReportedConfidence& 
                      reported.cross_fitted > 0 ? ", cross-fitted" : "", aligned(rows));
 }
 
-std::string difference_text(const Metric& metric, const Difference& difference) {
-  const std::string value =
-      metric.is_fraction ? fmt::format("{:+.1f} points", 100 * difference.value) : fmt::format("{:+.4g}", difference.value);
-  return with_uncertainty(value, uncertainty_text(difference.interval, difference.standard_error, metric.is_fraction));
-}
-
-std::optional<Metric> better_constant_guess(const std::vector<Metric>& metrics) {
-  const std::string& primary = metrics.front().name;
-  const auto constant = std::ranges::find(metrics, primary.substr(0, primary.rfind('.')) + ".constant_error", &Metric::name);
-  if (constant == metrics.end()) {
-    return std::nullopt;
-  }
-  const Difference difference = paired_difference(*constant, metrics.front());
-  return difference.value >= 0 || difference.is_within_noise ? std::optional(*constant) : std::nullopt;
-}
-
-const char* verdict_word(const Metric& metric, const Difference& difference) {
-  if (difference.is_within_noise) {
-    return "within noise";
-  }
-  return (difference.value > 0) == metric.higher_is_better() ? "better" : "worse";
-}
-
 }  // namespace
-
-std::string metric_text(const Metric& metric) {
-  return with_uncertainty(value_text(metric), uncertainty_text(metric));
-}
 
 std::string Results::comparison_lines(std::size_t model) const {
   TableRows rows;
   for (std::size_t i = 0; i < models_.front().metrics.size(); ++i) {
     const Metric& metric = models_.front().metrics[i];
-    if (metric.name.ends_with(".constant_error")) {
+    if (metric.name.ends_with(".constant_error") || metric.name.ends_with(kLiteralMatch)) {
       continue;
     }
-    const auto paired = difference(model, i);
-    if (!paired) {
+    if (!is_comparable(metric.name, models_.front(), models_[model])) {
       rows.push_back({metric.name, "", "not comparable: the tokens differ"});
       continue;
     }
-    rows.push_back({metric.name, difference_text(metric, *paired),
-                    std::isnan(paired->standard_error) ? "one example: no test" : verdict_word(metric, *paired)});
+    const MetricChange change = MetricChange::between(metric, models_[model].metrics.at(i));
+    const std::string_view trend = metric.deviations.size() == 1 ? "one example: no test" : name_of(change.trend);
+    rows.push_back({metric.name, difference_text(metric, change.difference), std::string(trend)});
   }
   return fmt::format("\n{} minus {}, paired:\n{}", models_[model].name, models_.front().name, aligned(rows));
-}
-
-// Where the primary metric cannot tell, the loss often can.
-std::string Results::verdict() const {
-  const ModelResults& baseline = models_.at(0);
-  if (baseline.outcomes.size() == 1) {
-    return "one example cannot tell";
-  }
-  const auto clause = [&](std::size_t i) {
-    const Metric& before = baseline.metrics.at(i);
-    const Metric& after = models_.back().metrics.at(i);
-    return fmt::format("{} is {} ({} against {})", before.name, verdict_word(before, paired_difference(before, after)),
-                       number_text(after), number_text(before));
-  };
-  std::string text = clause(0);
-  const std::optional<Metric> nearest = nearest_metric();
-  const std::vector<Outcome>& outcomes = models_.back().outcomes;
-  if (kind_ == TaskKind::kLabels && std::ranges::count(outcomes, true, &Outcome::correct) <= majority_baseline(outcomes).count) {
-    text += ", but not above the majority baseline";
-  } else if (const auto constant = better_constant_guess(models_.back().metrics)) {
-    text += fmt::format(", but not clearly better than a constant guess ({})", number_text(*constant));
-  } else if (nearest && nearest->higher_is_better() && nearest->value > models_.back().metrics.front().value) {
-    text += fmt::format(", but not above copying the nearest training example ({})", number_text(*nearest));
-  }
-  const auto loss = std::ranges::find(baseline.metrics, "loss", &Metric::name);
-  const bool is_undecided = paired_difference(baseline.metrics.front(), models_.back().metrics.front()).is_within_noise;
-  if (is_undecided && loss != baseline.metrics.begin() && loss != baseline.metrics.end()) {
-    text += ", and " + clause(loss - baseline.metrics.begin());
-  }
-  return text;
-}
-
-std::string Results::ranking_verdict() const {
-  const std::vector<std::size_t> order = ranking();
-  const ModelResults& best = models_[order.at(0)];
-  const ModelResults& second = models_[order.at(1)];
-  const Metric& metric = best.metrics.front();
-  const Difference lead = paired_difference(second.metrics.front(), metric);
-  if (lead.value == 0) {
-    return fmt::format("{} and {} tie for the best {} ({})", best.name, second.name, metric.name, number_text(metric));
-  }
-  return fmt::format("{} has the best {} ({}), {} the second, {} ({}): {}", best.name, metric.name, number_text(metric),
-                     lead.is_within_noise ? "but is within noise of" : "and beats", second.name,
-                     number_text(second.metrics.front()), difference_text(metric, lead));
 }
 
 std::string Results::baseline_lines() const {
@@ -304,7 +263,26 @@ std::string Results::baseline_lines() const {
     text += fmt::format("copying the nearest of {} training examples has {} {}\n",
                         with_thousands(details().nearest.training_examples), nearest->name, metric_text(*nearest));
   }
+  if (const std::size_t model = judged_model(); checks_[model] != nullptr) {
+    text += control_line(models_[model], *checks_[model], kind_);
+  }
   return text;
+}
+
+// The style tells nothing about exact answers, unless the run had another objective than them.
+std::string Results::style_lines() const {
+  const bool has_other_objective = response_metric(models_.front(), kind_) != &models_.front().metrics.front();
+  if (!(is_prose() || has_other_objective) || std::ranges::count(checks_, nullptr) > 0) {
+    return {};
+  }
+  TableRows rows = {{"responses of", "words", "repetition", "cut off"}};
+  for (std::size_t model = 0; model < models_.size(); ++model) {
+    rows.push_back(style_row(models_[model].name, checks_[model]->style));
+  }
+  if (const ResponseStyle& references = checks_.front()->style_of_references; references.words.value > 0) {
+    rows.push_back(style_row("the data", references));
+  }
+  return "\n" + aligned(rows);
 }
 
 std::string Results::error_lines() const {
@@ -314,7 +292,7 @@ std::string Results::error_lines() const {
     const std::string fields = field_lines(model);
     text += has_labels && fields.empty() ? confusion_lines(model) : fields;
   }
-  const std::size_t chosen = details().are_rivals ? ranking().front() : models_.size() - 1;
+  const std::size_t chosen = judged_model();
   if (details().confidence.contains(chosen)) {
     text += coverage_lines(models_[chosen], details().confidence.at(chosen), inputs_);
   }
@@ -326,6 +304,9 @@ std::string Results::table() const {
   for (std::size_t i = 1; i < models_.size(); ++i) {
     comparisons += comparison_lines(i);
   }
+  if (table_ != nullptr) {
+    comparisons += literal_match_lines(table_->table, models_);
+  }
   return table_with(score_lines(models_, [](const Metric& /*metric*/) { return true; }), comparisons);
 }
 
@@ -335,7 +316,7 @@ std::string Results::brief_table(std::string_view wanted) const {
   const auto is_shown = [&](const Metric& metric) {
     const bool is_of_column = metric.name.find('.') != std::string::npos;
     return is_of_column || metric.direction || metric.name == of_task->name || metric.name == wanted ||
-           metric.name.ends_with("loss");
+           &metric == response_metric(models_.front(), kind_) || metric.name.ends_with("loss");
   };
   return table_with(score_lines(models_, is_shown), "");
 }
@@ -352,6 +333,9 @@ std::string Results::table_with(const std::string& scores, const std::string& co
     caveats += fmt::format("the examples have only {} distinct inputs, which the intervals and tests count\n",
                            std::ranges::max(inputs_) + 1);
   }
+  if (table_ != nullptr) {
+    caveats += guessed_kinds_line(table_->table);
+  }
   std::string best;
   if (details().are_rivals || details().compares_with_base) {
     best = fmt::format("\nVerdict: {}.\n", details().are_rivals ? ranking_verdict() : verdict());
@@ -359,8 +343,8 @@ std::string Results::table_with(const std::string& scores, const std::string& co
   const std::int64_t examples = std::ssize(models_.front().outcomes);
   return terminal_text(fmt::format("\n{}: {} example{}, scored as {} ([95 % interval], ± one standard error)\n{}{}{}{}{}",
                                    dataset_, with_thousands(examples), examples == 1 ? "" : "s", name_of(kind_),
-                                   scores + baseline_lines(), comparisons, error_lines(), caveats.empty() ? "" : "\n",
-                                   caveats + best));
+                                   scores + baseline_lines() + style_lines(), comparisons, error_lines(),
+                                   caveats.empty() ? "" : "\n", caveats + best));
 }
 
 }  // namespace rhea

@@ -1,0 +1,85 @@
+#include "rhea/eval/general/general_answers.h"
+
+#include "rhea/core/printable.h"
+#include "rhea/eval/scores/ratio_metric.h"
+#include "rhea/eval/scores/verdict.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+constexpr std::int64_t kAnswerTokens = 24;
+constexpr std::int64_t kPatientTokens = 72;  // a model that has only become wordier has not forgotten
+constexpr std::size_t kFirstQuestions = 6;   // a base that fails all of these is not asked the others
+
+void ask_and_grade(const AskModel& ask, std::span<const AskedQuestion> questions, std::vector<Outcome>& outcomes) {
+  const std::vector<std::string> responses = ask(questions);
+  for (std::size_t i = 0; i < responses.size(); ++i) {
+    outcomes.push_back({.text = responses[i], .correct = questions[i].question.is_answered_by(responses[i])});
+  }
+}
+
+Metric share_answered(std::span<const Outcome> outcomes) {
+  Metric metric = ratio_metric("general_questions", outcomes, &Outcome::correct, [](const Outcome& /*outcome*/) { return 1.0; });
+  metric.is_fraction = true;
+  metric.is_binary = true;
+  return metric;
+}
+
+bool can_show_loss(std::span<const Outcome> outcomes) {
+  const std::vector<Outcome> all_wrong(outcomes.size());
+  return !paired_difference(share_answered(outcomes), share_answered(all_wrong)).is_within_noise;
+}
+
+}  // namespace
+
+bool GeneralAnswers::is_warning() const {
+  return were_asked() && is_chat_model && MetricChange::between(before, after).trend == Trend::kWorse;
+}
+
+std::string GeneralAnswers::text() const {
+  constexpr std::size_t kShownCharacters = 80;
+  const std::string counts = fmt::format("The model answers {} of {} general questions, and its base {}.",
+                                         after.count().value_or(0), after.deviations.size(), before.count().value_or(0));
+  if (lost.empty()) {
+    return counts + " It lost none.";
+  }
+  return fmt::format("{} It lost {}: to {:?} it now says {:?}", counts, lost.size(), lost.front().prompt,
+                     elide_middle(lost.front().now, kShownCharacters));
+}
+
+GeneralAnswers compare_general_answers(const AskModel& base, const AskModel& tuned) {
+  std::vector<AskedQuestion> questions;
+  for (const GeneralQuestion& question : general_questions()) {
+    questions.push_back({.question = question, .max_new_tokens = kAnswerTokens});
+  }
+  std::vector<Outcome> before;
+  ask_and_grade(base, std::span(questions).first(kFirstQuestions), before);
+  if (std::ranges::any_of(before, &Outcome::correct)) {
+    ask_and_grade(base, std::span(questions).subspan(kFirstQuestions), before);
+  }
+  if (before.size() < questions.size() || !can_show_loss(before)) {
+    return {};
+  }
+  for (std::size_t i = 0; i < questions.size(); ++i) {
+    questions[i].max_new_tokens = before[i].correct ? kPatientTokens : kAnswerTokens;
+  }
+  std::vector<Outcome> after;
+  ask_and_grade(tuned, questions, after);
+  if (after.empty()) {
+    return {};
+  }
+  GeneralAnswers answers{.before = share_answered(before), .after = share_answered(after)};
+  for (std::size_t i = 0; i < questions.size(); ++i) {
+    if (before[i].correct && !after[i].correct) {
+      answers.lost.push_back(
+          {.prompt = std::string(questions[i].question.prompt), .before = before[i].text, .now = after[i].text});
+    }
+  }
+  return answers;
+}
+
+}  // namespace rhea

@@ -1,0 +1,40 @@
+// Shows what fine-tuning has cost in general ability, by asking the general questions before and after.
+#pragma once
+
+#include "rhea/eval/general/questions.h"
+#include "rhea/eval/scores/statistics.h"
+
+namespace rhea {
+
+struct LostAnswer {
+  std::string prompt;
+  std::string before;
+  std::string now;
+};
+
+struct GeneralAnswers {
+  Metric before = {};  // has no name if the questions were skipped
+  Metric after = {};
+  std::vector<LostAnswer> lost = {};
+  bool is_chat_model = true;  // else it has a single task, and losses are only mentioned
+  bool was_interrupted = false;
+
+  [[nodiscard]] bool were_asked() const { return !before.name.empty(); }
+  // Tells whether a chat model has lost significantly more answers than it has gained.
+  [[nodiscard]] bool is_warning() const;
+  // Returns one line that says what was lost.
+  [[nodiscard]] std::string text() const;
+};
+
+struct AskedQuestion {
+  GeneralQuestion question;
+  std::int64_t max_new_tokens = 0;
+};
+
+// Returns a model's responses, which may end once they hold the answer; none if a signal came.
+using AskModel = std::function<std::vector<std::string>(std::span<const AskedQuestion>)>;
+
+// Skips the questions if the base answers so few that losing all of them would be within noise.
+GeneralAnswers compare_general_answers(const AskModel& base, const AskModel& tuned);
+
+}  // namespace rhea
