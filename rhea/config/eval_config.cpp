@@ -129,6 +129,9 @@ void EvaluatorConfig::declare(KeyTable& keys) {
       "patience", &patience,
       "stop early after this many evaluations in which neither the metric nor the loss improved; implies keep_best; 0: never",
       at_least(0));
+  keys.add("general_questions", &general_questions,
+           "at the end, ask the base and the fine-tuned model a few dozen general questions, and warn if answers were lost; not "
+           "for tables");
   keys.set_affects(Affects::kResults);
 }
 

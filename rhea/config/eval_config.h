@@ -21,6 +21,7 @@ struct EvaluatorConfig : ScoringConfig {
   bool keep_best = false;
   std::int64_t patience = 0;
   std::int64_t reliable_examples = 0;
+  bool general_questions = true;
   void declare(KeyTable& keys);
 };
 

@@ -11,6 +11,7 @@
 #include "rhea/finetune/export/result_check.h"
 #include "rhea/finetune/finetuned_model.h"
 #include "rhea/finetune/frozen_model.h"
+#include "rhea/finetune/general_check.h"
 #include "rhea/finetune/selection/forgetting.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/finetune/selection/shipped_answers.h"
@@ -79,25 +80,44 @@ bool asks_for_answers(const FinetuneConfig& config) {
   return is_given || config.result.answers != ResultConfig().answers;
 }
 
-// Only rank 0 runs `tuned`.
-void compare_with_base(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
+// Only rank 0 runs `tuned`. Returns false if a signal came.
+bool compare_with_base(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
                        HeldOutEvaluator& evaluator, Model& tuned) {
   auto untuned = load_frozen_model(base, parts.state.model);
   evaluator.score_base(*untuned);
-  const std::string scores = evaluator.compare_with_base();
+  GeneralAnswers general;
+  if (parts.world.rank() == 0) {
+    general = ask_general_questions(config, base, parts.tokenizer, *untuned, tuned);
+    general.is_chat_model = evaluator.task()->kind != TaskKind::kLabels;
+  }
+  parts.world.group().barrier();
+  general.was_interrupted = all_reduce(parts.world.group(), std::int64_t{general.was_interrupted ? 1 : 0}, ReduceOp::kMax) > 0;
+  const std::string scores = evaluator.compare_with_base(general);
+  const bool is_complete = !evaluator.base_outcomes().empty() && !general.was_interrupted;
   if (parts.world.rank() != 0) {
-    return;
+    return is_complete;
   }
   write_model_cards(config, base, parts);  // now with scores
   const std::string forgetting = score_parent_examples(config, base, parts, *untuned, tuned);
-  if (const DetailScope details(!asks_for_answers(config)); has_responses(*evaluator.task())) {
+  if (const DetailScope details(!asks_for_answers(config));
+      has_responses(*evaluator.task()) || evaluator.task()->kind == TaskKind::kPreference) {
     print_answers(config.result, *evaluator.task(), parts.tokenizer, {*untuned, evaluator.base_outcomes()},
                   {tuned, evaluator.outcomes()});
   } else {
     untuned.reset();
     print_answers(config.result, tuned, base, parts.tokenizer, parts.validation);
   }
+  report_general_answers(general);
   print_wrapped(scores + forgetting);
+  return is_complete;
+}
+
+// A sharded run has not planned for the memory of its base.
+void show_without_scores(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts, Model& tuned) {
+  print_answers(config.result, tuned, base, parts.tokenizer, parts.validation);
+  if (asks_general_questions(config) && !parts.layout.is_sharded()) {
+    report_general_answers(ask_general_questions(config, base, parts.tokenizer, *load_frozen_model(base, tuned), tuned));
+  }
 }
 
 }  // namespace
@@ -134,13 +154,13 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
     check_written_result(config, probe, model);
     write_model_cards(config, base, parts);
   }
+  bool lacks_scores = false;
   if (evaluates) {
     parts.world.group().barrier();  // saving takes rank 0 long
-    compare_with_base(config, base, parts, evaluator, model);
+    lacks_scores = !compare_with_base(config, base, parts, evaluator, model);
   } else if (parts.world.rank() == 0) {
-    print_answers(config.result, model, base, parts.tokenizer, parts.validation);
+    show_without_scores(config, base, parts, model);
   }
-  const bool lacks_scores = evaluates && evaluator.base_outcomes().empty();
   if (parts.world.rank() == 0 && !lacks_scores) {
     write_result_checksums(config.job.dump_folder);
   }

@@ -160,9 +160,10 @@ std::string table_to_show(const Results& results, std::string_view selection_met
 
 }  // namespace
 
-std::string final_comparison(const HeldOutScorer& scorer, BestWeights& best, const ShippedAnswers& answers, bool has_searched) {
+std::string final_comparison(const HeldOutScorer& scorer, BestWeights& best, const ShippedAnswers& answers,
+                             const GeneralAnswers& general, bool has_searched) {
   const std::filesystem::path folder = scorer.training().job.dump_folder;
-  if (scorer.latest().outcomes.empty() || scorer.base().outcomes.empty()) {
+  if (scorer.latest().outcomes.empty() || scorer.base().outcomes.empty() || general.was_interrupted) {
     const std::string command = scorer.training().checkpoint.enable
                                     ? fmt::format("To finish: rhea resume {}", folder.string())
                                     : fmt::format("To score it: rhea eval {} dataset.path=FILE", folder.string());
@@ -180,6 +181,7 @@ std::string final_comparison(const HeldOutScorer& scorer, BestWeights& best, con
     results.lead_with_exact_match();
   }
   ResultDetails details = details_of_run(scorer, answers);
+  details.general = general;
   results.set_details(details);
   details.verdict = overall_verdict(scorer, results);                         // which weighs the baselines
   details.advice = final_advice(scorer, results, best, has_searched, "RUN");  // the folder may move

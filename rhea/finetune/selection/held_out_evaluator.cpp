@@ -120,7 +120,11 @@ void HeldOutEvaluator::score_base(Model& base) {
 }
 
 std::string HeldOutEvaluator::compare_with_base() {
-  return final_comparison(*scorer_, *best_, *answers_, length_->searches());
+  return compare_with_base({});
+}
+
+std::string HeldOutEvaluator::compare_with_base(const GeneralAnswers& general) {
+  return final_comparison(*scorer_, *best_, *answers_, general, length_->searches());
 }
 
 const std::optional<Task>& HeldOutEvaluator::task() const {

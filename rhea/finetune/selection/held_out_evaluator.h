@@ -27,6 +27,7 @@ class BestWeights;
 class HeldOutScorer;
 class LengthFinder;
 struct FinetuneConfig;
+struct GeneralAnswers;
 struct Pretrained;
 struct ScoringCost;
 struct ShippedAnswers;
@@ -81,6 +82,7 @@ class HeldOutEvaluator {
 
   // Writes eval/, which compares the selected weights with the base, and returns the text to print.
   std::string compare_with_base();
+  std::string compare_with_base(const GeneralAnswers& general);
 
   [[nodiscard]] const FinetuneParts& parts() const { return parts_; }
   [[nodiscard]] const std::optional<Task>& task() const;
