@@ -151,13 +151,15 @@ std::vector<WrongField> read_wrong_fields(const JsonView& output) {
   return fields;
 }
 
-Output read_output(const JsonView& entry, std::string_view primary) {
+// Of a preference pair, the page shows the generated response, whereas "correct" is about the two given ones.
+Output read_output(const JsonView& entry, const Evaluation& evaluation) {
+  const bool is_graded = entry.has("correct") && !evaluation.is_prose && !entry.has("response");
   const std::optional<double> logprob = optional_number(entry, "logprob");
   const double tokens = optional_number(entry, "tokens").value_or(0);
-  return {.text = optional_text(entry, "text"),
-          .correct = entry.has("correct") ? std::optional(entry["correct"].boolean()) : std::nullopt,
+  return {.text = optional_text(entry, entry.has("response") ? "response" : "text"),
+          .correct = is_graded ? std::optional(entry["correct"].boolean()) : std::nullopt,
           .loss = logprob && tokens > 0 ? std::optional((0 - *logprob) / tokens) : std::nullopt,
-          .score = entry.has("scores") ? optional_number(entry["scores"], primary) : std::nullopt,
+          .score = entry.has("scores") ? optional_number(entry["scores"], evaluation.primary) : std::nullopt,
           .is_cut_off = entry.boolean("cut_off", false),
           .wrong_fields = read_wrong_fields(entry),
           .is_invalid_json = entry.has("scores") && optional_number(entry["scores"], "valid_json") == 0.0,
@@ -176,7 +178,7 @@ Example read_example(const JsonView& line, const Evaluation& evaluation) {
     example.choices.emplace_back(choice.string());
   }
   for (const JsonView& output : line["outputs"].items()) {
-    example.outputs.push_back(read_output(output, evaluation.primary));
+    example.outputs.push_back(read_output(output, evaluation));
   }
   if (example.outputs.size() != evaluation.models.size()) {
     line["outputs"].refuse("expected {} outputs, one per model in results.json", evaluation.models.size());
@@ -211,6 +213,10 @@ Evaluation read_results(const JsonView& results) {
   for (const JsonView& advice : optional_items(results, "advice")) {
     evaluation.advice.emplace_back(advice.string());
   }
+  if (results.has("general_questions")) {
+    evaluation.advice.emplace_back(results["general_questions"]["summary"].string());
+  }
+  evaluation.is_prose = results.boolean("is_prose", evaluation.primary == "token_f1");
   evaluation.has_rivals = results.has("best");
   if (evaluation.models.empty()) {
     results["models"].refuse("expected at least one model");
@@ -245,7 +251,8 @@ std::string first_equal_metric(const Evaluation& evaluation, const std::string& 
       return own != nullptr && others != nullptr && own->value && own->value == others->value &&
              own->is_fraction == others->is_fraction;
     };
-    if (metric != evaluation.primary && std::ranges::all_of(evaluation.models, has_equal_scores)) {
+    const bool is_of_column = metric.find('.') != std::string::npos;
+    if (metric != evaluation.primary && !is_of_column && std::ranges::all_of(evaluation.models, has_equal_scores)) {
       return other.metric;
     }
   }

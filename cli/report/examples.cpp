@@ -39,17 +39,30 @@ std::string badge(Outcome outcome, std::size_t num_models, std::string_view pref
                  fmt::format("{}{}{}", prefix, is_unchanged ? "still " : "", kNames.at(static_cast<std::size_t>(outcome))));
 }
 
-std::vector<const Example*> worst_first(const std::vector<Example>& examples) {
+// Tells whether ungraded responses are ordered by the primary metric, and not by their loss.
+bool ranks_by_score(const Evaluation& evaluation) {
+  const Score* primary = find_score(evaluation.models.back().scores, evaluation.primary);
+  const Output& output = evaluation.examples.front().outputs.back();
+  return output.text && output.score && !output.correct && primary != nullptr && primary->higher_is_better;
+}
+
+std::vector<const Example*> worst_first(const Evaluation& evaluation) {
   std::vector<const Example*> sorted;
-  for (const Example& example : examples) {
+  for (const Example& example : evaluation.examples) {
     sorted.push_back(&example);
   }
-  std::ranges::stable_sort(sorted, {}, [](const Example* example) {
+  std::ranges::stable_sort(sorted, {}, [by_score = ranks_by_score(evaluation)](const Example* example) {
     const auto& last = example->outputs.back();
-    const double reward = last.text && !last.correct ? last.score.value_or(0) : 0;  // only rewarded responses are ungraded
-    return std::tuple(outcome_of(*example), reward, -last.loss.value_or(0));
+    return std::tuple(outcome_of(*example), by_score ? last.score.value_or(0) : 0, -last.loss.value_or(0));
   });
   return sorted;
+}
+
+std::string describe_order(const Evaluation& evaluation) {
+  if (outcome_of(evaluation.examples.front()) != Outcome::kUngraded) {
+    return "wrong ones";
+  }
+  return ranks_by_score(evaluation) ? "lowest " + text(evaluation.primary) : "highest loss";
 }
 
 std::string content(const std::string& raw) {
@@ -115,12 +128,8 @@ std::string outcome_counts(const std::vector<Example>& examples) {
 
 std::string describe_selection(const Evaluation& evaluation, std::size_t shown) {
   const auto available = std::ssize(evaluation.examples);
-  const bool is_graded = outcome_of(evaluation.examples.front()) != Outcome::kUngraded;
   std::string sentences = fmt::format("Showing {} of {} examples, {} first.", with_thousands(static_cast<std::int64_t>(shown)),
-                                      with_thousands(available),
-                                      is_graded                        ? "wrong ones"
-                                      : evaluation.primary == "reward" ? "lowest reward"
-                                                                       : "highest loss");
+                                      with_thousands(available), describe_order(evaluation));
   if (shown < evaluation.examples.size()) {
     sentences += " <code>rhea report --examples N</code> shows more.";
   }
@@ -132,7 +141,7 @@ std::string describe_selection(const Evaluation& evaluation, std::size_t shown) 
 }
 
 std::string examples_html(const Evaluation& evaluation, std::size_t max_examples) {
-  std::vector<const Example*> shown = worst_first(evaluation.examples);
+  std::vector<const Example*> shown = worst_first(evaluation);
   shown.resize(std::min(shown.size(), max_examples));
   std::string html = outcome_counts(evaluation.examples) + describe_selection(evaluation, shown.size());
   constexpr std::size_t kVisibleExamples = 10;
