@@ -43,7 +43,8 @@ std::string comparable_text(std::string_view text) {
       lines += text[i];
     }
   }
-  return to_normal_form(NormalForm::kNfc, lines);
+  const bool is_ascii = std::ranges::all_of(lines, [](unsigned char byte) { return byte < 0x80; });
+  return is_ascii ? lines : to_normal_form(NormalForm::kNfc, lines);
 }
 
 std::vector<std::string> listed_answers(std::string_view reference) {

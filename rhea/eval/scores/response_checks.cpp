@@ -90,7 +90,7 @@ void add_to_mean(Metric& mean, const Metric& part, double weight) {
 // A small set is shuffled several times, which takes the luck of the pairing out of its control.
 std::vector<Metric> control_metrics(const Task& task, std::span<const Outcome> outcomes, std::span<const std::int64_t> inputs,
                                     const BorrowResponse& borrow) {
-  constexpr std::int64_t kPairs = 500;
+  constexpr std::int64_t kPairs = 100;
   const std::int64_t shifts = std::min(1 + (kPairs / std::ssize(outcomes)), std::ssize(outcomes) - 1);
   std::vector<Metric> means;
   for (std::int64_t shift = 1; shift <= shifts; ++shift) {
