@@ -53,7 +53,7 @@ def test_the_questions_can_be_skipped(root, tmp_path, settings):
 
 
 def test_dpo_is_judged_by_what_predict_writes(root, tmp_path):
-    settings = ["optimizer.lr=1e-6", "training.seq_len=256", "eval.max_new_tokens=6"]
+    settings = ["optimizer.lr=1e-6", "training.seq_len=256", "eval.max_new_tokens=6", "validation.share=0.2"]
     log = train_further(root, tmp_path / "run", "dpo", "pairs.jsonl", *settings)
     assert "It lost none" in log.stdout and "repetition" in log.stdout and not warnings_of(log, "general questions")
     assert "token_f1 is within noise" in read_json(tmp_path / "run/eval/results.json")["verdict"]
