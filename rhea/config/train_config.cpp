@@ -64,7 +64,7 @@ void DatasetConfig::declare(KeyTable& keys) {
   keys.add("outputs", &outputs, "the columns of a table that the model learns to fill in, as in team,priority; *: all others");
   keys.add("swap_values", &swap_values,
            "tables: after the first epoch, the probability that the value of an optional, copied output is replaced by another "
-           "row's, in the input too; a new run of finetune on a table has 0.8",
+           "row's, in the input too. That makes a row false if another cell depends on the value",
            between(0, 1));
   keys.add("constrain_copies", &constrain_copies, std::string(kConstrainCopiesHelp));
   keys.add("output_kinds", &output_kinds,

@@ -12,6 +12,7 @@ from program import rhea, tensors
 from tiny_base import read_lines, require_error
 
 COLUMNS = ["dataset.inputs=q", "dataset.outputs=*"]
+SWAPS = "dataset.swap_values=0.8"
 
 
 def trip(i):
@@ -95,7 +96,7 @@ def test_a_null_is_no_field_in_the_scores(run):
 def test_swapped_rows_stay_true_and_know_no_held_out_value(root, tmp_path):
     run = tmp_path / "run"
     rhea("finetune", *settings(root, root / "trips.csv", run, "validation.share=0.3", "eval.max_new_tokens=1"))
-    rows = trained_rows(root, root / "trips.csv", "validation.enable=true", "validation.share=0.3")
+    rows = trained_rows(root, root / "trips.csv", SWAPS, "validation.enable=true", "validation.share=0.3")
     held_out = {example["prompt"] for example in read_lines(run / "eval/examples.jsonl")}
     training = [row for row in TRIPS if row["q"] not in held_out]
     size = len(training)
@@ -110,14 +111,14 @@ def test_swapped_rows_stay_true_and_know_no_held_out_value(root, tmp_path):
 @pytest.mark.parametrize(
     ("make_row", "overrides"),
     [
-        (lambda i: (f"{i} at S{i}", f"S{i}", "x"), ["dataset.swap_values=0"]),
-        (lambda i: (f"{i} at S{i % 5}", f"S{i % 5}", f"kind{i % 5}"), []),
-        (lambda i: (f"S{i}, yes S{i}", f"S{i}", "x"), []),
-        (lambda i: (f"Ms A{i} B{i}", f"A{i}", f"A{i} B{i}"), []),
-        (lambda i: (f"S{i} or S{i + 1}", f"S{i}", "x"), []),
-        (lambda i: (f"near or far? S{i}", f"S{i}", ["near", "far"][i % 2]), []),
-        (lambda i: (f"is {i} high?", f"{i}", str(i > 14)), []),
-        (lambda i: (f"Al{i} Bo{i} came. AL{i} pays", f"Al{i} Bo{i}", "x"), []),
+        (lambda i: (f"{i} at S{i}", f"S{i}", "x"), []),
+        (lambda i: (f"{i} at S{i % 5}", f"S{i % 5}", f"kind{i % 5}"), [SWAPS]),
+        (lambda i: (f"S{i}, yes S{i}", f"S{i}", "x"), [SWAPS]),
+        (lambda i: (f"Ms A{i} B{i}", f"A{i}", f"A{i} B{i}"), [SWAPS]),
+        (lambda i: (f"S{i} or S{i + 1}", f"S{i}", "x"), [SWAPS]),
+        (lambda i: (f"near or far? S{i}", f"S{i}", ["near", "far"][i % 2]), [SWAPS]),
+        (lambda i: (f"is {i} high?", f"{i}", str(i > 14)), [SWAPS]),
+        (lambda i: (f"Al{i} Bo{i} came. AL{i} pays", f"Al{i} Bo{i}", "x"), [SWAPS]),
     ],
     ids=["turned_off", "label_follows_value", "twice", "overlap", "choice", "quoted_label", "comparison", "first_name"],
 )
@@ -134,7 +135,7 @@ def test_small_steps_with_swaps_resume_and_fork_bitwise(root, tmp_path):
         common = ["dataset.epochs=3", "checkpoint.interval=17", "checkpoint.keep_latest_k=0", "eval.enable=false"]
         return rhea("finetune", *given, *common, *overrides, **options)
 
-    assert "swap their values of to, fro" in train("whole").stderr
+    assert "swap their values of to, fro" in train("whole", SWAPS).stderr
     config = config_of(tmp_path / "whole")
     assert (config["training"]["seq_len"], config["optimizer"]["lr"]) == (384, 1.2e-3)
     shutil.copytree(tmp_path / "whole/checkpoint/step-17", tmp_path / "killed/checkpoint/step-17")
@@ -142,7 +143,7 @@ def test_small_steps_with_swaps_resume_and_fork_bitwise(root, tmp_path):
     require_error(train("killed", "dataset.swap_values=0.5", check=False), "swap_values=0.8")
     train("killed")
     train("fork", f"checkpoint.initial_load_path={tmp_path}/whole/checkpoint/step-17", "checkpoint.initial_load_model_only=false")
-    train("unswapped", "dataset.swap_values=0")
+    train("unswapped")
     whole, killed, fork, unswapped = (tensors(tmp_path / name / "adapter") for name in ("whole", "killed", "fork", "unswapped"))
     assert whole == killed == fork != unswapped
 
@@ -150,7 +151,7 @@ def test_small_steps_with_swaps_resume_and_fork_bitwise(root, tmp_path):
 def test_two_ranks_swap_as_one_does(root, tmp_path):
     def losses(name, setting):
         given = settings(root, root / "trips.csv", tmp_path / name, "training.global_batch_size=16", "training.steps=9")
-        rhea("finetune", *given, "validation.enable=false", setting)
+        rhea("finetune", *given, "validation.enable=false", SWAPS, setting)
         return [line["loss"] for line in read_lines(tmp_path / name / "metrics.jsonl")]
 
     one = pytest.approx(losses("one", "--nproc=1"), rel=1e-4)

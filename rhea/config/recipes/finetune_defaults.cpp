@@ -145,15 +145,14 @@ void resolve_reliable_examples(FinetuneConfig& config, const KeyTable& keys, con
   }
 }
 
-// Earlier releases defaulted to best_fit, and swapped no values.
+// Earlier releases defaulted to best_fit, or to swapping values.
 void resolve_data_order(FinetuneConfig& config, const KeyTable& keys, const std::optional<PositionSettings>& earlier) {
-  constexpr double kSwappedValues = 0.8;
   DatasetConfig& dataset = config.dataset;
   if (earlier && earlier->dataset.packing == "best_fit" && dataset.packing == "greedy") {
     set_default(keys, "dataset.packing", dataset.packing, earlier->dataset.packing);
   }
-  if (config.dependent_defaults.finds_length && !dataset.outputs.empty() && dataset.packing != "concat") {
-    set_default(keys, "dataset.swap_values", dataset.swap_values, earlier ? earlier->dataset.swap_values : kSwappedValues);
+  if (earlier && config.dependent_defaults.finds_length && !dataset.outputs.empty() && dataset.packing != "concat") {
+    set_default(keys, "dataset.swap_values", dataset.swap_values, earlier->dataset.swap_values);
   }
 }
 

@@ -1,9 +1,9 @@
-// Finds the values of a table that can be swapped without making their rows untrue, as far as the rows show:
+// Finds the values of a table that are swapped. Runs resume by these rules, which catch only the plainest ways to falsify a row:
 //   - Nothing is swapped unless the text around the values predicts each label, since a label may follow from the values.
 //   - A column stays if its inputs often list other values of it too, since the task is then to choose among them.
 //   - A value stays if its input has it or a name in it twice, or if it overlaps another cell.
 //   - Only rows that agree in their labels, and in all cells that are not copied, exchange values.
-// A slot that is chosen by comparing values which no other row has, such as the highest of several amounts, goes unnoticed.
+// A label that depends on a few of the values goes unnoticed, as does a slot that is chosen by comparing them.
 #pragma once
 
 #include "rhea/data/table/table_format.h"
