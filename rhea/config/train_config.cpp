@@ -135,10 +135,12 @@ void DatasetConfig::declare(KeyTable& keys) {
            "cache holds the tokens of four",
            between(1, 1 << 20));
   keys.add("reader_version", &reader_version,
-           "how files and values are read; a run keeps its version. 2: class labels as names, lists as responses, merged cells "
+           "how files and values are read; a run keeps its version. 3: an empty split cell means train, and no held-out exchange "
+           "is trained on; "
+           "from 2: class labels as names, lists as responses, merged cells "
            "filled, tool calls converted, stray files skipped; 1: none of these, as in runs of earlier releases. "
-           "With dataset.outputs, it is always 2",
-           between(1, 2));
+           "With dataset.outputs, it is at least 2",
+           between(1, 3));
   keys.add("prefetch", &prefetch, "steps of data to prepare in advance; a larger number hides a slow disk but takes memory",
            between(1, 1024));
   keys.add("cache_folder", &cache_folder, "folder for trained tokenizers and tokenized data, shared by all runs", {},

@@ -182,8 +182,8 @@ std::vector<SourceFile> dataset_files(const DatasetConfig& dataset, const std::v
 }
 
 ReaderVersion reader_version(const DatasetConfig& dataset) {
-  // No earlier release read tables, and a schema has the values of the current version.
-  return is_table(dataset) ? ReaderVersion::kCurrent : static_cast<ReaderVersion>(dataset.reader_version);
+  const auto version = static_cast<ReaderVersion>(dataset.reader_version);
+  return is_table(dataset) ? std::max(version, ReaderVersion::kVersion2) : version;  // with which tables came
 }
 
 }  // namespace rhea

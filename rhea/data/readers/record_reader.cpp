@@ -62,7 +62,7 @@ std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::st
     fail_usage("{}: this command reads whole sheets, and only folders have splits for it: leave out {:?}", file.path.string(),
                file.sheet);
   }
-  return only_split(file, open_sheet(whole, "", version, options));
+  return only_split(file, open_sheet(whole, "", version, options), version);
 }
 
 std::unique_ptr<RecordReader> open_stored_records(const SourceFile& file, std::unique_ptr<ByteStream> stored,

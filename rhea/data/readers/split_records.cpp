@@ -1,6 +1,7 @@
 #include "rhea/data/readers/split_records.h"
 
 #include "rhea/core/lower_case.h"
+#include "rhea/core/stop_signal.h"
 #include "rhea/core/text.h"
 #include "rhea/data/files/dataset_splits.h"
 #include "rhea/data/readers/field_names.h"
@@ -10,16 +11,19 @@ namespace {
 
 class SplitRecords : public RecordReader {
  public:
-  SplitRecords(SourceFile file, std::unique_ptr<RecordReader> records) : file_(std::move(file)), records_(std::move(records)) {}
+  SplitRecords(SourceFile file, std::unique_ptr<RecordReader> records, ReaderVersion version)
+      : file_(std::move(file)), records_(std::move(records)), version_(version) {}
 
   bool next(std::string& json) override {
     while (records_->next(json)) {
       const std::string where = place();
       std::string padded = json;
-      if (is_in_split(parser_.parse(where, padded), file_.sheet)) {
+      const JsonView record = parser_.parse(where, padded);
+      if (is_in_split(record, file_.sheet, version_)) {
         has_rows_ = true;
         return true;
       }
+      ++other_splits_[split_of_record(record).value_or("")];
     }
     if (!has_rows_) {
       fail_usage("{}: no sheet is called {:?}, and no row has that in a column {:?}. Otherwise only folders have splits",
@@ -30,11 +34,14 @@ class SplitRecords : public RecordReader {
 
   [[nodiscard]] std::string place() const override { return records_->place(); }
   [[nodiscard]] std::vector<std::string> warnings() const override { return records_->warnings(); }
+  [[nodiscard]] const std::map<std::string, std::int64_t>& other_splits() const { return other_splits_; }
 
  private:
   SourceFile file_;
   std::unique_ptr<RecordReader> records_;
+  ReaderVersion version_;
   JsonParser parser_;
+  std::map<std::string, std::int64_t> other_splits_;
   bool has_rows_ = false;
 };
 
@@ -52,13 +59,25 @@ bool is_training_split(const std::string& split) {
   return split_of(lower_case(split) + ".csv") == "train";
 }
 
-bool is_in_split(const JsonView& record, const std::string& split) {
+bool is_in_split(const JsonView& record, const std::string& split, ReaderVersion version) {
   const std::optional<std::string> own = split_of_record(record);
-  return own ? *own == lower_case(split) : is_training_split(split);
+  const bool is_marked = own && (!own->empty() || version <= ReaderVersion::kVersion2);
+  return is_marked ? *own == lower_case(split) : is_training_split(split);
 }
 
-std::unique_ptr<RecordReader> only_split(const SourceFile& file, std::unique_ptr<RecordReader> records) {
-  return std::make_unique<SplitRecords>(file, std::move(records));
+std::unique_ptr<RecordReader> only_split(const SourceFile& file, std::unique_ptr<RecordReader> records, ReaderVersion version) {
+  return std::make_unique<SplitRecords>(file, std::move(records), version);
+}
+
+std::map<std::string, std::int64_t> count_other_splits(RecordReader& records) {
+  auto* split = dynamic_cast<SplitRecords*>(&records);
+  if (split == nullptr) {
+    return {};
+  }
+  for (std::string json; split->next(json);) {
+    throw_if_stop_requested();
+  }
+  return split->other_splits();
 }
 
 }  // namespace rhea

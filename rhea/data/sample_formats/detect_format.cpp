@@ -115,8 +115,8 @@ void visit_records(std::span<const SourceFile> files, const std::function<bool(c
 }
 
 void visit_records(std::span<const SourceFile> files, const std::vector<std::string>& columns,
-                   const std::function<bool(const JsonView&)>& visit) {
-  visit_each_record(files, columns, ReaderVersion::kCurrent, /*as_stored=*/false, visit);
+                   const std::function<bool(const JsonView&)>& visit, ReaderVersion version) {
+  visit_each_record(files, columns, version, /*as_stored=*/false, visit);
 }
 
 void visit_stored_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {

@@ -15,7 +15,7 @@ namespace rhea {
 void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit);
 // Finds the header of each table by the names of these columns.
 void visit_records(std::span<const SourceFile> files, const std::vector<std::string>& columns,
-                   const std::function<bool(const JsonView&)>& visit);
+                   const std::function<bool(const JsonView&)>& visit, ReaderVersion version = ReaderVersion::kCurrent);
 
 struct DetectedFormat {
   std::string name;         // "chat" or "text", a value of dataset.format

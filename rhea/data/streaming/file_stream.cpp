@@ -68,7 +68,7 @@ std::string FileStream::identity_of(const std::vector<StreamWindow>& windows) co
   const SourceOptions& sources = options_.sources;
   std::string identity = fmt::format("{} {} {}", sources.text_field, sources.document_start, options_.window_bytes);
   if (options_.version != ReaderVersion::kVersion1) {
-    identity += fmt::format(" version {}", static_cast<int>(options_.version));
+    identity += " version 2";  // later ones read a stream alike
   }
   for (const ListedFile& listed : files_) {
     identity += " " + listed.file.path.filename().string();

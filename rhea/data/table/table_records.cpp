@@ -30,7 +30,7 @@ void TableRecords::Close::operator()(std::FILE* file) const {
 }
 
 TableRecords::TableRecords(const DatasetConfig& dataset, Reads reads)
-    : files_(dataset_files(dataset, dataset.path)), header_(dataset.inputs) {
+    : files_(dataset_files(dataset, dataset.path)), header_(dataset.inputs), version_(reader_version(dataset)) {
   header_.insert(header_.end(), dataset.outputs.begin(), dataset.outputs.end());
   std::erase(header_, "*");
   std::int64_t bytes = 0;
@@ -47,11 +47,12 @@ bool TableRecords::write_copy() {
   bool is_whole = copy_ != nullptr;
   std::int64_t offset = 0;
   for (std::size_t i = 0; is_whole && i < files_.size(); ++i) {
-    visit_records(std::span(&files_[i], 1), header_, [&](const JsonView& record) {
+    const auto write = [&](const JsonView& record) {
       is_whole = write_sized(copy_.get(), record.file(), offset) && write_sized(copy_.get(), record.to_json(), offset) &&
                  offset <= kMostCopiedBytes;
       return is_whole;
-    });
+    };
+    visit_records(std::span(&files_[i], 1), header_, write, version_);
     offsets_.push_back(offset);
   }
   return is_whole && std::fflush(copy_.get()) == 0;
@@ -69,7 +70,7 @@ void TableRecords::visit(const Visitor& visitor) const {
 
 void TableRecords::visit_file(std::size_t file, const Visitor& visitor) const {
   if (copy_ == nullptr || std::fseek(copy_.get(), offsets_[file], SEEK_SET) != 0) {
-    visit_records(std::span(&files_[file], 1), header_, visitor);
+    visit_records(std::span(&files_[file], 1), header_, visitor, version_);
     return;
   }
   JsonParser parser;

@@ -3,7 +3,7 @@
 
 #include "rhea/config/dataset_config.h"
 #include "rhea/core/json_view.h"
-#include "rhea/data/files/find_sources.h"
+#include "rhea/data/files/reader_version.h"
 
 #include <cstdio>
 #include <functional>
@@ -34,6 +34,7 @@ class TableRecords {
 
   std::vector<SourceFile> files_;
   std::vector<std::string> header_;
+  ReaderVersion version_;
   std::unique_ptr<std::FILE, Close> copy_;
   std::vector<std::int64_t> offsets_ = {0};  // of each file in the copy, and its end
 };

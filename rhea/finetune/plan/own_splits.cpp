@@ -3,8 +3,10 @@
 #include "rhea/config/run_config.h"
 #include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
+#include "rhea/core/printable.h"
 #include "rhea/data/files/dataset_splits.h"
 #include "rhea/data/readers/split_records.h"
+#include "rhea/data/readers/tables/table_reader.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/table/table_records.h"
@@ -63,10 +65,35 @@ std::string value_that_means(const std::set<std::string>& values, std::string_vi
   return found == values.end() ? "" : *found;
 }
 
+// A file may mark only its validation or test rows.
+std::string training_split(const std::set<std::string>& values, ReaderVersion version) {
+  const std::string train = value_that_means(values, "train");
+  const bool marks_others = !value_that_means(values, "validation").empty() || !value_that_means(values, "test").empty();
+  return train.empty() && marks_others && values.contains("") && version > ReaderVersion::kVersion2 ? "train" : train;
+}
+
+void log_other_splits(const DatasetConfig& dataset) {
+  const std::vector<std::string> header = dataset.inputs.empty() ? mapped_columns(dataset.column_map) : dataset.inputs;
+  for (const SourceFile& file : dataset_files(dataset, dataset.path)) {
+    if (file.sheet != dataset.split) {
+      continue;
+    }
+    for (const auto& [split, rows] : count_other_splits(*open_records(file, "", reader_version(dataset), {.names = header}))) {
+      const std::string text = fmt::format("{}: {} rows are not trained on, because their split is {:?} instead of {:?}",
+                                           file.path.string(), with_thousands(rows), split, dataset.split);
+      if (split_of(split + ".csv").empty() || is_training_split(split)) {
+        log_warning("{}", text);
+      } else {
+        log_info("{}", text);
+      }
+    }
+  }
+}
+
 bool adopt_split_column(FinetuneConfig& config, bool chooses_training, bool chooses_validation) {
   const auto [values, paths] = read_split_column(config.dataset);
   ValidationConfig& validation = config.validation;
-  const std::string train = value_that_means(values, "train");
+  const std::string train = training_split(values, reader_version(config.dataset));
   const bool is_asked_for = validation.path.empty() && !validation.split.empty();
   const bool has_splits = chooses_training && !train.empty() && values.size() > 1;
   if (!has_splits || !config.dataset.subset.empty() || !(is_asked_for || config.dependent_defaults.finds_length)) {
@@ -83,8 +110,9 @@ bool adopt_split_column(FinetuneConfig& config, bool chooses_training, bool choo
     return false;
   }
   config.dataset.split = train;
-  log_info("of the splits {:?} in the column {:?}, only {:?} is trained on. An empty dataset.split= takes all",
-           fmt::join(values, ", "), kSplitColumn, train);
+  log_info(
+      "of the splits {:?} in the column {:?}, only {:?} is trained on, with any unmarked rows. An empty dataset.split= takes all",
+      fmt::join(values, ", "), kSplitColumn, train);
   if (chooses_validation) {
     validation.split = value_that_means(values, "validation");
   }
@@ -111,6 +139,9 @@ bool adopt_own_splits(FinetuneConfig& config, const KeyTable& keys) {
     config.validation.split = "validation";
   } else if (std::ranges::all_of(dataset.path, is_file)) {
     has_changed = adopt_split_column(config, !keys.is_given("dataset.split"), chooses);
+  }
+  if (!dataset.split.empty()) {
+    log_other_splits(dataset);
   }
   if (chooses && !config.validation.split.empty()) {
     log_info("validating on the data's own split {:?} (validation.split)", config.validation.split);

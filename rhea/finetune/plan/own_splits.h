@@ -6,8 +6,8 @@
 namespace rhea {
 
 // Validates on a folder's validation file. Of a file with a column "split", trains on the rows marked train and validates on
-// those marked validation. Returns whether dataset.split has changed. Throws UsageError if validation.split names rows that would
-// be trained on.
+// those marked validation. Logs how many rows of each split are not trained on. Returns whether dataset.split has changed. Throws
+// UsageError if validation.split names rows that would be trained on.
 bool adopt_own_splits(FinetuneConfig& config, const KeyTable& keys);
 
 }  // namespace rhea

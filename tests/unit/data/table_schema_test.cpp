@@ -263,6 +263,14 @@ TEST_F(DerivedTable, ASplitColumnChoosesRowsAndIsNoOutput) {
   EXPECT_EQ(table.rule("n").median, 2);
 }
 
+TEST_F(DerivedTable, AnEmptySplitCellTrainsExceptInEarlierRuns) {
+  const std::string csv = "q,n,split\na,1,train\nb,3,\nc,9,test\n";
+  dataset_.split = "train";
+  EXPECT_EQ(derive(csv).rule("n").median, 2);
+  dataset_.reader_version = 2;
+  EXPECT_EQ(derive(csv).rule("n").median, 1);
+}
+
 TEST_F(DerivedTable, WeightsAndOutputsAreNoKey) {
   dataset_.weight_column = "w";
   EXPECT_EQ(derive("w,out,q\n" + numbered("#,b#,a#\n", 20)).key.columns, Names{"q"});
