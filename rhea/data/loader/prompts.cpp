@@ -1,11 +1,13 @@
 #include "rhea/data/loader/prompts.h"
 
 #include "rhea/core/hash.h"
+#include "rhea/data/loader/shared_exchanges.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 
 #include <algorithm>
 #include <bit>
 #include <numeric>
+#include <ranges>
 #include <unordered_map>
 #include <utility>
 
@@ -104,6 +106,16 @@ void replace_by_row_hashes(const TokenCorpus& corpus, std::vector<std::uint64_t>
   }
   for (std::uint64_t& hash : hashes) {
     hash = of_prompt.contains(hash) ? of_prompt.at(hash) : hash;
+  }
+}
+
+void replace_by_conversation_hashes(const TokenCorpus& corpus, std::int64_t item_size, std::vector<std::uint64_t>& hashes) {
+  const auto record_of = [&](std::int64_t item) { return corpus.prompt_hashes(item * item_size); };
+  const auto items = std::views::iota(std::int64_t{0}, std::ssize(hashes));
+  if (std::ranges::any_of(items, [&](std::int64_t item) { return record_of(item).exchanges.size() > 1; })) {
+    std::vector<PromptHashes> records;
+    std::ranges::transform(items, std::back_inserter(records), record_of);
+    join_conversations(records, hashes);
   }
 }
 
@@ -226,6 +238,9 @@ std::vector<std::uint64_t> split_hashes_of(const TokenCorpus& corpus, const Data
   }
   if (options.prompt_texts->splits_by_row() && !options.pairs) {
     replace_by_row_hashes(corpus, hashes);
+  }
+  if (options.prompt_texts->splits_by_conversation()) {
+    replace_by_conversation_hashes(corpus, item_size, hashes);
   }
   return hashes;
 }

@@ -6,6 +6,29 @@
 #include "rhea/core/lower_case.h"
 
 namespace rhea {
+namespace {
+
+// A history often lacks the reasoning that a response had when it was new.
+std::vector<std::uint64_t> hash_each_exchange(std::span<const jinja::Value> messages) {
+  std::vector<std::uint64_t> hashes;
+  std::optional<std::string> before;
+  for (const jinja::Value& message : messages) {
+    if (string_field(message, "role") == "system") {
+      continue;
+    }
+    std::string text = comparable_text(content_text(without_reasoning(message)));
+    for (const jinja::Value& call : list_field(message, "tool_calls")) {
+      text += jinja::to_json(call, {});
+    }
+    if (before && is_assistant(message)) {
+      hashes.push_back(xxh64(*before + " " + text));
+    }
+    before = std::move(text);
+  }
+  return hashes;
+}
+
+}  // namespace
 
 std::string comparable_text(std::string text) {
   std::erase_if(text, [](unsigned char c) { return std::isspace(c) != 0; });
@@ -33,7 +56,8 @@ PromptHashes hash_messages(std::span<const jinja::Value> messages) {
   return {.system = xxh64(system),
           .prompt = xxh64(prompt.empty() ? turns : prompt),
           .turns = xxh64(turns),
-          .example = xxh64(turns + responses)};
+          .example = xxh64(turns + responses),
+          .exchanges = hash_each_exchange(messages)};
 }
 
 PromptHashes hash_exchange(std::string_view prompt, std::string_view response) {

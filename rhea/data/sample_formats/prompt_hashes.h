@@ -1,5 +1,5 @@
 // Identifies an example by the text of its record, whatever the template and the tokenizer. Saved runs are split by these hashes,
-// so other ones need another value of validation.split_by.
+// so other ones need another value of validation.split_by or dataset.reader_version.
 #pragma once
 
 #include "rhea/chat/jinja/value.h"
@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <span>
 #include <string>
+#include <vector>
 
 namespace rhea {
 
@@ -20,6 +21,8 @@ struct PromptHashes {
   std::uint64_t row = 0;  // its key
   std::uint64_t inputs = 0;
   std::uint64_t text_key = 0;  // the key if that is text, and else the inputs
+
+  std::vector<std::uint64_t> exchanges = {};  // of each response with the message before it
 };
 
 // Returns the text without white space and the case of ASCII letters.

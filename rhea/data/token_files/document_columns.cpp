@@ -4,6 +4,8 @@
 #include "rhea/core/random.h"
 #include "rhea/data/token_files/block_checksums.h"
 
+#include <fmt/ranges.h>
+
 #include <charconv>
 
 namespace rhea {
@@ -30,10 +32,13 @@ DocumentColumns::DocumentColumns(const std::filesystem::path& path, bool is_weig
                                 &entry.hashes.row, &entry.hashes.inputs, &entry.hashes.text_key}) {
       has_numbers = has_numbers && take_cell(entry.columns, *hash);
     }
+    while (has_numbers && !entry.columns.starts_with('{')) {
+      has_numbers = take_cell(entry.columns, entry.hashes.exchanges.emplace_back());
+    }
     if (!has_numbers || line.size() == rest.size() || !entry.columns.starts_with('{') || !line.ends_with('}')) {
       fail("{}:{}: the line is corrupt", path.string(), entries_.size() + 1);
     }
-    entries_.push_back(entry);
+    entries_.push_back(std::move(entry));
     rest.remove_prefix(line.size() + 1);
   }
   BlockVerifier(path, file_->bytes(), ChecksummedFile::kCached).verify_all();
@@ -49,8 +54,9 @@ std::uint64_t DocumentColumns::hash_of_weights() const {
 }
 
 void DocumentColumnsWriter::add(std::string_view columns, double weight, const PromptHashes& hashes) {
-  file_.write(fmt::format("{} {} {} {} {} {} {} {} {}\n", weight, hashes.system, hashes.prompt, hashes.turns, hashes.example,
-                          hashes.row, hashes.inputs, hashes.text_key, columns));
+  std::vector numbers = {hashes.system, hashes.prompt, hashes.turns, hashes.example, hashes.row, hashes.inputs, hashes.text_key};
+  numbers.insert(numbers.end(), hashes.exchanges.begin(), hashes.exchanges.end());
+  file_.write(fmt::format("{} {} {}\n", weight, fmt::join(numbers, " "), columns));
 }
 
 void DocumentColumnsWriter::close() {

@@ -51,7 +51,8 @@ std::string describe(std::span<const SourceFile> files, const SourceOptions& opt
                 : "";
   }
   if (has_columns_file(options)) {
-    text += fmt::format("columns={} weight_column={} with prompt and cell hashes\n", options.columns, options.weight_column);
+    text += fmt::format("columns={} weight_column={} with prompt, cell and exchange hashes\n", options.columns,
+                        options.weight_column);
   }
   return text;
 }

@@ -149,6 +149,9 @@ DataLoaderOptions with_split(DataLoaderOptions options, Split split, const Datas
     if (by_row && !options.pairs) {
       texts->split_by_row(spec_of(dataset).rare_labels);
     }
+    if (reader_version(dataset) > ReaderVersion::kVersion2) {
+      texts->split_by_conversation();
+    }
     options.prompt_texts = texts;
   }
   options.held_out_share = validation.share;
