@@ -58,6 +58,7 @@ struct DatasetSpec {
   std::vector<std::string> parent_column_map = {};  // of such a run without its own, for the files that it predicts
   std::vector<std::vector<std::uint64_t>> rare_labels = {};  // the prompts of each, of which one must be trained on
   bool describes_columns = false;                            // by their kinds
+  std::vector<std::uint64_t> leaked_records = {};            // of the validation set: data/loader/leaked_examples.h
   EpochChoice epochs = {};
   bool knows_trained_examples = true;  // of all runs that the weights have been through
   bool measures_answers = true;        // exact ones then decode greedily, and get a calibrated confidence
@@ -68,6 +69,7 @@ struct DatasetSpec {
   bool is_resumed = false;    // all of the above is what the run saved
   bool writes_nulls = false;  // in a new layout of responses
   EarlierTable earlier = {};
+  std::vector<std::uint64_t> unscored_records = {};  // in an evaluation on validation sets: the leaked ones of all its runs
   std::shared_ptr<const TableRecords> rows = {};
 
   void forget_files();

@@ -35,6 +35,7 @@ void visit_members(DatasetSpec& data, const auto& visit) {
   visit("earlier_paths", data.earlier.paths);
   visit("describes_columns", data.describes_columns);
   visit("rare_labels", data.rare_labels);
+  visit("leaked_records", data.leaked_records);
   visit("table", data.table);
 }
 

@@ -50,7 +50,7 @@ struct DataLoaderOptions {
   Split side = Split::kAll;                              // deprecated name of `split`
   bool share_prefixes = false;                           // passed on to each Batch
   bool pairs = false;                                    // documents 2i and 2i + 1 share a split and a row: preference_pairs.h
-  std::set<std::uint64_t> excluded = {};                 // document_hash() of documents that Split::kHeldOut leaves out
+  std::set<std::uint64_t> excluded = {};                 // document_hash() of those to leave out, except in kTraining
   bool splits_by_prompt = false;                         // documents with the same prompt share a split: prompts.h
   std::shared_ptr<const PromptTexts> prompt_texts = {};  // compares those prompts; null: their tokens do
 

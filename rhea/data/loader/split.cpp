@@ -127,7 +127,7 @@ CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, const DataLo
     train_on_every_label(options.prompt_texts->rare_labels());
   }
   divide();
-  if (split_ == Split::kHeldOut && !options.excluded.empty()) {
+  if (split_ != Split::kTraining && !options.excluded.empty()) {
     exclude(options.excluded);
   }
 }
@@ -195,10 +195,10 @@ void CorpusSplit::hold_out_one() {
 }
 
 bool CorpusSplit::contains(std::int64_t document) const {
-  if (split_ == Split::kAll) {
-    return true;
-  }
   const std::int64_t item = document / item_size_;
+  if (split_ == Split::kAll) {
+    return !excluded_items_.contains(item);
+  }
   const std::int64_t deciding = deciding_item(item);
   const bool is_held_out = deciding == only_held_out_ || uniform(key_, static_cast<std::uint64_t>(deciding)) < share_;
   return is_held_out == (split_ == Split::kHeldOut) && !excluded_items_.contains(item);

@@ -2,6 +2,7 @@
 #include "rhea/config/run_config.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/log_details.h"
+#include "rhea/data/loader/leaked_examples.h"
 #include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/table/swap_values.h"
@@ -123,6 +124,15 @@ void warn_of_clipped_weights(const TrainConfig& config, const DataLoader& loader
   }
 }
 
+std::unique_ptr<DataLoader> loader_without_leaks(HeldOutSet set, const DatasetConfig& config, const Dataset& dataset,
+                                                 const Tokenizer& tokenizer) {
+  if (dataset.format != nullptr) {
+    set = without_leaked_examples(set, dataset.corpora, /*keeps_all=*/reader_version(config) <= ReaderVersion::kVersion2);
+  }
+  warn_of_leakage(config, dataset, set.corpora, tokenizer, set.options);
+  return build_validation_loader(set.corpora, tokenizer, dataset.framing, set.options);
+}
+
 }  // namespace
 
 EpochChoice choose_epochs(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& options) {
@@ -197,8 +207,7 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   if (holds_out_examples(section)) {
     options = with_split(options, Split::kHeldOut, config.dataset, section, dataset.corpora, tokenizer);
     log_held_out(dataset.corpora, options);
-    warn_of_leakage(config.dataset, dataset, dataset.corpora, tokenizer, options);
-    return build_validation_loader(dataset.corpora, tokenizer, dataset.framing, options);
+    return loader_without_leaks({dataset.corpora, options}, config.dataset, dataset, tokenizer);
   }
   SourceOptions sources =
       framed_sources(resolve_format(config.dataset), section.path.empty() ? config.dataset.path : std::vector{section.path},
@@ -207,10 +216,9 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   sources.weight_column.clear();  // validation is unweighted
   const auto own = open_corpus(sources, tokenizer, config.dataset.cache_folder, /*threads=*/0, reader_version(config.dataset));
   if (dataset.streams.empty()) {
-    warn_of_leakage(config.dataset, dataset, {own}, tokenizer, options);
-  } else {
-    warn_of_streamed_files(dataset, find_sources(sources, reader_version(config.dataset), /*names_stray_files=*/false));
+    return loader_without_leaks({{own}, options}, config.dataset, dataset, tokenizer);
   }
+  warn_of_streamed_files(dataset, find_sources(sources, reader_version(config.dataset), /*names_stray_files=*/false));
   return build_validation_loader({own}, tokenizer, dataset.framing, options);
 }
 

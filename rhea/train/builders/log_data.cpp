@@ -67,6 +67,7 @@ void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const 
   }
   DataLoaderOptions training_options = options;
   training_options.split = options.split == Split::kHeldOut ? Split::kTraining : Split::kAll;
+  training_options.excluded.clear();
   std::vector<CorpusSplit> trained, validated;
   std::int64_t examples = 0;
   for (const auto& corpus : training) {

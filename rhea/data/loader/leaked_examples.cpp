@@ -1,0 +1,130 @@
+#include "rhea/data/loader/leaked_examples.h"
+
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/data/loader/shared_exchanges.h"
+#include "rhea/data/loader/split.h"
+
+#include <algorithm>
+#include <bit>
+
+namespace rhea {
+namespace {
+
+std::uint64_t hash_of_record(const PromptHashes& record) {
+  return record.example ^ std::rotl(record.system, 1);
+}
+
+// Of a pair, visits the chosen document.
+void visit_examples_of_split(const Corpora& corpora, const DataLoaderOptions& options, const auto& visit) {
+  for (const auto& corpus : corpora) {
+    const CorpusSplit split(corpus, options);
+    for (std::int64_t document = 0; document < corpus->num_documents(); document += options.pairs ? 2 : 1) {
+      if (split.contains(document)) {
+        visit(*corpus, document);
+      }
+    }
+  }
+}
+
+struct LeakedExamples {
+  std::set<std::uint64_t> documents;
+  bool are_duplicates = false;  // of whole training records
+};
+
+LeakedExamples find_leaked_examples(const HeldOutSet& validation, const Corpora& training) {
+  DataLoaderOptions options = validation.options;
+  options.split = options.split == Split::kHeldOut ? Split::kTraining : Split::kAll;
+  std::vector<PromptHashes> records;
+  visit_examples_of_split(training, options, [&](const TokenCorpus& corpus, std::int64_t document) {
+    if (PromptHashes record = corpus.prompt_hashes(document); !record.exchanges.empty()) {
+      records.push_back(std::move(record));
+    }
+  });
+  const std::size_t trained = records.size();
+  std::vector<std::uint64_t> documents;
+  visit_examples_of_split(validation.corpora, validation.options, [&](const TokenCorpus& corpus, std::int64_t document) {
+    records.push_back(corpus.prompt_hashes(document));
+    documents.push_back(document_hash(corpus, document));
+  });
+  const std::vector<bool> is_leaked = find_trained_exchanges(records, trained);
+  LeakedExamples leaked;
+  std::set<std::uint64_t> without_duplicate;
+  for (std::size_t i = 0; i < documents.size(); ++i) {
+    if (is_leaked[i]) {
+      leaked.documents.insert(documents[i]);
+      without_duplicate.insert(hash_of_record(records[trained + i]));
+    }
+  }
+  for (const PromptHashes& record : std::span(records).first(trained)) {
+    without_duplicate.erase(hash_of_record(record));
+  }
+  leaked.are_duplicates = without_duplicate.empty();
+  return leaked;
+}
+
+}  // namespace
+
+HeldOutSet without_leaked_examples(const HeldOutSet& validation, const Corpora& training, bool keeps_all) {
+  const LeakedExamples leaked = find_leaked_examples(validation, training);
+  if (leaked.documents.empty()) {
+    return validation;
+  }
+  HeldOutSet rest = validation;
+  rest.options.excluded = leaked.documents;
+  std::erase_if(rest.corpora, [&rest](const auto& corpus) { return CorpusSplit(corpus, rest.options).num_documents() == 0; });
+  const std::int64_t all = validation.num_examples();
+  const std::string finding = fmt::format("{} of {} validation examples end in an exchange that a training record holds too",
+                                          all - rest.num_examples(), all);
+  if (!keeps_all && !rest.corpora.empty()) {
+    log_warning("{}, so they are not scored", finding);
+    return rest;
+  }
+  if (leaked.are_duplicates) {
+    return validation;  // which have a warning of their own
+  }
+  if (!keeps_all && validation.options.split == Split::kHeldOut) {
+    fail_usage("{}, so none can be scored. Name other conversations with validation.path, or set validation.enable=false",
+               finding);
+  }
+  log_warning("{}, so their scores are too optimistic", finding);
+  return validation;
+}
+
+std::vector<std::uint64_t> excluded_records(const HeldOutSet& set) {
+  if (set.options.excluded.empty()) {
+    return {};
+  }
+  DataLoaderOptions whole = set.options;
+  whole.excluded.clear();
+  std::set<std::uint64_t> records;
+  visit_examples_of_split(set.corpora, whole, [&](const TokenCorpus& corpus, std::int64_t document) {
+    if (set.options.excluded.contains(document_hash(corpus, document))) {
+      records.insert(hash_of_record(corpus.prompt_hashes(document)));
+    }
+  });
+  return {records.begin(), records.end()};
+}
+
+void exclude_records(const Corpora& corpora, std::span<const std::uint64_t> records, DataLoaderOptions& options) {
+  if (records.empty()) {
+    return;
+  }
+  const std::set<std::uint64_t> wanted(records.begin(), records.end());
+  const DataLoaderOptions whole = options;
+  visit_examples_of_split(corpora, whole, [&](const TokenCorpus& corpus, std::int64_t document) {
+    if (wanted.contains(hash_of_record(corpus.prompt_hashes(document)))) {
+      options.excluded.insert(document_hash(corpus, document));
+    }
+  });
+  const std::int64_t all = count_split_examples(corpora, whole);
+  const std::int64_t left = count_split_examples(corpora, options);
+  if (left == 0) {
+    fail_usage("each validation example was trained on by one of these runs. Name others with dataset.path");
+  }
+  if (left < all) {
+    log_warning("{} of {} validation examples are not scored, because their last exchange was trained on", all - left, all);
+  }
+}
+
+}  // namespace rhea

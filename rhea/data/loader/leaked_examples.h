@@ -1,0 +1,20 @@
+// Keeps the validation examples out of the scores whose exchange also stands in a training record, whatever the split.
+#pragma once
+
+#include "rhea/data/loader/trained_examples.h"
+
+#include <span>
+
+namespace rhea {
+
+// Returns the set without them, and warns of their number. A set that has no others stays whole, as does any with `keeps_all`.
+// Throws UsageError if the training data's own split has no others, unless they are plain duplicates.
+HeldOutSet without_leaked_examples(const HeldOutSet& validation, const Corpora& training, bool keeps_all);
+
+// Identifies the records that the set excludes, whatever their tokens.
+std::vector<std::uint64_t> excluded_records(const HeldOutSet& set);
+
+// Makes `options` exclude such records, and logs how many. Throws UsageError if no example is left.
+void exclude_records(const Corpora& corpora, std::span<const std::uint64_t> records, DataLoaderOptions& options);
+
+}  // namespace rhea
