@@ -73,10 +73,10 @@ std::string column_rules_json(const TableSpec& table) {
   std::vector<std::string> members;
   members.reserve(table.rules.size());
   for (const auto& [name, rule] : table.rules) {
-    members.push_back(
-        fmt::format(R"(  {}: {{"kind": "{}", "labels": {}, "separator": {}, "median": {}, "decimal_comma": {}, "declared": {}}})",
-                    json_string(name), name_of(rule.kind), json_array_of(rule.labels), json_string(rule.separator), rule.median,
-                    rule.has_decimal_comma, rule.is_declared));
+    members.push_back(fmt::format(
+        R"(  {}: {{"kind": "{}", "labels": {}, "separator": {}, "median": {}, "decimal_comma": {}, "declared": {}{}}})",
+        json_string(name), name_of(rule.kind), json_array_of(rule.labels), json_string(rule.separator), rule.median,
+        rule.has_decimal_comma, rule.is_declared, rule.has_numbers ? R"(, "numbers": true)" : ""));
   }
   return fmt::format("{{\n{}\n}}", fmt::join(members, ",\n"));
 }
@@ -87,7 +87,8 @@ ColumnRule parse_column_rule(const JsonView& json) {
           .separator = std::string(json["separator"].string()),
           .median = json["median"].number(),
           .has_decimal_comma = json.boolean("decimal_comma", false),
-          .is_declared = json.boolean("declared", false)};
+          .is_declared = json.boolean("declared", false),
+          .has_numbers = json.boolean("numbers", false)};
 }
 
 std::string describe_choices(const std::vector<std::string>& values) {

@@ -15,17 +15,17 @@ namespace {
 constexpr std::string_view kDecimalDigits = "0123456789";
 constexpr auto kColumnKindNames = std::to_array<std::string_view>({"label", "set", "copy", "amount", "exact", "prose"});
 
-std::set<std::string> labels_of_array(std::string_view cell) {
+std::vector<std::string> labels_of_array(std::string_view cell) {
   const std::string place = "cell";
   std::string text(cell);
   if (text.starts_with("['")) {  // as Python prints a list
     std::ranges::replace(text, '\'', '"');
   }
-  std::set<std::string> labels;
+  std::vector<std::string> labels;
   try {
     JsonParser parser;
     for (const JsonView& item : parser.parse(place, text).items()) {
-      labels.emplace(item.string());
+      labels.emplace_back(item.string());
     }
   } catch (const Error&) {
     return {std::string(cell)};
@@ -74,18 +74,23 @@ std::map<std::string, ColumnKind> parse_output_kinds(const std::vector<std::stri
   return kinds;
 }
 
-std::set<std::string> labels_of_cell(std::string_view cell, std::string_view separator) {
+std::vector<std::string> items_of_cell(std::string_view cell, std::string_view separator) {
   if (separator.empty() && !cell.empty()) {
     return labels_of_array(cell);
   }
-  std::set<std::string> labels;
+  std::vector<std::string> labels;
   while (!cell.empty()) {
     const std::size_t end = std::min(cell.find(trimmed(separator)), cell.size());
-    labels.emplace(trimmed(cell.substr(0, end)));
+    labels.emplace_back(trimmed(cell.substr(0, end)));
     cell.remove_prefix(std::min(end + 1, cell.size()));
   }
-  labels.erase("");
+  std::erase(labels, "");
   return labels;
+}
+
+std::set<std::string> labels_of_cell(std::string_view cell, std::string_view separator) {
+  const std::vector<std::string> items = items_of_cell(cell, separator);
+  return {items.begin(), items.end()};
 }
 
 std::optional<char> decimal_mark_of(std::string_view cell) {

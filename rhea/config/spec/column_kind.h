@@ -1,12 +1,15 @@
-// What an output column holds. That decides how it is decoded and scored, and whether it has a confidence:
+// What an output column holds. The user declares a kind in dataset.output_kinds, or else the run guesses it:
 //
-//   kind     is decoded as                  is right if                      also scored by
-//   label    one of OutputColumn::values    it is equal
-//   set      some of ColumnRule::labels     it has the same ones, any order  precision and recall
-//   copy     text of the row's inputs       it is equal
-//   amount   anything                       number and unit are equal        absolute error
-//   exact    anything                       it is equal
-//   prose    anything                       (no part of the row's match)     token F1
+//   kind     is decoded as                  also scored by         if declared, is right when
+//   label    one of OutputColumn::values                           it is equal
+//   set      some of ColumnRule::labels     precision and recall   it has the same labels, in any order
+//   copy     text of the row's inputs                              it is equal
+//   amount   anything, or a class number    absolute error         number and unit are equal
+//   exact    anything                                              it is equal
+//   prose    anything                       token F1               (no part of the row's match)
+//
+// A guess only adds information. Its column is matched literally, and its constraint stays only if it accepts every training
+// answer (eval/constraints/fit_constraints.h).
 #pragma once
 
 #include <cstdint>
@@ -34,8 +37,11 @@ struct ColumnRule {
   double median = 0;                     // of an amount in the training rows: the best constant guess
   bool has_decimal_comma = false;
   bool is_declared = false;  // in dataset.output_kinds, of this run or of one that it started from; else the kind is a guess
+  bool has_numbers = false;  // though it may be copied or a label
 };
 
+// The first keeps their order and repeats.
+std::vector<std::string> items_of_cell(std::string_view cell, std::string_view separator);
 std::set<std::string> labels_of_cell(std::string_view cell, std::string_view separator);
 
 struct Amount {

@@ -135,10 +135,13 @@ void TableSurvey::describe_columns(TableSpec& table, const TableSpec& earlier,
     } else if (!earlier.rules.contains(column.name)) {
       kind = survey.measured_kind(column, /*is_new=*/earlier.find_output(column.name) == nullptr);
     }
-    table.rules[column.name] = survey.rule_of(kind, column.name, earlier.rule(column.name));
-    table.rules[column.name].is_declared =
-        named.contains(column.name) || (earlier.rule(column.name).is_declared && earlier.rule(column.name).kind == kind);
-    if (ColumnRule& rule = table.rules[column.name]; rule.separator.empty() && column.type != CellType::kJson) {
+    const ColumnRule& inherited = earlier.rule(column.name);
+    ColumnRule& rule = table.rules[column.name];
+    rule = survey.rule_of(kind, column.name, inherited);
+    rule.is_declared = named.contains(column.name) || (inherited.is_declared && inherited.kind == kind);
+    rule.has_numbers =
+        column.type == CellType::kText && (survey.trained.filled > 0 ? survey.kind.is_amount() : inherited.has_numbers);
+    if (rule.separator.empty() && column.type != CellType::kJson) {
       rule.labels.clear();  // Python's lists are not enforced
     }
     if (kind == ColumnKind::kLabel) {

@@ -38,13 +38,17 @@ void read_property(const JsonView& own, const JsonView& root, ClientClass::Prope
   }
 }
 
-bool allows_type(const std::set<std::string>& types, CellType type, ColumnKind kind) {
-  const bool is_number = type == CellType::kInteger || type == CellType::kNumber || kind == ColumnKind::kAmount;
+bool holds_amounts(const ColumnRule& rule) {
+  return rule.kind == ColumnKind::kAmount || rule.has_numbers;
+}
+
+bool allows_type(const std::set<std::string>& types, CellType type, const ColumnRule& rule) {
+  const bool is_number = type == CellType::kInteger || type == CellType::kNumber || holds_amounts(rule);
   const std::map<std::string, bool> fits = {{"string", true},
                                             {"number", is_number},
                                             {"integer", type == CellType::kInteger},
                                             {"boolean", type == CellType::kBoolean},
-                                            {"array", type == CellType::kJson || kind == ColumnKind::kSet},
+                                            {"array", type == CellType::kJson || rule.kind == ColumnKind::kSet},
                                             {"object", type == CellType::kJson}};
   return types.empty() ||
          std::ranges::any_of(fits, [&types](const auto& entry) { return entry.second && types.contains(entry.first); });
@@ -53,7 +57,7 @@ bool allows_type(const std::set<std::string>& types, CellType type, ColumnKind k
 bool allows_column(const ClientClass::Property& property, const OutputColumn& column, const ColumnRule& rule) {
   const std::vector<std::string>& labels = rule.kind == ColumnKind::kSet ? rule.labels : column.values;
   const auto is_choice = [&property](const std::string& label) { return property.choices.contains(label); };
-  return allows_type(property.types, column.type, rule.kind) && !property.has_other_limits &&
+  return allows_type(property.types, column.type, rule) && !property.has_other_limits &&
          (property.choices.empty() || (!labels.empty() && std::ranges::all_of(labels, is_choice)));
 }
 
@@ -63,13 +67,13 @@ Json cell_of_class(const std::set<std::string>& types, const OutputColumn& colum
     return nullptr;
   }
   if (types.contains("array") && (cell.empty() || rule.kind == ColumnKind::kSet)) {
-    return labels_of_cell(cell, rule.separator);
+    return rule.is_declared ? Json(labels_of_cell(cell, rule.separator)) : Json(items_of_cell(cell, rule.separator));
   }
   if (types.contains("string")) {
     return cell;
   }
   const std::optional<Amount> amount = types.contains("number") ? parse_amount(cell, rule.has_decimal_comma) : std::nullopt;
-  if (amount && (amount->unit.empty() || rule.kind == ColumnKind::kAmount)) {
+  if (amount && (amount->unit.empty() || holds_amounts(rule))) {
     return amount->value;
   }
   return parse_ordered_json(cell_json(types.empty() ? column.type : type_of_text(cell), cell));
