@@ -50,18 +50,26 @@ ColumnKind inherited_kind(ColumnKind earlier, const OutputColumn& column) {
 
 }  // namespace
 
+// pandas writes them as 1.0 if a cell is missing.
+bool TableSurvey::Column::has_class_numbers() const {
+  constexpr std::int64_t kRowsPerClass = 10;
+  const auto is_whole = [](const auto& entry) {
+    return type_of_text(entry.first) == CellType::kInteger || entry.first.ends_with(".0");
+  };
+  const auto singletons = std::ranges::count(values, 1, &ValueCounts::value_type::second);
+  return values.size() > 1 && value_bytes <= kClosedSetBytes && !trained.is_extracted() &&
+         std::ranges::all_of(values, is_whole) &&
+         trained.filled >= std::max(kRowsPerClass * std::ssize(values), kRowsPerSingleton * singletons);
+}
+
 // Beyond is_closed(): typos do not open a set, and a few recurring integers are classes.
 bool TableSurvey::Column::is_label(CellType type) const {
-  constexpr std::int64_t kMostClasses = 20;
-  constexpr std::int64_t kRowsPerClass = 10;
+  constexpr std::int64_t kMostClasses = 20;  // more are closed all the same, and get the scores of an amount too
   if (value_bytes > kClosedSetBytes) {
     return false;
   }
   if (type == CellType::kInteger) {
-    const auto singletons = std::ranges::count(values, 1, &ValueCounts::value_type::second);
-    const std::int64_t classes = std::ssize(values);
-    return classes > 1 && classes <= kMostClasses && !trained.is_extracted() &&
-           trained.filled >= std::max(kRowsPerClass * classes, kRowsPerSingleton * singletons);
+    return std::ssize(values) <= kMostClasses && has_class_numbers();
   }
   Column clean;
   clean.trained = trained;
@@ -144,8 +152,9 @@ void TableSurvey::describe_columns(TableSpec& table, const TableSpec& earlier,
     if (rule.separator.empty() && column.type != CellType::kJson) {
       rule.labels.clear();  // Python's lists are not enforced
     }
-    if (kind == ColumnKind::kLabel) {
-      const OutputColumn* known = earlier.find_output(column.name);
+    const OutputColumn* known = earlier.find_output(column.name);
+    const bool has_classes = known != nullptr ? !column.values.empty() : survey.has_class_numbers();
+    if (kind == ColumnKind::kLabel || (kind == ColumnKind::kAmount && !rule.is_declared && has_classes)) {
       column.values = survey.values_with(known != nullptr ? known->values : column.values);
     } else if (column.type != CellType::kBoolean) {
       column.values.clear();

@@ -86,7 +86,8 @@ std::map<std::string, SeenLabels> see_labels(const TableRecords& rows, const Tab
 bool holds_labels(const TableSpec& table, const std::string& name, const SeenLabels& seen) {
   const ColumnKind kind = table.rule(name).kind;
   const bool has_long_tail = kind == ColumnKind::kExact && !table.find_output(name)->is_slot && seen.are_labels();
-  return kind == ColumnKind::kLabel || kind == ColumnKind::kSet || has_long_tail;
+  const bool has_classes = kind == ColumnKind::kAmount && !table.find_output(name)->values.empty();
+  return kind == ColumnKind::kLabel || kind == ColumnKind::kSet || has_classes || has_long_tail;
 }
 
 void warn_of_spellings(const std::string& column, const SeenLabels& seen) {

@@ -51,6 +51,7 @@ class TableSurvey {
 
     void add_trained(const std::string& cell, bool is_quoted);
     [[nodiscard]] bool is_closed() const;
+    [[nodiscard]] bool has_class_numbers() const;
     [[nodiscard]] bool is_label(CellType type) const;
     [[nodiscard]] ColumnKind measured_kind(const OutputColumn& column, bool is_new) const;
     [[nodiscard]] ColumnRule rule_of(ColumnKind wanted, const std::string& name, const ColumnRule& earlier) const;

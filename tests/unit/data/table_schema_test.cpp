@@ -249,6 +249,18 @@ TEST_F(DerivedTable, ANamedKindOpensOrClosesAColumn) {
   EXPECT_EQ(derive("q,team\na,y\nb,x\n").outputs.at(0).values, (Names{"x", "y"}));
 }
 
+TEST_F(DerivedTable, ManyClassNumbersAreClosedUnlessDeclaredAmounts) {
+  std::string csv = "q,n\n";
+  for (int i = 0; i < 250; ++i) {
+    csv += fmt::format("a{},{}\n", i, i % 25);
+  }
+  earlier_ = derive(csv);
+  EXPECT_EQ(earlier_.outputs.at(0).values.size(), 25);
+  EXPECT_EQ(derive("q,n\na,77\n").outputs.at(0).values.size(), 26);
+  dataset_.output_kinds = {"n=amount"};
+  EXPECT_EQ(derive(csv).outputs.at(0).values, Names());
+}
+
 TEST_F(DerivedTable, AnEmptyAnswerLetsEveryColumnBeEmpty) {
   const std::string rows = "q,a,b\n" + numbered("q#,x,y\n", 60) + "Hi,,\n";
   EXPECT_FALSE(derive(rows).outputs.at(0).may_be_empty);
