@@ -159,6 +159,18 @@ bool TableSpec::writes_null(const std::string& slot, std::span<const std::string
   return own == nulls->by_label.end() ? nulls->otherwise.contains(slot) : own->second.contains(slot);
 }
 
+void TableSpec::mark_declared(const std::vector<std::string>& output_kinds) {
+  const auto letters = [](std::string name) {
+    std::erase_if(name, [](char c) { return std::string_view(" -_:").find(c) != std::string_view::npos; });
+    return lower_case(std::move(name));
+  };
+  for (const auto& [given, kind] : parse_output_kinds(output_kinds)) {
+    for (auto& [name, own] : rules) {
+      own.is_declared = own.is_declared || (own.kind == kind && letters(name) == letters(given));
+    }
+  }
+}
+
 std::string table_spec_json(const TableSpec& schema) {
   std::vector<std::string> outputs;
   outputs.reserve(schema.outputs.size());

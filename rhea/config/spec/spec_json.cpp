@@ -1,6 +1,7 @@
 // run_spec.json. A member that is missing keeps its default, and an unknown one is ignored.
 
 #include "rhea/config/spec/run_spec.h"
+#include "rhea/config/spec/upgrade.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/text.h"
@@ -146,6 +147,7 @@ void parse_run_spec(const JsonView& json, RunSpec& spec) {
     read_member(json["derived"], spec.derived);
     read_member(json["architecture"], spec.architecture);
     spec.data = parse_dataset_spec(json["data"]);
+    upgrade_declared_kinds(spec);
   }
 }
 

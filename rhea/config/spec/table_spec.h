@@ -39,6 +39,9 @@ struct TableSpec : TableSchema {
   [[nodiscard]] std::vector<std::string> outputs_of_kind(ColumnKind kind) const;
   // Tells whether a row with these output cells writes the slot as null if it is empty.
   [[nodiscard]] bool writes_null(const std::string& slot, std::span<const std::string> cells) const;
+
+  // Marks the kinds that dataset.output_kinds names as declared, which the schemas of earlier releases do not record.
+  void mark_declared(const std::vector<std::string>& output_kinds);
 };
 
 // These do what their namesakes in table_schema.h do, for the same file.

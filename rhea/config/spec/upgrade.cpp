@@ -76,6 +76,18 @@ void upgrade_run(RunSpec& spec) {
   }
 }
 
+void upgrade_declared_kinds(RunSpec& spec) {
+  constexpr const char* kName = "dataset.output_kinds";
+  if (!spec.data.table || !spec.settings.contains(kName)) {
+    return;
+  }
+  DatasetConfig dataset;
+  KeyTable keys;
+  dataset.declare(keys);
+  apply_settings(keys, {{kName, spec.setting(kName)}});
+  spec.data.table->mark_declared(dataset.output_kinds);
+}
+
 // Both came with reader version 2, as tables did.
 DatasetSpec upgrade_description(const DatasetConfig& described) {
   const bool is_recent = described.reader_version > 1 || !described.outputs.empty();

@@ -10,6 +10,9 @@ bool needs_upgrade(const RunSpec& spec);
 // Completes a spec that has only its config and settings. A format that was detected stays unknown.
 void upgrade_run(RunSpec& spec);
 
+// Tells the table of a saved run which kinds its config declares.
+void upgrade_declared_kinds(RunSpec& spec);
+
 // Returns the spec of a model whose description has none.
 DatasetSpec upgrade_description(const DatasetConfig& described);
 

@@ -71,6 +71,19 @@ void apply_empty_rows(const std::string& setting, TableSpec& table) {
   }
 }
 
+// A declaration holds in later rounds too, whatever their rows show.
+std::map<std::string, ColumnKind> declared_kinds(const DatasetConfig& dataset, const ColumnNames& outputs,
+                                                 const TableSpec& earlier) {
+  std::map<std::string, ColumnKind> kinds = parse_output_kinds(dataset.output_kinds);
+  for (const std::string& name : outputs) {
+    const auto names_it = [&name](const auto& entry) { return canonical_field_name(entry.first) == canonical_field_name(name); };
+    if (earlier.rule(name).is_declared && std::ranges::none_of(kinds, names_it)) {
+      kinds[name] = earlier.rule(name).kind;
+    }
+  }
+  return kinds;
+}
+
 }  // namespace
 
 TableSpec derive_table_spec(const DatasetConfig& dataset, const std::set<std::uint64_t>& held_out) {
@@ -95,7 +108,7 @@ TableSpec derive_table_spec(const DatasetConfig& dataset, const std::set<std::ui
   }
   TableSpec table = survey.spec(earlier, known.writes_nulls);
   if (describes) {
-    survey.describe_columns(table, earlier, parse_output_kinds(dataset.output_kinds));
+    survey.describe_columns(table, earlier, declared_kinds(dataset, names, earlier));
   }
   apply_empty_rows(dataset.empty_rows, table);
   table.key = choose_row_key(*rows, table, earlier);

@@ -261,6 +261,15 @@ TEST_F(DerivedTable, ManyClassNumbersAreClosedUnlessDeclaredAmounts) {
   EXPECT_EQ(derive(csv).outputs.at(0).values, Names());
 }
 
+TEST_F(DerivedTable, ADeclaredKindOutlastsFurtherTraining) {
+  earlier_ = derive("q,team,code\n" + numbered("to K#,post,K#\n", 60));
+  earlier_.mark_declared({"Code=copy"});
+  const TableSpec next = derive("q,team,code\n" + numbered("at L#,post,M#\n", 60));
+  EXPECT_EQ(next.copied, Names{"code"});
+  EXPECT_TRUE(next.rule("code").is_declared);
+  EXPECT_FALSE(next.rule("team").is_declared);
+}
+
 TEST_F(DerivedTable, AnEmptyAnswerLetsEveryColumnBeEmpty) {
   const std::string rows = "q,a,b\n" + numbered("q#,x,y\n", 60) + "Hi,,\n";
   EXPECT_FALSE(derive(rows).outputs.at(0).may_be_empty);
