@@ -273,6 +273,7 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
   if (is_table(config.dataset)) {
     plan_table(config, folder, dataset, tokenizer);
   } else {
+    plan_refined_table(config, folder, tokenizer);
     warn_of_prompt_template(config.dataset);
   }
   return provenance;

@@ -216,6 +216,19 @@ std::int64_t count_split_examples(const Corpora& corpora, const DataLoaderOption
   return options.pairs ? documents / 2 : documents;
 }
 
+std::set<std::uint64_t> example_hashes(const Corpora& corpora, const DataLoaderOptions& options) {
+  std::set<std::uint64_t> examples;
+  for (const auto& corpus : corpora) {
+    const CorpusSplit split(corpus, options);
+    for (std::int64_t document = 0; document < corpus->num_documents(); ++document) {
+      if (split.contains(document)) {
+        examples.insert(corpus->prompt_hashes(document).example);
+      }
+    }
+  }
+  return examples;
+}
+
 double capped_share(const Corpora& corpora, const DataLoaderOptions& options, std::int64_t most) {
   constexpr std::int64_t kManyExamples = 1'000'000;  // for which the draws are not worth their memory
   const double share = options.held_out_share;

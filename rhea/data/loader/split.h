@@ -50,6 +50,9 @@ std::int64_t total_of(const Corpora& corpora, std::int64_t (TokenCorpus::*count)
 // Counts the documents of the split that a loader with these options reads, or its pairs.
 std::int64_t count_split_examples(const Corpora& corpora, const DataLoaderOptions& options);
 
+// Returns the PromptHashes::example of each document of that split.
+std::set<std::uint64_t> example_hashes(const Corpora& corpora, const DataLoaderOptions& options);
+
 // Returns the held_out_share that holds out the options' fraction of the examples, but at most `most`. It does not leave
 // their number to chance.
 double capped_share(const Corpora& corpora, const DataLoaderOptions& options, std::int64_t most);

@@ -26,7 +26,7 @@ bool is_row_prompt(const TableSpec& table, const std::string& prompt) {
   return table.inputs.size() == 1 || std::ranges::any_of(table.inputs, begins_it);
 }
 
-ExchangeCounts survey_exchanges(const DatasetConfig& dataset, const TableSpec& table, TableSurvey& survey) {
+ExchangeCounts visit_exchanges(const DatasetConfig& dataset, const TableSpec& table, const RowVisitor& visit) {
   ExchangeCounts counts;
   const auto add = [&](const ChatRecord& chat) {
     if (chat.messages.size() < 2) {
@@ -37,7 +37,7 @@ ExchangeCounts survey_exchanges(const DatasetConfig& dataset, const TableSpec& t
     ++counts.all;
     counts.other_prompts += is_row_prompt(table, prompt) ? 0 : 1;
     if (const auto cells = cells_of_response(table, response)) {
-      survey.add_row(prompt, *cells, [&](std::size_t output) { return table.outputs[output].type == CellType::kText; }, {});
+      visit({.prompt = prompt, .cells = *cells}, fmt::format("record {}", counts.all));
     } else if (!response.empty()) {
       ++counts.other_responses;
     }
@@ -47,13 +47,13 @@ ExchangeCounts survey_exchanges(const DatasetConfig& dataset, const TableSpec& t
   return counts;
 }
 
-}  // namespace
-
-std::optional<TableSpec> refined_table(const DatasetConfig& dataset, const TableSpec& earlier) {
-  const std::string task = fmt::format("{} -> {}", fmt::join(earlier.inputs, ", "), fmt::join(earlier.output_names(), ", "));
+// Returns nothing if the responses are not rows of that table.
+std::optional<TableSpec> widened_table(const DatasetConfig& dataset, const TableSpec& earlier, ExchangeCounts& counts) {
   TableSurvey survey(earlier.inputs, earlier.output_names());
-  const bool refines = refines_task(dataset) && !dataset.format.starts_with("preference_text");
-  const ExchangeCounts counts = refines ? survey_exchanges(dataset, earlier, survey) : ExchangeCounts();
+  const auto is_text = [&earlier](std::size_t output) { return earlier.outputs[output].type == CellType::kText; };
+  counts = visit_exchanges(dataset, earlier, [&](const TableExample& row, const std::string& /*place*/) {
+    survey.add_row(row.prompt, row.cells, is_text, {});
+  });
   TableSpec table = survey.spec(earlier, /*writes_nulls=*/false);
   if (!earlier.rules.empty()) {
     survey.describe_columns(table, earlier, {});
@@ -61,9 +61,19 @@ std::optional<TableSpec> refined_table(const DatasetConfig& dataset, const Table
   const auto is_closed = [](const OutputColumn& column) { return !column.values.empty(); };
   const bool fits =
       2 * counts.other_responses <= counts.all && std::ranges::equal(table.outputs, earlier.outputs, {}, is_closed, is_closed);
-  if (!fits && dataset.format == "prompt") {
+  return fits ? std::optional(table) : std::nullopt;
+}
+
+}  // namespace
+
+std::optional<TableSpec> refined_table(const DatasetConfig& dataset, const TableSpec& earlier) {
+  const std::string task = fmt::format("{} -> {}", fmt::join(earlier.inputs, ", "), fmt::join(earlier.output_names(), ", "));
+  const bool refines = refines_task(dataset) && !dataset.format.starts_with("preference_text");
+  ExchangeCounts counts;
+  std::optional<TableSpec> table = refines ? widened_table(dataset, earlier, counts) : std::nullopt;
+  if (!table && dataset.format == "prompt") {
     table = earlier;  // a reward may read any kind of reference
-  } else if (!fits || !refines) {
+  } else if (!table) {
     log_warning("the starting model fills in a table ({}), but this data is another task, so the new model will not", task);
     return std::nullopt;
   }
@@ -72,9 +82,20 @@ std::optional<TableSpec> refined_table(const DatasetConfig& dataset, const Table
                 table_prompt(earlier.inputs, std::vector<std::string>(earlier.inputs.size(), "...")));
   }
   log_info("the model keeps its table: {}", task);
-  table.key = earlier.key;
-  table.key.covers_history = false;  // these examples are known only by their prompts
+  table->key = earlier.key;
+  table->key.covers_history = false;  // these examples are known only by their prompts
   return table;
+}
+
+void visit_refining_rows(const DatasetConfig& dataset, const TableSpec& table, const RowVisitor& visit) {
+  if (ExchangeCounts counts; !widened_table(dataset, table, counts)) {
+    return;
+  }
+  visit_exchanges(dataset, table, [&visit](const TableExample& row, const std::string& place) {
+    if (!std::ranges::all_of(row.cells, &std::string::empty)) {
+      visit(row, place);
+    }
+  });
 }
 
 }  // namespace rhea

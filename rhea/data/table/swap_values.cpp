@@ -20,15 +20,7 @@ constexpr std::int64_t kMostSwappedTokens = 2'000'000;
 
 SwappableRows read_swappable_rows(const DatasetConfig& dataset, const TableFormat& format, const Corpora& corpora,
                                   const DataLoaderOptions& training) {
-  std::set<std::uint64_t> trained;
-  for (const auto& corpus : corpora) {
-    const CorpusSplit split(corpus, training);
-    for (std::int64_t document = 0; document < corpus->num_documents(); ++document) {
-      if (split.contains(document) && corpus->weight(document) > 0) {
-        trained.insert(corpus->prompt_hashes(document).example);
-      }
-    }
-  }
+  const std::set<std::uint64_t> trained = example_hashes(corpora, training);
   SwappableRows rows;
   table_records(dataset)->visit([&](const JsonView& record) {
     PromptHashes hashes;

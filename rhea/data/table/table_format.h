@@ -5,12 +5,17 @@
 #include "rhea/config/spec/table_spec.h"
 #include "rhea/data/sample_formats/sample_format.h"
 
+#include <functional>
+
 namespace rhea {
 
 struct TableExample {
   std::string prompt;
   std::vector<std::string> cells;  // one per output
 };
+
+using RowVisitor = std::function<void(const TableExample& row, const std::string& place)>;
+using VisitRows = std::function<void(const RowVisitor&)>;  // makes one pass over some rows
 
 class TableFormat : public SampleFormat {
  public:
@@ -23,6 +28,8 @@ class TableFormat : public SampleFormat {
 
   [[nodiscard]] const TableSpec& spec() const { return spec_; }
   [[nodiscard]] TableExample read(const JsonView& record) const;
+  // Returns why the row is skipped; empty if it is not.
+  [[nodiscard]] std::string defect_of(const TableExample& row) const;
   [[nodiscard]] Sample render(const TableExample& row, const std::string& place) const;
   // Returns what the chat template writes before a row's prompt, and between that and the response.
   [[nodiscard]] std::pair<std::string, std::string> text_around_prompt() const;
@@ -32,7 +39,6 @@ class TableFormat : public SampleFormat {
  private:
   [[nodiscard]] Sample render_exchange(std::string_view prompt, std::string_view response, const std::string& place) const;
   [[nodiscard]] std::vector<std::string> output_columns(const JsonView& record) const;
-  [[nodiscard]] std::string defect_of(const TableExample& row) const;
 
   TableSpec spec_;
   std::vector<std::string> inputs_;

@@ -144,9 +144,9 @@ OutputColumn TableSurvey::widened_column(std::size_t output, const OutputColumn&
   return column;
 }
 
+// These are candidates: the run tries them on the tokens of its training rows.
 std::vector<std::string> TableSurvey::copied_columns(const TableSpec& spec, const TableSpec& earlier) const {
   constexpr std::int64_t kCopiesOfEvidence = 10;
-  constexpr std::int64_t kCopiesPerTypo = 100;
   std::vector<std::string> copied;
   for (std::size_t i = 0; i < columns_.size(); ++i) {
     const OutputColumn& column = spec.outputs[i];
@@ -154,7 +154,8 @@ std::vector<std::string> TableSurvey::copied_columns(const TableSpec& spec, cons
     const bool is_open = column.values.empty() && column.type != CellType::kJson && column.type != CellType::kBoolean;
     const bool is_new = earlier.find_output(column.name) == nullptr;
     const bool has_evidence = is_new ? cells.filled >= kCopiesOfEvidence : std::ranges::count(earlier.copied, column.name) > 0;
-    if (is_open && has_evidence && kCopiesPerTypo * (cells.filled - cells.quoted) <= cells.filled) {
+    const bool is_copy = cells.quoted == cells.filled || (cells.is_extracted() && !(is_new && columns_[i].kind.is_set()));
+    if (is_open && has_evidence && is_copy) {
       copied.push_back(column.name);
     }
   }

@@ -8,11 +8,14 @@
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
+#include "rhea/data/loader/split.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/label_checks.h"
+#include "rhea/data/table/refined_table.h"
 #include "rhea/data/table/table_format.h"
+#include "rhea/eval/constraints/fit_constraints.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run_folder.h"
@@ -91,15 +94,86 @@ void warn_of_unseen_labels(const FinetuneConfig& config, const RunFolder& folder
   }
 }
 
-TableSpec table_of_training_rows(const FinetuneConfig& config, const Dataset& dataset, const Tokenizer& tokenizer) {
-  const DataLoaderOptions training =
-      with_split(DataLoaderOptions(), Split::kTraining, config.dataset, config.validation, dataset.corpora, tokenizer);
-  TableSpec table = trained_table_spec(config.dataset, dataset.corpora, training);
-  const auto* format = dynamic_cast<const TableFormat*>(dataset.format.get());
-  if (table.outputs.size() == 1 && (format == nullptr || !format->has_bare_responses(tokenizer))) {
-    table.copied.clear();  // the whole response would have to be a copy
+// A run of an earlier release decodes as it did, also if its files were touched.
+bool keeps_constraints(const FinetuneConfig& config, const RunFolder& folder) {
+  return folder.start().resumes && reader_version(config.dataset) <= ReaderVersion::kVersion2;
+}
+
+class SplitTable {
+ public:
+  SplitTable(const FinetuneConfig& config, const Dataset& dataset, const Tokenizer& tokenizer)
+      : config_(&config),
+        corpora_(dataset.corpora),
+        tokenizer_(&tokenizer),
+        format_(std::dynamic_pointer_cast<const TableFormat>(dataset.format)),
+        training_(with_split(DataLoaderOptions(), Split::kTraining, config.dataset, config.validation, corpora_, tokenizer)),
+        trained_(example_hashes(corpora_, training_)),
+        checker_(tokenizer) {}
+
+  TableSpec derive_from_training_rows(bool fits_constraints) {
+    TableSpec table = trained_table_spec(config_->dataset, corpora_, training_);
+    if (table.outputs.size() == 1 && (format_ == nullptr || !format_->has_bare_responses(*tokenizer_))) {
+      table.copied.clear();  // the whole response would have to be a copy
+    }
+    if (fits_constraints && format_ != nullptr) {
+      fit_constraints(table, own_rows(Split::kTraining), checker_);
+    }
+    return table;
   }
-  return table;
+
+  void check_held_out_rows(const TableSpec& table) {
+    std::shared_ptr<const TableRecords> file;
+    if (!holds_out_examples(config_->validation)) {
+      file = std::make_shared<const TableRecords>(validation_dataset(config_->dataset, config_->validation),
+                                                  TableRecords::Reads::kOnce);
+      require_table_columns(*file, table);
+    }
+    if (format_ != nullptr) {
+      const VisitRows rows = file != nullptr ? rows_of_table(file, *format_) : own_rows(Split::kHeldOut);
+      warn_of_forbidden(checker_.find_forbidden(as_decoded(table, config_->dataset), rows), "held-out rows");
+    }
+  }
+
+ private:
+  [[nodiscard]] VisitRows own_rows(Split split) const {
+    return rows_of_table(table_records(config_->dataset), *format_, [this, split](const JsonView& record) {
+      PromptHashes hashes;
+      format_->hash_prompt(record, hashes);
+      return trained_.contains(hashes.example) == (split == Split::kTraining);
+    });
+  }
+
+  const FinetuneConfig* config_;
+  Corpora corpora_;
+  const Tokenizer* tokenizer_;
+  std::shared_ptr<const TableFormat> format_;  // null if a recipe has its own
+  DataLoaderOptions training_;
+  std::set<std::uint64_t> trained_;
+  AnswerChecker checker_;
+};
+
+void log_guessed_kinds(const DatasetConfig& dataset, const TableSpec& table) {
+  std::vector<std::string> guessed;
+  std::vector<std::string> setting = dataset.output_kinds;
+  for (const auto& [name, rule] : table.rules) {
+    if (rule.is_declared) {
+      continue;
+    }
+    guessed.push_back(name);
+    if (rule.kind == ColumnKind::kSet || rule.kind == ColumnKind::kAmount || rule.kind == ColumnKind::kProse) {
+      setting.push_back(fmt::format("{}={}", name, name_of(rule.kind)));
+    }
+  }
+  if (guessed.empty()) {
+    return;
+  }
+  std::string text =
+      guessed.size() == table.rules.size() ? "these kinds" : fmt::format("the kinds of {}", fmt::join(guessed, ", "));
+  text += " are guesses, so their cells must match literally";
+  if (setting != dataset.output_kinds) {
+    text += ". To let the scores of a kind lead, declare it: " + list_setting("dataset.output_kinds", setting);
+  }
+  log_info("{}", printable(text));
 }
 
 void check_labels(const DatasetConfig& dataset, const TableSpec& table) {
@@ -129,15 +203,13 @@ void log_repeated_inputs(const Corpora& corpora) {
 
 void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dataset& dataset, const Tokenizer& tokenizer) {
   const std::optional<TableSpec> resumed = resumed_table(config, folder);
-  const TableSpec table = resumed ? *resumed : table_of_training_rows(config, dataset, tokenizer);
-  if (config.validation.enable && !holds_out_examples(config.validation)) {
-    const TableRecords validation(validation_dataset(config.dataset, config.validation), TableRecords::Reads::kOnce);
-    require_table_columns(validation, table);
-    warn_of_values_outside_sets(validation, table);
-  } else if (config.validation.enable) {
-    warn_of_values_outside_sets(*table_records(config.dataset), table);  // which only held-out rows have
+  SplitTable rows(config, dataset, tokenizer);
+  const TableSpec table = resumed ? *resumed : rows.derive_from_training_rows(!keeps_constraints(config, folder));
+  if (config.validation.enable) {
+    rows.check_held_out_rows(table);
   }
   log_info("table schema: {}", printable(describe_table_spec(table)));
+  log_guessed_kinds(config.dataset, table);
   for (const std::string& name : empty_inputs(*table_records(config.dataset), table)) {
     log_warning("the input column {:?} is empty in every row, so the model will not learn to read it", name);
   }
@@ -153,6 +225,15 @@ void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dat
     std::filesystem::create_directories(config.job.dump_folder);
     write_file_atomically(file, table_spec_json(table));
   }
+}
+
+void plan_refined_table(const FinetuneConfig& config, const RunFolder& folder, const Tokenizer& tokenizer) {
+  std::optional<TableSpec>& table = folder.spec().data.table;
+  if (!table || !refines_task(config.dataset) || keeps_constraints(config, folder)) {
+    return;
+  }
+  AnswerChecker checker(tokenizer);
+  fit_constraints(*table, std::bind_front(visit_refining_rows, config.dataset, *table), checker);
 }
 
 }  // namespace rhea

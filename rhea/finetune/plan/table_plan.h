@@ -14,4 +14,7 @@ struct FinetuneConfig;
 // file lacks a column.
 void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dataset& dataset, const Tokenizer& tokenizer);
 
+// Fits the constraints of the table that a run on pairs or prompts has inherited, if any, to its responses.
+void plan_refined_table(const FinetuneConfig& config, const RunFolder& folder, const Tokenizer& tokenizer);
+
 }  // namespace rhea

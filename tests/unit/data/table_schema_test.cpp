@@ -79,7 +79,6 @@ TEST_F(DerivedTable, HeldOutAndRepeatedRowsAreNoEvidence) {
   held_out_ = {hash_exchange("secret", "").prompt};
   const TableSpec table = derive(teams_ + "secret,leak\n");
   EXPECT_EQ(table.outputs.at(0).values, (Names{"bills", "post"}));
-  expect_has(messages_of([&] { warn_of_values_outside_sets(rows(), table); }), R"(t.csv:62*cannot write, such as "leak")");
   EXPECT_EQ(derive("q,team\n" + numbered("a,bills\nb,post\n", 30)).outputs.at(0).values, Names());
 }
 
@@ -210,8 +209,8 @@ TEST_F(DerivedTable, BorderlineCasesGetTheirKinds) {
                                    {numbered("a#,#.5\n", 8) + "b,ask\n", "exact"},
                                    {numbered("to K#,K#\n", 10), "copy"},
                                    {numbered("to K#,K#\n", 9), "exact"},
-                                   {numbered("to K#,K#\n", 99) + "b,typo\n", "copy"},
-                                   {numbered("to K#,K#\n", 98) + "b,typo\n", "exact"},
+                                   {numbered("to K#,K#\n", 12) + "b,typo\n", "copy"},
+                                   {numbered("to K#,K#\n", 12) + numbered("b#,other#\n", 4), "exact"},
                                    {numbered("a#,bills\n", 40) + "b,bilsl\nc,Bills\nd,bils\ne,NaN\nf,todo\n", "label"},
                                    {numbered("a#,x; y\nb#,z; w\n", 30), "label"}}) {
     EXPECT_EQ(name_of(derive("q,out\n" + rows).rule("out").kind), kind) << rows;

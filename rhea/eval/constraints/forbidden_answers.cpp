@@ -1,0 +1,169 @@
+#include "rhea/eval/constraints/forbidden_answers.h"
+
+#include "rhea/core/log.h"
+#include "rhea/core/printable.h"
+#include "rhea/core/stop_signal.h"
+#include "rhea/core/text.h"
+#include "rhea/data/table/table_example.h"
+#include "rhea/data/table/table_records.h"
+#include "rhea/inference/grammar/copy_scanner.h"
+#include "rhea/train/builders/dataset.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+TableConstraint constraint_of_schema(const OutputColumn& column, const ColumnRule& rule) {
+  if (!rule.labels.empty()) {
+    return TableConstraint::kSet;
+  }
+  return column.values.empty() || column.type == CellType::kBoolean ? TableConstraint::kLayout : TableConstraint::kLabels;
+}
+
+}  // namespace
+
+std::string_view describe_constraint(TableConstraint constraint) {
+  switch (constraint) {
+    case TableConstraint::kLabels: return "it holds one of the known labels";
+    case TableConstraint::kSet: return "it holds a set of the known labels";
+    case TableConstraint::kCopy: return "it is copied from the input";
+    case TableConstraint::kRequired: return "it is never empty";
+    default: return "its tokens spell the table's keys and types";
+  }
+}
+
+AnswerChecker::AnswerChecker(const Tokenizer& tokenizer)
+    : tokenizer_(&tokenizer),
+      end_token_(tokenizer.eos_id().value_or(tokenizer.vocab_size() - 1)),
+      compiler_(tokenizer, {end_token_}) {}
+
+std::string AnswerChecker::as_tokenized(const std::string& text) const {
+  const std::vector<std::int32_t> tokens = tokenizer_->encode(text);
+  if (std::ranges::count(tokens, tokenizer_->unknown_id().value_or(-1)) > 0) {
+    return text;
+  }
+  return std::string(trimmed(tokenizer_->decode(tokens)));
+}
+
+bool AnswerChecker::accepts(const std::string& schema, const std::string& response) {
+  const auto [entry, is_new] = grammars_.try_emplace(schema);
+  if (is_new && !schema.empty()) {
+    try {
+      entry->second = compiler_.compile({.json_schema = schema});
+    } catch (const UsageError& error) {  // training itself needs no grammar
+      log_warning("not checked: whether the model can write the table's answers, because {}", error.what());
+    }
+  }
+  if (entry->second == nullptr) {
+    return true;
+  }
+  const auto state = entry->second->start();
+  const auto accept = [&state](std::int32_t token) { return state->accept(token); };
+  return std::ranges::all_of(tokenizer_->encode(response), accept) && accept(end_token_);
+}
+
+// Tries the cell in a table of its own, under a key that no tokenizer changes.
+bool AnswerChecker::accepts_cell(const TableSpec& table, OutputColumn column, const std::string& cell) {
+  TableSpec alone;
+  alone.rules["a"] = table.rule(column.name);
+  column.name = "a";
+  alone.outputs.push_back(std::move(column));
+  if (table.outputs.size() > 1) {
+    alone.outputs.push_back({.name = "b"});  // which keeps the response JSON
+  }
+  return accepts(table_spec_response_schema(alone), table_response(alone, "", std::span(&cell, 1)));
+}
+
+bool AnswerChecker::accepts_copy(const TableSpec& table, const std::string& column, const TableExample& row) const {
+  if (std::ranges::count(table.copied, column) == 0) {
+    return true;
+  }
+  const CopySource source(as_tokenized(row.prompt), std::span(&column, table.outputs.size() > 1 ? 1 : 0), {});
+  CopyScanner scanner(source);
+  return scanner.append(as_tokenized(table_response(table, row.prompt, row.cells))) && scanner.may_end();
+}
+
+std::vector<ForbiddenAnswers> AnswerChecker::check_row(const TableSpec& table, const std::string& schema,
+                                                       const TableExample& row) {
+  constexpr std::size_t kShownBytes = 80;
+  const std::string response = table_response(table, row.prompt, row.cells);
+  const bool fits_schema = accepts(schema, response);
+  std::vector<ForbiddenAnswers> found;
+  for (std::size_t i = 0; i < table.outputs.size(); ++i) {
+    const OutputColumn& column = table.outputs[i];
+    const std::string& cell = row.cells[i];
+    const auto add = [&](TableConstraint constraint) {
+      found.push_back({.column = column.name, .constraint = constraint, .first_cell = shortened(cell, kShownBytes)});
+    };
+    if (cell.empty()) {
+      if (!column.may_be_empty) {
+        add(TableConstraint::kRequired);
+      }
+    } else if (!fits_schema && !accepts_cell(table, column, cell)) {
+      add(constraint_of_schema(column, table.rule(column.name)));
+    } else if (!accepts_copy(table, column.name, row)) {
+      add(TableConstraint::kCopy);
+    }
+  }
+  if (!fits_schema && found.empty()) {
+    found.push_back({.column = "", .first_cell = shortened(response, kShownBytes)});
+  }
+  return found;
+}
+
+std::vector<ForbiddenAnswers> AnswerChecker::find_forbidden(const TableSpec& table, const VisitRows& rows) {
+  const std::string schema = table_spec_response_schema(table);
+  std::map<std::pair<std::string, TableConstraint>, ForbiddenAnswers> by_cause;
+  std::int64_t all_rows = 0;
+  rows([&](const TableExample& row, const std::string& place) {
+    throw_if_stop_requested();
+    ++all_rows;
+    for (ForbiddenAnswers& own : check_row(table, schema, row)) {
+      own.first_place = place;
+      ++by_cause.try_emplace({own.column, own.constraint}, own).first->second.rows;
+    }
+  });
+  std::vector<ForbiddenAnswers> found;
+  for (const auto& [cause, answers] : by_cause) {
+    found.emplace_back(answers).all_rows = all_rows;
+  }
+  return found;
+}
+
+void warn_of_forbidden(std::span<const ForbiddenAnswers> found, std::string_view rows) {
+  for (const ForbiddenAnswers& each : found) {
+    log_warning("{}: {} has values that the model cannot write, such as {:?}, in {} of {} {}. Decoding requires that {}",
+                each.first_place, each.column.empty() ? "the response" : fmt::format("the column {:?}", each.column),
+                each.first_cell, with_thousands(each.rows), with_thousands(each.all_rows), rows,
+                describe_constraint(each.constraint));
+  }
+}
+
+TableSpec as_decoded(TableSpec table, const DatasetConfig& dataset) {
+  if (!dataset.constrain_copies) {
+    table.copied.clear();
+  }
+  return table;
+}
+
+VisitRows rows_of_table(const std::shared_ptr<const TableRecords>& records, const TableFormat& format,
+                        const std::function<bool(const JsonView&)>& is_wanted) {
+  return [records, &format, is_wanted](const RowVisitor& visit) {
+    records->visit([&](const JsonView& record) {
+      const TableExample row = format.read(record);
+      if (format.defect_of(row).empty() && (!is_wanted || is_wanted(record))) {
+        visit(row, record.file());
+      }
+      return true;
+    });
+  };
+}
+
+void warn_of_forbidden_rows(const DatasetConfig& dataset, const TableSpec& table, const Tokenizer& tokenizer) {
+  const auto format = build_format(resolve_format(dataset), tokenizer);
+  const VisitRows rows = rows_of_table(table_records(dataset), dynamic_cast<const TableFormat&>(*format));
+  warn_of_forbidden(AnswerChecker(tokenizer).find_forbidden(as_decoded(table, dataset), rows), "rows");
+}
+
+}  // namespace rhea
