@@ -1,10 +1,12 @@
 #include "rhea/train/run/bookkeeping.h"
 
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_details.h"
 #include "rhea/core/random.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/data_loader.h"
+#include "rhea/data/loader/leaked_examples.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/ops/random/generator.h"
 #include "rhea/train/build.h"
@@ -25,6 +27,9 @@ namespace {
 RunFolder& with_identity(RunFolder& folder, const RunParts& parts) {
   if (!parts.config.dataset.streaming) {
     folder.identity().set_data(parts.state.loader, parts.validation);
+  }
+  if (parts.validation != nullptr) {
+    folder.spec().data.leaked_records = excluded_records({parts.validation->corpora(), parts.validation->options()});
   }
   std::string inputs =
       fmt::format("tokenizer = hash {:016x}\ndataset = {}\n", parts.tokenizer.hash(), parts.state.loader.position().stream);
