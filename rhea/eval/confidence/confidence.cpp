@@ -1,13 +1,10 @@
 #include "rhea/eval/confidence/confidence.h"
 
 #include "rhea/chat/thought_marks.h"
-#include "rhea/core/json_string.h"
-#include "rhea/core/json_text.h"
+#include "rhea/eval/confidence/field_spans.h"
 #include "rhea/inference/engine.h"
 #include "rhea/tokenizers/token_decoder.h"
 #include "rhea/tokenizers/tokenizer.h"
-
-#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <cmath>
@@ -61,63 +58,8 @@ DecodedResponse decode_after_reasoning(const Tokenizer& tokenizer, std::span<con
   return response;
 }
 
-struct LocatedMember {
-  std::string name = {};
-  std::size_t begin = 0;  // of the brace or comma before it
-  TextSpan key = {};      // with its quotes
-  std::size_t end = 0;    // of its value
-};
-
-struct LocatedObject {
-  std::vector<LocatedMember> members;
-  std::size_t closing_brace = 0;
-};
-
-std::size_t closing_quote(std::string_view json, std::size_t opening) {
-  std::size_t at = opening + 1;
-  while (json[at] != '"') {
-    at += json[at] == '\\' ? 2 : 1;
-  }
-  return at;
-}
-
-// Returns the position of the comma or brace that ends a member of a valid object.
-std::size_t member_delimiter(std::string_view json, std::size_t at) {
-  for (int depth = 0; depth > 0 || (json[at] != ',' && json[at] != '}'); ++at) {
-    if (json[at] == '"') {
-      at = closing_quote(json, at);
-    } else if (json[at] == '{' || json[at] == '[') {
-      ++depth;
-    } else if (json[at] == '}' || json[at] == ']') {
-      --depth;
-    }
-  }
-  return at;
-}
-
-// A code fence or an end token may stand around the object.
-std::optional<LocatedObject> locate_object(std::string_view text) {
-  const std::size_t first = text.find_first_of("{[");
-  const std::size_t last = text.rfind('}');
-  if (last == std::string_view::npos || first > last || !is_valid_json(text.substr(first, last + 1 - first)) ||
-      text.find('\0') < last) {
-    return std::nullopt;
-  }
-  LocatedObject object{.members = {}, .closing_brace = last};
-  for (std::size_t at = first; text.find('"', at) < last;) {
-    LocatedMember member{.begin = at};
-    member.key.begin = text.find('"', at);
-    member.key.end = closing_quote(text, member.key.begin) + 1;
-    member.name = parse_json(text.substr(member.key.begin, member.key.end - member.key.begin)).get<std::string>();
-    at = member_delimiter(text, member.key.end);
-    member.end = text.find_last_not_of(" \t\r\n", at - 1) + 1;
-    object.members.push_back(std::move(member));
-  }
-  return object;
-}
-
 // The token after a value tells 12 from 120. It also decides whether another field follows, which is no doubt about this one.
-double member_probability(const DecodedResponse& response, const LocatedMember& member) {
+double member_probability(const DecodedResponse& response, const FieldSpans& object, const FieldSpan& member) {
   const std::string written = response.text.substr(member.begin, member.end - member.begin);
   double product = 1;
   for (const DecodedToken& token : response.tokens) {
@@ -127,7 +69,7 @@ double member_probability(const DecodedResponse& response, const LocatedMember& 
     double agreeing = token.probability;
     for (const AlternativeToken& other : token.alternatives) {
       const std::string text = response.with(token, other, member.begin);
-      if (text.starts_with(written) && text.find_first_of(",} \n", written.size()) == written.size()) {
+      if (text.starts_with(written) && text.find_first_of(object.value_ends, written.size()) == written.size()) {
         agreeing += other.probability;
       }
     }
@@ -160,34 +102,33 @@ std::vector<double> doubts_of_absence(const DecodedResponse& response, const Dec
 }
 
 // The model leaves out a field wherever it writes another key, and where it closes the object.
-void set_absent_fields(const DecodedResponse& response, const LocatedObject& object, std::vector<FieldConfidence>& fields) {
+void set_absent_fields(const DecodedResponse& response, const FieldSpans& object, std::vector<FieldConfidence>& fields) {
   std::vector<double*> values;
   std::vector<std::string> keys;
   for (FieldConfidence& field : fields) {
     if (!field.is_present) {
       field.value = 1;
       values.push_back(&field.value);
-      keys.push_back(json_string(field.name));
+      keys.push_back(object.spell_key(field.name));
     }
   }
-  const std::size_t last_value_end = object.members.empty() ? 0 : object.members.back().end;
+  const std::size_t last_value_end = object.fields.empty() ? 0 : object.fields.back().end;
   for (const DecodedToken& token : response.tokens) {
-    const auto has_token_in_key = [&token](const LocatedMember& each) { return token.overlaps(each.key.begin, each.key.end); };
-    const auto member = std::ranges::find_if(object.members, has_token_in_key);
-    const bool is_in_key = member != object.members.end();
-    if (!is_in_key && !token.overlaps(last_value_end, object.closing_brace + 1)) {
+    const auto has_token_in_key = [&token](const FieldSpan& each) { return token.overlaps(each.key.begin, each.key.end); };
+    const auto member = std::ranges::find_if(object.fields, has_token_in_key);
+    const bool is_in_key = member != object.fields.end();
+    if (!is_in_key && !token.overlaps(last_value_end, object.closing + 1)) {
       continue;
     }
-    const std::vector<double> doubts =
-        doubts_of_absence(response, token, is_in_key ? member->key.begin : object.closing_brace, keys);
+    const std::vector<double> doubts = doubts_of_absence(response, token, is_in_key ? member->key.begin : object.closing, keys);
     for (std::size_t i = 0; i < doubts.size(); ++i) {
       *values[i] *= std::max(1 - doubts[i], token.probability);
     }
   }
 }
 
-void drop_tokens_of(std::span<const std::string> names, const LocatedObject& object, DecodedResponse& response) {
-  for (const LocatedMember& member : object.members) {
+void drop_tokens_of(std::span<const std::string> names, const FieldSpans& object, DecodedResponse& response) {
+  for (const FieldSpan& member : object.fields) {
     if (std::ranges::count(names, member.name) > 0) {
       std::erase_if(response.tokens, [&member](const DecodedToken& token) { return token.overlaps(member.key.end, member.end); });
     }
@@ -214,7 +155,7 @@ Confidence raw_confidence(const Tokenizer& tokenizer, const Completion& completi
     return confidence;
   }
   DecodedResponse response = decode_after_reasoning(tokenizer, completion.tokens);
-  const std::optional<LocatedObject> object = fields.empty() ? std::nullopt : locate_object(response.text);
+  const std::optional<FieldSpans> object = fields.empty() ? std::nullopt : locate_json_fields(response.text);
   if (object) {
     drop_tokens_of(ignored, *object, response);
   }
@@ -225,11 +166,11 @@ Confidence raw_confidence(const Tokenizer& tokenizer, const Completion& completi
   if (!object) {
     return confidence;
   }
-  for (const LocatedMember& member : object->members) {
+  for (const FieldSpan& member : object->fields) {
     const auto field = std::ranges::find(confidence.fields, member.name, &FieldConfidence::name);
     if (field != confidence.fields.end()) {
       field->is_present = true;
-      field->value = member_probability(response, member);
+      field->value = member_probability(response, *object, member);
     }
   }
   set_absent_fields(response, *object, confidence.fields);
