@@ -24,7 +24,7 @@ std::string proportion_html(std::int64_t count, std::int64_t examples, const Int
 std::string calibration_sentence(const ModelScores& model) {
   const ConfidenceScores& confidence = model.confidence;
   if (confidence.calibration_examples == 0) {
-    return fmt::format("The confidence of {} is raw: it ranks the responses, but is usually too high.", model.name);
+    return fmt::format("The confidence of {} is raw, and so usually too high.", model.name);
   }
   return fmt::format("The confidence of {} is calibrated on {} held-out examples.{}", model.name,
                      with_thousands(confidence.calibration_examples),
@@ -32,18 +32,22 @@ std::string calibration_sentence(const ModelScores& model) {
 }
 
 std::string coverage_table(const ModelScores& model, std::int64_t examples) {
-  std::vector<Row> rows;
-  rows.reserve(model.confidence.coverage.size());
-  for (const CoverageRow& row : model.confidence.coverage) {
-    rows.push_back({row.threshold > 0 ? fmt::format("above {}", row.threshold) : "any",
-                    fmt::format("{:.0f}%", percent(row.count, examples)), proportion_html(row.correct, row.count, row.interval),
-                    fmt::format("{:.2f}", row.mean_confidence)});
-  }
-  if (rows.empty()) {
+  const ConfidenceScores& confidence = model.confidence;
+  if (confidence.coverage.empty()) {
     return "";
   }
-  return element("p", "muted", text(calibration_sentence(model))) +
-         table("numbers", {"confidence", "share of the rows", "right", "mean confidence"}, rows);
+  const std::int64_t wrong = confidence.coverage.front().count - confidence.coverage.front().correct;
+  std::vector<Row> rows;
+  rows.reserve(confidence.coverage.size());
+  for (const CoverageRow& row : confidence.coverage) {
+    rows.push_back({row.threshold > 0 ? fmt::format("above {}", row.threshold) : "any",
+                    fmt::format("{:.0f}%", percent(row.count, examples)), proportion_html(row.correct, row.count, row.interval),
+                    wrong > 0 ? fmt::format("{:.0f}%", percent(row.count - row.correct, wrong)) : "",
+                    fmt::format("{:.2f}", row.mean_confidence)});
+  }
+  const std::string warning = confidence.warning.empty() ? "" : element("p", "", text(confidence.warning));
+  return element("p", "muted", text(calibration_sentence(model))) + warning +
+         table("numbers", {"confidence", "share of the rows", "right", "wrong rows that pass", "mean confidence"}, rows);
 }
 
 }  // namespace

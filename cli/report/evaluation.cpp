@@ -78,7 +78,8 @@ std::vector<Score> read_scores(const JsonView& metrics, std::int64_t examples) {
 
 ConfidenceScores read_confidence(const JsonView& entry, std::int64_t examples) {
   ConfidenceScores confidence{.calibration_examples = count_of(entry["calibration_examples"]),
-                              .is_cross_fitted = count_of(entry["cross_fitted"]) > 0};
+                              .is_cross_fitted = count_of(entry["cross_fitted"]) > 0,
+                              .warning = std::string(entry.string("warning", ""))};
   for (const JsonView& row : entry["coverage"].items()) {
     const std::int64_t count = row["count"].integer(1, examples);
     confidence.coverage.push_back({.threshold = row["threshold"].number(),

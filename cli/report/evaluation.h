@@ -55,6 +55,7 @@ struct ConfidenceScores {
   std::int64_t calibration_examples = 0;  // 0: it is raw
   bool is_cross_fitted = false;
   std::vector<CoverageRow> coverage = {};  // none: the model has no confidence
+  std::string warning = {};                // that it does not separate right from wrong
 };
 
 struct ModelScores {

@@ -167,10 +167,22 @@ def test_confident_responses_are_more_often_right(root):
         spread = 1.96**2 / len(kept)
         wilson = sorted(np.roots([1 + spread, -2 * kept.mean() - spread, kept.mean() ** 2]))
         assert row["interval"] == pytest.approx(wilson, abs=1e-4)
-        assert re.search(rf"above {row['threshold']}: +\d+ % of the rows +{100 * kept.mean():.1f} % right \[", said.stdout)
+        shares = rf"{100 * kept.mean():.1f} % right \[.*\] +{100 * (~kept).sum() / (~right).sum():.0f} % of the wrong rows pass"
+        assert re.search(rf"above {row['threshold']}: +\d+ % of the rows +{shares}", said.stdout)
+    assert reported["auroc"] == pytest.approx((1 + np.sign(confidence[right, None] - confidence[~right]).mean()) / 2)
+    assert "does not separate" not in said.stdout
     for word, sure, unsure in ("ccc", "p", "t"), ("ddd", "t", "p"):
         fields = [example["outputs"][0]["field_confidence"] for example in examples if word in example["prompt"]]
         assert np.mean([each[sure] - each[unsure] for each in fields]) > 0.1
+
+
+def test_a_confidence_that_does_not_separate_is_named(root):
+    surely_wrong = [each | {"completion": '{"t": "q"}'} if "aaa" in each["prompt"] else each for each in tickets(5000, 60)]
+    write_lines(root / "changed.jsonl", [each for each in surely_wrong if re.search("aaa|ddd", each["prompt"])])
+    assert "does not separate" in evaluate(root, "copy", "dataset.path=changed.jsonl")[2].stdout
+    rhea("report", "out", cwd=root)
+    html = (root / "report.html").read_text()
+    assert "does not separate" in html and "wrong rows that pass" in html
 
 
 @pytest.mark.core

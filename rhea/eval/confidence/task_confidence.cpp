@@ -3,7 +3,6 @@
 #include "rhea/core/hash.h"
 #include "rhea/core/json_text.h"
 #include "rhea/eval/matching/json_answer.h"
-#include "rhea/metrics/clusters.h"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -68,30 +67,6 @@ ReportedConfidence report_confidence(const Calibration& calibration, const TaskR
     }
   }
   return reported;
-}
-
-std::vector<Coverage> accuracy_by_coverage(std::span<const Outcome> outcomes, std::span<const Confidence> confidences,
-                                           std::span<const std::int64_t> repeated_inputs) {
-  std::vector<Coverage> rows;
-  for (const double threshold : {0.0, 0.5, 0.7, 0.9, 0.99}) {
-    Coverage row{.threshold = threshold};
-    double sum = 0;
-    std::vector<std::int64_t> inputs;
-    for (std::size_t i = 0; i < confidences.size(); ++i) {
-      if (confidences[i].response >= threshold) {
-        inputs.push_back(repeated_inputs.empty() ? row.count : repeated_inputs[i]);
-        ++row.count;
-        row.correct += outcomes[i].correct ? 1 : 0;
-        sum += confidences[i].response;
-      }
-    }
-    if (row.count > 0 && (rows.empty() || row.count < rows.back().count)) {
-      row.mean_confidence = sum / static_cast<double>(row.count);
-      row.interval = cluster_interval(static_cast<double>(row.correct) / static_cast<double>(row.count), inputs);
-      rows.push_back(row);
-    }
-  }
-  return rows;
 }
 
 }  // namespace rhea

@@ -3,7 +3,6 @@
 
 #include "rhea/eval/confidence/calibration.h"
 #include "rhea/eval/scores/run_task.h"
-#include "rhea/metrics/intervals.h"
 
 namespace rhea {
 
@@ -34,18 +33,5 @@ struct ReportedConfidence {
 // Calibrates the confidences. An example that may have fitted the calibration gets the curves that were fitted without it.
 ReportedConfidence report_confidence(const Calibration& calibration, const TaskResponses& responses,
                                      const std::function<bool(std::uint64_t example)>& may_have_fitted);
-
-// The responses whose confidence reaches a threshold.
-struct Coverage {
-  double threshold = 0;
-  std::int64_t count = 0;
-  std::int64_t correct = 0;
-  double mean_confidence = 0;
-  Interval interval = {};  // of the accuracy
-};
-
-// Returns all responses, and then those above each round threshold that selects fewer but some.
-std::vector<Coverage> accuracy_by_coverage(std::span<const Outcome> outcomes, std::span<const Confidence> confidences,
-                                           std::span<const std::int64_t> repeated_inputs = {});
 
 }  // namespace rhea

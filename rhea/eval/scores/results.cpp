@@ -5,6 +5,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/json_text.h"
 #include "rhea/core/storage.h"
+#include "rhea/eval/confidence/coverage.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/exact_answers.h"
@@ -162,6 +163,12 @@ ResultJson coverage_json(std::span<const Outcome> outcomes, const ReportedConfid
                                 {"correct", row.correct},
                                 {"interval", interval_json(row.interval)},
                                 {"mean_confidence", row.mean_confidence}});
+  }
+  if (const std::optional<Separation> separation = separation_of(outcomes, reported.confidences, inputs)) {
+    json["auroc"] = separation->auroc;
+  }
+  if (const std::string warning = separation_warning(outcomes, reported.confidences, inputs); !warning.empty()) {
+    json["warning"] = warning;
   }
   return json;
 }

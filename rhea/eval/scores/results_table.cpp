@@ -2,6 +2,7 @@
 #include "rhea/chat/terminal_text.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/progress_bar.h"
+#include "rhea/eval/confidence/coverage.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/label_metrics.h"
@@ -225,16 +226,21 @@ std::string coverage_lines(const ModelResults& model, const ReportedConfidence& 
   if (examples < kFewestExamples) {
     return {};
   }
+  const std::int64_t wrong = std::ranges::count(model.outcomes, false, &Outcome::correct);
   TableRows rows;
   for (const Coverage& row : accuracy_by_coverage(model.outcomes, reported.confidences, inputs)) {
     rows.push_back({row.threshold > 0 ? fmt::format("above {}:", row.threshold) : "any:",
                     fmt::format("{:3.0f} % of the rows", percent(row.count, examples)),
                     fmt::format("{:5.1f} % right {}", percent(row.correct, row.count),
-                                uncertainty_text(row.interval, 0, /*is_fraction=*/true)),
-                    fmt::format("mean confidence {:.2f}", row.mean_confidence)});
+                                uncertainty_text(row.interval, 0, /*is_fraction=*/true))});
+    if (wrong == 0 || wrong == examples) {
+      break;  // every threshold has the same accuracy
+    }
+    rows.back().push_back(fmt::format("{:3.0f} % of the wrong rows pass", percent(row.count - row.correct, wrong)));
   }
-  return fmt::format("\nconfidence of {} ({}{}):\n{}", model.name, reported.calibration.text(),
-                     reported.cross_fitted > 0 ? ", cross-fitted" : "", aligned(rows));
+  const std::string warning = separation_warning(model.outcomes, reported.confidences, inputs);
+  return fmt::format("\nconfidence of {} ({}{}):\n{}{}", model.name, reported.calibration.text(),
+                     reported.cross_fitted > 0 ? ", cross-fitted" : "", aligned(rows), warning.empty() ? "" : warning + "\n");
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
 #include "rhea/eval/confidence/calibration.h"
+#include "rhea/eval/confidence/coverage.h"
 #include "rhea/eval/scores/exact_answers.h"
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/tasks/answers.h"
@@ -131,6 +132,40 @@ TEST(ConfidenceCalibration, ReachesTheAccuracyAndLeavesOutTheOwnFold) {
   EXPECT_NEAR(calibration.apply({.response = 0.9}).response, 2.0 / 5, kPullOfPrior);
   EXPECT_NEAR(calibration.apply_without(0, {.response = 0.9}).response, 1.0 / 4, kPullOfPrior);
   EXPECT_NEAR(calibration.apply_without(2, {.response = 0.9}).response, 2.0 / 4, kPullOfPrior);
+}
+
+// The confidences rise from 0.8005 in steps of 0.001. `marks` has a + for each right response.
+std::pair<std::vector<Outcome>, std::vector<Confidence>> ranked_responses(std::string_view marks) {
+  std::vector<Outcome> outcomes;
+  std::vector<Confidence> confidences;
+  for (const char mark : marks) {
+    confidences.push_back({.response = 0.8005 + (0.001 * static_cast<double>(outcomes.size()))});
+    outcomes.push_back({.correct = mark == '+'});
+  }
+  return {outcomes, confidences};
+}
+
+TEST(ConfidenceCoverage, TakesItsThresholdsFromTheRanks) {
+  const auto [outcomes, confidences] = ranked_responses("--+-+++-++++-+++++++");
+  const std::vector<Coverage> rows = accuracy_by_coverage(outcomes, confidences);
+  ASSERT_EQ(rows.size(), 10U);
+  EXPECT_EQ(std::tuple(rows[1].threshold, rows[1].count, rows[1].correct), std::tuple(0.802, 18, 15));
+  EXPECT_EQ(std::tuple(rows[5].threshold, rows[5].count, rows[5].correct), std::tuple(0.81, 10, 9));
+  EXPECT_EQ(accuracy_by_coverage(outcomes, std::vector<Confidence>(20, {.response = 0.7})).size(), 1U);
+}
+
+TEST(ConfidenceCoverage, WarnsUnlessTheRanksBeatChance) {
+  const auto warning = [](std::string_view marks, const std::vector<std::int64_t>& inputs = {}) {
+    const auto [outcomes, confidences] = ranked_responses(marks);
+    return separation_warning(outcomes, confidences, inputs);
+  };
+  EXPECT_EQ(warning("----++++"), "");
+  EXPECT_EQ(warning("++++"), "");
+  EXPECT_TRUE(warning("----++++", {0, 0, 0, 0, 1, 1, 1, 1}).ends_with("(AUROC 1.00)."));
+  EXPECT_TRUE(warning("-+-+-+-+-+").ends_with("(AUROC 0.60)."));
+  EXPECT_TRUE(warning("++++----").ends_with("(AUROC 0.00)."));
+  EXPECT_TRUE(warning("----").starts_with("No row is right"));
+  EXPECT_EQ(separation_of(ranked_responses("--+").first, std::vector<Confidence>(3)).value().auroc, 0.5);
 }
 
 }  // namespace
