@@ -1,6 +1,7 @@
 #include "rhea/eval/confidence/confidence.h"
 
 #include "rhea/chat/thought_marks.h"
+#include "rhea/core/text.h"
 #include "rhea/eval/confidence/field_spans.h"
 #include "rhea/inference/engine.h"
 #include "rhea/tokenizers/token_decoder.h"
@@ -20,7 +21,8 @@ struct AlternativeToken {
 struct DecodedToken {
   TextSpan span;
   double probability = 0;
-  std::vector<AlternativeToken> alternatives = {};
+  std::vector<AlternativeToken> alternatives = {};  // the likeliest first
+  bool is_greedy = true;
 
   [[nodiscard]] bool overlaps(std::size_t begin, std::size_t end) const { return span.begin < end && span.end > begin; }
 };
@@ -43,6 +45,7 @@ DecodedResponse decode_after_reasoning(const Tokenizer& tokenizer, std::span<con
   TokenDecoder decoder(tokenizer);
   for (const ScoredToken& token : tokens) {
     DecodedToken decoded{.span = {.begin = response.text.size(), .end = 0}, .probability = std::exp(double{token.logprob})};
+    decoded.is_greedy = token.is_greedy;
     for (const auto& [id, logprob] : token.top) {
       if (id != token.id && id < tokenizer.vocab_size()) {
         decoded.alternatives.push_back({.bytes = TokenDecoder(decoder).decode(id), .probability = std::exp(double{logprob})});
@@ -58,9 +61,16 @@ DecodedResponse decode_after_reasoning(const Tokenizer& tokenizer, std::span<con
   return response;
 }
 
+// Tells whether the field would be complete, and the same, with another token.
+bool keeps_value(const DecodedResponse& response, const FieldSpans& object, const FieldSpan& member, const DecodedToken& token,
+                 const AlternativeToken& other) {
+  const std::string_view written = std::string_view(response.text).substr(member.begin, member.end - member.begin);
+  const std::string text = response.with(token, other, member.begin);
+  return text.starts_with(written) && text.find_first_of(object.value_ends, written.size()) == written.size();
+}
+
 // The token after a value tells 12 from 120. It also decides whether another field follows, which is no doubt about this one.
 double member_probability(const DecodedResponse& response, const FieldSpans& object, const FieldSpan& member) {
-  const std::string written = response.text.substr(member.begin, member.end - member.begin);
   double product = 1;
   for (const DecodedToken& token : response.tokens) {
     if (!token.overlaps(member.begin, member.end + 1)) {
@@ -68,8 +78,7 @@ double member_probability(const DecodedResponse& response, const FieldSpans& obj
     }
     double agreeing = token.probability;
     for (const AlternativeToken& other : token.alternatives) {
-      const std::string text = response.with(token, other, member.begin);
-      if (text.starts_with(written) && text.find_first_of(object.value_ends, written.size()) == written.size()) {
+      if (keeps_value(response, object, member, token, other)) {
         agreeing += other.probability;
       }
     }
@@ -135,18 +144,44 @@ void drop_tokens_of(std::span<const std::string> names, const FieldSpans& object
   }
 }
 
+FieldSpans locate_cells(std::string_view text, std::span<const std::string> columns) {
+  if (columns.empty()) {
+    return {};
+  }
+  return columns.size() == 1 ? locate_only_field(text, columns.front()) : locate_json_fields(text).value_or(FieldSpans());
+}
+
+bool forces_value(const DecodedResponse& response, const FieldSpans& cells, const FieldSpan& cell, const DecodedToken& token) {
+  if (token.is_greedy || !token.overlaps(cell.key.end, cell.end + 1)) {
+    return false;
+  }
+  return token.alternatives.empty() || !keeps_value(response, cells, cell, token, token.alternatives.front());
+}
+
+// Tells whether the model had begun this value before the token, or wanted to begin it with a space.
+bool is_repair(const DecodedResponse& response, const FieldSpan& cell, const DecodedToken& token) {
+  const std::string wanted(trimmed(token.alternatives.front().bytes));
+  return token.span.begin > cell.value || (!wanted.empty() && response.text.substr(cell.value).starts_with(wanted));
+}
+
+void forgive_repairs(const FieldSpans& cells, const FieldSpan& cell, DecodedResponse& response) {
+  for (DecodedToken& token : response.tokens) {
+    if (!token.alternatives.empty() && forces_value(response, cells, cell, token) && is_repair(response, cell, token)) {
+      token.probability = std::max(token.probability, token.alternatives.front().probability / 2);
+    }
+  }
+}
+
 }  // namespace
 
 void request_confidence(Request& request, std::span<const std::string> fields) {
   constexpr std::int64_t kAlternatives = 4;
   request.logprobs = true;
-  if (!fields.empty()) {
-    request.top_logprobs = kAlternatives;
-  }
+  request.top_logprobs = fields.empty() ? 1 : kAlternatives;
 }
 
 Confidence raw_confidence(const Tokenizer& tokenizer, const Completion& completion, std::span<const std::string> fields,
-                          std::span<const std::string> ignored) {
+                          std::span<const std::string> ignored, const GreedyRow& row) {
   Confidence confidence;
   for (const std::string& name : fields) {
     confidence.fields.push_back({.name = name});
@@ -155,6 +190,16 @@ Confidence raw_confidence(const Tokenizer& tokenizer, const Completion& completi
     return confidence;
   }
   DecodedResponse response = decode_after_reasoning(tokenizer, completion.tokens);
+  const FieldSpans cells = locate_cells(response.text, row.columns);
+  for (const FieldSpan& cell : cells.fields) {
+    if (std::ranges::any_of(response.tokens,
+                            [&](const DecodedToken& token) { return forces_value(response, cells, cell, token); })) {
+      confidence.forced.push_back(cell.name);
+    }
+    if (row.forgives_repairs) {
+      forgive_repairs(cells, cell, response);
+    }
+  }
   const std::optional<FieldSpans> object = fields.empty() ? std::nullopt : locate_json_fields(response.text);
   if (object) {
     drop_tokens_of(ignored, *object, response);

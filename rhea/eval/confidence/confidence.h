@@ -3,6 +3,9 @@
 //
 // Probabilities are the model's own, not renormalized over what a grammar allows. A constraint that the model obeys by itself
 // therefore changes nothing, and a token that is forced on it lowers the confidence.
+//
+// How little the model expected a forced token says nothing if that only repairs the spelling of a value that the model chose, as
+// in "Jacob|s|burg" for "Jacob|oby". About half of such rows are right, so the token counts half as much as the model's own.
 #pragma once
 
 #include <span>
@@ -24,6 +27,13 @@ struct FieldConfidence {
 struct Confidence {
   double response = 0;
   std::vector<FieldConfidence> fields = {};
+  std::vector<std::string> forced = {};  // the columns in which a constraint overruled the model
+};
+
+// Describes a table's response that was decoded greedily, so that any token but the likeliest was forced.
+struct GreedyRow {
+  std::vector<std::string> columns = {};  // none: it is no such response
+  bool forgives_repairs = false;
 };
 
 // Makes the engine return the log-probabilities that raw_confidence() needs for these fields.
@@ -33,6 +43,6 @@ void request_confidence(Request& request, std::span<const std::string> fields);
 // order. All are 0 for a response that was cut off, and those of the fields are 0 for one that is not an object. The
 // `ignored` fields do not count for the response.
 Confidence raw_confidence(const Tokenizer& tokenizer, const Completion& completion, std::span<const std::string> fields,
-                          std::span<const std::string> ignored = {});
+                          std::span<const std::string> ignored = {}, const GreedyRow& row = {});
 
 }  // namespace rhea

@@ -45,11 +45,18 @@ std::optional<FieldSpans> locate_json_fields(std::string_view text) {
     field.key.begin = text.find('"', at);
     field.key.end = closing_quote(text, field.key.begin) + 1;
     field.name = parse_json(text.substr(field.key.begin, field.key.end - field.key.begin)).get<std::string>();
+    field.value = text.find_first_not_of(": \t\r\n", field.key.end);
+    field.value += text[field.value] == '"' ? 1 : 0;
     at = member_delimiter(text, field.key.end);
     field.end = text.find_last_not_of(" \t\r\n", at - 1) + 1;
     spans.fields.push_back(std::move(field));
   }
   return spans;
+}
+
+FieldSpans locate_only_field(std::string_view text, const std::string& name) {
+  const std::size_t value = std::min(text.find_first_not_of(" \t\r\n"), text.size());
+  return {.fields = {{.name = name, .value = value, .end = text.size()}}, .closing = text.size()};
 }
 
 }  // namespace rhea

@@ -13,7 +13,8 @@ struct FieldSpan {
   std::string name = {};
   std::size_t begin = 0;  // of the delimiter before it
   TextSpan key = {};
-  std::size_t end = 0;  // of its value
+  std::size_t value = 0;  // where its text begins, after any quote
+  std::size_t end = 0;    // of its value
 };
 
 struct FieldSpans {
@@ -25,5 +26,8 @@ struct FieldSpans {
 
 // Returns the members of a JSON object, around which a code fence or an end token may stand; nothing for any other text.
 std::optional<FieldSpans> locate_json_fields(std::string_view text);
+
+// Returns one field without a key, whose value is the whole text.
+FieldSpans locate_only_field(std::string_view text, const std::string& name);
 
 }  // namespace rhea

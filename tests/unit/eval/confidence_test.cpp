@@ -13,9 +13,9 @@ namespace {
 
 using DecodingStep = std::vector<std::pair<std::string, double>>;  // the chosen token, then its alternatives
 
-// Returns the confidence of the response, and then those of the fields.
-std::vector<double> confidences_of(const std::vector<DecodingStep>& steps, const std::vector<std::string>& fields,
-                                   FinishReason reason = FinishReason::kEndToken, const std::vector<std::string>& ignored = {}) {
+Confidence confidence_of_steps(const std::vector<DecodingStep>& steps, const std::vector<std::string>& fields,
+                               const GreedyRow& row, FinishReason reason = FinishReason::kEndToken,
+                               const std::vector<std::string>& ignored = {}) {
   std::map<std::string, std::int32_t> vocab;
   Completion completion;
   completion.reason = reason;
@@ -25,10 +25,17 @@ std::vector<double> confidences_of(const std::vector<DecodingStep>& steps, const
       token.top.emplace_back(vocab.emplace(text, vocab.size()).first->second, std::log(probability));
     }
     std::tie(token.id, token.logprob) = token.top.front();
+    token.is_greedy = step.size() == 1 || step[0].second > step[1].second;
   }
   const auto tokenizer = test::Folder().load(fmt::format(
       R"({{"model": {{"type": "BPE", "vocab": {}, "merges": []}}, "decoder": {{"type": "Fuse"}}}})", test::Json(vocab).dump()));
-  const Confidence confidence = raw_confidence(*tokenizer, completion, fields, ignored);
+  return raw_confidence(*tokenizer, completion, fields, ignored, row);
+}
+
+// Returns the confidence of the response, and then those of the fields.
+std::vector<double> confidences_of(const std::vector<DecodingStep>& steps, const std::vector<std::string>& fields,
+                                   FinishReason reason = FinishReason::kEndToken, const std::vector<std::string>& ignored = {}) {
+  const Confidence confidence = confidence_of_steps(steps, fields, {}, reason, ignored);
   std::vector<double> values = {confidence.response};
   for (const FieldConfidence& field : confidence.fields) {
     values.push_back(field.value);
@@ -62,6 +69,31 @@ TEST(RawConfidence, LeavesOutTheValueOfAnIgnoredField) {
 
 TEST(RawConfidence, KeepsTheProbabilityOfAForcedToken) {
   expect_confidences(confidences_of({{{"{\"a\":", 1}}, {{"1", 0.01}, {"null", 0.99}}, {{"}", 1}}}, {"a"}), {0.01, 0.01});
+}
+
+TEST(RawConfidence, NamesOnlyTheValuesThatWereForced) {
+  const std::vector<std::string> columns = {"a", "b", "c"};
+  const std::vector<DecodingStep> steps = {
+      {{R"({"a":1)", 1}}, {{",", 0.1}, {"}", 0.9}},    {{R"("b":2)", 1}}, {{",", 0.1}, {"0", 0.9}},
+      {{R"("c":)", 1}},   {{"3", 0.1}, {"null", 0.9}}, {{"}", 1}}};
+  EXPECT_EQ(confidence_of_steps(steps, columns, {.columns = columns}).forced, (std::vector<std::string>{"b", "c"}));
+  EXPECT_TRUE(confidence_of_steps(steps, columns, {}).forced.empty());  // it may have been sampled
+}
+
+TEST(RawConfidence, ForgivesARepairedSpellingButNotAnotherValue) {
+  const std::vector<std::pair<std::vector<DecodingStep>, double>> values = {{{{{"Jacob", 1}}, {{"s", 1e-4}, {"oby", 0.8}}}, 0.4},
+                                                                            {{{{"Oh", 1e-4}, {" Ohio", 0.8}}, {{"io", 1}}}, 0.4},
+                                                                            {{{{"thanks", 1e-4}, {"none", 0.8}}}, 1e-4}};
+  for (auto [steps, expected] : values) {
+    const Confidence alone = confidence_of_steps(steps, {}, {.columns = {"a"}, .forgives_repairs = true});
+    EXPECT_EQ(alone.forced, std::vector<std::string>{"a"});
+    steps.insert(steps.begin(), DecodingStep{{R"({"a": ")", 1}});
+    steps.push_back({{R"("})", 1}});
+    const Confidence row = confidence_of_steps(steps, {"a"}, {.columns = {"a", "b"}, .forgives_repairs = true});
+    const Confidence earlier = confidence_of_steps(steps, {"a"}, {.columns = {"a", "b"}});
+    expect_confidences({alone.response, row.response, row.fields.at(0).value, earlier.response},
+                       {expected, expected, expected, 1e-4});
+  }
 }
 
 TEST(RawConfidence, SkipsReasoningAndDistrustsBrokenResponses) {
