@@ -1,11 +1,12 @@
-// Turns raw confidences into probabilities of being right, by Platt scaling: sigmoid(slope * logit(raw) + intercept). Responses,
-// present fields and absent fields have a curve each.
+// Turns raw confidences into probabilities of being right, by the curves of platt_curve.h.
 #pragma once
 
 #include "rhea/eval/confidence/confidence.h"
+#include "rhea/eval/confidence/platt_curve.h"
 
 #include <array>
 #include <cstdint>
+#include <map>
 
 namespace rhea {
 
@@ -19,16 +20,22 @@ struct GradedConfidence {
   std::uint64_t example = 0;              // a hash, which decides the fold
 };
 
-struct PlattCurve {
-  double slope = 1;
-  double intercept = 0;
+// The confidences that share a curve.
+template <class T>
+struct ConfidenceGroups {
+  T response = {};
+  T present_field = {};  // that is not among `fields`
+  T absent_field = {};
+  std::map<std::string, T> fields = {};  // where present, so that a field that is always wrong does not lower the others
 };
+
+using PlattCurves = ConfidenceGroups<PlattCurve>;
 
 class Calibration {
  public:
   Calibration() = default;  // is raw
   // Fits greedy responses to held-out examples. The result is raw if they are too few.
-  static Calibration fit(std::span<const GradedConfidence> responses);
+  static Calibration fit(std::span<const GradedConfidence> responses, PlattMethod method = PlattMethod::kRobust);
   // Reads a json(), such as Description::calibration. Throws Error naming `model` if it is malformed.
   static Calibration from_json(std::string json, const std::string& model);
 
@@ -45,11 +52,11 @@ class Calibration {
 
  private:
   static constexpr std::size_t kFolds = 5;
-  using Curves = std::array<PlattCurve, 3>;
 
   std::int64_t examples_ = 0;
-  Curves curves_;
-  std::array<Curves, kFolds> without_fold_;
+  PlattMethod method_ = PlattMethod::kPlain;
+  PlattCurves curves_;
+  std::array<PlattCurves, kFolds> without_fold_;
 };
 
 }  // namespace rhea

@@ -48,7 +48,7 @@ Calibration fit_on_held_out(const Task& task, const ScoredWeights& scores, const
       distinct.push_back(all[i]);
     }
   }
-  return Calibration::fit(distinct);
+  return Calibration::fit(distinct, PlattMethod::kPlain);
 }
 
 }  // namespace

@@ -166,6 +166,56 @@ TEST(ConfidenceCalibration, ReachesTheAccuracyAndLeavesOutTheOwnFold) {
   EXPECT_NEAR(calibration.apply_without(2, {.response = 0.9}).response, 2.0 / 4, kPullOfPrior);
 }
 
+// Returns 60 responses whose raw confidence is exactly their accuracy.
+std::vector<GradedConfidence> honest_responses() {
+  std::vector<GradedConfidence> responses;
+  for (const int right : {10, 16, 19}) {
+    for (int i = 0; i < 20; ++i) {
+      responses.push_back({.confidence = {.response = right / 20.0}, .is_right = i < right});
+    }
+  }
+  return responses;
+}
+
+TEST(ConfidenceCalibration, IsNotFlattenedByAFewOutliers) {
+  for (const double outlier : {1e-10, 1.0}) {
+    std::vector<GradedConfidence> responses = honest_responses();
+    responses.insert(responses.end(), 3, {.confidence = {.response = outlier}, .is_right = outlier < 0.5});
+    const auto spread = [&responses](PlattMethod method) {
+      const Calibration calibration = Calibration::fit(responses, method);
+      return calibration.apply({.response = 0.95}).response - calibration.apply({.response = 0.5}).response;
+    };
+    EXPECT_GT(spread(PlattMethod::kRobust), 0.35);  // of the true 0.45
+    EXPECT_LT(spread(PlattMethod::kPlain), 0.1);
+  }
+}
+
+TEST(ConfidenceCalibration, KeepsAVeryLowConfidenceLowUnlessItIsAnEarlierRuns) {
+  std::vector<GradedConfidence> responses;
+  for (int i = 0; i < 400; ++i) {
+    responses.push_back({.confidence = {.response = i < 200 ? 0.5 : 0.99}, .is_right = i % 10 > 0});
+  }
+  const auto of_nonsense = [&responses](PlattMethod method) {
+    return Calibration::from_json(Calibration::fit(responses, method).json(), "model").apply({.response = 0.002}).response;
+  };
+  EXPECT_LT(of_nonsense(PlattMethod::kRobust), 0.05);
+  EXPECT_GT(of_nonsense(PlattMethod::kPlain), 0.8);
+}
+
+TEST(ConfidenceCalibration, AFieldThatIsNeverRightDoesNotLowerTheOthers) {
+  std::vector<GradedConfidence> responses = honest_responses();
+  for (GradedConfidence& graded : responses) {
+    graded.confidence.fields = {{.name = "state", .is_present = true, .value = graded.confidence.response},
+                                {.name = R"(full "address")", .is_present = true, .value = 0.99}};
+    graded.is_field_right = {graded.is_right, false};
+    graded.is_right = false;
+  }
+  const Confidence calibrated =
+      Calibration::from_json(Calibration::fit(responses).json(), "model").apply(responses.back().confidence);
+  EXPECT_NEAR(calibrated.fields.at(0).value, 0.95, 0.02);  // the targets are smoothed
+  EXPECT_LT(calibrated.fields.at(1).value, 0.1);
+}
+
 // The confidences rise from 0.8005 in steps of 0.001. `marks` has a + for each right response.
 std::pair<std::vector<Outcome>, std::vector<Confidence>> ranked_responses(std::string_view marks) {
   std::vector<Outcome> outcomes;
