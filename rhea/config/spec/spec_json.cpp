@@ -18,6 +18,7 @@ namespace {
 void visit_shared_members(auto& data, const auto& visit) {
   visit("parent_column_map", data.parent_column_map);
   visit("measures_answers", data.measures_answers);
+  visit("has_robust_confidence", data.has_robust_confidence);
   visit("checks_prompt_columns", data.checks_prompt_columns);
   visit("scores_in_int16", data.scores_in_int16);
 }
