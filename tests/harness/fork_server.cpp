@@ -6,6 +6,8 @@
 // streams. There is one server for each program and each setting of the variables that libraries read while they load. The first
 // client starts it, and it exits when idle.
 //
+// RHEA_FORK_PRELOAD is the program's own LD_PRELOAD. Such a library must not read its settings before main().
+//
 // The ranks of --nproc are clients too. SIGTERM is passed on, but no other signal, CPU affinity or resource limit.
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -170,6 +172,16 @@ std::string load_time_variables() {
   return text;
 }
 
+void add_own_library_to_preload() {
+  Dl_info library{};
+  dladdr(&first_process, &library);
+  std::string libraries = library.dli_fname;
+  if (const char* others = std::getenv("LD_PRELOAD")) {
+    libraries.append(":").append(others);
+  }
+  setenv("LD_PRELOAD", libraries.c_str(), 1);
+}
+
 void start_server(const char* program, const sockaddr_un& address) {
   const int listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
   unlink(address.sun_path);
@@ -181,9 +193,7 @@ void start_server(const char* program, const sockaddr_un& address) {
     dup2(listener, kListener);
     dup2(null, STDOUT_FILENO);
     dup2(null, STDERR_FILENO);
-    Dl_info library{};
-    dladdr(&first_process, &library);
-    setenv("LD_PRELOAD", library.dli_fname, 1);
+    add_own_library_to_preload();
     setenv(kServerVariable, "1", 1);
     if (chdir("/") == 0) {
       execl(program, program, nullptr);
@@ -204,13 +214,16 @@ int connect_to(const sockaddr_un& address, pid_t& process) {
   return -1;
 }
 
-// When one rank has failed, the launcher stops the others with a SIGTERM that carries a value.
-void pass_on_sigterm(pid_t program) {
+sigset_t only_sigterm() {
   sigset_t signals;
   sigemptyset(&signals);
   sigaddset(&signals, SIGTERM);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-  std::thread([signals, program] {
+  return signals;
+}
+
+// When one rank has failed, the launcher stops the others with a SIGTERM that carries a value. The signal must be blocked.
+void pass_on_sigterm(pid_t program) {
+  std::thread([signals = only_sigterm(), program] {
     while (true) {
       siginfo_t request{};
       if (sigwaitinfo(&signals, &request) != SIGTERM) {
@@ -253,10 +266,14 @@ void run_in_server(const std::string& folder, const char* program, std::string a
     connection = connect_to(address, process);
   }
   const Descriptors descriptors = {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, open(".", O_PATH | O_CLOEXEC)};
+  const sigset_t sigterm = only_sigterm();
+  sigset_t earlier_mask;
+  pthread_sigmask(SIG_BLOCK, &sigterm, &earlier_mask);  // before the program can say that it is ready
   if (connection >= 0 && Request(arguments).send(connection, descriptors)) {
     pass_on_sigterm(process);
     exit_as_the_program_does(connection);
   }
+  pthread_sigmask(SIG_SETMASK, &earlier_mask, nullptr);
 }
 
 }  // namespace
@@ -281,6 +298,9 @@ extern "C" int __libc_start_main(Main entry, int argc, char** argv, void* init, 
   }
   unsetenv(kServerVariable);
   unsetenv("LD_PRELOAD");
+  if (const char* libraries = std::getenv("RHEA_FORK_PRELOAD")) {
+    setenv("LD_PRELOAD", libraries, 1);
+  }
   const auto start = reinterpret_cast<decltype(&__libc_start_main)>(dlsym(RTLD_NEXT, "__libc_start_main"));
   return start(entry, argc, argv, init, fini, loader_fini, stack_end);
 }
