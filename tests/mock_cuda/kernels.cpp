@@ -12,8 +12,10 @@
 #include <c10/core/DeviceGuard.h>
 #include <torch/library.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <set>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -106,6 +108,31 @@ class HostCall {
   std::vector<std::pair<at::Tensor, at::Tensor>> views_;
 };
 
+bool is_half(const c10::IValue& value) {
+  return value.isTensor() && value.toTensor().scalar_type() == at::kHalf;
+}
+
+// Most CPUs multiply fp16 matrices in a scalar loop. This accumulates in fp32 and rounds once, as a GPU does.
+void run_cpu_kernel(const c10::OperatorHandle& op, torch::jit::Stack& stack) {
+  static const std::set<std::string> kMatmuls = {"aten::mm", "aten::bmm", "aten::addmm"};
+  const c10::DispatchKeySet cpu(c10::DispatchKey::CPU);
+  const auto arguments = std::span(stack).last(op.schema().arguments().size());
+  const auto is_half_or_scalar = [](const c10::IValue& value) { return is_half(value) || value.isScalar(); };
+  if (!kMatmuls.contains(op.schema().name()) || !std::ranges::all_of(arguments, is_half_or_scalar)) {
+    op.redispatchBoxed(cpu, &stack);
+    return;
+  }
+  const at::Tensor out = op.schema().is_mutable() ? arguments.back().toTensor() : at::empty({0}, at::kHalf);
+  for (c10::IValue& argument : arguments) {
+    if (argument.isTensor()) {
+      argument = argument.toTensor().to(at::kFloat);
+    }
+  }
+  op.redispatchBoxed(cpu, &stack);
+  const at::Tensor product = stack.back().toTensor();
+  stack.back() = out.resize_(product.sizes()).copy_(product);
+}
+
 void run_on_cpu(const c10::OperatorHandle& op, torch::jit::Stack* stack) {
   const std::string& name = op.schema().name();
   TORCH_CHECK(!variable_names("MOCK_CUDA_MISSING", name), "CUDA error: no kernel image is available for execution on the device");
@@ -124,7 +151,7 @@ void run_on_cpu(const c10::OperatorHandle& op, torch::jit::Stack* stack) {
   for (std::size_t i = stack->size() - op.schema().arguments().size(); i < stack->size(); ++i) {
     (*stack)[i] = call.to_host((*stack)[i]);
   }
-  op.redispatchBoxed(c10::DispatchKeySet(c10::DispatchKey::CPU), stack);
+  run_cpu_kernel(op, *stack);
   call.update_resized();
   for (std::size_t i = stack->size() - op.schema().returns().size(); i < stack->size(); ++i) {
     (*stack)[i] = call.to_device((*stack)[i]);
