@@ -26,8 +26,11 @@ const rhea::Tokenizer& load(const std::string& folder) {
   return *tokenizer;
 }
 
-Json answer(const rhea::JsonView& request) {
-  const rhea::ChatTemplate chat("template", request["template"].string());
+using TemplatesBySource = std::map<std::string, rhea::ChatTemplate>;
+
+Json answer(const rhea::JsonView& request, TemplatesBySource& parsed) {
+  const std::string source(request["template"].string());
+  const rhea::ChatTemplate& chat = parsed.try_emplace(source, "template", source).first->second;
   rhea::ChatInput input;
   input.messages = rhea::to_jinja(request["messages"]);
   input.tools = rhea::to_jinja(request["tools"]);
@@ -68,10 +71,11 @@ Json answer(const rhea::JsonView& request) {
 int main(int /*argc*/, char** /*argv*/) {
   const std::string name = "request";
   rhea::JsonParser parser;
+  TemplatesBySource parsed;
   for (std::string line; std::getline(std::cin, line);) {
     Json result;
     try {
-      result = answer(parser.parse(name, line));
+      result = answer(parser.parse(name, line), parsed);
     } catch (const std::exception& error) {
       result = {{"error", error.what()}};
     }
