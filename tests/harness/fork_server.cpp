@@ -177,7 +177,7 @@ void add_own_library_to_preload() {
   dladdr(&first_process, &library);
   std::string libraries = library.dli_fname;
   if (const char* others = std::getenv("LD_PRELOAD")) {
-    libraries.append(":").append(others);
+    libraries = std::string(others) + ":" + libraries;  // they may wrap fsync()
   }
   setenv("LD_PRELOAD", libraries.c_str(), 1);
 }
@@ -286,6 +286,11 @@ extern "C" int execv(const char* program, char* const* argv) noexcept {
     run_in_server(folder, program, joined(environ) + '\0' + joined(argv));
   }
   return execve(program, argv, environ);
+}
+
+// A tiny run syncs about 60 times, which only a power failure could reveal. Programs that are not forked do wait for the disk.
+extern "C" int fsync(int descriptor) {
+  return fcntl(descriptor, F_GETFD) < 0 ? -1 : 0;
 }
 
 // NOLINTNEXTLINE(bugprone-reserved-identifier): it wraps glibc's
