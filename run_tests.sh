@@ -4,6 +4,7 @@
 #   ./run_tests.sh                 the core: unit tests, and a tiny run of each recipe and command
 #   ./run_tests.sh --full          also the linters, and the tiers "full" and "timing"
 #   ./run_tests.sh --long          all of that, then the long suite: full sizes, more repetitions, the Hugging Face hub
+#   ./run_tests.sh --full --tidy   also clang-tidy, in the CPU time that the tests leave idle
 #   ./run_tests.sh -L timing       one tier. "fast" means the core, and "slow" what --full adds to it
 #   ./run_tests.sh -R e2e.resume   the tests of any tier whose name matches. Those of the long suite begin with "long."
 #
@@ -23,6 +24,7 @@ usage_error() {
 label=
 with_full=
 with_long=
+with_tidy=
 has_selection=
 arguments=()
 while [ "$#" -gt 0 ]; do
@@ -30,6 +32,7 @@ while [ "$#" -gt 0 ]; do
     -h | --help) exec sed -n '2,/^set /s/^# \?//p' run_tests.sh ;;
     --full) with_full=1 ;;
     --long) with_long=1 ;;
+    --tidy) with_tidy=1 ;;
     -L | --label)
       [ -n "${2:-}" ] || usage_error "$1 needs the name of a tier"
       label=$2
@@ -127,18 +130,35 @@ run_tier() {
   fi
 }
 
+start_tidy() {
+  # A background job would ignore Ctrl-C.
+  env --default-signal=INT chrt --idle 0 tools/lint.sh --tidy >build/tidy.log 2>&1 &
+  tidy=$!
+}
+
+finish_tidy() {
+  local status=0
+  wait "$tidy" || status=$?
+  cat build/tidy.log
+  return "$status"
+}
+
 phase setup tools/setup.sh
 source tools/toolchain.sh
 failed=0
-if [ "${tiers[*]}" = core ]; then
+if [ "${tiers[*]}" = core ] && [ -z "$with_tidy" ]; then
   phase "build, test packages" build_and_install core_tests --core-tests
 else
   phase "build, test packages" build_and_install all --tests
   phase lint tools/lint.sh || failed=1
 fi
+[ -z "$with_tidy" ] || start_tidy
 for tier in "${tiers[@]}"; do
   phase "$tier tests" run_tier "$tier" || failed=1
 done
+if [ -n "$with_tidy" ]; then
+  phase "the rest of clang-tidy" finish_tidy || failed=1
+fi
 if [ -z "$ran_tests" ]; then
   echo "run_tests.sh: no test matches ${arguments[*]}. Names are AREA.FILE, and long.* needs --long." >&2
   failed=1

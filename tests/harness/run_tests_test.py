@@ -1,5 +1,6 @@
 """What ./run_tests.sh installs, builds and runs for its arguments, and the CPU time that it reports."""
 
+import os
 import re
 import shutil
 import subprocess
@@ -55,6 +56,15 @@ def test_a_failed_tier_fails_the_command_and_hides_no_other(run_tests, tmp_path)
     result = run_tests("--full")
     assert result.returncode == 1
     assert "full tests: FAILED" in result.stdout and "timing tests (" in result.stdout
+
+
+@pytest.mark.parametrize("status", [0, 1])
+def test_clang_tidy_runs_beside_the_tests_and_its_status_counts(run_tests, tmp_path, status):
+    os.mkfifo(tmp_path / "meeting")
+    write_script(tmp_path / ".venv/bin/pytest", "echo a finding >meeting")
+    write_script(tmp_path / "tools/lint.sh", f'[ "$1" = --tidy ] || exit 0\ncat meeting\nexit {status}')
+    result = run_tests("--tidy")
+    assert result.returncode == status and "a finding" in result.stdout
 
 
 def test_the_cpu_time_of_an_orphan_counts_against_the_budget(run_tests, tmp_path):
