@@ -9,6 +9,7 @@ is skipped.
 """
 import functools
 import json
+import os
 import re
 import shlex
 import subprocess
@@ -27,6 +28,7 @@ DATABASE = BUILD / "compile_commands.json"
 CLANG_TIDY = ROOT / ".venv/bin/clang-tidy"
 CONFIG = ROOT / ".clang-tidy"
 EXTRA_FLAGS = ("-Werror", "-Wno-pass-failed", "-fno-openmp")  # clang-tidy ships without omp.h
+HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}  # for the syntax tree, which takes up to a gigabyte
 # Undefining a macro makes readability-duplicate-include forget the includes of the previous file.
 SEPARATOR = "#undef RHEA_NEXT_FILE"
 
@@ -141,7 +143,7 @@ def check_batch(target: Target, batch: list[Path], cache: TidyCache) -> str | No
         depfile = Path(folder, "batch.d")
         options = ["--quiet", f"--config-file={CONFIG}", f"--header-filter={header_filter(cache.checked)}"]
         command = [str(CLANG_TIDY), *options, str(source), "--", *flags, f"-Wp,-MD,{depfile}"]
-        result = subprocess.run(command, capture_output=True, text=True, check=False)
+        result = subprocess.run(command, env=HUGE_PAGES | os.environ, capture_output=True, text=True, check=False)
         if result.returncode == 0:
             cache.record_pass(description, depfile)
             return ""
