@@ -110,7 +110,7 @@ def another_group_gives_its_state(folder):
 
 
 @as_root
-def without_a_copy_the_rejoin_fails_at_once(folder):
+def test_without_a_copy_the_rejoin_gives_up_and_says_why(folder):
     """In float16 the source waits for the other group, instead of training on. No try waits for the copy."""
     for precision in ("float32", "float16"):
         job = Job(folder, precision, 2, started=1, training__mixed_precision_param=precision)
