@@ -49,7 +49,7 @@ class Stream:
         common = tiny(self.folder, job__dump_folder=self.folder / name, dataset__path=f"hf://{NAME}", training__seq_len=128)
         settings = "dataset.streaming=true checkpoint.enable=true checkpoint.interval=10 training.global_batch_size=8"
         own = [f"tokenizer.path={self.folder}/tokenizer.json", f"dataset.cache_folder={self.folder}/{name}-cache"]
-        return [*common, *settings.split(), *own, "lr_scheduler.total_steps=1000", *overrides]
+        return [*common, *settings.split(), *own, "model.n_layers=1", "lr_scheduler.total_steps=1000", *overrides]
 
     def train(self, name, *overrides, ranks=1, **options):
         return rhea("run", "pretrain", "--nproc", ranks, *self.arguments(name, *overrides), env=self.environment(name), **options)

@@ -4,13 +4,14 @@ which split.
 import json
 import pathlib
 import random
+import shutil
 import subprocess
 
 import datasets
 import datasets.data_files
 
 import pytest
-from program import BIN, require
+from program import BIN, repeats, require
 
 datasets.disable_progress_bars()
 
@@ -101,12 +102,16 @@ def random_layout():
     return {random.choice([folder, folder, "", name() + "/"]) + name() + ".jsonl" for _ in range(random.randint(1, 5))}
 
 
+@pytest.mark.scalable
 def random_layouts(runner, folder):
     """Which files each split has, where datasets gives each file to one split. Rows are the names of their files."""
     random.seed(17)
     compared = 0
-    for number in range(800):
-        root, names = folder / f"random{number}", sorted(random_layout())
+    count = repeats(300, 800)
+    root = folder / "random"  # datasets compiles fifty regular expressions for each new path
+    for _ in range(count):
+        shutil.rmtree(root, ignore_errors=True)
+        names = sorted(random_layout())
         for name in names:
             (root / name).parent.mkdir(parents=True, exist_ok=True)
             (root / name).write_text(json.dumps({"text": name}) + "\n")
@@ -124,8 +129,8 @@ def random_layouts(runner, folder):
         if not has_splits:
             require(rows_of(runner, root) == names, f"{names}: expected all of them")
         compared += has_splits
-    print(f"{compared} of 800 random layouts have splits, and the files that datasets says")
-    require(compared > 100, "too few of them")
+    print(f"{compared} of {count} random layouts have splits, and the files that datasets says")
+    require(compared > count / 8, "too few of them")
 
 
 def layouts(runner, folder):

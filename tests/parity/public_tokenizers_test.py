@@ -126,7 +126,7 @@ def tokenizers(folder):
 
 def trained(folder):
     """SentencePiece models of every kind, trained on the spot."""
-    lines = gzip.open("/usr/share/dictd/wn.dict.dz", "rt", encoding="utf-8", errors="ignore").read(400_000).splitlines() + [text for text in TEXTS[:150] if "\x00" not in text]
+    lines = gzip.open("/usr/share/dictd/wn.dict.dz", "rt", encoding="utf-8", errors="ignore").read(400_000 if LONG else 100_000).splitlines() + [text for text in TEXTS[:150] if "\x00" not in text]
     defined = ["ab", "abc", "ing", "(", "▁of", "日本", "  "]
     kinds = {"plain": {}, "bytes": dict(byte_fallback=True), "defined": dict(user_defined_symbols=defined, byte_fallback=True),
              "as_it_is": dict(normalization_rule_name="identity", add_dummy_prefix=False, remove_extra_whitespaces=False),

@@ -163,7 +163,7 @@ def compare(runner, name, path, oracle):
     for text, line in zip(TEXTS, result.stdout.decode().splitlines()):
         ours = json.loads(line)
         ids = oracle.encode(text, add_special_tokens=False).ids
-        special = oracle.encode(text, add_special_tokens=True).ids
+        special = oracle.encode(text).ids if oracle.post_processor else ids  # only that stage adds tokens
         decoded = oracle.decode(ids, skip_special_tokens=False)
         count += len(ids)
         # Bytes that make no character are kept by us; the library writes one or several replacement characters.
