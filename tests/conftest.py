@@ -12,7 +12,7 @@ import pytest
 from processes import kill_with_descendants
 from program import BIN, LONG, ROOT, scratch, write_texts
 
-pytest_plugins = ["selection", "isolation", "scheduling"]
+pytest_plugins = ["selection", "isolation", "scheduling", "collection"]
 
 os.environ["RHEA_BIN"] = str(BIN)
 # Tests run in parallel, so each gets one thread, and idle threads must not spin.
@@ -105,6 +105,11 @@ def folder():
     with scratch() as name:
         write_texts(name)
         yield name
+
+
+@pytest.fixture
+def no_fork_server(monkeypatch):
+    monkeypatch.setenv("RHEA_FORK", "0")
 
 
 @pytest.fixture
