@@ -55,7 +55,8 @@ def run_in(root, *arguments, check=True, **variables):
 def run_preloaded(root, arguments, **options):
     library = BIN.parent / "lib/libfaulty_storage.so"
     assert library.exists(), f"{library} is not built"
-    return run_in(root, *arguments, LD_PRELOAD=str(library), STORAGE_ROOT=str(root.resolve()), **options)
+    preloading = dict.fromkeys(["LD_PRELOAD", "RHEA_FORK_PRELOAD"], str(library))
+    return run_in(root, *arguments, STORAGE_ROOT=str(root.resolve()), **preloading, **options)
 
 
 def run_with(fault, root, *arguments, check=False):

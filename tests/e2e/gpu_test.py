@@ -3,6 +3,7 @@ CPU kernels. Counts host synchronizations. Nothing here shows that a real GPU wo
 """
 
 import dataclasses
+import functools
 import itertools
 import json
 import math
@@ -11,13 +12,14 @@ import pathlib
 import re
 import shutil
 import subprocess
+import tempfile
 import unittest.mock
 
 import dpo_distill_test
 import grpo_setup
 import pytest
 import tiny_base
-from program import BIN, LONG, losses, require, reserve_port, rhea, tiny
+from program import BIN, LONG, forked, losses, require, reserve_port, rhea, tiny
 
 pytestmark = [pytest.mark.scalable, pytest.mark.usefixtures("mock_cuda")]
 
@@ -41,27 +43,26 @@ class Rank:
         return [re.findall(r"sync (.*)", step) for step in steps if step.strip()]
 
 
-def installed(folder, program, has_nccl):
+@functools.cache
+def installed(program, has_nccl):
     """Programs look for modules in their own folder."""
-    target = pathlib.Path(folder, "with_nccl" if has_nccl else "without_nccl")
-    if not target.exists():
-        target.mkdir()
-        if has_nccl:
-            (target / "librhea_nccl.so").symlink_to(MOCK)
+    target = pathlib.Path(tempfile.mkdtemp(dir=os.environ["RHEA_TEST_SESSION"]), "bin")
+    target.mkdir()
+    if has_nccl:
+        (target / "librhea_nccl.so").symlink_to(MOCK)
     return shutil.copy(BIN / f"rhea-{program}", target)
 
 
 def launch(folder, program, *arguments, ranks=1, has_nccl=True, check=True, env=lambda rank: {}, **mock):
     """Returns how each rank ended. Keywords such as capability=75 configure the mock."""
     run = pathlib.Path(folder, f"run{next(RUN_NUMBERS)}")
-    command = [installed(folder, program, has_nccl), *arguments]
+    command = [installed(program, has_nccl), *arguments]
     if program not in ("doctor", "generate"):
         command.append(f"job.dump_folder={run}")
     port = reserve_port()
     processes = []
     for rank in range(ranks):
         variables = {
-            "LD_PRELOAD": MOCK,
             "OMP_NUM_THREADS": 1,
             "RANK": rank,
             "LOCAL_RANK": rank,
@@ -75,8 +76,8 @@ def launch(folder, program, *arguments, ranks=1, has_nccl=True, check=True, env=
         }
         pathlib.Path(variables["MOCK_CUDA_LOG"]).touch()
         with open(f"{run}.{rank}.log", "w") as log:
-            environment = {**os.environ, **{name: str(value) for name, value in variables.items()}}
-            processes.append(subprocess.Popen(command, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log))
+            start = forked(*command, env={name: str(value) for name, value in variables.items()}, preload=MOCK)
+            processes.append(subprocess.Popen(**start, stdin=subprocess.DEVNULL, stdout=log, stderr=log))
     try:
         statuses = [process.wait(timeout=600) for process in processes]
     finally:

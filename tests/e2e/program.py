@@ -109,13 +109,29 @@ def fill(disk, leave):
 
 
 def with_fork_server(environment):
-    """Returns the environment in which `rhea` forks each rank from a loaded program (tests/harness/fork_server.cpp)."""
+    """Returns the environment in which `rhea` forks each rank from a loaded program (tests/harness/fork_server.cpp).
+
+    Nothing is forked under an LD_PRELOAD, unless RHEA_FORK_PRELOAD repeats it.
+    """
     library, session = BIN.parent / "lib/libfork_server.so", os.environ.get("RHEA_TEST_SESSION")
-    if not session or not library.exists() or "LD_PRELOAD" in environment or environment.get("RHEA_FORK") == "0":
+    if not session or not library.exists() or environment.get("RHEA_FORK") == "0":
+        return environment
+    preloaded = environment.get("LD_PRELOAD", "")
+    if preloaded and preloaded != environment.get("RHEA_FORK_PRELOAD"):
         return environment
     if {" ", ":"} & set(str(library)):  # LD_PRELOAD cannot name it
         return environment
-    return environment | {"LD_PRELOAD": str(library), "RHEA_FORK_SERVERS": session}
+    return environment | {"LD_PRELOAD": f"{preloaded} {library}".lstrip(), "RHEA_FORK_SERVERS": session}
+
+
+def forked(*command, env=None, preload=None):
+    """Returns subprocess's `args` and `env` for a bin/rhea-* or *_runner that is forked without `rhea`."""
+    environment = os.environ | (env or {})
+    forking = with_fork_server(environment)
+    if forking == environment:
+        return {"args": command, "env": environment | ({"LD_PRELOAD": str(preload)} if preload else {})}
+    client = [sys.executable, "-IS", "-c", "import posix, sys; posix.execv(sys.argv[1], sys.argv[1:])"]
+    return {"args": [*client, *command], "env": forking | ({"RHEA_FORK_PRELOAD": str(preload)} if preload else {})}
 
 
 def rhea(*arguments, check=True, timeout=300, env=None, cwd=None, input=None):

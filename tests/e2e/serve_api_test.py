@@ -197,7 +197,7 @@ def same_text_alone_and_among_others(folder):
     require(together == alone, f"{together}\n!=\n{alone}")
 
 
-def fine_tune_beside_its_base(folder):
+def fine_tune_beside_its_base(folder, no_fork_server):
     folder = tiny_base.prepare(folder, tied=False, untrained="alike")
     tiny_base.finetune(folder, "optimizer.lr=0.01")
     tiny_base.write_chats(folder / "chats.jsonl", answer="No!")

@@ -14,6 +14,7 @@ from safetensors.numpy import load_file, save_file
 from server import CHAT, TEXT, edit_json, serve, user, wait_for
 
 pytestmark = [pytest.mark.named("serve.limits"), pytest.mark.scalable, pytest.mark.timing]
+pytestmark += [pytest.mark.usefixtures("no_fork_server")]
 
 HELLO = {"messages": user("Hello"), "max_tokens": 4}
 ENDLESS = {"prompt": "Hi", "max_tokens": 1_000_000, "ignore_eos": True}

@@ -14,6 +14,7 @@ from program import LONG, require
 from server import CHAT, TEXT, edit_json, serve, user, wait_for
 
 pytestmark = [pytest.mark.named("serve.load"), pytest.mark.scalable, pytest.mark.timing]
+pytestmark += [pytest.mark.usefixtures("no_fork_server")]
 
 HELLO = {"messages": user("Hello"), "max_tokens": 1}
 HEAD = f"POST {CHAT} HTTP/1.1\r\nHost: localhost\r\n".encode()

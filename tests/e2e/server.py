@@ -12,7 +12,7 @@ import subprocess
 import tempfile
 import time
 
-from program import BIN, require
+from program import BIN, require, with_fork_server
 
 CHAT, TEXT = "/v1/chat/completions", "/v1/completions"
 
@@ -68,15 +68,20 @@ class Server:
         wait_for(lambda: self.call("/health") == expected, expected, timeout)
 
     def memory_mib(self, kind="RssAnon"):
+        assert os.environ.get("RHEA_FORK") == "0", "this would measure the fork server's client"
         return int(re.search(rf"{kind}:\s*(\d+)", pathlib.Path(f"/proc/{self.process.pid}/status").read_text())[1]) / 1024
 
 
 @contextlib.contextmanager
 def serve(*arguments, env=None, cwd=None):
-    """Yields a Server. On leaving, requires it to be alive or stopped by the test, and to exit with status 0."""
+    """Yields a Server. On leaving, requires it to be alive or stopped by the test, and to exit with status 0.
+
+    A test that looks at the process, or sends it another signal than SIGTERM, needs the fixture `no_fork_server`.
+    """
+    environment = with_fork_server({**os.environ, "RHEA_API_KEY": "", **(env or {})})
     with tempfile.NamedTemporaryFile() as log:
         command = [BIN / "rhea", "serve", *map(str, arguments), "serve.port=0"]
-        process = subprocess.Popen(command, stderr=log, env={**os.environ, "RHEA_API_KEY": "", **(env or {})}, cwd=cwd)
+        process = subprocess.Popen(command, stderr=log, env=environment, cwd=cwd)
         try:
             server = Server(process, pathlib.Path(log.name))
             yield server

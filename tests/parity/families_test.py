@@ -11,7 +11,7 @@ import torch
 from family_models import MODELS, make_model
 from safetensors.torch import load_file, save_file
 from transformers import AutoModelForCausalLM
-from program import BIN
+from program import BIN, forked
 
 torch.set_num_threads(1)
 SEQ, PROMPT, NEW_TOKENS = 100, 40, 64
@@ -156,6 +156,6 @@ def check(folder, expected):
 @pytest.mark.parametrize("case", CASES)
 def test_family(tmp_path, case):
     expected = prepare(tmp_path / case, case)
-    subprocess.run([BIN / "families_runner", tmp_path / case], check=True)
+    subprocess.run(**forked(BIN / "families_runner", tmp_path / case), check=True)
     problems = list(check(tmp_path / case, expected))
     assert not problems, "; ".join(problems)

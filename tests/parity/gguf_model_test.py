@@ -14,7 +14,7 @@ import pretrained_test
 import pytest
 import torch
 from gguf_test import LlamaCpp, spelled
-from program import BIN, require
+from program import BIN, forked, require
 from safetensors.torch import load_file, save_file
 
 END, NEW_TOKENS = 255, 32
@@ -49,7 +49,7 @@ def write_tokenizer(folder):
 
 def logits(runner, model, tokens, folder):
     save_file({"tokens": tokens}, folder / "tokens.safetensors")
-    subprocess.run([runner, "logits", model, folder / "tokens.safetensors", folder / "logits.safetensors"], check=True)
+    subprocess.run(**forked(runner, "logits", model, folder / "tokens.safetensors", folder / "logits.safetensors"), check=True)
     return load_file(folder / "logits.safetensors")["logits"]
 
 
@@ -63,7 +63,7 @@ def family(runner, case, folder):
     model = pretrained_test.make_model(case)
     model.save_pretrained(folder)
     write_tokenizer(folder)
-    subprocess.run([runner, "save", folder, folder / "model.gguf", "F32"], check=True)
+    subprocess.run(**forked(runner, "save", folder, folder / "model.gguf", "F32"), check=True)
 
     tokens = torch.randint(END, (1, 60))
     expected = pretrained_test.logits_of(model, tokens)
@@ -93,7 +93,7 @@ def types(runner, folder):
     """The numbers that are written are those of the gguf package."""
     exact = {tensor.name: tensor.data for tensor in gguf.GGUFReader(folder / "model.gguf").tensors}
     for name in ("F16", "BF16", "Q8_0", "Q4_0"):
-        subprocess.run([runner, "save", folder, folder / "other.gguf", name], check=True)
+        subprocess.run(**forked(runner, "save", folder, folder / "other.gguf", name), check=True)
         tensors = gguf.GGUFReader(folder / "other.gguf").tensors
         require(any(tensor.tensor_type.name == name for tensor in tensors), f"{name}: no tensor has this type")
         for tensor in tensors:
@@ -103,7 +103,7 @@ def types(runner, folder):
 
 def smollm2(runner, model, folder):
     chat = "<|im_start|>user\nWhat is the capital of France?<|im_end|>\n<|im_start|>assistant\n"
-    subprocess.run([runner, "save", model, folder / "smollm2.gguf", "F32"], check=True)
+    subprocess.run(**forked(runner, "save", model, folder / "smollm2.gguf", "F32"), check=True)
     server = LlamaCpp(folder / "smollm2.gguf")
     prompt = server.encode(chat)
     answer = server.post("/completion", prompt=prompt, n_predict=48, temperature=0, return_tokens=True)["tokens"]

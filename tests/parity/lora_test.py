@@ -20,7 +20,7 @@ from peft import LoraConfig, PeftModel, get_peft_model
 from peft.optimizers import create_loraplus_optimizer
 from safetensors.torch import load_file, save_file
 from transformers import LlamaConfig, LlamaForCausalLM, Phi3Config, Phi3ForCausalLM
-from program import BIN
+from program import BIN, forked
 
 pytestmark = pytest.mark.scalable
 
@@ -69,7 +69,7 @@ def run_ours(model_path, data, **settings):
     given, made = os.path.join(folder, "in.safetensors"), os.path.join(folder, "out.safetensors")
     settings = dict(layout="", steps=0, lr=LR, loraplus=1, load="", save="", rank=0) | settings
     save_file(dict(tokens=data[0], labels=data[1]), given, {k: str(v) for k, v in settings.items()})
-    subprocess.run([BIN / "lora_runner", model_path, given, made], check=True)
+    subprocess.run(**forked(BIN / "lora_runner", model_path, given, made), check=True)
     return load_file(made)
 
 

@@ -10,7 +10,7 @@ from unittest import mock
 import pytest
 import torch
 from safetensors.torch import load_file, save_file
-from program import BIN
+from program import BIN, forked
 
 pytestmark = pytest.mark.named("parity.optimizers")
 
@@ -39,7 +39,7 @@ def run_rhea(inputs, **settings):
         save_file(inputs, given)
         settings = dict(name="Muon", lr=LR, weight_decay=DECAY) | settings
         overrides = [f"optimizer.{key}={value}" for key, value in settings.items()]
-        subprocess.run([BIN / "optimizer_runner", given, made, *overrides], check=True)
+        subprocess.run(**forked(BIN / "optimizer_runner", given, made, *overrides), check=True)
         return {name: tensor.clone() for name, tensor in load_file(made).items()}
 
 

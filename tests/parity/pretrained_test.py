@@ -13,7 +13,7 @@ import pytest
 import torch
 from safetensors.torch import load_file, save_file
 from transformers import AutoConfig, AutoModelForCausalLM
-from program import BIN
+from program import BIN, forked
 
 torch.set_num_threads(1)  # the models are too small for two
 SEQ, DOCUMENTS, NEW_TOKENS = 80, (0, 17, 49), 64
@@ -192,6 +192,6 @@ def check(folder, expected):
 def test_family(tmp_path, case):
     folders = [f"{tmp_path}/{case}", f"{tmp_path}/{case}_4"]
     expected = prepare(folders[0], case)
-    subprocess.run([BIN / "pretrained_runner", *folders], check=True)
+    subprocess.run(**forked(BIN / "pretrained_runner", *folders), check=True)
     problems = [f"{os.path.basename(folder)}: {problem}" for folder in folders for problem in check(folder, expected)]
     assert not problems, "; ".join(problems)

@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 from gguf import GGML_QUANT_SIZES, GGMLQuantizationType
 from gguf.quants import dequantize
-from program import BIN
+from program import BIN, forked
 
 ROWS, COLUMNS = 37, 1536
 # Where the fp16 scales of a block stand: random bytes there could be infinite.
@@ -28,7 +28,7 @@ def random_blocks(name, random):
 def test_dequantizing_is_bitwise_identical(name):
     kind = GGMLQuantizationType[name]
     blocks = random_blocks(name, np.random.default_rng(0))
-    output = subprocess.check_output([BIN / "quantized_runner", str(kind.value), str(COLUMNS)], input=blocks.tobytes())
+    output = subprocess.check_output(**forked(BIN / "quantized_runner", str(kind.value), str(COLUMNS)), input=blocks.tobytes())
     ours = np.frombuffer(output, np.uint32).reshape(ROWS, COLUMNS)
     theirs = dequantize(blocks, kind).astype(np.float32).view(np.uint32).reshape(ROWS, COLUMNS)
     assert np.count_nonzero(ours != theirs) == 0
