@@ -13,10 +13,9 @@
 #include <rhea/config/generate_config.h>
 #include <rhea/config/parse.h>
 #include <rhea/core/error.h>
-#include <rhea/data/table/table_dataset.h>
 #include <rhea/distributed/world.h>
+#include <rhea/eval/chat_decoder.h>
 #include <rhea/inference/generate.h>
-#include <rhea/inference/grammar/grammar_compiler.h>
 #include <rhea/inference/program.h>
 #include <rhea/pretrained/description.h>
 #include <rhea/pretrained/pretrained.h>
@@ -55,16 +54,14 @@ bool obey(const std::string& command, Conversation& conversation, const ChatTerm
 
 void chat(const ChatConfig& config) {
   const World world({.device = config.device});
-  const std::string given_schema = read_schema_setting(config.schema, "chat.schema");
+  const std::string schema = read_schema_setting(config.schema, "chat.schema");
   const Pretrained source = open_pretrained(config.model);
-  const DatasetConfig trained = describe_model(source).dataset;
-  const std::string schema = given_schema.empty() ? response_schema_of(trained.table_schema) : given_schema;
-  const auto copied = given_schema.empty() ? constrained_copies(trained) : std::vector<std::string>();
+  const Description trained = describe_model(source);
   const auto tokenizer = load_tokenizer(source.tokenizer);
   const auto model = load_writer(config, source, world.device(), config.context);
   const std::int64_t context = model->shape().max_seq_len;
   GenerateOptions options = generate_options(config, source, *tokenizer);
-  Conversation conversation(build_chat_template(config, source), *tokenizer,
+  Conversation conversation(build_chat_template(config, source, trained), *tokenizer,
                             {.variables = special_token_variables(*tokenizer, source.tokenizer),
                              .system = config.system,
                              .thinking = config.thinking,
@@ -73,7 +70,7 @@ void chat(const ChatConfig& config) {
   if (const auto end = conversation.answer_end().token) {
     options.end_tokens.push_back(*end);
   }
-  GrammarCompiler grammars(*tokenizer, options.end_tokens);
+  ChatDecoder responses(config, schema, trained, *tokenizer, options.end_tokens);
 
   ChatTerminal terminal;
   terminal.say(fmt::format("{}: {:.0f}M parameters, {} tokens of context. /help lists the commands.", source.name,
@@ -97,11 +94,11 @@ void chat(const ChatConfig& config) {
       terminal.say(fmt::format("(the context is full: the model has forgotten the oldest {})",
                                prompt.forgotten == 1 ? "question" : fmt::format("{} questions", prompt.forgotten)));
     }
-    const ThoughtShape thought = thought_shape(prompt.text, conversation.chat_template().source());
-    options.grammar = grammars.compile_with_copies({.json_schema = schema, .thought = thought}, copied, *message);
+    responses.prepare(*message, prompt, conversation.chat_template(), options);
+    const std::int64_t limit = options.max_new_tokens;
     AnswerStream answer(prompt.in_thought, conversation.answer_end().text,
                         [&](std::string_view text, bool is_thought) { terminal.show(text, is_thought); });
-    options.max_new_tokens = std::min(config.max_new_tokens, context - std::ssize(prompt.tokens));
+    options.max_new_tokens = std::min(limit, context - std::ssize(prompt.tokens));
     options.should_stop = [&] { return ChatTerminal::is_interrupted() || answer.has_ended(); };
     TokenDecoder decoder(*tokenizer);
     const auto tokens =
@@ -110,10 +107,10 @@ void chat(const ChatConfig& config) {
     terminal.end_answer();
     if (std::ssize(tokens) == options.max_new_tokens) {
       terminal.say(fmt::format("(cut off after {} tokens: {})", tokens.size(),
-                               std::ssize(tokens) < config.max_new_tokens ? "the context is full" : "chat.max_new_tokens"));
+                               std::ssize(tokens) < limit ? "the context is full" : "chat.max_new_tokens"));
     }
     conversation.add_answer(answer.answer());
-    if (!trained.table_schema.empty()) {
+    if (responses.fills_table()) {
       conversation.reset();  // it was trained on single rows, and would copy from earlier ones
     }
     ++options.sampling.seed;

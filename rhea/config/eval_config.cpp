@@ -107,7 +107,8 @@ void ScoringConfig::declare_keys(KeyTable& keys) {
            one_of({"auto", "generation", "labels", "completion"}));
   keys.add("max_examples", &max_examples, "evaluate a fixed random sample of this many examples; 0: all", at_least(0));
   keys.add("max_new_tokens", &max_new_tokens,
-           "generate at most this many tokens per example; 0: half more than the longest reference has, or 256 with task.prompt",
+           "generate at most this many tokens per example; 0: half more than the longest reference has, 256 with task.prompt, "
+           "or for a table model as in rhea predict",
            at_least(0));
   keys.add("constrain", &constrain, "labels: constrain decoding so that every response is one of the labels");
   keys.add("batch_size", &batch_size, "sequences that run at once; a larger batch is faster and takes more memory",

@@ -58,8 +58,10 @@ void ChatConfig::declare(KeyTable& keys) {
       "thinking", &thinking,
       "let the model think before it answers, if it can; unless this is given, a model thinks as in its fine-tuning, or as its "
       "chat template says");
-  keys.set_dependent_defaults(
-      {.resolve = [this](const KeyTable& table) { forces_thinking = thinking && table.is_given("chat.thinking"); }});
+  keys.set_dependent_defaults({.resolve = [this](const KeyTable& table) {
+    forces_thinking = thinking && table.is_given("chat.thinking");
+    has_given_limit = table.is_given("chat.max_new_tokens");
+  }});
   keys.add("schema", &schema, std::string(kSchemaHelp));
   keys.add("context", &context,
            "how many tokens of the conversation the model sees; a longer one loses its oldest turns; 0: as many as the model can "

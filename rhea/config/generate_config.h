@@ -43,6 +43,7 @@ struct ChatConfig : WriterConfig {
   std::string template_kwargs = {};
   bool forces_thinking = false;  // chat.thinking=true was given, which overrides the thinking mode of a fine-tune
   std::string schema = {};
+  bool has_given_limit = false;  // not a key: max_new_tokens was given, and so applies to the rows of a table too
   void declare(KeyTable& keys);
 };
 

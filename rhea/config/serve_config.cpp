@@ -26,7 +26,11 @@ void ServeConfig::declare(KeyTable& keys) {
   keys.add("allowed_origins", &allowed_origins, "web pages that may call the API from a browser, such as http://localhost:3000");
   keys.add("context", &context, "at most this many tokens of prompt and output per sequence; 0: the model's own limit",
            at_least(0));
-  keys.add("max_new_tokens", &max_new_tokens, "the length limit of a chat response if the request sets none", at_least(1));
+  keys.add("max_new_tokens", &max_new_tokens,
+           "the length limit of a chat response if the request sets none; if not given, a table model has about twice its "
+           "longest training response",
+           at_least(1));
+  keys.set_dependent_defaults({.resolve = [this](KeyTable& table) { has_given_limit = table.is_given("serve.max_new_tokens"); }});
   keys.add("max_batch", &max_batch, "sequences per model that decode together; more raises throughput and latency",
            between(1, 1024));
   keys.add("max_requests", &max_requests, "requests that may run or wait at once; further ones get status 429", between(1, 512));

@@ -31,6 +31,8 @@ struct ServeConfig {
   std::int64_t cache_mib = 0;
   std::int64_t max_receive_seconds = 30;
 
+  bool has_given_limit = false;  // not a key: max_new_tokens was given, and so applies to the rows of a table too
+
   void declare(KeyTable& keys);
 };
 

@@ -114,7 +114,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   Task task = config.held_out ? held_out_task(dataset, options, tokenizer, config.eval, end_tokens)
                               : corpus_task(dataset.corpora, options, tokenizer, config.eval, end_tokens);
   task.matching = std::move(matching);
-  set_table_decoding(task, config.eval, trained_table(config.dataset), config.dataset, tokenizer);
+  set_table_decoding(task, config.eval, config.dataset, tokenizer);
   task.keeps_prompts = format == "prompt";  // as in rollouts
   return with_answer_lists(std::move(task), config.dataset);
 }

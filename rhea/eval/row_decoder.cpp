@@ -1,10 +1,35 @@
 #include "rhea/eval/row_decoder.h"
 
-namespace rhea {
+#include "rhea/chat/thought_marks.h"
+#include "rhea/chat/tool_calls.h"
+#include "rhea/core/text.h"
+#include "rhea/tokenizers/tokenizer.h"
 
-RowDecoder RowDecoder::of_table(const TableSpec& table, bool constrains_copies) {
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+// In bytes, which are at least as many as the tokens.
+std::int64_t longest_labels(const TableSpec& table) {
+  constexpr std::int64_t kMost = 64;
+  std::int64_t bytes = 0;
+  for (const OutputColumn& column : table.outputs) {
+    bytes += column.values.empty() ? 0 : std::ssize(std::ranges::max(column.values, {}, &std::string::size));
+    for (const std::string& label : table.rule(column.name).labels) {
+      bytes += std::ssize(label) + 2;
+    }
+  }
+  return std::min(bytes, kMost);
+}
+
+}  // namespace
+
+RowDecoder RowDecoder::of_table(const TableSpec& table, bool constrains_copies, RowLengths longest) {
   RowDecoder decoder{.schema = table_spec_response_schema(table),
-                     .copied = constrains_copies ? table.copied : std::vector<std::string>()};
+                     .copied = constrains_copies ? table.copied : std::vector<std::string>(),
+                     .longest = longest,
+                     .label_tokens = table.rules.empty() ? 0 : longest_labels(table)};
   if (table.outputs.size() > 1) {
     decoder.prose = table.outputs_of_kind(ColumnKind::kProse);
     decoder.fields = table.output_names();
@@ -13,20 +38,49 @@ RowDecoder RowDecoder::of_table(const TableSpec& table, bool constrains_copies) 
   return decoder;
 }
 
+RowDecoder RowDecoder::of_model(const DatasetConfig& trained, bool constrains_copies) {
+  const std::optional<TableSpec> table = trained_table(trained);
+  return table ? of_table(*table, constrains_copies && trained.constrain_copies, spec_of(trained).longest) : RowDecoder();
+}
+
 RowDecoder RowDecoder::with_schema(const std::string& given) const {
   return given.empty() ? *this : RowDecoder{.schema = given, .fields = fields, .prose = prose};
 }
 
-std::shared_ptr<const Grammar> RowDecoder::grammar(GrammarCompiler& compiler, std::string_view prompt,
-                                                   std::string_view template_text, std::string_view row) const {
-  if (!is_constrained()) {
-    return nullptr;
+// A response may grow with its row, as a translation does.
+std::int64_t RowDecoder::max_new_tokens(std::int64_t prompt_tokens, TokenLimit limit) const {
+  constexpr std::int64_t kSpareTokens = 8;
+  if (limit.is_given || longest.response == 0) {
+    return limit.tokens;
   }
-  return compiler.compile_with_copies({.json_schema = schema, .thought = thought_shape(prompt, template_text)}, copied, row);
+  const std::int64_t growth = std::max<std::int64_t>(0, prompt_tokens - longest.prompt);
+  return (2 * (longest.response + growth)) + label_tokens + kSpareTokens;
+}
+
+Request RowDecoder::request(const RowPrompt& prompt, GrammarCompiler& compiler, TokenLimit limit, Request request) const {
+  request.prompt = prompt.tokens;
+  request.max_new_tokens = max_new_tokens(std::ssize(prompt.tokens), limit);
+  if (is_constrained()) {
+    const ThoughtShape thought = thought_shape(prompt.text, prompt.template_text);
+    request.grammar = compiler.compile_with_copies({.json_schema = schema, .thought = thought}, copied, prompt.row);
+  }
+  return request;
+}
+
+std::string RowDecoder::response(std::string_view decoded) const {
+  return std::string(trimmed(decoded));
 }
 
 Confidence RowDecoder::confidence(const Tokenizer& tokenizer, const Completion& completion) const {
   return raw_confidence(tokenizer, completion, fields, prose);
+}
+
+bool is_hidden_token(const Tokenizer& tokenizer, std::int32_t id, bool parses_thoughts, bool parses_calls) {
+  if (!tokenizer.is_special(id)) {
+    return false;
+  }
+  const std::string_view token = tokenizer.token(id);
+  return !(parses_thoughts && is_thought_token(token)) && !(parses_calls && is_tool_call_token(token));
 }
 
 }  // namespace rhea

@@ -1,28 +1,59 @@
-// The one path from a row to its cells: held-out scoring, `rhea eval`, `rhea predict` and the server all decode with it.
+// The one path from a row to its response: held-out scoring, `rhea eval`, `rhea predict`, `rhea chat` and the server all take it.
+// A default RowDecoder leaves a response free, for a model without a table.
 #pragma once
 
-#include "rhea/config/spec/table_spec.h"
+#include "rhea/config/spec/dataset_spec.h"
 #include "rhea/eval/confidence/confidence.h"
+#include "rhea/inference/engine.h"
 #include "rhea/inference/grammar/grammar_compiler.h"
 
 namespace rhea {
+
+// A command's max_new_tokens. Unless the user has given it, a table's own limit replaces it.
+struct TokenLimit {
+  std::int64_t tokens = 0;
+  bool is_given = false;
+
+  template <class Config>
+  static TokenLimit of(const Config& config) {
+    return {.tokens = config.max_new_tokens,
+            .is_given = config.has_given_limit || config.max_new_tokens != Config().max_new_tokens};
+  }
+};
+
+struct RowPrompt {
+  std::vector<std::int32_t> tokens = {};
+  std::string text = {};
+  std::string row = {};                 // the user message in that text
+  std::string_view template_text = {};  // shows how the model marks its reasoning
+};
 
 struct RowDecoder {
   std::string schema = {};               // empty: none
   std::vector<std::string> copied = {};  // the outputs that can hold only text of the row
   std::vector<std::string> fields = {};  // of a JSON response, that get a confidence
   std::vector<std::string> prose = {};   // the fields that stay out of the row's confidence
+  RowLengths longest = {};
+  std::int64_t label_tokens = 0;  // room for combinations of labels that no training row had
 
-  static RowDecoder of_table(const TableSpec& table, bool constrains_copies);
-  // Replaces the table's constraints by a user's schema, if that is not empty.
+  static RowDecoder of_table(const TableSpec& table, bool constrains_copies, RowLengths longest);
+  // Takes the dataset of a Description.
+  static RowDecoder of_model(const DatasetConfig& trained, bool constrains_copies = true);
+  // Replaces the table's constraints and length by a user's schema, if that is not empty.
   [[nodiscard]] RowDecoder with_schema(const std::string& given) const;
 
   [[nodiscard]] bool is_constrained() const { return !schema.empty() || !copied.empty(); }
-  // `row` is the user message in the rendered `prompt`, and `template_text` shows how the model marks its reasoning.
-  [[nodiscard]] std::shared_ptr<const Grammar> grammar(GrammarCompiler& compiler, std::string_view prompt,
-                                                       std::string_view template_text, std::string_view row) const;
+  [[nodiscard]] std::int64_t max_new_tokens(std::int64_t prompt_tokens, TokenLimit limit) const;
+  // Returns `request`, which has the sampling options and the compiler's end tokens, with the row's prompt, grammar and limit.
+  [[nodiscard]] Request request(const RowPrompt& prompt, GrammarCompiler& compiler, TokenLimit limit, Request request) const;
+
+  // Returns the response that is scored and split into cells, from the text that the model has written after its reasoning.
+  [[nodiscard]] std::string response(std::string_view decoded) const;
   // Is raw. The request must have had request_confidence() for `fields`.
   [[nodiscard]] Confidence confidence(const Tokenizer& tokenizer, const Completion& completion) const;
 };
+
+// Tells whether the text of an unconstrained response leaves the token out: it is special, and no mark that is parsed.
+bool is_hidden_token(const Tokenizer& tokenizer, std::int32_t id, bool parses_thoughts, bool parses_calls);
 
 }  // namespace rhea

@@ -24,20 +24,7 @@ std::size_t length_of_frame(const Iterator& text, const Iterator& text_end, Iter
   }
 }
 
-// In bytes, which are at least as many as the tokens.
-std::int64_t longest_labels(const TableSpec& table) {
-  constexpr std::int64_t kMost = 64;
-  std::int64_t bytes = 0;
-  for (const OutputColumn& column : table.outputs) {
-    bytes += column.values.empty() ? 0 : std::ssize(std::ranges::max(column.values, {}, &std::string::size));
-    for (const std::string& label : table.rule(column.name).labels) {
-      bytes += std::ssize(label) + 2;
-    }
-  }
-  return std::min(bytes, kMost);
-}
-
-// The scored file may lack some of the model's labels, so it decides neither the choices nor their length.
+// The scored file may lack some of the model's labels, so it does not decide the choices.
 void adopt_column_kinds(Task& task, const ScoringConfig& scoring, const TableSpec& table) {
   const OutputColumn& first = table.outputs.front();
   const bool is_one_label = table.outputs.size() == 1 && table.rule(first.name).kind == ColumnKind::kLabel;
@@ -53,23 +40,29 @@ void adopt_column_kinds(Task& task, const ScoringConfig& scoring, const TableSpe
       task.labels.try_emplace(first.type == CellType::kBoolean ? lower_case(label) : label);
     }
   }
-  if (scoring.max_new_tokens == 0) {
-    task.example = [of_file = std::move(task.example), more = longest_labels(table)](std::int64_t i, std::int64_t context) {
-      Example example = of_file(i, context);
-      example.max_new_tokens += more;
-      return example;
-    };
+}
+
+// Returns a decoded prompt without what the chat template has added. Text that it does not recognize as such stays.
+std::string_view row_of_prompt(const TableTask& task, std::string_view prompt) {
+  const std::string_view before = task.text_before_row;
+  std::string_view after = task.text_after_row;
+  prompt.remove_prefix(length_of_frame(prompt.begin(), prompt.end(), before.begin(), before.end()));
+  std::size_t suffix = 0;
+  for (; !after.empty(); after.remove_suffix(1)) {  // its end may belong to the response, as an empty thought does
+    suffix = std::max(suffix, length_of_frame(prompt.rbegin(), prompt.rend(), after.rbegin(), after.rend()));
   }
+  prompt.remove_suffix(suffix);
+  return prompt;
 }
 
 }  // namespace
 
-void set_table_decoding(Task& task, const ScoringConfig& scoring, const std::optional<TableSpec>& table,
-                        const DatasetConfig& dataset, const Tokenizer& tokenizer) {
+void set_table_decoding(Task& task, const ScoringConfig& scoring, const DatasetConfig& dataset, const Tokenizer& tokenizer) {
+  const std::optional<TableSpec> table = trained_table(dataset);
   if (!table || !is_table(dataset)) {
     return;
   }
-  TableTask own{.table = *table, .decoder = RowDecoder::of_table(*table, dataset.constrain_copies)};
+  TableTask own{.table = *table, .decoder = RowDecoder::of_model(dataset)};
   if (!own.decoder.copied.empty()) {
     const auto format = build_format(resolve_format(dataset), tokenizer);
     std::tie(own.text_before_row, own.text_after_row) = dynamic_cast<const TableFormat&>(*format).text_around_prompt();
@@ -79,6 +72,18 @@ void set_table_decoding(Task& task, const ScoringConfig& scoring, const std::opt
   if (!table->rules.empty() && has_responses(task)) {
     adopt_column_kinds(task, scoring, *table);
   }
+  if (scoring.max_new_tokens == 0 && has_responses(task)) {
+    set_row_limits(task, task.matching.table->decoder);
+  }
+}
+
+void set_row_limits(Task& task, const RowDecoder& decoder, std::optional<std::int64_t> otherwise) {
+  task.example = [of_file = std::move(task.example), decoder, otherwise](std::int64_t i, std::int64_t context) {
+    Example example = of_file(i, context);
+    const TokenLimit limit{.tokens = otherwise.value_or(example.max_new_tokens + decoder.label_tokens)};
+    example.max_new_tokens = decoder.max_new_tokens(std::ssize(example.prompt), limit);
+    return example;
+  };
 }
 
 Task without_constraints(Task task) {
@@ -89,15 +94,12 @@ Task without_constraints(Task task) {
   return task;
 }
 
-std::string_view row_of_prompt(const TableTask& task, std::string_view prompt) {
-  const std::string_view before = task.text_before_row;
-  std::string_view after = task.text_after_row;
-  prompt.remove_prefix(length_of_frame(prompt.begin(), prompt.end(), before.begin(), before.end()));
-  std::size_t suffix = 0;
-  for (; !after.empty(); after.remove_suffix(1)) {  // its end may belong to the response, as an empty thought does
-    suffix = std::max(suffix, length_of_frame(prompt.rbegin(), prompt.rend(), after.rbegin(), after.rend()));
+RowPrompt row_prompt(const Task& task, const Example& example, const Tokenizer& tokenizer) {
+  RowPrompt prompt{.tokens = example.prompt, .text = tokenizer.decode(example.prompt)};
+  if (const TableTask* table = task.matching.table.get()) {
+    prompt.row = row_of_prompt(*table, prompt.text);
+    prompt.template_text = table->text_after_row;
   }
-  prompt.remove_suffix(suffix);
   return prompt;
 }
 

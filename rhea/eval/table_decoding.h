@@ -14,14 +14,16 @@ struct TableTask {
   std::string text_after_row = {};
 };
 
-// Makes the task decode and score as the model's table says, if it has one and the dataset is a table.
-void set_table_decoding(Task& task, const ScoringConfig& scoring, const std::optional<TableSpec>& table,
-                        const DatasetConfig& dataset, const Tokenizer& tokenizer);
+// Makes the task decode and score as the trained_table() of the dataset says, if it has one and is a table.
+void set_table_decoding(Task& task, const ScoringConfig& scoring, const DatasetConfig& dataset, const Tokenizer& tokenizer);
+
+// Gives the examples the decoder's length limit. If it has none, they get `otherwise`, or else what their references need.
+void set_row_limits(Task& task, const RowDecoder& decoder, std::optional<std::int64_t> otherwise = {});
 
 // Returns the task as other programs run it.
 Task without_constraints(Task task);
 
-// Returns a decoded prompt without what the chat template has added. Text that it does not recognize as such stays.
-std::string_view row_of_prompt(const TableTask& task, std::string_view prompt);
+// The task must outlive the result.
+RowPrompt row_prompt(const Task& task, const Example& example, const Tokenizer& tokenizer);
 
 }  // namespace rhea

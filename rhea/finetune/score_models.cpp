@@ -8,6 +8,7 @@
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/example_records.h"
+#include "rhea/eval/model_use.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/scores/result_details.h"
@@ -43,18 +44,23 @@ std::set<std::uint64_t> calibration_examples(const Description& trained) {
   return examples;
 }
 
-// A calibration holds only for the prompts and the decoding of its run.
+ModelUse use_in_evaluation(const EvalConfig& config, const DatasetConfig& trained) {
+  const DatasetConfig& data = config.dataset;
+  const std::optional<TableSpec> table = trained_table(trained);
+  const bool has_other_columns = is_table(data) && (!table || !names_table_columns(data, *table));
+  return {.system_prompt = data.system_prompt,
+          .chat_template = data.chat_template,
+          .chat_template_kwargs = data.chat_template_kwargs,
+          .tools = data.tools,
+          .prompt_template = has_prompt_template(data) ? data.prompt_template : "",
+          .has_other_inputs = has_task_templates(config) || has_other_columns,
+          .has_own_constraint = !config.eval.schema.empty(),
+          .constrains_copies = data.constrain_copies};
+}
+
 ReportedConfidence confidence_of_model(const EvalConfig& config, const std::string& name, const Description& trained,
                                        const TaskResponses& responses) {
-  const DatasetConfig& data = config.dataset;
-  const bool has_other_prompts = has_task_templates(config) ||
-                                 (has_prompt_template(data) && data.prompt_template != trained.dataset.prompt_template) ||
-                                 (!data.system_prompt.empty() && data.system_prompt != trained.dataset.system_prompt) ||
-                                 (!data.chat_template.empty() && data.chat_template != trained.dataset.chat_template);
-  const std::optional<TableSpec> table = trained_table(trained.dataset);
-  const bool has_other_columns = is_table(data) && (!table || !names_table_columns(data, *table));
-  const bool frees_copies = !data.constrain_copies && !constrained_copies(trained.dataset).empty();
-  const bool holds = config.eval.schema.empty() && !frees_copies && !has_other_prompts && !has_other_columns;
+  const bool holds = calibration_holds(trained.dataset, use_in_evaluation(config, trained.dataset));
   const std::set<std::uint64_t> fitted = calibration_examples(trained);
   return report_confidence(holds ? Calibration::from_json(trained.calibration, name) : Calibration(), responses,
                            [&fitted](std::uint64_t example) { return fitted.empty() || fitted.contains(example); });

@@ -30,7 +30,11 @@ GenerateOptions generate_options(const WriterConfig& config, const Pretrained& s
 }
 
 ChatTemplate build_chat_template(const ChatConfig& config, const Pretrained& source) {
-  warn_of_prompt_template(describe_model(source).dataset);
+  return build_chat_template(config, source, describe_model(source));
+}
+
+ChatTemplate build_chat_template(const ChatConfig& config, const Pretrained& source, const Description& trained) {
+  warn_of_prompt_template(trained.dataset);
   const ChatTemplate chat = find_chat_template(config.chat_template, source.tokenizer, "chat.template");
   read_template_kwargs(config.template_kwargs, "chat.template_kwargs", chat);  // rejects what has no effect
   const PromptSettings asked{.thinking = config.forces_thinking ? kThinkingOn : "",

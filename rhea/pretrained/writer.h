@@ -12,6 +12,8 @@
 
 namespace rhea {
 
+struct Description;
+
 // The model with its weights and its adapter, on the device, in the precision that the configuration asks for. context: the
 // longest text that it will see; 0: all that it can.
 std::unique_ptr<Model> load_writer(const WriterConfig& config, const Pretrained& source, at::Device device,
@@ -22,6 +24,7 @@ GenerateOptions generate_options(const WriterConfig& config, const Pretrained& s
 
 // Returns the template that chat.template names, else the model's own, with the prompt settings of its fine-tuning
 // unless the config overrides them.
+ChatTemplate build_chat_template(const ChatConfig& config, const Pretrained& source, const Description& trained);
 ChatTemplate build_chat_template(const ChatConfig& config, const Pretrained& source);
 
 }  // namespace rhea

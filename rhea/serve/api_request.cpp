@@ -29,9 +29,8 @@ constexpr std::size_t kMaxStops = 32, kMaxStopBytes = 256, kMaxGuidedChoices = 1
 constexpr std::size_t kMaxSequenceBytes = std::size_t{80} << 20U;  // guided_choice alone can reach 70
 constexpr auto kReasoningEfforts = std::to_array<std::string_view>({"none", "minimal", "low", "medium", "high", "xhigh", "max"});
 
-struct ChatPrompt {
-  Tokens tokens;
-  std::shared_ptr<const Grammar> grammar;  // of the response; null: none
+struct ChatPrompt : RowPrompt {
+  std::shared_ptr<const Grammar> grammar = nullptr;  // of a response that is no row of a table
 };
 
 void reject_long_text(std::string_view field, const ServedModel& model, std::string_view text) {
@@ -177,12 +176,12 @@ ChatPrompt read_chat_prompt(const JsonView& body, const ServedModel& model, Outp
   }
   reject_long_text("messages", model, text);
   warn_of_dropped_tools(model, text, output.tool_names);
-  ChatPrompt prompt{.tokens = encode_text(model, text, /*with_bos=*/false), .grammar = nullptr};
+  ChatPrompt prompt{
+      {.tokens = encode_text(model, text, /*with_bos=*/false), .text = text, .template_text = model.chat->source()}};
   output.row = messages.empty() ? nullptr : read_row_output(body, model, output);
   if (output.row != nullptr) {
-    prompt.grammar =
-        output.row->task->decoder.grammar(*model.grammars, text, model.chat->source(), content_text(messages.back()));
-    output.is_constrained = prompt.grammar != nullptr;
+    prompt.row = content_text(messages.back());
+    output.is_constrained = output.row->task->decoder.is_constrained();
   } else {
     prompt.grammar = read_grammar(body, tools, model, text, output);
   }
@@ -259,6 +258,17 @@ Request read_common(const JsonView& body, const ServedModel& model, const Output
   return request;
 }
 
+// A request that changes the prompt may ask for reasoning, for which the table's limit has no room.
+Request row_request_of_chat(const JsonView& body, const ApiRequest& request, const RowPrompt& prompt, Request common) {
+  const TrainedTask& task = *request.output.row->task;
+  const bool has_limit = task.limit.is_given || body.has("max_tokens") || body.has("max_completion_tokens");
+  const TokenLimit limit{.tokens = common.max_new_tokens, .is_given = has_limit || !read_template_options(body).empty()};
+  if (!request.output.logprobs) {
+    request_confidence(common, task.decoder.fields);
+  }
+  return task.decoder.request(prompt, *request.model->grammars, limit, std::move(common));
+}
+
 void add_sequences(ApiRequest& request, Request sequence, Tokens prompt) {
   const std::string_view field = request.output.endpoint == Endpoint::kChat ? "messages" : "prompt";
   const std::int64_t length = std::ssize(prompt), context = request.model->context;
@@ -325,8 +335,8 @@ ApiRequest parse_request(Endpoint endpoint, const JsonView& body, std::span<cons
   limit_sequences(std::ssize(prompts) * request.samples);
   Request common = read_common(body, model, request.output, is_chat ? default_chat_tokens : kDefaultTextTokens);
   common.grammar = chat.grammar;
-  if (request.output.row != nullptr && !request.output.logprobs) {
-    request_confidence(common, request.output.row->task->decoder.fields);
+  if (request.output.row != nullptr) {
+    common = row_request_of_chat(body, request, chat, std::move(common));
   }
   for (Tokens& prompt : prompts) {
     add_sequences(request, common, std::move(prompt));

@@ -1,7 +1,7 @@
 #include "rhea/serve/choice_decoder.h"
 
-#include "rhea/chat/thought_marks.h"
 #include "rhea/core/utf8.h"
+#include "rhea/eval/row_decoder.h"
 #include "rhea/serve/table/row_requests.h"
 
 #include <algorithm>
@@ -117,12 +117,11 @@ std::string ChoiceDecoder::decode(const ScoredToken& token, bool has_score) {
 }
 
 bool ChoiceDecoder::is_hidden(std::int32_t id) const {
-  if (!options_.skip_special_tokens || options_.is_constrained || !tokenizer_.is_special(id)) {
+  if (!options_.skip_special_tokens || options_.is_constrained) {
     return false;
   }
-  const std::string_view token = tokenizer_.token(id);
-  const bool is_parsed = (answer_ && is_thought_token(token)) || (tools_ && is_tool_call_token(token));
-  return !is_parsed && std::ranges::count(options_.stop, token) == 0;
+  return is_hidden_token(tokenizer_, id, answer_.has_value(), tools_.has_value()) &&
+         std::ranges::count(options_.stop, tokenizer_.token(id)) == 0;
 }
 
 void ChoiceDecoder::add_text(const std::string& text) {

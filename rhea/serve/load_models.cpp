@@ -192,9 +192,9 @@ std::vector<ServedModel> load_models(const ServeConfig& config, at::Device devic
     const DatasetConfig trained = describe_model(sources[i].source).dataset;
     warn_of_prompt_template(trained);
     if (std::optional<ChatFormat>& chat = models[i].chat; chat && !trained.table_schema.empty()) {
-      TrainedTask task(PredictConfig(), sources[i].source);
-      if (!config.chat_template.empty()) {
-        task.calibration = {};
+      TrainedTask task(PredictConfig(), sources[i].source, config.chat_template);
+      if (const TokenLimit limit = TokenLimit::of(config); limit.is_given) {
+        task.limit = limit;
       }
       log_info("{} fills in rows at POST /v1/predict. Its confidence is {}", models[i].name, task.calibration.text());
       chat->set_table(std::make_shared<const TrainedTask>(std::move(task)));

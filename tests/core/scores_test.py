@@ -149,7 +149,7 @@ def test_responses_are_greedy_whatever_the_model_suggests(llama):
         tokens = llama.prompt_tokens(chat["prompt"])
         for _ in range(30):
             tokens.append(llama.logits(tokens)[-1].argmax().item())
-        assert output["text"] == llama.tokenizer.decode(tokens[-30:], skip_special_tokens=False).strip(" \t\r\n")
+        assert output["text"] == llama.tokenizer.decode(tokens[-30:], skip_special_tokens=True).strip(" \t\r\n")
     assert summary()["cut_off_responses"] == 2
 
 

@@ -11,7 +11,6 @@ from program import rhea
 from server import serve, user
 from tiny_base import read_lines
 
-NEW_TOKENS = 1024  # as in predict and /v1/predict
 TOLERANCE = 1e-3  # of a confidence: files have four digits, and batches change the order of sums
 
 
@@ -42,13 +41,13 @@ def ask_server(model, rows, folder):
 def check_every_path(model, data, folder, name):
     """`data` has the outputs too. Returns the rows of predict."""
     rhea("predict", model, f"dataset.path={data}", "--output", f"{name}.jsonl", cwd=folder)
-    scoring = [f"eval.output={name}", "eval.with_base=false", f"eval.max_new_tokens={NEW_TOKENS}"]
+    scoring = [f"eval.output={name}", "eval.with_base=false"]
     rhea("eval", model, f"dataset.path={data}", *scoring, cwd=folder)
     rows = read_lines(folder / f"{name}.jsonl")
     scored = [example["outputs"][-1] for example in read_lines(folder / name / "examples.jsonl")]
     outputs, answers = ask_server(model, rows, folder)
     for row, output, (direct, parsed) in zip(rows, scored, answers, strict=True):
-        assert direct["cut_off"] == (parsed is None) == ("cut off" in (row["prediction_note"] or ""))
+        assert direct["cut_off"] == output.get("cut_off", False) == (parsed is None) == ("cut off" in (row["prediction_note"] or ""))
         if parsed is None:
             continue
         confidences = [direct["confidence"], parsed.pop("confidence"), output["confidence"]]

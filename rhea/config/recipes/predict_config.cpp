@@ -19,7 +19,11 @@ void PredictConfig::declare(KeyTable& keys) {
   keys.add("per_file", &per_file, "a whole text file is one prompt, with its name in the column file; false: each line is one");
   keys.add("schema", &schema, std::string(kSchemaHelp));
   keys.add("system", &system, "the system prompt of rows without one; empty: that of the model's fine-tuning or chat template");
-  keys.add("max_new_tokens", &max_new_tokens, "generate at most this many tokens per row", at_least(1));
+  keys.add("max_new_tokens", &max_new_tokens,
+           "generate at most this many tokens per row; if not given, a table model has about twice its longest training response",
+           at_least(1));
+  keys.set_dependent_defaults(
+      {.resolve = [this](KeyTable& table) { has_given_limit = table.is_given("predict.max_new_tokens"); }});
   keys.add("temperature", &temperature, "0: greedy decoding; above 0: sample, with the model's recommended top_k and top_p",
            between(0, 100));
   keys.add("seed", &seed, "row i samples with this seed + i", at_least(0));

@@ -35,6 +35,8 @@ struct PredictConfig {
 
   bool constrain_copies = true;  // [dataset]
 
+  bool has_given_limit = false;  // not a key: max_new_tokens was given, and so applies to the rows of a table too
+
   void declare(KeyTable& keys);
 };
 

@@ -40,6 +40,12 @@ struct EpochChoice {
   std::int64_t most = 0;  // with eval.find_length
 };
 
+// In tokens, the longest of all rows that a model was trained on. 0: not known, as after training on pairs or prompts.
+struct RowLengths {
+  std::int64_t prompt = 0;
+  std::int64_t response = 0;
+};
+
 // What the starting weights have learned of a table.
 struct EarlierTable {
   TableSpec table = {};                 // has no outputs if there is none
@@ -65,6 +71,7 @@ struct DatasetSpec {
   bool has_robust_confidence = false;  // else its raw value and its fit are those of earlier releases
   bool checks_prompt_columns = true;   // in the files that the model predicts
   bool scores_in_int16 = false;        // where that gains: see pretrained/integer_inference.h
+  RowLengths longest = {};
 
   // The rest is not saved.
   bool is_resumed = false;    // all of the above is what the run saved

@@ -114,6 +114,7 @@ void inherit_table(FinetuneConfig& config, const KeyTable& keys, const ParentMod
   }
   DatasetSpec spec = spec_of(config.dataset);
   add_earlier_table(spec.earlier, *table, parent.dataset);
+  spec.longest.response = std::max(spec.longest.response, spec_of(parent.dataset).longest.response);
   if (!parent.dataset.constrain_copies && refines_task(config.dataset)) {
     spec.earlier.table.copied.clear();  // these recipes reject that key
   }

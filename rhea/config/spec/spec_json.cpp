@@ -21,6 +21,8 @@ void visit_shared_members(auto& data, const auto& visit) {
   visit("has_robust_confidence", data.has_robust_confidence);
   visit("checks_prompt_columns", data.checks_prompt_columns);
   visit("scores_in_int16", data.scores_in_int16);
+  visit("longest_prompt", data.longest.prompt);
+  visit("longest_response", data.longest.response);
 }
 
 void visit_members(DatasetSpec& data, const auto& visit) {

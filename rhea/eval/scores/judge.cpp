@@ -46,8 +46,9 @@ void judge_pair(const Example& example, const std::vector<double>& logprobs, Out
 
 }  // namespace
 
-Judge::Judge(const Task& task, const Tokenizer& tokenizer) : Judge(task) {
+Judge::Judge(const Task& task, const Tokenizer& tokenizer, RowDecoder decoder) : Judge(task) {
   tokenizer_ = &tokenizer;
+  decoder_ = std::move(decoder);
 }
 
 Judge::Judge(const Task& task) : task_(&task), matcher_(task.matching) {
@@ -67,15 +68,28 @@ bool Judge::has_stopped(std::string_view opening, std::span<const std::int32_t> 
          matcher_.find_stop(std::string(opening) + tokenizer_->decode(response)) != std::string::npos;
 }
 
+// Leaves out what the server does. A special token that the reference spells out stays, since it is part of the answer.
+std::vector<std::int32_t> Judge::visible_tokens(std::vector<std::int32_t> ids, std::string_view reference) const {
+  std::erase_if(ids, [&](std::int32_t id) {
+    if (decoder_.is_constrained() || !is_hidden_token(*tokenizer_, id, /*parses_thoughts=*/true, /*parses_calls=*/true)) {
+      return false;
+    }
+    const auto has_token = [&](std::string_view text) { return text.find(tokenizer_->token(id)) != std::string_view::npos; };
+    return !has_token(reference) && std::ranges::none_of(task_->matching.stop, has_token);
+  });
+  return ids;
+}
+
 void Judge::judge_response(std::string_view opening, const Completion& response, Outcome& outcome) const {
   std::vector<std::int32_t> ids(response.tokens.size());
   std::ranges::transform(response.tokens, ids.begin(), &ScoredToken::id);
+  const std::vector<std::int32_t> visible = visible_tokens(ids, outcome.reference);
   if (has_stopped(opening, ids)) {
-    const std::string text = to_valid_text(tokenizer_->decode(ids));
+    const std::string text = to_valid_text(tokenizer_->decode(visible));
     const std::string_view kept = std::string_view(text).substr(0, matcher_.find_stop(text));
-    outcome.text = trimmed(kept.substr(reasoning_length(kept)));
+    outcome.text = decoder_.response(kept.substr(reasoning_length(kept)));
   } else {
-    outcome.text = response_text(*tokenizer_, ids, task_->end_tokens, opening);
+    outcome.text = decoder_.response(response_text(*tokenizer_, visible, task_->end_tokens, opening));
   }
   outcome.is_cut_off = response.reason == FinishReason::kLength;
   outcome.generated = std::move(ids);

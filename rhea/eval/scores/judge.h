@@ -1,6 +1,7 @@
 // Turns what the engine returned for an example into its Outcome.
 #pragma once
 
+#include "rhea/eval/row_decoder.h"
 #include "rhea/eval/scores/run_task.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/inference/engine.h"
@@ -18,8 +19,8 @@ struct ExampleResults {
 
 class Judge {
  public:
-  // Both must outlive the judge.
-  Judge(const Task& task, const Tokenizer& tokenizer);
+  // The task and the tokenizer must outlive the judge.
+  Judge(const Task& task, const Tokenizer& tokenizer, RowDecoder decoder = {});
   // For judge_text() alone.
   explicit Judge(const Task& task);
 
@@ -35,11 +36,13 @@ class Judge {
   void judge_text(Outcome& outcome) const;
 
  private:
+  [[nodiscard]] std::vector<std::int32_t> visible_tokens(std::vector<std::int32_t> ids, std::string_view reference) const;
   void judge_response(std::string_view opening, const Completion& response, Outcome& outcome) const;
   void judge_label(Outcome& outcome) const;
 
   const Task* task_;
   const Tokenizer* tokenizer_ = nullptr;
+  RowDecoder decoder_;
   AnswerMatcher matcher_;
   std::map<std::string, std::string> labels_;  // by their normalized form
 };

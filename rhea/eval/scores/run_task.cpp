@@ -56,7 +56,7 @@ class TaskRun {
         takes_drafts_(!model.shape().is_recurrent && !task.constrain && !decoder_.is_constrained()),
         tokenizer_(&tokenizer),
         grammars_(tokenizer, task.end_tokens),
-        judge_(task, tokenizer),
+        judge_(task, tokenizer, decoder_),
         engine_(model,
                 {.max_requests = options.batch_size, .cache_tokens = options.cache_tokens, .vocab_size = tokenizer.vocab_size()}),
         why_context_is_short_(options.cache_tokens == 0 ? why_context_is_short(model, engine_.context()) : "") {
@@ -174,17 +174,9 @@ class TaskRun {
   }
 
   Request generation_request(const std::shared_ptr<OpenExample>& open) {
-    Request request{.prompt = open->example.prompt,
-                    .max_new_tokens = open->example.max_new_tokens,
-                    .end_tokens = task_->end_tokens,
-                    .choices = label_tokens_};
-    if (decoder_.is_constrained()) {
-      const std::string prompt = tokenizer_->decode(request.prompt);
-      const TableTask* table = task_->matching.table.get();
-      request.grammar = table != nullptr
-                            ? decoder_.grammar(grammars_, prompt, table->text_after_row, row_of_prompt(*table, prompt))
-                            : decoder_.grammar(grammars_, prompt, "", "");
-    }
+    Request request = decoder_.request(row_prompt(*task_, open->example, *tokenizer_), grammars_,
+                                       {.tokens = open->example.max_new_tokens, .is_given = true},
+                                       {.end_tokens = task_->end_tokens, .choices = label_tokens_});
     // A task's limit is that of its longest reference, which must not cost a shorter example its prompt.
     const std::vector<Continuation>& references = open->example.scored;
     const bool reference_fits = !references.empty() && std::ssize(references.front().tokens) <= engine_.context();

@@ -80,7 +80,7 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
   if (can_evaluate(config, parts)) {
     setup.task = with_answer_lists(held_out_task(setup.config, base, *parts.validation, parts.tokenizer, keeps_prompts),
                                    validation_dataset(config.dataset, config.validation));
-    set_table_decoding(*setup.task, setup.config, parts.checkpointer.spec().data.table, config.dataset, parts.tokenizer);
+    set_table_decoding(*setup.task, setup.config, as_trained(config.dataset, parts.checkpointer.spec().data), parts.tokenizer);
     if (setup.task->constrain) {
       log_warning(
           "eval.constrain limits responses to the answers of the scored data. The model has no such limit in use, so it may "

@@ -64,8 +64,9 @@ std::string fingerprint_of(const PredictConfig& config, const std::string& json_
     texts.push_back(fmt::format("{} {} {} {}", config.inputs, config.per_file, task.has_confidence, task.calibration.json()));
   }
   texts.insert(texts.end(), task.decoder.copied.begin(), task.decoder.copied.end());
-  const std::string all = fmt::format("{} {} {} {} {} {}", versions, texts, config.column_map, config.max_new_tokens,
-                                      config.temperature, config.seed);
+  const std::string all =
+      fmt::format("{} {} {} {} {} {}", versions, texts, config.column_map,
+                  task.decoder.max_new_tokens(/*prompt_tokens=*/0, task.limit), config.temperature, config.seed);
   return fmt::format("{:016x}", xxh64(all));
 }
 

@@ -41,9 +41,9 @@ void set_tool_options(const PromptRow& row, const std::string& default_tools, se
   }
 }
 
-std::string response_text(const serve::Delta& delta) {
+std::string response_text(const serve::Delta& delta, const RowDecoder& decoder) {
   if (delta.tool_calls.empty()) {
-    return std::string(trimmed(delta.content));
+    return decoder.response(delta.content);
   }
   std::string calls;
   for (const ToolCall& call : delta.tool_calls) {
@@ -110,26 +110,27 @@ void Predictor::show_prompt(const PromptRows& rows) const {
 
 Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
   const std::string text = prompt_text(row);
-  Request request = model_.defaults;
-  if (!serve::exceeds_context(model_, text)) {
-    request.prompt = model_.chat ? serve::encode_text(model_, text, /*with_bos=*/false) : encode_text_prompt(model_, text);
+  RowPrompt prompt{.text = text, .row = content_text(row.messages.back())};
+  if (model_.chat) {
+    prompt.template_text = model_.chat->source();
   }
-  if (request.prompt.empty() || std::ssize(request.prompt) > model_.context) {
+  if (!serve::exceeds_context(model_, text)) {
+    prompt.tokens = model_.chat ? serve::encode_text(model_, text, /*with_bos=*/false) : encode_text_prompt(model_, text);
+  }
+  if (prompt.tokens.empty() || std::ssize(prompt.tokens) > model_.context) {
     if (const std::string why = why_context_is_short(*model_.model, model_.context); !why.empty()) {
       fail("the prompt is too long: {}", why);
     }
     fail("the prompt is longer than the model's context of {} tokens", model_.context);
   }
-  request.max_new_tokens = config_.max_new_tokens;
+  Request request = model_.defaults;
   request.end_tokens = serve::chat_end_tokens(model_);
   request.sampling.temperature = config_.temperature;
   request.sampling.seed = static_cast<std::uint64_t>(config_.seed) + static_cast<std::uint64_t>(row.index);
   if (config_.temperature == 0) {
     request.repetition_penalty = 1;  // as in rhea eval
   }
-  request.grammar =
-      task_->decoder.with_schema(json_schema_)
-          .grammar(*model_.grammars, text, model_.chat ? model_.chat->source() : "", content_text(row.messages.back()));
+  request = task_->decoder.with_schema(json_schema_).request(prompt, *model_.grammars, task_->limit, std::move(request));
   if (task_->has_confidence) {
     request_confidence(request, task_->decoder.fields);
   }
@@ -153,7 +154,9 @@ ScoredPrediction Predictor::finish_row(OpenRow& open, const Completion& completi
     confidence =
         std::make_shared<const Confidence>(task_->calibration.apply(task_->decoder.confidence(*model_.tokenizer, completion)));
   }
-  return ScoredPrediction({.response = response_text(delta), .problem = "", .is_cut_off = delta.finish_reason == "length"},
+  return ScoredPrediction({.response = response_text(delta, task_->decoder.with_schema(json_schema_)),
+                           .problem = "",
+                           .is_cut_off = delta.finish_reason == "length"},
                           confidence);
 }
 

@@ -3,10 +3,12 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/table_dataset.h"
+#include "rhea/eval/model_use.h"
 
 namespace rhea {
 
-TrainedTask::TrainedTask(const PredictConfig& config, const Pretrained& source) : description(describe_model(source)) {
+TrainedTask::TrainedTask(const PredictConfig& config, const Pretrained& source, const std::string& chat_template)
+    : description(describe_model(source)), limit(TokenLimit::of(config)) {
   DatasetConfig& dataset = description.dataset;
   if (dataset.column_map.empty()) {
     dataset.column_map = spec_of(dataset).parent_column_map;
@@ -17,12 +19,17 @@ TrainedTask::TrainedTask(const PredictConfig& config, const Pretrained& source) 
     table = table_spec_of(dataset);
   }
   if (is_table()) {
-    decoder = RowDecoder::of_table(table, config.constrain_copies && !constrained_copies(dataset).empty());
+    decoder =
+        RowDecoder::of_table(table, config.constrain_copies && !constrained_copies(dataset).empty(), spec_of(dataset).longest);
   }
   has_confidence = config.confidence == "auto" ? is_table() : config.confidence == "true";
-  const bool has_other_prompts = !config.system.empty() || (!config.inputs.empty() && !is_table());
-  const bool decodes_as_run = config.temperature == 0 && config.schema.empty() && decoder.copied == constrained_copies(dataset);
-  if (has_confidence && decodes_as_run && !has_other_prompts) {
+  const ModelUse use{.system_prompt = config.system,
+                     .chat_template = chat_template,
+                     .has_other_inputs = !config.inputs.empty() && !is_table(),
+                     .has_own_constraint = !config.schema.empty(),
+                     .constrains_copies = config.constrain_copies,
+                     .is_greedy = config.temperature == 0};
+  if (has_confidence && calibration_holds(dataset, use)) {
     calibration = Calibration::from_json(description.calibration, source.name);
   }
 }

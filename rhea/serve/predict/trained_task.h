@@ -1,4 +1,4 @@
-// What `rhea predict` takes from the model's description.
+// What `rhea predict` and the server take from the model's description.
 #pragma once
 
 #include "rhea/config/recipes/predict_config.h"
@@ -10,7 +10,7 @@
 namespace rhea {
 
 struct TrainedTask {
-  TrainedTask(const PredictConfig& config, const Pretrained& source);
+  TrainedTask(const PredictConfig& config, const Pretrained& source, const std::string& chat_template = {});
 
   [[nodiscard]] bool is_table() const { return !table.outputs.empty(); }
   [[nodiscard]] bool checks_columns() const;
@@ -18,6 +18,7 @@ struct TrainedTask {
   Description description;
   TableSpec table;
   RowDecoder decoder;
+  TokenLimit limit;
   bool has_confidence = false;
   Calibration calibration;  // raw if the settings change what the run's own responses were
 };

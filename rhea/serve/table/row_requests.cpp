@@ -3,9 +3,9 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/thought_marks.h"
 #include "rhea/core/log.h"
-#include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/table/table_example.h"
+#include "rhea/eval/model_use.h"
 #include "rhea/serve/model_resources.h"
 #include "rhea/serve/parameters.h"
 #include "rhea/serve/predict/trained_task.h"
@@ -38,18 +38,17 @@ void add_row_sequence(ApiRequest& request, const ChatFormat& chat, const JsonVie
   const TrainedTask& task = *chat.table();
   const std::string message = prompt_of_row(row, task.table);
   const std::string text = chat.render({make_message("user", message)}, jinja::Value(), {});
-  Request sequence{.max_new_tokens = PredictConfig().max_new_tokens, .end_tokens = chat_end_tokens(model)};
-  sequence.sampling.temperature = 0;
+  RowPrompt prompt{.text = text, .row = message, .template_text = chat.source()};
   if (!exceeds_context(model, text)) {
-    sequence.prompt = encode_text(model, text, /*with_bos=*/false);
+    prompt.tokens = encode_text(model, text, /*with_bos=*/false);
   }
-  if (sequence.prompt.empty() || std::ssize(sequence.prompt) > model.context) {
+  if (prompt.tokens.empty() || std::ssize(prompt.tokens) > model.context) {
     reject_parameter(row.key(),
                      fmt::format("the row is longer than the context of {} tokens{}", model.context, cache_limit_note(model)),
                      "context_length_exceeded");
   }
-  sequence.max_new_tokens = std::min(sequence.max_new_tokens, model.context - std::ssize(sequence.prompt) + 1);
-  sequence.grammar = task.decoder.grammar(*model.grammars, text, chat.source(), message);
+  Request sequence = task.decoder.request(prompt, *model.grammars, task.limit, {.end_tokens = chat_end_tokens(model)});
+  sequence.max_new_tokens = std::min(sequence.max_new_tokens, model.context - std::ssize(prompt.tokens) + 1);
   request_confidence(sequence, task.decoder.fields);
   request.output.in_reasoning = response_begins_in_thought(text);
   request.sequences.push_back(std::move(sequence));
@@ -111,9 +110,10 @@ ApiRequest parse_rows_request(const JsonView& body, std::span<const ServedModel>
 Json finish_row(const RowOutput& output, const Tokenizer& tokenizer, const Completion& completion, bool is_greedy,
                 std::string& content) {
   const TrainedTask& task = *output.task;
-  const Calibration calibration = output.is_as_trained && is_greedy ? task.calibration : Calibration();
+  const ModelUse use{.has_other_inputs = !output.is_as_trained, .is_greedy = is_greedy};
+  const Calibration calibration = calibration_holds(task.description.dataset, use) ? task.calibration : Calibration();
   const Confidence confidence = calibration.apply(task.decoder.confidence(tokenizer, completion));
-  const auto cells = cells_of_response(task.table, std::string(trimmed(content)));
+  const auto cells = cells_of_response(task.table, task.decoder.response(content));
   if (cells && output.client) {
     content = serialize(output.client->fill(task.table, *cells, confidence.response));
   }

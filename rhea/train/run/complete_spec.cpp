@@ -56,11 +56,39 @@ void drop_stale_decisions(DatasetSpec& data, const TrainConfig& config) {
   }
 }
 
+void add_row_lengths(const TokenCorpus& corpus, RowLengths& longest) {
+  for (std::int64_t row = 0; row < corpus.num_documents(); ++row) {
+    const TargetSpan targets = corpus.targets(row);
+    std::int64_t end = std::visit([](const auto& ids) -> std::int64_t { return std::ssize(ids); }, corpus.tokens(row).ids());
+    while (end > 0 && !targets[end - 1]) {
+      --end;
+    }
+    std::int64_t begin = end;
+    while (begin > 0 && targets[begin - 1]) {
+      --begin;
+    }
+    longest.prompt = std::max(longest.prompt, begin);
+    longest.response = std::max(longest.response, end - begin);
+  }
+}
+
+// A run that began without these lengths keeps its decoding.
+void measure_rows(DatasetSpec& data, const TrainConfig& config, const DataLoader& loader, bool resumes) {
+  if (!is_table(config.dataset)) {
+    data.longest = {};
+  } else if (!resumes || data.longest.response > 0) {
+    for (const auto& corpus : loader.corpora()) {
+      add_row_lengths(*corpus, data.longest);
+    }
+  }
+}
+
 }  // namespace
 
 void complete_spec(const RunFolder& folder, const TrainConfig& config, const TrainingState& state) {
   RunSpec& spec = folder.spec();
   drop_stale_decisions(spec.data, config);
+  measure_rows(spec.data, config, state.loader, folder.start().resumes);
   if (config.dataset.epochs < 0 && !state.loader.is_streaming()) {
     spec.data.epochs = choose_epochs(config.dataset, state.loader.corpora(), state.loader.options());
   }
